@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use anyhow::{Context, Result, ensure};
 use flotilla_api::{Diagnosis, Repaired, SyncStatus, Verification};
 use flotilla_local_cluster::wait_until;
-use flotilla_model::{Command, State};
+use flotilla_model::{Command, ParameterChange, State};
 
 use crate::common::{DEADLINE, Scene, flotilla};
 use crate::load::SteadyLoad;
@@ -39,14 +39,16 @@ fn damage(file: &PathBuf) -> Result<()> {
     let meta_length = u32::from_le_bytes(bytes[10..14].try_into()?) as usize;
     let (head, rest) = bytes.split_at(14 + meta_length);
     let mut state = State::decode_snapshot(&mut &rest[..rest.len() - 4])?;
-    state.apply(&Command::SetParameter {
-        name: "EventQueue.maxRetryCount".to_owned(),
-        node: None,
-        value: Some("99".to_owned()),
-        expected_version: None,
-        changed_by: "nobody".to_owned(),
-        now_ms: 1,
-    })?;
+    state.apply(&Command::set_parameter(
+        ParameterChange {
+            name: "EventQueue.maxRetryCount".to_owned(),
+            node: None,
+            value: Some("99".to_owned()),
+            expected_version: None,
+        },
+        "nobody".to_owned(),
+        1,
+    ))?;
     let mut damaged = head.to_vec();
     state.encode_snapshot(&mut damaged)?;
     let checksum = crc32fast::hash(&damaged);

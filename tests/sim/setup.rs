@@ -91,7 +91,7 @@ fn commands(world: &World) -> Vec<Command> {
         returns_files: false,
     };
     let steps = vec![Step::CHECKSUM, once];
-    commands.push(Command::PutRoute { account: partner.clone(), steps: steps.clone(), expected_version: None });
+    commands.push(Command::put_file_route(partner.clone(), steps.clone()));
     for (kind, steps) in [("simulation.event", vec![Step::CHECKSUM]), ("simulation.payment", steps)] {
         commands.push(Command::PutKindRoute {
             account: partner.clone(),
@@ -119,6 +119,7 @@ fn admit(node: NodeId, role: MemberRole, token: Option<Sha256>, now_ms: u64) -> 
             node: None,
             added_ms: now_ms,
         },
+        zone: None,
         now_ms,
     })
 }

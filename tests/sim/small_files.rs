@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_consensus::random_below;
-use flotilla_model::{AccountName, BlobId, Command, EncodedCommand, FilePath, FileStored, NodeId, Payload, State};
+use flotilla_model::{
+    AccountName, BlobId, Command, EncodedCommand, FilePath, FileStored, NodeId, Payload, State, StoreFile,
+};
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
@@ -23,10 +25,14 @@ pub(crate) struct BlobDisks {
 
 /// The file contains its own path.
 pub(crate) fn with_contents(path: &str, mut file: Command) -> Command {
-    if let Command::FileStored(FileStored { length, .. }) = &mut file {
+    if let Command::StoreFile(StoreFile { file: FileStored { length, .. }, .. }) = &mut file {
         *length = path.len() as u64;
     }
-    Command::WithContents { contents: Payload::new(path.as_bytes()), command: EncodedCommand::new(&file) }
+    Command::WithContents {
+        ciphertext: None,
+        carried: Some(Payload::new(path.as_bytes())),
+        command: EncodedCommand::new(&file),
+    }
 }
 
 /// Runs until the simulation ends.

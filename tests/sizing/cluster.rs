@@ -90,6 +90,7 @@ fn commands(members: u64) -> Vec<Command> {
                 node: None,
                 added_ms: NOW_MS,
             },
+            zone: None,
             now_ms,
         }));
         commands.push(Command::NodeStarted(NodeStarted {
@@ -107,6 +108,6 @@ fn commands(members: u64) -> Vec<Command> {
         password: Some(Password::Hash("$argon2id$".to_owned())),
         ..PutAccount::new(account.clone(), now_ms)
     }));
-    commands.push(Command::PutRoute { account, steps: vec![Step::CHECKSUM], expected_version: None });
+    commands.push(Command::put_file_route(account, vec![Step::CHECKSUM]));
     commands
 }

@@ -89,7 +89,7 @@ async fn transfer(consensus: Consensus, node: u64, number: u64, members: u64) ->
 }
 
 fn stored(node: u64, number: u64, members: u64) -> Command {
-    Command::FileStored(FileStored {
+    Command::from(FileStored {
         account: AccountName::parse(ACCOUNT).unwrap(),
         path: FilePath::parse(&format!("in/2026/report-{number}.csv")).unwrap(),
         blob: BlobId(u128::from(number) + 1),

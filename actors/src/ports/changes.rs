@@ -63,7 +63,7 @@ pub(crate) fn calmed_unless(changes: Changes, is_urgent: impl Fn() -> bool + Sen
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::Command;
+    use flotilla_model::{Command, ParameterChange};
     use flotilla_replicated_log::{MemoryLog, changes};
     use tokio::sync::watch;
 
@@ -98,14 +98,16 @@ mod tests {
         assert!(is_reported().await, "the first change");
         log.apply(Command::Tick { now_ms: 2 });
         assert!(!is_reported().await);
-        log.apply(Command::SetParameter {
-            name: "Files.replicas".into(),
-            node: None,
-            value: Some("3".into()),
-            expected_version: None,
-            changed_by: "ann".into(),
-            now_ms: 3,
-        });
+        log.apply(Command::set_parameter(
+            ParameterChange {
+                name: "Files.replicas".into(),
+                node: None,
+                value: Some("3".into()),
+                expected_version: None,
+            },
+            "ann".into(),
+            3,
+        ));
         assert!(is_reported().await);
     }
 

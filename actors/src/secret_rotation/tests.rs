@@ -95,7 +95,7 @@ impl SecretStore for FakeSecrets {
     fn seal_anew(&self, _state: &State) -> Result<Vec<Command>, PortError> {
         // This command is always rejected, like a route that publishes to a deleted account.
         let account = AccountName::parse("gone").unwrap();
-        let refused = Command::PutRoute { account, steps: Vec::new(), expected_version: None };
+        let refused = Command::put_file_route(account, Vec::new());
         Ok(vec![refused, Command::Tick { now_ms: 9_999 }])
     }
 }

@@ -2,8 +2,8 @@
 
 use flotilla_model::{
     AccountName, AdmitMember, Authority, BlobId, Command, EventId, FilePath, FileStored, MemberRole, NodeId,
-    NodeStarted, Outcome, Password, Protocol, PutAccount, PutCondition, Rejection, Release, SessionId, Sha256, State,
-    Step, ZoneName, parameter_names,
+    NodeStarted, Outcome, ParameterChange, Password, Protocol, PutAccount, PutCondition, Rejection, Release, SessionId,
+    Sha256, State, Step, ZoneName, parameter_names,
 };
 
 use flotilla_replicated_log::MemoryLog;
@@ -111,6 +111,7 @@ impl Cluster {
             admin_url: format!("https://n{node}:8444"),
             transfer_url: format!("https://n{node}:8443"),
             authority,
+            zone: None,
             now_ms,
         });
         assert_eq!(self.apply(admit), Ok(Outcome::MemberAdmitted { node: NodeId(node), again: false }));
@@ -140,14 +141,16 @@ impl Cluster {
     }
 
     pub(crate) fn set_on(&mut self, node: Option<u64>, name: &str, value: Option<&str>) {
-        let set = Command::SetParameter {
-            name: name.to_owned(),
-            node: node.map(NodeId),
-            value: value.map(str::to_owned),
-            expected_version: None,
-            changed_by: "test".to_owned(),
-            now_ms: self.view.state.clock_ms(),
-        };
+        let set = Command::set_parameter(
+            ParameterChange {
+                name: name.to_owned(),
+                node: node.map(NodeId),
+                value: value.map(str::to_owned),
+                expected_version: None,
+            },
+            "test".to_owned(),
+            self.view.state.clock_ms(),
+        );
         self.apply(set).unwrap();
     }
 
@@ -161,13 +164,13 @@ impl Cluster {
             });
             self.apply(put).unwrap();
         }
-        self.apply(Command::PutRoute { account, steps, expected_version: None }).unwrap();
+        self.apply(Command::put_file_route(account, steps)).unwrap();
     }
 
     /// Uploads a file through `node`, which makes its event ready.
     pub(crate) fn upload(&mut self, node: u64, now_ms: u64) -> EventId {
         let number = u128::from(self.view.index);
-        let stored = Command::FileStored(FileStored {
+        let stored = Command::from(FileStored {
             account: AccountName::parse("acme").unwrap(),
             path: FilePath::parse(&format!("in/{number}")).unwrap(),
             blob: BlobId(number),

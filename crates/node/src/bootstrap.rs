@@ -48,7 +48,14 @@ impl FirstCommand {
             Self::SetZone { zone, now_ms } => Command::SetMemberZone { node: NodeId(1), zone: Some(zone), now_ms },
             Self::PutAdministrator { name, password_hash, role, must_change_password, now_ms } => {
                 let password = Some(Password::Hash(password_hash));
-                Command::PutAdministrator { name, password, role: Some(role), must_change_password, now_ms }
+                Command::PutAdministrator {
+                    name,
+                    password,
+                    role: Some(role),
+                    accounts: None,
+                    must_change_password,
+                    now_ms,
+                }
             }
         })
     }

@@ -8,7 +8,7 @@ use flotilla_clock::now_ms;
 use flotilla_config::parameters::Parameters;
 use flotilla_consensus::{Consensus, Role};
 use flotilla_mesh::Mesh;
-use flotilla_model::{Command, Feature, Release, State, parameter_names};
+use flotilla_model::{Command, Feature, ParameterChange, Release, State, parameter_names};
 
 use flotilla_steps::quoted_from;
 
@@ -63,15 +63,17 @@ fn next(state: &State, started_ms: u64, now_ms: u64) -> Option<Command> {
 fn begin_quoting(state: &State, now_ms: u64) -> Command {
     // Finished events are never retried, so only events that are still in the state can have been sent with an unquoted key.
     let first = state.events.last().map_or(0, |last| last.id.0 + 1);
-    Command::SetParameter {
-        name: parameter_names::QUOTED_KEYS_FROM.to_owned(),
-        node: None,
-        value: Some(first.to_string()),
-        // The parameter must not exist yet, so if two primaries propose this, only one succeeds.
-        expected_version: Some(0),
-        changed_by: "cluster".to_owned(),
+    Command::set_parameter(
+        ParameterChange {
+            name: parameter_names::QUOTED_KEYS_FROM.to_owned(),
+            node: None,
+            value: Some(first.to_string()),
+            // The parameter must not exist yet, so if two primaries propose this, only one succeeds.
+            expected_version: Some(0),
+        },
+        "cluster".to_owned(),
         now_ms,
-    }
+    )
 }
 
 #[cfg(test)]
@@ -99,6 +101,7 @@ mod tests {
             admin_url,
             transfer_url,
             authority,
+            zone: None,
             now_ms: 1,
         });
         let (mesh_address, admin_url, transfer_url) = urls();
@@ -133,14 +136,16 @@ mod tests {
     #[test]
     fn a_manual_upgrade_does_not_finish_automatically() {
         let mut state = upgraded();
-        let manual = Command::SetParameter {
-            name: "Cluster.upgradeFinishDelay".to_owned(),
-            node: None,
-            value: Some("0".to_owned()),
-            expected_version: None,
-            changed_by: "ops".to_owned(),
-            now_ms: 20,
-        };
+        let manual = Command::set_parameter(
+            ParameterChange {
+                name: "Cluster.upgradeFinishDelay".to_owned(),
+                node: None,
+                value: Some("0".to_owned()),
+                expected_version: None,
+            },
+            "ops".to_owned(),
+            20,
+        );
         state.apply(&manual).unwrap();
         assert_eq!(next(&state, 0, 100 * DAY_MS), None);
     }

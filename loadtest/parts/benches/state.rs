@@ -3,7 +3,7 @@
 use criterion::{BatchSize, Criterion, Throughput};
 use flotilla_model::{
     AccountName, AdmitMember, Authority, Command, KindName, KindPattern, MemberRole, NewEvent, NodeId, NodeStarted,
-    Outcome, Password, Payload, PutAccount, SessionId, State, Step, WorkEnd, WorkResult, WorkerId,
+    Outcome, ParameterChange, Password, Payload, PutAccount, SessionId, State, Step, WorkEnd, WorkResult, WorkerId,
 };
 
 use crate::{BATCH, RECORD_BYTES};
@@ -57,6 +57,7 @@ pub(crate) fn setup() -> Vec<Command> {
                 node: None,
                 added_ms: NOW_MS,
             },
+            zone: None,
             now_ms: NOW_MS,
         }),
         Command::NodeStarted(NodeStarted {
@@ -84,14 +85,16 @@ pub(crate) fn setup() -> Vec<Command> {
 }
 
 pub(crate) fn set_parameter() -> Command {
-    Command::SetParameter {
-        name: "EventQueue.internalRetryDelayInterval".to_owned(),
-        node: None,
-        value: Some("1000".to_owned()),
-        expected_version: None,
-        changed_by: "parts".to_owned(),
-        now_ms: NOW_MS,
-    }
+    Command::set_parameter(
+        ParameterChange {
+            name: "EventQueue.internalRetryDelayInterval".to_owned(),
+            node: None,
+            value: Some("1000".to_owned()),
+            expected_version: None,
+        },
+        "parts".to_owned(),
+        NOW_MS,
+    )
 }
 
 fn account() -> AccountName {

@@ -1,7 +1,7 @@
 //! Exports that were signed by a real state, and then changed in the ways that an auditor must notice.
 
 use flotilla_api::{new_audit_key, sign_audit_log};
-use flotilla_model::{AuditChange, AuditRecord, Command, EncodedCommand, Origin, Release, State};
+use flotilla_model::{AuditChange, AuditRecord, Command, EncodedCommand, Origin, ParameterChange, Release, State};
 use flotilla_pki::{ClusterSecret, SecretSet};
 
 use super::*;
@@ -41,7 +41,8 @@ impl Log {
 
     fn set(&mut self, who: &str, name: &str, value: u64) {
         let (name, value, changed_by) = (name.to_owned(), Some(value.to_string()), who.to_owned());
-        let set = Command::SetParameter { name, node: None, value, expected_version: None, changed_by, now_ms: 1 };
+        let set =
+            Command::set_parameter(ParameterChange { name, node: None, value, expected_version: None }, changed_by, 1);
         let (origin, credential) =
             (Origin { who: who.to_owned(), remote: "192.0.2.7".to_owned() }, "password".to_owned());
         self.apply(&Command::Attributed { origin, credential, command: EncodedCommand::new(&set), now_ms: 1 });

@@ -387,6 +387,7 @@ fn fill(log: &MemoryLog) {
             name: AccountName::parse(name).unwrap(),
             password: Some(Password::Hash(hash())),
             role: Some(role),
+            accounts: None,
             must_change_password,
             now_ms: NOW_MS,
         });
@@ -419,6 +420,7 @@ pub fn admit(token: Option<flotilla_model::Sha256>, name: &str) -> Command {
             node: None,
             added_ms: NOW_MS,
         },
+        zone: None,
         now_ms: NOW_MS,
     })
 }

@@ -11,7 +11,7 @@ use crate::harness::{Harness, NOW_MS, PASSWORD};
 use crate::queue::{add_publisher, bury, event, publish};
 
 pub fn stored(account: &str, blob: u128) -> Command {
-    Command::FileStored(FileStored {
+    Command::from(FileStored {
         account: AccountName::parse(account).unwrap(),
         path: FilePath::parse("a.txt").unwrap(),
         blob: BlobId(blob),

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use flotilla_consensus::{ProposeError, random_below};
 use flotilla_model::{
-    AccountName, BlobId, Command, EventKey, FilePath, FileStored, KindName, NewEvent, NodeId, Payload, Priority,
-    Protocol, PutCondition, Sha256, State,
+    AccountName, BlobId, Command, EventKey, FilePath, FileStored, KindName, NewEvent, NodeId, ParameterChange, Payload,
+    Priority, Protocol, PutCondition, Sha256, State,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -50,15 +50,17 @@ fn change(world: &World, state: &State, node: NodeId, client: u64, number: u64) 
 }
 
 fn set_parameter(world: &World, name: String) -> (Key, Command) {
-    let command = Command::SetParameter {
-        name: name.clone(),
-        node: None,
-        value: Some("x".repeat(random_below(300) as usize)),
-        // Applying the change a second time would be refused, so a duplicate is detected.
-        expected_version: Some(0),
-        changed_by: "simulation".to_owned(),
-        now_ms: world.now_ms(),
-    };
+    let command = Command::set_parameter(
+        ParameterChange {
+            name: name.clone(),
+            node: None,
+            value: Some("x".repeat(random_below(300) as usize)),
+            // Applying the change a second time would be refused, so a duplicate is detected.
+            expected_version: Some(0),
+        },
+        "simulation".to_owned(),
+        world.now_ms(),
+    );
     (Key::Parameter(name), command)
 }
 
@@ -72,7 +74,7 @@ pub(crate) async fn write_through(world: Arc<World>, node: NodeId) {
 }
 
 fn file_stored(world: &World, node: NodeId, path: &str, blob: BlobId, holders: Vec<NodeId>) -> Command {
-    Command::FileStored(FileStored {
+    Command::from(FileStored {
         account: AccountName::parse(ACCOUNT).unwrap(),
         path: FilePath::parse(path).unwrap(),
         blob,

@@ -132,6 +132,7 @@ mod tests {
             admin_url: format!("https://{name}:8444"),
             transfer_url: format!("https://{name}:8443"),
             authority,
+            zone: None,
             now_ms: 1,
         });
         state.apply(&command).unwrap();

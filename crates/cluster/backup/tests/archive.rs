@@ -56,6 +56,7 @@ fn state() -> State {
             admin_url: "https://ft1:8444".to_owned(),
             transfer_url: "https://ft1:8443".to_owned(),
             authority,
+            zone: None,
             now_ms: 1,
         }),
         Command::PutAccount(PutAccount {
@@ -64,7 +65,7 @@ fn state() -> State {
         }),
     ];
     commands.extend(files().into_iter().map(|(name, bytes)| {
-        Command::FileStored(FileStored {
+        Command::from(FileStored {
             account: alice.clone(),
             path: FilePath::parse(&format!("file-{}", name.id.0)).unwrap(),
             blob: name.id,

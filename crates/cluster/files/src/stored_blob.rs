@@ -51,14 +51,10 @@ impl StoredBlob {
     /// take ciphertext for clear contents.
     pub fn wrap(&self, command: Command) -> Command {
         let carried = self.gathered.clone().map(Payload::from);
-        match (&self.encryption, carried) {
-            (Some(Encryption { ciphertext, .. }), carried) => Command::WithEncryptedContents {
-                ciphertext: *ciphertext,
-                carried,
-                command: EncodedCommand::new(&command),
-            },
-            (None, Some(contents)) => Command::WithContents { contents, command: EncodedCommand::new(&command) },
-            (None, None) => command,
+        let ciphertext = self.encryption.as_ref().map(|encryption| encryption.ciphertext);
+        if ciphertext.is_none() && carried.is_none() {
+            return command;
         }
+        Command::WithContents { ciphertext, carried, command: EncodedCommand::new(&command) }
     }
 }

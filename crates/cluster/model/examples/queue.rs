@@ -99,6 +99,7 @@ fn cluster() -> State {
                 node: None,
                 added_ms: 1,
             },
+            zone: None,
             now_ms: 1,
         }),
         Command::NodeStarted(NodeStarted {

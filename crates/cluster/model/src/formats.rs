@@ -11,7 +11,7 @@ mod commands;
 
 use std::fmt;
 
-use crate::command::Command;
+use crate::command::{Command, ParameterChange};
 use crate::member::Member;
 use crate::outcome::Rejection;
 use crate::parameter_names;
@@ -94,17 +94,17 @@ pub enum Feature {
     Erasure,
     /// [`Command::RotateSecret`] without the new secret, which the nodes fetch from each other.
     SecretOverMesh,
-    /// [`Command::ChangeEncryption`], [`Command::WithEncryptedContents`], and their tables.
+    /// [`Command::ChangeEncryption`], and their tables.
     Encryption,
     /// [`Command::ChangeApprovals`] and its tables.
     FourEyes,
     /// [`Command::ChangeAuditLog`], the record of removed audit rows, and their tables.
     AuditEvidence,
-    /// [`Command::SetMemberZone`], [`Command::AdmitMemberInZone`], and their table.
+    /// [`Command::SetMemberZone`], and their table.
     Zones,
     /// Members of a reserve site, and the switch to it.
     Reserve,
-    /// [`RunChange::DownloadingSeveral`], and [`Command::WithContents`] around [`RunChange::Fetched`].
+    /// [`RunChange::Downloading`], and [`Command::WithContents`] around [`RunChange::Fetched`].
     FetchRounds,
     /// [`Command::RequestSiteSlots`], and its table.
     SiteSlots,
@@ -319,14 +319,16 @@ impl State {
     /// releases apply it identically.
     pub fn use_formats(&self, release: Release, changed_by: &str, now_ms: u64) -> Command {
         let expected_version = self.parameter(parameter_names::FORMATS, None).map_or(0, |row| row.version);
-        Command::SetParameter {
-            name: parameter_names::FORMATS.to_owned(),
-            node: None,
-            value: Some(release.to_string()),
-            expected_version: Some(expected_version),
-            changed_by: changed_by.to_owned(),
+        Command::set_parameter(
+            ParameterChange {
+                name: parameter_names::FORMATS.to_owned(),
+                node: None,
+                value: Some(release.to_string()),
+                expected_version: Some(expected_version),
+            },
+            changed_by.to_owned(),
             now_ms,
-        }
+        )
     }
 
     /// Rejects a command that a member could not read, or that would prevent a rollback to the previous release.

@@ -139,7 +139,7 @@ impl HandOver {
             // A reserve that is gone for good cannot confirm a cancellation. Its removal, which may need an approval, opens the site.
             C::SetMemberLeaving { node, .. } | C::RemoveMember { node, .. } => is_cancelling && *node == self.reserve,
             C::ChangeApprovals(ApprovalChange::Approve { .. }) => is_cancelling,
-            C::WithContents { command, .. } | C::WithEncryptedContents { command, .. } => {
+            C::WithContents { command, .. } => {
                 matches!(command.decode(), Some(C::ChangeRun(_)))
             }
             _ => false,

@@ -3,7 +3,7 @@
 //! The copy has the addresses and secrets of a cluster that may still be running. The isolation flag is a parameter outside the catalogue,
 //! so it survives restarts and reaches nodes that join. Code that creates a client for another system calls [`State::check_contact`] first.
 
-use crate::command::Command;
+use crate::command::{Command, ParameterChange};
 use crate::parameter_names;
 use crate::state::State;
 
@@ -29,13 +29,17 @@ impl State {
 
     /// The command that ends the isolation, if the cluster is isolated.
     pub fn end_of_isolation(&self, changed_by: &str, now_ms: u64) -> Option<Command> {
-        self.is_isolated().then(|| Command::SetParameter {
-            name: parameter_names::ISOLATED.to_owned(),
-            node: None,
-            value: None,
-            expected_version: None,
-            changed_by: changed_by.to_owned(),
-            now_ms,
+        self.is_isolated().then(|| {
+            Command::set_parameter(
+                ParameterChange {
+                    name: parameter_names::ISOLATED.to_owned(),
+                    node: None,
+                    value: None,
+                    expected_version: None,
+                },
+                changed_by.to_owned(),
+                now_ms,
+            )
         })
     }
 

@@ -6,7 +6,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `command`, `outcome`, `apply` | commands, their results, and their effects |
-//! | `state`, `table`, `ordered_map`, `interned`, `added`, `named`, `legacy`, `snapshot`, `formats`, `limits`, `invariants` | the state, its encoding and its rules |
+//! | `state`, `table`, `ordered_map`, `interned`, `added`, `named`, `numbered`, `legacy`, `snapshot`, `formats`, `limits`, `invariants` | the state, its encoding and its rules |
 //! | `member`, `zone`, `trust`, `acme` | members, their zones and their certificates |
 //! | `reserve`, `hand_over` | reserve sites, and the planned switch to one |
 //! | `former_cluster`, `restore_point`, `isolation`, `promotion` | a cluster that was restored from a backup, or promoted from a reserve |
@@ -88,6 +88,7 @@ mod mix;
 mod named;
 mod names;
 mod new_event;
+mod numbered;
 mod ordered_map;
 mod outcome;
 mod parameter;
@@ -165,8 +166,8 @@ pub use change::{
 pub use command::{
     AddAdministratorCertificate, AdmitMember, AppendToUpload, ChangeProperties, ChangeRun, Command, CopyEntry,
     CreateApiToken, EncodedCommand, EncodingError, EventAction, FileStored, JoinUploads, MoveEntry, NewAccount,
-    NodeStarted, OpenLoginSession, OpenPartnerSession, OpenUpload, ParameterChange, PublishFile, PutAccount,
-    PutCondition, PutPartnerGroup, Replaces, ResolveAnswer, StoreFile, VersionedRow, Withdrawn,
+    NodeStarted, OpenLoginSession, OpenPartnerSession, OpenUpload, ParameterChange, ParameterChanges, PublishFile,
+    PutAccount, PutCondition, PutPartnerGroup, Replaces, ResolveAnswer, StoreFile, VersionedRow,
 };
 pub use contents::{CarriedContent, Contents, EncryptedBlob, Holding, ZONES_WANTED};
 pub use data_key::{
@@ -206,6 +207,7 @@ pub use late_files::{
     LATE_CHANGES_MAX, LateChange, LateChanges, LateDelivery, LateDeliveryState, LateItem, LateKey, LatePlan,
     LateRecord, LateRemark, LateTables, LateVerdict, OldSiteState, StageLateContents,
 };
+pub use legacy::LegacyRunChange;
 pub use limits::Limits;
 pub use lock::{Lock, LockToken, Locks};
 pub use login::{FactorProof, FailedLogins, LoginFailures, LoginSession, LoginSessionId, SecondFactor};

@@ -5,7 +5,7 @@
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::command::Command;
+use crate::command::{Command, ParameterChange};
 use crate::former_cluster::FormerCluster;
 use crate::ids::{BlobId, EventId, NodeId, TransferId};
 use crate::parameter::Parameter;
@@ -94,14 +94,16 @@ impl State {
     ) -> Option<Command> {
         let (ended, left): (Vec<_>, Vec<_>) = self.old_nodes().into_iter().partition(is_meant);
         let version = self.parameter(parameter_names::OLD_NODES, None).filter(|_| !ended.is_empty())?.version;
-        Some(Command::SetParameter {
-            name: parameter_names::OLD_NODES.to_owned(),
-            node: None,
-            value: list_text(&left),
-            expected_version: Some(version),
-            changed_by: changed_by.to_owned(),
+        Some(Command::set_parameter(
+            ParameterChange {
+                name: parameter_names::OLD_NODES.to_owned(),
+                node: None,
+                value: list_text(&left),
+                expected_version: Some(version),
+            },
+            changed_by.to_owned(),
             now_ms,
-        })
+        ))
     }
 
     /// The cluster whose id names the folder of a blob's object. A promoted cluster inherits the objects of its predecessors.

@@ -10,7 +10,9 @@ use crate::added::{Added, OptionWith};
 use crate::command::EncodedCommand;
 use crate::event::{EventRecord, FileSubject};
 use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId};
+use crate::legacy::LegacyRunChange;
 use crate::names::{AccountName, FilePath};
+use crate::numbered::{numbered, serde_by_number};
 use crate::state::State;
 use crate::work::StepReport;
 
@@ -123,6 +125,7 @@ pub enum Inputs {
 
 /// A change that a worker makes to its run. Each is idempotent.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub enum RunChange {
     /// Records a result that is synced on `holders`. It is not visible yet, and is dropped if this attempt ends without `ReleaseResults`.
     HoldResult { result: WorkFile, holders: Vec<NodeId> },
@@ -136,30 +139,26 @@ pub enum RunChange {
     /// Selects the listed files for later steps, if they are unchanged and belong to no other run. With `adds`, all of them must qualify.
     /// Ends the step.
     Select { files: Vec<(FilePath, BlobId)>, adds: bool },
-    /// Records progress. It only moves forward, so that a delayed duplicate of an earlier command cannot clear `is_in_doubt`.
+    /// Records the progress of a step that handles one file or recipient at a time. It only moves forward, so that a delayed duplicate of
+    /// an earlier command cannot clear `is_in_doubt`.
     Progress { done: u32, is_in_doubt: bool },
-    /// The file with the unknown outcome was definitely not delivered. The attempt ends after this change.
-    NotDelivered,
     /// Reserves values from the account's counter for a name pattern.
     TakeNumbers { pattern: String, count: u32 },
     /// Quarantines these blobs, each with its reason, and releases the run's other files.
     Scanned { refused: Vec<(BlobId, String)> },
-    /// A `FileStored`, unless this version of the remote file was fetched before. `source`, `name` and `version` are hashes.
+    /// A `StoreFile`, unless this version of the remote file was fetched before. `source`, `name` and `version` are hashes.
     Fetched { source: Sha256, name: Sha256, version: Sha256, modified_ms: Option<u64>, file: EncodedCommand },
     /// Updates the status of fetched files. Each is listed with the blob that it was stored as, so that a newer row is left unchanged.
     SeenAtSite { source: Sha256, files: Vec<(Sha256, BlobId)>, fate: RemoteFate },
-    /// A download is starting, or has failed. A mailbox site hands out each file only once, so the next attempt must know which file may
-    /// have been lost.
-    Downloading { path: Option<String> },
-    /// The names under which a `send` step will deliver its files from position `first` onwards. `Progress` then reports each delivery.
+    /// The names under which a `send` step will deliver its files from position `first` onwards. `Deliveries` then reports each delivery.
     NameAtSite { site: String, first: u32, paths: Vec<FilePath> },
     /// Keeps, moves or deletes the originals, and puts the run's files into a folder if they are to stay. Ends the step.
     Conclude(crate::Conclusion),
-    /// Like `Downloading`, for up to [`DOWNLOADS_MAX`] files. A file is left out if the cluster has stored the blob that is given with it,
-    /// so that this change can share a log entry with `Fetched` changes that may be rejected.
-    DownloadingSeveral { files: Vec<(String, Option<BlobId>)> },
-    /// Reports the states of up to [`crate::DELIVERIES_MAX`] files of a `send` step, by position. The successor of `Progress` and
-    /// `NotDelivered` for that step.
+    /// Lists up to [`DOWNLOADS_MAX`] unfinished downloads. A mailbox site hands out each file only once, so the next attempt must know
+    /// which files may have been lost. A file is left out if the cluster has stored the blob that is given with it, so that this change can
+    /// share a log entry with `Fetched` changes that may be rejected.
+    Downloading { files: Vec<(String, Option<BlobId>)> },
+    /// Reports the states of up to [`crate::DELIVERIES_MAX`] files of a `send` step, by position.
     Deliveries { files: Vec<(u32, crate::DeliveryState)> },
     /// Reports on an AS2 message of a `send` step.
     As2 { id: crate::As2DispatchId, change: Box<crate::As2Change> },
@@ -167,7 +166,18 @@ pub enum RunChange {
     BeginUploads { generation: u32 },
     /// The step is about to fail permanently, because of this fault of the partner's file.
     NoteFault { fault: crate::FileFault },
+    #[serde(skip)]
+    Legacy(LegacyRunChange),
 }
+
+numbered! {
+    RunChange {
+        HoldResult = 0, ReleaseResults = 1, Place = 2, Delete = 3, Select = 4, Progress = 5, TakeNumbers = 7, Scanned = 8, Fetched = 9,
+        SeenAtSite = 10, NameAtSite = 12, Conclude = 13, Downloading = 14, Deliveries = 15, As2 = 16, BeginUploads = 17, NoteFault = 18,
+    }
+    Legacy(LegacyRunChange) { NotDelivered = 6, DownloadingOne = 11, }
+}
+serde_by_number!(RunChange);
 
 /// The state of a fetched file at its site.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -288,7 +288,14 @@ fn put_account(name: &AccountName, row: Option<&Account>, password: Password, se
 
 fn put_administrator(name: &AccountName, password: Password, role: Option<AdministratorRole>) -> Command {
     let name = name.clone();
-    Command::PutAdministrator { name, password: Some(password), role, must_change_password: false, now_ms: now_ms() }
+    Command::PutAdministrator {
+        name,
+        password: Some(password),
+        role,
+        accounts: None,
+        must_change_password: false,
+        now_ms: now_ms(),
+    }
 }
 
 #[cfg(test)]

@@ -343,7 +343,7 @@ fn repair_rate(consensus: Consensus, node: NodeId) -> Arc<dyn Fn() -> u64 + Send
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::Command;
+    use flotilla_model::{Command, ParameterChange};
 
     use super::*;
     use crate::testing::{Cluster, wait_until};
@@ -353,14 +353,16 @@ mod tests {
         let cluster = Cluster::of(1).await;
         let rate = repair_rate(cluster.nodes[0].clone(), NodeId(1));
         assert_eq!(rate(), 50 << 20);
-        let set = Command::SetParameter {
-            name: "Files.repairRate".to_owned(),
-            node: None,
-            value: Some("65536".to_owned()),
-            expected_version: None,
-            changed_by: "test".to_owned(),
-            now_ms: 2,
-        };
+        let set = Command::set_parameter(
+            ParameterChange {
+                name: "Files.repairRate".to_owned(),
+                node: None,
+                value: Some("65536".to_owned()),
+                expected_version: None,
+            },
+            "test".to_owned(),
+            2,
+        );
         cluster.nodes[0].propose(set).await.unwrap().outcome.unwrap();
         wait_until("the new rate holds", || rate() == 65_536).await;
     }

@@ -13,8 +13,9 @@ use flotilla_files::{
     Seal,
 };
 use flotilla_model::{
-    AccountName, AdmitMember, Authority, EncodedCommand, FilePath, FileStored, MemberRole, NodeStarted, Password,
-    Payload, Protocol, PutAccount, PutCondition, Release, SessionId, Sha256, StoreFile, ZoneName,
+    AccountName, AdmitMember, Authority, EncodedCommand, FilePath, FileStored, MemberRole, NodeStarted,
+    ParameterChange, Password, Payload, Protocol, PutAccount, PutCondition, Release, SessionId, Sha256, StoreFile,
+    ZoneName,
 };
 use tempfile::TempDir;
 use tokio::runtime::Handle;
@@ -113,6 +114,7 @@ pub(super) fn admitted(node: NodeId, token: Option<Sha256>) -> Command {
         admin_url: format!("https://node{node}:8444"),
         transfer_url: format!("https://node{node}:8443"),
         authority,
+        zone: None,
         now_ms: LONG_AGO_MS,
     })
 }
@@ -130,7 +132,7 @@ pub(super) fn started(node: NodeId) -> Command {
 }
 
 pub(super) fn stored(blob: BlobId, digest: BlobDigest) -> Command {
-    Command::FileStored(FileStored {
+    Command::from(FileStored {
         account: AccountName::parse("ann").unwrap(),
         path: FilePath::parse(&blob.to_string()).unwrap(),
         blob,
@@ -147,14 +149,11 @@ pub(super) fn stored(blob: BlobId, digest: BlobDigest) -> Command {
 }
 
 fn set(name: &str, value: &str) -> Command {
-    Command::SetParameter {
-        name: name.to_owned(),
-        node: None,
-        value: Some(value.to_owned()),
-        expected_version: None,
-        changed_by: "ada".to_owned(),
-        now_ms: LONG_AGO_MS,
-    }
+    Command::set_parameter(
+        ParameterChange { name: name.to_owned(), node: None, value: Some(value.to_owned()), expected_version: None },
+        "ada".to_owned(),
+        LONG_AGO_MS,
+    )
 }
 
 impl Scene {
@@ -310,12 +309,10 @@ fn carried(blob: BlobId, holders: Vec<NodeId>) -> Command {
     let sha256 = ring::digest::digest(&ring::digest::SHA256, bytes);
     let digest = BlobDigest { sha256: Sha256(sha256.as_ref().try_into().unwrap()), length: 3 };
     let mut file = stored(blob, digest);
-    if let Command::FileStored(FileStored { holders: of_file, .. }) = &mut file {
+    if let Command::StoreFile(StoreFile { file: FileStored { holders: of_file, .. }, .. }) = &mut file {
         *of_file = holders;
     }
-    let Command::FileStored(file) = file else { unreachable!() };
-    let command = Command::StoreFile(StoreFile { account_created_ms: None, client_modified_ms: None, file });
-    Command::WithContents { contents: Payload::new(bytes), command: EncodedCommand::new(&command) }
+    Command::WithContents { ciphertext: None, carried: Some(Payload::new(bytes)), command: EncodedCommand::new(&file) }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

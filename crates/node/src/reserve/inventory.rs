@@ -138,7 +138,8 @@ mod tests {
         let text = || name.to_owned();
         let authority = Authority { fingerprint: text(), certificate_pem: text(), node: None, added_ms: 1 };
         let (name, mesh_address, admin_url, transfer_url) = (text(), text(), text(), text());
-        let member = AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, now_ms: 1 };
+        let member =
+            AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, zone: None, now_ms: 1 };
         Command::AdmitMember(member)
     }
 
@@ -175,7 +176,7 @@ mod tests {
             started_ms: 1,
             now_ms: 1,
         };
-        state.apply(&Command::FileStored(file)).unwrap();
+        state.apply(&Command::from(file)).unwrap();
         blob
     }
 

@@ -148,6 +148,7 @@ fn first_commands(options: &InitOptions, cluster_id: u128, authority: &flotilla_
                 node: None,
                 added_ms: now_ms,
             },
+            zone: None,
             now_ms,
         }),
     ]

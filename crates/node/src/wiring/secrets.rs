@@ -287,6 +287,7 @@ mod tests {
                     name: ada.clone(),
                     password: Some(flotilla_model::Password::Hash("x".to_owned())),
                     role: None,
+                    accounts: None,
                     must_change_password: false,
                     now_ms: 1,
                 },

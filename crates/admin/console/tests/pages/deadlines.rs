@@ -1,7 +1,7 @@
 //! Deadlines that have passed: the health field, the overview and the list.
 
 use flotilla_api::{ExpectationOwnerQuery, ExpectationSettings, to_ms};
-use flotilla_model::{AccountName, Command, DeadlinePlan, DeadlineTimes, FileStored, NodeId};
+use flotilla_model::{AccountName, Command, DeadlinePlan, DeadlineTimes, FileStored, NodeId, StoreFile};
 
 use crate::forms::Console;
 use crate::harness::Harness;
@@ -35,8 +35,8 @@ async fn missing_files_raise_an_alert_and_met_deadlines_stay_visible() {
     }
     let now_ms = harness.log.state().clock_ms().max(to_ms(jiff::Timestamp::now()));
     advance(&harness, 0, now_ms);
-    let Command::FileStored(file) = stored("ann", 1) else { unreachable!() };
-    harness.log.apply(Command::FileStored(FileStored { started_ms: now_ms, now_ms, ..file }));
+    let Command::StoreFile(StoreFile { file, .. }) = stored("ann", 1) else { unreachable!() };
+    harness.log.apply(Command::from(FileStored { started_ms: now_ms, now_ms, ..file }));
     let root = Console::of(&harness, "root").await;
     assert!(!root.read("/console/health").await.contains("Expected files"));
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_model::{Account, AccountName, Command, FilePath, FileStored, PutAccount};
+use flotilla_model::{Account, AccountName, Command, FilePath, FileStored, PutAccount, StoreFile};
 use reqwest::{Response, StatusCode};
 
 use crate::browser::Browser;
@@ -232,10 +232,8 @@ async fn saving_or_running_a_schedule_that_deletes_files_needs_confirmation() {
     let harness = crate::scenes::upgraded().await;
     add_account(&harness.log, "ann");
     let store = |blob: u128| {
-        let Command::FileStored(file) = stored("ann", blob) else { unreachable!() };
-        harness
-            .log
-            .apply(Command::FileStored(FileStored { path: FilePath::parse(&blob.to_string()).unwrap(), ..file }));
+        let Command::StoreFile(StoreFile { file, .. }) = stored("ann", blob) else { unreachable!() };
+        harness.log.apply(Command::from(FileStored { path: FilePath::parse(&blob.to_string()).unwrap(), ..file }));
     };
     store(1);
     let root = Console::of(&harness, "root").await;

@@ -1,7 +1,7 @@
 //! The pages of an administrator whose password expires, or who needs a second factor.
 
 use flotilla_model::parameter_names::{ADMINISTRATOR_PASSWORD_AGE, REQUIRE_SECOND_FACTOR};
-use flotilla_model::{Command, Release};
+use flotilla_model::{Command, ParameterChange, Release};
 use flotilla_rest::server::now_ms;
 
 use crate::forms::Console;
@@ -19,7 +19,11 @@ async fn start() -> (Harness, Console) {
 fn set(harness: &Harness, parameter: &str, value: &str, days_ago: u64) {
     let (name, value, now_ms) = (parameter.to_owned(), Some(value.to_owned()), now_ms() - days_ago * 86_400_000);
     let changed_by = "root".to_owned();
-    harness.log.apply(Command::SetParameter { name, node: None, value, expected_version: None, changed_by, now_ms });
+    harness.log.apply(Command::set_parameter(
+        ParameterChange { name, node: None, value, expected_version: None },
+        changed_by,
+        now_ms,
+    ));
 }
 
 #[actix_web::test]

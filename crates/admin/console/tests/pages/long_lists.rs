@@ -26,7 +26,7 @@ fn fill(log: &MemoryLog) {
     for number in 0..ROWS {
         add_account(log, &name(number));
         let account = AccountName::parse(&name(number)).unwrap();
-        log.apply(Command::PutRoute { account, steps: vec![Step::CHECKSUM], expected_version: None });
+        log.apply(Command::put_file_route(account, vec![Step::CHECKSUM]));
     }
     for number in 0..ROWS {
         // Half of the files have a route; the others create only a transfer.
@@ -34,7 +34,7 @@ fn fill(log: &MemoryLog) {
         if number == 0 {
             add_account(log, "plain");
         }
-        log.apply(Command::FileStored(FileStored {
+        log.apply(Command::from(FileStored {
             account: AccountName::parse(&account).unwrap(),
             path: FilePath::parse(&format!("in/{number}.csv")).unwrap(),
             blob: BlobId(u128::from(number) + 1),

@@ -1,6 +1,6 @@
 //! The retention of a folder, as used by a browser without scripts.
 
-use flotilla_model::{Command, FilePath, FileStored};
+use flotilla_model::{Command, FilePath, FileStored, StoreFile};
 
 use crate::forms::{Console, quoted, value};
 use crate::queue::add_account;
@@ -13,12 +13,8 @@ async fn a_rule_is_saved_only_after_its_deletions_are_confirmed() {
     let harness = upgraded().await;
     add_account(&harness.log, "ann");
     let store = |blob: u128, path: &str| {
-        let Command::FileStored(file) = stored("ann", blob) else { unreachable!() };
-        harness.log.apply(Command::FileStored(FileStored {
-            path: FilePath::parse(path).unwrap(),
-            now_ms: 1000,
-            ..file
-        }));
+        let Command::StoreFile(StoreFile { file, .. }) = stored("ann", blob) else { unreachable!() };
+        harness.log.apply(Command::from(FileStored { path: FilePath::parse(path).unwrap(), now_ms: 1000, ..file }));
     };
     store(1, "in/old/a");
     store(2, "out/b");

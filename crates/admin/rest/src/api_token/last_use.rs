@@ -42,6 +42,7 @@ mod tests {
                 name: name("ada"),
                 password: Some(flotilla_model::Password::Hash("x".to_owned())),
                 role: Some(role),
+                accounts: None,
                 must_change_password: false,
                 now_ms: 1,
             },

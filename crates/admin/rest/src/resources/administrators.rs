@@ -219,30 +219,20 @@ fn command(
     let must_change = row.is_some_and(|row| row.must_change_password) && password_hash.is_none();
     let must_change_password = change.must_change_password.unwrap_or(must_change);
     let (name, now_ms) = (name.clone(), now_ms());
-    if change.role.or(row.map(|row| row.role)) == Some(AdministratorRole::Delegate) {
-        let accounts = match &change.accounts {
-            Some(accounts) => accounts.iter().map(|account| account_of(account)).collect::<Result<_, _>>()?,
-            None => state.delegated_accounts(&name).into_iter().collect(),
-        };
-        return Ok(Command::PutDelegate {
-            name,
-            password: password_hash.map(Password::Hash),
-            must_change_password,
-            accounts,
-            now_ms,
-        });
-    }
-    if change.accounts.is_some() {
-        let error = ApiError::invalid("accounts", "only a delegate can be assigned accounts");
-        return Err(error.remedy("set the role to delegate, or omit the accounts"));
-    }
-    Ok(Command::PutAdministrator {
-        name,
-        must_change_password,
-        password: password_hash.map(Password::Hash),
-        role: change.role,
-        now_ms,
-    })
+    let is_delegate = change.role.or(row.map(|row| row.role)) == Some(AdministratorRole::Delegate);
+    let accounts = match &change.accounts {
+        Some(accounts) if is_delegate => {
+            Some(accounts.iter().map(|account| account_of(account)).collect::<Result<_, _>>()?)
+        }
+        Some(_) => {
+            let error = ApiError::invalid("accounts", "only a delegate can be assigned accounts");
+            return Err(error.remedy("set the role to delegate, or omit the accounts"));
+        }
+        None => is_delegate.then(|| state.delegated_accounts(&name).into_iter().collect()),
+    };
+    let role = if is_delegate { Some(AdministratorRole::Delegate) } else { change.role };
+    let password = password_hash.map(Password::Hash);
+    Ok(Command::PutAdministrator { name, password, role, accounts, must_change_password, now_ms })
 }
 
 fn account_of(text: &str) -> Result<AccountName, ApiError> {

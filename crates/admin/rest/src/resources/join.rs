@@ -57,10 +57,7 @@ async fn join(
     let member = admission(&request, &secret)?;
     let zone = request.zone.as_deref().map(zone_name).transpose()?;
     check_zone(&state, &member, zone.as_ref())?;
-    let command = match zone {
-        Some(zone) => Command::AdmitMemberInZone { member, zone },
-        None => Command::AdmitMember(member),
-    };
+    let command = Command::AdmitMember(AdmitMember { zone, ..member });
     let applied = admin.change(&Caller::joining(&secret.id(), remote), command).await.map_err(told)?;
     let Outcome::MemberAdmitted { node, again } = applied.outcome else {
         return Err(ApiError::internal("the admission had an unexpected outcome"));
@@ -158,6 +155,7 @@ fn admission(request: &JoinRequest, secret: &TokenSecret) -> Result<AdmitMember,
         admin_url: check_https_url(&request.admin_url).map_err(field("admin_url"))?,
         transfer_url: check_https_url(&request.transfer_url).map_err(field("transfer_url"))?,
         authority: read_authority(&request.authority_pem, now_ms)?,
+        zone: None,
         now_ms,
     })
 }

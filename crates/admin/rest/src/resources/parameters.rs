@@ -6,7 +6,7 @@ use flotilla_api::{
     ParametersChange, from_ms,
 };
 use flotilla_config::parameters::{self, CATALOGUE, Parameter, Scope};
-use flotilla_model::{Command, NodeId, ParameterChange, ParameterVersion, Rejection, State};
+use flotilla_model::{Command, NodeId, ParameterChange, ParameterChanges, ParameterVersion, Rejection, State};
 use flotilla_replicated_log::View;
 
 use super::configuration::manual;
@@ -72,14 +72,8 @@ pub async fn change(
     let change = read_change(BulkParameterChange { name, node, value, expected_version })?;
     check(&admin, std::slice::from_ref(&change)).await?;
     let ParameterChange { name, node, value, expected_version } = change;
-    let command = Command::SetParameter {
-        name,
-        node,
-        value,
-        expected_version,
-        changed_by: caller.name.clone(),
-        now_ms: now_ms(),
-    };
+    let command =
+        Command::set_parameter(ParameterChange { name, node, value, expected_version }, caller.name.clone(), now_ms());
     Ok(changed(&admin.change(&caller, command).await?))
 }
 
@@ -98,7 +92,11 @@ pub async fn change_many(
     let changes = request.changes.into_iter().enumerate().map(read).collect::<Result<Vec<_>, _>>()?;
     check(&admin, &changes).await?;
     let is_trial = request.dry_run;
-    let command = Command::SetParameters { changes, changed_by: caller.name.clone(), now_ms: now_ms() };
+    let command = Command::SetParameters {
+        changes: ParameterChanges::Import(changes),
+        changed_by: caller.name.clone(),
+        now_ms: now_ms(),
+    };
     // A cheap copy of the state gives the same errors as the log would.
     let View { index, state, .. } = admin.fresh_view().await?;
     let mut after = State::clone(&state);

@@ -3,7 +3,7 @@
 //! The state machine refuses most of these removals too, but only after an upgrade is finished, and it cannot search the queue.
 
 use flotilla_config::parameters::{self, Kind};
-use flotilla_model::{AccountName, Command, Rejection, State, Users};
+use flotilla_model::{AccountName, Command, ParameterChange, ParameterChanges, Rejection, State, Users};
 use flotilla_routes::Checker;
 use flotilla_settings::SettingError;
 
@@ -28,7 +28,10 @@ pub(super) fn check(state: &State, command: &Command) -> Result<(), ApiError> {
             let former = state.partner_groups.get(&put.name).map_or(&[][..], |row| &row.settings);
             Ok(first(checker.account(&put.settings, former))?)
         }
-        Command::SetParameter { name, value: Some(value), .. } => check_parameter(state, name, value),
+        Command::SetParameters {
+            changes: ParameterChanges::One(ParameterChange { name, value: Some(value), .. }),
+            ..
+        } => check_parameter(state, name, value),
         Command::RemoveAccount { name } if state.accounts.contains(name) => {
             let refusal = |by| Rejection::AccountNamed { name: name.clone(), by };
             unused(

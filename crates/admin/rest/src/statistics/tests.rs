@@ -1,6 +1,6 @@
 use flotilla_model::{
     AdmitMember, Authority, BlobId, Command, EventAction, FilePath, FileStored, KindName, KindPattern, MemberRole,
-    NewEvent, NodeId, Password, Payload, Protocol, PutAccount, PutCondition, Sha256, Step,
+    NewEvent, NodeId, ParameterChange, Password, Payload, Protocol, PutAccount, PutCondition, Sha256, Step,
 };
 
 use super::*;
@@ -14,7 +14,7 @@ fn name(text: &str) -> AccountName {
 }
 
 fn stored(account: &str, blob: u128, at_ms: u64) -> Command {
-    Command::FileStored(FileStored {
+    Command::from(FileStored {
         account: name(account),
         path: FilePath::parse(&format!("{blob}.txt")).unwrap(),
         blob: BlobId(blob),
@@ -61,11 +61,12 @@ fn state() -> State {
                 node: None,
                 added_ms: DAY_MS,
             },
+            zone: None,
             now_ms: DAY_MS,
         }),
         account("alice"),
         account("bob"),
-        Command::PutRoute { account: name("alice"), steps: vec![Step::CHECKSUM], expected_version: None },
+        Command::put_file_route(name("alice"), vec![Step::CHECKSUM]),
         Command::PutKindRoute {
             account: name("alice"),
             kind: KindPattern::parse("*").unwrap(),
@@ -134,14 +135,16 @@ fn event_outcomes_are_counted() {
 #[test]
 fn dropped_log_entries_are_reported_as_missing() {
     let mut state = state();
-    let limit = Command::SetParameter {
-        name: "TransferLog.maxRecords".to_owned(),
-        node: None,
-        value: Some("2".to_owned()),
-        expected_version: None,
-        changed_by: String::new(),
-        now_ms: DAY_MS,
-    };
+    let limit = Command::set_parameter(
+        ParameterChange {
+            name: "TransferLog.maxRecords".to_owned(),
+            node: None,
+            value: Some("2".to_owned()),
+            expected_version: None,
+        },
+        String::new(),
+        DAY_MS,
+    );
     state.apply(&limit).unwrap();
     for number in 1..=5 {
         state.apply(&stored("bob", number, DAY_MS + number as u64 * HOUR_MS)).unwrap();

@@ -7,7 +7,7 @@ use flotilla_api::{
     FourEyesChange,
 };
 use flotilla_client::{Client, ClientError, Login};
-use flotilla_model::{AdministratorRole, ApprovalStatus, ChangeKind, Command, NodeId};
+use flotilla_model::{AdministratorRole, ApprovalStatus, ChangeKind, Command, NodeId, ParameterChange};
 use flotilla_openpgp::PublicKey;
 use flotilla_rest::resources::pgp_keys;
 use serde_json::json;
@@ -112,8 +112,11 @@ async fn the_parameters_that_open_accounts_wait_as_a_change_of_accounts() {
     let state = harness.log.state();
     let opens_accounts = |name: &&str| {
         let (name, changed_by) = ((*name).to_owned(), String::new());
-        let set =
-            Command::SetParameter { name, node: None, value: None, expected_version: None, changed_by, now_ms: 0 };
+        let set = Command::set_parameter(
+            ParameterChange { name, node: None, value: None, expected_version: None },
+            changed_by,
+            0,
+        );
         state.kinds_of_change(&set, Some("root")).contains(&ChangeKind::Accounts)
     };
     assert_eq!(

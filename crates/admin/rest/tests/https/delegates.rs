@@ -126,11 +126,12 @@ async fn a_password_change_by_a_delegate_leaves_their_account_list_unchanged() {
     let password =
         AdministratorChange { password: Some("another password".to_owned()), ..AdministratorChange::default() };
     // An administrator removes the account concurrently, so the node's view is stale.
-    harness.log.overtake(Command::PutDelegate {
+    harness.log.overtake(Command::PutAdministrator {
         name: AccountName::parse("dora").unwrap(),
         password: None,
+        role: Some(AdministratorRole::Delegate),
+        accounts: Some(Vec::new()),
         must_change_password: false,
-        accounts: Vec::new(),
         now_ms: NOW_MS,
     });
     dora.put_administrator("dora", &password).await.unwrap();

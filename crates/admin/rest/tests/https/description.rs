@@ -175,11 +175,12 @@ async fn the_described_roles_match_the_enforced_ones() {
         owner: Some("root".to_owned()),
     };
     let client = harness.local();
-    harness.log.apply(flotilla_model::Command::PutDelegate {
+    harness.log.apply(flotilla_model::Command::PutAdministrator {
         name: flotilla_model::AccountName::parse("dora").unwrap(),
         password: Some(Password::Hash(String::new())),
+        role: Some(AdministratorRole::Delegate),
+        accounts: Some(Vec::new()),
         must_change_password: false,
-        accounts: Vec::new(),
         now_ms: NOW_MS,
     });
     let of_dora =

@@ -12,7 +12,7 @@ use crate::queue::add_account;
 
 /// Stores a file for `ann`.
 fn store(log: &MemoryLog, path: &str, blob: u128) -> TransferId {
-    let stored = log.apply(Command::FileStored(FileStored {
+    let stored = log.apply(Command::from(FileStored {
         account: AccountName::parse("ann").unwrap(),
         path: FilePath::parse(path).unwrap(),
         blob: BlobId(blob),
@@ -32,7 +32,7 @@ fn store(log: &MemoryLog, path: &str, blob: u128) -> TransferId {
 
 fn set_route(log: &MemoryLog, steps: Vec<Step>) {
     let account = AccountName::parse("ann").unwrap();
-    log.apply(Command::PutRoute { account, steps, expected_version: None });
+    log.apply(Command::put_file_route(account, steps));
 }
 
 fn on(transfer: TransferId) -> DryRunRequest {

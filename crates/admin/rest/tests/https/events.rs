@@ -18,11 +18,11 @@ fn add_account(log: &MemoryLog, name: &str, steps: Vec<Step>) {
         password: Some(Password::Hash("$argon2id$".to_owned())),
         ..PutAccount::new(account(name), NOW_MS)
     }));
-    log.apply(Command::PutRoute { account: account(name), steps, expected_version: None });
+    log.apply(Command::put_file_route(account(name), steps));
 }
 
 fn store(log: &MemoryLog, name: &str, number: u64) {
-    log.apply(Command::FileStored(FileStored {
+    log.apply(Command::from(FileStored {
         account: account(name),
         path: FilePath::parse(&format!("in/{number}.csv")).unwrap(),
         blob: BlobId(u128::from(number) + 1),

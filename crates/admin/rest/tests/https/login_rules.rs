@@ -4,7 +4,7 @@ use flotilla_api::{ApiTokenRequest, BASE_PATH, CurrentSession, Done, MERGE_PATCH
 use flotilla_client::{Client, ClientError, Login};
 use flotilla_clock::now_ms;
 use flotilla_model::parameter_names::*;
-use flotilla_model::{AccountName, Command, DirectoryPerson, Password, Release};
+use flotilla_model::{AccountName, Command, DirectoryPerson, ParameterChange, Password, Release};
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
 
@@ -31,14 +31,16 @@ async fn set(harness: &Harness, parameter: &str, value: &str) {
 /// Makes administrators' passwords valid for 90 days, as if that had been set some days ago.
 async fn expire_since(harness: &Harness, days: u64) {
     set(harness, ADMINISTRATOR_PASSWORD_AGE, "0").await;
-    harness.log.apply(Command::SetParameter {
-        name: ADMINISTRATOR_PASSWORD_AGE.to_owned(),
-        node: None,
-        value: Some((90 * DAY_MS / 1000).to_string()),
-        expected_version: None,
-        changed_by: "root".to_owned(),
-        now_ms: now_ms() - days * DAY_MS,
-    });
+    harness.log.apply(Command::set_parameter(
+        ParameterChange {
+            name: ADMINISTRATOR_PASSWORD_AGE.to_owned(),
+            node: None,
+            value: Some((90 * DAY_MS / 1000).to_string()),
+            expected_version: None,
+        },
+        "root".to_owned(),
+        now_ms() - days * DAY_MS,
+    ));
 }
 
 async fn body(response: Response) -> Value {
@@ -134,6 +136,7 @@ async fn the_factor_is_required_of_directory_users_but_not_with_single_sign_on()
             name: name.parse().unwrap(),
             password: Some(Password::Directory(person)),
             role: None,
+            accounts: None,
             must_change_password: false,
             now_ms: NOW_MS,
         });

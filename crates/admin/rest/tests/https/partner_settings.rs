@@ -121,6 +121,7 @@ async fn lists_show_the_source_and_the_effective_state() {
             name: name.clone(),
             password: password.clone(),
             role: None,
+            accounts: None,
             must_change_password: false,
             now_ms,
         });

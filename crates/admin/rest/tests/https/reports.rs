@@ -2,8 +2,8 @@
 
 use flotilla_api::{MonthlyReport, MonthlyReportQuery};
 use flotilla_model::{
-    AccountName, Command, FileStored, GroupName, Month, PutAccount, PutPartnerGroup, Release, StoredSetting,
-    parameter_names,
+    AccountName, Command, FileStored, GroupName, Month, ParameterChange, PutAccount, PutPartnerGroup, Release,
+    StoreFile, StoredSetting, parameter_names,
 };
 
 use crate::harness::{Harness, NOW_MS, code};
@@ -38,8 +38,8 @@ fn fill(harness: &Harness) {
         let settings = vec![StoredSetting::Groups(vec![banks.clone()])];
         let put = PutAccount { settings, ..PutAccount::new(AccountName::parse(account).unwrap(), NOW_MS) };
         harness.log.apply(Command::PutAccount(put));
-        let Command::FileStored(file) = stored(account, blob) else { unreachable!() };
-        harness.log.apply(Command::FileStored(FileStored { now_ms: Month::parse(SECOND).unwrap().start_ms(), ..file }));
+        let Command::StoreFile(StoreFile { file, .. }) = stored(account, blob) else { unreachable!() };
+        harness.log.apply(Command::from(FileStored { now_ms: Month::parse(SECOND).unwrap().start_ms(), ..file }));
     }
 }
 
@@ -94,14 +94,11 @@ async fn a_report_says_why_it_is_incomplete() {
     let set = |name: &str, value: String| {
         let (name, value, changed_by) = (name.to_owned(), Some(value), String::new());
         let now_ms = NOW_MS;
-        harness.log.apply(Command::SetParameter {
-            name,
-            node: None,
-            value,
-            expected_version: None,
+        harness.log.apply(Command::set_parameter(
+            ParameterChange { name, node: None, value, expected_version: None },
             changed_by,
             now_ms,
-        });
+        ));
     };
     set(parameter_names::MAX_REPORT_ROWS, "1".to_owned());
     harness.log.apply(Command::Tick { now_ms: NOW_MS });

@@ -14,7 +14,7 @@ fn on(path: &str) -> RouteTestRequest {
 async fn only_administrators_test_unsaved_steps_and_delegates_keep_to_their_accounts() {
     let (harness, dora) = scene().await;
     let account = AccountName::parse("ann").unwrap();
-    harness.log.apply(Command::PutRoute { account, steps: vec![Step::CHECKSUM], expected_version: None });
+    harness.log.apply(Command::put_file_route(account, vec![Step::CHECKSUM]));
     assert_eq!(dora.test_route("ann", &on("a.txt")).await.unwrap().kind, "file.received");
     let state = harness.log.state();
     let row = state.audit.last().unwrap().1;

@@ -26,6 +26,7 @@ fn with_files(paths: impl IntoIterator<Item = String>) -> State {
         admin_url: text(),
         transfer_url: text(),
         authority: Authority { fingerprint: text(), certificate_pem: text(), node: None, added_ms: 1 },
+        zone: None,
         now_ms: 1,
     };
     state.apply(&Command::AdmitMember(member)).unwrap();
@@ -46,7 +47,7 @@ fn with_files(paths: impl IntoIterator<Item = String>) -> State {
             started_ms: now_ms,
             now_ms,
         };
-        state.apply(&Command::FileStored(file)).unwrap();
+        state.apply(&Command::from(file)).unwrap();
     }
     state
 }

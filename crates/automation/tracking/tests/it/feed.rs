@@ -58,6 +58,7 @@ impl TestFeed {
                 admin_url: "https://node1:8444".into(),
                 transfer_url: "https://node1:8443".into(),
                 authority,
+                zone: None,
                 now_ms,
             }),
             Command::NodeStarted(NodeStarted {
@@ -89,7 +90,7 @@ impl TestFeed {
         for _ in 0..files {
             let (number, node, protocol) = (self.state.transfers.len() + 1, NodeId(1), Protocol::Sftp);
             let (path, blob) = (format!("{number}.csv"), BlobId(number as u128));
-            let stored = Command::FileStored(FileStored {
+            let stored = Command::from(FileStored {
                 account: account(),
                 path: FilePath::parse(&path).unwrap(),
                 blob,

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::time::SystemTime;
 
 use bytes::Bytes;
+use flotilla_model::ParameterChange;
 use openraft::storage::{RaftLogStorage, RaftLogStorageExt};
 use tempfile::TempDir;
 
@@ -39,7 +40,7 @@ fn command(index: u64) -> Command {
         return Command::CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 };
     }
     let (name, value, changed_by) = ("last".to_owned(), Some(marker(index)), "x".repeat(500));
-    Command::SetParameter { name, node: None, value, expected_version: None, changed_by, now_ms: 1 }
+    Command::set_parameter(ParameterChange { name, node: None, value, expected_version: None }, changed_by, 1)
 }
 
 #[derive(Default)]

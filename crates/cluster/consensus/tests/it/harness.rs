@@ -7,7 +7,7 @@ use std::time::Duration;
 use flotilla_consensus::disk::Disk;
 use flotilla_consensus::sim::{LinkFaults, SimDisk, SimNetwork, SimTransport};
 use flotilla_consensus::{Config, Consensus, PeerAddress, Role, Status, Transport};
-use flotilla_model::{Command, NodeId};
+use flotilla_model::{Command, NodeId, ParameterChange};
 use tokio::time::{Instant, sleep, timeout};
 
 pub(crate) const NODES: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
@@ -24,14 +24,11 @@ pub(crate) fn address(node: NodeId) -> PeerAddress {
 }
 
 pub(crate) fn set(name: &str, value: u64) -> Command {
-    Command::SetParameter {
-        name: name.to_owned(),
-        node: None,
-        value: Some(value.to_string()),
-        expected_version: None,
-        changed_by: "test".to_owned(),
-        now_ms: 1,
-    }
+    Command::set_parameter(
+        ParameterChange { name: name.to_owned(), node: None, value: Some(value.to_string()), expected_version: None },
+        "test".to_owned(),
+        1,
+    )
 }
 
 pub(crate) fn value(consensus: &Consensus, name: &str) -> Option<String> {

@@ -55,6 +55,7 @@ fn joining(node: NodeId) -> [Command; 3] {
             admin_url: admin_url.clone(),
             transfer_url: transfer_url.clone(),
             authority,
+            zone: None,
             now_ms,
         }),
         Command::NodeStarted(NodeStarted {

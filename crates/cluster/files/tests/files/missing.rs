@@ -21,13 +21,14 @@ fn cluster() -> State {
             admin_url: String::new(),
             transfer_url: String::new(),
             authority,
+            zone: None,
             now_ms: 1,
         }),
         Command::PutAccount(PutAccount {
             password: Some(Password::Hash("$argon2id$".to_owned())),
             ..PutAccount::new(alice(), 1)
         }),
-        Command::PutRoute { account: alice(), steps: vec![Step::CHECKSUM], expected_version: None },
+        Command::put_file_route(alice(), vec![Step::CHECKSUM]),
     ] {
         state.apply(&command).unwrap();
     }
@@ -35,7 +36,7 @@ fn cluster() -> State {
 }
 
 fn store(state: &mut State, blob: u128) {
-    let stored = Command::FileStored(FileStored {
+    let stored = Command::from(FileStored {
         account: alice(),
         path: FilePath::parse(&format!("in/{blob}")).unwrap(),
         blob: BlobId(blob),

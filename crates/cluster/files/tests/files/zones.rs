@@ -7,7 +7,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use flotilla_files::*;
 use flotilla_model::{
-    AdmitMember, Authority, Command, MemberRole, NodeStarted, Release, SessionId, State, ZoneName, parameter_names,
+    AdmitMember, Authority, Command, MemberRole, NodeStarted, ParameterChange, Release, SessionId, State, ZoneName,
+    parameter_names,
 };
 use futures::{StreamExt, stream};
 use parking_lot::Mutex;
@@ -96,6 +97,7 @@ impl Scene {
             admin_url: String::new(),
             transfer_url: String::new(),
             authority: Authority { fingerprint, certificate_pem: String::new(), node: None, added_ms: 1 },
+            zone: None,
             now_ms: 1,
         }));
         self.apply(&started(node));
@@ -109,7 +111,11 @@ impl Scene {
 
     pub(crate) fn set(&self, name: &str, value: &str) {
         let (name, value, changed_by) = (name.to_owned(), Some(value.to_owned()), String::new());
-        self.apply(&Command::SetParameter { name, node: None, value, expected_version: None, changed_by, now_ms: 1 });
+        self.apply(&Command::set_parameter(
+            ParameterChange { name, node: None, value, expected_version: None },
+            changed_by,
+            1,
+        ));
     }
 
     fn declare_lost(&self, nodes: &[u64]) {

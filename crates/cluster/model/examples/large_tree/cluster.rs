@@ -49,6 +49,7 @@ impl Cluster {
             transfer_url: transfer_url.clone(),
             authority: Authority { fingerprint: name.clone(), certificate_pem: String::new(), node: None, added_ms: 1 },
             name,
+            zone: None,
             now_ms,
         }))?;
         let (node, session, version) = (NodeId(node.into()), SessionId(1), env!("CARGO_PKG_VERSION").to_owned());

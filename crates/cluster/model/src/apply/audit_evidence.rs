@@ -134,7 +134,6 @@ impl State {
     /// The log's limits that a user's command would lower. Refuses the command if the record has no room for them.
     pub(super) fn lowered_audit_limits(&self, command: &Command) -> Result<Vec<Lowered>, Rejection> {
         let changes: Vec<_> = match command {
-            Command::SetParameter { name, node, value, .. } => vec![(name, node, value)],
             Command::SetParameters { changes, .. } => {
                 changes.iter().map(|it| (&it.name, &it.node, &it.value)).collect()
             }

@@ -2,7 +2,10 @@
 
 use crate::acme::AcmeChange;
 use crate::change::{in_ranges, of_node};
-use crate::command::{AdmitMember, Command, CreateApiToken, EventAction, OpenLoginSession, PutPartnerGroup};
+use crate::command::{
+    AdmitMember, Command, CreateApiToken, EventAction, OpenLoginSession, ParameterChange, ParameterChanges,
+    PutPartnerGroup,
+};
 use crate::shared_route::SharedRouteChange;
 
 use super::audit::{AuditAction, audit_action};
@@ -29,15 +32,19 @@ pub(super) fn action_of(command: &Command) -> Option<AuditAction> {
             audit_action("encryption.retire", format!("data key {number}"))
         }
         C::CreateJoinToken { .. } => audit_action("join-token.create", ""),
-        C::AdmitMember(AdmitMember { name, .. }) => audit_action("member.admit", name),
-        C::AdmitMemberInZone { member, zone } => {
-            audit_action("member.admit", format!("{} in zone {zone}", member.name))
+        C::AdmitMember(AdmitMember { name, zone: None, .. }) => audit_action("member.admit", name),
+        C::AdmitMember(AdmitMember { name, zone: Some(zone), .. }) => {
+            audit_action("member.admit", format!("{name} in zone {zone}"))
         }
         C::SetMemberZone { node, .. } => audit_action("member.set-zone", format!("node {node}")),
         C::RemoveMember { node, .. } => audit_action("member.remove", format!("node {node}")),
         C::MoveMember { node, .. } => audit_action("member.move", format!("node {node}")),
-        C::SetParameter { name, node, .. } => audit_action("parameter.set", of_node(name, *node)),
-        C::SetParameters { changes, .. } => audit_action("parameter.import", format!("{} parameters", changes.len())),
+        C::SetParameters { changes: ParameterChanges::One(ParameterChange { name, node, .. }), .. } => {
+            audit_action("parameter.set", of_node(name, *node))
+        }
+        C::SetParameters { changes: ParameterChanges::Import(changes), .. } => {
+            audit_action("parameter.import", format!("{} parameters", changes.len()))
+        }
         C::PutAccount(put) if put.password.is_some() => audit_action("account.put-with-password", &put.name),
         C::PutAccount(put) => audit_action("account.put", &put.name),
         C::PutPartnerGroup(PutPartnerGroup { name, .. }) => audit_action("group.put", name),
@@ -45,9 +52,7 @@ pub(super) fn action_of(command: &Command) -> Option<AuditAction> {
         C::PutIntegration { name, .. } => audit_action("integration.put", name),
         C::RemoveIntegration { name, .. } => audit_action("integration.remove", name),
         C::RemoveAccount { name } => audit_action("account.remove", name.as_str()),
-        C::PutAdministrator { name, .. } | C::PutDelegate { name, .. } => {
-            audit_action("administrator.put", name.as_str())
-        }
+        C::PutAdministrator { name, .. } => audit_action("administrator.put", name.as_str()),
         C::AddAdministratorCertificate(add) => audit_action("administrator-certificate.add", &add.administrator),
         C::RemoveAdministratorCertificate { administrator, .. } => {
             audit_action("administrator-certificate.remove", administrator)
@@ -57,7 +62,6 @@ pub(super) fn action_of(command: &Command) -> Option<AuditAction> {
         C::SetAdministratorEnabled { name, .. } => audit_action("administrator.disable", name),
         C::RemoveFile { account, path, .. } => audit_action("file.delete", format!("{path} of {account}")),
         C::ResubmitTransfer { transfer, .. } => audit_action("transfer.resubmit", format!("transfer {transfer}")),
-        C::PutRoute { account, .. } => audit_action("route.put", account.as_str()),
         C::PutKindRoute { account, kind, .. } => audit_action("route.put", format!("{} of {account}", kind.as_str())),
         C::ChangeSharedRoutes { change: SharedRouteChange::Put { kind, .. }, .. } => {
             audit_action("shared-route.put", kind)

@@ -4,7 +4,7 @@
 
 use crate::audit::{AuditId, AuditRecord};
 use crate::audit_chain::Link;
-use crate::command::Command;
+use crate::command::{Command, ParameterChange, ParameterChanges};
 use crate::formats::Feature;
 use crate::outcome::Rejection;
 use crate::parameter_names::MAX_AUDIT_RECORDS;
@@ -57,8 +57,7 @@ impl State {
 
     /// Predicts that refusal from the number of commands, for a dry run. A batch that sets the limit itself is not judged.
     pub fn check_audit_holds(&self, commands: &[Command]) -> Result<(), Rejection> {
-        let sets_limit =
-            |command: &Command| matches!(command, Command::SetParameter { name, .. } if name == MAX_AUDIT_RECORDS);
+        let sets_limit = |command: &Command| matches!(command, Command::SetParameters { changes: ParameterChanges::One(ParameterChange { name, .. }), .. } if name == MAX_AUDIT_RECORDS);
         let rows = commands.iter().filter(|command| command.is_of_configuration()).count() as u64;
         let fits = rows < self.audit_rows_max() || commands.iter().any(sets_limit) || !self.describes_changes();
         if fits { Ok(()) } else { Err(self.too_many_audit_rows()) }

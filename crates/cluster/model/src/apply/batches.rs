@@ -78,8 +78,7 @@ impl Command {
     pub(crate) fn is_of_configuration(&self) -> bool {
         matches!(
             self,
-            Self::SetParameter { .. }
-                | Self::SetParameters { .. }
+            Self::SetParameters { .. }
                 | Self::PutIntegration { .. }
                 | Self::RemoveIntegration { .. }
                 | Self::PutPartnerGroup(_)

@@ -1,22 +1,55 @@
 //! Small file contents travel inside the command that stores them, and stay in the state until their holders have written them to disk.
 
-use crate::command::EncodedCommand;
+use crate::as2_outbox::As2Change;
+use crate::command::{ChangeRun, Command, EncodedCommand};
+use crate::data_key::Ciphertext;
 use crate::ids::{BlobId, NodeId};
 use crate::outcome::{Outcome, Rejection};
 use crate::payload::Payload;
+use crate::route_run::RunChange;
 use crate::state::State;
 
+/// The id of the contents that a command introduces, if they may be encrypted.
+fn encrypted_contents(command: &Command) -> Option<BlobId> {
+    match command {
+        Command::ChangeRun(ChangeRun { change: RunChange::HoldResult { result, .. }, .. }) => Some(result.file.blob),
+        Command::ChangeRun(ChangeRun { change: RunChange::As2 { change, .. }, .. }) => match &**change {
+            As2Change::Sealed { envelope, .. } => Some(envelope.blob),
+            _ => None,
+        },
+        _ => Some(command.named_contents()?.0),
+    }
+}
+
 impl State {
-    pub(super) fn with_contents(&mut self, contents: &Payload, command: &EncodedCommand) -> Result<Outcome, Rejection> {
+    pub(super) fn with_contents(
+        &mut self,
+        ciphertext: Option<Ciphertext>,
+        carried: Option<&Payload>,
+        command: &EncodedCommand,
+    ) -> Result<Outcome, Rejection> {
         let command = command.decode().ok_or(Rejection::NestedCommand)?;
-        let (blob, length) = command.named_contents().ok_or(Rejection::NestedCommand)?;
-        if length != contents.len() as u64 {
+        let stored = match ciphertext {
+            Some(ciphertext) => encrypted_contents(&command).map(|blob| (blob, ciphertext.length)),
+            None => command.named_contents(),
+        };
+        let (blob, length) = stored.ok_or(Rejection::NestedCommand)?;
+        if carried.is_some_and(|bytes| bytes.len() as u64 != length) {
             return Err(Rejection::NestedCommand);
         }
-        let is_new = !self.blobs.has_contents(blob);
+        if self.blobs.has_contents(blob) {
+            return self.dispatch(&command);
+        }
+        // A repeated command gets its first answer, even if the file and its key are gone by now.
+        if let Some(ciphertext) = ciphertext.filter(|_| !self.was_committed(blob)) {
+            self.data_key(ciphertext.key)?;
+        }
         let outcome = self.dispatch(&command)?;
-        if is_new {
-            self.blobs.carry(blob, contents.clone());
+        if let Some(ciphertext) = ciphertext {
+            self.blobs.note_encrypted(blob, ciphertext);
+        }
+        if let Some(bytes) = carried {
+            self.blobs.carry(blob, bytes.clone());
         }
         Ok(outcome)
     }

@@ -1,59 +1,15 @@
 //! Data keys, encrypted contents, and the conversion of stored contents to the current key.
 
-use crate::command::{ChangeRun, Command, EncodedCommand};
-use crate::data_key::{
-    CONVERSIONS_MAX, Ciphertext, Conversion, DATA_KEYS_MAX, DataKeyRow, EncryptionChange, Retirement,
-};
+use crate::data_key::{CONVERSIONS_MAX, Conversion, DATA_KEYS_MAX, DataKeyRow, EncryptionChange, Retirement};
 use crate::erasure::ErasureChange;
-use crate::ids::BlobId;
 use crate::outcome::{Outcome, Rejection};
-use crate::payload::Payload;
-use crate::route_run::RunChange;
 use crate::sealed::Sealed;
 use crate::state::State;
 
 /// Older conversions are refused, because the sweep may have removed their blobs.
 const CONVERSION_AGE_MAX_MS: u64 = 300_000;
 
-/// The id of the contents that a command introduces, if it may be wrapped in [`Command::WithEncryptedContents`].
-fn new_contents(command: &Command) -> Option<BlobId> {
-    match command {
-        Command::ChangeRun(ChangeRun { change: RunChange::HoldResult { result, .. }, .. }) => Some(result.file.blob),
-        Command::ChangeRun(ChangeRun { change: RunChange::As2 { change, .. }, .. }) => match &**change {
-            crate::As2Change::Sealed { envelope, .. } => Some(envelope.blob),
-            _ => None,
-        },
-        _ => Some(command.named_contents()?.0),
-    }
-}
-
 impl State {
-    pub(super) fn with_encrypted_contents(
-        &mut self,
-        ciphertext: Ciphertext,
-        carried: Option<&Payload>,
-        command: &EncodedCommand,
-    ) -> Result<Outcome, Rejection> {
-        let command = command.decode().ok_or(Rejection::NestedCommand)?;
-        let blob = new_contents(&command).ok_or(Rejection::NestedCommand)?;
-        if carried.is_some_and(|bytes| bytes.len() as u64 != ciphertext.length) {
-            return Err(Rejection::NestedCommand);
-        }
-        if self.blobs.has_contents(blob) {
-            return self.dispatch(&command);
-        }
-        // A repeated command gets its first answer, even if the file and its key are gone by now.
-        if !self.was_committed(blob) {
-            self.data_key(ciphertext.key)?;
-        }
-        let outcome = self.dispatch(&command)?;
-        self.blobs.note_encrypted(blob, ciphertext);
-        if let Some(bytes) = carried {
-            self.blobs.carry(blob, bytes.clone());
-        }
-        Ok(outcome)
-    }
-
     pub(super) fn data_key(&self, number: u32) -> Result<&DataKeyRow, Rejection> {
         self.data_keys.get(&number).ok_or(Rejection::NoSuchDataKey { number })
     }

@@ -2,7 +2,7 @@
 
 use crate::arrival::WayIn;
 use crate::command::EncodedCommand;
-use crate::command::{Command, FileStored};
+use crate::command::FileStored;
 use crate::event::{EventRecord, EventState};
 use crate::ids::{BlobId, EventId, Sha256};
 use crate::outcome::Rejection;
@@ -25,7 +25,7 @@ impl State {
         modified_ms: Option<u64>,
         file: &EncodedCommand,
     ) -> Result<(), Rejection> {
-        let Some(Command::FileStored(mut command)) = file.decode() else { return Err(Rejection::NestedCommand) };
+        let Some(mut command) = file.decode_file() else { return Err(Rejection::NestedCommand) };
         let FileStored { account, path, blob, .. } = &mut command;
         // The file is only certain to be new if the attempt that saw it started after the deletion.
         let is_sent_again = |row: &FetchedFile| {

@@ -54,20 +54,6 @@ impl FileTarget {
 }
 
 impl State {
-    pub(super) fn file_stored(
-        &mut self,
-        command: &FileStored,
-        client_modified_ms: Option<u64>,
-    ) -> Result<Outcome, Rejection> {
-        if let Some(transfer) = self.transfer_of_blob.get(&command.blob) {
-            let event = self.transfers.get(transfer).and_then(|row| row.event);
-            return Ok(Outcome::FileStored { transfer: *transfer, event, replaced: false });
-        }
-        self.check_time(client_modified_ms)?;
-        let target = self.check_file(command, (WayIn::Upload, &command.path), 0, false)?;
-        Ok(self.record_file(command, target.modified_at(client_modified_ms)))
-    }
-
     pub(super) fn store_file(&mut self, command: &StoreFile) -> Result<Outcome, Rejection> {
         let StoreFile { account_created_ms, client_modified_ms, file } = command;
         let account = &file.account;
@@ -75,7 +61,13 @@ impl State {
         if account_created_ms.is_some_and(is_another) {
             return Err(Rejection::NoSuchAccount { name: account.clone() });
         }
-        self.file_stored(file, *client_modified_ms)
+        if let Some(transfer) = self.transfer_of_blob.get(&file.blob) {
+            let event = self.transfers.get(transfer).and_then(|row| row.event);
+            return Ok(Outcome::FileStored { transfer: *transfer, event, replaced: false });
+        }
+        self.check_time(*client_modified_ms)?;
+        let target = self.check_file(file, (WayIn::Upload, &file.path), 0, false)?;
+        Ok(self.record_file(file, target.modified_at(*client_modified_ms)))
     }
 
     /// Checks that the file in a `FileStored`, which was sent under the name `sent_as`, can be recorded, given that recording it frees

@@ -51,8 +51,7 @@ impl State {
                 let (label, networks) = (old.label == new.label, old.networks == new.networks);
                 Some(Untouched::OfKey { label, expiry: old.expires_ms == new.expires_ms, networks })
             }
-            Command::PutAdministrator { name, password: None, must_change_password, .. }
-            | Command::PutDelegate { name, password: None, must_change_password, .. } => {
+            Command::PutAdministrator { name, password: None, must_change_password, .. } => {
                 let is_same = self.administrators.get(name)?.must_change_password == *must_change_password;
                 is_same.then_some(Untouched::MustChangePassword)
             }
@@ -101,13 +100,11 @@ impl State {
             C::RemoveAdministrator { name } | C::SetAdministratorEnabled { name, is_enabled: false, .. } => {
                 hash_of(&of_administrator(name))
             }
-            C::PutAdministrator { name, .. }
-            | C::PutDelegate { name, .. }
-            | C::SetAdministratorEnabled { name, .. } => {
+            C::PutAdministrator { name, .. } | C::SetAdministratorEnabled { name, .. } => {
                 let row = self.administrators.get(name);
                 hash_of(&row.map(|row| (row.created_ms, row.role, row.enabled, self.delegations.get(name))))
             }
-            C::ChangeSshAccess { account, .. } | C::PutRoute { account, .. } | C::PutKindRoute { account, .. } => {
+            C::ChangeSshAccess { account, .. } | C::PutKindRoute { account, .. } => {
                 return Facts::Partial(of_account(account));
             }
             C::AddAdministratorCertificate(add) => return Facts::Partial(of_administrator(&add.administrator)),
@@ -203,11 +200,9 @@ impl State {
                     ..new.clone()
                 };
             }
-            (
-                C::PutAdministrator { name, must_change_password, .. }
-                | C::PutDelegate { name, must_change_password, .. },
-                Some(Untouched::MustChangePassword),
-            ) => *must_change_password = self.administrators.get(name).is_some_and(|row| row.must_change_password),
+            (C::PutAdministrator { name, must_change_password, .. }, Some(Untouched::MustChangePassword)) => {
+                *must_change_password = self.administrators.get(name).is_some_and(|row| row.must_change_password)
+            }
             _ => {}
         }
         Some(command)

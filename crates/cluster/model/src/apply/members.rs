@@ -55,7 +55,7 @@ impl State {
     }
 
     pub(super) fn admit_member(&mut self, command: &AdmitMember) -> Result<Outcome, Rejection> {
-        let AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, now_ms } = command;
+        let AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, zone, now_ms } = command;
         // Only the first member joins without a token: `init` proposes it as the cluster's second command.
         if token.is_none() && !self.members.is_empty() {
             return Err(Rejection::TokenUnknown);
@@ -107,16 +107,8 @@ impl State {
         if let Some(secret_hash) = token {
             self.join_tokens.update(secret_hash, |row| row.used_by = Some(node));
         }
+        self.set_member_zone(node, zone.as_ref(), *now_ms)?;
         Ok(Outcome::MemberAdmitted { node, again: false })
-    }
-
-    /// A repeated join keeps the member's zone, because a used token gives no right to change it.
-    pub(super) fn admit_member_in_zone(&mut self, member: &AdmitMember, zone: &ZoneName) -> Result<Outcome, Rejection> {
-        let outcome = self.admit_member(member)?;
-        if let Outcome::MemberAdmitted { node, again: false } = outcome {
-            self.set_member_zone(node, Some(zone), member.now_ms)?;
-        }
-        Ok(outcome)
     }
 
     pub(super) fn set_member_zone(

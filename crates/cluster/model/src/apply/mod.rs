@@ -104,9 +104,8 @@ mod undelivered;
 mod work;
 mod work_areas;
 
-use crate::command::{Command, ParameterChange};
+use crate::command::Command;
 use crate::member::MemberRole;
-use crate::names::KindPattern;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 
@@ -152,7 +151,6 @@ impl State {
             C::ChangeSshAccess { .. }
                 | C::ChangeSshHostKeys { .. }
                 | C::WithContents { .. }
-                | C::WithEncryptedContents { .. }
                 | C::ChangeEncryption { .. }
                 | C::ContentsWritten { .. }
                 | C::StageAccounts { .. }
@@ -173,12 +171,11 @@ impl State {
                 | C::DropReplica { .. }
                 | C::MemberFilled { .. }
                 | C::SetMemberZone { .. }
-                | C::AdmitMemberInZone { .. }
                 | C::ChangeReserve { .. }
                 | C::StageLateContents(_)
                 | C::RestoreLateFiles { .. }
         ) || matches!(command, C::PutAccount(put) if !put.settings.is_empty())
-            || matches!(command, C::AdmitMember(member) if member.role == MemberRole::Reserve)
+            || matches!(command, C::AdmitMember(member) if member.role == MemberRole::Reserve || member.zone.is_some())
             || command.needs_transfer_notes()
             || command.needs_as2();
         if command.needs_folders() || command.needs_automation() || command.needs_attempts() || makes_new_rows {
@@ -192,18 +189,12 @@ impl State {
                 self.create_join_token(*secret_hash, *expires_ms, created_by, *now_ms)
             }
             C::AdmitMember(command) => self.admit_member(command),
-            C::AdmitMemberInZone { member, zone } => self.admit_member_in_zone(member, zone),
             C::SetMemberZone { node, zone, now_ms } => self.set_member_zone(*node, zone.as_ref(), *now_ms),
             C::RemoveMember { node, now_ms } => self.remove_member(*node, *now_ms),
             C::MoveMember { node, position } => self.move_member(*node, *position),
             C::NodeStarted(command) => self.node_started(command),
             C::NodeLost { node, session, now_ms, .. } => self.node_lost(*node, *session, *now_ms),
             C::TrustAuthority { authority } => self.trust_authority(authority),
-            C::SetParameter { name, node, value, expected_version, changed_by, now_ms } => {
-                let (name, node, value) = (name.clone(), *node, value.clone());
-                let change = ParameterChange { name, node, value, expected_version: *expected_version };
-                self.set_parameters(&[change], changed_by, *now_ms)
-            }
             C::PutAccount(command) => self.put_account(command),
             C::StageAccounts { import, part, accounts, now_ms } => self.stage_part(*import, *part, accounts, *now_ms),
             C::StageBatch { batch, part, commands, now_ms } => self.stage_part(*batch, *part, commands, *now_ms),
@@ -218,15 +209,14 @@ impl State {
             C::DirectoryAnswered { name, was_right, now_ms } => self.directory_answered(name, *was_right, *now_ms),
             C::RequestSiteSlots { name, version, request } => self.request_site_slots(name, *version, request),
             C::NoteSite { name, version, node, news, now_ms } => self.note_site(name, *version, *node, news, *now_ms),
-            C::PutAdministrator { name, password, role, must_change_password, now_ms } => {
+            C::PutAdministrator { name, password, accounts: Some(accounts), must_change_password, now_ms, .. } => {
+                self.put_delegate(name, password.as_ref(), *must_change_password, accounts, *now_ms)
+            }
+            C::PutAdministrator { name, password, role, accounts: None, must_change_password, now_ms } => {
                 self.put_administrator(name, password.as_ref(), *role, *must_change_password, *now_ms)
             }
             C::RemoveAdministrator { name } => self.remove_administrator(name),
-            C::PutRoute { account, steps, expected_version } => {
-                self.put_kind_route((account, &KindPattern::of_files()), steps, None, None, *expected_version)
-            }
             C::ChangeSharedRoutes { change, now_ms } => self.change_shared_routes(change, *now_ms),
-            C::FileStored(command) => self.file_stored(command, None),
             C::RemoveFile { account, path, expected } => self.remove_file(account, path, *expected),
             C::MoveFile { account, from, to, overwrite, now_ms } => {
                 self.move_file(account, from, to, *overwrite, *now_ms)
@@ -300,9 +290,6 @@ impl State {
             C::RemoveAdministratorCertificate { administrator, fingerprint } => {
                 self.remove_administrator_certificate(administrator, fingerprint)
             }
-            C::PutDelegate { name, password, must_change_password, accounts, now_ms } => {
-                self.put_delegate(name, password.as_ref(), *must_change_password, accounts, *now_ms)
-            }
             C::OpenUpload(command) => self.open_upload(command),
             C::AppendToUpload(command) => self.append_to_upload(command),
             C::FinishUpload { account, id, file } => self.finish_upload(account, *id, file),
@@ -331,9 +318,8 @@ impl State {
             C::RecordActivity { rows, now_ms } => self.record_activity(rows, *now_ms),
             C::ChangeSshAccess { account, change, now_ms } => self.change_ssh_access(account, change, *now_ms),
             C::ChangeSshHostKeys { change, now_ms } => self.change_ssh_host_keys(change, *now_ms),
-            C::WithContents { contents, command } => self.with_contents(contents, command),
-            C::WithEncryptedContents { ciphertext, carried, command } => {
-                self.with_encrypted_contents(*ciphertext, carried.as_ref(), command)
+            C::WithContents { ciphertext, carried, command } => {
+                self.with_contents(*ciphertext, carried.as_ref(), command)
             }
             C::ChangeEncryption { change, now_ms } => self.change_encryption(change, *now_ms),
             C::ContentsWritten { node, contents } => self.contents_written(*node, contents),
@@ -358,12 +344,6 @@ impl State {
             C::RestoreLateFiles { cluster, node, changes, now_ms } => {
                 self.restore_late_files((*cluster, *node), &changes.0, *now_ms)
             }
-            C::RetryEvent(withdrawn)
-            | C::DiscardEvent(withdrawn)
-            | C::ResolveEvent(withdrawn)
-            | C::Audited(withdrawn)
-            | C::FileStoredFor(withdrawn)
-            | C::PutAccountWith(withdrawn) => match *withdrawn {},
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::arrival::WayIn;
 use crate::command::EncodedCommand;
-use crate::command::{AppendToUpload, Command, FileStored, JoinUploads, OpenUpload, PutCondition};
+use crate::command::{AppendToUpload, FileStored, JoinUploads, OpenUpload, PutCondition};
 use crate::file::BlobRecord;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
@@ -123,7 +123,7 @@ impl State {
         id: UploadId,
         file: &EncodedCommand,
     ) -> Result<Outcome, Rejection> {
-        let Some(Command::FileStored(mut command)) = file.decode() else { return Err(Rejection::NestedCommand) };
+        let Some(mut command) = file.decode_file() else { return Err(Rejection::NestedCommand) };
         let FileStored { account: owner, path, blob, length, .. } = &command;
         let row = self.upload(account, id).ok_or(Rejection::NoSuchUpload { id })?;
         if let Some(transfer) = row.transfer {

@@ -180,6 +180,7 @@ impl State {
             admin_url: home.admin_url.clone(),
             transfer_url: home.transfer_url.clone(),
             authority: home.authority.clone(),
+            zone: None,
             now_ms: home.now_ms,
         }))?;
         let Outcome::MemberAdmitted { node, .. } = admitted else { return Err(Rejection::NestedCommand) };

@@ -10,6 +10,7 @@ use crate::event::{EventRecord, EventState, FileSubject};
 use crate::file::{BlobRecord, FileRecord};
 use crate::folder::Extent;
 use crate::ids::{BlobId, EventId, NodeId};
+use crate::legacy::LegacyRunChange;
 use crate::limits::Limits;
 use crate::names::{AccountName, FilePath};
 use crate::outcome::{Outcome, Rejection};
@@ -99,7 +100,6 @@ impl State {
             RunChange::As2 { id, change } => return self.change_as2_dispatch(event, step, *id, change),
             RunChange::BeginUploads { generation } => self.begin_uploads(event.id, step, *generation)?,
             RunChange::NoteFault { fault } => self.set_file_fault(event.id, Some(*fault)),
-            RunChange::NotDelivered => progress.is_in_doubt = false,
             RunChange::Progress { done, is_in_doubt }
                 if (*done, *is_in_doubt) > (progress.done, progress.is_in_doubt) =>
             {
@@ -124,11 +124,14 @@ impl State {
                 }
             }
             RunChange::SeenAtSite { source, files, fate } => self.seen_at_site(*source, files, *fate),
-            RunChange::Downloading { path } => self.note_downloads(event.id, path.iter().map(|path| (path, None))),
-            RunChange::DownloadingSeveral { files } => {
+            RunChange::Downloading { files } => {
                 self.note_downloads(event.id, files.iter().map(|(path, blob)| (path, *blob)));
             }
             RunChange::NameAtSite { site, first, paths } => self.name_at_site(event, step, (site, *first, paths))?,
+            RunChange::Legacy(LegacyRunChange::NotDelivered) => progress.is_in_doubt = false,
+            RunChange::Legacy(LegacyRunChange::DownloadingOne { path }) => {
+                self.note_downloads(event.id, path.iter().map(|path| (path, None)));
+            }
         }
         self.set_progress(event.id, progress);
         Ok(())

@@ -35,7 +35,6 @@ impl State {
     /// `None` if the command changes no route, or the cluster keeps no versions yet.
     pub(super) fn changed_route(&self, command: &Command) -> Option<ChangedRoute> {
         let (account, kind) = match command {
-            Command::PutRoute { account, .. } => (Some(account.clone()), KindPattern::of_files()),
             Command::PutKindRoute { account, kind, .. } => (Some(account.clone()), kind.clone()),
             Command::ChangeSharedRoutes {
                 change: SharedRouteChange::Put { kind, .. } | SharedRouteChange::Remove { kind, .. },

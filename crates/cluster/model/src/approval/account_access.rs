@@ -46,7 +46,6 @@ impl State {
     /// Whether a change of something other than an account can let somebody into one.
     pub(super) fn opens_accounts(&self, command: &Command) -> bool {
         match command {
-            Command::SetParameter { name, .. } => affects_logins(name),
             Command::SetParameters { changes, .. } => changes.iter().any(|change| affects_logins(&change.name)),
             // An Edge states the partner's address, on which the networks of accounts and keys depend.
             Command::PutIntegration { name, integration, .. } if integration.kind == Integration::EDGE => self

@@ -144,7 +144,6 @@ impl State {
         use Command as C;
         let (owner, credential) = match command {
             C::PutAdministrator { name, password: Some(Password::Hash(_)), .. }
-            | C::PutDelegate { name, password: Some(Password::Hash(_)), .. }
                 if name_of(by) != Some(name.as_str()) =>
             {
                 (name, None)

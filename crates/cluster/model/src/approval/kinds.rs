@@ -167,7 +167,6 @@ impl State {
                     .collect();
             }
             C::RemoveIntegration { name, .. } => of_stored(name),
-            C::SetParameter { name, .. } => Some(K::of_parameter(name)),
             C::RecordOperation { operation, .. } => K::of_operation(operation),
             C::ChangeApprovals(ApprovalChange::SetPolicy(new)) => {
                 let is_as_strict =
@@ -177,11 +176,11 @@ impl State {
             C::ChangeApprovals(_) => None,
 
             // Everybody may change their own password and set up their own second factor.
-            C::PutAdministrator { name, role, .. } => {
+            C::PutAdministrator { name, role, accounts: None, .. } => {
                 let keeps_role = role_of(name).is_some_and(|old| role.is_none_or(|new| new == old));
                 (!(is_own(name) && keeps_role)).then_some(K::Access)
             }
-            C::PutDelegate { name, accounts, .. } => {
+            C::PutAdministrator { name, accounts: Some(accounts), .. } => {
                 let has = |account| self.delegations.get(name).is_some_and(|row| row.accounts.contains(account));
                 let gains_nothing = role_of(name) == Some(AdministratorRole::Delegate) && accounts.iter().all(has);
                 (!(is_own(name) && gains_nothing)).then_some(K::Access)
@@ -196,7 +195,6 @@ impl State {
             | C::RemoveSecondFactor { .. }
             | C::CreateJoinToken { .. }
             | C::AdmitMember(_)
-            | C::AdmitMemberInZone { .. }
             | C::RotateSecret { .. } => Some(K::Access),
 
             C::ChangeSshAccess { change: SshAccessChange::SpendCode { .. }, .. } => None,
@@ -206,8 +204,7 @@ impl State {
             | C::PutPartnerGroup(_)
             | C::RemovePartnerGroup { .. }
             | C::ChangeSshAccess { .. } => Some(K::Accounts),
-            C::PutRoute { .. }
-            | C::PutKindRoute { .. }
+            C::PutKindRoute { .. }
             | C::ChangeSharedRoutes { .. }
             | C::PutExpectation { .. }
             | C::RemoveExpectation { .. }
@@ -254,7 +251,6 @@ impl State {
             | C::CreateCluster { .. }
             | C::NodeStarted(_)
             | C::NodeLost { .. }
-            | C::FileStored(_)
             | C::MoveFile { .. }
             | C::ReplicaAdded { .. }
             | C::ReplicaLost { .. }
@@ -265,11 +261,7 @@ impl State {
             | C::PublishFile(_)
             | C::RenewLeases { .. }
             | C::Complete { .. }
-            | C::RetryEvent(_)
-            | C::DiscardEvent(_)
-            | C::ResolveEvent(_)
             | C::PublishEvents { .. }
-            | C::Audited(_)
             | C::ReportCertificates { .. }
             | C::SecretAdopted { .. }
             | C::Attributed { .. }
@@ -281,7 +273,6 @@ impl State {
             | C::AppendToUpload(_)
             | C::FinishUpload { .. }
             | C::OpenPartnerSession(_)
-            | C::FileStoredFor(_)
             | C::StoreFile(_)
             | C::StoreAs2Message(_)
             | C::QueueAs2Receipt { .. }
@@ -298,7 +289,6 @@ impl State {
             | C::JoinUploads(_)
             | C::WithContents { .. }
             | C::ContentsWritten { .. }
-            | C::PutAccountWith(_)
             | C::SealIntegration { .. }
             | C::DirectoryAnswered { .. }
             | C::ChangeRun(_)
@@ -309,8 +299,7 @@ impl State {
             | C::RequestSiteSlots { .. }
             | C::AdvanceDeadlines { .. }
             | C::StageBatch { .. }
-            | C::StageLateContents(_)
-            | C::WithEncryptedContents { .. } => Some(K::Access),
+            | C::StageLateContents(_) => Some(K::Access),
         };
         kind.into_iter().collect()
     }

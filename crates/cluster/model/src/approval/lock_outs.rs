@@ -46,11 +46,11 @@ impl State {
             C::RemoveAdministrator { name } | C::SetAdministratorEnabled { name, is_enabled: false, .. } => {
                 (name, true)
             }
-            C::PutAdministrator { name, password, role, .. } => {
+            C::PutAdministrator { name, password, role, accounts: None, .. } => {
                 let is_lowered = role.zip(role_of(name)).is_some_and(|(new, old)| !new.includes(old));
                 (name, is_lowered || password.is_some())
             }
-            C::PutDelegate { name, password, accounts, .. } => {
+            C::PutAdministrator { name, password, accounts: Some(accounts), .. } => {
                 let keeps_accounts = self.delegated_accounts(name).iter().all(|account| accounts.contains(account));
                 (name, role_of(name) != Some(AdministratorRole::Delegate) || !keeps_accounts || password.is_some())
             }
@@ -81,7 +81,9 @@ impl State {
             C::RemoveAccount { name } | C::ChangeSshAccess { account: name, .. } => self.accounts.get(name)?.created_ms,
             C::RemoveAdministrator { name }
             | C::SetAdministratorEnabled { name, .. }
-            | C::PutAdministrator { name, password: None, .. } => self.administrators.get(name)?.created_ms,
+            | C::PutAdministrator { name, password: None, accounts: None, .. } => {
+                self.administrators.get(name)?.created_ms
+            }
             _ => return None,
         };
         let is_requester =
@@ -94,9 +96,7 @@ impl State {
     /// If the command resets another administrator's password, returns the commands that end the tokens and certificates which were added
     /// since the request, and remarks that name those and the older ones. A thief of the password would otherwise keep their access.
     pub(crate) fn credentials_at_reset(&self, row: &ApprovalRequest, command: &Command) -> (Vec<Command>, Vec<String>) {
-        let (Command::PutAdministrator { name, password: Some(_), .. }
-        | Command::PutDelegate { name, password: Some(_), .. }) = command
-        else {
+        let Command::PutAdministrator { name, password: Some(_), .. } = command else {
             return Default::default();
         };
         if !row.is_lock_out() || name_of((&row.origin, row.credential.as_str())) == Some(name.as_str()) {

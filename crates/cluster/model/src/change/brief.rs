@@ -1,7 +1,7 @@
 //! Subjects whose state is a few words. The words are `before` and `after` of their audit rows, in every release.
 
 use crate::approval::ApprovalChange;
-use crate::command::{AddAdministratorCertificate, Command, OpenLoginSession};
+use crate::command::{AddAdministratorCertificate, Command, OpenLoginSession, ParameterChange, ParameterChanges};
 use crate::ids::NodeId;
 use crate::ssh::SshAccessChange;
 use crate::state::State;
@@ -18,8 +18,10 @@ fn factor_in_words(is_confirmed: bool) -> String {
 pub(crate) fn brief(state: &State, command: &Command) -> Option<String> {
     use Command as C;
     match command {
-        C::SetParameter { name, node, .. } => state.parameters.get(&(name.clone(), *node)).map(|row| row.value.clone()),
-        C::AdmitMember(_) | C::AdmitMemberInZone { .. } | C::RemoveMember { .. } | C::MoveMember { .. } => {
+        C::SetParameters { changes: ParameterChanges::One(ParameterChange { name, node, .. }), .. } => {
+            state.parameters.get(&(name.clone(), *node)).map(|row| row.value.clone())
+        }
+        C::AdmitMember(_) | C::RemoveMember { .. } | C::MoveMember { .. } => {
             let members = state.servers().iter().filter_map(|node| state.members.get(node));
             Some(members.map(|row| row.name.as_str()).collect::<Vec<_>>().join(", "))
         }

@@ -77,7 +77,7 @@ fn affected_owners(command: &Command, [old, new]: [&Owners; 2], fields: &[FieldC
         Command::ChangeSharedRoutes { .. } => {
             fields.iter().all(|change| ["accounts", "groups"].contains(&&*change.field))
         }
-        Command::PutAdministrator { .. } | Command::PutDelegate { .. } => true,
+        Command::PutAdministrator { .. } => true,
         _ => false,
     };
     if is_of_list {

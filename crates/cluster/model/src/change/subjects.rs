@@ -8,7 +8,7 @@ use super::rows::{self, Row};
 use super::secrets::without_secrets;
 use super::{Fields, events, values};
 use crate::approval::ApprovalChange;
-use crate::command::{AddAdministratorCertificate, Command, CreateApiToken};
+use crate::command::{AddAdministratorCertificate, Command, CreateApiToken, ParameterChange, ParameterChanges};
 use crate::expectation::ExpectationOwner;
 use crate::integration::Integration;
 use crate::names::{AccountName, KindPattern};
@@ -150,7 +150,6 @@ impl Lookup<'_> {
                 let secret = state.partner_factors.get(account).map(|factor| &factor.secret);
                 self.second_factor(&format!("the partner {account}"), secret).of(Owners::account(account))
             }
-            C::PutRoute { account, .. } => self.route(account, &KindPattern::of_files()),
             C::PutKindRoute { account, kind, .. } => self.route(account, kind),
             C::ChangeSharedRoutes {
                 change: SharedRouteChange::Put { kind, .. } | SharedRouteChange::Remove { kind, .. },
@@ -207,7 +206,6 @@ impl Lookup<'_> {
         let state = self.state;
         Some(match self.command {
             C::PutAdministrator { name, .. }
-            | C::PutDelegate { name, .. }
             | C::SetAdministratorEnabled { name, .. }
             | C::RemoveAdministrator { name } => self.administrator(name),
             C::UnlockAdministrator { name } => self.brief(format!("the failed logins of {name}")),
@@ -245,11 +243,11 @@ impl Lookup<'_> {
         let value =
             |name: &str, node| state.parameters.get(&(name.to_owned(), node)).map(|row| Value::from(&*row.value));
         Some(match self.command {
-            C::SetParameter { name, node, .. } => {
+            C::SetParameters { changes: ParameterChanges::One(ParameterChange { name, node, .. }), .. } => {
                 let row = Row(value(name, *node).map(|value| ("value".to_owned(), value)).into_iter().collect());
                 self.brief_with(format!("parameter {}", of_node(name, *node)), Some(row))
             }
-            C::SetParameters { changes, .. } => {
+            C::SetParameters { changes: ParameterChanges::Import(changes), .. } => {
                 let values =
                     changes.iter().filter_map(|it| Some((of_node(&it.name, it.node), value(&it.name, it.node)?)));
                 Subject::new("the parameters", Some(Row(values.collect())))
@@ -258,7 +256,7 @@ impl Lookup<'_> {
                 let row = state.join_tokens.get(secret_hash).map(|token| Row::of(token, &["created_ms"]));
                 Subject::new("a join token", row).drawing("expires_at")
             }
-            C::AdmitMember(member) | C::AdmitMemberInZone { member, .. } => {
+            C::AdmitMember(member) => {
                 self.members(state.members.values().find(|row| row.mesh_address == member.mesh_address))
             }
             C::RemoveMember { node, .. } => self.members(state.members.get(node)),

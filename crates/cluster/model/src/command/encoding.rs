@@ -1,13 +1,14 @@
 //! The bytes of a command in the log: the number of its variant, then its fields in postcard.
 //!
-//! Commands that carry an edited row are written in their [old form](crate::legacy) if it can hold them, so that the previous release can
-//! read them during an upgrade. Otherwise they are written with [named fields](crate::named).
+//! A command that has gained fields is written in an [old form](crate::legacy) if one can hold it, so that the previous release can read
+//! it during an upgrade. Otherwise it is written with [named fields](crate::named).
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{ChangeRun, Command};
+use super::{ChangeRun, Command, FileStored, StoreFile};
 use crate::legacy::{CommandForm, OldCommand};
 use crate::named::{self, NamedError};
+use crate::numbered::Numbered;
 use crate::route_run::RunChange;
 
 /// Precedes a command with named fields. It is far above the number of any variant.
@@ -27,13 +28,13 @@ struct Fields<C>(C);
 
 impl Serialize for Fields<&Command> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        Command::serialize(self.0, serializer)
+        self.0.write(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Fields<Command> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Command::deserialize(deserializer).map(Self)
+        Command::read(deserializer).map(Self)
     }
 }
 
@@ -51,6 +52,14 @@ impl EncodedCommand {
         Some(Command::decode(&self.0).ok()?.0)
     }
 
+    /// The file of a command that was made from a [`FileStored`] alone.
+    pub(crate) fn decode_file(&self) -> Option<FileStored> {
+        match self.decode()? {
+            Command::StoreFile(StoreFile { account_created_ms: None, client_modified_ms: None, file }) => Some(file),
+            _ => None,
+        }
+    }
+
     pub(crate) fn bytes(&self) -> usize {
         self.0.len()
     }
@@ -59,6 +68,11 @@ impl EncodedCommand {
 impl Command {
     /// The maximum size of a command in one log entry, as measured by [`Command::encoded_bytes`].
     pub const BYTES_MAX: usize = 512 << 10;
+
+    /// The name of the command's variant.
+    pub fn name(&self) -> &'static str {
+        self.variant().1
+    }
 
     /// Appends the encoded command to `bytes`.
     pub fn encode(&self, bytes: Vec<u8>) -> Result<Vec<u8>, EncodingError> {
@@ -95,7 +109,6 @@ impl Command {
             | Self::Once { command, .. }
             | Self::FinishUpload { file: command, .. }
             | Self::ChangeRun(ChangeRun { change: RunChange::Fetched { file: command, .. }, .. })
-            | Self::WithEncryptedContents { command, .. }
             | Self::WithContents { command, .. } => Some(command),
             _ => None,
         }
@@ -117,6 +130,20 @@ mod tests {
     use super::*;
     use crate::audit::Origin;
     use crate::command::VersionedRow;
+
+    #[test]
+    fn each_command_has_the_number_of_its_golden_sample() {
+        let samples = include_str!("../../tests/golden/commands-v1.txt");
+        for (number, name) in Command::VARIANTS {
+            let prefix = format!("{name} {}", postcard::to_stdvec(number).unwrap().iter().fold(String::new(), hex));
+            let is_named = samples.contains(&format!("\n{name} 904e"));
+            assert!(is_named || samples.lines().any(|line| line.starts_with(&prefix)), "{name} has another number");
+        }
+    }
+
+    fn hex(text: String, byte: &u8) -> String {
+        format!("{text}{byte:02x}")
+    }
 
     #[test]
     fn invalid_bytes_do_not_decode_as_a_command() {

@@ -2,14 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{PutCondition, Replaces};
+use super::{Command, PutCondition, Replaces};
 use crate::ids::{BlobId, NodeId, Sha256};
 use crate::names::{AccountName, FilePath};
 use crate::transfer::Protocol;
 use crate::upload::UploadId;
 
-/// Records a file whose bytes are synced on `holders`, together with its follow-up event. Repeating the command with the same blob returns
-/// the same result and changes nothing.
+/// A file whose bytes are synced on `holders`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FileStored {
     pub account: AccountName,
@@ -26,7 +25,7 @@ pub struct FileStored {
     pub now_ms: u64,
 }
 
-/// Records a file that a partner has uploaded.
+/// Records a file, together with its follow-up event. Repeating the command with the same blob returns the same result and changes nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct StoreFile {
@@ -35,6 +34,12 @@ pub struct StoreFile {
     /// The modification time reported by the client.
     pub client_modified_ms: Option<u64>,
     pub file: FileStored,
+}
+
+impl From<FileStored> for Command {
+    fn from(file: FileStored) -> Self {
+        Self::StoreFile(StoreFile { account_created_ms: None, client_modified_ms: None, file })
+    }
 }
 
 /// Starts a multipart upload. Repeating it with the same id changes nothing.

@@ -4,9 +4,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::{NodeId, SessionId, Sha256};
 use crate::member::{Authority, MemberRole};
+use crate::zone::ZoneName;
 
 /// Admits a member and trusts its CA. `token` is the hash of the token's secret; the first member needs none.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct AdmitMember {
     pub token: Option<Sha256>,
     pub name: String,
@@ -15,6 +17,8 @@ pub struct AdmitMember {
     pub admin_url: String,
     pub transfer_url: String,
     pub authority: Authority,
+    /// A repeated join keeps the member's zone, because a used token gives no right to change it.
+    pub zone: Option<ZoneName>,
     pub now_ms: u64,
 }
 

@@ -1,12 +1,18 @@
 //! Commands: the only way to change the state.
 //!
-//! Commands are persisted and exchanged between versions, so variants are only ever added, at the end. Only the commands that carry an edited
-//! row can gain fields; see `encoding`. `tests/golden/` has a golden sample of each. Times are milliseconds since the Unix epoch, supplied by
-//! the proposer.
+//! Commands are persisted and exchanged between versions. Each has a fixed number (`numbers`), and gains fields only as `encoding`
+//! describes. `tests/golden/` has a golden sample of each. Times are milliseconds since the Unix epoch, supplied by the proposer.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `encoding`, `numbers` | the bytes of a command |
+//! | `files`, `members`, `parameters`, `people`, `steps` | the fields of the larger commands |
 
 mod encoding;
 mod files;
 mod members;
+mod numbers;
+mod parameters;
 mod people;
 mod steps;
 
@@ -39,6 +45,7 @@ pub use files::{
     AppendToUpload, ChangeProperties, CopyEntry, FileStored, JoinUploads, MoveEntry, OpenUpload, StoreFile,
 };
 pub use members::{AdmitMember, NodeStarted};
+pub use parameters::{ParameterChange, ParameterChanges};
 pub use people::{
     AddAdministratorCertificate, CreateApiToken, NewAccount, OpenLoginSession, OpenPartnerSession, PutAccount,
     PutPartnerGroup,
@@ -90,21 +97,6 @@ pub enum EventAction {
     RetryWithCurrentRoute,
 }
 
-/// One parameter in a multi-parameter change.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ParameterChange {
-    pub name: String,
-    /// If set, the value applies to this node instead of the whole cluster.
-    pub node: Option<NodeId>,
-    /// `None` restores the default.
-    pub value: Option<String>,
-    pub expected_version: Option<u64>,
-}
-
-/// A placeholder that lets later variants keep their numbers. Its command was never proposed, or is now read as another one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Withdrawn {}
-
 /// One change to the state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self", deny_unknown_fields)]
@@ -146,15 +138,6 @@ pub enum Command {
         reason: String,
         now_ms: u64,
     },
-    /// Sets a parameter for the cluster, or for one `node`. `value: None` restores the default.
-    SetParameter {
-        name: String,
-        node: Option<NodeId>,
-        value: Option<String>,
-        expected_version: Option<u64>,
-        changed_by: String,
-        now_ms: u64,
-    },
     PutAccount(PutAccount),
     /// Removes an account. Rejected while it has files.
     RemoveAccount {
@@ -164,26 +147,22 @@ pub enum Command {
         name: AccountName,
         password: Option<Password>,
         role: Option<AdministratorRole>,
+        /// Makes the administrator a delegate for exactly these accounts. `role` must then be that of a delegate.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        accounts: Option<Vec<AccountName>>,
         must_change_password: bool,
         now_ms: u64,
     },
     RemoveAdministrator {
         name: AccountName,
     },
-    /// `PutKindRoute` for the account's files, without a lane or a priority.
-    PutRoute {
-        account: AccountName,
-        steps: Vec<Step>,
-        expected_version: Option<u64>,
-    },
-    FileStored(FileStored),
     /// Removes a file. If `expected` is set, the contents must match it.
     RemoveFile {
         account: AccountName,
         path: FilePath,
         expected: Option<Sha256>,
     },
-    /// Renames a file without moving any bytes.
+    /// Only in old logs: unlike `MoveEntry`, it moves no folder, and has another outcome.
     MoveFile {
         account: AccountName,
         from: FilePath,
@@ -234,9 +213,6 @@ pub enum Command {
         results: Vec<WorkResult>,
         now_ms: u64,
     },
-    RetryEvent(Withdrawn),
-    DiscardEvent(Withdrawn),
-    ResolveEvent(Withdrawn),
     /// Trusts an additional CA.
     TrustAuthority {
         authority: Authority,
@@ -271,7 +247,6 @@ pub enum Command {
         priority: Option<Priority>,
         expected_version: Option<u64>,
     },
-    Audited(Withdrawn),
     /// Inside `Attributed`: records an operation on one node's own store, which is not part of the log.
     RecordOperation {
         operation: String,
@@ -279,9 +254,9 @@ pub enum Command {
         before: Option<String>,
         after: Option<String>,
     },
-    /// Sets several parameters atomically.
+    /// Sets all of these parameters, or none.
     SetParameters {
-        changes: Vec<ParameterChange>,
+        changes: ParameterChanges,
         changed_by: String,
         now_ms: u64,
     },
@@ -421,17 +396,9 @@ pub enum Command {
         administrator: AccountName,
         fingerprint: Sha256,
     },
-    /// Creates or updates a delegate for exactly these accounts.
-    PutDelegate {
-        name: AccountName,
-        password: Option<Password>,
-        must_change_password: bool,
-        accounts: Vec<AccountName>,
-        now_ms: u64,
-    },
     OpenUpload(OpenUpload),
     AppendToUpload(AppendToUpload),
-    /// Completes an upload: records the file described by the nested `FileStored`, under the upload's condition, and removes the parts. The
+    /// Completes an upload: records the file described by the nested `StoreFile`, under the upload's condition, and removes the parts. The
     /// file's blob is either a new copy of all bytes or the only part. Repeating the command returns the same result and changes nothing.
     FinishUpload {
         account: AccountName,
@@ -447,7 +414,6 @@ pub enum Command {
     EndPartnerSession {
         id: LoginSessionId,
     },
-    FileStoredFor(Withdrawn),
     /// Changes an ACME certificate: an administrator's request, or the progress or result of an order.
     ChangeAcmeCertificate {
         alias: String,
@@ -504,9 +470,12 @@ pub enum Command {
         change: SshHostKeyChange,
         now_ms: u64,
     },
-    /// Applies `command`, which introduces new contents, and keeps their bytes; see [`crate::CarriedContent`].
+    /// Applies `command`, which introduces new contents. At least one of the other fields is set.
     WithContents {
-        contents: Payload,
+        /// Set if the contents are encrypted. `command` then gives their clear length and checksum.
+        ciphertext: Option<crate::Ciphertext>,
+        /// The stored bytes of a small file; see [`crate::CarriedContent`].
+        carried: Option<Payload>,
         command: EncodedCommand,
     },
     /// Records that a node has synced carried contents to its disk.
@@ -514,7 +483,6 @@ pub enum Command {
         node: NodeId,
         contents: Vec<BlobId>,
     },
-    PutAccountWith(Withdrawn),
     PutPartnerGroup(PutPartnerGroup),
     /// Rejected while the group has accounts.
     RemovePartnerGroup {
@@ -632,13 +600,6 @@ pub enum Command {
         change: crate::ErasureChange,
         now_ms: u64,
     },
-    /// Wraps a command that introduces contents and gives their clear length and checksum. Small contents are `carried`, as in
-    /// [`Command::WithContents`].
-    WithEncryptedContents {
-        ciphertext: crate::Ciphertext,
-        carried: Option<Payload>,
-        command: EncodedCommand,
-    },
     ChangeEncryption {
         change: crate::EncryptionChange,
         now_ms: u64,
@@ -655,11 +616,6 @@ pub enum Command {
         node: NodeId,
         zone: Option<crate::ZoneName>,
         now_ms: u64,
-    },
-    /// Like `AdmitMember`, but the member is never without its zone.
-    AdmitMemberInZone {
-        member: AdmitMember,
-        zone: crate::ZoneName,
     },
     /// Begins or cancels a hand-over to a reserve, or records a reserve's report.
     ChangeReserve {
@@ -735,6 +691,12 @@ pub enum VersionedRow {
 }
 
 impl Command {
+    /// For tests: sets the route for an account's files, without a lane or a priority.
+    pub fn put_file_route(account: AccountName, steps: Vec<Step>) -> Self {
+        let kind = KindPattern::of_files();
+        Self::PutKindRoute { account, kind, steps, lane: None, priority: None, expected_version: None }
+    }
+
     /// The approximate encoded size of a large command, for preallocating a buffer.
     pub fn bulk_bytes(&self) -> usize {
         const AROUND_THE_DATA: usize = 64;
@@ -760,8 +722,7 @@ impl Command {
     /// The stored bytes of a small file that the command carries.
     pub fn carried_contents(&self) -> Option<&Payload> {
         match self {
-            Self::WithContents { contents, .. } => Some(contents),
-            Self::WithEncryptedContents { carried, .. } => carried.as_ref(),
+            Self::WithContents { carried, .. } => carried.as_ref(),
             _ => None,
         }
     }
@@ -769,18 +730,13 @@ impl Command {
     /// The id and length of the new contents that the command introduces, if [`Command::WithContents`] may wrap it.
     pub(crate) fn named_contents(&self) -> Option<(BlobId, u64)> {
         match self {
-            Self::FileStored(FileStored { blob, length, .. })
-            | Self::StoreFile(StoreFile { file: FileStored { blob, length, .. }, .. })
+            Self::StoreFile(StoreFile { file: FileStored { blob, length, .. }, .. })
             | Self::AppendToUpload(AppendToUpload { blob, length, .. }) => Some((*blob, *length)),
             Self::StoreAs2Message(message) => Some((message.file.file.blob, message.file.file.length)),
-            Self::FinishUpload { file, .. } => match file.decode()? {
-                Self::FileStored(FileStored { blob, length, .. }) => Some((blob, length)),
-                _ => None,
-            },
-            Self::ChangeRun(ChangeRun { change: crate::RunChange::Fetched { file, .. }, .. }) => match file.decode()? {
-                Self::FileStored(FileStored { blob, length, .. }) => Some((blob, length)),
-                _ => None,
-            },
+            Self::FinishUpload { file, .. }
+            | Self::ChangeRun(ChangeRun { change: crate::RunChange::Fetched { file, .. }, .. }) => {
+                file.decode_file().map(|file| (file.blob, file.length))
+            }
             _ => None,
         }
     }

@@ -1,7 +1,7 @@
 //! Nodes whose store is full or failing. Each node records its own fault, so that placement, repair, the queue and the choice of the
 //! primary all follow the same facts.
 
-use crate::command::Command;
+use crate::command::{Command, ParameterChange};
 use crate::ids::NodeId;
 use crate::member::Member;
 use crate::parameter_names;
@@ -15,13 +15,17 @@ impl State {
 
     /// The command that brings the node's recorded fault up to date, if it differs.
     pub fn record_store_fault(&self, node: NodeId, fault: Option<String>, now_ms: u64) -> Option<Command> {
-        (self.store_fault(node) != fault.as_deref()).then(|| Command::SetParameter {
-            name: parameter_names::STORE_FAULT.to_owned(),
-            node: Some(node),
-            value: fault,
-            expected_version: None,
-            changed_by: format!("node {node}"),
-            now_ms,
+        (self.store_fault(node) != fault.as_deref()).then(|| {
+            Command::set_parameter(
+                ParameterChange {
+                    name: parameter_names::STORE_FAULT.to_owned(),
+                    node: Some(node),
+                    value: fault,
+                    expected_version: None,
+                },
+                format!("node {node}"),
+                now_ms,
+            )
         })
     }
 

@@ -4,7 +4,8 @@ use super::Feature;
 use crate::account_settings::StoredSetting;
 use crate::activity::ActivityKind;
 use crate::command::{
-    ChangeRun, Command, EventAction, OpenUpload, PutAccount, PutCondition, PutPartnerGroup, StoreFile,
+    ChangeRun, Command, EventAction, OpenUpload, ParameterChange, ParameterChanges, PutAccount, PutCondition,
+    PutPartnerGroup, StoreFile,
 };
 use crate::integration::Integration;
 use crate::legacy::CommandForm;
@@ -21,7 +22,7 @@ impl Command {
     pub(crate) fn needs_folders(&self) -> bool {
         matches!(
             self,
-            Self::StoreFile(StoreFile { account_created_ms: None, .. } | StoreFile { client_modified_ms: Some(_), .. })
+            Self::StoreFile(StoreFile { client_modified_ms: Some(_), .. })
                 | Self::MakeFolder { .. }
                 | Self::RemoveFolder { .. }
                 | Self::MoveEntry(_)
@@ -42,7 +43,7 @@ impl Command {
         let condition = match self {
             Self::OpenUpload(command) => command.condition,
             Self::JoinUploads(command) => command.condition,
-            Self::FileStored(file) | Self::StoreFile(StoreFile { file, .. }) => file.condition,
+            Self::StoreFile(StoreFile { file, .. }) => file.condition,
             _ => return false,
         };
         matches!(condition, Attempt(_) | Lapsed(_) | Extends(_) | Continues(_))
@@ -85,8 +86,7 @@ impl Command {
 
     fn steps(&self) -> &[Step] {
         match self {
-            Self::PutRoute { steps, .. }
-            | Self::PutKindRoute { steps, .. }
+            Self::PutKindRoute { steps, .. }
             | Self::ChangeEvents { action: EventAction::Retry { steps: Some(steps) }, .. } => steps,
             _ => &[],
         }
@@ -104,9 +104,7 @@ impl Command {
     /// One match, however long, so that the order of its arms is visible in one place.
     fn own_feature(&self) -> Option<Feature> {
         match self {
-            Self::FileStored(file) | Self::StoreFile(StoreFile { file, .. })
-                if matches!(file.condition, PutCondition::Block(_)) =>
-            {
+            Self::StoreFile(StoreFile { file, .. }) if matches!(file.condition, PutCondition::Block(_)) => {
                 Some(Feature::Arrivals)
             }
             Self::SettleItems { .. } => Some(Feature::GuardedApply),
@@ -116,12 +114,12 @@ impl Command {
                 Some(Feature::InterruptedTransfers)
             }
             Self::StageLateContents(_) | Self::RestoreLateFiles { .. } => Some(Feature::LateFiles),
-            Self::NoteSite { .. } | Self::ChangeRun(ChangeRun { change: RunChange::Downloading { .. }, .. }) => {
-                Some(Feature::SiteStates)
-            }
-            Self::ChangeRun(ChangeRun { change: RunChange::DownloadingSeveral { .. }, .. }) => {
-                Some(Feature::FetchRounds)
-            }
+            Self::NoteSite { .. }
+            | Self::ChangeRun(ChangeRun {
+                change: RunChange::Legacy(crate::LegacyRunChange::DownloadingOne { .. }),
+                ..
+            }) => Some(Feature::SiteStates),
+            Self::ChangeRun(ChangeRun { change: RunChange::Downloading { .. }, .. }) => Some(Feature::FetchRounds),
             Self::WithContents { command, .. } if matches!(command.decode(), Some(Self::ChangeRun(_))) => {
                 Some(Feature::FetchRounds)
             }
@@ -129,11 +127,13 @@ impl Command {
             Self::RequestSiteSlots { .. } => Some(Feature::SiteSlots),
             Self::ChangeReserve { .. } => Some(Feature::Reserve),
             Self::AdmitMember(member) if member.role == MemberRole::Reserve => Some(Feature::Reserve),
-            Self::SetMemberZone { .. } | Self::AdmitMemberInZone { .. } => Some(Feature::Zones),
+            Self::SetMemberZone { .. } | Self::AdmitMember(crate::AdmitMember { zone: Some(_), .. }) => {
+                Some(Feature::Zones)
+            }
             Self::DropReplica { .. } | Self::MemberFilled { .. } => Some(Feature::Zones),
             Self::ChangeErasure { .. } => Some(Feature::Erasure),
             Self::RotateSecret { sealed, .. } if sealed.0.is_empty() => Some(Feature::SecretOverMesh),
-            Self::ChangeEncryption { .. } | Self::WithEncryptedContents { .. } => Some(Feature::Encryption),
+            Self::ChangeEncryption { .. } | Self::WithContents { ciphertext: Some(_), .. } => Some(Feature::Encryption),
             Self::PublishEvents { events, .. } if events.iter().any(|event| event.data.data_key().is_some()) => {
                 Some(Feature::Encryption)
             }
@@ -154,7 +154,6 @@ impl Command {
             }
             Self::CommitBatch { .. } => Some(Feature::Batches),
             Self::ChangeAuditLog { .. } => Some(Feature::AuditEvidence),
-            Self::SetParameter { name, .. } if is_of_login_policy(name) => Some(Feature::LoginPolicy),
             Self::SetParameters { changes, .. } if changes.iter().any(|change| is_of_login_policy(&change.name)) => {
                 Some(Feature::LoginPolicy)
             }
@@ -188,8 +187,16 @@ impl Command {
                 let is_postponed = results.iter().any(|result| matches!(result.end, WorkEnd::Postponed { .. }));
                 is_postponed.then_some(Feature::PostponedEvents)
             }
-            Self::SetParameter { name, .. } if name == parameter_names::QUOTED_KEYS_FROM => Some(Feature::QuotedKeys),
-            Self::SetParameter { name, .. } if name == parameter_names::STORE_FAULT => Some(Feature::StoreFaults),
+            Self::SetParameters { changes: ParameterChanges::One(ParameterChange { name, .. }), .. }
+                if name == parameter_names::QUOTED_KEYS_FROM =>
+            {
+                Some(Feature::QuotedKeys)
+            }
+            Self::SetParameters { changes: ParameterChanges::One(ParameterChange { name, .. }), .. }
+                if name == parameter_names::STORE_FAULT =>
+            {
+                Some(Feature::StoreFaults)
+            }
             Self::Attributed { command, .. } | Self::IfVersion { command, .. } | Self::Once { command, .. } => {
                 command.decode()?.feature()
             }

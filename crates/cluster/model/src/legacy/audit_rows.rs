@@ -8,7 +8,7 @@ use crate::account_settings::StoredSetting;
 use crate::acme::AcmeSettings;
 use crate::audit::{AuditRecord, shortened};
 use crate::change::{brief, certificate_fingerprints, of_node};
-use crate::command::{Command, CreateApiToken, ParameterChange, PutAccount, PutPartnerGroup};
+use crate::command::{Command, CreateApiToken, ParameterChange, ParameterChanges, PutAccount, PutPartnerGroup};
 use crate::folder_rights::{self, FolderRights};
 use crate::integration::Integration;
 use crate::names::{AccountName, GroupName, IntegrationName, KindPattern};
@@ -32,7 +32,7 @@ pub(crate) fn cut_audit_row(row: AuditRecord) -> AuditRecord {
 pub(crate) fn audit_text(state: &State, command: &Command) -> Option<String> {
     use Command as C;
     match command {
-        C::SetParameters { changes, .. } => {
+        C::SetParameters { changes: ParameterChanges::Import(changes), .. } => {
             let value = |change: &ParameterChange| {
                 let row = state.parameters.get(&(change.name.clone(), change.node))?;
                 Some(format!("{}={}", of_node(&change.name, change.node), row.value))
@@ -48,7 +48,6 @@ pub(crate) fn audit_text(state: &State, command: &Command) -> Option<String> {
             Some(format!("{} from {directory_url}, contact {}", names.join(", "), contacts.join(", ")))
         }
         C::PutAdministrator { name, .. }
-        | C::PutDelegate { name, .. }
         | C::RemoveAdministrator { name }
         | C::SetAdministratorEnabled { name, .. } => administrator(state, name),
         C::CreateApiToken(CreateApiToken { name, .. }) | C::RevokeApiToken { name } => {
@@ -83,9 +82,7 @@ pub(crate) fn audit_text(state: &State, command: &Command) -> Option<String> {
         C::PutKindRoute { account, kind, .. } if *kind != KindPattern::of_files() => {
             state.kind_routes.get(&(account.clone(), kind.clone())).map(|route| steps(&route.steps))
         }
-        C::PutRoute { account, .. } | C::PutKindRoute { account, .. } => {
-            state.routes.get(account).map(|route| steps(&route.steps))
-        }
+        C::PutKindRoute { account, .. } => state.routes.get(account).map(|route| steps(&route.steps)),
         C::ChangeSshAccess {
             account,
             change: SshAccessChange::PutKey(SshKey { fingerprint, .. }) | SshAccessChange::RemoveKey { fingerprint },

@@ -1,4 +1,4 @@
-//! The commands that carry edited rows, and the commands that wrap another one because it could not gain fields.
+//! The old forms of commands that have gained fields. Most additions were twins of an earlier command, or wrapped one.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 
@@ -6,11 +6,22 @@ use super::HasOldForm;
 use super::integrations::OldIntegration;
 use super::routes::OldStep;
 use crate::{
-    AccountName, AdministratorRole, Command, EventAction, EventId, FileStored, GroupName, Integration, IntegrationName,
-    KindPattern, LaneName, Password, Priority, PutAccount, PutPartnerGroup, ResolveAnswer, StoreFile, StoredSetting,
+    AccountName, AdministratorRole, AdmitMember, Authority, Ciphertext, Command, EncodedCommand, EventAction, EventId,
+    FileStored, GroupName, Integration, IntegrationName, KindPattern, LaneName, MemberRole, ParameterChange,
+    ParameterChanges, Password, Payload, Priority, PutAccount, PutPartnerGroup, ResolveAnswer, Sha256, StoreFile,
+    StoredSetting, ZoneName,
 };
 
-/// Declares the old commands. The number is the position of the variant in [`Command`], which precedes the fields in the log.
+/// The changes of a run that only old logs contain.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LegacyRunChange {
+    /// The one file with an unknown outcome was definitely not delivered.
+    NotDelivered,
+    /// A download is starting, or has failed.
+    DownloadingOne { path: Option<String> },
+}
+
+/// Declares the old commands. The number precedes the fields in the log.
 macro_rules! old_commands {
     ($($number:literal $name:ident { $($field:ident: $type:ty),* $(,)? })*) => {
         #[derive(Clone)]
@@ -44,6 +55,8 @@ macro_rules! old_commands {
 }
 
 old_commands! {
+    3 AdmitMember { member: OldAdmitMember }
+    8 SetParameter { change: ParameterChange, changed_by: String, now_ms: u64 }
     9 PutAccount { account: OldPutAccount }
     11 PutAdministrator {
         name: AccountName,
@@ -53,6 +66,7 @@ old_commands! {
         now_ms: u64,
     }
     13 PutRoute { account: AccountName, steps: Vec<OldStep>, expected_version: Option<u64> }
+    14 FileStored { file: FileStored }
     29 ChangeEvents { events: Vec<EventId>, action: OldEventAction, now_ms: u64 }
     31 PutKindRoute {
         account: AccountName,
@@ -62,6 +76,7 @@ old_commands! {
         priority: Option<Priority>,
         expected_version: Option<u64>,
     }
+    34 SetParameters { changes: Vec<ParameterChange>, changed_by: String, now_ms: u64 }
     61 PutDelegate {
         name: AccountName,
         password_hash: Option<String>,
@@ -71,6 +86,7 @@ old_commands! {
     }
     68 FileStoredFor { account_created_ms: u64, file: Wrapped<14, FileStored> }
     70 StoreFile { account_created_ms: Option<u64>, client_modified_ms: Option<u64>, file: Wrapped<14, FileStored> }
+    83 WithContents { contents: Payload, command: EncodedCommand }
     85 PutAccountWith { account: Wrapped<9, OldPutAccount>, settings: Vec<StoredSetting> }
     86 PutPartnerGroup {
         name: GroupName,
@@ -81,6 +97,20 @@ old_commands! {
         now_ms: u64,
     }
     88 PutIntegration { name: IntegrationName, integration: OldIntegration, expected_version: Option<u64>, now_ms: u64 }
+    107 WithEncryptedContents { ciphertext: Ciphertext, carried: Option<Payload>, command: EncodedCommand }
+    112 AdmitMemberInZone { member: OldAdmitMember, zone: ZoneName }
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct OldAdmitMember {
+    token: Option<Sha256>,
+    name: String,
+    role: MemberRole,
+    mesh_address: String,
+    admin_url: String,
+    transfer_url: String,
+    authority: Authority,
+    now_ms: u64,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -127,20 +157,59 @@ pub(crate) enum CommandForm {
     /// The command's own fields, in order.
     Positional,
     Old(Box<OldCommand>),
-    /// The command carries an edited row, and has no old form that can hold it.
+    /// No old form can hold the command.
     Named,
 }
 
 impl CommandForm {
     pub(crate) fn of(command: &Command) -> Self {
+        if let Some(old) = exact_old_command(command) {
+            return Self::Old(Box::new(old));
+        }
         match old_command(command) {
-            None if matches!(command, Command::ChangeSharedRoutes { .. }) => Self::Named,
-            None if matches!(command, Command::PutExpectation { .. }) => Self::Named,
+            None if matches!(
+                command,
+                Command::ChangeSharedRoutes { .. } | Command::PutExpectation { .. } | Command::WithContents { .. }
+            ) =>
+            {
+                Self::Named
+            }
             None => Self::Positional,
             Some(old) if Command::from(old.clone()) == *command => Self::Old(Box::new(old)),
             Some(_) => Self::Named,
         }
     }
+}
+
+/// The old forms that lose nothing, so uploads need no conversion back to check that. The patterns name every field.
+fn exact_old_command(command: &Command) -> Option<OldCommand> {
+    Some(match *command {
+        Command::StoreFile(StoreFile { account_created_ms, client_modified_ms, ref file }) => {
+            let file = file.clone();
+            match (account_created_ms, client_modified_ms) {
+                (None, None) => OldCommand::FileStored { file },
+                (Some(account_created_ms), None) => {
+                    OldCommand::FileStoredFor { account_created_ms, file: Wrapped(file) }
+                }
+                _ => OldCommand::StoreFile { account_created_ms, client_modified_ms, file: Wrapped(file) },
+            }
+        }
+        Command::WithContents { ciphertext, ref carried, ref command } => {
+            let (carried, command) = (carried.clone(), command.clone());
+            match ciphertext {
+                Some(ciphertext) => OldCommand::WithEncryptedContents { ciphertext, carried, command },
+                None => OldCommand::WithContents { contents: carried?, command },
+            }
+        }
+        Command::SetParameters { ref changes, ref changed_by, now_ms } => {
+            let changed_by = changed_by.clone();
+            match changes.clone() {
+                ParameterChanges::One(change) => OldCommand::SetParameter { change, changed_by, now_ms },
+                ParameterChanges::Import(changes) => OldCommand::SetParameters { changes, changed_by, now_ms },
+            }
+        }
+        _ => return None,
+    })
 }
 
 /// Leaves out whatever the old form cannot hold. One match, so that it mirrors the conversion back.
@@ -162,16 +231,16 @@ fn old_command(command: &Command) -> Option<OldCommand> {
                 put.clone();
             OldCommand::PutPartnerGroup { name, settings, quota_bytes, quota_files, expected_version, now_ms }
         }
-        Command::PutAdministrator { ref name, ref password, role, must_change_password, now_ms, .. } => {
+        Command::PutAdministrator {
+            ref name, ref password, role, ref accounts, must_change_password, now_ms, ..
+        } => {
             let (name, password_hash) = (name.clone(), hash(password));
-            OldCommand::PutAdministrator { name, password_hash, role, must_change_password, now_ms }
-        }
-        Command::PutDelegate { ref name, ref password, must_change_password, ref accounts, now_ms, .. } => {
-            let (name, password_hash, accounts) = (name.clone(), hash(password), accounts.clone());
-            OldCommand::PutDelegate { name, password_hash, must_change_password, accounts, now_ms }
-        }
-        Command::PutRoute { ref account, ref steps, expected_version, .. } => {
-            OldCommand::PutRoute { account: account.clone(), steps: steps.to_old_lossy(), expected_version }
+            match accounts.clone() {
+                Some(accounts) => {
+                    OldCommand::PutDelegate { name, password_hash, must_change_password, accounts, now_ms }
+                }
+                None => OldCommand::PutAdministrator { name, password_hash, role, must_change_password, now_ms },
+            }
         }
         Command::PutKindRoute { ref account, ref kind, ref steps, ref lane, priority, expected_version, .. } => {
             let (account, kind, steps, lane) = (account.clone(), kind.clone(), steps.to_old_lossy(), lane.clone());
@@ -184,41 +253,57 @@ fn old_command(command: &Command) -> Option<OldCommand> {
             let (name, integration) = (name.clone(), integration.to_old_lossy());
             OldCommand::PutIntegration { name, integration, expected_version, now_ms }
         }
-        Command::StoreFile(StoreFile { account_created_ms, client_modified_ms, ref file, .. }) => {
-            let file = Wrapped(file.clone());
-            match (account_created_ms, client_modified_ms) {
-                (Some(account_created_ms), None) => OldCommand::FileStoredFor { account_created_ms, file },
-                _ => OldCommand::StoreFile { account_created_ms, client_modified_ms, file },
+        Command::AdmitMember(ref admit) => {
+            let AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, now_ms, .. } =
+                admit.clone();
+            let member = OldAdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, now_ms };
+            match admit.zone.clone() {
+                Some(zone) => OldCommand::AdmitMemberInZone { member, zone },
+                None => OldCommand::AdmitMember { member },
             }
         }
         _ => return None,
     })
 }
 
+impl OldPutAccount {
+    fn with(self, settings: Vec<StoredSetting>) -> PutAccount {
+        let Self { name, password_hash, enabled, quota_bytes, quota_files, expected_version, now_ms } = self;
+        let (password, unchanged) = (password_hash.map(Password::from_old), PutAccount::new(name, now_ms));
+        PutAccount { password, enabled, quota_bytes, quota_files, settings, expected_version, ..unchanged }
+    }
+}
+
+impl OldAdmitMember {
+    fn with(self, zone: Option<ZoneName>) -> AdmitMember {
+        let Self { token, name, role, mesh_address, admin_url, transfer_url, authority, now_ms } = self;
+        AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, zone, now_ms }
+    }
+}
+
 impl From<OldCommand> for Command {
+    /// One match, so that the compiler catches any unhandled form.
     fn from(old: OldCommand) -> Self {
         let password = |hash: Option<String>| hash.map(Password::from_old);
-        let put_account = |account: OldPutAccount, settings| {
-            let OldPutAccount { name, enabled, quota_bytes, quota_files, expected_version, now_ms, .. } = account;
-            let password = password(account.password_hash);
-            let unchanged = PutAccount::new(name, now_ms);
-            PutAccount { password, enabled, quota_bytes, quota_files, settings, expected_version, ..unchanged }
-        };
         match old {
-            OldCommand::PutAccount { account } => Self::PutAccount(put_account(account, Vec::new())),
-            OldCommand::PutAccountWith { account, settings } => Self::PutAccount(put_account(account.0, settings)),
+            OldCommand::PutAccount { account } => Self::PutAccount(account.with(Vec::new())),
+            OldCommand::PutAccountWith { account, settings } => Self::PutAccount(account.0.with(settings)),
             OldCommand::PutPartnerGroup { name, settings, quota_bytes, quota_files, expected_version, now_ms } => {
                 let put = PutPartnerGroup { name, settings, quota_bytes, quota_files, expected_version, now_ms };
                 Self::PutPartnerGroup(put)
             }
             OldCommand::PutAdministrator { name, password_hash, role, must_change_password, now_ms } => {
-                Self::PutAdministrator { name, password: password(password_hash), role, must_change_password, now_ms }
+                let password = password(password_hash);
+                Self::PutAdministrator { name, password, role, accounts: None, must_change_password, now_ms }
             }
             OldCommand::PutDelegate { name, password_hash, must_change_password, accounts, now_ms } => {
-                Self::PutDelegate { name, password: password(password_hash), must_change_password, accounts, now_ms }
+                let (password, role) = (password(password_hash), Some(AdministratorRole::Delegate));
+                Self::PutAdministrator { name, password, role, accounts: Some(accounts), must_change_password, now_ms }
             }
+            // Only read. It is older than the audit log, so no row has its former subject.
             OldCommand::PutRoute { account, steps, expected_version } => {
-                Self::PutRoute { account, steps: Vec::from_old(steps), expected_version }
+                let (kind, steps) = (KindPattern::of_files(), Vec::from_old(steps));
+                Self::PutKindRoute { account, kind, steps, lane: None, priority: None, expected_version }
             }
             OldCommand::PutKindRoute { account, kind, steps, lane, priority, expected_version } => {
                 Self::PutKindRoute { account, kind, steps: Vec::from_old(steps), lane, priority, expected_version }
@@ -229,6 +314,19 @@ impl From<OldCommand> for Command {
             OldCommand::PutIntegration { name, integration, expected_version, now_ms } => {
                 Self::PutIntegration { name, integration: Integration::from_old(integration), expected_version, now_ms }
             }
+            OldCommand::AdmitMember { member } => Self::AdmitMember(member.with(None)),
+            OldCommand::AdmitMemberInZone { member, zone } => Self::AdmitMember(member.with(Some(zone))),
+            OldCommand::SetParameter { change, changed_by, now_ms } => Self::set_parameter(change, changed_by, now_ms),
+            OldCommand::SetParameters { changes, changed_by, now_ms } => {
+                Self::SetParameters { changes: ParameterChanges::Import(changes), changed_by, now_ms }
+            }
+            OldCommand::WithContents { contents, command } => {
+                Self::WithContents { ciphertext: None, carried: Some(contents), command }
+            }
+            OldCommand::WithEncryptedContents { ciphertext, carried, command } => {
+                Self::WithContents { ciphertext: Some(ciphertext), carried, command }
+            }
+            OldCommand::FileStored { file } => file.into(),
             OldCommand::FileStoredFor { account_created_ms, file: Wrapped(file) } => {
                 let account_created_ms = Some(account_created_ms);
                 Self::StoreFile(StoreFile { account_created_ms, client_modified_ms: None, file })

@@ -8,7 +8,7 @@
 //! | `people` | accounts, groups and administrators, and the markers in their password hashes |
 //! | `routes` | routes, and the twin variants of their steps |
 //! | `integrations` | integrations |
-//! | `commands` | the commands that carry these rows, and commands that wrap another one to add fields |
+//! | `commands` | the commands that carry these rows, and the twins of commands |
 //! | `audit_rows`, `request_values` | the texts of audit rows, and the values of requests for approval, up to release 0.9 |
 
 mod audit_rows;
@@ -25,6 +25,7 @@ use serde::Serialize;
 use crate::{Account, Administrator, Integration, PartnerGroup, Route};
 
 pub(crate) use audit_rows::{audit_text, cut_audit_row};
+pub use commands::LegacyRunChange;
 pub(crate) use commands::{CommandForm, OldCommand};
 pub(crate) use people::{OldAccount, OldAccountRow};
 pub(crate) use request_values::{OldValues, changed_values_in_words};

@@ -8,7 +8,7 @@ use super::audit_text;
 use crate::account_settings::StoredSetting;
 use crate::approval::ApprovalChange;
 use crate::change::of_node;
-use crate::command::{Command, EventAction, PutAccount};
+use crate::command::{Command, EventAction, ParameterChange, ParameterChanges, PutAccount};
 use crate::names::KindPattern;
 use crate::password::Password;
 use crate::route::{Route, Step, Webhook};
@@ -154,10 +154,10 @@ impl OldValues {
                 values.add("four eyes", state.approval_policy_in_words())
             }
             C::RecordOperation { before, .. } => values.add("replaces", before),
-            C::SetParameter { name, node, .. } => {
+            C::SetParameters { changes: ParameterChanges::One(ParameterChange { name, node, .. }), .. } => {
                 values.add("value", state.parameters.get(&(name.clone(), *node)).map(|row| format!("{:?}", row.value)));
             }
-            C::SetParameters { changes, .. } => {
+            C::SetParameters { changes: ParameterChanges::Import(changes), .. } => {
                 for change in changes {
                     let row = state.parameters.get(&(change.name.clone(), change.node));
                     values.add(&of_node(&change.name, change.node), row.map(|row| format!("{:?}", row.value)));
@@ -187,7 +187,6 @@ impl OldValues {
                 }
             }
             C::PutAdministrator { name, .. }
-            | C::PutDelegate { name, .. }
             | C::RemoveAdministrator { name }
             | C::SetAdministratorEnabled { name, .. } => {
                 if let Some(row) = state.administrators.get(name) {
@@ -197,9 +196,6 @@ impl OldValues {
                     values.add_password(&row.password);
                     values.add("accounts", state.delegations.get(name).map(|row| &row.accounts));
                 }
-            }
-            C::PutRoute { account, .. } => {
-                state.routes.get(account).into_iter().for_each(|route| values.add_route(route))
             }
             C::PutKindRoute { account, kind, .. } => {
                 let of_kind = state.kind_routes.get(&(account.clone(), kind.clone()));

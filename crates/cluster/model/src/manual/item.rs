@@ -51,7 +51,6 @@ impl Command {
             Self::SetParameters { changes, .. } => {
                 return changes.iter().map(|change| Item::Parameter(change.name.clone(), change.node)).collect();
             }
-            Self::SetParameter { name, node, .. } => Item::Parameter(name.clone(), *node),
             Self::PutIntegration { name, .. } | Self::RemoveIntegration { name, .. } => Item::Integration(name.clone()),
             Self::PutPartnerGroup(PutPartnerGroup { name, .. }) | Self::RemovePartnerGroup { name, .. } => {
                 Item::Group(name.clone())
@@ -63,7 +62,6 @@ impl Command {
                 change: SshAccessChange::PutKey(_) | SshAccessChange::RemoveKey { .. },
                 ..
             } => Item::Account(name.clone()),
-            Self::PutRoute { account, .. } => Item::Route(Some(account.clone()), KindPattern::of_files()),
             Self::PutKindRoute { account, kind, .. } => Item::Route(Some(account.clone()), kind.clone()),
             Self::ChangeSharedRoutes {
                 change: SharedRouteChange::Put { kind, .. } | SharedRouteChange::Remove { kind, .. },

@@ -159,9 +159,7 @@ impl Command {
     pub(crate) fn references(&self) -> Vec<Reference> {
         let of_steps = |steps: &[Step]| steps.iter().flat_map(Step::references).collect::<Vec<_>>();
         let (accounts, mut all) = match self {
-            Self::PutRoute { account, steps, .. } | Self::PutKindRoute { account, steps, .. } => {
-                (vec![account], of_steps(steps))
-            }
+            Self::PutKindRoute { account, steps, .. } => (vec![account], of_steps(steps)),
             Self::ChangeSharedRoutes { change: SharedRouteChange::Put { route, accounts, .. }, .. } => {
                 (accounts.iter().collect(), of_steps(&route.steps))
             }
@@ -171,7 +169,7 @@ impl Command {
             Self::PutAccount(put) => (vec![&put.name], of_settings(&put.settings)),
             Self::PutPartnerGroup(put) => (Vec::new(), of_settings(&put.settings)),
             Self::PutIntegration { integration, .. } => (Vec::new(), integration.references()),
-            Self::PutDelegate { accounts, .. } => (accounts.iter().collect(), Vec::new()),
+            Self::PutAdministrator { accounts: Some(accounts), .. } => (accounts.iter().collect(), Vec::new()),
             Self::ChangeSshAccess { account, .. } | Self::RemoveAccount { name: account } => {
                 (vec![account], Vec::new())
             }

@@ -91,7 +91,7 @@ fn a_step_can_be_set_to_replace_unfetched_files() {
     let mut state = three_nodes();
     state.apply(&begin()).unwrap();
     let steps = vec![Step::Publish { account: name("b"), folder: "in".to_owned(), replaces: true }];
-    state.apply(&Command::PutRoute { account: name("a"), steps, expected_version: None }).unwrap();
+    state.apply(&Command::put_file_route(name("a"), steps)).unwrap();
     for blob in 1..=2 {
         state.apply(&stored("a", "x.csv", blob, 1)).unwrap();
     }

@@ -97,12 +97,26 @@ fn restarted(state: &State) -> State {
 
 fn password(who: &str, hash: &str) -> Command {
     let password = Some(Password::Hash(hash.to_owned()));
-    Command::PutAdministrator { name: name(who), password, role: None, must_change_password: false, now_ms: CREATED_MS }
+    Command::PutAdministrator {
+        name: name(who),
+        password,
+        role: None,
+        accounts: None,
+        must_change_password: false,
+        now_ms: CREATED_MS,
+    }
 }
 
 fn role(who: &str, role: AdministratorRole) -> Command {
     let role = Some(role);
-    Command::PutAdministrator { name: name(who), password: None, role, must_change_password: false, now_ms: CREATED_MS }
+    Command::PutAdministrator {
+        name: name(who),
+        password: None,
+        role,
+        accounts: None,
+        must_change_password: false,
+        now_ms: CREATED_MS,
+    }
 }
 
 fn integration(kind: &str, url: &str, secret: u8) -> Command {

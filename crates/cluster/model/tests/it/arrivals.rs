@@ -12,7 +12,7 @@ fn when(pattern: &str) -> Step {
 }
 
 fn file(account: &str, text: &str, blob: u128, condition: PutCondition) -> FileStored {
-    let Command::FileStored(file) = stored(account, text, blob, 1) else { unreachable!() };
+    let Command::StoreFile(StoreFile { file, .. }) = stored(account, text, blob, 1) else { unreachable!() };
     FileStored { condition, ..file }
 }
 
@@ -40,7 +40,7 @@ fn bring_files(state: &mut State) {
         place_in_b(state);
     }
     let append = file("b", "log", 6, PutCondition::Extends(Some(Sha256([5; 32]))));
-    apply(state, [stored("b", "log", 5, 1), Command::FileStored(append)]);
+    apply(state, [stored("b", "log", 5, 1), Command::from(append)]);
 }
 
 /// A state with each form that [`Feature::Arrivals`] stores.

@@ -12,7 +12,7 @@ fn message(partner: &str, message_id: &str, blob: u128, receipt_url: Option<&str
 }
 
 fn message_for(account: &str, partner: &str, message_id: &str, blob: u128, receipt_url: Option<&str>) -> Command {
-    let Command::FileStored(file) = stored(account, "order.edi", blob, 1) else { unreachable!() };
+    let Command::StoreFile(StoreFile { file, .. }) = stored(account, "order.edi", blob, 1) else { unreachable!() };
     let file = FileStored { protocol: Protocol::As2, condition: PutCondition::MustNotExist, ..file };
     let receipt = As2Receipt { mic: "AA==, sha-256".to_owned(), is_signed: true, document: format!("receipt {blob}") };
     Command::StoreAs2Message(Box::new(StoreAs2Message {

@@ -36,8 +36,8 @@ fn mark(id: u8, began_ms: u64) -> Command {
 }
 
 fn file(blob: u128, condition: PutCondition) -> Command {
-    let Command::FileStored(file) = stored("b", "x", blob, 1) else { unreachable!() };
-    Command::FileStored(FileStored { condition, ..file })
+    let Command::StoreFile(StoreFile { file, .. }) = stored("b", "x", blob, 1) else { unreachable!() };
+    Command::from(FileStored { condition, ..file })
 }
 
 fn relocate(from: &str, to: &str) -> Command {
@@ -60,9 +60,9 @@ fn an_append_extends_only_the_version_that_it_started_from() {
 #[test]
 fn a_file_that_arrives_in_blocks_is_processed_once() {
     let block = |blob: u128, length: u64| {
-        let Command::FileStored(file) = stored("a", "x", blob, 1) else { unreachable!() };
+        let Command::StoreFile(StoreFile { file, .. }) = stored("a", "x", blob, 1) else { unreachable!() };
         let condition = PutCondition::Block((blob > 1).then_some(Sha256([blob as u8 - 1; 32])));
-        Command::FileStored(FileStored { length, condition, ..file })
+        Command::from(FileStored { length, condition, ..file })
     };
     let mut state = three_nodes();
     assert!(apply(&mut state, block(1, 70_000)).is_err(), "the previous release does not know blocks");
@@ -100,8 +100,8 @@ fn only_the_newest_attempt_is_visible_and_can_be_resumed() {
 #[test]
 fn a_newer_file_ends_all_attempts_to_upload_the_same_name() {
     let same_contents = {
-        let Command::FileStored(file) = stored("b", "x", 2, 1) else { unreachable!() };
-        Command::FileStored(FileStored { sha256: OLD, ..file })
+        let Command::StoreFile(StoreFile { file, .. }) = stored("b", "x", 2, 1) else { unreachable!() };
+        Command::from(FileStored { sha256: OLD, ..file })
     };
     for newer in [same_contents, stored("b", "x", 2, 1), relocate("y", "x")] {
         let mut state = with_old_file();
@@ -117,8 +117,8 @@ fn a_newer_file_ends_all_attempts_to_upload_the_same_name() {
 #[test]
 fn a_file_under_replacement_cannot_be_extended_via_another_path_or_account() {
     let extend = |state: &mut State, account: &str, file: &str| {
-        let Command::FileStored(file) = stored(account, file, 9, 1) else { unreachable!() };
-        apply(state, Command::FileStored(FileStored { condition: PutCondition::Extends(Some(OLD)), ..file }))
+        let Command::StoreFile(StoreFile { file, .. }) = stored(account, file, 9, 1) else { unreachable!() };
+        apply(state, Command::from(FileStored { condition: PutCondition::Extends(Some(OLD)), ..file }))
     };
     let mut state = with_old_file();
     for command in [mark(1, 5), relocate("x", "away"), relocate("away", "x")] {
@@ -160,7 +160,10 @@ fn a_part_from_before_the_upgrade_still_hides_the_old_file() {
     let formats = |release: &str, after_ms: u64| {
         let state = three_nodes();
         let mut command = state.use_formats(Release::parse(release).unwrap(), "admin", CREATED_MS + after_ms);
-        if let Command::SetParameter { expected_version, .. } = &mut command {
+        if let Command::SetParameters {
+            changes: ParameterChanges::One(ParameterChange { expected_version, .. }), ..
+        } = &mut command
+        {
             *expected_version = None;
         }
         command

@@ -51,6 +51,7 @@ fn secrets_are_not_recorded() {
         name: name("ada"),
         password: Some(Password::Hash("$argon2id$".to_owned())),
         role: Some(AdministratorRole::Operator),
+        accounts: None,
         must_change_password: false,
         now_ms: CREATED_MS,
     };

@@ -162,7 +162,11 @@ fn further_lowerings_cannot_displace_a_recent_one() {
     state.apply(&by("ada", &set(ROWS, 200_000))).unwrap();
     pass_days(&mut state, 1);
     let reset = ParameterChange { name: ROWS.to_owned(), node: None, value: None, expected_version: None };
-    let import = Command::SetParameters { changes: vec![reset], changed_by: String::new(), now_ms: CREATED_MS };
+    let import = Command::SetParameters {
+        changes: ParameterChanges::Import(vec![reset]),
+        changed_by: String::new(),
+        now_ms: CREATED_MS,
+    };
     state.apply(&by("bob", &import)).unwrap();
     let record = state.audit_shortening();
     assert_eq!((record.lowerings.len(), record.lowerings_count, record.lowerings[19].to), (20, 21, 100_000));

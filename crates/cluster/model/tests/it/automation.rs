@@ -338,7 +338,7 @@ fn a_set_waits_for_the_scans_of_all_its_files() {
     let set = RunChange::Select { files: vec![(path("y"), BlobId(2))], adds: true };
     let take = at_wait_for(&state, first, set);
     assert_eq!(state.apply(&take), Err(Rejection::ConditionFailed));
-    let passed = at_wait_for(&state, second, RunChange::NotDelivered);
+    let passed = at_wait_for(&state, second, RunChange::Legacy(LegacyRunChange::NotDelivered));
     apply(&mut state, [passed, take]);
     assert_eq!([first, second].map(|event| state.run_files.get(&event).unwrap().len()), [2, 0]);
 }

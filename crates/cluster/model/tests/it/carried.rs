@@ -12,11 +12,11 @@ fn nodes(numbers: &[u64]) -> Vec<NodeId> {
 /// A file in account `b`, to be held by these nodes.
 pub(crate) fn small(file: &str, blob: u128, bytes: &[u8], on: &[u64]) -> Command {
     let mut inner = stored("b", file, blob, 1);
-    if let Command::FileStored(FileStored { length, holders, .. }) = &mut inner {
+    if let Command::StoreFile(StoreFile { file: FileStored { length, holders, .. }, .. }) = &mut inner {
         (*length, *holders) = (bytes.len() as u64, nodes(on));
     }
     let command = EncodedCommand::new(&crate::common::store_file(None, None, inner));
-    Command::WithContents { contents: Payload::new(bytes), command }
+    Command::WithContents { ciphertext: None, carried: Some(Payload::new(bytes)), command }
 }
 
 fn written(node: u64, contents: &[u128]) -> Command {
@@ -126,7 +126,7 @@ fn contents_that_do_not_match_their_command_are_rejected() {
     let tick = EncodedCommand::new(&Command::Tick { now_ms: CREATED_MS });
     for (contents, command) in [(&b"ab"[..], command), (b"", tick)] {
         let before = scene.0.digest();
-        let command = Command::WithContents { contents: Payload::new(contents), command };
+        let command = Command::WithContents { ciphertext: None, carried: Some(Payload::new(contents)), command };
         assert_eq!(scene.apply(command), Err(Rejection::NestedCommand));
         assert_eq!(scene.0.digest(), before);
     }

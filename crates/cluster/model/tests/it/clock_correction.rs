@@ -23,8 +23,8 @@ fn ahead(steps: Vec<Step>) -> State {
 }
 
 fn stored_at(account: &str, file: &str, blob: u128, now_ms: u64) -> Command {
-    let Command::FileStored(file) = stored(account, file, blob, 1) else { unreachable!() };
-    Command::FileStored(FileStored { started_ms: now_ms, now_ms, ..file })
+    let Command::StoreFile(StoreFile { file, .. }) = stored(account, file, blob, 1) else { unreachable!() };
+    Command::from(FileStored { started_ms: now_ms, now_ms, ..file })
 }
 
 fn fired(state: &State, due_ms: u64) -> Command {

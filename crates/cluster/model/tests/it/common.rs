@@ -26,6 +26,7 @@ pub(crate) fn admit(number: u64, token: Option<Sha256>) -> Command {
             node: None,
             added_ms: CREATED_MS,
         },
+        zone: None,
         now_ms: CREATED_MS,
     })
 }
@@ -50,7 +51,7 @@ pub(crate) fn account(text: &str) -> Command {
 }
 
 pub(crate) fn stored(account: &str, file: &str, blob: u128, node: u64) -> Command {
-    Command::FileStored(FileStored {
+    Command::from(FileStored {
         account: name(account),
         path: path(file),
         blob: BlobId(blob),
@@ -71,9 +72,9 @@ pub(crate) fn stored_for(account: &str, file: &str, blob: u128, account_created_
     store_file(Some(account_created_ms), None, stored(account, file, blob, 1))
 }
 
-/// Turns a `FileStored` into a `StoreFile`.
+/// Adds the account's incarnation and the client's time to a command from `stored`.
 pub(crate) fn store_file(account_created_ms: Option<u64>, client_modified_ms: Option<u64>, file: Command) -> Command {
-    let Command::FileStored(file) = file else { panic!("{file:?}") };
+    let Command::StoreFile(StoreFile { file, .. }) = file else { panic!("{file:?}") };
     Command::StoreFile(StoreFile { account_created_ms, client_modified_ms, file })
 }
 
@@ -112,7 +113,7 @@ pub(crate) fn three_nodes() -> State {
             authorities_pem: None,
         }),
     ];
-    commands.push(Command::PutRoute { account: name("a"), steps, expected_version: None });
+    commands.push(Command::put_file_route(name("a"), steps));
     commands.push(kind_route("a", "order.*", None));
     for command in &commands {
         state.apply(command).unwrap();
@@ -146,14 +147,16 @@ pub(crate) fn kind_route(account: &str, kind: &str, lane: Option<&str>) -> Comma
 }
 
 pub(crate) fn set(parameter: &str, value: u64) -> Command {
-    Command::SetParameter {
-        name: parameter.to_owned(),
-        node: None,
-        value: Some(value.to_string()),
-        expected_version: None,
-        changed_by: "test".to_owned(),
-        now_ms: CREATED_MS,
-    }
+    Command::set_parameter(
+        ParameterChange {
+            name: parameter.to_owned(),
+            node: None,
+            value: Some(value.to_string()),
+            expected_version: None,
+        },
+        "test".to_owned(),
+        CREATED_MS,
+    )
 }
 
 /// Publishes events and returns their ids. Every event must be accepted.
@@ -234,6 +237,7 @@ pub(crate) fn administrator(text: &str, role: AdministratorRole) -> Command {
         name: name(text),
         password: Some(Password::Hash("$argon2id$".to_owned())),
         role: Some(role),
+        accounts: None,
         must_change_password: false,
         now_ms: CREATED_MS,
     }
@@ -309,7 +313,7 @@ pub(crate) fn append(account: &str, id: u8, offset: u64, blob: u128, length: u64
 
 pub(crate) fn finish_upload(account: &str, id: u8, file: &str, whole: u64, contents: u128) -> Command {
     let mut inner = stored(account, file, contents, 1);
-    if let Command::FileStored(FileStored { length, .. }) = &mut inner {
+    if let Command::StoreFile(StoreFile { file: FileStored { length, .. }, .. }) = &mut inner {
         *length = whole;
     }
     Command::FinishUpload { account: name(account), id: UploadId(id.into()), file: EncodedCommand::new(&inner) }

@@ -46,6 +46,7 @@ pub(crate) fn join(state: &mut State, number: u64, role: MemberRole) {
         admin_url,
         transfer_url,
         authority,
+        zone: None,
         now_ms,
     });
     state.apply(&admit).unwrap();

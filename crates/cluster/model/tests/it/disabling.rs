@@ -53,6 +53,7 @@ fn the_last_administrator_cannot_be_disabled() {
         name: name("ada"),
         password: None,
         role: Some(AdministratorRole::Auditor),
+        accounts: None,
         must_change_password: false,
         now_ms: CREATED_MS,
     };

@@ -178,16 +178,18 @@ fn any_command_of_the_set_up() -> impl Strategy<Value = Command> {
             Command::FinishRotation { fingerprint: secret.to_owned(), force, now_ms: CREATED_MS }
         }),
         (prop::option::of(node()), 0u64..3).prop_map(|(node, value)| Command::SetParameters {
-            changes: ["Audit.maxRecords", "b"]
-                .map(|name| ParameterChange {
-                    name: name.to_owned(),
-                    node,
-                    value: (value > 0).then(|| value.to_string()),
-                    expected_version: None,
-                })
-                .into(),
+            changes: ParameterChanges::Import(
+                ["Audit.maxRecords", "b"]
+                    .map(|name| ParameterChange {
+                        name: name.to_owned(),
+                        node,
+                        value: (value > 0).then(|| value.to_string()),
+                        expected_version: None,
+                    })
+                    .into()
+            ),
             changed_by: "ada".to_owned(),
-            now_ms: CREATED_MS,
+            now_ms: CREATED_MS
         }),
         (any_change_of_acme(), time()).prop_map(|(change, now_ms)| Command::ChangeAcmeCertificate {
             alias: "site".to_owned(),
@@ -382,67 +384,67 @@ fn any_command_of_work() -> impl Strategy<Value = Command> {
     let time = || CREATED_MS..CREATED_MS + 1_000_000;
     let event = || (1u64..12).prop_map(EventId);
     prop_oneof![
-        2 => time().prop_map(|now_ms| Command::Tick { now_ms }),
-        12 => (any_account(), any_path(), 1u128..40, 1u64..4).prop_map(|(a, p, blob, node)| stored(a, p, blob, node)),
-        2 => (any_account(), any_path(), 1u128..40, 0u64..2).prop_map(|(a, p, blob, after_ms)| {
-            stored_for(a, p, blob, CREATED_MS + after_ms)
-        }),
-        2 => (any_account(), any_path()).prop_map(|(a, p)| Command::RemoveFile { account: name(a), path: path(p), expected: None }),
-        2 => (any_account(), any_path(), any_path(), any::<bool>(), time()).prop_map(|(a, from, to, overwrite, now_ms)| {
-            Command::MoveFile { account: name(a), from: path(from), to: path(to), overwrite, now_ms }
-        }),
-        8 => (node(), session(), 0u32..4, time()).prop_map(|(node, session, count, now_ms)| {
-            Command::Claim { node, session, count, steal_after_ms: 50, now_ms }
-        }),
-        8 => (node(), session(), prop::collection::vec(any_result(CREATED_MS), 0..3), time()).prop_map(
-            |(node, session, results, now_ms)| Command::Complete { node, session, results, now_ms }
-        ),
-        3 => (event(), 1u32..4, node(), session(), 0u32..3, time()).prop_map(|(event, attempt, node, session, step, now_ms)| {
-            Command::BeginStep { event, attempt, node, session, step, now_ms }
-        }),
-        3 => (event(), 1u32..4, node(), session(), any_path(), time()).prop_map(
-            |(event, attempt, node, session, target, now_ms)| Command::PublishFile(PublishFile {
-                event, attempt, node, session, target_account: name("b"), target_path: path(target), now_ms,
-            })
-        ),
-        1 => (node(), session(), event(), 1u32..4, time()).prop_map(|(node, session, event, attempt, now_ms)| {
-            Command::RenewLeases { node, session, leases: vec![(event, attempt)], now_ms }
-        }),
-        2 => (node(), session(), time()).prop_map(|(node, session, now_ms)| {
-            Command::NodeLost { node, session, reason: "test".to_owned(), now_ms }
-        }),
-        2 => (1u64..5, 1u64..5).prop_map(|(node, session)| started(node, session)),
-        1 => (node(), time()).prop_map(|(node, now_ms)| Command::RemoveMember { node, now_ms }),
-        1 => (node(), 0u32..4).prop_map(|(node, position)| Command::MoveMember { node, position }),
-        2 => (1u64..8, node(), time()).prop_map(|(transfer, node, now_ms)| {
-            Command::ResubmitTransfer { transfer: TransferId(transfer), node, now_ms }
-        }),
-        8 => (any_account(), prop::collection::vec(any_new_event(), 0..4), 1u64..4, time()).prop_map(
-            |(a, events, node, now_ms)| Command::PublishEvents { account: name(a), node: NodeId(node), events, now_ms }
-        ),
-        8 => (prop::collection::vec(event(), 0..3), any_action(), time()).prop_map(|(events, action, now_ms)| {
-            Command::ChangeEvents { events, action, now_ms }
-        }),
-        2 => (any_account(), prop::option::of(0u32..4), prop::option::of(any::<bool>())).prop_map(
-            |(lane, weight, is_paused)| Command::SetLane {
-                lane: LaneName::parse(lane).unwrap(), weight, is_paused, now_ms: CREATED_MS,
-            }
-        ),
-        2 => (any_account(), prop::sample::select(vec!["*", "order.*", "order.a", "file.received"]), 0u32..3).prop_map(
-            |(a, kind, steps)| Command::PutKindRoute {
-                account: name(a), kind: KindPattern::parse(kind).unwrap(), steps: vec![Step::CHECKSUM; steps as usize],
-                lane: (steps == 2).then(|| LaneName::parse("bulk").unwrap()), priority: Priority::new(7), expected_version: None,
-            }
-        ),
-        1 => any_account().prop_map(account),
-        1 => any_account().prop_map(|a| Command::RemoveAccount { name: name(a) }),
-        1 => (1u128..40, node()).prop_map(|(blob, node)| Command::ReplicaAdded { blob: BlobId(blob), node }),
-        1 => (1u128..40, node()).prop_map(|(blob, node)| Command::ReplicaLost { blob: BlobId(blob), node }),
-        1 => (prop::sample::select(QUEUE_LIMITS.to_vec()), 0u64..5).prop_map(
-            |(parameter, value)| Command::SetParameter {
-                name: parameter.to_owned(), node: None, value: Some(value.to_string()), expected_version: None,
-                changed_by: "test".to_owned(), now_ms: CREATED_MS,
-            }
-        ),
-    ]
+            2 => time().prop_map(|now_ms| Command::Tick { now_ms }),
+            12 => (any_account(), any_path(), 1u128..40, 1u64..4).prop_map(|(a, p, blob, node)| stored(a, p, blob, node)),
+            2 => (any_account(), any_path(), 1u128..40, 0u64..2).prop_map(|(a, p, blob, after_ms)| {
+                stored_for(a, p, blob, CREATED_MS + after_ms)
+            }),
+            2 => (any_account(), any_path()).prop_map(|(a, p)| Command::RemoveFile { account: name(a), path: path(p), expected: None }),
+            2 => (any_account(), any_path(), any_path(), any::<bool>(), time()).prop_map(|(a, from, to, overwrite, now_ms)| {
+                Command::MoveFile { account: name(a), from: path(from), to: path(to), overwrite, now_ms }
+            }),
+            8 => (node(), session(), 0u32..4, time()).prop_map(|(node, session, count, now_ms)| {
+                Command::Claim { node, session, count, steal_after_ms: 50, now_ms }
+            }),
+            8 => (node(), session(), prop::collection::vec(any_result(CREATED_MS), 0..3), time()).prop_map(
+                |(node, session, results, now_ms)| Command::Complete { node, session, results, now_ms }
+            ),
+            3 => (event(), 1u32..4, node(), session(), 0u32..3, time()).prop_map(|(event, attempt, node, session, step, now_ms)| {
+                Command::BeginStep { event, attempt, node, session, step, now_ms }
+            }),
+            3 => (event(), 1u32..4, node(), session(), any_path(), time()).prop_map(
+                |(event, attempt, node, session, target, now_ms)| Command::PublishFile(PublishFile {
+                    event, attempt, node, session, target_account: name("b"), target_path: path(target), now_ms,
+                })
+            ),
+            1 => (node(), session(), event(), 1u32..4, time()).prop_map(|(node, session, event, attempt, now_ms)| {
+                Command::RenewLeases { node, session, leases: vec![(event, attempt)], now_ms }
+            }),
+            2 => (node(), session(), time()).prop_map(|(node, session, now_ms)| {
+                Command::NodeLost { node, session, reason: "test".to_owned(), now_ms }
+            }),
+            2 => (1u64..5, 1u64..5).prop_map(|(node, session)| started(node, session)),
+            1 => (node(), time()).prop_map(|(node, now_ms)| Command::RemoveMember { node, now_ms }),
+            1 => (node(), 0u32..4).prop_map(|(node, position)| Command::MoveMember { node, position }),
+            2 => (1u64..8, node(), time()).prop_map(|(transfer, node, now_ms)| {
+                Command::ResubmitTransfer { transfer: TransferId(transfer), node, now_ms }
+            }),
+            8 => (any_account(), prop::collection::vec(any_new_event(), 0..4), 1u64..4, time()).prop_map(
+                |(a, events, node, now_ms)| Command::PublishEvents { account: name(a), node: NodeId(node), events, now_ms }
+            ),
+            8 => (prop::collection::vec(event(), 0..3), any_action(), time()).prop_map(|(events, action, now_ms)| {
+                Command::ChangeEvents { events, action, now_ms }
+            }),
+            2 => (any_account(), prop::option::of(0u32..4), prop::option::of(any::<bool>())).prop_map(
+                |(lane, weight, is_paused)| Command::SetLane {
+                    lane: LaneName::parse(lane).unwrap(), weight, is_paused, now_ms: CREATED_MS,
+                }
+            ),
+            2 => (any_account(), prop::sample::select(vec!["*", "order.*", "order.a", "file.received"]), 0u32..3).prop_map(
+                |(a, kind, steps)| Command::PutKindRoute {
+                    account: name(a), kind: KindPattern::parse(kind).unwrap(), steps: vec![Step::CHECKSUM; steps as usize],
+                    lane: (steps == 2).then(|| LaneName::parse("bulk").unwrap()), priority: Priority::new(7), expected_version: None,
+                }
+            ),
+            1 => any_account().prop_map(account),
+            1 => any_account().prop_map(|a| Command::RemoveAccount { name: name(a) }),
+            1 => (1u128..40, node()).prop_map(|(blob, node)| Command::ReplicaAdded { blob: BlobId(blob), node }),
+            1 => (1u128..40, node()).prop_map(|(blob, node)| Command::ReplicaLost { blob: BlobId(blob), node }),
+            1 => (prop::sample::select(QUEUE_LIMITS.to_vec()), 0u64..5).prop_map(
+                |(parameter, value)| Command::set_parameter(ParameterChange { name: parameter.to_owned(),
+    node: None,
+    value: Some(value.to_string()),
+    expected_version: None }, "test".to_owned(), CREATED_MS)
+            ),
+        ]
 }

@@ -33,12 +33,12 @@ fn ciphertext(key: u32) -> Ciphertext {
 }
 
 pub(crate) fn encrypted(key: u32, command: &Command) -> Command {
-    Command::WithEncryptedContents { ciphertext: ciphertext(key), carried: None, command: EncodedCommand::new(command) }
+    Command::WithContents { ciphertext: Some(ciphertext(key)), carried: None, command: EncodedCommand::new(command) }
 }
 
 fn carried(key: u32, command: &Command, length: u64) -> Command {
     let carried = Some(Payload::new(&vec![7; length as usize]));
-    Command::WithEncryptedContents { ciphertext: ciphertext(key), carried, command: EncodedCommand::new(command) }
+    Command::WithContents { ciphertext: Some(ciphertext(key)), carried, command: EncodedCommand::new(command) }
 }
 
 fn conversion(from: u128, to: u128, key: u32) -> Conversion {

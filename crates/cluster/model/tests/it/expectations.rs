@@ -84,12 +84,12 @@ fn at(state: &mut State, now_ms: u64) {
 
 /// An upload by `b`, which has no route. Equal `contents` give equal checksums.
 fn file(file: &str, blob: u128, contents: u8, now_ms: u64) -> FileStored {
-    let Command::FileStored(command) = stored("b", file, blob, 1) else { unreachable!() };
+    let Command::StoreFile(StoreFile { file: command, .. }) = stored("b", file, blob, 1) else { unreachable!() };
     FileStored { sha256: Sha256([contents; 32]), now_ms, ..command }
 }
 
 fn upload(state: &mut State, path: &str, blob: u128, contents: u8) {
-    let command = Command::FileStored(file(path, blob, contents, state.clock_ms()));
+    let command = Command::from(file(path, blob, contents, state.clock_ms()));
     apply(state, [command]);
 }
 
@@ -139,7 +139,7 @@ fn each_state_is_reported_and_mailed_once() {
 fn only_different_complete_files_under_their_final_names_count() {
     let mut state = expecting(ExpectedFiles { names: Vec::new(), min_bytes: Some(0), ..csv(3) });
     let placeholder = FileStored { length: 0, ..file("in/locked.csv", 1, 1, CREATED_MS) };
-    apply(&mut state, [Command::FileStored(placeholder)]);
+    apply(&mut state, [Command::from(placeholder)]);
     upload(&mut state, "in/a.csv.part", 2, 2);
     upload(&mut state, "inbox/b.csv", 3, 3);
     assert_eq!(shown(&mut state, "b"), (Waiting, 0));
@@ -150,7 +150,7 @@ fn only_different_complete_files_under_their_final_names_count() {
     assert_eq!(shown(&mut state, "b"), (Waiting, 1));
     rename(&mut state, "inbox/b.csv", "in/b.csv");
     let marker = FileStored { length: 0, protocol: Protocol::Sftp, ..file("in/done", 6, 6, CREATED_MS) };
-    apply(&mut state, [Command::FileStored(marker)]);
+    apply(&mut state, [Command::from(marker)]);
     assert_eq!(shown(&mut state, "b"), (Met, 3));
 }
 
@@ -161,7 +161,7 @@ fn a_file_that_is_replaced_with_the_wrong_size_stops_counting_until_its_deadline
         let mut state = expecting(ExpectedFiles { max_bytes: Some(length), ..csv(1) });
         let replace = |state: &mut State, blob: u128| {
             let command = FileStored { length: wrong, ..file("in/a.csv", blob, 9, state.clock_ms()) };
-            apply(state, [Command::FileStored(command)]);
+            apply(state, [Command::from(command)]);
         };
         upload(&mut state, "in/a.csv", 1, 1);
         assert_eq!(shown(&mut state, "b"), (Met, 1));
@@ -192,7 +192,7 @@ fn an_old_file_does_not_meet_a_new_deadline() {
 fn deadlines_that_pass_during_an_outage_are_judged() {
     let mut state = expecting(csv(1));
     // The first upload comes before the first tick.
-    apply(&mut state, [Command::FileStored(file("in/a.csv", 1, 1, 3 * DAY + HOUR))]);
+    apply(&mut state, [Command::from(file("in/a.csv", 1, 1, 3 * DAY + HOUR))]);
     at(&mut state, 3 * DAY + HOUR);
     assert_eq!((shown(&mut state, "b"), counts(&state, "b")), ((Late, 1), [0, 1, 2]));
     assert_eq!(reported(&state), [Missing, Missing, Late]);

@@ -4,36 +4,8 @@ use crate::common::{CREATED_MS, account, name, path, stored, stored_for, three_n
 use flotilla_model::*;
 
 fn with_condition(command: Command, wanted: PutCondition) -> Command {
-    match command {
-        Command::FileStored(FileStored {
-            account,
-            path,
-            blob,
-            length,
-            sha256,
-            holders,
-            node,
-            protocol,
-            remote,
-            started_ms,
-            now_ms,
-            ..
-        }) => Command::FileStored(FileStored {
-            account,
-            path,
-            blob,
-            length,
-            sha256,
-            holders,
-            node,
-            protocol,
-            remote,
-            started_ms,
-            now_ms,
-            condition: wanted,
-        }),
-        other => other,
-    }
+    let Command::StoreFile(StoreFile { file, .. }) = command else { unreachable!() };
+    FileStored { condition: wanted, ..file }.into()
 }
 
 #[test]
@@ -60,7 +32,7 @@ fn a_file_and_its_event_are_recorded_together() {
 fn a_file_with_too_few_copies_is_rejected() {
     let mut state = three_nodes();
     let mut command = stored("a", "x", 1, 1);
-    if let Command::FileStored(FileStored { holders, .. }) = &mut command {
+    if let Command::StoreFile(StoreFile { file: FileStored { holders, .. }, .. }) = &mut command {
         *holders = vec![NodeId(1), NodeId(1), NodeId(99)];
     }
     assert_eq!(state.apply(&command), Err(Rejection::TooFewReplicas { copies: 1, needed: 2 }));

@@ -6,7 +6,7 @@ use flotilla_model::*;
 /// The command that switches the cluster to the newest formats.
 pub(crate) fn begin() -> Command {
     let mut begin = set(parameter_names::FORMATS, 0);
-    if let Command::SetParameter { value, .. } = &mut begin {
+    if let Command::SetParameters { changes: ParameterChanges::One(ParameterChange { value, .. }), .. } = &mut begin {
         *value = Some(Release::newest().to_string());
     }
     begin
@@ -15,7 +15,7 @@ pub(crate) fn begin() -> Command {
 /// An upload of this many bytes, with a client modification time of 7.
 pub(crate) fn sent(account: &str, file: &str, blob: u128, bytes: u64) -> Command {
     let mut inner = stored(account, file, blob, 1);
-    if let Command::FileStored(FileStored { length, .. }) = &mut inner {
+    if let Command::StoreFile(StoreFile { file: FileStored { length, .. }, .. }) = &mut inner {
         *length = bytes;
     }
     crate::common::store_file(None, Some(7), inner)

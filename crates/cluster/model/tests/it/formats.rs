@@ -18,7 +18,9 @@ fn cluster(versions: [&str; 3]) -> State {
 
 fn with_parameter(mut state: State, name: &str, value: &str) -> State {
     let mut command = set(name, 0);
-    if let Command::SetParameter { value: own, .. } = &mut command {
+    if let Command::SetParameters { changes: ParameterChanges::One(ParameterChange { value: own, .. }), .. } =
+        &mut command
+    {
         *own = Some(value.to_owned());
     }
     state.apply(&command).unwrap();
@@ -58,7 +60,7 @@ fn new_features_require_a_finished_upgrade() {
     };
     let complete =
         Command::Complete { node: NodeId(1), session: SessionId(1), results: vec![result], now_ms: CREATED_MS };
-    let route = |steps| Command::PutRoute { account: name("a"), steps, expected_version: None };
+    let route = |steps| Command::put_file_route(name("a"), steps);
     let new =
         [order(), route(vec![webhook()]), retry(vec![webhook()]), complete, set(parameter_names::QUOTED_KEYS_FROM, 1)];
     let old = [route(vec![Step::CHECKSUM]), retry(vec![Step::CHECKSUM]), set("Files.replicas", 2), account("c")];
@@ -110,7 +112,7 @@ fn releases_are_compared_numerically() {
 #[test]
 fn a_route_that_converts_text_waits_for_the_upgrade() {
     let steps = vec![Step::Action { kind: flotilla_model::ActionKind::Convert, settings: "{}".to_owned() }];
-    let command = Command::PutRoute { account: name("a"), steps, expected_version: None };
+    let command = Command::put_file_route(name("a"), steps);
     assert_eq!(command.feature(), Some(Feature::TextSteps));
     assert!(!Release::parse("0.8").unwrap().has(Feature::TextSteps));
 }
@@ -121,7 +123,7 @@ fn a_route_needs_the_latest_feature_of_any_of_its_steps() {
     let mut steps = vec![publish, Step::Checksum { reads_file: true }, Step::CHECKSUM];
     for _ in 0..steps.len() {
         steps.rotate_left(1);
-        let command = Command::PutRoute { account: name("a"), steps: steps.clone(), expected_version: None };
+        let command = Command::put_file_route(name("a"), steps.clone());
         assert_eq!(command.feature(), Some(Feature::ChecksumOfFile), "{steps:?}");
     }
 }

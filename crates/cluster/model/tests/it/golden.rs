@@ -16,9 +16,11 @@ use crate::people_of_accounts::{add_certificate, delegate};
 
 /// No release has proposed these.
 const WITHDRAWN: [&str; 4] = ["Audited", "DiscardEvent", "ResolveEvent", "RetryEvent"];
+/// This one is read as a `PutKindRoute`, and written as such.
+const ONLY_READ: &str = "PutRoute";
 
 fn variant(command: &Command) -> String {
-    format!("{command:?}").split([' ', '{', '(']).next().unwrap_or_default().to_owned()
+    command.name().to_owned()
 }
 
 /// The command's name and fields, formatted identically whether the fields are inline or in a struct of the same name.
@@ -48,6 +50,7 @@ fn samples_of_administration() -> Vec<Command> {
             name: name("admin"),
             password: Some(Password::Hash("$argon2id$".to_owned())),
             role: Some(AdministratorRole::Administrator),
+            accounts: None,
             must_change_password: true,
             now_ms: CREATED_MS,
         },
@@ -73,21 +76,6 @@ fn samples_of_administration() -> Vec<Command> {
 pub(crate) fn samples() -> BTreeMap<String, Command> {
     let mut samples = samples_of_administration();
     samples.extend([
-        Command::PutRoute {
-            account: name("a"),
-            steps: vec![
-                Step::CHECKSUM,
-                Step::Publish { account: name("b"), folder: "in".to_owned(), replaces: false },
-                Step::Webhook(Webhook {
-                    url: "https://x/".to_owned(),
-                    key: Some(Sealed(vec![1, 2])),
-                    timeout_ms: 9,
-                    idempotent: true,
-                    authorities_pem: None,
-                }),
-            ],
-            expected_version: Some(3),
-        },
         Command::PublishEvents {
             account: name("a"),
             node: NodeId(2),
@@ -171,8 +159,8 @@ fn steps_and_work_ends_keep_their_encoding() {
     }
     /// A step is encoded only as part of a command.
     fn keeps_step(step: Step, bytes: &str) {
-        let command = Command::PutRoute { account: name("a"), steps: vec![step], expected_version: None };
-        keeps_command(&command, &format!("0d016101{bytes}00"));
+        let command = Command::put_file_route(name("a"), vec![step]);
+        keeps_command(&command, &format!("1f01610d{}01{bytes}000000", hex(b"file.received")));
     }
     let (url, key) = ("https://x/".to_owned(), Some(Sealed(vec![1, 2])));
     let plain = Webhook { url, key, timeout_ms: 9, idempotent: true, authorities_pem: None };
@@ -198,6 +186,8 @@ fn steps_and_work_ends_keep_their_encoding() {
     keeps(RunChange::Deliveries { files }, "0f040500060107020803");
     let change = Box::new(As2Change::Awaiting(As2Wait { until_ms: 300, reason: "no".to_owned() }));
     keeps(RunChange::As2 { id: As2DispatchId(7), change }, "100702ac02026e6f");
+    keeps(RunChange::Progress { done: 2, is_in_doubt: true }, "050201");
+    keeps(RunChange::Legacy(LegacyRunChange::NotDelivered), "06");
     keeps(RunChange::BeginUploads { generation: 300 }, "11ac02");
     keeps(RunChange::NoteFault { fault: flotilla_model::FileFault::NotOpenPgp }, "1200");
     keeps(RunChange::NoteFault { fault: flotilla_model::FileFault::IncompleteSet }, "1210");
@@ -206,8 +196,8 @@ fn steps_and_work_ends_keep_their_encoding() {
     keeps_step(Step::Action { kind: ActionKind::As2Receipt, settings: "{}".to_owned() }, "0812027b7d");
     keeps(UnroutedFiles::ALL.map(|fate| StoredSetting::UnroutedFiles(Some(fate))), "100100100101100102");
     keeps(Protocol::As2, "06");
-    keeps(RunChange::Downloading { path: Some("p".to_owned()) }, "0b010170");
-    keeps(RunChange::DownloadingSeveral { files: vec![("p".to_owned(), Some(BlobId(2)))] }, "0e0101700102");
+    keeps(RunChange::Legacy(LegacyRunChange::DownloadingOne { path: Some("p".to_owned()) }), "0b010170");
+    keeps(RunChange::Downloading { files: vec![("p".to_owned(), Some(BlobId(2)))] }, "0e0101700102");
     keeps_step(Step::Scan { scanner: name("a") }, "0a0161");
     keeps_step(Step::Action { kind: ActionKind::Notify, settings: "{}".to_owned() }, "080f027b7d");
     keeps_step(Step::Action { kind: ActionKind::Convert, settings: "{}".to_owned() }, "0810027b7d");
@@ -240,7 +230,9 @@ fn version_1_commands_stay_readable() {
         let command = decoded.unwrap_or_else(|e| panic!("{variant}: {e}"));
         let shown = converted.get(variant.as_str()).copied().unwrap_or(shown);
         assert_eq!(text_of(&command), shown, "{variant} is read as something else");
-        assert_eq!(&hex(&command.encode(Vec::new()).unwrap()), bytes, "{variant} is written otherwise");
+        if variant != ONLY_READ {
+            assert_eq!(&hex(&command.encode(Vec::new()).unwrap()), bytes, "{variant} is written otherwise");
+        }
     }
     let missing: Vec<_> = samples().into_iter().filter(|(variant, _)| !kept.contains_key(variant)).collect();
     if std::env::var_os("UPDATE_GOLDEN").is_some() {

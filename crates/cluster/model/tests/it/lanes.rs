@@ -173,14 +173,16 @@ fn the_primary_of_a_passive_cluster_may_claim_everything_immediately() {
     flood(&mut state, "a", 1, 10);
     flood(&mut state, "b", 2, 10);
     assert_eq!(state.ready_for(NodeId(1)), 10);
-    let passive = Command::SetParameter {
-        name: "Cluster.mode".to_owned(),
-        node: None,
-        value: Some("passive".to_owned()),
-        expected_version: None,
-        changed_by: "test".to_owned(),
-        now_ms: CREATED_MS,
-    };
+    let passive = Command::set_parameter(
+        ParameterChange {
+            name: "Cluster.mode".to_owned(),
+            node: None,
+            value: Some("passive".to_owned()),
+            expected_version: None,
+        },
+        "test".to_owned(),
+        CREATED_MS,
+    );
     state.apply(&passive).unwrap();
     assert_eq!((state.ready_for(NodeId(1)), claimed(&mut state, 1, 20).len()), (20, 20));
 }

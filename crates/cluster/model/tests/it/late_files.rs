@@ -38,9 +38,9 @@ fn payments() -> State {
 }
 
 fn upload(state: &mut State, account: &str, file: &str, blob: u128, bytes: u128) {
-    let Command::FileStored(like) = stored(account, file, bytes, 1) else { unreachable!() };
+    let Command::StoreFile(StoreFile { file: like, .. }) = stored(account, file, bytes, 1) else { unreachable!() };
     let (holders, now_ms) = (state.servers().to_vec(), state.clock_ms());
-    apply(state, [Command::FileStored(FileStored { blob: BlobId(blob), holders, now_ms, ..like })]);
+    apply(state, [Command::from(FileStored { blob: BlobId(blob), holders, now_ms, ..like })]);
 }
 
 /// Renames a file or folder of `account`, and records that as the protocol servers do.

@@ -49,6 +49,7 @@ fn changing_or_removing_an_administrator_ends_all_their_sessions() {
         name: name("ada"),
         password: Some(Password::Hash(password.to_owned())),
         role,
+        accounts: None,
         must_change_password: false,
         now_ms: CREATED_MS,
     };

@@ -19,7 +19,11 @@ fn at_release(release: Release) -> State {
 
 fn set(parameter: &str, value: u64, now_ms: u64) -> Command {
     let (name, value) = (parameter.to_owned(), Some(value.to_string()));
-    Command::SetParameter { name, node: None, value, expected_version: None, changed_by: "ada".to_owned(), now_ms }
+    Command::set_parameter(
+        ParameterChange { name, node: None, value, expected_version: None },
+        "ada".to_owned(),
+        now_ms,
+    )
 }
 
 fn set_days(state: &mut State, parameter: &str, days: u64, now_ms: u64) {
@@ -36,8 +40,14 @@ fn change(state: &mut State, hash: &str, now_ms: u64) {
 
 fn put_ada(state: &mut State, password: Option<Password>, now_ms: u64) -> Administrator {
     let ada: AccountName = name("ada");
-    let command =
-        Command::PutAdministrator { name: ada.clone(), password, role: None, must_change_password: false, now_ms };
+    let command = Command::PutAdministrator {
+        name: ada.clone(),
+        password,
+        role: None,
+        accounts: None,
+        must_change_password: false,
+        now_ms,
+    };
     state.apply(&command).unwrap();
     state.administrators.get(&ada).unwrap().clone()
 }
@@ -135,7 +145,11 @@ fn the_rules_need_a_finished_upgrade() {
     for parameter in [ADMINISTRATOR_PASSWORD_AGE, PARTNER_PASSWORD_AGE, PASSWORD_HISTORY, REQUIRE_SECOND_FACTOR] {
         let value = Some("1".to_owned());
         let changes = vec![ParameterChange { name: parameter.to_owned(), node: None, value, expected_version: None }];
-        let several = Command::SetParameters { changes, changed_by: "ada".to_owned(), now_ms: day(0) };
+        let several = Command::SetParameters {
+            changes: ParameterChanges::Import(changes),
+            changed_by: "ada".to_owned(),
+            now_ms: day(0),
+        };
         for command in [set(parameter, 1, day(0)), several] {
             assert!(matches!(state.check_formats(&command), Err(Rejection::FeatureNotActive { .. })), "{parameter}");
         }

@@ -89,7 +89,7 @@ fn shared(accounts: &[&str]) -> Command {
 
 fn parameter(name: &str, value: &str) -> Command {
     let (name, value, changed_by) = (name.to_owned(), Some(value.to_owned()), String::new());
-    Command::SetParameter { name, node: None, value, expected_version: None, changed_by, now_ms: CREATED_MS }
+    Command::set_parameter(ParameterChange { name, node: None, value, expected_version: None }, changed_by, CREATED_MS)
 }
 
 fn by_hand(state: &mut State, command: &Command) {

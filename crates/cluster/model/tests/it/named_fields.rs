@@ -8,10 +8,10 @@ use crate::golden::command_step;
 
 /// A route that no old form can hold, because those imply that a command that returns files is idempotent.
 fn route_with_named_fields() -> Command {
-    Command::PutRoute { account: name("a"), steps: vec![command_step(false, true)], expected_version: None }
+    Command::put_file_route(name("a"), vec![command_step(false, true)])
 }
 
-const ROUTE_JSON: &str = r#"{"version":1,"value":{"PutRoute":{"account":"a","steps":[{"command":{"program":"p","timeout_ms":5,"returns_files":true}}],"expected_version":null}}}"#;
+const ROUTE_JSON: &str = r#"{"version":1,"value":{"PutKindRoute":{"account":"a","kind":"file.received","steps":[{"command":{"program":"p","timeout_ms":5,"returns_files":true}}],"lane":null,"priority":null,"expected_version":null}}}"#;
 
 fn named_command(json: &str) -> Vec<u8> {
     postcard::to_stdvec(&(10_000_u32, json)).unwrap()
@@ -70,7 +70,7 @@ fn a_field_without_an_old_form_is_in_the_snapshot_and_the_digest() {
     let with_route = |idempotent| {
         let mut state = at_release(Release::newest());
         let steps = vec![command_step(idempotent, true)];
-        state.apply(&Command::PutRoute { account: name("a"), steps, expected_version: None }).unwrap();
+        state.apply(&Command::put_file_route(name("a"), steps)).unwrap();
         state.apply(&stored("a", "x", 1, 1)).unwrap();
         state
     };

@@ -11,11 +11,12 @@ fn with_root() -> State {
 }
 
 pub(crate) fn delegate(who: &str, accounts: &[&str]) -> Command {
-    Command::PutDelegate {
+    Command::PutAdministrator {
         name: name(who),
         password: Some(Password::Hash("$argon2id$".to_owned())),
+        role: Some(AdministratorRole::Delegate),
+        accounts: Some(accounts.iter().map(|account| name(account)).collect()),
         must_change_password: false,
-        accounts: accounts.iter().map(|account| name(account)).collect(),
         now_ms: CREATED_MS,
     }
 }

@@ -30,16 +30,16 @@ fn nodes(numbers: &[u64]) -> Vec<NodeId> {
 
 /// Stores a file of `100 * blob` bytes.
 fn store(state: &mut State, blob: u128, holders: &[u64]) -> Result<(), Rejection> {
-    let Command::FileStored(file) = stored("b", &format!("f{blob}"), blob, 1) else { unreachable!() };
+    let Command::StoreFile(StoreFile { file, .. }) = stored("b", &format!("f{blob}"), blob, 1) else { unreachable!() };
     let file = FileStored { holders: nodes(holders), length: 100 * blob as u64, ..file };
-    let answer = state.apply(&Command::FileStored(file));
+    let answer = state.apply(&Command::from(file));
     state.check_invariants().unwrap();
     answer.map(drop)
 }
 
 fn refuse() -> Command {
     let mut command = set(parameter_names::ZONE_LOSS, 0);
-    if let Command::SetParameter { value, .. } = &mut command {
+    if let Command::SetParameters { changes: ParameterChanges::One(ParameterChange { value, .. }), .. } = &mut command {
         *value = Some("refuse".to_owned());
     }
     command

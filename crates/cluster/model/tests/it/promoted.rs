@@ -159,8 +159,11 @@ fn the_stored_lists_keep_their_form() {
     let mut state = three_nodes();
     for (name, text) in [(parameter_names::PROMOTIONS, PROMOTIONS), (parameter_names::OLD_NODES, OLD_NODES)] {
         let (name, value, changed_by) = (name.to_owned(), Some(text.to_owned()), "test".to_owned());
-        let set =
-            Command::SetParameter { name, node: None, value, expected_version: None, changed_by, now_ms: CREATED_MS };
+        let set = Command::set_parameter(
+            ParameterChange { name, node: None, value, expected_version: None },
+            changed_by,
+            CREATED_MS,
+        );
         state.apply(&set).unwrap();
     }
     assert_eq!(serde_json::to_string(&state.promotion_notices()).unwrap(), PROMOTIONS);

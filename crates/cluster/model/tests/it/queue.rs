@@ -297,14 +297,16 @@ fn publishing_is_fenced_and_copies_no_contents() {
 #[test]
 fn a_full_queue_rejects_a_file_and_keeps_nothing() {
     let mut state = one_event();
-    let bound = Command::SetParameter {
-        name: parameter_names::MAX_EVENTS.to_owned(),
-        node: None,
-        value: Some("1".to_owned()),
-        expected_version: None,
-        changed_by: "test".to_owned(),
-        now_ms: CREATED_MS,
-    };
+    let bound = Command::set_parameter(
+        ParameterChange {
+            name: parameter_names::MAX_EVENTS.to_owned(),
+            node: None,
+            value: Some("1".to_owned()),
+            expected_version: None,
+        },
+        "test".to_owned(),
+        CREATED_MS,
+    );
     state.apply(&bound).unwrap();
     let refused = state.apply(&stored("a", "y", 2, 1)).unwrap_err();
     assert_eq!(refused, Rejection::QueueFull { limit: 1 });

@@ -24,12 +24,12 @@ fn volume(files: u64, bytes: u64) -> Volume {
 
 /// An upload by `b`, which has no route.
 fn upload(file: &str, blob: u128, length: u64, protocol: Protocol) -> FileStored {
-    let Command::FileStored(command) = stored("b", file, blob, 1) else { unreachable!() };
+    let Command::StoreFile(StoreFile { file: command, .. }) = stored("b", file, blob, 1) else { unreachable!() };
     FileStored { length, protocol, ..command }
 }
 
 fn store(state: &mut State, file: FileStored) -> Volume {
-    apply(state, [Command::FileStored(file.clone()), Command::FileStored(file)]);
+    apply(state, [Command::from(file.clone()), Command::from(file)]);
     figures(state, "b").received
 }
 

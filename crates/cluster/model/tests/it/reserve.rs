@@ -83,8 +83,8 @@ fn a_reserve_waits_for_the_end_of_an_upgrade() {
 fn a_reserve_counts_for_no_copy_no_quorum_and_no_work() {
     let mut state = with_reserve();
     assert_eq!(state.promotion_order(), [NodeId(1), NodeId(2), NodeId(3)]);
-    let Command::FileStored(file) = stored("a", "f", 1, 1) else { unreachable!() };
-    let on_reserve = Command::FileStored(FileStored { holders: vec![NodeId(1), RESERVE], ..file });
+    let Command::StoreFile(StoreFile { file, .. }) = stored("a", "f", 1, 1) else { unreachable!() };
+    let on_reserve = Command::from(FileStored { holders: vec![NodeId(1), RESERVE], ..file });
     assert_eq!(state.apply(&on_reserve), Err(Rejection::TooFewReplicas { copies: 1, needed: 2 }));
     state.apply(&stored("b", "g", 2, 1)).unwrap();
     let copied = Command::ReplicaAdded { blob: BlobId(2), node: RESERVE };
@@ -165,7 +165,11 @@ fn a_closed_site_rejects_changes_also_after_a_restart() {
     let contents = Payload::new(&[0; 12]);
     for command in [
         stored("b", "g", 2, 1),
-        Command::WithContents { contents, command: EncodedCommand::new(&stored("b", "g", 2, 1)) },
+        Command::WithContents {
+            ciphertext: None,
+            carried: Some(contents),
+            command: EncodedCommand::new(&stored("b", "g", 2, 1)),
+        },
         Command::RemoveFile { account: name("b"), path: path("f"), expected: None },
         publish("a", 1, vec![new_event("order.paid")]),
         attributed("password", &account("c")),

@@ -26,7 +26,7 @@ fn worked_on(end: WorkEnd) -> State {
 fn a_processed_file_gets_a_new_event_with_the_current_route() {
     let mut state = worked_on(WorkEnd::Done);
     let steps = vec![Step::Log { message: "again".to_owned() }];
-    let route = Command::PutRoute { account: name("a"), steps: steps.clone(), expected_version: None };
+    let route = Command::put_file_route(name("a"), steps.clone());
     state.apply(&route).unwrap();
     assert_eq!(resubmit(&mut state, 1), Ok(EventId(2)));
     let event = state.events.get(&EventId(2)).unwrap();

@@ -8,7 +8,11 @@ fn change(name: &str, value: Option<&str>, expected_version: Option<u64>) -> Par
 }
 
 fn set_all(changes: Vec<ParameterChange>) -> Command {
-    Command::SetParameters { changes, changed_by: "ada".to_owned(), now_ms: CREATED_MS }
+    Command::SetParameters {
+        changes: ParameterChanges::Import(changes),
+        changed_by: "ada".to_owned(),
+        now_ms: CREATED_MS,
+    }
 }
 
 fn report(node: u64, certificates: Vec<CertificateRecord>) -> Command {
@@ -213,13 +217,15 @@ fn files_are_copied_to_other_nodes_before_a_member_leaves() {
     assert_eq!(claimed(&mut state, 1, 5), [], "it gets no new work");
 
     // A new file's copy on the leaving node does not count, but one on a remaining node does.
-    let Command::FileStored(FileStored { account, path, sha256, protocol, remote, condition, .. }) =
-        stored("a", "y", 2, 1)
+    let Command::StoreFile(StoreFile {
+        file: FileStored { account, path, sha256, protocol, remote, condition, .. },
+        ..
+    }) = stored("a", "y", 2, 1)
     else {
         unreachable!()
     };
     let new = |holders: &[u64]| {
-        Command::FileStored(FileStored {
+        Command::from(FileStored {
             account: account.clone(),
             path: path.clone(),
             blob: BlobId(2),

@@ -27,7 +27,11 @@ pub(crate) fn samples() -> [Command; 1] {
 pub(crate) fn fill(state: &mut State) {
     tell(state, rejected(), 0).unwrap();
     tell(state, SiteNews::LoginBegins { rejected_logins: 1 }, 0).unwrap();
-    change(state, EventId(2), RunChange::Downloading { path: Some("out/a.csv".to_owned()) });
+    change(
+        state,
+        EventId(2),
+        RunChange::Legacy(LegacyRunChange::DownloadingOne { path: Some("out/a.csv".to_owned()) }),
+    );
 }
 
 #[test]
@@ -85,7 +89,7 @@ fn a_rejected_login_pauses_the_site_until_a_login_succeeds_or_settings_change() 
 fn a_download_is_tracked_until_its_file_is_stored_or_its_event_ends() {
     let mut state = cluster(vec![Step::CHECKSUM]);
     let event = arrives(&mut state, "x", 1);
-    let begins = || RunChange::Downloading { path: Some("a".to_owned()) };
+    let begins = || RunChange::Legacy(LegacyRunChange::DownloadingOne { path: Some("a".to_owned()) });
     change(&mut state, event, begins());
     assert_eq!(state.downloads.get(&event).map(String::as_str), Some("a"));
     change(&mut state, event, fetched(1, 2));
@@ -100,15 +104,15 @@ fn several_downloads_are_tracked_until_their_blobs_are_stored() {
     let mut state = cluster(vec![Step::CHECKSUM]);
     let event = arrives(&mut state, "x", 1);
     let files = [("stored", Some(BlobId(2))), ("rejected", Some(BlobId(3))), ("running", None)];
-    let note = || RunChange::DownloadingSeveral { files: files.map(|(path, blob)| (path.to_owned(), blob)).into() };
+    let note = || RunChange::Downloading { files: files.map(|(path, blob)| (path.to_owned(), blob)).into() };
     change(&mut state, event, note());
     assert!(state.downloads_of(event).eq(["stored", "rejected", "running"]));
     change(&mut state, event, fetched(1, 2));
     change(&mut state, event, note());
     assert!(state.downloads_of(event).eq(["rejected", "running"]));
-    change(&mut state, event, RunChange::DownloadingSeveral { files: vec![("a".to_owned(), None); 1000] });
+    change(&mut state, event, RunChange::Downloading { files: vec![("a".to_owned(), None); 1000] });
     assert_eq!(state.downloads_of(event).count(), DOWNLOADS_MAX);
-    change(&mut state, event, RunChange::DownloadingSeveral { files: Vec::new() });
+    change(&mut state, event, RunChange::Downloading { files: Vec::new() });
     assert!(state.downloads.is_empty());
 }
 
@@ -117,7 +121,8 @@ fn the_command_that_stores_a_small_fetched_file_can_carry_its_contents() {
     let mut state = cluster(vec![Step::CHECKSUM]);
     let event = arrives(&mut state, "x", 1);
     let carrying = |state: &State, blob, contents: &[u8]| Command::WithContents {
-        contents: Payload::new(contents),
+        ciphertext: None,
+        carried: Some(Payload::new(contents)),
         command: EncodedCommand::new(&change_of(state, event, fetched(1, blob))),
     };
     assert_eq!(state.apply(&carrying(&state, 2, b"too short")), Err(Rejection::NestedCommand));

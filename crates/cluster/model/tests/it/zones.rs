@@ -16,7 +16,7 @@ pub(crate) fn set_zone(node: u64, name: &str) -> Command {
 
 fn admit_in_zone(number: u64, token: Option<Sha256>, name: &str) -> Command {
     let Command::AdmitMember(member) = admit(number, token) else { unreachable!() };
-    Command::AdmitMemberInZone { member, zone: zone(name) }
+    Command::AdmitMember(AdmitMember { zone: Some(zone(name)), ..member })
 }
 
 pub(crate) fn samples() -> Vec<Command> {

@@ -82,6 +82,7 @@ impl Scene {
             admin_url: admin_url.clone(),
             transfer_url: transfer_url.clone(),
             authority,
+            zone: None,
             now_ms: NOW_MS,
         }));
         scene.apply(Command::NodeStarted(NodeStarted {
@@ -124,7 +125,7 @@ impl Scene {
     }
 
     pub(crate) fn store(&mut self, file: FileStored) {
-        self.apply(Command::FileStored(file));
+        self.apply(Command::from(file));
     }
 
     pub(crate) fn record(&mut self, row: Activity) -> Record {

@@ -131,14 +131,16 @@ fn a_shortened_record_is_reported() {
         later.apply(Command::Tick { now_ms: NOW_MS + days * DAY_MS });
         assert_eq!(is_reported(&later, "downloads-shortened"), expected, "{days}");
     }
-    scene.apply(Command::SetParameter {
-        name: "Activity.maxRecords".to_owned(),
-        node: None,
-        value: Some("100".to_owned()),
-        expected_version: None,
-        changed_by: "test".to_owned(),
-        now_ms: NOW_MS,
-    });
+    scene.apply(Command::set_parameter(
+        ParameterChange {
+            name: "Activity.maxRecords".to_owned(),
+            node: None,
+            value: Some("100".to_owned()),
+            expected_version: None,
+        },
+        "test".to_owned(),
+        NOW_MS,
+    ));
     assert!(!is_reported(&scene, "downloads-shortened"));
     scene.apply(Command::RecordActivity { rows: vec![download("bob"); 101], now_ms: NOW_MS });
     assert!(is_reported(&scene, "downloads-shortened"));

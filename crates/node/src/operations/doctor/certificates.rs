@@ -98,6 +98,7 @@ mod tests {
                 admin_url,
                 transfer_url,
                 authority,
+                zone: None,
                 now_ms: 1,
             });
             state.apply(&admit).unwrap();

@@ -7,7 +7,7 @@ use flotilla_api::RebalancingStatus;
 use flotilla_config::parameters::RebalanceMode;
 use flotilla_files::BlobDigest;
 use flotilla_model::{
-    AccountName, BlobId, Command, NodeId, Password, PutAccount, Release, SessionId, Sha256, State, ZoneName,
+    AccountName, BlobId, Command, NodeId, Password, PutAccount, Release, SessionId, Sha256, State, StoreFile, ZoneName,
 };
 
 use super::planner::{BatchKind, PlanInputs, Planned, Planner};
@@ -102,7 +102,7 @@ impl SimulatedCluster {
         for _ in 0..count {
             let blob = BlobId(self.state.blobs.len() as u128 + 1);
             let mut command = stored(blob, BlobDigest { sha256: Sha256([0; 32]), length });
-            if let Command::FileStored(file) = &mut command {
+            if let Command::StoreFile(StoreFile { file, .. }) = &mut command {
                 file.holders.clone_from(&all);
             }
             self.apply(&command);

@@ -1,6 +1,5 @@
 //! Short descriptions of log entries, without the passwords, keys and data that their commands may contain.
 
-use std::fmt::{self, Write};
 use std::ops::Range;
 
 use flotilla_consensus::Replayed;
@@ -34,12 +33,9 @@ fn describe(mut command: Command) -> String {
         let Some(inner) = inner(&command) else { break };
         command = inner;
     }
-    let mut name = FirstWord::default();
-    // The writer aborts formatting with an error as soon as it has the name.
-    let _ = write!(name, "{command:?}");
-    let name = name.0;
+    let name = command.name();
     match &command {
-        Command::FileStored(file) => format!("{name} {} {}", file.account, file.path),
+        Command::StoreFile(store) => format!("FileStored {} {}", store.file.account, store.file.path),
         Command::MoveEntry(entry) => format!("{name} {} {} to {}", entry.account, entry.from, entry.to),
         Command::CopyEntry(entry) => format!("{name} {} {} to {}", entry.account, entry.from, entry.to),
         Command::MoveFile { account, from, to, .. } => format!("{name} {account} {from} to {to}"),
@@ -47,7 +43,7 @@ fn describe(mut command: Command) -> String {
         | Command::RemoveFolder { account, path, .. }
         | Command::MakeFolder { account, path, .. } => format!("{name} {account} {path}"),
         Command::PublishEvents { account, events, .. } => format!("{name} {account} ({})", events.len()),
-        _ => name,
+        _ => name.to_owned(),
     }
 }
 
@@ -56,22 +52,9 @@ fn inner(command: &Command) -> Option<Command> {
         Command::Attributed { command, .. }
         | Command::IfVersion { command, .. }
         | Command::Once { command, .. }
-        | Command::WithEncryptedContents { command, .. }
         | Command::WithContents { command, .. }
         | Command::FinishUpload { file: command, .. } => command.decode(),
-        Command::StoreFile(command) => Some(Command::FileStored(command.file.clone())),
-        Command::StoreAs2Message(message) => Some(Command::FileStored(message.file.file.clone())),
+        Command::StoreAs2Message(message) => Some(Command::StoreFile(message.file.clone())),
         _ => None,
-    }
-}
-
-/// Keeps the leading letters of the `Debug` output, which are the variant's name.
-#[derive(Default)]
-struct FirstWord(String);
-
-impl Write for FirstWord {
-    fn write_str(&mut self, text: &str) -> fmt::Result {
-        self.0.extend(text.chars().take_while(char::is_ascii_alphanumeric));
-        Err(fmt::Error)
     }
 }

@@ -50,6 +50,7 @@ fn state(rules: &str) -> State {
                 node: None,
                 added_ms: now_ms,
             },
+            zone: None,
             now_ms,
         }),
         Command::PutAccount(PutAccount {
@@ -58,7 +59,7 @@ fn state(rules: &str) -> State {
         }),
     ];
     commands.extend((1..).zip(["in/a", "in/a.tmp", "in/old/b", "out/c", "Vertr\u{e4}ge/d"]).map(|(blob, file)| {
-        Command::FileStored(FileStored {
+        Command::from(FileStored {
             account: ann(),
             path: path(file),
             blob: BlobId(blob),

@@ -125,7 +125,7 @@ impl IncomingFile {
             return Command::FinishUpload {
                 account: account.clone(),
                 id,
-                file: EncodedCommand::new(&Command::FileStored(file)),
+                file: EncodedCommand::new(&Command::from(file)),
             };
         }
         if let Some(As2Addition { wanted, arrival, receipt_url }) = &self.as2 {

@@ -39,7 +39,7 @@ impl TestLog {
     /// Creates empty files for `ann` that have no blob on disk.
     pub(crate) fn put_files(&self, paths: impl Iterator<Item = String>) {
         for path in paths {
-            self.apply(Command::FileStored(FileStored {
+            self.apply(Command::from(FileStored {
                 account: name("ann"),
                 path: FilePath::parse(&path).unwrap(),
                 blob: BlobId(self.state().usage(&name("ann")).files.into()),
@@ -57,14 +57,16 @@ impl TestLog {
     }
 
     pub(crate) fn set(&self, parameter: &str, value: &str) {
-        self.apply(&Command::SetParameter {
-            name: parameter.to_owned(),
-            node: None,
-            value: Some(value.to_owned()),
-            expected_version: None,
-            changed_by: "test".to_owned(),
-            now_ms: 1,
-        });
+        self.apply(&Command::set_parameter(
+            ParameterChange {
+                name: parameter.to_owned(),
+                node: None,
+                value: Some(value.to_owned()),
+                expected_version: None,
+            },
+            "test".to_owned(),
+            1,
+        ));
     }
 
     pub(crate) fn put_account(
@@ -153,6 +155,7 @@ pub(crate) fn three_nodes() -> TestLog {
             admin_url: admin_url.clone(),
             transfer_url: transfer_url.clone(),
             authority,
+            zone: None,
             now_ms: 1,
         }));
         log.apply(Command::NodeStarted(NodeStarted {

@@ -2,7 +2,7 @@
 
 use flotilla_clock::now_ms;
 use flotilla_model::parameter_names::{PARTNER_PASSWORD_AGE, PASSWORD_HISTORY};
-use flotilla_model::{Command, Password, PutAccount};
+use flotilla_model::{Command, ParameterChange, Password, PutAccount};
 use reqwest::Response;
 
 use crate::log::name;
@@ -14,14 +14,16 @@ const DAY_S: u64 = 86_400;
 
 /// Sets the maximum age. If expiry was off, it counts as switched on 30 days ago.
 fn expire_after(rig: &Rig, days: u64) {
-    rig.log.apply(Command::SetParameter {
-        name: PARTNER_PASSWORD_AGE.to_owned(),
-        node: None,
-        value: Some((days * DAY_S).to_string()),
-        expected_version: None,
-        changed_by: "root".to_owned(),
-        now_ms: now_ms() - 30 * DAY_S * 1000,
-    });
+    rig.log.apply(Command::set_parameter(
+        ParameterChange {
+            name: PARTNER_PASSWORD_AGE.to_owned(),
+            node: None,
+            value: Some((days * DAY_S).to_string()),
+            expected_version: None,
+        },
+        "root".to_owned(),
+        now_ms() - 30 * DAY_S * 1000,
+    ));
 }
 
 async fn session(rig: &Rig, password: &str) -> Visit {

@@ -337,7 +337,7 @@ async fn a_late_response_does_not_remove_a_file_that_another_node_assembled() {
     // In the meantime, the client has contacted another node.
     let blob = upload().parts[0].blob;
     let row = rig.log.state().blobs.get(&blob).cloned().unwrap();
-    let file = Command::FileStored(FileStored {
+    let file = Command::from(FileStored {
         account: name("ann"),
         path: upload().path,
         blob,

@@ -70,7 +70,7 @@ async fn propfind_lists_a_folder() {
 async fn a_large_folder_is_streamed_completely() {
     let rig = rig().await;
     for number in 0..1501_u32 {
-        rig.log.apply(Command::FileStored(FileStored {
+        rig.log.apply(Command::from(FileStored {
             account: name("ann"),
             path: FilePath::parse(&format!("many/{number:04}{}", if number % 2 == 0 { "/x" } else { "" })).unwrap(),
             blob: BlobId(number.into()),

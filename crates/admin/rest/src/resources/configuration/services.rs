@@ -47,7 +47,7 @@ impl Planner<'_> {
         let changed_by = self.author.to_owned();
         self.put(
             item,
-            Command::SetParameter { name, node, value, expected_version, changed_by, now_ms: now_ms() },
+            Command::set_parameter(ParameterChange { name, node, value, expected_version }, changed_by, now_ms()),
             Vec::new(),
         )?;
         if item.name == parameter_names::REPLICAS {

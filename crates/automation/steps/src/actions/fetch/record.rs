@@ -106,7 +106,7 @@ impl Fetching<'_> {
             now_ms: now_ms(),
         };
         let (source, name, modified_ms) = (self.known.source, hash(&file.path), file.modified_ms);
-        let encoded = EncodedCommand::new(&Command::FileStored(contents));
+        let encoded = EncodedCommand::new(&Command::from(contents));
         stored.wrap(self.run.command(RunChange::Fetched { source, name, version, modified_ms, file: encoded }))
     }
 
@@ -190,7 +190,7 @@ impl Fetching<'_> {
     fn downloading(&self, tally: &Tally, storing: &[Downloaded<'_>]) -> Option<RunChange> {
         let blob_of = |path: &str| storing.iter().find(|one| one.file.path == path).map(|one| one.blob);
         let files = tally.unfinished().map(|download| (download.line(), blob_of(&download.path))).collect();
-        self.has_rounds().then_some(RunChange::DownloadingSeveral { files })
+        self.has_rounds().then_some(RunChange::Downloading { files })
     }
 
     /// Lets the next attempt name the files that are lost, or that the site drops during their download.

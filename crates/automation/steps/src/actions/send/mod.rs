@@ -162,7 +162,6 @@ impl StepRun<'_> {
             replaces: step.replaces,
             key: self.steps.idempotency_key(&self.work.event, self.index),
             generation: self.state().upload_generation(self.work.event.id),
-            reports_several: self.state().formats().has(Feature::DeliveriesInFlight),
         }
     }
 }
@@ -178,8 +177,6 @@ struct Sending<'a> {
     key: String,
     /// See [`Delivery::generation`].
     generation: u32,
-    /// `false` during an upgrade, when the log can record only one file at a time.
-    reports_several: bool,
 }
 
 /// One file of the step.
@@ -195,7 +192,7 @@ impl Sending<'_> {
     /// `may_repeat` means that the files may have been uploaded before.
     async fn send_all(mut self, mut may_repeat: bool) -> Report {
         let allowed = self.session.deliveries_in_flight(self.run.undelivered().len()).await?;
-        let mut files_max = allowed.min(if self.reports_several { DELIVERIES_MAX } else { 1 });
+        let mut files_max = allowed.min(DELIVERIES_MAX);
         let (mut proof, mut remark) = (Box::pin(self.settle_all()).await?, String::new());
         let undelivered = self.run.undelivered();
         let mut pending = undelivered.as_slice();
@@ -239,16 +236,7 @@ impl Sending<'_> {
 
     /// Writes the states of files to the log, in one entry.
     async fn record(&self, files: Vec<(u32, DeliveryState)>) -> Result<(), StepFailure> {
-        let Some(&(position, state)) = files.first() else { return Ok(()) };
-        let change = match state {
-            _ if self.reports_several => RunChange::Deliveries { files },
-            DeliveryState::NotDelivered => RunChange::NotDelivered,
-            DeliveryState::InDoubt | DeliveryState::AwaitsOperator => {
-                RunChange::Progress { done: position, is_in_doubt: true }
-            }
-            DeliveryState::Delivered => RunChange::Progress { done: position + 1, is_in_doubt: false },
-        };
-        self.run.change(change).await
+        if files.is_empty() { Ok(()) } else { self.run.change(RunChange::Deliveries { files }).await }
     }
 
     async fn note_site(&self, error: Option<&SiteError>) {

@@ -131,7 +131,14 @@ fn a_new_name_does_not_make_a_new_person() {
         for who in [new, "ada"] {
             let (name, password, role) = (name(who), password.clone(), Some(Admin));
             state
-                .apply(&Command::PutAdministrator { name, password, role, must_change_password: false, now_ms })
+                .apply(&Command::PutAdministrator {
+                    name,
+                    password,
+                    role,
+                    accounts: None,
+                    must_change_password: false,
+                    now_ms,
+                })
                 .unwrap();
         }
     };

@@ -114,7 +114,11 @@ fn every_way_into_an_account_waits_as_a_change_of_accounts() {
         change("a", SshAccessChange::EnrolFactor { secret: Sealed(vec![1]) }),
         delegate("dora", &["a"]),
         set("Sftp.certificateAuthorities", 1),
-        Command::SetParameters { changes: vec![authorities], changed_by: String::new(), now_ms: CREATED_MS },
+        Command::SetParameters {
+            changes: ParameterChanges::Import(vec![authorities]),
+            changed_by: String::new(),
+            now_ms: CREATED_MS,
+        },
         set("Gateway.allowedOrigins", 1),
         set("Unknown.parameter", 1),
         Command::RemoveIntegration { name: name("core"), expected_version: None },

@@ -125,16 +125,18 @@ fn partners_and_administrators(state: &State) {
             name: name("olga"),
             password,
             role,
+            accounts: None,
             must_change_password,
             now_ms: CREATED_MS,
         },
     );
     Sample::changed(state, json!([{"hash": "$argon2id$"}, true, ["b"]])).check(
-        |(password, must_change_password, accounts)| Command::PutDelegate {
+        |(password, must_change_password, accounts)| Command::PutAdministrator {
             name: name("dora"),
             password,
+            role: Some(AdministratorRole::Delegate),
+            accounts: Some(accounts),
             must_change_password,
-            accounts,
             now_ms: CREATED_MS,
         },
     );
@@ -200,11 +202,11 @@ fn cluster_and_keys(state: &State) {
         |node, value| ParameterChange { name: "Files.replicas".to_owned(), node, value, expected_version: None };
     Sample::changed(state, json!("1")).check(|value| {
         let (name, changed_by) = ("Files.replicas".to_owned(), String::new());
-        Command::SetParameter { name, node: None, value, expected_version: None, changed_by, now_ms }
+        Command::set_parameter(ParameterChange { name, node: None, value, expected_version: None }, changed_by, now_ms)
     });
     Sample::changed(state, json!(["1", "2"])).check(|(all, own)| {
         let changes = vec![parameter(None, all), parameter(Some(NodeId(2)), own)];
-        Command::SetParameters { changes, changed_by: String::new(), now_ms }
+        Command::SetParameters { changes: ParameterChanges::Import(changes), changed_by: String::new(), now_ms }
     });
     Sample::changed(state, json!([71, true])).check(|(weight, is_paused)| Command::SetLane {
         lane: LaneName::parse("a").unwrap(),

@@ -98,7 +98,7 @@ async fn file_events_and_events_of_other_accounts_are_not_found() {
     rig.log.put_account("bob", Some(&hash), true, (None, None));
     rig.log.route("bob", "a");
     let (queued, ended) = (rig.log.publish("bob", "a", 1), rig.log.publish("bob", "b", 1));
-    rig.log.apply(&Command::PutRoute { account: name("ann"), steps: vec![Step::CHECKSUM], expected_version: None });
+    rig.log.apply(&Command::put_file_route(name("ann"), vec![Step::CHECKSUM]));
     assert_eq!(rig.put("/files/a", "hello").await.status(), 201);
     let file = rig.log.state().events.last().unwrap().id;
     for id in [queued, ended, file.0] {

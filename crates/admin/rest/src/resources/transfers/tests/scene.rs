@@ -66,7 +66,8 @@ impl Scene {
         let authority =
             Authority { fingerprint: name.clone(), certificate_pem: "PEM".to_owned(), node: None, added_ms: now_ms };
         let (mesh_address, admin_url, transfer_url) = (format!("{name}:1"), String::new(), String::new());
-        let member = AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, now_ms };
+        let member =
+            AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, zone: None, now_ms };
         self.apply(Command::AdmitMember(member));
         self.start(NodeId(number));
     }
@@ -112,14 +113,16 @@ impl Scene {
     }
 
     pub(super) fn limit_log(&mut self, rows: u64) {
-        self.apply(Command::SetParameter {
-            name: parameter_names::MAX_TRANSFERS.to_owned(),
-            node: None,
-            value: Some(rows.to_string()),
-            expected_version: None,
-            changed_by: "test".to_owned(),
-            now_ms: self.now_ms(),
-        });
+        self.apply(Command::set_parameter(
+            ParameterChange {
+                name: parameter_names::MAX_TRANSFERS.to_owned(),
+                node: None,
+                value: Some(rows.to_string()),
+                expected_version: None,
+            },
+            "test".to_owned(),
+            self.now_ms(),
+        ));
     }
 
     /// An upload of 10 new bytes by `ann`.
@@ -142,7 +145,7 @@ impl Scene {
     }
 
     pub(super) fn store(&mut self, file: FileStored) -> TransferId {
-        self.apply(Command::FileStored(file));
+        self.apply(Command::from(file));
         self.state.last_transfer()
     }
 
@@ -205,7 +208,7 @@ impl Scene {
     pub(super) fn fetch(&mut self, text: &str) -> TransferId {
         let event = self.fire(vec![action(ActionKind::Fetch, "{}")]);
         let file = FileStored { protocol: Protocol::Fetch, ..self.file(text) };
-        let (source, version, file) = (Sha256([0; 32]), file.sha256, EncodedCommand::new(&Command::FileStored(file)));
+        let (source, version, file) = (Sha256([0; 32]), file.sha256, EncodedCommand::new(&Command::from(file)));
         self.change(event, 1, RunChange::Fetched { source, name: source, version, modified_ms: None, file });
         self.end(event, WorkEnd::Done);
         self.state.last_transfer()

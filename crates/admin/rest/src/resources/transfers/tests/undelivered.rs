@@ -59,7 +59,7 @@ fn an_account_can_refuse_a_file_at_its_start_at_its_end_and_at_its_rename() {
     assert_eq!(["a.txt", "a.tmp", "pay.csv"].map(early), [Err(refusal.clone()), Ok(()), Ok(())]);
     scene.upload("a.tmp");
     let (whole, empty) = (scene.file("a.txt"), FileStored { length: 0, ..scene.file("a.txt") });
-    for command in [Command::FileStored(whole), Command::FileStored(empty), scene.renaming("a.tmp", "a.txt")] {
+    for command in [Command::from(whole), Command::from(empty), scene.renaming("a.tmp", "a.txt")] {
         let before = scene.state.digest();
         assert_eq!((scene.state.apply(&command), scene.state.digest()), (Err(refusal.clone()), before));
     }

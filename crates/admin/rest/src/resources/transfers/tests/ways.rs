@@ -241,11 +241,7 @@ fn folder_moved_to_the_route(scene: &mut Scene) -> TransferId {
 fn in_parts(scene: &mut Scene, text: &str) -> TransferId {
     let file = scene.file(text);
     let id = scene.send_part(&file, file.length, PutCondition::Any);
-    scene.apply(Command::FinishUpload {
-        account: name("ann"),
-        id,
-        file: EncodedCommand::new(&Command::FileStored(file)),
-    });
+    scene.apply(Command::FinishUpload { account: name("ann"), id, file: EncodedCommand::new(&Command::from(file)) });
     scene.state.last_transfer()
 }
 
