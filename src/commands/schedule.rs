@@ -7,7 +7,6 @@ use flotilla_api::{
 };
 use flotilla_client::Client;
 use flotilla_model::KindPattern;
-use flotilla_routes::Action;
 
 use super::route::arguments::StepArguments;
 use super::route::shared::{self, PartnerArguments};
@@ -115,9 +114,7 @@ impl NamesRoute for AnySchedule {
 }
 
 fn pause(steps: &mut [StepChange], paused: bool) {
-    if let Some(StepChange::Action(action)) = steps.first_mut()
-        && let Action::Schedule(times) = &mut **action
-    {
+    if let Some(StepChange::Schedule(times)) = steps.first_mut() {
         times.paused = paused;
     }
 }

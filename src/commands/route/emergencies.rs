@@ -1,7 +1,7 @@
 //! Keeps `route import` from undoing an emergency. The cluster judges the changes in a dry run of `apply`.
 
 use anyhow::{Result, anyhow};
-use flotilla_api::{ConfigurationRequest, IntegrationRequest, ManualChangeView, RouteChange, Service, StepChange};
+use flotilla_api::{ConfigurationRequest, IntegrationRequest, ManualChangeView, RouteChange, Service};
 use flotilla_client::Client;
 use flotilla_model::KindPattern;
 use flotilla_settings::without_defaults;
@@ -40,10 +40,7 @@ impl PlannedItems {
 
     /// Add the integrations first.
     pub(super) fn add_route(&mut self, account: &str, kind: &str, route: &RouteChange) -> Result<()> {
-        let mut named = route.steps.iter().flat_map(|step| match step {
-            StepChange::Action(action) => flotilla_routes::references(action),
-            _ => Vec::new(),
-        });
+        let mut named = route.steps.iter().flat_map(flotilla_routes::references);
         if let Some(new) = named.find(|found| found.kind.is_some() && self.left_out.contains(&found.name)) {
             remark(&format!(
                 "{kind} of {account} is not checked for changes by hand, because it needs the new {}",

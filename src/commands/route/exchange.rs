@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use clap::Args;
-use flotilla_api::{IntegrationRequest, IntegrationView, RouteChange, Service, StepChange};
+use flotilla_api::{IntegrationRequest, IntegrationView, RouteChange, Service};
 use flotilla_client::Client;
 use flotilla_model::KindPattern;
 use flotilla_settings::without_defaults;
@@ -66,12 +66,9 @@ struct RoutesFile {
 
 /// Checks up front, because the cluster would not refuse a new ambiguous line until midway through the import.
 fn check_cron_line(route: &RouteChange, former: Option<&RouteChange>) -> Result<()> {
-    let first_step = |route: &RouteChange| match route.steps.first() {
-        Some(StepChange::Action(action)) => flotilla_routes::step_of(action).ok(),
-        _ => None,
-    };
-    let (new, former, formats) = (first_step(route), former.and_then(first_step), flotilla_model::Release::newest());
-    Ok(flotilla_routes::check_new_cron_line(new.as_slice(), former.as_slice(), formats, flotilla_clock::now_ms())?)
+    let first_step = |route: &RouteChange| flotilla_routes::step_of(route.steps.first()?).ok();
+    let (new, former) = (first_step(route), former.and_then(first_step));
+    Ok(flotilla_routes::check_new_cron_line(new.as_slice(), former.as_slice(), flotilla_clock::now_ms())?)
 }
 
 /// Scanners, mail servers and private keys belong to one cluster; routes only name them.
@@ -167,10 +164,8 @@ impl RoutesFile {
             check_cron_line(route, present.route(account, kind)).with_context(|| format!("{kind} of {account}"))?;
             KindPattern::parse(kind).with_context(|| format!("{kind:?} of {account}"))?;
             for step in &route.steps {
-                let StepChange::Action(action) = step else { continue };
-                flotilla_routes::step_of(action)
-                    .with_context(|| format!("{kind} of {account}, step {}", action.kind()))?;
-                for flotilla_routes::Reference { name, kind: wanted, .. } in flotilla_routes::references(action) {
+                flotilla_routes::step_of(step).with_context(|| format!("{kind} of {account}, step {}", step.kind()))?;
+                for flotilla_routes::Reference { name, kind: wanted, .. } in flotilla_routes::references(step) {
                     let is_there = if wanted.is_some() {
                         exists(&name) || self.integrations.contains_key(&name)
                     } else {

@@ -94,10 +94,9 @@ pub(in crate::commands) async fn list(
     answer(format, &rows, |rows| rows.iter().map(with_runs).collect::<Vec<_>>().join("\n\n"))
 }
 
-/// The stored form of a route's first step, if that is an action. Only that step decides which files the route takes.
+/// The stored form of a route's first step. Only that step decides which files the route takes.
 fn conditions(first: Option<&StepChange>) -> Option<Step> {
-    let StepChange::Action(action) = first? else { return None };
-    flotilla_routes::step_of(action).ok()
+    flotilla_routes::step_of(first?).ok()
 }
 
 /// Warns of the shared routes that the account's own route hides. That route is already saved, so an error here is only a warning.

@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use flotilla_model::{AuditKey, Feature, State};
+use flotilla_model::{AuditKey, State};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -101,7 +101,7 @@ impl AuditStatus {
             first_row: first.map(|(id, _)| id.0),
             first_at: first.map(|(_, row)| from_ms(row.at_ms)),
             newest_row: state.audit.last().map(|(id, _)| id.0),
-            is_active: state.formats().has(Feature::AuditEvidence),
+            is_active: true,
             key: state.audit_key().map(AuditKeyView::of),
             signed_row: signature.map(|signature| signature.row.0),
             signed_at: signature.map(|signature| from_ms(signature.signed_ms)),

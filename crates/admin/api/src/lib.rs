@@ -172,6 +172,7 @@ pub use reserve::{ReserveStatus, ReserveView, RunningEvent, SiteHandOver, SiteHa
 pub use route::{RouteChange, RoutePatch, RouteQuery, RouteView, RoutesQuery};
 pub use route_test::RouteTestRequest;
 pub use route_version::{RouteVersionView, RouteVersionsQuery};
+pub use rule_text::RuleTextError;
 pub use sealing::{acme_context, second_factor_context};
 pub use secret::{RotationFinish, RotationRequest, RotationView, SecretExport, SecretView};
 pub use server_log::{LogLevel, LogLineView, LogSourceView, ServerLog, ServerLogQuery, ServerLogStreamQuery};

@@ -16,6 +16,29 @@ const SHARE_EXAMPLE: &str = "prices=bank/out/prices=download-only";
 const ADVICE: &str =
     "give each folder its own rule, separate rules with ';', and put a name with ',', ';' or '=' in double quotes";
 
+/// Text that is not a list of rules, or could be read in several ways.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum RuleTextError {
+    #[error("a closing quote is missing in {0:?}")]
+    OpenQuote(String),
+    #[error("{text:?} names no rights: write something like {example}; {}", ADVICE)]
+    NoRights { text: String, example: &'static str },
+    #[error("{0:?} is ambiguous after a list of rights: {advice}", advice = ADVICE)]
+    AmbiguousRule(String),
+    #[error("{text:?} contains no rule: write something like {example}")]
+    NoRule { text: String, example: &'static str },
+    #[error("{set} cannot be combined with other rights, but the rights are {rights:?}: {}", ADVICE)]
+    CombinedSet { set: String, rights: String },
+    #[error("{word:?} is not a right: use {}, or one of upload-only, download-only, all and none", Right::ALL.map(Right::name).join(", "))]
+    UnknownRight { word: String },
+    #[error("{0:?} is ambiguous as a folder name: {advice}", advice = ADVICE)]
+    AmbiguousFolder(String),
+    #[error("{0:?} is more than one rule")]
+    SeveralRules(String),
+    #[error("{0:?} is not a shared folder: write something like {example}", example = SHARE_EXAMPLE)]
+    NotAShare(String),
+}
+
 /// The positions of the `wanted` characters outside double quotes.
 fn unquoted<'a>(text: &'a str, wanted: &'a [char]) -> impl Iterator<Item = usize> + 'a {
     let mut is_quoted = false;
@@ -32,9 +55,9 @@ struct Statement<'a> {
 }
 
 /// Splits at line breaks, semicolons and commas. After a comma, an item without `=` adds a right to the previous rule.
-fn statements<'a>(text: &'a str, example: &str) -> Result<Vec<Statement<'a>>, String> {
+fn statements<'a>(text: &'a str, example: &'static str) -> Result<Vec<Statement<'a>>, RuleTextError> {
     if text.matches('"').count() % 2 == 1 {
-        return Err(format!("a closing quote is missing in {text:?}"));
+        return Err(RuleTextError::OpenQuote(text.to_owned()));
     }
     let (mut found, mut start): (Vec<Statement<'a>>, usize) = (Vec::new(), 0);
     for end in unquoted(text, &[',', ';', '\n']).chain([text.len()]) {
@@ -44,43 +67,40 @@ fn statements<'a>(text: &'a str, example: &str) -> Result<Vec<Statement<'a>>, St
         match (unquoted(piece, &['=']).last(), open) {
             _ if piece.is_empty() => {}
             (None, Some(rule)) => rule.words.push(piece),
-            (None, None) => return Err(format!("{piece:?} names no rights: write something like {example}; {ADVICE}")),
+            (None, None) => return Err(RuleTextError::NoRights { text: piece.to_owned(), example }),
             (Some(at), open) => {
                 let subject = piece[..at].trim();
                 // `in=list,read out=none` is ambiguous: a separator may be missing, or the folder may be named `read out`.
                 let may_continue = open.is_some_and(|rule| right_set_named(rule.words[0]).is_none());
                 let first = subject.split('=').next().unwrap_or_default().trim();
                 if may_continue && !first.starts_with(['/', '"']) && first.contains(char::is_whitespace) {
-                    return Err(format!("{piece:?} is ambiguous after a list of rights: {ADVICE}"));
+                    return Err(RuleTextError::AmbiguousRule(piece.to_owned()));
                 }
                 found.push(Statement { subject, words: vec![piece[at + 1..].trim()] });
             }
         }
     }
     if found.is_empty() {
-        return Err(format!("{text:?} contains no rule: write something like {example}"));
+        return Err(RuleTextError::NoRule { text: text.to_owned(), example });
     }
     Ok(found)
 }
 
-fn rights(words: &[&str]) -> Result<Vec<Right>, String> {
+fn rights(words: &[&str]) -> Result<Vec<Right>, RuleTextError> {
     if let [word] = words
         && let Some(set) = right_set_named(word)
     {
         return Ok(set.to_vec());
     }
-    let all = Right::ALL.map(Right::name).join(", ");
     let wrong = |word: &str| match words.iter().find(|word| right_set_named(word).is_some()) {
-        Some(set) => {
-            format!("{set} cannot be combined with other rights, but the rights are {:?}: {ADVICE}", words.join(","))
-        }
-        None => format!("{word:?} is not a right: use {all}, or one of upload-only, download-only, all and none"),
+        Some(set) => RuleTextError::CombinedSet { set: (*set).to_owned(), rights: words.join(",") },
+        None => RuleTextError::UnknownRight { word: word.to_owned() },
     };
     words.iter().map(|word| right_named(word).ok_or_else(|| wrong(word))).collect()
 }
 
 /// Parses a path, bare or in double quotes, and strips leading and trailing slashes.
-fn path(text: &str) -> Result<String, String> {
+fn path(text: &str) -> Result<String, RuleTextError> {
     let text = text.trim().trim_matches('/');
     if let Some(quoted) = text.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'))
         && !quoted.replace("\"\"", "").contains('"')
@@ -95,7 +115,7 @@ fn path(text: &str) -> Result<String, String> {
         || text.starts_with(['\'', '‘', '“', '„', '«'])
         || text.split('/').next() == Some("~")
         || text.split('/').any(|name| name != name.trim());
-    if is_doubtful { Err(format!("{text:?} is ambiguous as a folder name: {ADVICE}")) } else { Ok(text.to_owned()) }
+    if is_doubtful { Err(RuleTextError::AmbiguousFolder(text.to_owned())) } else { Ok(text.to_owned()) }
 }
 
 /// Formats `name`, preceded by `prefix`, so that [`path`] parses it back unchanged.
@@ -114,22 +134,22 @@ fn names(rights: &[Right]) -> String {
     }
 }
 
-fn only<T>(text: &str, mut all: Vec<T>) -> Result<T, String> {
-    all.pop().filter(|_| all.is_empty()).ok_or_else(|| format!("{text:?} is more than one rule"))
+fn only<T>(text: &str, mut all: Vec<T>) -> Result<T, RuleTextError> {
+    all.pop().filter(|_| all.is_empty()).ok_or_else(|| RuleTextError::SeveralRules(text.to_owned()))
 }
 
 impl FolderRightsView {
     /// Parses one or more rules, separated by line breaks, semicolons or commas.
-    pub fn parse_list(text: &str) -> Result<Vec<Self>, String> {
+    pub fn parse_list(text: &str) -> Result<Vec<Self>, RuleTextError> {
         let read = |rule: &Statement<'_>| Ok(Self { folder: path(rule.subject)?, rights: rights(&rule.words)? });
         statements(text, RULE_EXAMPLE)?.iter().map(read).collect()
     }
 }
 
 impl FromStr for FolderRightsView {
-    type Err = String;
+    type Err = RuleTextError;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, RuleTextError> {
         only(text, Self::parse_list(text)?)
     }
 }
@@ -142,11 +162,11 @@ impl fmt::Display for FolderRightsView {
 
 impl SharedFolderView {
     /// Parses one or more shared folders, with the same separators as rules.
-    pub fn parse_list(text: &str) -> Result<Vec<Self>, String> {
+    pub fn parse_list(text: &str) -> Result<Vec<Self>, RuleTextError> {
         let read = |rule: &Statement<'_>| {
             let subject = rule.subject;
             let whole = format!("{subject}={}", rule.words.join(","));
-            let wrong = || format!("{whole:?} is not a shared folder: write something like {SHARE_EXAMPLE}");
+            let wrong = || RuleTextError::NotAShare(whole.clone());
             let at = unquoted(subject, &['=']).next().ok_or_else(wrong)?;
             let place = subject[at + 1..].trim().trim_start_matches('/');
             let (account, folder) = place.split_once('/').ok_or_else(wrong)?;
@@ -158,9 +178,9 @@ impl SharedFolderView {
 }
 
 impl FromStr for SharedFolderView {
-    type Err = String;
+    type Err = RuleTextError;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, RuleTextError> {
         only(text, Self::parse_list(text)?)
     }
 }
@@ -223,7 +243,7 @@ mod tests {
             ("in / old=none", "ambiguous"),
             ("\"in=none", "closing quote is missing"),
         ] {
-            let error = FolderRightsView::parse_list(text).unwrap_err();
+            let error = FolderRightsView::parse_list(text).unwrap_err().to_string();
             assert!(error.contains(named), "{text}: {error}");
         }
         assert!(flotilla_settings::check_rule_folder("in=upload-only, out").is_err());

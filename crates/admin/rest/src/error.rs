@@ -204,7 +204,11 @@ fn code_of_refusal(refusal: &ApprovalRefusal) -> Code {
 
 impl From<flotilla_settings::SettingError> for ApiError {
     fn from(error: flotilla_settings::SettingError) -> Self {
-        Self::invalid(error.field, error.message)
+        let invalid = Self::invalid(error.field, error.message);
+        match error.remedy {
+            Some(remedy) => invalid.remedy(remedy),
+            None => invalid,
+        }
     }
 }
 

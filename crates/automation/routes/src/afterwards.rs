@@ -1,18 +1,18 @@
 //! The rules for routes with a work area, and the words for what stays after a run.
 
 use flotilla_model::{BlobId, FilePath, FileSubject, Original, Sha256, Step, TransferId, WorkFile};
-use flotilla_settings::SettingError;
 
 use crate::check::example;
-use crate::retention::makes_files;
-use crate::{Action, AfterwardsStep, Naming, Placeholders, SelectStep, action_of};
+use crate::{
+    AfterwardsStep, Naming, NamingError, OrderError, Placeholders, RenameStep, SelectStep, StepChange, StepEffects,
+};
 
 /// The default of `max_size`.
 const WORK_AREA_BYTES_MAX: u64 = 10_000_000_000;
 
 fn afterwards_of(steps: &[Step]) -> Option<(usize, AfterwardsStep)> {
     let position = steps.iter().position(Step::is_afterwards)?;
-    let Action::Afterwards(step) = action_of(&steps[position])? else { return None };
+    let StepChange::Afterwards(step) = StepChange::of(&steps[position])? else { return None };
     Some((position, step))
 }
 
@@ -26,37 +26,10 @@ pub(crate) fn clears_originals(steps: &[Step]) -> bool {
     afterwards_of(steps).is_some_and(|(_, step)| step.deletes_original() || step.kept_in().is_some())
 }
 
-pub(crate) fn check_settings(step: &AfterwardsStep) -> Result<(), SettingError> {
-    let keeps_nothing = step.deletes_original() && !step.keeps_results();
-    let time = step.keep_for.as_ref();
-    let (field, message) = if keeps_nothing && (time.is_some() || step.kept_in().is_some()) {
-        (if time.is_some() { "for" } else { "folder" }, "nothing is kept: keep the original or the results".to_owned())
-    } else if let Some(time) = time.filter(|time| begins_with_bare_m(&time.to_string())) {
-        ("for", format!("\"{time}\" could be meant as minutes or as months: write the unit as \"min\" or \"months\""))
-    } else if time.is_some_and(|time| time.milliseconds() < 1000) {
-        ("for", "the minimum is 1s; to keep nothing, set original=delete".to_owned())
-    } else if step.max_size.as_ref().is_some_and(|size| size.bytes() == 0) {
-        ("max_size", "the work area needs some room".to_owned())
-    } else {
-        return Ok(());
-    };
-    Err(SettingError::new(field, message))
-}
-
-/// After a larger unit, as in `1h30m`, the letter is clear.
-fn begins_with_bare_m(time: &str) -> bool {
-    time.split(|letter: char| !letter.is_alphabetic()).find(|unit| !unit.is_empty()) == Some("m")
-}
-
-/// Whether the following steps work on new contents.
-pub(crate) fn transforms(action: &Action) -> bool {
-    makes_files(action) || matches!(action, Action::Convert(_))
-}
-
-/// Refuses steps that contradict the `afterwards` step. The error holds the position of the step to change.
-pub(crate) fn check_work_area(steps: &[Step], account: &str) -> Result<(), (usize, String)> {
+/// Refuses steps that contradict the `afterwards` step.
+pub(crate) fn check_work_area(steps: &[Step], account: &str) -> Result<(), OrderError> {
     let Some((end, afterwards)) = afterwards_of(steps) else { return Ok(()) };
-    let wrong = |position, problem: &str| Err((position, problem.to_owned()));
+    let wrong = |position, problem: &str| Err(OrderError::at(position, problem));
     if steps[..end].contains(&Step::OnFailure) {
         return wrong(end, "afterwards must come before on-failure: a failed run keeps its original");
     }
@@ -68,35 +41,35 @@ pub(crate) fn check_work_area(steps: &[Step], account: &str) -> Result<(), (usiz
     }
     let mut has_unused_results = false;
     for (position, step) in steps.iter().enumerate() {
-        match action_of(step) {
-            Some(Action::Rename(step)) if step.account.is_some() || step.folder.is_some() => {
+        let effects = StepEffects::of(step);
+        match StepChange::of(step) {
+            Some(StepChange::Rename(RenameStep(step))) if step.account.is_some() || step.folder.is_some() => {
                 return wrong(
                     position,
                     "rename changes only the name in the work area: use move to put a file into a folder",
                 );
             }
             _ if position >= end => {}
-            Some(action) if crate::retention::deletes(&action) => {
+            _ if effects.deletes_immediately() => {
                 return wrong(
                     position,
                     "a failed run must keep its original: delete it with afterwards original=delete instead",
                 );
             }
-            Some(Action::Select(_)) if has_unused_results => {
+            Some(StepChange::Select(_)) if has_unused_results => {
                 return wrong(
                     position,
                     "select would discard the results before it: deliver them, or move them to a folder first",
                 );
             }
-            Some(Action::Select(select)) if finds_kept_files(&select, &afterwards, account) => {
+            Some(StepChange::Select(select)) if finds_kept_files(&select, &afterwards, account) => {
                 return wrong(
                     end,
                     "afterwards would keep files where select finds them again: set a folder outside the selection",
                 );
             }
-            Some(action) if transforms(&action) => has_unused_results = true,
-            None if returns_files(step) => has_unused_results = true,
-            _ if delivers(step) => has_unused_results = false,
+            _ if effects.next.are_new() => has_unused_results = true,
+            _ if effects.delivers => has_unused_results = false,
             _ => {}
         }
     }
@@ -109,13 +82,8 @@ pub(crate) fn check_work_area(steps: &[Step], account: &str) -> Result<(), (usiz
     check_nothing_is_passed_over(&steps[..end], &afterwards)
 }
 
-fn returns_files(step: &Step) -> bool {
-    matches!(step, Step::Command { returns_files: true, .. })
-}
-
-/// A program that returns files must have no other effects, so it delivers nothing.
 fn delivers(step: &Step) -> bool {
-    matches!(step.kind(), "send" | "publish" | "copy" | "move" | "command") && !returns_files(step)
+    StepEffects::of(step).delivers
 }
 
 /// Whether the files that the first of these steps leaves are delivered or kept.
@@ -128,39 +96,31 @@ fn ends_originals(afterwards: &AfterwardsStep) -> bool {
 }
 
 /// Refuses steps that look as if they delivered files, but do not. `steps` are those before `afterwards`.
-fn check_nothing_is_passed_over(steps: &[Step], afterwards: &AfterwardsStep) -> Result<(), (usize, String)> {
+fn check_nothing_is_passed_over(steps: &[Step], afterwards: &AfterwardsStep) -> Result<(), OrderError> {
     let mut has_unused_selection = false;
     for (position, step) in steps.iter().enumerate() {
         let is_used = are_used(&steps[position..], afterwards);
-        let problem = match action_of(step) {
-            Some(Action::Select(_)) if has_unused_selection && is_used && ends_originals(afterwards) => {
+        let problem = match StepChange::of(step) {
+            Some(StepChange::Select(_)) if has_unused_selection && is_used && ends_originals(afterwards) => {
                 "replaces the files of the select before it, so afterwards would clear them away undelivered: \
                  deliver them first"
             }
-            Some(action) if names_a_folder_for_results(&action) && !is_used => {
+            _ if StepEffects::of(step).has_folder_for_results && !is_used => {
                 "writes to the work area, so its result would never appear in the folder: set afterwards results=keep"
             }
-            action => {
+            change => {
                 has_unused_selection =
-                    matches!(action, Some(Action::Select(_))) || (has_unused_selection && !delivers(step));
+                    matches!(change, Some(StepChange::Select(_))) || (has_unused_selection && !delivers(step));
                 continue;
             }
         };
-        return Err((position, format!("{} {problem}", step.kind())));
+        return Err(OrderError::at(position, format!("{} {problem}", step.kind())));
     }
     Ok(())
 }
 
-fn names_a_folder_for_results(action: &Action) -> bool {
-    match action {
-        Action::Convert(step) => step.folder.is_some(),
-        Action::Decompress(step) => step.folder.is_some(),
-        _ => false,
-    }
-}
-
 /// For routes that a file starts: `select` replaces that file, which stays an original. Files that `when` names are taken to be triggers.
-pub(crate) fn check_arrival_is_not_passed_over(steps: &[Step]) -> Result<(), (usize, String)> {
+pub(crate) fn check_arrival_is_not_passed_over(steps: &[Step]) -> Result<(), OrderError> {
     let Some((end, afterwards)) = afterwards_of(steps) else { return Ok(()) };
     let is_trigger = matches!(steps.first(), Some(Step::When { selector, .. }) if !selector.names.is_empty());
     match steps[..end].iter().take_while(|step| !delivers(step)).position(|step| step.kind() == "select") {
@@ -169,7 +129,7 @@ pub(crate) fn check_arrival_is_not_passed_over(steps: &[Step]) -> Result<(), (us
         {
             let problem = "select replaces the file that arrived, so afterwards could clear it away undelivered: \
                            deliver it first, or name the trigger files in the names of when";
-            Err((position, problem.to_owned()))
+            Err(OrderError::at(position, problem))
         }
         _ => Ok(()),
     }
@@ -196,7 +156,7 @@ pub fn paths_of_originals(
     naming: &Naming<'_>,
     originals: &[WorkFile],
     values: &Placeholders<'_>,
-) -> Result<Vec<FilePath>, String> {
+) -> Result<Vec<FilePath>, NamingError> {
     naming.paths(&Placeholders { files: originals, ..*values })
 }
 

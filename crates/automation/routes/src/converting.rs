@@ -1,75 +1,38 @@
-//! The settings of `convert`, and the rules that keep a file from being converted twice.
+//! The rules that keep a file from being converted twice.
 
 use flotilla_model::Step;
-use flotilla_settings::SettingError;
-use flotilla_text::{Charset, Conversion, LineEnding};
 
 use crate::check::example;
-use crate::{Action, ConvertStep, LineEndings, Placeholders, SelectStep, action_of, matches_any};
-
-/// Validates the step's settings, and returns them in the converter's form.
-pub fn conversion_of(step: &ConvertStep) -> Result<Conversion, SettingError> {
-    let charset = |field: &str, name: &Option<String>| match name {
-        Some(name) => name.parse::<Charset>().map_err(|error| SettingError::new(field, error)),
-        None => Ok(Charset::UTF_8),
-    };
-    let conversion = Conversion {
-        from: charset("from", &step.from)?,
-        to: charset("to", &step.to)?,
-        line_endings: step.line_endings.map(|endings| match endings {
-            LineEndings::Lf => LineEnding::Lf,
-            LineEndings::Crlf => LineEnding::CrLf,
-            LineEndings::Cr => LineEnding::Cr,
-            LineEndings::Nl => LineEnding::Nl,
-        }),
-        from_record_length: step.from_record_length,
-        to_record_length: step.to_record_length,
-        trims_padding: step.trims_padding,
-        writes_bom: step.writes_bom,
-        skips_checks: step.skips_checks,
-    };
-    conversion.check().map_err(|error| SettingError::new(error.setting, error.message))?;
-    let unchanged =
-        Conversion { skips_checks: step.skips_checks, ..Conversion::between(Charset::UTF_8, Charset::UTF_8) };
-    if step.from.is_none() && step.to.is_none() && conversion == unchanged {
-        return Err(SettingError::new("from", "specify a character set, line endings or a record length"));
-    }
-    Ok(conversion)
-}
-
-/// The first setting of a `convert` that nodes of 0.9 cannot carry out.
-pub(crate) fn conversion_setting_of_0_10(action: &Action) -> Option<&'static str> {
-    let Action::Convert(step) = action else { return None };
-    let Conversion { from, to, skips_checks, .. } = conversion_of(step).ok()?;
-    let settings = [("from", from.is_new_in_0_10()), ("to", to.is_new_in_0_10()), ("skips_checks", skips_checks)];
-    settings.into_iter().find_map(|(name, is_new)| is_new.then_some(name))
-}
+use crate::{
+    ConvertStep, Deletes, NextFiles, OrderError, Placeholders, SelectStep, StepChange, StepEffects, matches_any,
+};
 
 /// Refuses a `convert` that replaces files where the run has found them. If a later step failed, or none moved them, the next run would
 /// find the results under the same names and convert them again.
-pub(crate) fn check_converted_once(steps: &[Step], account: &str) -> Result<(), (usize, String)> {
+pub(crate) fn check_converted_once(steps: &[Step], account: &str) -> Result<(), OrderError> {
     let (mut are_found_again, mut selection) = (false, None::<SelectStep>);
     for (position, step) in steps.iter().enumerate() {
-        match action_of(step) {
-            Some(Action::Convert(step)) if are_found_again && step.is_in_place() => {
+        match StepChange::of(step) {
+            Some(StepChange::Convert(step)) if are_found_again && step.is_in_place() => {
                 let problem = "convert would replace the selected files, and the next run could convert them again: \
                                set its folder, or move the files first";
-                return Err((position, problem.to_owned()));
+                return Err(OrderError::at(position, problem));
             }
-            Some(Action::Convert(step))
+            Some(StepChange::Convert(step))
                 if are_found_again
                     && selection.as_ref().is_some_and(|select| selects_results(select, &step, account))
                     && !steps[position..].iter().take_while(|later| **later != Step::OnFailure).any(takes_away) =>
             {
                 let problem = "convert would put its results where select finds them, and the next run would convert \
                                them again: set another folder, or limit the names of select";
-                return Err((position, problem.to_owned()));
+                return Err(OrderError::at(position, problem));
             }
-            Some(Action::Select(select)) => (are_found_again, selection) = (true, Some(select)),
-            Some(Action::WaitFor(step)) if step.include => are_found_again = true,
-            Some(Action::Move(_) | Action::Rename(_)) => are_found_again = false,
-            Some(action) if crate::retention::makes_files(&action) => are_found_again = false,
-            _ => {}
+            Some(StepChange::Select(select)) => (are_found_again, selection) = (true, Some(select)),
+            _ => match StepEffects::of(step).next {
+                NextFiles::WithFound => are_found_again = true,
+                NextFiles::Moved | NextFiles::Renamed | NextFiles::Results => are_found_again = false,
+                _ => {}
+            },
         }
     }
     Ok(())
@@ -94,24 +57,17 @@ fn matches_a_result(names: &[String], step: &ConvertStep, account: &str) -> bool
 }
 
 fn takes_away(step: &Step) -> bool {
-    matches!(step.kind(), "move" | "delete")
+    let effects = StepEffects::of(step);
+    effects.next == NextFiles::Moved || effects.deletes == Deletes::Files
 }
 
 #[cfg(test)]
 mod tests {
-    use crate::settings_of_kind;
     use flotilla_model::{KindPattern, Release};
 
     use super::*;
-    use crate::{check_order, step_of};
-
-    fn step(line: &str) -> Result<Step, SettingError> {
-        let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
-        let settings = settings_of_kind(&words[0]).unwrap();
-        let mut fields = settings.patch(&settings.pairs(&words[1..])?, &[])?;
-        fields.insert("type".to_owned(), words[0].as_str().into());
-        step_of(&serde_json::from_value(fields.into()).unwrap())
-    }
+    use crate::afterwards::tests::step;
+    use crate::check_order;
 
     #[test]
     fn contradictory_settings_are_refused_by_name() {
@@ -148,7 +104,7 @@ mod tests {
             ("to=sjis", Some("to")),
             ("from=latin1 skips_checks", Some("skips_checks")),
         ] {
-            let action = action_of(&step(&format!("convert {settings}")).unwrap()).unwrap();
+            let action = StepChange::of(&step(&format!("convert {settings}")).unwrap()).unwrap();
             let refused = crate::check_release(&action, Release::parse("0.9").unwrap()).err();
             assert_eq!(refused.map(|error| error.field).as_deref(), field, "{settings}");
         }
@@ -177,7 +133,7 @@ mod tests {
         ] {
             let steps: Vec<_> = lines.split("; ").map(|line| step(line).unwrap()).collect();
             let refused = check_order(&KindPattern::parse("file.received").unwrap(), &steps).err();
-            assert_eq!(refused.map(|(position, _)| position), wrong, "{lines}");
+            assert_eq!(refused.map(|error| error.position), wrong, "{lines}");
         }
     }
 }

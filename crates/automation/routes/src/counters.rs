@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use flotilla_model::{AccountName, State};
 
-use crate::{Naming, action_of};
+use crate::{Naming, StepChange};
 
 const DAY_MS: u64 = 86_400_000;
 /// Even a rarely used counter skips a tenth of its range, up to this limit.
@@ -41,7 +41,7 @@ pub fn counter_gaps(state: &State, now_ms: u64, chosen: Option<u64>) -> Vec<Coun
         .flat_map(|row| state.accounts_of_route(row).map(move |account| (account, &row.route)));
     for (account, route) in routes.chain(shared) {
         let steps = crate::steps_for_partner(state, account, &route.steps);
-        for pattern in steps.iter().filter_map(action_of).filter_map(|action| Naming::of(&action, 1).counter()) {
+        for pattern in steps.iter().filter_map(StepChange::of).filter_map(|step| Naming::of(&step, 1).counter()) {
             counters.entry((account.clone(), pattern)).or_insert(0);
         }
     }

@@ -1,21 +1,20 @@
 //! Checks new cron lines, and warns about stored ones that schedulers interpret differently.
 //!
-//! An earlier release accepted ambiguous lines. Their schedules keep their times, and can still be paused and edited.
+//! A stored line may be ambiguous. Its schedule keeps its times, and can still be paused and edited.
 
-use flotilla_model::{Feature, Release, Step};
+use flotilla_model::Step;
 use flotilla_settings::SettingError;
 use flotilla_timetable::{CronAmbiguity, Holidays, Timetable};
 
 use crate::schedule::zone;
-use crate::{Action, ScheduleStep, action_of};
+use crate::{ScheduleStep, StepChange};
 
 fn times_of(steps: &[Step]) -> Option<ScheduleStep> {
-    if let Action::Schedule(times) = action_of(steps.first()?)? { Some(times) } else { None }
+    if let StepChange::Schedule(times) = StepChange::of(steps.first()?)? { Some(times) } else { None }
 }
 
-/// Checks the cron line of `steps`, unless the route's previous steps, `former`, have the same line. `formats` is the cluster's format
-/// release.
-pub fn check_new_cron_line(steps: &[Step], former: &[Step], formats: Release, now_ms: u64) -> Result<(), SettingError> {
+/// Checks the cron line of `steps`, unless the route's previous steps, `former`, have the same line.
+pub fn check_new_cron_line(steps: &[Step], former: &[Step], now_ms: u64) -> Result<(), SettingError> {
     let Some(ScheduleStep { cron: Some(line), time_zone, .. }) = times_of(steps) else { return Ok(()) };
     if times_of(former).and_then(|times| times.cron).as_ref() == Some(&line) {
         return Ok(());
@@ -26,10 +25,6 @@ pub fn check_new_cron_line(steps: &[Step], former: &[Step], formats: Release, no
         Some(ambiguity) => ambiguity.advice,
         None if timetable.next_after(now_ms).is_none() => {
             "all times in this line are in the past; check its years".to_owned()
-        }
-        // A 0.8 primary would silently skip the schedule.
-        None if timetable.has_extended_syntax() && !formats.has(Feature::ServiceSettings) => {
-            "years, cron(…), W and + are new in 0.9; finish the upgrade first".to_owned()
         }
         None => return Ok(()),
     };
@@ -53,26 +48,22 @@ mod tests {
 
     fn steps(line: &str) -> Vec<Step> {
         vec![
-            step_of(&Action::Schedule(ScheduleStep { cron: Some(line.to_owned()), ..ScheduleStep::default() }))
+            step_of(&StepChange::Schedule(ScheduleStep { cron: Some(line.to_owned()), ..ScheduleStep::default() }))
                 .unwrap(),
         ]
     }
 
     #[test]
-    fn only_new_lines_must_be_unambiguous_and_supported_by_all_nodes() {
-        for (line, former, release, refusal) in [
-            ("0 15 10 ? * 6L", "@daily", "0.9", Some("friL")),
-            ("0 15 10 ? * 6L", "0 15 10 ? * 6L", "0.9", None),
-            ("0 15 10 ? * friL", "@daily", "0.8", None),
-            ("0 0 9 1 1 ? 2026", "@daily", "0.9", Some("in the past")),
-            ("0 0 9 1 1 ? 2026", "0 0 9 1 1 ? 2026", "0.9", None),
-            ("cron(0 9 ? * 2 *)", "@daily", "0.9", None),
-            ("cron(0 9 ? * 2 *)", "@daily", "0.8", Some("upgrade")),
-            ("0 0 9 * * ? *", "@daily", "0.8", Some("upgrade")),
-            ("0 9 LW * *", "@daily", "0.8", Some("upgrade")),
-            ("0 9 13 * +fri", "@daily", "0.8", Some("upgrade")),
+    fn only_new_lines_must_be_unambiguous() {
+        for (line, former, refusal) in [
+            ("0 15 10 ? * 6L", "@daily", Some("friL")),
+            ("0 15 10 ? * 6L", "0 15 10 ? * 6L", None),
+            ("0 15 10 ? * friL", "@daily", None),
+            ("0 0 9 1 1 ? 2026", "@daily", Some("in the past")),
+            ("0 0 9 1 1 ? 2026", "0 0 9 1 1 ? 2026", None),
+            ("cron(0 9 ? * 2 *)", "@daily", None),
         ] {
-            let checked = check_new_cron_line(&steps(line), &steps(former), Release::parse(release).unwrap(), NOW_MS);
+            let checked = check_new_cron_line(&steps(line), &steps(former), NOW_MS);
             match refusal {
                 Some(words) => assert!(checked.unwrap_err().message.contains(words), "{line}"),
                 None => assert_eq!(checked, Ok(()), "{line}"),

@@ -2,8 +2,9 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `steps` | the settings of each kind of step |
-//! | `check` | settings, order and references of steps |
+//! | `kinds` | the declaration of each kind of step |
+//! | `steps` | the facts that a kind declares; steps in JSON, in forms and in the state |
+//! | `check` | the order and the references of steps |
 //! | `checker` | the patterns, paths and placeholders in all settings |
 //! | `recipients` | the addresses that belong to partners |
 //! | `placeholders`, `names` | the names of results |
@@ -14,7 +15,7 @@
 //! | `selection` | the files of `select` and `wait-for` |
 //! | `send_order` | the events that a `send` to a site with `in_order` waits for |
 //! | `fetching` | markers, and the folder for fetched files |
-//! | `converting` | the settings of `convert`, and its place in a route |
+//! | `converting` | the place of `convert` in a route |
 //! | `schedule`, `firings` | times and missed runs, and the schedules that are due |
 //! | `expectations`, `deadlines` | the settings of expected files, and the instants of their deadlines |
 //! | `cron_lines` | new and ambiguous cron lines |
@@ -33,6 +34,7 @@ mod deadlines;
 mod expectations;
 mod fetching;
 mod firings;
+mod kinds;
 mod names;
 mod partner;
 mod placeholders;
@@ -51,9 +53,8 @@ mod test_report;
 mod test_states;
 
 pub use afterwards::{original_file, paths_of_originals, work_area_bytes_max};
-pub use check::{action_of, check_action_references, check_order, check_release, is_as2_partner, references, step_of};
+pub use check::{OrderError, check_order, check_references, check_release, is_as2_partner, references};
 pub use checker::{Checker, EXPECTATION, Syntax};
-pub use converting::conversion_of;
 pub use counters::{CounterGap, counter_gaps};
 pub use cron_lines::{check_new_cron_line, cron_warning};
 pub use deadlines::{DeadlinePlanner, listed_weekdays, next_deadlines};
@@ -63,19 +64,22 @@ pub use expectations::{
 pub use fetching::{Marker, archive_of};
 pub use firings::{ScheduleCommand, SchedulePlanner};
 pub use flotilla_model::Reference;
-pub use names::Naming;
+pub use kinds::*;
+pub use names::{Naming, NamingError};
 pub use partner::{
     check_folders_for_partner, checked_for_partner, for_partner, may_use_partner, steps_for_partner,
     with_example_values,
 };
 pub use placeholders::Placeholders;
-pub use plan::Plan;
+pub use plan::{Forecast, Plan};
 pub use recipients::{audience_warnings, is_partner_address};
 pub use retention::{Deletions, deletions};
 pub use schedule::{Times, repeats_files};
 pub use selection::{SELECTED_MAX, Selection, awaited, matches_any, selected};
 pub use send_order::{SendWait, wait_before_send};
 pub use sharing::{colliding_partners, hiding_warning, replaces_across_partners, takes_all_files_of};
-pub use steps::*;
+pub use steps::{
+    Deletes, InTest, MenuEntry, MenuGroup, NextFiles, StepEffects, StepKind, StepView, settings_of_kind, step_of,
+};
 pub use test_order::{TestInput, TestOrder};
 pub use test_report::{RouteTest, RouteTestOutcome, TestedFile, TestedFiles, TestedStep, TestedStepOutcome};

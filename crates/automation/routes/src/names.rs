@@ -1,13 +1,44 @@
 //! Computes the paths of a step's results.
 
-use flotilla_model::FilePath;
+use flotilla_model::{FilePath, PathError};
 
-use crate::{Action, CompressionFormat, Placeholders};
+use crate::{Placeholders, StepChange};
 
-const SAME_FOLDER: &str = "{folder}";
+pub(crate) const SAME_FOLDER: &str = "{folder}";
 const PGP_EXTENSIONS: [&str; 3] = ["pgp", "gpg", "asc"];
 /// The number of bytes that a message shows from each end of a long path.
 const SHOWN_BYTES: usize = 100;
+
+/// A pattern that cannot be expanded for the files of a run, or whose result cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum NamingError {
+    #[error("a placeholder is not closed with }}")]
+    NotClosed,
+    #[error("{{{name}}} is not a placeholder; use one of: {known}")]
+    UnknownPlaceholder { name: String, known: &'static str },
+    #[error("{{{0}}} needs a number from 1 to 20")]
+    NoNumber(String),
+    #[error("{0}")]
+    UnknownZone(String),
+    #[error("{0:?} is not a format such as %Y%m%d")]
+    TimeFormat(String),
+    #[error("{pattern:?} expands to more than {bytes_max} bytes: use a shorter pattern")]
+    TooLong { pattern: String, bytes_max: usize },
+    #[error("{path:?} is not a valid file name: {reason}")]
+    InvalidName { path: String, reason: PathError },
+    #[error("{folder:?} is not a valid folder: {reason}")]
+    InvalidFolder { folder: String, reason: PathError },
+    #[error(
+        "the result would have the same path as its original; change `folder` or `name`, or set `deletes_original` (in {0})"
+    )]
+    SameAsOriginal(FilePath),
+    #[error("the names to wait for exceed {bytes_max} bytes: wait for fewer files")]
+    TooManyNames { bytes_max: usize },
+    #[error(
+        "{count} files match, but one run is limited to {files_max} files and {bytes_max} bytes of paths: narrow the patterns"
+    )]
+    TooManyFiles { count: usize, files_max: usize, bytes_max: usize },
+}
 
 /// Elides the middle of a long path. Reports are truncated, and the path must leave room for the reason.
 pub(crate) fn abridged(path: &str) -> String {
@@ -25,43 +56,17 @@ pub struct Naming<'a> {
     /// `None` means the file's name without its OpenPGP extension.
     pub name: Option<&'a str>,
     /// Whether all files produce a single result.
-    is_joint: bool,
+    pub(crate) is_joint: bool,
 }
 
 impl<'a> Naming<'a> {
+    pub(crate) fn new(folder: &'a str, name: Option<&'a str>) -> Self {
+        Self { folder, name, is_joint: false }
+    }
+
     /// `files` is the number of files that the step works on.
-    pub fn of(action: &'a Action, files: usize) -> Self {
-        let or = |own: &'a Option<String>, usual: &'a str| own.as_deref().unwrap_or(usual);
-        let mut is_joint = false;
-        let (folder, name) = match action {
-            Action::Copy(step) | Action::Move(step) | Action::Rename(step) => {
-                (or(&step.folder, SAME_FOLDER), Some(or(&step.name, "{name}")))
-            }
-            Action::Send(step) => (or(&step.folder, ""), Some(or(&step.name, "{name}"))),
-            Action::Compress(step) => {
-                is_joint = step.format.unwrap_or_default() == CompressionFormat::Zip;
-                let usual = match step.format.unwrap_or_default() {
-                    CompressionFormat::Zip if files > 1 => "{account}-{date}-{time}.zip",
-                    CompressionFormat::Zip => "{name}.zip",
-                    CompressionFormat::Gzip => "{name}.gz",
-                    CompressionFormat::Zstd => "{name}.zst",
-                };
-                (SAME_FOLDER, Some(or(&step.name, usual)))
-            }
-            Action::Encrypt(step) => {
-                (SAME_FOLDER, Some(or(&step.name, if step.armor { "{name}.asc" } else { "{name}.pgp" })))
-            }
-            Action::Sign(step) if step.armor => (SAME_FOLDER, Some("{name}.asc")),
-            Action::Sign(step) => (SAME_FOLDER, Some(if step.detached { "{name}.sig" } else { "{name}.pgp" })),
-            Action::Decrypt(step) => (SAME_FOLDER, step.name.as_deref()),
-            Action::Verify(step) => (SAME_FOLDER, step.signature.as_deref()),
-            Action::Decompress(step) => (or(&step.folder, SAME_FOLDER), None),
-            Action::Convert(step) => (or(&step.folder, SAME_FOLDER), Some(or(&step.name, "{name}"))),
-            Action::Afterwards(step) => (step.kept_in().unwrap_or(SAME_FOLDER), Some("{name}")),
-            Action::Fetch(step) => (or(&step.into, ""), None),
-            _ => (SAME_FOLDER, None),
-        };
-        Self { folder, name, is_joint }
+    pub fn of(step: &'a StepChange, files: usize) -> Self {
+        step.declaration().naming(files).unwrap_or(Self::new(SAME_FOLDER, None))
     }
 
     /// The key of the counter, if the names use one.
@@ -76,7 +81,7 @@ impl<'a> Naming<'a> {
     }
 
     /// The paths of all results.
-    pub fn paths(&self, values: &Placeholders<'_>) -> Result<Vec<FilePath>, String> {
+    pub fn paths(&self, values: &Placeholders<'_>) -> Result<Vec<FilePath>, NamingError> {
         let path = |index| {
             let is_pgp = PGP_EXTENSIONS.contains(&values.fill("{ext}", index)?.to_ascii_lowercase().as_str());
             let name = self.name.unwrap_or(if is_pgp { "{stem}" } else { "{name}" });
@@ -86,19 +91,19 @@ impl<'a> Naming<'a> {
     }
 
     /// The path of a result whose name is known.
-    pub fn path_of(&self, name: &str, values: &Placeholders<'_>, index: usize) -> Result<FilePath, String> {
+    pub fn path_of(&self, name: &str, values: &Placeholders<'_>, index: usize) -> Result<FilePath, NamingError> {
         let path = format!("{}/{name}", values.folder(self.folder, index)?);
-        FilePath::parse(&path).map_err(|error| format!("{:?} is not a valid file name: {error}", abridged(&path)))
+        FilePath::parse(&path).map_err(|reason| NamingError::InvalidName { path: abridged(&path), reason })
     }
 }
 
 impl Placeholders<'_> {
     /// A folder without leading or trailing slashes; empty for the root.
-    pub fn folder(&self, pattern: &str, index: usize) -> Result<String, String> {
+    pub fn folder(&self, pattern: &str, index: usize) -> Result<String, NamingError> {
         let folder =
             self.fill_name(pattern, index)?.split('/').filter(|part| !part.is_empty()).collect::<Vec<_>>().join("/");
         match FilePath::parse(&folder) {
-            Err(error) if !folder.is_empty() => Err(format!("{:?} is not a valid folder: {error}", abridged(&folder))),
+            Err(reason) if !folder.is_empty() => Err(NamingError::InvalidFolder { folder: abridged(&folder), reason }),
             _ => Ok(folder),
         }
     }
@@ -111,7 +116,7 @@ mod tests {
     use super::*;
     use crate::check::example;
 
-    fn paths(step: serde_json::Value, names: &[&str]) -> Result<String, String> {
+    fn paths(step: serde_json::Value, names: &[&str]) -> Result<String, NamingError> {
         let files: Vec<_> = names.iter().map(|name| example(name).unwrap()).collect();
         let values = Placeholders { account: "ann", files: &files, ..Placeholders::default() };
         let paths = Naming::of(&serde_json::from_value(step).unwrap(), files.len()).paths(&values)?;

@@ -8,7 +8,7 @@ use flotilla_settings::{SettingError, without_defaults};
 use serde_json::Value;
 
 use crate::check::{ANY_ACCOUNT, check_flow_of_files};
-use crate::{Action, Syntax, action_of, check_action_references};
+use crate::{OrderError, StepChange, StepKind, Syntax, check_references};
 
 /// The start of every placeholder for a partner's value.
 pub(crate) const PARTNER: &str = "{partner.";
@@ -32,7 +32,7 @@ impl Place {
         let names_integration =
             || Reference::all_in(step, &serde_json::json!({field: ""})).iter().any(|found| found.kind.is_some());
         Some(match Syntax::of(step, field) {
-            _ if matches!(step, "when" | "schedule" | "scan") => return None,
+            _ if StepKind::named(step).is_preliminary => return None,
             Syntax::MailAddress => Self::Address,
             Syntax::PatternTemplate => Self::Pattern,
             Syntax::TextTemplate => Self::Text,
@@ -63,10 +63,27 @@ impl Place {
     }
 }
 
-/// Returns the text for a value's name.
-type Lookup<'a> = dyn FnMut(&str, Place) -> Result<String, String> + 'a;
+/// A partner's value that cannot be inserted.
+#[derive(Debug, thiserror::Error)]
+enum ValueError {
+    #[error("a partner's value cannot be used in this setting")]
+    Misplaced,
+    #[error("a placeholder is not closed with }}")]
+    NotClosed,
+    #[error("{{partner.{0}}} is not a valid name: use lower-case letters, digits and '_'")]
+    InvalidName(String),
+    #[error("{{partner.{0}}} must be the whole value here")]
+    NotWhole(String),
+    #[error("the account {account} has {lacking}")]
+    Missing { account: AccountName, lacking: String },
+    #[error("{{partner.{name}}} of the account {account} {problem}: {value:?}")]
+    Unfit { name: String, account: AccountName, problem: &'static str, value: String },
+}
 
-fn replace_in_text(text: &str, place: Option<Place>, lookup: &mut Lookup<'_>) -> Result<String, String> {
+/// Returns the text for a value's name.
+type Lookup<'a> = dyn FnMut(&str, Place) -> Result<String, ValueError> + 'a;
+
+fn replace_in_text(text: &str, place: Option<Place>, lookup: &mut Lookup<'_>) -> Result<String, ValueError> {
     let (mut replaced, mut rest) = (String::new(), text);
     while let Some(start) = rest.find('{') {
         let Some(behind) = rest[start..].strip_prefix(PARTNER) else {
@@ -75,13 +92,13 @@ fn replace_in_text(text: &str, place: Option<Place>, lookup: &mut Lookup<'_>) ->
             rest = &rest[end..];
             continue;
         };
-        let place = place.ok_or("a partner's value cannot be used in this setting")?;
-        let (name, behind) = behind.split_once('}').ok_or("a placeholder is not closed with }")?;
+        let place = place.ok_or(ValueError::Misplaced)?;
+        let (name, behind) = behind.split_once('}').ok_or(ValueError::NotClosed)?;
         if !flotilla_settings::is_variable_name(name) {
-            return Err(format!("{{partner.{name}}} is not a valid name: use lower-case letters, digits and '_'"));
+            return Err(ValueError::InvalidName(name.to_owned()));
         }
         if place.is_whole() && text.len() != PARTNER.len() + name.len() + 1 {
-            return Err(format!("{{partner.{name}}} must be the whole value here"));
+            return Err(ValueError::NotWhole(name.to_owned()));
         }
         replaced += &rest[..start];
         replaced += &lookup(name, place)?;
@@ -90,10 +107,10 @@ fn replace_in_text(text: &str, place: Option<Place>, lookup: &mut Lookup<'_>) ->
     Ok(replaced + rest)
 }
 
-fn replace(action: &Action, lookup: &mut Lookup<'_>) -> Result<Action, SettingError> {
-    let mut settings = without_defaults(action);
-    if !settings.to_string().contains(PARTNER) {
-        return Ok(action.clone());
+fn replace(change: &StepChange, lookup: &mut Lookup<'_>) -> Result<StepChange, SettingError> {
+    let mut settings = without_defaults(change);
+    if change.is_basic() || !settings.to_string().contains(PARTNER) {
+        return Ok(change.clone());
     }
     for (field, value) in settings.as_object_mut().into_iter().flatten() {
         let texts = match value {
@@ -102,7 +119,7 @@ fn replace(action: &Action, lookup: &mut Lookup<'_>) -> Result<Action, SettingEr
         };
         for text in texts {
             if let Value::String(text) = text {
-                let replaced = replace_in_text(text, Place::of(action.kind(), field), lookup);
+                let replaced = replace_in_text(text, Place::of(change.kind(), field), lookup);
                 *text = replaced.map_err(|message| SettingError::new(field, message))?;
             }
         }
@@ -111,10 +128,10 @@ fn replace(action: &Action, lookup: &mut Lookup<'_>) -> Result<Action, SettingEr
 }
 
 /// The names of the partner's values that a step uses.
-pub(crate) fn names_in(action: &Action) -> Vec<String> {
+fn names_in(change: &StepChange) -> Vec<String> {
     let mut names = Vec::new();
     // Only the names matter here; `step_of` reports a misplaced placeholder.
-    let _ = replace(action, &mut |name, _| {
+    let _ = replace(change, &mut |name, _| {
         names.push(name.to_owned());
         Ok(String::new())
     });
@@ -122,8 +139,8 @@ pub(crate) fn names_in(action: &Action) -> Vec<String> {
 }
 
 /// The step with an example for each of the partner's values, so that its other settings can be validated.
-pub fn with_example_values(action: &Action) -> Result<Action, SettingError> {
-    replace(action, &mut |_, place| Ok(if place == Place::Address { "a@example.org" } else { "a" }.to_owned()))
+pub fn with_example_values(change: &StepChange) -> Result<StepChange, SettingError> {
+    replace(change, &mut |_, place| Ok(if place == Place::Address { "a@example.org" } else { "a" }.to_owned()))
 }
 
 fn value_of<'a>(settings: AccountSettings<'a>, name: &str) -> Option<&'a str> {
@@ -136,7 +153,7 @@ fn value_of<'a>(settings: AccountSettings<'a>, name: &str) -> Option<&'a str> {
 }
 
 /// The step with the account's values. The error names the account and all values that it lacks for this step.
-pub fn for_partner(state: &State, account: &AccountName, action: &Action) -> Result<Action, SettingError> {
+pub fn for_partner(state: &State, account: &AccountName, change: &StepChange) -> Result<StepChange, SettingError> {
     let settings = state.settings_of(account);
     let lacking = |name: &String| {
         let flag = match name.as_str() {
@@ -146,18 +163,21 @@ pub fn for_partner(state: &State, account: &AccountName, action: &Action) -> Res
         };
         format!("no value for {{partner.{name}}}: set it with --{flag}")
     };
-    replace(action, &mut |name, place| {
+    replace(change, &mut |name, place| {
         let Some(value) = value_of(settings, name) else {
-            let mut names = names_in(action);
+            let mut names = names_in(change);
             names.retain(|name| value_of(settings, name).is_none());
             names.sort();
             names.dedup();
             let all: Vec<_> = names.iter().map(lacking).collect();
-            return Err(format!("the account {account} has {}", all.join("; and ")));
+            return Err(ValueError::Missing { account: account.clone(), lacking: all.join("; and ") });
         };
-        place
-            .written(value)
-            .map_err(|problem| format!("{{partner.{name}}} of the account {account} {problem}: {value:?}"))
+        place.written(value).map_err(|problem| ValueError::Unfit {
+            name: name.to_owned(),
+            account: account.clone(),
+            problem,
+            value: value.to_owned(),
+        })
     })
 }
 
@@ -167,9 +187,13 @@ pub fn may_use_partner(step: &Step) -> bool {
 }
 
 /// The step as it runs for the account. The integrations that the account's values name must exist.
-pub fn checked_for_partner(state: &State, account: &AccountName, action: &Action) -> Result<Action, SettingError> {
-    let own = for_partner(state, account, action)?;
-    check_action_references(state, &own)?;
+pub fn checked_for_partner(
+    state: &State,
+    account: &AccountName,
+    change: &StepChange,
+) -> Result<StepChange, SettingError> {
+    let own = for_partner(state, account, change)?;
+    check_references(state, &own)?;
     Ok(own)
 }
 
@@ -177,14 +201,14 @@ pub fn checked_for_partner(state: &State, account: &AccountName, action: &Action
 pub fn steps_for_partner(state: &State, account: &AccountName, steps: &[Step]) -> Vec<Step> {
     let own = |step: &Step| {
         let Step::Action { kind, .. } = step else { return None };
-        let action = for_partner(state, account, &action_of(step).filter(|_| may_use_partner(step))?).ok()?;
-        Some(Step::Action { kind: *kind, settings: without_defaults(&action).to_string() })
+        let change = for_partner(state, account, &StepChange::of(step).filter(|_| may_use_partner(step))?).ok()?;
+        Some(Step::Action { kind: *kind, settings: without_defaults(&change).to_string() })
     };
     steps.iter().map(|step| own(step).unwrap_or_else(|| step.clone())).collect()
 }
 
-/// Fails if the account's name or values put results where `select` finds them again. The error holds the position of the step to change.
-pub fn check_folders_for_partner(state: &State, account: &AccountName, steps: &[Step]) -> Result<(), (usize, String)> {
+/// Fails if the account's name or values put results where `select` finds them again.
+pub fn check_folders_for_partner(state: &State, account: &AccountName, steps: &[Step]) -> Result<(), OrderError> {
     let varies = |step: &Step| {
         matches!(step, Step::Action { kind: ActionKind::Select | ActionKind::Convert | ActionKind::Afterwards, settings }
             if settings.contains(PARTNER) || settings.contains("{account}"))
@@ -195,8 +219,8 @@ pub fn check_folders_for_partner(state: &State, account: &AccountName, steps: &[
     }
     match check_flow_of_files(&steps_for_partner(state, account, steps), account.as_str()) {
         // A saved route keeps running if its fault does not depend on the account.
-        Err((position, problem)) if check_flow_of_files(steps, ANY_ACCOUNT).is_ok() => {
-            Err((position, format!("with the values of the account {account}, {problem}")))
+        Err(OrderError { position, message }) if check_flow_of_files(steps, ANY_ACCOUNT).is_ok() => {
+            Err(OrderError::at(position, format!("with the values of the account {account}, {message}")))
         }
         _ => Ok(()),
     }
@@ -234,7 +258,7 @@ mod tests {
     }
 
     /// The step as it runs for an account whose contact is `value`.
-    fn with_contact(step: Value, value: &str) -> Result<Action, SettingError> {
+    fn with_contact(step: Value, value: &str) -> Result<StepChange, SettingError> {
         let (state, name) = account_with_contact(value);
         for_partner(&state, &name, &serde_json::from_value(step).unwrap())
     }
@@ -251,7 +275,7 @@ mod tests {
             ("select folder={partner.missing} recursive; send site=s; afterwards folder=in/done", None),
         ] {
             let found = check_folders_for_partner(&state, &name, &crate::afterwards::tests::steps(lines)).err();
-            assert_eq!(found.map(|(position, _)| position), wrong, "{lines}");
+            assert_eq!(found.map(|error| error.position), wrong, "{lines}");
         }
     }
 
@@ -259,7 +283,7 @@ mod tests {
     fn a_value_stays_text() {
         let value = r#"a","replaces":true,"x":"{account}{partner.number}"#;
         let step = json!({"type": "rename", "name": "{partner.number}-{partner.contact}-{account}-{{partner.x}"});
-        let Ok(Action::Rename(step)) = with_contact(step, value) else { panic!() };
+        let Ok(StepChange::Rename(crate::RenameStep(step))) = with_contact(step, value) else { panic!() };
         let values = Placeholders { account: "ann", ..Placeholders::default() };
         assert_eq!(values.fill(&step.name.unwrap(), 0).unwrap(), format!("7-{value}-ann-{{partner.x}}"));
         assert!(!step.replaces);

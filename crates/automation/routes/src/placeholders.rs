@@ -4,6 +4,7 @@ use flotilla_model::{EventKind, EventRecord, FilePath, WorkFile};
 use flotilla_timetable::Zone;
 use jiff::Timestamp;
 
+use crate::NamingError;
 use crate::names::abridged;
 
 const KNOWN: &str = "name, stem, ext, part:N, folder, path, size, sha256, transfer, account, event, date, time, counter, count, files, reason, literal:TEXT, partner.NAME";
@@ -39,19 +40,19 @@ impl<'a> Placeholders<'a> {
     }
 
     /// Expands the pattern for the file at `index`. `{{` is a literal brace.
-    pub fn fill(&self, pattern: &str, index: usize) -> Result<String, String> {
+    pub fn fill(&self, pattern: &str, index: usize) -> Result<String, NamingError> {
         self.fill_up_to(pattern, index, TEXT_BYTES_MAX)
     }
 
     /// Like `fill`, for a name, a folder or a name pattern.
-    pub(crate) fn fill_name(&self, pattern: &str, index: usize) -> Result<String, String> {
+    pub(crate) fn fill_name(&self, pattern: &str, index: usize) -> Result<String, NamingError> {
         self.fill_up_to(pattern, index, NAME_BYTES_MAX)
     }
 
-    fn fill_up_to(&self, pattern: &str, index: usize, bytes_max: usize) -> Result<String, String> {
+    fn fill_up_to(&self, pattern: &str, index: usize, bytes_max: usize) -> Result<String, NamingError> {
         let fitting = |text: String| match text.len() {
             length if length <= bytes_max => Ok(text),
-            _ => Err(format!("{:?} expands to more than {bytes_max} bytes: use a shorter pattern", abridged(pattern))),
+            _ => Err(NamingError::TooLong { pattern: abridged(pattern), bytes_max }),
         };
         let (mut text, mut rest) = (String::new(), pattern);
         while let Some((before, behind)) = rest.split_once('{') {
@@ -61,14 +62,14 @@ impl<'a> Placeholders<'a> {
                 rest = behind;
                 continue;
             }
-            let (placeholder, behind) = behind.split_once('}').ok_or("a placeholder is not closed with }")?;
+            let (placeholder, behind) = behind.split_once('}').ok_or(NamingError::NotClosed)?;
             text = fitting(text + &self.value(placeholder, index)?)?;
             rest = behind;
         }
         fitting(text + rest)
     }
 
-    fn value(&self, placeholder: &str, index: usize) -> Result<String, String> {
+    fn value(&self, placeholder: &str, index: usize) -> Result<String, NamingError> {
         if let Some(text) = placeholder.strip_prefix("literal:") {
             return Ok(text.to_owned());
         }
@@ -79,7 +80,7 @@ impl<'a> Placeholders<'a> {
         let (head, zone) = placeholder.split_once('@').unwrap_or((placeholder, "UTC"));
         let number = |text: &str| {
             let number = text.parse::<usize>().ok().filter(|number| (1..=20).contains(number));
-            number.ok_or_else(|| format!("{{{placeholder}}} needs a number from 1 to 20"))
+            number.ok_or_else(|| NamingError::NoNumber(placeholder.to_owned()))
         };
         let counter = self.first_number + index as u64;
         Ok(match head.split_once(':').unwrap_or((head, "")) {
@@ -102,14 +103,14 @@ impl<'a> Placeholders<'a> {
             ("count", "") => self.files.len().to_string(),
             ("files", "") => self.list(),
             ("reason", "") => self.reason.to_owned(),
-            _ => return Err(format!("{{{placeholder}}} is not a placeholder; use one of: {KNOWN}")),
+            _ => return Err(NamingError::UnknownPlaceholder { name: placeholder.to_owned(), known: KNOWN }),
         })
     }
 
-    fn time(&self, format: &str, zone: &str) -> Result<String, String> {
-        let zone = Zone::parse(zone).map_err(|error| error.to_string())?.time_zone();
+    fn time(&self, format: &str, zone: &str) -> Result<String, NamingError> {
+        let zone = Zone::parse(zone).map_err(|error| NamingError::UnknownZone(error.to_string()))?.time_zone();
         let at = Timestamp::from_millisecond(self.at_ms as i64).unwrap_or_default().to_zoned(zone);
-        jiff::fmt::strtime::format(format, &at).map_err(|_| format!("{format:?} is not a format such as %Y%m%d"))
+        jiff::fmt::strtime::format(format, &at).map_err(|_| NamingError::TimeFormat(format.to_owned()))
     }
 
     fn list(&self) -> String {
@@ -150,8 +151,8 @@ mod tests {
         let files = vec![example(&["x".repeat(200).as_str(); 20].join("/")).unwrap(); 200];
         let values = Placeholders { files: &files, ..Placeholders::default() };
         assert!(values.fill("{files}", 0).is_ok() && values.fill_name("{path}", 0).is_ok());
-        assert!(values.fill(&"{files}".repeat(1000), 0).unwrap_err().contains("more than 1048576 bytes"));
-        assert!(values.folder("{path}/{path}", 0).unwrap_err().contains("more than 4096 bytes"));
+        assert!(values.fill(&"{files}".repeat(1000), 0).unwrap_err().to_string().contains("more than 1048576 bytes"));
+        assert!(values.folder("{path}/{path}", 0).unwrap_err().to_string().contains("more than 4096 bytes"));
         assert!(values.patterns(&["{files}".to_owned()]).is_err());
     }
 }

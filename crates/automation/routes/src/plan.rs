@@ -1,9 +1,10 @@
-//! The dry run: which files each action would process, and how it would name the results.
+//! The dry run: which files each step would process, and how it would name the results. Each kind describes itself; this file follows the
+//! files from step to step.
 
-use flotilla_model::{AccountName, FileSubject, State, Step, WorkFile};
+use flotilla_model::{AccountName, FilePath, FileSubject, State, Step, TransferId, WorkFile};
 
 use crate::plan_ending::Ending;
-use crate::{Action, Naming, Placeholders, Selection, awaited, selected};
+use crate::{NamingError, NextFiles, Placeholders, StepChange};
 
 /// A run that changes nothing.
 pub struct Plan<'a> {
@@ -11,6 +12,8 @@ pub struct Plan<'a> {
     account: &'a AccountName,
     event: u64,
     at_ms: u64,
+    /// The data of an application's event.
+    pub data: Option<&'a [u8]>,
     /// The files for the next step. Results keep the size of their originals.
     pub files: Vec<WorkFile>,
     /// The files that the last `select` has left for later runs.
@@ -18,7 +21,89 @@ pub struct Plan<'a> {
     pub(crate) ending: Ending,
 }
 
+/// The prediction for one step.
+pub struct Forecast {
+    pub does: String,
+    /// The text that a receiver would get, or the step's files, one per line.
+    pub sends: Option<String>,
+    /// The reason why the step would fail.
+    pub problem: Option<String>,
+}
+
+/// The run as one step sees it.
+pub(crate) struct Rehearsal<'a> {
+    pub(crate) state: &'a State,
+    pub(crate) account: &'a AccountName,
+    pub(crate) step: &'a StepChange,
+    pub(crate) values: Placeholders<'a>,
+    pub(crate) data: Option<&'a [u8]>,
+    /// The paths of the results, if the step declares a naming.
+    pub(crate) paths: Vec<FilePath>,
+    pub(crate) ending: &'a Ending,
+}
+
+/// A step's description of itself.
+#[derive(Default)]
+pub(crate) struct Planned {
+    pub(crate) does: String,
+    /// The files that the step finds, makes or works on. They replace `{files}` in `does`.
+    pub(crate) files: Option<Vec<WorkFile>>,
+    /// The number of selected files that do not fit into the run.
+    pub(crate) remaining: usize,
+    pub(crate) sends: Option<String>,
+    pub(crate) problem: Option<String>,
+}
+
+impl Planned {
+    pub(crate) fn new(does: impl Into<String>) -> Self {
+        Self { does: does.into(), ..Self::default() }
+    }
+
+    pub(crate) fn on(does: impl Into<String>, files: Vec<WorkFile>) -> Self {
+        Self { files: Some(files), ..Self::new(does) }
+    }
+
+    pub(crate) fn failing(self, problem: impl ToString) -> Self {
+        Self { problem: Some(problem.to_string()), ..self }
+    }
+
+    pub(crate) fn without_file(does: &str) -> Self {
+        Self::new(does).failing("the event has no file")
+    }
+}
+
+impl Rehearsal<'_> {
+    /// The first file, which stands for all in steps that handle each file like an upload.
+    pub(crate) fn file(&self) -> Option<&FileSubject> {
+        self.values.files.first().map(|one| &one.file)
+    }
+
+    pub(crate) fn on_inputs(&self, does: impl Into<String>) -> Planned {
+        Planned::on(does, self.values.files.to_vec())
+    }
+
+    pub(crate) fn on_results(&self, does: impl Into<String>) -> Planned {
+        let result = |(one, path): (&WorkFile, &FilePath)| WorkFile {
+            account: one.account.clone(),
+            file: FileSubject { path: path.clone(), ..one.file },
+        };
+        Planned::on(does, self.values.files.iter().zip(&self.paths).map(result).collect())
+    }
+
+    /// A step that fails if the contents of the first file are no longer stored.
+    pub(crate) fn needing_contents(&self, does: String) -> Planned {
+        let is_gone = |file: &FileSubject| file.transfer != Plan::MADE_UP && !self.state.blobs.has_contents(file.blob);
+        match self.file().is_some_and(is_gone) {
+            true => Planned::new(does).failing("the contents are gone: the file was removed or replaced"),
+            false => Planned::new(does),
+        }
+    }
+}
+
 impl<'a> Plan<'a> {
+    /// The transfer of a hypothetical file. Real transfer ids start at 1.
+    pub const MADE_UP: TransferId = TransferId(0);
+
     pub fn new(
         state: &'a State,
         account: &'a AccountName,
@@ -26,7 +111,7 @@ impl<'a> Plan<'a> {
         (event, at_ms): (u64, u64),
     ) -> Self {
         let files: Vec<_> = file.into_iter().map(|file| WorkFile { account: account.clone(), file }).collect();
-        Self { state, account, event, at_ms, ending: Ending::of(files.clone()), files, remaining: 0 }
+        Self { state, account, event, at_ms, data: None, ending: Ending::of(files.clone()), files, remaining: 0 }
     }
 
     /// Tells the plan all steps in advance, because the last one decides whether the run has a work area.
@@ -35,99 +120,41 @@ impl<'a> Plan<'a> {
         self
     }
 
-    /// Returns a description of the step, its files (one per line), and the reason why it would fail, if any.
-    pub fn advance(&mut self, action: &Action) -> (String, Option<String>, Option<String>) {
-        match self.effect(action) {
-            Ok((does, names)) => match names.as_slice() {
-                [] => (does.replace("{files}", "no files"), None, None),
-                [name] => (does.replacen("{files}", name, 1), None, None),
-                _ => (does.replacen("{files}", &format!("{} files", names.len()), 1), Some(names.join("\n")), None),
-            },
-            Err(problem) => (action.in_words(), None, Some(problem)),
+    pub fn advance(&mut self, step: &StepChange) -> Forecast {
+        let Planned { does, files, remaining, sends, problem } = match self.rehearse(step) {
+            Ok(planned) => planned,
+            Err(error) => Planned::new(step.in_words()).failing(error),
+        };
+        let Some(shown) = files else { return Forecast { does, sends, problem } };
+        let place = self.ending.follow(step, &self.files, &shown);
+        let names: Vec<_> = shown.iter().map(|one| one.file.path.to_string()).collect();
+        let (named, sends) = match names.as_slice() {
+            [] => ("no files".to_owned(), None),
+            [name] => (name.clone(), None),
+            _ => (format!("{} files", names.len()), Some(names.join("\n"))),
+        };
+        match step.effects().next {
+            NextFiles::Same | NextFiles::Fetched | NextFiles::OfProgram => {}
+            NextFiles::Selected => (self.files, self.remaining) = (shown, remaining),
+            NextFiles::Moved | NextFiles::Renamed | NextFiles::Results | NextFiles::Replaced => self.files = shown,
+            NextFiles::WithResults => self.files.extend(shown),
+            NextFiles::WithFound => {
+                let others: Vec<_> = shown.into_iter().filter(|one| !self.files.contains(one)).collect();
+                self.files.extend(others);
+            }
         }
+        Forecast { does: does.replacen("{files}", &format!("{named}{place}"), 1), sends, problem }
     }
 
-    /// One match, so that all steps are described in one place.
-    fn effect(&mut self, action: &Action) -> Result<(String, Vec<String>), String> {
-        let (files, naming) = (self.files.clone(), Naming::of(action, self.files.len()));
-        let last = naming.counter().and_then(|pattern| self.state.counters.get(&(self.account.clone(), pattern)));
-        let (account, event, at_ms, first_number) =
-            (self.account.as_str(), self.event, self.at_ms, last.unwrap_or(&0) + 1);
-        let values = Placeholders { account, event, at_ms, files: &files, first_number, reason: "" };
-        let results = files.iter().zip(naming.paths(&values)?);
-        let results = results
-            .map(|(one, path)| WorkFile { account: one.account.clone(), file: FileSubject { path, ..one.file } });
-        let results: Vec<_> = results.collect();
-        let of = |account: &Option<String>| account.as_ref().map(|name| format!(" of {name}")).unwrap_or_default();
-        let remark = |text: Option<String>| text.map(|text| format!("; {text}")).unwrap_or_default();
-        let (does, shown, continues_with_them) = match action {
-            Action::When(_) | Action::Schedule(_) => (action.in_words(), Vec::new(), false),
-            Action::OnFailure(_) => {
-                ("ends the route; the steps below run only after a failure".to_owned(), Vec::new(), false)
-            }
-            Action::Select(step) => {
-                let Selection { files, remaining, left_out, .. } =
-                    selected(self.state, self.account, step, &values, at_ms)?;
-                self.remaining = remaining;
-                (format!("takes {{files}}{}", remark(left_out)), files, true)
-            }
-            Action::WaitFor(step) => {
-                let Selection { files: found, missing, left_out, .. } =
-                    awaited(self.state, self.account, step, &values)?;
-                self.files.extend(found.iter().filter(|one| step.include && !files.contains(one)).cloned());
-                let waits =
-                    if missing.is_empty() { String::new() } else { format!(" and waits for {}", missing.join(", ")) };
-                (format!("finds {{files}}{waits}{}", remark(left_out)), found, false)
-            }
-            Action::Scan(step) => (format!("scans {{files}} with {}", step.scanner), files.clone(), false),
-            Action::Copy(step) => (format!("copies to {{files}}{}", of(&step.account)), results, false),
-            Action::Rename(_) if self.ending.has_work_area => ("renames to {files}".to_owned(), results, true),
-            Action::Afterwards(step) => (self.ending.in_words(step, &naming, &values, &results)?, Vec::new(), false),
-            Action::Move(step) | Action::Rename(step) => {
-                (format!("moves to {{files}}{}", of(&step.account)), results, true)
-            }
-            Action::Delete(_) => ("deletes {files}".to_owned(), files.clone(), false),
-            Action::Decompress(_) => {
-                ("unpacks {files}; in a real run, the next steps get the contents".to_owned(), files.clone(), false)
-            }
-            Action::Verify(step) if step.signature.is_some() => {
-                ("checks the signature in {files}".to_owned(), results, false)
-            }
-            Action::Sign(step) if step.detached => {
-                self.files.extend(results.iter().cloned());
-                ("writes {files}".to_owned(), results, false)
-            }
-            Action::Compress(_) | Action::Encrypt(_) | Action::Decrypt(_) | Action::Sign(_) | Action::Verify(_) => {
-                ("writes {files}".to_owned(), results, true)
-            }
-            Action::Convert(step) => {
-                if !self.ending.has_work_area {
-                    step.check_results(files.iter().map(|one| &one.file.path), &naming.paths(&values)?)?;
-                }
-                let does = if step.is_in_place() && !self.ending.has_work_area {
-                    "converts and replaces {files}"
-                } else {
-                    "writes {files}"
-                };
-                (does.to_owned(), results, true)
-            }
-            Action::Send(step) if crate::is_as2_partner(self.state, &step.site) => {
-                (format!("sends {{files}} to {} over AS2", step.site), results, false)
-            }
-            Action::Send(step) => (format!("delivers {{files}} to {}", step.site), results, false),
-            Action::Fetch(step) => (
-                format!("fetches new files from {} into /{}", step.site, values.folder(naming.folder, 0)?),
-                Vec::new(),
-                false,
-            ),
-            Action::Notify(step) => (format!("sends a mail to {}", step.to.join(", ")), Vec::new(), false),
-        };
-        let place = self.ending.follow(action, &files, &shown);
-        let does = does.replacen("{files}", &format!("{{files}}{place}"), 1);
-        let names = shown.iter().map(|one| one.file.path.to_string()).collect();
-        if continues_with_them {
-            self.files = shown;
-        }
-        Ok((does, names))
+    fn rehearse(&self, step: &StepChange) -> Result<Planned, NamingError> {
+        let Self { state, account, event, at_ms, data, .. } = *self;
+        let naming = step.declaration().naming(self.files.len());
+        let counter = naming.and_then(|naming| naming.counter());
+        let first_number =
+            counter.and_then(|pattern| state.counters.get(&(account.clone(), pattern))).unwrap_or(&0) + 1;
+        let values =
+            Placeholders { account: account.as_str(), event, at_ms, files: &self.files, first_number, reason: "" };
+        let paths = naming.map(|naming| naming.paths(&values)).transpose()?.unwrap_or_default();
+        step.declaration().dry_run(&Rehearsal { state, account, step, values, data, paths, ending: &self.ending })
     }
 }

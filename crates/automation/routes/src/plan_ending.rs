@@ -1,9 +1,9 @@
 //! The part of the dry run that says where a run's files are, and which of them stay.
 
-use flotilla_model::WorkFile;
+use flotilla_model::{FilePath, WorkFile};
 
-use crate::afterwards::{paths_of_originals, transforms};
-use crate::{Action, AfterwardsStep, Naming, Placeholders};
+use crate::afterwards::paths_of_originals;
+use crate::{AfterwardsStep, Naming, NamingError, NextFiles, Placeholders, StepChange};
 
 /// Follows the originals through a dry run.
 #[derive(Default)]
@@ -33,41 +33,41 @@ impl Ending {
     }
 
     /// Notes a step that worked on `files` and found or named `shown`. Returns the words for where it leaves new files.
-    pub(crate) fn follow(&mut self, action: &Action, files: &[WorkFile], shown: &[WorkFile]) -> &'static str {
-        let count = self.originals.len();
-        match action {
-            Action::Select(_) => {
+    pub(crate) fn follow(&mut self, step: &StepChange, files: &[WorkFile], shown: &[WorkFile]) -> &'static str {
+        let (count, effects) = (self.originals.len(), step.effects());
+        match (effects.next, step.declaration().target()) {
+            (NextFiles::Selected, _) => {
                 self.has_results = false;
                 self.originals.extend_from_slice(shown);
             }
-            Action::WaitFor(step) if step.include => {
-                self.originals.extend(shown.iter().filter(|one| !files.contains(one)).cloned());
+            (NextFiles::WithFound, _) => {
+                self.originals.extend(shown.iter().filter(|one| !files.contains(one)).cloned())
             }
-            Action::Copy(step) | Action::Move(step) if !self.has_results => {
-                let is_own = |one: &WorkFile| step.account.as_deref().is_none_or(|name| name == one.account.as_str());
-                let moves = matches!(action, Action::Move(_));
+            (next, Some(target)) if effects.delivers && target.site.is_none() && !self.has_results => {
+                let is_own = |one: &WorkFile| target.account.is_none_or(|name| name == one.account.as_str());
+                let moves = next == NextFiles::Moved;
                 self.originals.retain(|one| !((moves && files.contains(one)) || (is_own(one) && shown.contains(one))));
                 self.has_placed_original |= self.originals.len() < count;
             }
             _ => {}
         }
-        self.has_results |= transforms(action);
-        match action {
-            Action::Rename(_) if self.has_work_area => ", in the work area",
-            _ if !transforms(action) && !matches!(action, Action::Sign(_)) => "",
+        self.has_results |= effects.next.are_new();
+        match effects.next {
+            NextFiles::Renamed if self.has_work_area => ", in the work area",
+            next if !next.are_new() && next != NextFiles::WithResults => "",
             _ if self.has_work_area => ", in the work area",
             _ => ", in a folder of the account",
         }
     }
 
-    /// `results` are the run's files at the places where they would be kept.
+    /// `results` are the paths at which the run's files would be kept.
     pub(crate) fn in_words(
         &self,
         step: &AfterwardsStep,
         naming: &Naming<'_>,
         values: &Placeholders<'_>,
-        results: &[WorkFile],
-    ) -> Result<String, String> {
+        results: &[FilePath],
+    ) -> Result<String, NamingError> {
         let originals = named("original", paths_of(&self.originals));
         let mut parts = Vec::new();
         if self.has_placed_original {
@@ -82,7 +82,7 @@ impl Ending {
             });
         }
         parts.push(if step.keeps_results() {
-            format!("keeps {}", named("result", paths_of(results)))
+            format!("keeps {}", named("result", results.iter().map(FilePath::to_string).collect()))
         } else {
             "discards the work area".to_owned()
         });

@@ -4,7 +4,7 @@ use flotilla_model::{AccountName, IntegrationName, State, Step};
 use flotilla_settings::Service;
 
 use crate::partner::PARTNER;
-use crate::{Action, Audience, NotifyStep, action_of};
+use crate::{Audience, NotifyStep, StepChange};
 
 /// The addresses in a text such as `Ann Lee <ann@example.org>`, in lower case.
 fn addresses_in(text: &str) -> impl Iterator<Item = String> {
@@ -22,13 +22,16 @@ fn addresses_of(state: &State, account: &AccountName) -> Vec<String> {
     texts.flat_map(addresses_in).collect()
 }
 
-/// The audience of a recipient, as far as the step, its mail server and the run's account tell. The error is the address of any other.
+/// An address that may belong to a partner or to an operator.
+struct UnknownRecipient(String);
+
+/// The audience of a recipient, as far as the step, its mail server and the run's account tell.
 fn known_audience(
     state: &State,
     account: Option<&AccountName>,
     step: &NotifyStep,
     to: &str,
-) -> Result<Audience, String> {
+) -> Result<Audience, UnknownRecipient> {
     let Some(address) = addresses_in(to).last().filter(|_| !to.starts_with(PARTNER)) else {
         return Ok(Audience::Partners);
     };
@@ -45,7 +48,7 @@ fn known_audience(
     } else if is_our_domain {
         Ok(Audience::Operators)
     } else {
-        Err(address)
+        Err(UnknownRecipient(address))
     }
 }
 
@@ -54,7 +57,9 @@ fn known_audience(
 pub fn is_partner_address(state: &State, account: &AccountName, step: &NotifyStep, to: &str) -> bool {
     match known_audience(state, Some(account), step, to) {
         Ok(audience) => audience == Audience::Partners,
-        Err(address) => state.accounts.iter().any(|(other, _)| addresses_of(state, other).contains(&address)),
+        Err(UnknownRecipient(address)) => {
+            state.accounts.iter().any(|(other, _)| addresses_of(state, other).contains(&address))
+        }
     }
 }
 
@@ -62,9 +67,9 @@ pub fn is_partner_address(state: &State, account: &AccountName, step: &NotifySte
 pub fn audience_warnings(state: &State, account: Option<&AccountName>, steps: &[Step]) -> Vec<String> {
     let mut warnings = Vec::new();
     for (position, step) in steps.iter().enumerate().skip_while(|(_, step)| **step != Step::OnFailure) {
-        let Some(Action::Notify(step)) = action_of(step) else { continue };
+        let Some(StepChange::Notify(step)) = StepChange::of(step) else { continue };
         let unknown = step.to.iter().filter_map(|to| known_audience(state, account, &step, to).err());
-        warnings.extend(unknown.map(|address| {
+        warnings.extend(unknown.map(|UnknownRecipient(address)| {
             format!(
                 "step {} may mail the full reason of a failure to {address}, outside the sender's domain: set audience=partners or \
                  audience=operators",

@@ -9,7 +9,7 @@ use flotilla_model::{AccountName, State, Step};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::{Action, Plan, action_of};
+use crate::{Deletes, NextFiles, Plan, StepChange};
 
 /// The files that a schedule would delete if it ran now, through `delete` or `deletes_original`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -32,54 +32,35 @@ impl fmt::Display for Deletions {
     }
 }
 
-pub(crate) fn deletes(action: &Action) -> bool {
-    matches!(action, Action::Delete(_)) || action.pairs().iter().any(|(name, _)| name == "deletes_original")
-}
-
-/// Whether the step deletes the originals, at once or when they expire.
-fn ends_originals(action: &Action) -> bool {
-    matches!(action, Action::Afterwards(step) if step.deletes_original() || step.keep_for.is_some())
-}
-
-/// Whether the following steps work on new files instead of the current ones.
-pub(crate) fn makes_files(action: &Action) -> bool {
-    match action {
-        Action::Sign(step) => !step.detached,
-        Action::Convert(step) => !step.is_in_place(),
-        Action::Verify(step) => step.signature.is_none(),
-        _ => matches!(action, Action::Compress(_) | Action::Decompress(_) | Action::Encrypt(_) | Action::Decrypt(_)),
-    }
-}
-
 /// Counts the existing files that a successful run would delete. Returns `None` if the steps never delete such files, whatever they select.
 /// May walk all of the account's files.
 pub fn deletions(state: &State, account: &AccountName, steps: &[Step], now_ms: u64) -> Option<Deletions> {
     let steps = crate::steps_for_partner(state, account, steps);
     let steps = steps.split(|step| *step == Step::OnFailure).next()?;
-    if !steps.iter().filter_map(action_of).any(|action| deletes(&action) || ends_originals(&action)) {
+    let changes: Vec<_> = steps.iter().filter_map(StepChange::of).collect();
+    if changes.iter().all(|step| step.effects().deletes == Deletes::Nothing) {
         return None;
     }
     let mut plan = Plan::new(state, account, None, (0, now_ms)).of_route(steps);
     // The run's files, by the paths they have now (a planned move does not update them). `None` while the run works on its own results.
     let (mut taken, mut deleted, mut later) = (None::<Vec<_>>, None::<BTreeSet<_>>, 0);
-    for step in steps {
-        let Some(action) = action_of(step) else {
-            taken.take_if(|_| matches!(step, Step::Command { returns_files: true, .. }));
-            continue;
-        };
-        if matches!(action, Action::Select(_)) {
+    for step in &changes {
+        let effects = step.effects();
+        if effects.next == NextFiles::Selected {
             (plan.files, plan.remaining, taken) = (Vec::new(), 0, None);
         }
         let known = plan.files.len();
-        plan.advance(&action);
-        if matches!(&action, Action::Select(_)) || matches!(&action, Action::WaitFor(step) if step.include) {
+        plan.advance(step);
+        if matches!(effects.next, NextFiles::Selected | NextFiles::WithFound) {
             taken.get_or_insert_default().extend(plan.files[known..].iter().map(|one| one.file.path.clone()));
         }
-        if ends_originals(&action) {
+        if effects.deletes == Deletes::OriginalsAtEnd {
             deleted.get_or_insert_default().extend(plan.ending.originals.iter().map(|one| one.file.path.clone()));
             later += std::mem::take(&mut plan.remaining) as u64;
         }
-        if let Some(paths) = taken.take_if(|_| deletes(&action) || makes_files(&action)).filter(|_| deletes(&action)) {
+        let deletes = effects.deletes_immediately();
+        let leaves_them = matches!(effects.next, NextFiles::Results | NextFiles::OfProgram);
+        if let Some(paths) = taken.take_if(|_| deletes || leaves_them).filter(|_| deletes) {
             deleted.get_or_insert_default().extend(paths);
             later += std::mem::take(&mut plan.remaining) as u64;
         }

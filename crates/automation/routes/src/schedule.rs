@@ -4,7 +4,7 @@ use flotilla_model::{Firing, IntegrationName, Route, State, Step};
 use flotilla_settings::{Service, SettingError};
 use flotilla_timetable::{Holidays, Timetable, Zone};
 
-use crate::{Action, MissedRuns, ScheduleStep, action_of};
+use crate::{MissedRuns, NextFiles, ScheduleStep, StepChange, StepEffects};
 
 /// A run that starts within this time does not count as missed. An election takes far less.
 pub(crate) const LATE_MS: u64 = 60_000;
@@ -36,7 +36,7 @@ impl Times {
     }
 
     pub fn of(state: &State, route: &Route) -> Result<Self, SettingError> {
-        let Some(Action::Schedule(step)) = route.steps.first().and_then(action_of) else {
+        let Some(StepChange::Schedule(step)) = route.steps.first().and_then(StepChange::of) else {
             return Err(SettingError::new("steps", "the first step is not a schedule step"));
         };
         let Some(name) = &step.calendar else { return Self::new(&step, Holidays::default()) };
@@ -73,27 +73,14 @@ pub fn repeats_files(route: &Route) -> bool {
     }
     let mut are_left = false;
     for step in route.steps.iter().take_while(|step| **step != Step::OnFailure) {
-        let deletes =
-            || action_of(step).is_some_and(|action| action.pairs().iter().any(|(name, _)| name == "deletes_original"));
-        match action_of(step) {
-            Some(Action::Rename(_)) if are_left && route.has_work_area() => return true,
-            Some(Action::Move(_) | Action::Rename(_) | Action::Delete(_)) => are_left = false,
-            _ if deletes() => are_left = false,
-            Some(Action::Select(_)) if !are_left => are_left = true,
-            Some(Action::Sign(step)) if step.detached => {}
-            Some(Action::Verify(step)) if step.signature.is_some() => {}
+        let effects = StepEffects::of(step);
+        match effects.next {
+            NextFiles::Renamed if are_left && route.has_work_area() => return true,
+            NextFiles::Moved | NextFiles::Renamed => are_left = false,
+            _ if effects.deletes_immediately() => are_left = false,
+            NextFiles::Selected if !are_left => are_left = true,
             // Later steps work on other files.
-            Some(
-                Action::Select(_)
-                | Action::Compress(_)
-                | Action::Decompress(_)
-                | Action::Convert(_)
-                | Action::Encrypt(_)
-                | Action::Decrypt(_)
-                | Action::Sign(_)
-                | Action::Verify(_),
-            ) if are_left => return true,
-            None if are_left && matches!(step, Step::Command { returns_files: true, .. }) => return true,
+            next if are_left && (next == NextFiles::Selected || next.are_new()) => return true,
             _ => {}
         }
     }

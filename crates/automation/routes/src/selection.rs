@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use flotilla_model::{AccountName, BlobId, Entry, FilePath, FileRecord, State, WorkFile, matches_pattern};
 
 use crate::names::abridged;
-use crate::{Placeholders, SelectStep, WaitForStep};
+use crate::{NamingError, Placeholders, SelectStep, WaitForStep};
 
 /// The maximum number of files that one run selects, oldest first; the next run gets the rest. Their names must fit into one log entry.
 pub const SELECTED_MAX: usize = 2000;
@@ -32,7 +32,7 @@ pub fn matches_any(patterns: &[String], name: &str) -> bool {
 }
 
 impl Placeholders<'_> {
-    pub fn patterns(&self, patterns: &[String]) -> Result<Vec<String>, String> {
+    pub fn patterns(&self, patterns: &[String]) -> Result<Vec<String>, NamingError> {
         patterns.iter().map(|pattern| self.fill_name(pattern, 0)).collect()
     }
 }
@@ -130,7 +130,7 @@ pub fn selected(
     step: &SelectStep,
     values: &Placeholders<'_>,
     now_ms: u64,
-) -> Result<Selection, String> {
+) -> Result<Selection, NamingError> {
     let names = values.patterns(&step.names)?;
     let [arrived_until_ms, fetched_until_ms] =
         [&step.older_than, &step.fetched_before].map(|age| age.as_ref().map(|age| age.before_ms(now_ms)));
@@ -189,7 +189,7 @@ pub fn awaited(
     account: &AccountName,
     step: &WaitForStep,
     values: &Placeholders<'_>,
-) -> Result<Selection, String> {
+) -> Result<Selection, NamingError> {
     let (mut folders, mut missing, mut bytes) = (BTreeMap::<String, Patterns>::new(), Vec::new(), 0);
     for index in 0..values.files.len().max(1) {
         let patterns = folders.entry(values.folder(step.folder.as_deref().unwrap_or("{folder}"), index)?).or_default();
@@ -200,7 +200,7 @@ pub fn awaited(
                 missing.push(Some(pattern));
             }
             if bytes > PATTERNS_BYTES_MAX {
-                return Err(format!("the names to wait for exceed {PATTERNS_BYTES_MAX} bytes: wait for fewer files"));
+                return Err(NamingError::TooManyNames { bytes_max: PATTERNS_BYTES_MAX });
             }
         }
     }
@@ -220,9 +220,7 @@ pub fn awaited(
     let count = collector.offered;
     let found = Selection { missing: missing.into_iter().flatten().collect(), ..collector.into_selection(account) };
     if step.include && found.files.len() < count {
-        return Err(format!(
-            "{count} files match, but one run is limited to {SELECTED_MAX} files and {NAMES_BYTES_MAX} bytes of paths: narrow the patterns"
-        ));
+        return Err(NamingError::TooManyFiles { count, files_max: SELECTED_MAX, bytes_max: NAMES_BYTES_MAX });
     }
     Ok(found)
 }

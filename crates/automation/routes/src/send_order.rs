@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use flotilla_model::{EventId, EventRecord, EventState, State, Step};
 
-use crate::{Action, action_of, for_partner};
+use crate::{StepChange, for_partner};
 
 /// An event checks again after this time for each event ahead of it, so that the events of a line become due in their order.
 const DELAY_PER_EVENT_MS: u64 = 100;
@@ -58,9 +58,9 @@ fn may_have_files(state: &State, event: &EventRecord) -> bool {
 fn sends_to(state: &State, event: &EventRecord, first_step: u32, site: &str) -> bool {
     let normal = event.route.steps.iter().take_while(|step| **step != Step::OnFailure);
     let reached = normal.skip(first_step as usize).take_while(|step| step.kind() != "wait-for");
-    reached.filter(|step| step.kind() == "send").filter_map(action_of).any(|action| {
-        let action = for_partner(state, &event.account, &action).unwrap_or(action);
-        matches!(action, Action::Send(send) if send.site == site)
+    reached.filter(|step| step.kind() == "send").filter_map(StepChange::of).any(|change| {
+        let change = for_partner(state, &event.account, &change).unwrap_or(change);
+        matches!(change, StepChange::Send(send) if send.site == site)
     })
 }
 

@@ -5,7 +5,8 @@ use std::collections::HashMap;
 use flotilla_model::{AccountName, KindPattern, Selector, State, Step};
 
 use crate::partner::PARTNER;
-use crate::{Action, action_of, may_use_partner, steps_for_partner};
+use crate::steps::StepTarget;
+use crate::{NextFiles, StepChange, may_use_partner, steps_for_partner};
 
 /// Placeholders whose values differ between accounts. `{counter}` is not among them: each account counts from 1.
 const DISTINCT: [&str; 5] = ["{account}", PARTNER, "{event}", "{transfer}", "{sha256}"];
@@ -49,23 +50,18 @@ pub fn replaces_across_partners(steps: &[Step]) -> Option<usize> {
     let is_distinct = |pattern: &str| DISTINCT.iter().any(|placeholder| pattern.contains(placeholder));
     let mut has_distinct_name = false;
     steps.iter().position(|step| {
-        let (is_common, folder, name) = match (step, action_of(step)) {
-            (Step::Publish { replaces, .. }, _) => return *replaces && !has_distinct_name,
-            (_, Some(Action::Send(step))) => (step.replaces && !is_distinct(&step.site), step.folder, step.name),
-            (_, Some(Action::Copy(step) | Action::Move(step) | Action::Rename(step))) => {
-                (step.replaces && step.account.is_some(), step.folder, step.name)
-            }
-            (_, Some(Action::Compress(step))) => (false, None, step.name),
-            (_, Some(Action::Convert(step))) => (false, None, step.name),
-            _ => return false,
+        let Some(step) = StepChange::of(step) else { return false };
+        let Some(StepTarget { account, site, folder, name, replaces }) = step.declaration().target() else {
+            return false;
         };
-        let is_named_apart = name.as_deref().map_or(has_distinct_name, |name| {
+        let is_common = account.is_some() || site.is_some_and(|site| !is_distinct(site));
+        let is_named_apart = name.map_or(has_distinct_name, |name| {
             is_distinct(name) || (has_distinct_name && (name.contains("{name}") || name.contains("{stem}")))
         });
-        if !matches!(step.kind(), "send" | "copy") {
+        if step.effects().next != NextFiles::Same {
             has_distinct_name = is_named_apart;
         }
-        is_common && !is_named_apart && !folder.as_deref().is_some_and(is_distinct)
+        replaces && is_common && !is_named_apart && !folder.is_some_and(is_distinct)
     })
 }
 
@@ -91,9 +87,10 @@ pub fn colliding_partners<'a>(
         let own = steps_for_partner(state, account, steps);
         // With the values inserted, only the placeholders that differ for certain keep the files apart.
         let position = replaces_across_partners(&own)?;
-        let names_files = |step: &&Step| matches!(step.kind(), "move" | "rename" | "compress" | "convert");
-        let place = own[..position].iter().filter(names_files).chain([&own[position]]);
-        let place: Vec<_> = place.filter_map(action_of).map(|action| action.in_words()).collect();
+        let names_files =
+            |step: &StepChange| step.declaration().target().is_some() && step.effects().next != NextFiles::Same;
+        let earlier = own[..position].iter().filter_map(StepChange::of).filter(names_files);
+        let place: Vec<_> = earlier.chain(StepChange::of(&own[position])).map(|step| step.in_words()).collect();
         Some((position, [places.insert(place, account)?, account]))
     })
 }

@@ -39,10 +39,9 @@ use flotilla_actors::ports::{Progress, ReplicatedLog, StepRunner, WorkOutcome};
 use flotilla_clock::now_ms;
 use flotilla_files::Files;
 use flotilla_integrations::Services;
-use flotilla_model::{
-    Command, Feature, NodeId, Outcome, Step, StepReport, StepResult, Webhook, WorkEnd, WorkItem, WorkerId,
-};
+use flotilla_model::{Command, NodeId, Outcome, Step, StepReport, StepResult, Webhook, WorkEnd, WorkItem, WorkerId};
 use flotilla_pki::SecretHandle;
+use flotilla_routes::StepKind;
 
 use actions::StepRun;
 pub use clients::{ClientError, HttpClients, causes, refused_certificate};
@@ -159,7 +158,7 @@ impl Steps {
                     if let Some(message) = failure.reported() {
                         progress.end(report(StepResult::Failed { message: message.to_owned() }));
                     }
-                    return WorkOutcome { steps: progress.ended(), end: self.end_of(failure, index, step) };
+                    return WorkOutcome { steps: progress.ended(), end: end_of(failure, index, step) };
                 }
             }
         }
@@ -169,23 +168,26 @@ impl Steps {
     /// If a step finds no files, the following steps are skipped up to the next step that looks for files.
     fn is_skipped(&self, work: &WorkItem, step: &Step) -> bool {
         let (state, event) = (self.log.view().state, work.event.id);
-        !matches!(step.kind(), "select" | "fetch")
+        !StepKind::of(step).effects.next.are_searched_for()
             && state.run_files.get(&event).is_some_and(Vec::is_empty)
             && state.run_failure(event).is_none()
             // The originals of earlier steps still need their end.
             && (!step.is_afterwards() || state.originals(&work.event).is_empty())
     }
+}
 
-    fn end_of(&self, failure: StepFailure, index: u32, step: &Step) -> WorkEnd {
-        let reason = |message: String| format!("{}: {message}", step.kind());
-        match failure {
-            StepFailure::LeaseLost => WorkEnd::Returned,
-            StepFailure::Failed { message, retryable } => WorkEnd::Failed { reason: reason(message), retryable },
-            StepFailure::Postponed { message, delay } => self.postponed(reason(message), delay),
-            StepFailure::Internal { message } => WorkEnd::FailedInternally { reason: reason(message) },
-            StepFailure::Waiting { message, delay_ms } => WorkEnd::Waiting { reason: reason(message), delay_ms },
-            StepFailure::OutcomeUnknown { message } => WorkEnd::OutcomeUnknown { step: index, reason: message },
-        }
+fn end_of(failure: StepFailure, index: u32, step: &Step) -> WorkEnd {
+    let reason = |message: String| format!("{}: {message}", step.kind());
+    match failure {
+        StepFailure::LeaseLost => WorkEnd::Returned,
+        StepFailure::Failed { message, retryable } => WorkEnd::Failed { reason: reason(message), retryable },
+        StepFailure::Postponed { message, delay } => WorkEnd::Postponed {
+            reason: reason(message),
+            delay_ms: u64::try_from(delay.as_millis()).unwrap_or(u64::MAX),
+        },
+        StepFailure::Internal { message } => WorkEnd::FailedInternally { reason: reason(message) },
+        StepFailure::Waiting { message, delay_ms } => WorkEnd::Waiting { reason: reason(message), delay_ms },
+        StepFailure::OutcomeUnknown { message } => WorkEnd::OutcomeUnknown { step: index, reason: message },
     }
 }
 
@@ -220,15 +222,6 @@ impl Steps {
             }
             Step::Log { message } => Ok(log_line::write(&work.event, message)),
             _ => unreachable!("`StepRun` runs the other steps"),
-        }
-    }
-
-    /// Until an upgrade is finished, some nodes may be unable to read a postponement, so the usual retry delay applies.
-    fn postponed(&self, reason: String, delay: Duration) -> WorkEnd {
-        if self.log.view().state.formats().has(Feature::PostponedEvents) {
-            WorkEnd::Postponed { reason, delay_ms: u64::try_from(delay.as_millis()).unwrap_or(u64::MAX) }
-        } else {
-            WorkEnd::Failed { reason, retryable: true }
         }
     }
 

@@ -6,7 +6,7 @@ use jiff::civil::{Date, DateTime, Time};
 
 use crate::days::DayRule;
 use crate::field::{HOUR, MINUTE, MONTH, SECOND, YEAR, has};
-use crate::line::{CronLayout, CronLine, is_wildcard, normalised};
+use crate::line::{CronLine, is_wildcard, normalised};
 use crate::{Holidays, TimetableError};
 
 #[derive(Clone, Debug)]
@@ -22,8 +22,6 @@ pub(crate) struct Cron {
     either_day: bool,
     /// The hour field begins with `*`, or lists all hours.
     pub has_wildcard_hours: bool,
-    /// The line has years, `cron(…)`, `W` or `+`.
-    pub is_extended: bool,
 }
 
 impl Cron {
@@ -40,9 +38,6 @@ impl Cron {
             years: Some(normalised(line.year)).filter(|list| list != "*").map(|list| YEAR.values(&list)).transpose()?,
             either_day: line.takes_either_day(),
             has_wildcard_hours: is_wildcard(line.hour) || hours.count_ones() == 24,
-            is_extended: matches!(line.layout, CronLayout::WithYears | CronLayout::Amazon)
-                || line.required_weekdays().is_some()
-                || days.iter().any(|rule| rule.is_about_workdays()),
             days,
         })
     }

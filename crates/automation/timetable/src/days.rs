@@ -74,10 +74,6 @@ impl DayRule {
         })
     }
 
-    pub(crate) fn is_about_workdays(self) -> bool {
-        matches!(self, Self::WorkdayNear(_) | Self::WorkdayNearEnd(_))
-    }
-
     pub(crate) fn matches(self, date: Date) -> bool {
         let (weekday, days_left) = (date.weekday().to_sunday_zero_offset(), date.days_in_month() - date.day());
         match self {

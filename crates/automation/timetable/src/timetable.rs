@@ -40,11 +40,6 @@ impl Timetable {
         Self::new(Recurrence::Cron(cron), zone, holidays)
     }
 
-    /// Whether the cron line has years, `cron(…)`, `W` or `+`, which release 0.8 cannot read.
-    pub fn has_extended_syntax(&self) -> bool {
-        matches!(&self.recurrence, Recurrence::Cron(cron) if cron.is_extended)
-    }
-
     /// Fires at multiples of `interval` since 1970 in UTC. The zone only determines when holidays begin and end.
     pub fn every(interval: Duration, zone: Zone, holidays: Holidays) -> Result<Self, TimetableError> {
         if !(Duration::from_secs(1)..=INTERVAL_MAX).contains(&interval) {

@@ -3,59 +3,81 @@
 use serde::{Deserialize, Serialize};
 
 use crate::event::EventKind;
+use crate::formats::Feature;
+use crate::integration::Integration;
 use crate::names::KindPattern;
 
-/// The kind of a [`crate::Step::Action`]. Persisted: variants are only added, at the end.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum ActionKind {
-    Schedule,
-    Select,
-    WaitFor,
-    Copy,
-    Move,
-    Rename,
-    Delete,
-    Compress,
-    Decompress,
-    Encrypt,
-    Decrypt,
-    Sign,
-    Verify,
-    Send,
-    Fetch,
-    Notify,
-    Convert,
-    Afterwards,
-    /// Sends our receipt for an AS2 message. Only the cluster creates this step.
-    As2Receipt,
+/// The settings of a step or an integration that name another item, each with the kind of the integration. `None` stands for an account.
+pub(crate) type NamingFields = &'static [(&'static str, Option<&'static str>)];
+
+/// The facts about a kind of step that `apply` reads. Changing those of an existing kind needs a feature.
+pub(crate) struct ActionFacts {
+    /// Set while nodes of the previous release cannot run the step.
+    pub(crate) feature: Option<Feature>,
+    pub(crate) names: NamingFields,
+    /// The step passes a file, or news of it, to another system.
+    pub(crate) is_delivery: bool,
 }
 
-impl ActionKind {
-    /// The user-facing name.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Schedule => "schedule",
-            Self::Select => "select",
-            Self::WaitFor => "wait-for",
-            Self::Copy => "copy",
-            Self::Move => "move",
-            Self::Rename => "rename",
-            Self::Delete => "delete",
-            Self::Compress => "compress",
-            Self::Decompress => "decompress",
-            Self::Encrypt => "encrypt",
-            Self::Decrypt => "decrypt",
-            Self::Sign => "sign",
-            Self::Verify => "verify",
-            Self::Send => "send",
-            Self::Fetch => "fetch",
-            Self::Notify => "notify",
-            Self::Afterwards => "afterwards",
-            Self::Convert => "convert",
-            Self::As2Receipt => "as2-receipt",
+const USUAL: ActionFacts = ActionFacts { feature: None, names: &[], is_delivery: false };
+const KEY: Option<&str> = Some(Integration::PGP_KEY);
+const SITE: Option<&str> = Some(Integration::SITE);
+
+macro_rules! action_kinds {
+    ($($(#[$doc:meta])* $variant:ident $name:literal $(, $fact:ident: $value:expr)*;)*) => {
+        /// The kind of a [`crate::Step::Action`]. `flotilla-routes` declares its settings and its effects on files.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+        #[serde(rename_all = "snake_case")]
+        pub enum ActionKind {
+            $($(#[$doc])* $variant,)*
         }
-    }
+
+        impl ActionKind {
+            /// The user-facing name.
+            pub fn name(self) -> &'static str {
+                match self {
+                    $(Self::$variant => $name,)*
+                }
+            }
+
+            pub fn named(name: &str) -> Option<Self> {
+                match name {
+                    $($name => Some(Self::$variant),)*
+                    _ => None,
+                }
+            }
+
+            pub(crate) fn facts(self) -> ActionFacts {
+                match self {
+                    $(Self::$variant => ActionFacts { $($fact: $value,)* ..USUAL },)*
+                }
+            }
+        }
+    };
+}
+
+// Persisted: kinds are only added, at the end.
+action_kinds! {
+    Schedule "schedule", names: &[("calendar", Some(Integration::CALENDAR))];
+    Select "select";
+    WaitFor "wait-for";
+    Copy "copy", names: &[("account", None)];
+    Move "move", names: &[("account", None)];
+    Rename "rename", names: &[("account", None)];
+    Delete "delete";
+    Compress "compress";
+    Decompress "decompress";
+    Encrypt "encrypt", names: &[("to", KEY), ("sign_with", KEY)];
+    Decrypt "decrypt", names: &[("keys", KEY), ("signed_by", KEY)];
+    Sign "sign", names: &[("key", KEY)];
+    Verify "verify", names: &[("signed_by", KEY)];
+    Send "send", names: &[("site", SITE)], is_delivery: true;
+    Fetch "fetch", names: &[("site", SITE)];
+    Notify "notify", names: &[("mail", Some(Integration::MAIL))], is_delivery: true;
+    Convert "convert";
+    Afterwards "afterwards";
+    /// Sends our receipt for an AS2 message. Only the cluster creates this step.
+    As2Receipt "as2-receipt";
 }
 
 /// Applications cannot publish kinds that begin with `file.`, so they cannot start these routes.

@@ -130,19 +130,10 @@ impl Step {
 
     /// The cluster feature that the step requires.
     pub(crate) fn feature(&self) -> Option<Feature> {
-        match self {
-            Self::Action { kind: crate::ActionKind::Convert, .. } => Some(Feature::TextSteps),
-            Self::Action { kind: ActionKind::As2Receipt, .. } => Some(Feature::As2),
-            _ if self.is_afterwards() => Some(Feature::WorkAreas),
-            _ if self.is_automation() => Some(Feature::Automation),
-            Self::Checksum { reads_file } => reads_file.then_some(Feature::ChecksumOfFile),
-            Self::Publish { replaces, .. } => replaces.then_some(Feature::Folders),
-            Self::Webhook(webhook) => webhook.authorities_pem.is_some().then_some(Feature::WebhookOptions),
-            _ => None,
-        }
+        if let Self::Action { kind, .. } = self { kind.facts().feature } else { None }
     }
 
-    /// Whether the step works on the files of a run. Such steps need at least [`Feature::Automation`].
+    /// Whether the step works on the files of a run.
     pub fn is_automation(&self) -> bool {
         matches!(
             self,
@@ -156,13 +147,10 @@ impl Step {
 
     /// Whether the step passes a file, or news of it, to another system or account.
     pub fn is_delivery(&self) -> bool {
-        matches!(
-            self,
-            Self::Publish { .. }
-                | Self::Webhook(_)
-                | Self::Command { returns_files: false, .. }
-                | Self::Action { kind: ActionKind::Send | ActionKind::Notify, .. }
-        )
+        match self {
+            Self::Action { kind, .. } => kind.facts().is_delivery,
+            _ => matches!(self, Self::Publish { .. } | Self::Webhook(_) | Self::Command { returns_files: false, .. }),
+        }
     }
 
     /// Whether a second run does no harm. `send` qualifies, because it records each delivery and checks uncertain ones itself.

@@ -8,7 +8,26 @@ use jiff::{Timestamp, ToSpan};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use crate::{FolderRightsView, SharedFolderView};
+use crate::{FolderRightsView, RuleTextError, SharedFolderView};
+
+/// Text that is not a value of a setting.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum ValueTextError {
+    #[error("expected yes or no")]
+    NotASwitch,
+    #[error("{text:?} is not a known value: use one of {known}")]
+    UnknownChoice { text: String, known: String },
+    #[error("{text:?} is not a protocol: use one of {known}")]
+    UnknownProtocol { text: String, known: String },
+    #[error("\"{0}\" is not a date: use a date such as 2027-12-31, or never")]
+    NotADate(String),
+    #[error("{0}")]
+    NotANumber(String),
+    #[error("{0:?} names nothing")]
+    EmptyList(String),
+    #[error(transparent)]
+    Rule(#[from] RuleTextError),
+}
 
 /// The protocols that an account can allow, with their labels.
 pub const PROTOCOLS: [(Protocol, &str); 5] = [
@@ -97,7 +116,7 @@ impl ValueKind {
     }
 
     /// Parses the value of a flag or a cell. A list is never empty, since that would remove the limit that the text was meant to set.
-    pub fn parse(self, text: &str) -> Result<Value, String> {
+    pub fn parse(self, text: &str) -> Result<Value, ValueTextError> {
         Ok(match self {
             Self::Text | Self::Paragraph => json!(text),
             Self::Switch { .. } => json!(yes_or_no(text)?),
@@ -105,8 +124,10 @@ impl ValueKind {
             Self::Name => json!(text),
             Self::Choice(choices) => json!(choice(choices, text)?),
             Self::Expiry => json!(expiry(text)?),
-            Self::Count => limit(text.parse::<u32>().map_err(|error| error.to_string())?.into()),
-            Self::Rate => limit(parse_size(text).map_err(|error| error.to_string())?),
+            Self::Count => {
+                limit(text.parse::<u32>().map_err(|error| ValueTextError::NotANumber(error.to_string()))?.into())
+            }
+            Self::Rate => limit(parse_size(text).map_err(|error| ValueTextError::NotANumber(error.to_string()))?),
             Self::Words { .. } => json!(words(text)?),
             Self::Protocols | Self::CodeProtocols => json!(protocols(text)?),
             Self::Rights => json!(FolderRightsView::parse_list(text)?),
@@ -135,9 +156,10 @@ fn entries<T: DeserializeOwned + ToString>(list: &Value) -> Vec<String> {
     serde_json::from_value::<Vec<T>>(list.clone()).unwrap_or_default().iter().map(T::to_string).collect()
 }
 
-fn choice(choices: &[(&'static str, &str)], text: &str) -> Result<&'static str, String> {
+fn choice(choices: &[(&'static str, &str)], text: &str) -> Result<&'static str, ValueTextError> {
     let words = || choices.iter().map(|(word, _)| *word);
-    let wrong = || format!("{text:?} is not a known value: use one of {}", words().collect::<Vec<_>>().join(", "));
+    let wrong =
+        || ValueTextError::UnknownChoice { text: text.to_owned(), known: words().collect::<Vec<_>>().join(", ") };
     words().find(|word| word.eq_ignore_ascii_case(text)).ok_or_else(wrong)
 }
 
@@ -147,27 +169,30 @@ fn limit(number: u64) -> Value {
 }
 
 /// Parses a switch as spreadsheets write it.
-pub fn yes_or_no(text: &str) -> Result<bool, String> {
+pub fn yes_or_no(text: &str) -> Result<bool, ValueTextError> {
     match text.to_lowercase().as_str() {
         "yes" | "true" | "1" | "enabled" => Ok(true),
         "no" | "false" | "0" | "disabled" => Ok(false),
-        _ => Err("expected yes or no".to_owned()),
+        _ => Err(ValueTextError::NotASwitch),
     }
 }
 
-fn words(text: &str) -> Result<Vec<&str>, String> {
+fn words(text: &str) -> Result<Vec<&str>, ValueTextError> {
     let words = text.split(|character: char| character.is_whitespace() || matches!(character, ',' | ';'));
     let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
-    if words.is_empty() { Err(format!("{text:?} names nothing")) } else { Ok(words) }
+    if words.is_empty() { Err(ValueTextError::EmptyList(text.to_owned())) } else { Ok(words) }
 }
 
-fn protocols(text: &str) -> Result<Vec<Protocol>, String> {
+fn protocols(text: &str) -> Result<Vec<Protocol>, ValueTextError> {
     let protocol = |word: &str| match word.to_ascii_lowercase().as_str() {
         "webdav" => Ok(Protocol::Https),
         "scp" => Ok(Protocol::Sftp),
         name => {
             let known = PROTOCOLS.map(|(protocol, _)| protocol);
-            let wrong = || format!("{word:?} is not a protocol: use one of {}", known.map(Protocol::name).join(", "));
+            let wrong = || ValueTextError::UnknownProtocol {
+                text: word.to_owned(),
+                known: known.map(Protocol::name).join(", "),
+            };
             known.into_iter().find(|protocol| protocol.name() == name).ok_or_else(wrong)
         }
     };
@@ -175,14 +200,14 @@ fn protocols(text: &str) -> Result<Vec<Protocol>, String> {
 }
 
 /// Parses a time, or a last day in the user's time zone.
-fn expiry(text: &str) -> Result<Timestamp, String> {
+fn expiry(text: &str) -> Result<Timestamp, ValueTextError> {
     // Spreadsheets write a date as midnight of that day. Any other time is taken literally.
     let end = |at: DateTime| {
         let at = if at.time() == Time::midnight() { at.checked_add(1.day())? } else { at };
         at.to_zoned(TimeZone::system()).map(|end| end.timestamp())
     };
     let end = text.parse::<Timestamp>().or_else(|_| text.parse::<DateTime>().and_then(end));
-    end.map_err(|_| format!("\"{text}\" is not a date: use a date such as 2027-12-31, or never"))
+    end.map_err(|_| ValueTextError::NotADate(text.to_owned()))
 }
 
 #[cfg(test)]

@@ -2,16 +2,16 @@
 
 use flotilla_settings::{VARIABLE_NAME_BYTES_MAX, is_variable_name};
 
-use super::InvalidSetting;
+use super::{InvalidSetting, ValueTextError};
 
 /// These placeholders have account settings of their own.
 const RESERVED: [&str; 3] = ["site", "key", "contact"];
 const VALUE_BYTES_MAX: usize = 255;
 
 /// Splits the text of a flag, a cell or a form field into entries.
-pub(super) fn parse_list(text: &str) -> Result<Vec<&str>, String> {
+pub(super) fn parse_list(text: &str) -> Result<Vec<&str>, ValueTextError> {
     let entries: Vec<_> = text.split([';', '\n']).map(str::trim).filter(|entry| !entry.is_empty()).collect();
-    if entries.is_empty() { Err(format!("{text:?} names nothing")) } else { Ok(entries) }
+    if entries.is_empty() { Err(ValueTextError::EmptyList(text.to_owned())) } else { Ok(entries) }
 }
 
 pub(super) fn check_variables(entries: Vec<String>) -> Result<Vec<String>, InvalidSetting> {

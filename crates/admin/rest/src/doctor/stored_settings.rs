@@ -91,7 +91,9 @@ fn check_routes(state: &State, findings: &mut Findings) {
         for (position, step) in route.steps.iter().enumerate() {
             findings.add_errors(|| at(position), steps::text_errors(Checker::of_stored(state), step, &[]));
             // Missing accounts are listed by account.
-            if let Some(error) = steps::check_references(state, step).err().filter(|error| error.field != "account") {
+            let missing = flotilla_api::StepChange::of(step)
+                .and_then(|step| flotilla_routes::check_references(state, &step).err());
+            if let Some(error) = missing.filter(|error| error.field != "account") {
                 findings.add("references", format!("{}: {error}", at(position)), "change the step");
             }
         }

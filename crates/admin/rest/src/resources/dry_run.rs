@@ -4,22 +4,18 @@
 use std::sync::Arc;
 
 use actix_web::web;
-use flotilla_api::{DryRun, DryRunRequest, DryStep};
+use flotilla_api::{DryRun, DryRunRequest, DryStep, StepChange};
 use flotilla_model::{
     AccountName, BlobId, DataKeySource, EventId, EventKind, FilePath, FileSubject, KindPattern, LaneName, Protocol,
-    Route, RouteInput, Sha256, State, Step, TransferId, Webhook,
+    Route, RouteInput, Sha256, State, Step, TransferId,
 };
-use flotilla_routes::{Plan, action_of, deletions, webhook_notice};
+use flotilla_routes::{Forecast, Plan, StepKind, deletions};
 
 use super::{name_in_path, steps};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::server::{Body, PartnerData, Read, now_ms};
 
-/// The maximum amount of data that a dry run shows.
-const SHOWN_BYTES_MAX: usize = 16 * 1024;
-/// Real transfer ids start at 1.
-const MADE_UP: TransferId = TransferId(0);
 const SIZE_MADE_UP_BYTES: u64 = 1000;
 
 pub async fn dry_run(
@@ -55,28 +51,32 @@ pub async fn dry_run(
     // A `select` may walk through all files of the account.
     let rehearse = move || {
         let deletes = request.schedule.and_then(|_| deletions(&state, &account, &steps, now_ms()));
-        (rehearse_all(&state, &account, subject, &steps), deletes)
+        (rehearse_all(&state, &account, &subject, &steps), deletes)
     };
     let (steps, deletes) = web::block(rehearse).await.map_err(|error| ApiError::internal(error.to_string()))?;
     Ok(web::Json(DryRun { account: name, path, size_bytes, lane, steps, kind, is_shared, deletes }))
 }
 
-fn rehearse_all(state: &State, account: &AccountName, mut subject: Subject, steps: &[Step]) -> Vec<DryStep> {
+fn rehearse_all(state: &State, account: &AccountName, subject: &Subject, steps: &[Step]) -> Vec<DryStep> {
     let mut plan =
         Plan::new(state, account, subject.file.clone(), (subject.event, subject.received_ms)).of_route(steps);
-    let mut of_folders = flotilla_routes::check_folders_for_partner(state, account, steps).err().map(|(_, text)| text);
+    plan.data = subject.data.as_deref();
+    let mut of_folders =
+        flotilla_routes::check_folders_for_partner(state, account, steps).err().map(|error| error.message);
     let rehearse = |(step, index): (&Step, u32)| {
-        subject.file = plan.files.first().map(|one| one.file.clone());
-        let (does, sends, problem) = match action_of(step) {
-            Some(action) => {
-                let own = super::route_reach::partner_step(state, account, &action);
-                let (does, files, problem) = plan.advance(own.as_ref().unwrap_or(&action));
-                let missing = own.err().or(of_folders.take_if(|_| step.kind() == "select"));
-                (does, files, missing.or(problem).or_else(|| subject.mismatch(state, step)))
+        let Forecast { does, sends, problem } = match StepChange::of(step) {
+            Some(change) => {
+                let own = super::route_reach::partner_step(state, account, &change);
+                let forecast = plan.advance(own.as_ref().unwrap_or(&change));
+                let missing = own.err().map(|error| error.message).or(of_folders.take_if(|_| step.kind() == "select"));
+                Forecast { problem: missing.or(forecast.problem).or_else(|| subject.mismatch(state, step)), ..forecast }
             }
-            None => subject.rehearse(state, step),
+            None => {
+                let problem = Some("this node cannot read its settings".to_owned());
+                Forecast { does: step.kind().to_owned(), sends: None, problem }
+            }
         };
-        let is_repeatable = step.is_idempotent() && step.kind() != "send";
+        let is_repeatable = step.is_idempotent() && !StepKind::of(step).can_end_in_doubt;
         DryStep { step: index, kind: step.kind().to_owned(), does, sends, is_repeatable, problem }
     };
     steps.iter().zip(0..).map(rehearse).collect()
@@ -149,7 +149,7 @@ impl Subject {
     /// A hypothetical file, which has not actually been uploaded.
     fn made_up(account: &AccountName, path: &str, length: u64) -> Result<Self, ApiError> {
         let path = FilePath::parse(path).map_err(|error| ApiError::invalid("path", error.to_string()))?;
-        let file = FileSubject { path, blob: BlobId(0), length, sha256: Sha256([0; 32]), transfer: MADE_UP };
+        let file = FileSubject { path, blob: BlobId(0), length, sha256: Sha256([0; 32]), transfer: Plan::MADE_UP };
         Ok(Self {
             account: account.clone(),
             kind: EventKind::FILE_RECEIVED.to_owned(),
@@ -198,75 +198,4 @@ impl Subject {
         let of_data = self.data.as_ref().map_or(0, |data| data.len() as u64);
         self.file.as_ref().map_or(of_data, |file| file.length)
     }
-
-    fn rehearse(&self, state: &State, step: &Step) -> Rehearsed {
-        match step {
-            Step::Checksum { reads_file: false } => self.known_checksum(),
-            Step::Checksum { reads_file: true } => self.checksum_of_file(state),
-            Step::Publish { account, folder, .. } => self.publish(state, account, folder),
-            Step::Webhook(Webhook { url, key, timeout_ms, .. }) => {
-                let signed = if key.is_some() { "signed" } else { "not signed" };
-                (format!("POST {url}, {signed}, with a timeout of {timeout_ms} ms"), self.body(), None)
-            }
-            Step::Command { program, arguments, timeout_ms, .. } => {
-                let words = arguments.iter().fold(program.clone(), |words, argument| format!("{words} {argument:?}"));
-                let what = if self.file.is_some() { "the file" } else { "the event's data" };
-                let does = format!(
-                    "runs {words} with {what}, {} bytes, as its standard input, for at most {timeout_ms} ms",
-                    self.length()
-                );
-                (does, None, self.missing_contents(state))
-            }
-            Step::Log { message } => (format!("writes {message:?} to the log of the node that runs it"), None, None),
-            _ => (step.kind().to_owned(), None, Some("this node cannot read its settings".to_owned())),
-        }
-    }
-
-    fn known_checksum(&self) -> Rehearsed {
-        let Some(file) = &self.file else { return without_file("reports the SHA-256 of a file") };
-        (format!("reports the SHA-256 of the upload, {}", file.sha256), None, None)
-    }
-
-    fn checksum_of_file(&self, state: &State) -> Rehearsed {
-        let Some(file) = &self.file else { return without_file("compares a file with its SHA-256") };
-        let does = format!("reads {} bytes and compares their SHA-256 with {}", file.length, file.sha256);
-        (does, None, self.missing_contents(state))
-    }
-
-    fn publish(&self, state: &State, target: &AccountName, folder: &str) -> Rehearsed {
-        let Some(file) = &self.file else { return without_file("gives a file to another account") };
-        let path: FilePath = match file.path.inside(folder) {
-            Ok(path) => path,
-            Err(error) => return (format!("gives the file to {target}"), None, Some(error.to_string())),
-        };
-        let does = format!("gives the file to {target} as {path}");
-        match state.check_target(target, &path, file.length) {
-            Ok(Some(_)) => (format!("{does}, replacing the existing file of that name"), None, None),
-            Ok(None) => (does, None, self.missing_contents(state)),
-            Err(rejection) => (does, None, Some(rejection.to_string())),
-        }
-    }
-
-    fn missing_contents(&self, state: &State) -> Option<String> {
-        let file = self.file.as_ref().filter(|file| file.transfer != MADE_UP)?;
-        (!state.blobs.has_contents(file.blob))
-            .then(|| "the contents are gone: the file was removed or replaced".to_owned())
-    }
-
-    /// The body that a receiver gets: a notice about the file, or the data as it was published.
-    fn body(&self) -> Option<String> {
-        let bytes = match (&self.file, &self.data) {
-            (Some(file), _) => webhook_notice(self.event, &self.account, file, self.received_ms).ok()?,
-            (None, Some(data)) if data.len() <= SHOWN_BYTES_MAX => data.to_vec(),
-            _ => return None,
-        };
-        String::from_utf8(bytes).ok()
-    }
-}
-
-/// The step's effect, the request that it would send, and the reason why it would fail.
-type Rehearsed = (String, Option<String>, Option<String>);
-
-fn without_file(does: &str) -> Rehearsed {
-    (does.to_owned(), None, Some("the event has no file".to_owned()))
 }

@@ -10,7 +10,7 @@ use flotilla_api::{
 use flotilla_config::{DirectoryServer, DirectorySettings, EdgeSettings, Mismatch, SignOnSettings, check_dn};
 use flotilla_edge::KIND as EDGE;
 use flotilla_integrations::SecretParts;
-use flotilla_model::{Command, Feature, Integration, IntegrationName, NodeId, State};
+use flotilla_model::{Command, Integration, IntegrationName, NodeId, State};
 use flotilla_oidc::KIND as SIGN_ON;
 use flotilla_pki::{Fingerprint, ReceiverAuthorities, SecretSet};
 use flotilla_routes::Checker;
@@ -191,7 +191,7 @@ pub(super) fn read_authorities(pem: &str) -> Result<String, ApiError> {
     Ok(read.map_err(|error| ApiError::invalid("authorities_pem", error.to_string()))?.to_pem())
 }
 
-/// Nodes and Edges of the previous release cannot read the settings for FTPS and the listening address.
+/// An outdated Edge cannot read the settings for FTPS and the listening address.
 fn check_release_of_edge(
     admin: &Admin,
     state: &State,
@@ -200,9 +200,6 @@ fn check_release_of_edge(
 ) -> Result<(), ApiError> {
     let Some(setting) = edge.newer_setting() else { return Ok(()) };
     let refusal = ApiError::invalid(setting, "FTPS through an Edge and its listening address are new in 0.9");
-    if !state.formats().has(Feature::ServiceSettings) {
-        return Err(refusal.remedy("finish the upgrade of the cluster first"));
-    }
     // A change that adds no such setting, such as a ban, must stay possible for an Edge that was downgraded.
     let former = state.integrations.get(name).and_then(|row| settings_of(row).edge);
     let is_added =

@@ -9,7 +9,7 @@ use flotilla_model::{
     AccountName, BlobId, FilePath, FileSubject, KindPattern, Route, RouteVersion, Sha256, SharedRoute, State, Step,
     TransferId, WorkFile,
 };
-use flotilla_routes::{Action, Placeholders, Times};
+use flotilla_routes::{CopyStep, MoveStep, Placeholders, RenameStep, Times};
 
 use super::route_reach::{reach, total_deletions};
 use super::shared_routes::{self, name_at};
@@ -71,10 +71,10 @@ pub fn find(
 fn with_receiver(mut step: StepChange, account: String) -> StepChange {
     match &mut step {
         StepChange::Publish(publish) => publish.account = account,
-        StepChange::Action(action) => {
-            if let Action::Copy(place) | Action::Move(place) | Action::Rename(place) = &mut **action {
-                place.account = Some(account);
-            }
+        StepChange::Copy(CopyStep(place))
+        | StepChange::Move(MoveStep(place))
+        | StepChange::Rename(RenameStep(place)) => {
+            place.account = Some(account);
         }
         _ => {}
     }

@@ -3,18 +3,23 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use flotilla_api::{Deletions, PartnerProblem, RouteReach};
+use flotilla_api::{Deletions, PartnerProblem, RouteReach, StepChange};
 use flotilla_model::{AccountName, KindPattern, Route, State, Step};
-use flotilla_routes::{Action, action_of, checked_for_partner, deletions, may_use_partner, takes_all_files_of};
+use flotilla_routes::{checked_for_partner, deletions, may_use_partner, takes_all_files_of};
+use flotilla_settings::SettingError;
 
 use crate::server::now_ms;
 
 /// The step as it runs for the account, or the reason why it cannot.
-pub(super) fn partner_step(state: &State, account: &AccountName, action: &Action) -> Result<Action, String> {
-    let own = checked_for_partner(state, account, action).map_err(|error| error.message)?;
-    if let Action::Notify(step) = &own {
+pub(super) fn partner_step(
+    state: &State,
+    account: &AccountName,
+    change: &StepChange,
+) -> Result<StepChange, SettingError> {
+    let own = checked_for_partner(state, account, change)?;
+    if let StepChange::Notify(step) = &own {
         let checked = step.to.iter().try_for_each(|address| flotilla_integrations::check_address(address));
-        checked.map_err(|error| error.to_string())?;
+        checked.map_err(|error| SettingError::new("to", error))?;
     }
     Ok(own)
 }
@@ -47,7 +52,7 @@ pub(super) fn reach(
     steps: &[Step],
     accounts: &[AccountName],
 ) -> RouteReach {
-    let actions: Vec<_> = steps.iter().filter(|step| may_use_partner(step)).filter_map(action_of).collect();
+    let changes: Vec<_> = steps.iter().filter(|step| may_use_partner(step)).filter_map(StepChange::of).collect();
     let mut reach = RouteReach { accounts_total: accounts.len() as u64, ..RouteReach::default() };
     for account in accounts {
         let of_account = |problem| PartnerProblem { account: account.to_string(), problem };
@@ -55,17 +60,16 @@ pub(super) fn reach(
             reach.hidden.push(of_account(problem));
             continue;
         }
-        let problem = |action| {
-            let own = partner_step(state, account, action);
-            own.and_then(|own| {
-                flotilla_integrations::check_keys(state, &flotilla_routes::references(&own))
-                    .map_err(|error| error.message)
-            })
-            .err()
+        let problem = |change| {
+            let own = partner_step(state, account, change);
+            let checked =
+                own.and_then(|own| flotilla_integrations::check_keys(state, &flotilla_routes::references(&own)));
+            checked.err().map(|error| error.message)
         };
-        let mut problems: Vec<_> = actions.iter().filter_map(problem).collect();
+        let mut problems: Vec<_> = changes.iter().filter_map(problem).collect();
         problems.dedup();
-        problems.extend(flotilla_routes::check_folders_for_partner(state, account, steps).err().map(|(_, text)| text));
+        problems
+            .extend(flotilla_routes::check_folders_for_partner(state, account, steps).err().map(|error| error.message));
         reach.lacking.extend(problems.into_iter().map(of_account));
     }
     reach.warnings = shared.map(|kind| warnings(state, kind, steps, accounts)).unwrap_or_default();

@@ -220,7 +220,7 @@ async fn check_steps(admin: &Admin, account: &AccountName, kind: &KindPattern, s
 
 pub(super) fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), ApiError> {
     let order = flotilla_routes::check_order(kind, steps);
-    order.map_err(|(position, detail)| ApiError::invalid(format!("steps[{position}].type"), detail))
+    order.map_err(|error| ApiError::invalid(format!("steps[{}].type", error.position), error.message))
 }
 
 /// The checks that depend on the state. `former` holds the route's present steps.
@@ -231,7 +231,7 @@ pub(super) fn check_against(state: &State, steps: &[Step], former: &[Step]) -> R
             steps::check_new(state, step, former).map_err(|error| steps::at_step(position, error))?;
         }
     }
-    let checked = flotilla_routes::check_new_cron_line(steps, former, state.formats(), now_ms());
+    let checked = flotilla_routes::check_new_cron_line(steps, former, now_ms());
     checked.map_err(|error| steps::at_step(0, error))
 }
 

@@ -1,25 +1,16 @@
-//! Converts route steps from the API form to the stored form, and back without their secrets.
+//! Reads steps from requests, and describes them without their secrets. Only the parts that need the admin server are here.
 
-use flotilla_api::{ChecksumStep, CommandStep, LogStep, PublishStep, StepChange, StepView, WebhookStep};
-use flotilla_model::{AccountName, Sealed, State, Step, Webhook};
+use flotilla_api::{LogStep, StepChange, StepView, WebhookStep};
+use flotilla_model::{ActionKind, Sealed, State, Step};
 use flotilla_pki::{Purpose, ReceiverAuthorities, SecretHandle};
-use flotilla_routes::{
-    Action, Checker, WEBHOOK_KEY_CONTEXT, action_of, check_action_references, check_release, step_of,
-};
+use flotilla_routes::{Checker, NotifyStep, WEBHOOK_KEY_CONTEXT, check_references, check_release, references, step_of};
 use flotilla_settings::{SettingError, without_defaults};
 
 use crate::error::ApiError;
 
-const URL_BYTES_MAX: usize = 2048;
 const KEY_BYTES_MAX: usize = 1024;
 /// Enough for a few CAs. They are stored with every queued event, so a whole CA bundle is too large.
 const CA_PEM_BYTES_MAX: usize = 16 * 1024;
-const TIMEOUT_MS_MAX: u64 = 300_000;
-const COMMAND_TIMEOUT_MS_MAX: u64 = 86_400_000;
-/// Far below the operating system's limit, and far above what a command needs.
-const ARGUMENTS_MAX: usize = 64;
-const ARGUMENT_BYTES_MAX: usize = 4096;
-const MESSAGE_BYTES_MAX: usize = 1024;
 
 /// Parses all steps of a route. `former` holds its current steps, whose keys may be kept.
 pub(super) fn read_all(
@@ -37,85 +28,42 @@ pub(super) fn read(
     former: &[Step],
     secrets: &SecretHandle,
 ) -> Result<Step, ApiError> {
-    let field = |name: &str| format!("steps[{position}].{name}");
-    match change {
-        StepChange::Checksum(ChecksumStep { reads_file }) => Ok(Step::Checksum { reads_file }),
-        StepChange::Publish(PublishStep { account, folder, replaces }) => {
-            let account =
-                AccountName::parse(&account).map_err(|error| ApiError::invalid(field("account"), error.to_string()))?;
-            Ok(Step::Publish { account, folder, replaces })
-        }
-        StepChange::Webhook(WebhookStep { url, key, keep_key, timeout_ms, idempotent, ca_pem }) => {
-            check_url(&url).map_err(|detail| {
-                ApiError::invalid(field("url"), detail).remedy("use a URL like https://example.org/received")
-            })?;
-            check_timeout(timeout_ms, TIMEOUT_MS_MAX)
-                .map_err(|detail| ApiError::invalid(field("timeout_ms"), detail))?;
-            let key = match key {
-                Some(key) if key.as_str().is_empty() || key.as_str().len() > KEY_BYTES_MAX => {
-                    return Err(ApiError::invalid(field("key"), format!("a key must have 1 to {KEY_BYTES_MAX} bytes")));
-                }
-                Some(key) => Some(seal(key.as_str(), secrets)?),
-                None if keep_key => {
-                    let error =
-                        || ApiError::invalid(field("keep_key"), "the route has no webhook with this URL and a key");
-                    Some(key_of(former, &url).ok_or_else(|| error().remedy("send the key"))?)
-                }
-                None => None,
-            };
-            let ca_pem = ca_pem.map(|pem| read_authorities(&pem, &url)).transpose();
-            let ca_pem = ca_pem.map_err(|detail| {
-                let remedy = "send the certificate of the CA that signed the receiver's certificate, in PEM";
-                ApiError::invalid(field("ca_pem"), detail).remedy(remedy)
-            })?;
-            Ok(Step::Webhook(Webhook { url, key, timeout_ms, idempotent, authorities_pem: ca_pem }))
-        }
-        StepChange::Command(CommandStep { program, arguments, timeout_ms, idempotent, returns_files }) => {
-            check_command(&program, &arguments, timeout_ms, position)?;
-            Ok(Step::Command { program, arguments, timeout_ms, idempotent: idempotent || returns_files, returns_files })
-        }
-        StepChange::Action(action) => read_action(&action).map_err(|error| at_step(position, error)),
-        StepChange::Log(LogStep { message }) => {
-            // A line break would allow a message to forge other log lines.
-            if message.is_empty() || message.len() > MESSAGE_BYTES_MAX || message.contains(char::is_control) {
-                let detail = format!("a message must be a single line of 1 to {MESSAGE_BYTES_MAX} bytes");
-                return Err(ApiError::invalid(field("message"), detail));
-            }
-            Ok(Step::Log { message })
-        }
+    let invalid = |error| at_step(position, error);
+    if let StepChange::Notify(mail) = &change {
+        check_addresses(&mail.to).map_err(invalid)?;
     }
+    let mut step = step_of(&change).map_err(invalid)?;
+    if let (Step::Webhook(stored), StepChange::Webhook(given)) = (&mut step, &change) {
+        stored.key = read_key(given, position, former, secrets)?;
+        let authorities = given.ca_pem.as_ref().map(|pem| read_authorities(pem, &given.url));
+        stored.authorities_pem = authorities.transpose().map_err(invalid)?;
+    }
+    Ok(step)
 }
 
-fn check_command(program: &str, arguments: &[String], timeout_ms: u64, position: usize) -> Result<(), ApiError> {
-    let field = |name: &str| format!("steps[{position}].{name}");
-    if !Step::is_program_name(program) {
-        return Err(ApiError::invalid(field("program"), "the program must be a plain file name")
-            .remedy("give the name of a file in the command folder, without a path"));
+fn read_key(
+    given: &WebhookStep,
+    position: usize,
+    former: &[Step],
+    secrets: &SecretHandle,
+) -> Result<Option<Sealed>, ApiError> {
+    let invalid = |field: &str, message: &str| at_step(position, SettingError::new(field, message));
+    match given.key.as_ref().map(|key| key.as_str()) {
+        Some(key) if key.is_empty() || key.len() > KEY_BYTES_MAX => {
+            Err(invalid("key", &format!("a key must have 1 to {KEY_BYTES_MAX} bytes")))
+        }
+        Some(key) => seal(key, secrets).map(Some),
+        None if given.keep_key => key_of(former, &given.url).map(Some).ok_or_else(|| {
+            invalid("keep_key", "the route has no webhook with this URL and a key").remedy("send the key")
+        }),
+        None => Ok(None),
     }
-    if arguments.len() > ARGUMENTS_MAX {
-        return Err(ApiError::invalid(
-            field("arguments"),
-            format!("a command can have at most {ARGUMENTS_MAX} arguments"),
-        ));
-    }
-    if let Some(wrong) = arguments.iter().position(|text| text.len() > ARGUMENT_BYTES_MAX || text.contains('\0')) {
-        let detail = format!("an argument must have at most {ARGUMENT_BYTES_MAX} bytes and no NUL byte");
-        return Err(ApiError::invalid(field(&format!("arguments[{wrong}]")), detail));
-    }
-    check_timeout(timeout_ms, COMMAND_TIMEOUT_MS_MAX).map_err(|detail| ApiError::invalid(field("timeout_ms"), detail))
-}
-
-fn read_action(action: &Action) -> Result<Step, SettingError> {
-    if let Action::Notify(step) = action {
-        check_addresses(&step.to)?;
-    }
-    step_of(action)
 }
 
 /// Each recipient is one address, or one of the partner's values.
 pub(super) fn check_addresses(to: &[String]) -> Result<(), SettingError> {
-    let mail = Action::Notify(flotilla_routes::NotifyStep { to: to.to_vec(), ..Default::default() });
-    let Action::Notify(example) = flotilla_routes::with_example_values(&mail)? else { return Ok(()) };
+    let mail = StepChange::Notify(NotifyStep { to: to.to_vec(), ..Default::default() });
+    let StepChange::Notify(example) = flotilla_routes::with_example_values(&mail)? else { return Ok(()) };
     example.to.iter().try_for_each(|address| {
         let advice = || Checker::default().text("to", flotilla_routes::Syntax::MailAddress, address);
         flotilla_mail::check_address(address)
@@ -124,12 +72,7 @@ pub(super) fn check_addresses(to: &[String]) -> Result<(), SettingError> {
 }
 
 pub fn at_step(position: usize, error: SettingError) -> ApiError {
-    ApiError::invalid(format!("steps[{position}].{}", error.field), error.message)
-}
-
-/// Checks that the accounts and integrations that a step refers to exist.
-pub(crate) fn check_references(state: &State, step: &Step) -> Result<(), SettingError> {
-    action_of(step).map_or(Ok(()), |action| check_action_references(state, &action))
+    SettingError { field: format!("steps[{position}].{}", error.field), ..error }.into()
 }
 
 /// The errors in a step's patterns, paths and placeholders, except for values that a step of its kind in `former` has too.
@@ -142,53 +85,43 @@ pub(crate) fn text_errors(checker: Checker<'_>, step: &Step, former: &[Step]) ->
 /// Checks a step's texts and references, that all nodes can read it, and that its keys are usable.
 pub(super) fn check_new(state: &State, step: &Step, former: &[Step]) -> Result<(), SettingError> {
     super::settings_check::first(text_errors(Checker::of(state), step, former))?;
-    let Some(action) = action_of(step) else { return Ok(()) };
-    check_release(&action, state.formats())?;
-    flotilla_integrations::check_keys(state, &flotilla_routes::references(&action))?;
-    check_action_references(state, &action)
+    let Some(change) = StepChange::of(step) else { return Ok(()) };
+    check_release(&change, state.formats())?;
+    flotilla_integrations::check_keys(state, &references(&change))?;
+    check_references(state, &change)
 }
 
 pub(super) fn describe(step: &Step) -> StepView {
     change_of(step).into()
 }
 
-/// The change that saves a step unmodified.
+/// A step that the API has no type for appears as a line for the log.
 fn change_of(step: &Step) -> StepChange {
-    match step.clone() {
-        Step::Checksum { reads_file } => StepChange::Checksum(ChecksumStep { reads_file }),
-        Step::Publish { account, folder, replaces } => {
-            StepChange::Publish(PublishStep { account: account.to_string(), folder, replaces })
-        }
-        Step::Webhook(Webhook { url, key, timeout_ms, idempotent, authorities_pem: ca_pem }) => {
-            StepChange::Webhook(WebhookStep { url, key: None, keep_key: key.is_some(), timeout_ms, idempotent, ca_pem })
-        }
-        Step::Command { program, arguments, timeout_ms, idempotent, returns_files } => {
-            StepChange::Command(CommandStep { program, arguments, timeout_ms, idempotent, returns_files })
-        }
-        // No route can have this step, so the API has no type for it.
-        Step::Action { kind: flotilla_model::ActionKind::As2Receipt, .. } => {
-            StepChange::Log(LogStep { message: "send the receipt for an AS2 message".to_owned() })
-        }
-        Step::Action { .. } | Step::When { .. } | Step::Scan { .. } | Step::OnFailure => match action_of(step) {
-            Some(action) => StepChange::Action(Box::new(action)),
-            None => StepChange::Log(LogStep {
-                message: format!("this node cannot read the settings of the step {}", step.kind()),
-            }),
-        },
-        Step::Log { message } => StepChange::Log(LogStep { message }),
-    }
+    StepChange::of(step).unwrap_or_else(|| {
+        let message = match step {
+            Step::Action { kind: ActionKind::As2Receipt, .. } => "send the receipt for an AS2 message".to_owned(),
+            _ => format!("this node cannot read the settings of the step {}", step.kind()),
+        };
+        StepChange::Log(LogStep { message })
+    })
 }
 
 /// Keeps only the certificates, because real-world PEM files often contain a private key too.
-fn read_authorities(pem: &str, url: &str) -> Result<String, String> {
+fn read_authorities(pem: &str, url: &str) -> Result<String, SettingError> {
+    let wrong = |message: String| {
+        let remedy = "send the certificate of the CA that signed the receiver's certificate, in PEM";
+        SettingError::new("ca_pem", message).with_remedy(remedy)
+    };
     if !reqwest::Url::parse(url).is_ok_and(|url| url.scheme() == "https") {
-        return Err("a CA can be given only for an HTTPS URL".to_owned());
+        return Err(wrong("a CA can be given only for an HTTPS URL".to_owned()));
     }
-    let pem = ReceiverAuthorities::parse(pem.as_bytes()).map_err(|error| error.to_string())?.to_pem();
-    if pem.len() > CA_PEM_BYTES_MAX {
-        return Err(format!("the certificates have {} bytes, but a step allows at most {CA_PEM_BYTES_MAX}", pem.len()));
+    let pem = ReceiverAuthorities::parse(pem.as_bytes()).map_err(|error| wrong(error.to_string()))?.to_pem();
+    match pem.len() {
+        0..=CA_PEM_BYTES_MAX => Ok(pem),
+        bytes => {
+            Err(wrong(format!("the certificates have {bytes} bytes, but a step allows at most {CA_PEM_BYTES_MAX}")))
+        }
     }
-    Ok(pem)
 }
 
 /// Finds the existing key for a URL. A key is never kept for a different URL.
@@ -200,14 +133,6 @@ fn key_of(former: &[Step], wanted: &str) -> Option<Sealed> {
         .find_map(|webhook| webhook.key.clone())
 }
 
-fn check_timeout(timeout_ms: u64, max_ms: u64) -> Result<(), String> {
-    if (1..=max_ms).contains(&timeout_ms) {
-        Ok(())
-    } else {
-        Err(format!("the timeout must be between 1 and {max_ms} ms"))
-    }
-}
-
 /// Seals a key, because the log must not hold secrets in clear text.
 fn seal(key: &str, secrets: &SecretHandle) -> Result<Sealed, ApiError> {
     let sealer = secrets.current().current().derive(Purpose::SealedValues);
@@ -215,23 +140,10 @@ fn seal(key: &str, secrets: &SecretHandle) -> Result<Sealed, ApiError> {
     sealed.map(Sealed).map_err(|error| ApiError::internal(error.to_string()))
 }
 
-fn check_url(url: &str) -> Result<(), String> {
-    if url.len() > URL_BYTES_MAX {
-        return Err(format!("a URL must not exceed {URL_BYTES_MAX} bytes"));
-    }
-    let parsed = reqwest::Url::parse(url).map_err(|error| format!("this is not a URL: {error}"))?;
-    if !matches!(parsed.scheme(), "http" | "https") || !parsed.has_host() {
-        return Err("only http and https URLs can be called".to_owned());
-    }
-    if !parsed.username().is_empty() || parsed.password().is_some() {
-        return Err("a URL must not contain credentials; use a key".to_owned());
-    }
-    Ok(())
-}
-
 #[cfg(test)]
 mod tests {
-    use flotilla_api::Password;
+    use flotilla_api::{CommandStep, Password, PublishStep};
+    use flotilla_model::Webhook;
     use flotilla_pki::{ClusterSecret, SecretSet};
 
     use super::*;
@@ -343,7 +255,7 @@ AQH/BAUwAwEB/zAFBgMrZXADQQBTeOotrvKf3ygyJUSf27SRo43PSkxGe6V9iOGl
 
     #[test]
     fn errors_in_steps_name_their_field() {
-        let long = format!("https://example.org/{}", "x".repeat(URL_BYTES_MAX));
+        let long = format!("https://example.org/{}", "x".repeat(2048));
         let publish =
             StepChange::Publish(PublishStep { account: "a b".to_owned(), folder: String::new(), replaces: false });
         for (change, field) in [

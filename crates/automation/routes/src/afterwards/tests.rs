@@ -1,25 +1,16 @@
 //! The settings and the place of `afterwards`, and its dry run.
 
 use flotilla_model::{AccountName, KindPattern, Route, State};
+use flotilla_settings::SettingError;
 
 use super::*;
 use crate::{Plan, check_order, repeats_files, settings_of_kind, step_of};
 
 /// `program` stands for a command that returns files.
-fn step(line: &str) -> Result<Step, SettingError> {
-    match line {
-        "checksum" => return Ok(Step::Checksum { reads_file: false }),
-        "program" => {
-            let (program, arguments) = (line.to_owned(), Vec::new());
-            return Ok(Step::Command { program, arguments, timeout_ms: 1, idempotent: true, returns_files: true });
-        }
-        _ => {}
-    }
+pub(crate) fn step(line: &str) -> Result<Step, SettingError> {
+    let line = if line == "program" { "command program=a returns_files" } else { line };
     let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
-    let settings = settings_of_kind(&words[0]).unwrap();
-    let mut fields = settings.patch(&settings.pairs(&words[1..])?, &[])?;
-    fields.insert("type".to_owned(), words[0].as_str().into());
-    step_of(&serde_json::from_value(fields.into()).unwrap())
+    step_of(&StepChange::from_pairs(&words[0], &settings_of_kind(&words[0]).unwrap().pairs(&words[1..])?)?)
 }
 
 pub(crate) fn steps(lines: &str) -> Vec<Step> {
@@ -91,7 +82,7 @@ fn routes_that_would_lose_or_repeat_files_are_refused() {
         // Like a schedule, an application's event brings no file.
         let kind = if lines.starts_with("select") { "orders.due" } else { "file.received" };
         let refused = check_order(&KindPattern::parse(kind).unwrap(), &steps(lines)).err();
-        assert_eq!(refused.map(|(position, _)| position), wrong, "{lines}");
+        assert_eq!(refused.map(|error| error.position), wrong, "{lines}");
     }
 }
 
@@ -130,7 +121,7 @@ fn the_dry_run_says_what_stays() {
     ] {
         let steps = steps(lines);
         let mut plan = Plan::new(&state, &account, example("in/a.csv").map(|one| one.file), (0, 0)).of_route(&steps);
-        let said: Vec<_> = steps.iter().map(|step| plan.advance(&action_of(step).unwrap()).0).collect();
+        let said: Vec<_> = steps.iter().map(|step| plan.advance(&StepChange::of(step).unwrap()).does).collect();
         assert_eq!(said.join(" | "), expected);
     }
 }

@@ -4,7 +4,7 @@ use flotilla_model::{Protocol, State, matches_pattern};
 use flotilla_settings::SettingError;
 use serde_json::Value;
 
-use crate::Action;
+use crate::StepChange;
 
 /// The protocols that transfers record. WebDAV counts as HTTPS, and SCP as SFTP.
 const PROTOCOLS: [Protocol; 6] =
@@ -27,7 +27,7 @@ fn problem_of(key: &str, value: &str) -> Option<String> {
 
 /// Without a state, temporary names are not recognised.
 pub(super) fn unmeetable(state: Option<&State>, settings: &Value) -> Vec<SettingError> {
-    let Ok(Action::When(step)) = serde_json::from_value(settings.clone()) else { return Vec::new() };
+    let Ok(StepChange::When(step)) = serde_json::from_value(settings.clone()) else { return Vec::new() };
     let mut errors = Vec::new();
     for name in step.names.iter().filter(|name| state.is_some_and(|state| state.temporary_names().contain(name))) {
         let message = format!("{name:?} is a temporary name (Files.temporaryNames), and such files start no route");

@@ -96,7 +96,7 @@ impl Template {
                 true => Ok(GAP.to_string()),
                 false => values.fill(&format!("{{{placeholder}}}"), 0),
             };
-            expanded += &filled.map_err(|error| explained(text, syntax, &error))?;
+            expanded += &filled.map_err(|error| explained(text, syntax, &error.to_string()))?;
             // `#` before a number is a number sign.
             let is_number = ["counter", "event", "transfer", "part"].iter().any(|name| placeholder.starts_with(name));
             let is_mark = |mark: &char| "$%".contains(*mark) || (*mark == '#' && !is_number);

@@ -102,8 +102,7 @@ fn deleted(state: &State, steps: &str) -> Option<String> {
     let step = |text: &str| {
         let words: Vec<_> = text.split(' ').map(str::to_owned).collect();
         let pairs = settings_of_kind(&words[0]).unwrap().pairs(&words[1..]).unwrap();
-        let Ok(StepChange::Action(action)) = StepChange::from_pairs(&words[0], &pairs) else { panic!("{words:?}") };
-        crate::step_of(&action).unwrap()
+        crate::step_of(&StepChange::from_pairs(&words[0], &pairs).unwrap()).unwrap()
     };
     let steps: Vec<_> = steps.split("; ").map(step).collect();
     crate::deletions(state, &ann(), &steps, 86_400_000).map(|count| count.to_string())

@@ -1,29 +1,30 @@
-//! Steps in JSON. Actions appear beside the basic kinds; an untagged variant could do that too, but would lose the details of parse errors.
+//! Steps in JSON. `StepChange::serialize` and `StepChange::deserialize` are the derived functions, on which the traits build.
 
 use flotilla_settings::without_defaults;
 use serde::de::{Error, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value};
 
-use super::{StepChange, StepView, WebhookStep};
-use crate::{Action, settings_of_kind};
+use crate::{StepChange, StepKind, StepView, WebhookStep, settings_of_kind};
 
 impl StepChange {
     /// Builds a step from its `type` and its settings. The basic kinds ignore unknown fields.
     pub(crate) fn from_fields(fields: Map<String, Value>) -> serde_json::Result<Self> {
-        if kind_of(&fields).is_some_and(|kind| Action::KINDS.contains(&kind)) {
-            serde_json::from_value(fields.into()).map(Self::Action)
-        } else {
-            Self::deserialize(Value::from(fields))
-        }
+        Self::deserialize(Value::from(fields))
+    }
+
+    /// The `type` and the settings, including those that are empty.
+    pub(crate) fn all_fields(&self) -> Value {
+        Self::serialize(self, serde_json::value::Serializer).unwrap_or_default()
     }
 }
 
 impl Serialize for StepChange {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        match self {
-            Self::Action(action) => without_defaults(action).serialize(serializer),
-            basic => Self::serialize(basic, serializer),
+        if self.is_basic() {
+            Self::serialize(self, serializer)
+        } else {
+            without_defaults(&self.all_fields()).serialize(serializer)
         }
     }
 }
@@ -31,7 +32,7 @@ impl Serialize for StepChange {
 impl<'de> Deserialize<'de> for StepChange {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let fields = deserializer.deserialize_map(StepFields)?;
-        refuse_unknown(&fields).map_err(D::Error::custom)?;
+        refuse_unknown::<D::Error>(&fields)?;
         Self::from_fields(fields).map_err(D::Error::custom)
     }
 }
@@ -66,13 +67,13 @@ fn kind_of(fields: &Map<String, Value>) -> Option<&str> {
     fields.get("type")?.as_str()
 }
 
-/// Refuses unknown fields of the basic kinds, in the words that serde uses for actions.
-fn refuse_unknown(fields: &Map<String, Value>) -> Result<(), String> {
-    let basic_kind = kind_of(fields).filter(|kind| StepChange::BASIC_KINDS.contains(kind));
+/// Refuses unknown fields of the basic kinds, in the words that serde uses for the others.
+fn refuse_unknown<E: Error>(fields: &Map<String, Value>) -> Result<(), E> {
+    let basic_kind = kind_of(fields).filter(|kind| StepKind::named(kind).is_basic);
     let Some(settings) = basic_kind.and_then(settings_of_kind) else { return Ok(()) };
     let known = settings.names();
     match fields.keys().find(|name| *name != "type" && !known.contains(&name.as_str())) {
-        Some(name) => Err(format!("unknown field `{name}`, expected one of `{}`", known.join("`, `"))),
+        Some(name) => Err(E::custom(format!("unknown field `{name}`, expected one of `{}`", known.join("`, `")))),
         None => Ok(()),
     }
 }

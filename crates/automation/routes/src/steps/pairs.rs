@@ -3,7 +3,7 @@
 use flotilla_settings::{Field, Service, SettingError, Settings, pairs_in_words, pairs_of, without_defaults};
 use serde_json::{Map, Value};
 
-use super::{Action, StepChange, StepView};
+use crate::{StepChange, StepView};
 
 /// The settings of a kind of step or service. The two never share a name.
 pub fn settings_of_kind(kind: &str) -> Option<Settings> {
@@ -26,6 +26,16 @@ impl StepChange {
             Self::from_fields(fields)
         })
     }
+
+    /// The settings that differ from their defaults.
+    pub(crate) fn pairs(&self) -> Vec<(String, String)> {
+        pairs_of(&without_defaults(self))
+    }
+
+    /// The settings as they are written on the command line.
+    pub fn in_words(&self) -> String {
+        pairs_in_words(&self.pairs())
+    }
 }
 
 impl StepView {
@@ -39,18 +49,6 @@ impl StepView {
     /// The settings as the fields of a form.
     pub fn pairs(&self) -> Vec<(String, String)> {
         self.values().map(|(field, value)| (field.name.clone(), field.write(&value))).collect()
-    }
-}
-
-impl Action {
-    /// The settings that differ from their defaults.
-    pub fn pairs(&self) -> Vec<(String, String)> {
-        pairs_of(&without_defaults(self))
-    }
-
-    /// The settings as they are written on the command line.
-    pub fn in_words(&self) -> String {
-        pairs_in_words(&self.pairs())
     }
 }
 

@@ -5,7 +5,7 @@ use utoipa::openapi::schema::{Object, ObjectBuilder, OneOfBuilder, Type};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
-use super::{StepChange, StepView};
+use crate::{StepChange, StepView};
 
 impl ToSchema for StepChange {}
 

@@ -1,7 +1,10 @@
+use flotilla_model::{ActionKind, Reference};
 use flotilla_settings::{Field, FieldKind, Password};
 use serde_json::json;
+use utoipa::PartialSchema;
 
 use super::*;
+use crate::CommandStep;
 
 /// Text that sets the field to something other than its default.
 fn sample(field: &Field) -> &str {
@@ -33,6 +36,22 @@ fn every_setting_of_every_kind_round_trips_through_pairs_and_json() {
         assert_eq!((step.kind(), view.pairs()), (kind, given));
         assert_eq!(serde_json::from_str::<StepChange>(&json!(step).to_string()).unwrap(), step);
         assert_eq!(serde_json::from_str::<StepView>(&json!(view).to_string()).unwrap(), view);
+    }
+}
+
+#[test]
+fn every_kind_can_be_stored_and_declares_only_its_own_settings() {
+    for kind in StepChange::kinds() {
+        let (declared, settings) = (StepKind::named(kind), settings_of_kind(kind).unwrap());
+        let has_own_variant = declared.is_basic || ["when", "scan", "on-failure"].contains(&kind);
+        assert_eq!(ActionKind::named(kind).is_none(), has_own_variant, "{kind} needs a row in the model");
+        for key in declared.private_keys {
+            assert_eq!(Reference::all_in(kind, &json!({*key: "a"})).len(), 1, "{kind} {key}");
+        }
+        // The editor splits a cron line into fields of its own.
+        for name in declared.usual_settings.iter().filter(|_| kind != "schedule") {
+            assert!(settings.names().contains(name), "{kind} has no {name}");
+        }
     }
 }
 

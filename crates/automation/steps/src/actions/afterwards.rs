@@ -1,7 +1,7 @@
 //! The steps that remove files from folders, `afterwards` and `delete`. Both name the files that they leave.
 
 use flotilla_model::{Conclusion, FilePath, OriginalFate, RunChange, State, WorkFile};
-use flotilla_routes::{Action, AfterwardsStep, Naming, original_file, paths_of_originals};
+use flotilla_routes::{AfterwardsStep, Naming, StepChange, original_file, paths_of_originals};
 
 use super::file_space::at;
 use super::{Report, StepFailure, StepRun, listed};
@@ -50,8 +50,8 @@ impl StepRun<'_> {
                 _ if step.deletes_original() => (OriginalFate::Deleted, part("deleted the original ", &settled, "")),
                 None => (OriginalFate::Kept, part("kept the original ", &settled, "")),
                 Some(_) => {
-                    let action = Action::Afterwards(step.clone());
-                    let paths = paths_of_originals(&Naming::of(&action, originals.len()), &originals, values)?;
+                    let change = StepChange::Afterwards(step.clone());
+                    let paths = paths_of_originals(&Naming::of(&change, originals.len()), &originals, values)?;
                     let folder = paths.first().and_then(|path| path.as_str().rsplit_once('/')).unwrap_or_default().0;
                     let words = part("moved the original ", &settled, &format!(" to /{folder}"));
                     let moved =

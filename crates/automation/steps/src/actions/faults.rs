@@ -6,6 +6,7 @@ use std::fmt;
 use flotilla_archives::ArchiveError;
 use flotilla_model::{Feature, FileFault, Protocol, RunChange, Step, WorkFile};
 use flotilla_openpgp::PgpError;
+use flotilla_routes::StepEffects;
 use flotilla_text::{TextDoubt, TextError, TextProblem};
 
 use super::{StepFailure, StepRun};
@@ -90,12 +91,6 @@ pub(super) fn fault_of(error: &(dyn Error + Send + Sync + 'static)) -> Option<Fi
         .or_else(|| error.downcast_ref::<Classified>()?.fault)
 }
 
-/// Whether the step's results are our work, as opposed to the contents that the partner has wrapped.
-fn makes_own_contents(step: &Step) -> bool {
-    matches!(step.kind(), "compress" | "encrypt" | "sign" | "convert")
-        || matches!(step, Step::Command { returns_files: true, .. })
-}
-
 impl StepRun<'_> {
     /// Whether the run's account has sent the file. It may also have been given to the account, or fetched from one of our own systems.
     fn is_from_partner(&self, one: &WorkFile) -> bool {
@@ -108,8 +103,9 @@ impl StepRun<'_> {
     /// A permanent failure. Records the fault first, if the step has read the partner's own contents.
     pub(super) async fn failure_of_file(&self, fault: Option<FileFault>, message: String) -> StepFailure {
         let earlier = &self.work.event.route.steps[..self.index as usize];
-        let is_partners = !earlier.iter().any(|step| makes_own_contents(step) || *step == Step::OnFailure)
-            && self.files.iter().all(|one| self.is_from_partner(one));
+        let is_partners =
+            !earlier.iter().any(|step| StepEffects::of(step).writes_own_contents || *step == Step::OnFailure)
+                && self.files.iter().all(|one| self.is_from_partner(one));
         if let Some(fault) = fault.filter(|_| is_partners && self.state().formats().has(Feature::CheckedReferences))
             && let Err(failure) = self.change(RunChange::NoteFault { fault }).await
         {

@@ -12,7 +12,7 @@
 //! | `partner` | the partner's own values in a step |
 //! | `faults` | the failures that are faults of the partner's file |
 //! | `scan`, `notify` | virus scanners and mail |
-//! | `tested` | each step in a test on a copy |
+//! | `tested` | a step in a test on a copy |
 
 mod afterwards;
 mod as2;
@@ -38,7 +38,9 @@ use flotilla_model::{
     ActionKind, ChangeRun, Command, EventRecord, FilePath, Rejection, RunChange, State, Step, StepProgress, Subject,
     WorkFile, WorkItem,
 };
-use flotilla_routes::{Action, Naming, PlaceStep, Placeholders, action_of};
+use flotilla_routes::{
+    CopyStep, MoveStep, Naming, NamingError, PlaceStep, Placeholders, RenameStep, StepChange, StepKind,
+};
 
 pub(crate) use self::tested::{Tested, reads_contents};
 use super::instrumentation::StepWatch;
@@ -52,8 +54,6 @@ const WAITING_MS_MAX: u64 = 60_000;
 const NAMED_MAX: usize = 5;
 /// The number of site paths that one command records. This many fit into a log entry even at the maximum path length.
 const SITE_NAMES_PER_COMMAND: usize = 100;
-/// Steps that neither read the contents nor pass them on.
-const FOR_HELD_FILES: [&str; 6] = ["scan", "when", "notify", "log", "webhook", "delete"];
 
 type Report = Result<String, StepFailure>;
 
@@ -76,6 +76,10 @@ fn listed(names: impl ExactSizeIterator<Item = impl ToString>) -> String {
     }
 }
 
+fn settings_of(step: &Step) -> Result<StepChange, StepFailure> {
+    StepChange::of(step).ok_or_else(|| StepFailure::internal("this node cannot read the step's settings"))
+}
+
 impl<'a> StepRun<'a> {
     pub(super) fn new(steps: &'a Steps, work: &'a WorkItem, index: u32, progress: &'a Progress) -> Self {
         Self { steps, work, index, progress, files: steps.log.view().state.work_files(&work.event) }
@@ -86,28 +90,30 @@ impl<'a> StepRun<'a> {
             return report;
         }
         self.check_partner_values(step)?;
+        if matches!(step, Step::Action { kind: ActionKind::As2Receipt, .. }) {
+            return self.send_as2_receipt().await;
+        }
+        let change = match settings_of(step)? {
+            // A mail inserts the partner's values for each recipient separately.
+            mail @ StepChange::Notify(_) => mail,
+            change => self.with_partner_values(step, change)?,
+        };
+        self.act(step, &change, seen).await
+    }
+
+    /// Runs a step that handles one file at a time.
+    async fn run_basic(&self, step: &Step, seen: &StepWatch<'_>) -> Report {
         match step {
-            Step::Command { program, arguments, timeout_ms, returns_files: true, .. } => {
-                self.command_with_files(program, arguments, *timeout_ms).await
-            }
-            Step::Action { kind: ActionKind::As2Receipt, .. } => self.send_as2_receipt().await,
-            _ if step.is_automation() => {
-                let action = action_of(step)
-                    .ok_or_else(|| StepFailure::internal("this node cannot read the step's settings"))?;
-                match action {
-                    Action::Notify(mail) => self.notify(&mail).await,
-                    action => self.act(&self.with_partner_values(step, action)?).await,
-                }
-            }
             _ if self.files.is_empty()
                 || !(self.state().run_files.contains(&self.work.event.id) || self.publishes_onto_itself(step)) =>
             {
                 self.steps.run_step(self.work, self.index, step, self.progress, seen).await
             }
-            Step::Publish { account, folder, .. } => {
-                let replaces = matches!(step, Step::Publish { replaces: true, .. });
+            Step::Publish { account, folder, replaces } => {
                 let (account, folder) = (Some(account.to_string()), Some(folder.replace('{', "{{")));
-                self.act(&Action::Copy(PlaceStep { account, folder, name: None, replaces })).await
+                let place = PlaceStep { account, folder, name: None, replaces: *replaces };
+                let paths = self.paths(&StepChange::Copy(CopyStep(place.clone()))).await?;
+                self.place(&place, paths, false).await
             }
             _ => self.for_each_file(step, seen).await,
         }
@@ -116,7 +122,7 @@ impl<'a> StepRun<'a> {
     /// Returns the step's report if it must not run because a file is held for a scanner.
     fn refuse_held_files(&self, step: &Step) -> Option<Report> {
         let held = self.files.iter().find(|one| self.state().is_held(one.file.blob));
-        let one = held.filter(|_| !FOR_HELD_FILES.contains(&step.kind()))?;
+        let one = held.filter(|_| !StepKind::of(step).accepts_held_files)?;
         let reason = format!("the virus scanner has not released {}", one.file.path);
         // Later failure-handling steps, such as a mail, still have to run.
         let is_for_failures = self.state().run_failure(self.work.event.id).is_some();
@@ -128,7 +134,7 @@ impl<'a> StepRun<'a> {
         let (Step::Publish { account, folder, .. }, [one]) = (step, self.files.as_slice()) else { return false };
         let state = self.state();
         let is_same = |path: FilePath| state.is_same_place((&one.account, &one.file.path), (account, &path));
-        state.formats().has(flotilla_model::Feature::WorkAreas) && one.file.path.inside(folder).is_ok_and(is_same)
+        one.file.path.inside(folder).is_ok_and(is_same)
     }
 
     /// Reserves the values of `{counter}`, if the step's names use it.
@@ -138,54 +144,63 @@ impl<'a> StepRun<'a> {
     }
 
     /// The paths of the step's results.
-    async fn paths(&self, action: &Action) -> Result<Vec<FilePath>, StepFailure> {
-        let action = action.clone();
-        self.computed(move |_, values| Naming::of(&action, values.files.len()).paths(values)).await
+    async fn paths(&self, change: &StepChange) -> Result<Vec<FilePath>, StepFailure> {
+        let change = change.clone();
+        self.computed(move |_, values| Naming::of(&change, values.files.len()).paths(values)).await
     }
 
-    async fn act(&self, action: &Action) -> Report {
+    /// `change` holds the settings of `stored`, with the partner's values.
+    async fn act(&self, stored: &Step, change: &StepChange, seen: &StepWatch<'_>) -> Report {
         // Before the numbers are taken, so that `{counter}` follows the order of the deliveries.
-        if let Action::Send(step) = action {
+        if let StepChange::Send(step) = change {
             self.wait_for_earlier_events(&step.site).await?;
         }
-        let naming = Naming::of(action, self.files.len());
+        let naming = Naming::of(change, self.files.len());
         self.take_numbers(naming).await?;
-        let paths = || self.paths(action);
-        match action {
-            Action::When(_) | Action::Schedule(_) | Action::OnFailure(_) => Ok(action.in_words()),
-            Action::Select(step) => self.select(step).await,
-            Action::WaitFor(step) => self.wait_for(step).await,
-            Action::Copy(step) => self.place(step, paths().await?, false).await,
-            Action::Rename(step) if self.work.event.route.has_work_area() => {
+        let paths = || self.paths(change);
+        match change {
+            StepChange::When(_) | StepChange::Schedule(_) | StepChange::OnFailure(_) => Ok(change.in_words()),
+            StepChange::Select(step) => self.select(step).await,
+            StepChange::WaitFor(step) => self.wait_for(step).await,
+            StepChange::Copy(CopyStep(step)) => self.place(step, paths().await?, false).await,
+            StepChange::Rename(RenameStep(step)) if self.work.event.route.has_work_area() => {
                 self.place(step, paths().await?, true).await?;
                 Ok(format!("renamed to {} in the work area", self.names_now()))
             }
-            Action::Move(step) | Action::Rename(step) => self.place(step, paths().await?, true).await,
-            Action::Delete(_) => self.delete().await,
-            Action::Afterwards(step) => self.afterwards(step, paths().await?).await,
-            Action::Compress(step) => self.compress(step, paths().await?).await,
-            Action::Decompress(step) => self.decompress(step, naming).await,
-            Action::Convert(step) => self.convert(step, paths().await?).await,
-            Action::Encrypt(step) => self.encrypt(step, paths().await?).await,
-            Action::Decrypt(step) => self.decrypt(step, paths().await?).await,
-            Action::Sign(step) => self.sign(step, paths().await?).await,
-            Action::Verify(step) => self.verify(step, paths().await?).await,
-            Action::Send(step) if self.sends_as2(step) => self.send_as2(step, paths().await?).await,
-            Action::Send(step) => self.send(step, self.named_at_site(&step.site, paths().await?).await?).await,
-            Action::Fetch(step) => self.fetch(step, naming).await,
-            Action::Scan(step) => self.scan(&step.scanner).await,
-            Action::Notify(step) => self.notify(step).await,
+            StepChange::Move(MoveStep(step)) | StepChange::Rename(RenameStep(step)) => {
+                self.place(step, paths().await?, true).await
+            }
+            StepChange::Delete(_) => self.delete().await,
+            StepChange::Afterwards(step) => self.afterwards(step, paths().await?).await,
+            StepChange::Compress(step) => self.compress(step, paths().await?).await,
+            StepChange::Decompress(step) => self.decompress(step, naming).await,
+            StepChange::Convert(step) => self.convert(step, paths().await?).await,
+            StepChange::Encrypt(step) => self.encrypt(step, paths().await?).await,
+            StepChange::Decrypt(step) => self.decrypt(step, paths().await?).await,
+            StepChange::Sign(step) => self.sign(step, paths().await?).await,
+            StepChange::Verify(step) => self.verify(step, paths().await?).await,
+            StepChange::Send(step) if self.sends_as2(step) => self.send_as2(step, paths().await?).await,
+            StepChange::Send(step) => self.send(step, self.named_at_site(&step.site, paths().await?).await?).await,
+            StepChange::Fetch(step) => self.fetch(step, naming).await,
+            StepChange::Scan(step) => self.scan(&step.scanner).await,
+            StepChange::Notify(step) => self.notify(step).await,
+            StepChange::Command(step) if step.returns_files => {
+                self.command_with_files(&step.program, &step.arguments, step.timeout_ms).await
+            }
+            StepChange::Checksum(_)
+            | StepChange::Publish(_)
+            | StepChange::Webhook(_)
+            | StepChange::Command(_)
+            | StepChange::Log(_) => self.run_basic(stored, seen).await,
         }
     }
 
     /// Records the remote names before the first delivery, so that a search also finds a file whose outcome is unknown.
     async fn named_at_site(&self, site: &str, paths: Vec<FilePath>) -> Result<Vec<FilePath>, StepFailure> {
-        if self.state().has_transfer_notes() {
-            let done = self.noted().done;
-            let parts = paths.get(done as usize..).unwrap_or_default().chunks(SITE_NAMES_PER_COMMAND);
-            for (first, part) in (done..).step_by(SITE_NAMES_PER_COMMAND).zip(parts) {
-                self.change(RunChange::NameAtSite { site: site.to_owned(), first, paths: part.to_vec() }).await?;
-            }
+        let done = self.noted().done;
+        let parts = paths.get(done as usize..).unwrap_or_default().chunks(SITE_NAMES_PER_COMMAND);
+        for (first, part) in (done..).step_by(SITE_NAMES_PER_COMMAND).zip(parts) {
+            self.change(RunChange::NameAtSite { site: site.to_owned(), first, paths: part.to_vec() }).await?;
         }
         Ok(paths)
     }
@@ -231,7 +246,7 @@ impl<'a> StepRun<'a> {
     /// permanently.
     async fn computed<T: Send + 'static>(
         &self,
-        compute: impl FnOnce(&State, &Placeholders<'_>) -> Result<T, String> + Send + 'static,
+        compute: impl FnOnce(&State, &Placeholders<'_>) -> Result<T, NamingError> + Send + 'static,
     ) -> Result<T, StepFailure> {
         let (state, event, files) = (self.state(), Arc::clone(&self.work.event), self.files.clone());
         let first_number = self.values().first_number;

@@ -6,9 +6,7 @@
 use std::collections::BTreeMap;
 
 use flotilla_model::{FileFault, FileSubject, Original, RunChange, RunFailure, State, Step, WorkFile};
-use flotilla_routes::{
-    Action, NotifyStep, Placeholders, action_of, checked_for_partner, is_partner_address, original_file,
-};
+use flotilla_routes::{NotifyStep, Placeholders, StepChange, checked_for_partner, is_partner_address, original_file};
 
 use super::{Report, StepFailure, StepRun};
 
@@ -41,8 +39,8 @@ impl StepRun<'_> {
         for (done, to) in (1..).zip(&step.to).skip(self.noted().done as usize) {
             let mail = match self.mail_for(step, to, failure.as_ref()) {
                 Ok(mail) => mail,
-                Err(message) => {
-                    refusal = Some(StepFailure::permanent(message));
+                Err(failure) => {
+                    refusal = Some(failure);
                     continue;
                 }
             };
@@ -60,22 +58,23 @@ impl StepRun<'_> {
         refusal.map_or_else(|| Ok(format!("sent a mail to {}", [earlier, &sent[..]].concat().join(", "))), Err)
     }
 
-    fn mail_for(&self, step: &NotifyStep, to: &str, failure: Option<&RunFailure>) -> Result<Mail, String> {
+    fn mail_for(&self, step: &NotifyStep, to: &str, failure: Option<&RunFailure>) -> Result<Mail, StepFailure> {
         let (state, event) = (self.state(), &self.work.event);
         let hides_results = failure.is_some() || !self.has_handed_over_results(&state, to);
         let may_differ = hides_results || step.partner_subject.is_some() || step.partner_body.is_some();
         let is_partner = may_differ && is_partner_address(&state, &event.account, step, to);
         let chosen =
             |own: &Option<String>, usual: &Option<String>| own.clone().filter(|_| is_partner).or_else(|| usual.clone());
-        let written = Action::Notify(NotifyStep {
+        let written = StepChange::Notify(NotifyStep {
             mail: step.mail.clone(),
             to: vec![to.to_owned()],
             subject: chosen(&step.partner_subject, &step.subject),
             body: chosen(&step.partner_body, &step.body),
             ..NotifyStep::default()
         });
-        let own = checked_for_partner(&state, &event.account, &written).map_err(|error| error.message)?;
-        let Action::Notify(NotifyStep { mail, mut to, subject, body, .. }) = own else {
+        let own = checked_for_partner(&state, &event.account, &written)
+            .map_err(|error| StepFailure::permanent(error.message))?;
+        let StepChange::Notify(NotifyStep { mail, mut to, subject, body, .. }) = own else {
             unreachable!("the partner's values do not change the kind of a step")
         };
         let ([usual_subject, usual_body], reason) = match failure {
@@ -90,8 +89,10 @@ impl StepRun<'_> {
         Ok(Mail {
             server: mail,
             to: to.pop().unwrap_or_default(),
-            subject: values.fill(subject.as_deref().unwrap_or(usual_subject), 0)?,
-            body: values.fill(&body.as_deref().unwrap_or(usual_body).replace("\\n", "\n"), 0)?,
+            subject: values.fill(subject.as_deref().unwrap_or(usual_subject), 0).map_err(StepFailure::permanent)?,
+            body: values
+                .fill(&body.as_deref().unwrap_or(usual_body).replace("\\n", "\n"), 0)
+                .map_err(StepFailure::permanent)?,
         })
     }
 
@@ -104,8 +105,8 @@ impl StepRun<'_> {
             to.starts_with("{partner.") || settings.contact().is_some_and(|contact| contact.contains(to));
         let is_own_site =
             |site: &str| site.starts_with("{partner.") || settings.site().is_some_and(|own| own.as_str() == site);
-        let hands_over = |step: &Step| match action_of(step) {
-            Some(Action::Send(send)) => is_own_site(&send.site),
+        let hands_over = |step: &Step| match StepChange::of(step) {
+            Some(StepChange::Send(send)) => is_own_site(&send.site),
             _ => !is_own_contact && step.target_account().is_some(),
         };
         self.files

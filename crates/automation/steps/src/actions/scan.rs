@@ -1,7 +1,7 @@
 //! The `scan` step. A file is clean only if the scanner has read its last byte. The scanner's settings decide all other cases.
 
 use flotilla_config::ScannerSettings;
-use flotilla_model::{FileFault, FileSubject, IntegrationName, RunChange};
+use flotilla_model::{FailureText, FileFault, FileSubject, IntegrationName, RunChange};
 use flotilla_scanner::{ScanError, Verdict};
 use flotilla_settings::Service;
 use flotilla_sites::Source;
@@ -64,17 +64,17 @@ impl StepRun<'_> {
     }
 
     /// The inner error is the reason why the scanner is down.
-    async fn verdict(&self, name: &str, file: &FileSubject) -> Result<Result<Verdict, String>, StepFailure> {
+    async fn verdict(&self, name: &str, file: &FileSubject) -> Result<Result<Verdict, FailureText>, StepFailure> {
         let scanner = match self.steps.services.scanner(name) {
             Ok(scanner) => scanner,
-            Err(error) => return Ok(Err(error.to_string())),
+            Err(error) => return Ok(Err(FailureText::of(error))),
         };
         let contents = self.source(file).read_from(0).await.map_err(StepFailure::internal)?;
         match scanner.scan(file.path.file_name(), file.length, contents).await {
             Err(ScanError::Contents(error)) => Err(StepFailure::internal(error)),
             verdict => {
                 self.steps.services.note(name, &verdict);
-                Ok(verdict.map_err(|error| error.to_string()))
+                Ok(verdict.map_err(FailureText::of))
             }
         }
     }

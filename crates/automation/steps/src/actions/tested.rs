@@ -1,11 +1,14 @@
-//! Decides what a test on a copy does with each kind of step. The matches have no catch-all arm, so a new step needs a decision here.
+//! Runs a step in a test on a copy, as its kind declares.
 
 use flotilla_model::{FilePath, Step};
-use flotilla_routes::{Action, FetchStep, Naming, SendStep, TestedFile, TestedFiles, TestedStepOutcome, action_of};
+use flotilla_routes::{
+    FetchStep, InTest, Naming, NextFiles, SendStep, StepChange, StepEffects, StepKind, TestedFile, TestedFiles,
+    TestedStepOutcome,
+};
 use flotilla_sites::{Session, SiteError};
 
 use super::send::check_distinct;
-use super::{StepFailure, StepRun, listed};
+use super::{StepFailure, StepRun, listed, settings_of};
 use crate::instrumentation::StepWatch;
 
 /// A step that has succeeded in a test.
@@ -26,12 +29,7 @@ impl Tested {
 
 /// Whether the step reads the contents of its files in a test.
 pub(crate) fn reads_contents(step: &Step) -> bool {
-    matches!(step, Step::Checksum { reads_file: true })
-        || ["scan", "compress", "decompress", "convert", "encrypt", "decrypt", "sign", "verify"].contains(&step.kind())
-}
-
-fn not_run(what: String) -> Tested {
-    Tested::new(TestedStepOutcome::NotRun, format!("a real run would {what}"))
+    StepKind::of(step).in_test == InTest::Runs && StepEffects::of(step).reads_contents
 }
 
 impl StepRun<'_> {
@@ -40,50 +38,28 @@ impl StepRun<'_> {
             return Ok(Tested::new(TestedStepOutcome::Skipped, report?));
         }
         self.check_partner_values(step)?;
-        match step {
-            Step::Checksum { .. } => self.really(step, seen).await,
-            Step::Publish { .. } => self.simulated(step, seen).await,
-            Step::Webhook(webhook) => Ok(not_run(format!("call {}", webhook.url))),
-            Step::Command { program, .. } => Ok(not_run(format!("start the program {program}"))),
-            Step::Log { message } => Ok(not_run(format!("write {message:?} to the log"))),
-            Step::Action { .. } | Step::When { .. } | Step::Scan { .. } | Step::OnFailure => {
-                self.test_action(step, seen).await
-            }
-        }
-    }
-
-    async fn test_action(&self, step: &Step, seen: &StepWatch<'_>) -> Result<Tested, StepFailure> {
-        let action =
-            action_of(step).ok_or_else(|| StepFailure::internal("this node cannot read the step's settings"))?;
-        let action = self.with_partner_values(step, action)?;
-        match &action {
-            Action::Rename(_) if self.work.event.route.has_work_area() => self.really(step, seen).await,
-            Action::When(_)
-            | Action::OnFailure(_)
-            | Action::Select(_)
-            | Action::WaitFor(_)
-            | Action::Scan(_)
-            | Action::Compress(_)
-            | Action::Decompress(_)
-            | Action::Convert(_)
-            | Action::Encrypt(_)
-            | Action::Decrypt(_)
-            | Action::Sign(_)
-            | Action::Verify(_) => self.really(step, seen).await,
-            Action::Copy(_) | Action::Move(_) | Action::Rename(_) | Action::Delete(_) | Action::Afterwards(_) => {
-                self.simulated(step, seen).await
-            }
-            Action::Schedule(_) => Ok(not_run("start at the scheduled time; the test starts now".to_owned())),
-            Action::Send(send) => self.test_send(&action, send).await,
-            Action::Fetch(fetch) => self.test_fetch(fetch).await,
-            Action::Notify(notify) => {
+        let change = self.with_partner_values(step, settings_of(step)?)?;
+        // Some steps have checks that need the node's clients.
+        match &change {
+            StepChange::Send(send) => return self.test_send(&change, send).await,
+            StepChange::Fetch(fetch) => return self.test_fetch(fetch).await,
+            StepChange::Notify(notify) => {
                 self.steps.services.mailer(&notify.mail).map_err(StepFailure::permanent)?;
                 notify
                     .to
                     .iter()
                     .try_for_each(|to| flotilla_integrations::check_address(to))
                     .map_err(StepFailure::permanent)?;
-                Ok(not_run(format!("send a mail to {}", notify.to.join(", "))))
+            }
+            _ => {}
+        }
+        let kind = StepKind::of(step);
+        let stays_in_work_area = kind.effects.next == NextFiles::Renamed && self.work.event.route.has_work_area();
+        match kind.in_test {
+            InTest::Simulated if !stays_in_work_area => self.simulated(step, seen).await,
+            InTest::Runs | InTest::Simulated => self.really(step, seen).await,
+            InTest::NotRun => {
+                Ok(Tested::new(TestedStepOutcome::NotRun, format!("a real run would {}", change.real_effect())))
             }
         }
     }
@@ -98,9 +74,9 @@ impl StepRun<'_> {
         Ok(Tested::new(TestedStepOutcome::Simulated, format!("only in the copy: {report}")))
     }
 
-    async fn test_send(&self, action: &Action, step: &SendStep) -> Result<Tested, StepFailure> {
-        self.take_numbers(Naming::of(action, self.files.len())).await?;
-        let paths = self.paths(action).await?;
+    async fn test_send(&self, change: &StepChange, step: &SendStep) -> Result<Tested, StepFailure> {
+        self.take_numbers(Naming::of(change, self.files.len())).await?;
+        let paths = self.paths(change).await?;
         if self.sends_as2(step) {
             return self.test_as2(step, &paths).await;
         }

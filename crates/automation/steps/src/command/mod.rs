@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use flotilla_actors::ports::Progress;
-use flotilla_model::{EventRecord, Step, Subject};
+use flotilla_model::{EventRecord, FailureText, Step, Subject};
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 
@@ -31,7 +31,7 @@ const EXIT_TRY_AGAIN: i32 = 75;
 /// The search path that programs get for finding their helpers if the node's environment has no `PATH`.
 const PATH: &str = "/usr/local/bin:/usr/bin:/bin";
 
-type Input = BoxStream<'static, Result<Bytes, String>>;
+type Input = BoxStream<'static, Result<Bytes, FailureText>>;
 
 /// The step's own settings.
 pub(super) struct Order<'a> {
@@ -99,7 +99,7 @@ impl Steps {
     async fn input(&self, event: &EventRecord) -> Result<(Input, EchoFilter), StepFailure> {
         match &event.subject {
             Subject::File(file) => {
-                Ok((self.read(file).await?.chunks.map_err(|error| error.to_string()).boxed(), EchoFilter::default()))
+                Ok((self.read(file).await?.chunks.map_err(FailureText::of).boxed(), EchoFilter::default()))
             }
             Subject::Data(data) => {
                 let clear = self.data(data).await?;

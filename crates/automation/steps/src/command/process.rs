@@ -1,5 +1,6 @@
 //! Runs a program in its own process group: feeds its input, waits for it, and kills everything that it started.
 
+use std::fmt::Display;
 use std::io;
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
@@ -8,6 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use flotilla_actors::ports::Fence;
+use flotilla_model::FailureText;
 use futures::{Stream, StreamExt};
 use tokio::io::AsyncWriteExt;
 use tokio::process::{Child, ChildStdin, Command};
@@ -58,7 +60,7 @@ pub(super) struct Run {
 }
 
 /// Runs the program to completion. Dropping the future kills the whole group. An error means that the program was not started.
-pub(super) async fn run<E: ToString>(
+pub(super) async fn run<E: Display>(
     invocation: &Invocation<'_>,
     input: impl Stream<Item = Result<Bytes, E>> + Unpin,
 ) -> io::Result<Run> {
@@ -87,7 +89,7 @@ pub(super) async fn run<E: ToString>(
             };
             (end_of(status), leaked)
         }
-        Some(Err(reason)) => (kill(child, group, End::InputFailed(reason)).await, 0),
+        Some(Err(reason)) => (kill(child, group, End::InputFailed(reason.to_string())).await, 0),
         None => (kill(child, group, End::TimedOut).await, 0),
     };
     // Readers that are still running after the timeout are aborted when the set is dropped.
@@ -130,18 +132,18 @@ fn spawn(invocation: &Invocation<'_>) -> io::Result<Child> {
 }
 
 /// Feeds input to the program until it exits. An error means that the input ended prematurely.
-async fn feed_and_wait<E: ToString>(
+async fn feed_and_wait<E: Display>(
     child: &mut Child,
     stdin: &mut Option<ChildStdin>,
     input: impl Stream<Item = Result<Bytes, E>> + Unpin,
-) -> Result<ExitStatus, String> {
+) -> Result<ExitStatus, FailureText> {
     let feeding = feed(stdin, input);
     tokio::pin!(feeding);
     let mut is_fed = false;
     loop {
         tokio::select! {
             biased;
-            status = child.wait() => return status.map_err(|error| error.to_string()),
+            status = child.wait() => return status.map_err(FailureText::of),
             fed = &mut feeding, if !is_fed => {
                 fed?;
                 is_fed = true;
@@ -151,13 +153,13 @@ async fn feed_and_wait<E: ToString>(
 }
 
 /// Closes `stdin` after the last byte, but leaves it open if the input is interrupted.
-async fn feed<E: ToString>(
+async fn feed<E: Display>(
     stdin: &mut Option<ChildStdin>,
     mut input: impl Stream<Item = Result<Bytes, E>> + Unpin,
-) -> Result<(), String> {
+) -> Result<(), FailureText> {
     let Some(pipe) = stdin else { return Ok(()) };
     while let Some(chunk) = input.next().await {
-        let chunk = chunk.map_err(|error| error.to_string())?;
+        let chunk = chunk.map_err(FailureText::of)?;
         // A program does not have to read its input.
         if pipe.write_all(&chunk).await.is_err() {
             break;
@@ -290,7 +292,7 @@ mod tests {
         let script = format!("sleep 600 & echo $$ > {0}.new; mv {0}.new {0}; sleep 600", file.display());
         let arguments = ["-c".to_owned(), script];
         let running = tokio::spawn(async move {
-            let _ = run(&shell(&arguments, LONG), stream::pending::<Result<Bytes, String>>()).await;
+            let _ = run(&shell(&arguments, LONG), stream::pending::<Result<Bytes, FailureText>>()).await;
         });
         let group = loop {
             match std::fs::read_to_string(&file) {
@@ -305,7 +307,7 @@ mod tests {
     #[tokio::test]
     async fn a_program_that_cannot_be_started_returns_an_error() {
         let nothing = Invocation { program: Path::new("/nonexistent/program"), ..shell(&[], LONG) };
-        let error = run(&nothing, stream::empty::<Result<Bytes, String>>()).await.unwrap_err();
+        let error = run(&nothing, stream::empty::<Result<Bytes, FailureText>>()).await.unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::NotFound);
     }
 

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use flotilla_actors::ports::{Progress, ReplicatedLog};
 use flotilla_model::{BlobId, State, Step, WorkItem, WorkerId};
 use flotilla_routes::{
-    RouteTest, RouteTestOutcome, TestedFiles, TestedStep, TestedStepOutcome, action_of, checked_for_partner,
-    may_use_partner,
+    NextFiles, RouteTest, RouteTestOutcome, StepChange, StepEffects, TestedFiles, TestedStep, TestedStepOutcome,
+    checked_for_partner, may_use_partner,
 };
 use tokio::time::{Instant, timeout_at};
 
@@ -105,8 +105,8 @@ impl<'a> TestRun<'a> {
         for (step, tested) in steps.iter().zip(&self.result.steps).skip_while(|(step, _)| **step != Step::OnFailure) {
             if tested.outcome == TestedStepOutcome::Skipped
                 && may_use_partner(step)
-                && let Some(action) = action_of(step)
-                && let Err(error) = checked_for_partner(&self.before, &self.work.event.account, &action)
+                && let Some(change) = StepChange::of(step)
+                && let Err(error) = checked_for_partner(&self.before, &self.work.event.account, &change)
             {
                 let remark = format!("After a failure, the step {} would fail too: {}.", step.kind(), error.message);
                 self.result.remarks.push(remark);
@@ -131,7 +131,7 @@ impl<'a> TestRun<'a> {
         }
         let tested = self.attempt(step, index).await;
         match &tested {
-            Ok(_) if matches!(step, Step::Command { returns_files: true, .. }) => {
+            Ok(_) if StepEffects::of(step).next == NextFiles::OfProgram => {
                 self.stop("the step needs the results of a program, which a test does not run");
             }
             Ok(_) => {}

@@ -101,7 +101,6 @@ fn stored_ambiguous_lines_keep_their_times() {
     ] {
         let timetable = cron(expression, "UTC").unwrap();
         assert_firings(&timetable, times);
-        assert!(!timetable.has_extended_syntax());
         assert_eq!(CronAmbiguity::of(expression).unwrap().present_meaning, meaning);
     }
 }

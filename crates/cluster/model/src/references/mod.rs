@@ -13,7 +13,7 @@ mod users;
 
 use serde_json::Value;
 
-use crate::action::ActionKind;
+use crate::action::{ActionKind, NamingFields};
 use crate::command::{Command, EncodedCommand, EventAction};
 use crate::expectation::{Expectation, ExpectationOwner};
 use crate::integration::Integration;
@@ -35,27 +35,18 @@ pub struct Reference {
     pub kind: Option<&'static str>,
 }
 
-type Fields = &'static [(&'static str, Option<&'static str>)];
-
 /// The settings of a kind of step or integration that name another item. `apply` reads this, so a new row needs a feature.
-fn naming_fields(kind: &str) -> Fields {
-    const KEY: Option<&str> = Some(Integration::PGP_KEY);
+fn naming_fields(kind: &str) -> NamingFields {
     const EDGE: Option<&str> = Some(Integration::EDGE);
     match kind {
-        "publish" | "copy" | "move" | "rename" => &[("account", None)],
-        "schedule" => &[("calendar", Some(Integration::CALENDAR))],
+        "publish" => &[("account", None)],
         "scan" => &[("scanner", Some(Integration::SCANNER))],
-        "send" | "fetch" | Integration::STORE => &[("site", Some(Integration::SITE))],
-        "notify" => &[("mail", Some(Integration::MAIL))],
-        "encrypt" => &[("to", KEY), ("sign_with", KEY)],
-        "decrypt" => &[("keys", KEY), ("signed_by", KEY)],
-        "sign" => &[("key", KEY)],
-        "verify" => &[("signed_by", KEY)],
+        Integration::STORE => &[("site", Some(Integration::SITE))],
         Integration::SITE => &[("edges", EDGE)],
         Integration::AS2_PARTNER => {
             &[("account", None), ("identities", Some(Integration::AS2_IDENTITY)), ("edges", EDGE)]
         }
-        _ => &[],
+        _ => ActionKind::named(kind).map(|kind| kind.facts().names).unwrap_or_default(),
     }
 }
 
@@ -89,7 +80,7 @@ impl Step {
         match self {
             Self::Publish { account, .. } => vec![Reference::to_account("account", account)],
             Self::Scan { scanner } => vec![Reference::to_integration("scanner", Integration::SCANNER, scanner)],
-            Self::Action { kind, settings } if !naming_fields(kind.name()).is_empty() => {
+            Self::Action { kind, settings } if !kind.facts().names.is_empty() => {
                 Reference::all_in(kind.name(), &serde_json::from_str(settings).unwrap_or_default())
             }
             _ => Vec::new(),
@@ -110,10 +101,10 @@ impl Step {
     pub fn target_account(&self) -> Option<crate::AccountName> {
         match self {
             Self::Publish { account, .. } => Some(account.clone()),
-            Self::Action { kind: ActionKind::Copy | ActionKind::Move | ActionKind::Rename, settings }
-                if settings.contains("\"account\"") =>
+            Self::Action { kind, settings }
+                if kind.facts().names.contains(&("account", None)) && settings.contains("\"account\"") =>
             {
-                self.references().pop()?.name.parse().ok()
+                self.references().into_iter().find(|one| one.kind.is_none())?.name.parse().ok()
             }
             _ => None,
         }

@@ -4,7 +4,7 @@ use actix_web::web;
 use askama::Template;
 use flotilla_api::{Deletions, DryRunRequest, RouteChange, RouteQuery, RouteView, RoutesQuery, StepChange, StepView};
 use flotilla_model::{AccountName, FilePath, KindPattern};
-use flotilla_routes::{Action, SelectStep};
+use flotilla_routes::SelectStep;
 use serde::Deserialize;
 
 use super::PATH;
@@ -43,8 +43,10 @@ pub(super) struct Rule {
 impl Rule {
     pub(super) fn of(route: &RouteView) -> Option<Self> {
         let name = route.kind.strip_prefix(KindPattern::SCHEDULE)?.to_owned();
-        let actions: Vec<_> = route.steps.iter().map(action_of).collect::<Option<_>>()?;
-        let [Action::Schedule(times), Action::Select(select), Action::Delete(_)] = actions[..] else { return None };
+        let steps: Vec<_> = route.steps.iter().map(StepView::as_change).collect();
+        let [StepChange::Schedule(times), StepChange::Select(select), StepChange::Delete(_)] = steps[..] else {
+            return None;
+        };
         let (folder, older_than) = (select.folder.clone(), select.older_than.clone());
         let plain = SelectStep { folder, older_than, recursive: select.recursive, ..SelectStep::default() };
         let age = select.older_than.as_ref().filter(|_| plain == *select)?.to_string();
@@ -64,10 +66,6 @@ impl Rule {
         let is_above = self.folder.is_empty() || other.folder.starts_with(&format!("{}/", self.folder));
         self.folder == other.folder || (self.has_subfolders && is_above)
     }
-}
-
-fn action_of(step: &StepView) -> Option<&Action> {
-    if let StepChange::Action(action) = step.as_change() { Some(action) } else { None }
 }
 
 #[derive(Template)]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use flotilla_api::Service;
-use flotilla_model::{Feature, Integration};
+use flotilla_model::Integration;
 
 use super::labels::{PARTNERS_KEY, PARTNERS_SITE};
 use super::step::DraftStep;
@@ -30,8 +30,6 @@ pub(super) static ZONES: LazyLock<Vec<&str>> = LazyLock::new(|| {
 pub(super) struct Choices {
     /// By kind. A list has at most one name more than [`OPTIONS_MAX`].
     names: BTreeMap<String, Vec<String>>,
-    /// The cluster's upgrade is finished, so routes can have a work area.
-    pub(super) has_work_areas: bool,
     /// The sender of the first mail server, as an address that is known to be ours.
     pub(super) own_address: Option<String>,
 }
@@ -49,7 +47,7 @@ impl Choices {
     /// A delegate gets empty lists.
     pub(super) fn of(visitor: &Visitor) -> Self {
         let state = visitor.admin.view().state;
-        let mut choices = Self { has_work_areas: state.formats().has(Feature::WorkAreas), ..Self::default() };
+        let mut choices = Self::default();
         if visitor.read().is_err() {
             return choices;
         }

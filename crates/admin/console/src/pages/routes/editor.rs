@@ -63,7 +63,7 @@ async fn open(visitor: Visitor, which: web::Query<Which>) -> Answer {
         editing.origin = Some(saved);
     } else {
         let choices = Choices::of(&editing.visitor);
-        editing.draft.has_work_area = choices.has_work_areas;
+        editing.draft.has_work_area = true;
         match starter {
             Some(starter) => starter.apply(&mut editing.draft, &choices),
             None if editing.draft.is_schedule() => editing.draft.steps[0] = choices.new_step(SCHEDULE, WORKING_DAYS),

@@ -1,38 +1,10 @@
-//! The editor's words for settings and their values, and the settings that an open step shows first.
+//! The editor's words for settings and their values.
 
 use super::weekly::Weekdays;
 
 pub(super) const PARTNERS_SITE: &str = "{partner.site}";
 pub(super) const PARTNERS_KEY: &str = "{partner.key}";
 pub(super) const PARTNERS_CONTACT: &str = "{partner.contact}";
-
-/// The usual settings of a kind, in the order of the form. The others are behind *More options*.
-pub(super) fn usual(kind: &str) -> &'static [&'static str] {
-    match kind {
-        "when" => &["names", "folder"],
-        "schedule" => &["repeat", "days", "at", "every", "time_zone", "calendar"],
-        "select" => &["folder", "names", "older_than", "recursive"],
-        "wait-for" => &["names", "timeout"],
-        "fetch" => &["site", "folder", "into", "deletes"],
-        "scan" => &["scanner"],
-        "verify" => &["signed_by"],
-        "checksum" => &["reads_file"],
-        "decrypt" => &["keys", "signed_by"],
-        "convert" => &["from", "to", "line_endings"],
-        "compress" => &["format"],
-        "encrypt" => &["to", "sign_with"],
-        "sign" => &["key", "detached"],
-        "rename" => &["name"],
-        "move" | "copy" | "publish" => &["account", "folder"],
-        "send" => &["site", "folder"],
-        "command" => &["program", "arguments"],
-        "notify" => &["to", "mail"],
-        "webhook" => &["url", "key", "keep_key"],
-        "log" => &["message"],
-        "afterwards" => &["original", "results", "folder", "for"],
-        _ => &[],
-    }
-}
 
 pub(super) fn label(kind: &str, name: &str) -> String {
     let known = match (kind, name) {

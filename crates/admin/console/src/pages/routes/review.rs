@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use actix_web::HttpResponse;
 use askama::Template;
 use flotilla_api::{Deletions, PartnerProblem, RouteVersionView};
+use flotilla_routes::{NextFiles, StepKind};
 
 use super::difference::Difference;
 use super::editing::Editing;
@@ -21,7 +22,6 @@ use crate::{Frame, page, see_other};
 const PROBLEMS_MAX: usize = 5;
 /// The box that asks for a retry of the failed events after saving.
 const RETRIES: &str = "retries";
-const WITH_RESULTS: [&str; 5] = ["decrypt", "decompress", "compress", "encrypt", "sign"];
 
 #[derive(Template)]
 #[template(path = "route_review.html")]
@@ -72,9 +72,8 @@ fn findings(editing: &Editing, effects: &RouteEffects) -> Vec<Finding> {
     let effect = if stops_runs { "runs will fail" } else { "a step of “If a step fails” cannot run" };
     found.extend(about_partners(&effects.reach.lacking, &format!("A value is missing or wrong, so {effect} for")));
     found.extend(about_partners(&effects.reach.hidden, "Another route comes first for"));
-    let has = |kinds: &[&str]| draft.used_steps().any(|(_, step)| kinds.contains(&step.kind.as_str()));
-    if has(&WITH_RESULTS) {
-        found.push(if has(&[AFTERWARDS]) {
+    if draft.used_steps().any(|(_, step)| StepKind::named(&step.kind).effects.next == NextFiles::Results) {
+        found.push(if draft.used_steps().any(|(_, step)| step.kind == AFTERWARDS) {
             finding("ok", "Intermediate files stay in the work area, where no partner sees them.")
         } else {
             finding("warn", "There is no work area, so intermediate files are written to the partner’s folders.")

@@ -2,69 +2,12 @@
 
 use askama::Template;
 use flotilla_api::StepView;
+use flotilla_routes::StepKind;
 
 use super::labels::{label, value_in_words};
-use super::step::{AFTERWARDS, ON_FAILURE, SCHEDULE, Texts, WHEN};
+use super::step::{ON_FAILURE, Texts};
 use super::weekly::WeeklyTime;
 
-/// For each kind: the verb, and the rest of the sentence. `[site: to {}| to …]` is the first text if the setting has a value, and
-/// otherwise the second.
-const PATTERNS: &[(&str, &str, &str)] = &[
-    (
-        WHEN,
-        "When",
-        " a file[names: named {}] arrives[folder: in folder {}][days:, {}][hours:, during {}][time_zone:, {} time][min_size:, of at least {}][max_size:, of at most {}][metadata:, with {}]",
-    ),
-    (
-        SCHEDULE,
-        "Run",
-        "[cron: {}][every: every {}][time_zone:, {} time|, UTC][calendar:, except on the holidays of {}][paused: (paused)]",
-    ),
-    (
-        "select",
-        "Select",
-        " the files[names: named {}] in [folder:folder {}|the top folder][recursive: and its subfolders][older_than: that are older than {}][fetched_before:, if downloaded at least {} ago][required:, and fail if there is none]",
-    ),
-    (
-        "wait-for",
-        "Wait",
-        " for [names:{}|…][folder: in folder {}][timeout:, at most {}][include:, and process those files too]",
-    ),
-    (
-        "fetch",
-        "Fetch",
-        " new files[names: named {}] from [site:{}|…][folder:, folder {}][recursive: and its subfolders][into:, into {}][deletes:, and delete them there][move_to:, and move them there to {}]",
-    ),
-    ("scan", "Scan", " for viruses with [scanner:{}|…]"),
-    ("verify", "Verify", " the signature[signature: {}] with [signed_by:{}|…]"),
-    ("checksum", "Report", " the checksum[reads_file:, after reading the file again]"),
-    ("decrypt", "Decrypt", " with [keys:the key {}|…][signed_by:, and require a signature by {}][name:, as {}]"),
-    ("decompress", "Unpack", " each archive[folder: into folder {}]"),
-    (
-        "convert",
-        "Convert",
-        " the text from [from:{}|UTF-8][from_record_length: in records of {} bytes] to [to:{}|UTF-8][to_record_length: in records of {} bytes][line_endings:, with line endings {}][folder:, into folder {}][name:, as {}]",
-    ),
-    ("compress", "Compress", " with [format:{}|zip][name:, as {}]"),
-    ("encrypt", "Encrypt", " for [to:{}|…][sign_with:, and sign with {}][name:, as {}]"),
-    ("sign", "Sign", " with [key:{}|…][detached:, in a separate file]"),
-    ("rename", "Rename", " each file to [name:{}|…][account:, in the account {}][folder:, in folder {}]"),
-    ("move", "Move", " each file[account: to the account {}][folder: into folder {}][name: as {}]"),
-    ("copy", "Copy", " each file[account: to the account {}][folder: into folder {}][name: as {}]"),
-    ("delete", "Delete", " the files"),
-    ("send", "Send", " to [site:{}|…][folder:, folder {}][name:, as {}]"),
-    ("publish", "Give", " the file to the account [account:{}|…][folder:, folder {}]"),
-    ("command", "Run", " the program [program:{}|…][arguments: with {}][returns_files:, and continue with its files]"),
-    ("notify", "Mail", " [to:{}|…][mail: through {}]"),
-    ("webhook", "Call", " [url:{}|…][keep_key:, signed][key:, signed with a new key]"),
-    ("log", "Write", " “[message:{}|…]” to the log"),
-    (
-        AFTERWARDS,
-        "Afterwards",
-        " [original:{}|keep] the original and [results:{}|discard] the results[folder:; put what is kept in folder {}][for:; delete what is kept after {}]",
-    ),
-    (ON_FAILURE, "If a step fails", ""),
-];
 /// The endings that several kinds have.
 const COMMON: &str = "[replaces:, replacing files of the same name][deletes_original:, and delete the original]";
 
@@ -77,7 +20,8 @@ pub(super) struct Sentence {
 }
 
 pub(super) fn verb_of(kind: &str) -> &str {
-    PATTERNS.iter().find(|(known, ..)| *known == kind).map_or(kind, |(_, verb, _)| verb)
+    let verb = StepKind::named(kind).verb;
+    if verb.is_empty() { kind } else { verb }
 }
 
 fn cron_in_words(line: &str) -> String {
@@ -87,7 +31,7 @@ fn cron_in_words(line: &str) -> String {
 
 impl Sentence {
     pub(super) fn new(kind: &str, mut settings: Texts) -> Self {
-        let pattern = PATTERNS.iter().find(|(known, ..)| *known == kind).map_or("", |(.., pattern)| pattern);
+        let pattern = StepKind::named(kind).sentence;
         let mut rest = String::new();
         for part in pattern.split_inclusive(']').chain(COMMON.split_inclusive(']')) {
             let (plain, choice) = part.trim_end_matches(']').split_once('[').unwrap_or((part, ""));
@@ -158,7 +102,8 @@ mod tests {
     #[test]
     fn every_kind_has_a_sentence_that_names_only_its_settings() {
         for kind in StepChange::kinds() {
-            let (.., pattern) = PATTERNS.iter().find(|(known, ..)| *known == kind).expect(kind);
+            let StepKind { verb, sentence: pattern, .. } = StepKind::named(kind);
+            assert!(!verb.is_empty(), "{kind} has no verb");
             let fields = settings_of_kind(kind).unwrap().fields;
             for name in pattern.split('[').skip(1).map(|choice| choice.split(':').next().unwrap()) {
                 assert!(fields.iter().any(|field| field.name == name), "{kind} has no {name}");

@@ -76,7 +76,7 @@ impl Starter {
             draft.steps.push(choices.new_step("notify", &[("to", &to.join(","))]));
         }
         // A route with a work area cannot have the step `delete`.
-        draft.has_work_area = choices.has_work_areas && self.steps.iter().all(|(kind, _)| *kind != "delete");
+        draft.has_work_area = self.steps.iter().all(|(kind, _)| *kind != "delete");
         draft.complete_blocks();
         // The user should see the folder and the age before files are deleted.
         draft.steps.iter_mut().for_each(|step| step.is_open = step.kind == "select");

@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use actix_web::http::StatusCode;
 use askama::Template;
+use flotilla_routes::StepKind;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
@@ -12,7 +13,7 @@ use super::deadlines::RouteDeadlines;
 use super::draft::{Draft, LISTED_MAX};
 use super::editing::Editing;
 use super::inputs::StepInput;
-use super::labels::{first_few, label, usual};
+use super::labels::{first_few, label};
 use super::menu::StepMenu;
 use super::partners::{Picker, long_list_in_words};
 use super::sentence::{Sentence, verb_of};
@@ -119,7 +120,7 @@ impl StepFields {
         }
         let is_wrong = !errors.is_empty() || more.iter().any(|input| input.error.is_some());
         let take = |name: &&str| more.iter().position(|input| input.setting == *name).map(|index| more.remove(index));
-        let mut usual: Vec<_> = usual(&step.kind).iter().filter_map(take).collect();
+        let mut usual: Vec<_> = StepKind::named(&step.kind).usual_settings.iter().filter_map(take).collect();
         if let Some(first) = usual.first_mut() {
             first.has_focus = shown.focus == Some(place);
         }
@@ -249,7 +250,7 @@ pub(super) async fn show(editing: Editing, mut shown: Shown) -> Answer {
         deadlines: RouteDeadlines::of(&editing),
         then: Block::new(draft, draft.then(), &choices, &shown, frame.may_administer),
         afterwards: StepFields::new(draft, draft.then().end, &choices, &shown),
-        offers_work_area: draft.has_files_at(draft.then().end) && (choices.has_work_areas || draft.has_work_area),
+        offers_work_area: draft.has_files_at(draft.then().end),
         on_failure: Block::new(draft, draft.on_failure(), &choices, &shown, frame.may_administer),
         starters: STARTERS.iter().filter(|starter| has_no_steps && starter.trigger == draft.trigger).collect(),
         trial,

@@ -212,7 +212,7 @@ fn tolerates_unclear_end(receipt: Option<&ReceiptRequest>, body: &[u8]) -> bool 
 /// A partner that answers but confirms nothing, as after a change of its certificate, is failing too.
 fn health_after(outcome: &Result<As2Change, PostFailure>) -> Result<(), FailureText> {
     match outcome {
-        Ok(As2Change::Answered(answer)) => as2_health(answer),
+        Ok(As2Change::Answered(answer)) => as2_health(answer).map_err(FailureText::of),
         Ok(As2Change::Awaiting(As2Wait { until_ms: 0, reason })) | Err(PostFailure { reason, .. }) => {
             Err(FailureText::of(reason))
         }

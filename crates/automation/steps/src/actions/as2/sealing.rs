@@ -10,7 +10,7 @@ use flotilla_config::ReceiptMode;
 use flotilla_file_space::new_id;
 use flotilla_files::UploadError;
 use flotilla_integrations::As2Partner;
-use flotilla_model::{As2Change, As2DispatchId, As2Envelope, As2Sealed, FilePath, RunChange};
+use flotilla_model::{As2Change, As2DispatchId, As2Envelope, As2Sealed, FailureText, FilePath, RunChange};
 use flotilla_sites::{Chunks, Source};
 use futures::{StreamExt, TryStreamExt, future, stream};
 
@@ -59,7 +59,12 @@ fn protection(sealing: &Sealing<'_>) -> String {
 }
 
 /// Returns the sealer, and the message's protection in words.
-fn start(partner: &As2Partner, id: As2DispatchId, file_name: &str, now_ms: u64) -> Result<(Sealer, String), String> {
+fn start(
+    partner: &As2Partner,
+    id: As2DispatchId,
+    file_name: &str,
+    now_ms: u64,
+) -> Result<(Sealer, String), FailureText> {
     let settings = &partner.settings;
     let heading = Heading {
         from: partner.our_name.clone(),
@@ -80,7 +85,7 @@ fn start(partner: &As2Partner, id: As2DispatchId, file_name: &str, now_ms: u64) 
         mic_rule: partner.policy.mic_rule,
         now_ms,
     };
-    Ok((Sealer::new(&sealing).map_err(|error| error.to_string())?, protection(&sealing)))
+    Ok((Sealer::new(&sealing).map_err(FailureText::of)?, protection(&sealing)))
 }
 
 /// The message's body. Each chunk is sealed on a compute thread, and `sealed` is set after the last one.

@@ -68,12 +68,12 @@ impl StepRun<'_> {
         let source = hash(&format!("{} {created_ms} {} {} {folder}", event.account, step.site, step.recursive));
         let site = step.site.clone();
         let reading = self.computed(move |state, _| {
-            if state.objects.values().any(|object| object.site.as_str() == site) {
-                return Err(format!("{site} is the bucket of an object store: fetch from another site"));
-            }
-            Ok(Arc::new(FetchedFiles::read(state, source)))
+            let is_store = state.objects.values().any(|object| object.site.as_str() == site);
+            Ok((!is_store).then(|| Arc::new(FetchedFiles::read(state, source))))
         });
-        let known = reading.await?;
+        let known = reading.await?.ok_or_else(|| {
+            StepFailure::permanent(format!("{} is the bucket of an object store: fetch from another site", step.site))
+        })?;
         let fetching = Fetching { run: self, step, naming, folder, move_to, known, pace: Mutex::new(Pace::new()) };
         let mut tally = Tally::default();
         let ended = fetching.all(&mut tally).await;
@@ -131,7 +131,7 @@ impl Fetching<'_> {
         tally: &mut Tally,
     ) -> Result<(), StepFailure> {
         session.reserve_connections(rest.len()).await;
-        let files_in_flight = if self.has_rounds() { session.files_in_flight() } else { 1 };
+        let files_in_flight = session.files_in_flight();
         while !rest.is_empty() {
             let files = self.pace.lock().begin_round(files_in_flight, rest.iter().map(|one| one.file.length));
             let (round, started) = (&rest[..files], Instant::now());

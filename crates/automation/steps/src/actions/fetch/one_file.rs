@@ -226,7 +226,7 @@ impl Fetching<'_> {
                 noted.get_or_init(|| cause.clone());
             }
         });
-        let gathered_max = if self.has_rounds() && may_be_carried(&run.state()) { CARRIED_MAX_BYTES } else { 0 };
+        let gathered_max = if may_be_carried(&run.state()) { CARRIED_MAX_BYTES } else { 0 };
         let stored = Box::pin(run.store(u64::MAX, gathered_max, chunks.boxed())).await;
         let (blob, stored) = stored
             .map_err(|error| site_error.get().cloned().map_or_else(|| Setback::Step(error.into()), Setback::Site))?;

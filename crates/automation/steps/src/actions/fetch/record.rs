@@ -2,8 +2,8 @@
 
 use flotilla_clock::now_ms;
 use flotilla_model::{
-    BlobId, Command, EncodedCommand, Feature, FetchedFile, FileStored, Protocol, PutCondition, Rejection, RemoteFate,
-    RunChange, Sha256,
+    BlobId, Command, EncodedCommand, FetchedFile, FileStored, Protocol, PutCondition, Rejection, RemoteFate, RunChange,
+    Sha256,
 };
 use flotilla_sites::RemoteFile;
 
@@ -114,12 +114,12 @@ impl Fetching<'_> {
     async fn propose_in_order(
         &self,
         commands: Vec<Command>,
-        downloading: Option<RunChange>,
+        downloading: RunChange,
     ) -> Result<Vec<Result<(), Rejection>>, StepFailure> {
         let mut answers = Vec::new();
         for mut entry in entries_of(commands) {
             let files = entry.len();
-            entry.extend(downloading.clone().map(|change| self.run.command(change)));
+            entry.push(self.run.command(downloading.clone()));
             let mut answered = self.run.propose_together(&entry).await?;
             answered.truncate(files);
             answers.extend(answered);
@@ -181,26 +181,18 @@ impl Fetching<'_> {
         searching.await
     }
 
-    /// During an upgrade, the log cannot list downloads or carry fetched contents.
-    pub(super) fn has_rounds(&self) -> bool {
-        self.run.state().formats().has(Feature::FetchRounds)
-    }
-
     /// The change that lists the tally's unfinished downloads, except those of `storing` that the cluster has stored by then.
-    fn downloading(&self, tally: &Tally, storing: &[Downloaded<'_>]) -> Option<RunChange> {
+    fn downloading(&self, tally: &Tally, storing: &[Downloaded<'_>]) -> RunChange {
         let blob_of = |path: &str| storing.iter().find(|one| one.file.path == path).map(|one| one.blob);
         let files = tally.unfinished().map(|download| (download.line(), blob_of(&download.path))).collect();
-        self.has_rounds().then_some(RunChange::Downloading { files })
+        RunChange::Downloading { files }
     }
 
     /// Lets the next attempt name the files that are lost, or that the site drops during their download.
     pub(super) async fn note_downloads(&self, tally: &Tally) -> Result<(), StepFailure> {
         let lines: Vec<_> = tally.unfinished().map(OpenDownload::line).collect();
         let is_noted = self.run.state().downloads_of(self.run.work.event.id).eq(&lines);
-        match self.downloading(tally, &[]) {
-            Some(change) if !is_noted => self.run.change(change).await,
-            _ => Ok(()),
-        }
+        if is_noted { Ok(()) } else { self.run.change(self.downloading(tally, &[])).await }
     }
 
     pub(super) async fn note_deleted(&self, files: &[(&RemoteFile, BlobId)]) -> Result<(), StepFailure> {

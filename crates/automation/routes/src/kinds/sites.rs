@@ -1,0 +1,133 @@
+//! The steps that use a site: `send` and `fetch`.
+
+use flotilla_config::TimeSpan;
+use flotilla_model::State;
+use flotilla_settings::SettingError;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::plan::{Planned, Rehearsal};
+use crate::steps::{Declaration, StepTarget, refuse_if};
+use crate::{MenuGroup, Naming, NamingError, NextFiles, StepEffects, StepKind, is_as2_partner};
+
+/// Limited because the wait blocks a worker.
+const STABLE_MS_MAX: u64 = 600_000;
+
+/// Delivers each file to a site, or as a message to an AS2 partner.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct SendStep {
+    /// Required. Name of the site or AS2 partner.
+    pub site: String,
+    /// Supports placeholders. Default: the site's own folder.
+    #[schema(format = "site-folder-template")]
+    pub folder: Option<String>,
+    /// Supports placeholders. Default: the name of the file.
+    #[schema(format = "name-template")]
+    pub name: Option<String>,
+    /// Replace a file of the same name. Otherwise the step fails.
+    pub replaces: bool,
+}
+
+impl SendStep {
+    pub(super) const KIND: StepKind = StepKind {
+        effects: StepEffects { reads_contents: true, delivers: true, ..StepEffects::NONE },
+        can_end_in_doubt: true,
+        menu: MenuGroup::Deliver.entry(1, "Send to a site"),
+        verb: "Send",
+        sentence: " to [site:{}|…][folder:, folder {}][name:, as {}]",
+        usual_settings: &["site", "folder"],
+        ..StepKind::USUAL
+    };
+}
+
+impl Declaration for SendStep {
+    fn check_references(&self, state: &State) -> Option<Result<(), SettingError>> {
+        let problem = |field, text| Err(SettingError::new(field, format!("{} is an AS2 partner: {text}", self.site)));
+        let has_folder = self.name.as_ref().is_some_and(|name| name.contains('/'));
+        is_as2_partner(state, &self.site).then(|| match (&self.folder, has_folder, self.replaces) {
+            (Some(_), ..) => problem("folder", "a message has a file name, but no folder"),
+            (_, true, _) => problem("name", "a message has a file name, but no folder"),
+            (.., true) => problem("replaces", "the partner decides whether a file replaces another"),
+            _ => Ok(()),
+        })
+    }
+
+    fn naming(&self, _: usize) -> Option<Naming<'_>> {
+        Some(Naming::new(self.folder.as_deref().unwrap_or_default(), Some(self.name.as_deref().unwrap_or("{name}"))))
+    }
+
+    fn target(&self) -> Option<StepTarget<'_>> {
+        let (folder, name) = (self.folder.as_deref(), self.name.as_deref());
+        Some(StepTarget { account: None, site: Some(&self.site), folder, name, replaces: self.replaces })
+    }
+
+    fn dry_run(&self, run: &Rehearsal<'_>) -> Result<Planned, NamingError> {
+        Ok(run.on_results(match is_as2_partner(run.state, &self.site) {
+            true => format!("sends {{files}} to {} over AS2", self.site),
+            false => format!("delivers {{files}} to {}", self.site),
+        }))
+    }
+}
+
+/// Fetches each new, complete file in a site's folder once. The files are routed like uploads. If there are none, the steps up to the next
+/// select or fetch are skipped.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct FetchStep {
+    /// Required. Name of the site.
+    pub site: String,
+    /// Supports placeholders. Default: the site's own folder.
+    #[schema(format = "site-folder-template")]
+    pub folder: Option<String>,
+    /// Patterns with `*` and `?`. Default: all but temporary names.
+    #[schema(format = "pattern-template")]
+    pub names: Vec<String>,
+    /// Include subfolders.
+    pub recursive: bool,
+    /// Destination folder in the account. Supports placeholders. Default: the top folder.
+    #[schema(format = "folder-template")]
+    pub into: Option<String>,
+    /// A file counts as complete when it has not changed for this long. Default: 5s.
+    pub stable_for: Option<TimeSpan>,
+    /// Delete each file from the site once the cluster has stored it.
+    pub deletes: bool,
+    /// Move each file to this folder on the site instead of deleting it. Supports placeholders.
+    #[schema(format = "site-folder-template")]
+    pub move_to: Option<String>,
+    /// Fetch a file only when its marker exists next to it, such as `{name}.done`, `{stem}.ok` or `READY`. Markers are not fetched, but are
+    /// deleted or moved with their files.
+    #[schema(format = "name-template")]
+    pub marker: Option<String>,
+    /// Fail if there is no new file.
+    pub required: bool,
+}
+
+impl FetchStep {
+    pub(super) const KIND: StepKind = StepKind {
+        effects: StepEffects { next: NextFiles::Fetched, ..StepEffects::NONE },
+        needs_files: false,
+        menu: MenuGroup::Get.entry(2, "Fetch from a site"),
+        verb: "Fetch",
+        sentence: " new files[names: named {}] from [site:{}|…][folder:, folder {}][recursive: and its subfolders][into:, into {}][deletes:, and delete them there][move_to:, and move them there to {}]",
+        usual_settings: &["site", "folder", "into", "deletes"],
+        ..StepKind::USUAL
+    };
+}
+
+impl Declaration for FetchStep {
+    fn check(&self) -> Result<(), SettingError> {
+        let is_too_long = self.stable_for.as_ref().is_some_and(|time| time.milliseconds() > STABLE_MS_MAX);
+        refuse_if(is_too_long, "stable_for", "the maximum is 10m")?;
+        crate::fetching::check_fetch(self)
+    }
+
+    fn naming(&self, _: usize) -> Option<Naming<'_>> {
+        Some(Naming::new(self.into.as_deref().unwrap_or_default(), None))
+    }
+
+    fn dry_run(&self, run: &Rehearsal<'_>) -> Result<Planned, NamingError> {
+        let folder = run.values.folder(self.into.as_deref().unwrap_or_default(), 0)?;
+        Ok(Planned::new(format!("fetches new files from {} into /{folder}", self.site)))
+    }
+}
