@@ -9,7 +9,6 @@ use crate::folder::Entry;
 use crate::formats::Feature;
 use crate::ids::BlobId;
 use crate::names::{AccountName, FilePath};
-use crate::parameter_names;
 use crate::state::State;
 use crate::upload::{LENGTH_UNKNOWN, PartialUpload, UploadId};
 
@@ -30,11 +29,6 @@ impl PartialUpload {
 }
 
 impl State {
-    /// Whether the cluster's formats include attempts. Until then, their rows look like tus uploads without a length.
-    pub fn has_attempts(&self) -> bool {
-        self.formats().has(Feature::Attempts)
-    }
-
     /// All rows of the account's attempts, current or not.
     pub fn attempt_rows<'a>(
         &'a self,
@@ -47,11 +41,9 @@ impl State {
         })
     }
 
+    /// Before the cluster recorded attempts, their rows looked like tus uploads without a length.
     fn is_from_before(&self, row: &PartialUpload) -> bool {
-        // After a further upgrade, the parameter has the time of that one.
-        let is_latest_upgrade = self.formats().introduced(crate::Feature::Attempts);
-        let upgraded = self.parameter(parameter_names::FORMATS, None).filter(|_| is_latest_upgrade);
-        !self.has_attempts() || upgraded.is_some_and(|formats| row.created_ms < formats.changed_ms)
+        !self.has_full_records() || self.attempts_since_ms().is_some_and(|since_ms| row.created_ms < since_ms)
     }
 
     /// Whether the name is free, or still refers to the file that an attempt started to replace.

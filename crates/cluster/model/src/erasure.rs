@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::audit::shortened;
 use crate::command::Command;
-use crate::formats::Feature;
 use crate::ids::{BlobId, EventId, NodeId};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
@@ -175,7 +174,7 @@ impl State {
     /// Starts the period within which the next erasure is due.
     pub(crate) fn note_deletion(&mut self) {
         let is_noted = self.erasure.get(&()).is_some_and(|row| row.deleted_ms.is_some());
-        if !is_noted && self.formats().has(Feature::Erasure) {
+        if !is_noted && self.has_full_records() {
             self.erasure.insert((), Erasure { deleted_ms: Some(self.header.clock_ms), ..self.erasure() });
         }
     }

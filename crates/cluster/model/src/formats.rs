@@ -4,8 +4,9 @@
 //! upgrade is finished, a node only writes what the previous release can read. A single parameter, [`parameter_names::FORMATS`], records
 //! the formats in use. It is set once all members run the new release, and is never lowered.
 //!
-//! A release that stores or sends something new adds a line to [`FEATURES`], and to [`SNAPSHOTS`] if snapshots change. Commands that need
-//! the feature are listed in `Command::own_feature`, and are rejected before they reach the log.
+//! A release that stores or sends something new adds a line to [`FEATURES`]. Commands that need the feature are listed in
+//! [`Command::feature`], and are rejected before they reach the log. The next release deletes these lines and the questions of the
+//! proposers, and moves the questions of `apply` to `legacy`, which also raises older formats.
 
 mod commands;
 
@@ -196,39 +197,20 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     (Feature::GuardedApply, Release::new(0, 10), "configuration files that leave changes by hand alone"),
 ];
 
-/// The snapshot version used from each release onwards.
-const SNAPSHOTS: &[(Release, u32)] = &[
-    (Release::OLDEST, 9),
-    (Release::new(0, 2), 10),
-    (Release::new(0, 3), 11),
-    (Release::new(0, 4), 12),
-    (Release::new(0, 5), 13),
-    (Release::new(0, 6), 14),
-    (Release::new(0, 7), 15),
-    (Release::new(0, 8), 16),
-    (Release::new(0, 9), 24),
-    (Release::new(0, 10), 26),
-];
-
 impl Release {
-    /// The formats that a cluster uses unless it has recorded newer ones.
-    pub const OLDEST: Self = Self::new(0, 1);
+    /// The earliest release that can run in one cluster with this one, and whose formats this program writes.
+    pub const PREVIOUS: Self = Self::new(0, 9);
 
-    const fn new(major: u32, minor: u32) -> Self {
+    pub(crate) const fn new(major: u32, minor: u32) -> Self {
         Self { major, minor }
     }
 
     /// The latest release whose formats this program supports. A later release without new formats has no entry of its own.
     pub fn newest() -> Self {
-        FEATURES
-            .iter()
-            .map(|(_, since, _)| *since)
-            .chain(SNAPSHOTS.iter().map(|(since, _)| *since))
-            .max()
-            .unwrap_or(Self::OLDEST)
+        FEATURES.iter().map(|(_, since, _)| *since).max().unwrap_or(Self::PREVIOUS)
     }
 
-    /// Parses a version such as `0.2.1`, or a release as it is displayed.
+    /// Parses a version such as `1.2.3`, or a release as it is displayed.
     pub fn parse(version: &str) -> Option<Self> {
         let mut numbers = version.split('.');
         let mut number = || numbers.next()?.parse().ok();
@@ -251,7 +233,7 @@ impl Release {
     }
 
     pub(crate) fn snapshot_version(self) -> u32 {
-        SNAPSHOTS.iter().filter(|(since, _)| *since <= self).map(|(_, version)| *version).max().unwrap_or_default()
+        if self < Self::newest() { 24 } else { 26 }
     }
 }
 
@@ -289,17 +271,14 @@ impl Member {
 }
 
 impl State {
-    /// Whether folders exist in their own right.
-    pub fn has_folders(&self) -> bool {
-        self.formats().has(Feature::Folders)
+    pub fn has_transfer_notes(&self) -> bool {
+        self.has_full_records()
     }
 
     /// The release whose formats the cluster uses.
     pub fn formats(&self) -> Release {
         let set = self.parameter(parameter_names::FORMATS, None).and_then(|row| Release::parse(&row.value));
-        // Release 0.2 switched to its formats automatically once all nodes ran it, and left this marker.
-        let begun = || self.parameter(parameter_names::QUOTED_KEYS_FROM, None).map(|_| Release::new(0, 2));
-        set.or_else(begun).unwrap_or(Release::OLDEST)
+        set.unwrap_or_else(|| self.unrecorded_formats())
     }
 
     /// Members that are not known to support a release's formats.

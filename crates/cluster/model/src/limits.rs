@@ -2,7 +2,6 @@
 //!
 //! All nodes must use the same values, so a change needs a new [`crate::Feature`].
 
-use crate::formats::Feature;
 use crate::state::State;
 
 /// Every node uses [`Limits::default`]. Tests use small values, so that short histories reach them.
@@ -77,10 +76,5 @@ impl State {
     /// For tests: replaces the limits. Snapshots do not contain them.
     pub fn set_limits(&mut self, limits: Limits) {
         self.limits = limits;
-    }
-
-    /// Whether the rules of release 0.9 apply. Until then, commands must have the same effects as on release 0.8 nodes.
-    pub(crate) fn has_limits(&self) -> bool {
-        self.formats().has(Feature::Limits)
     }
 }

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::account::Account;
 use crate::administrator::Administrator;
-use crate::formats::Feature;
 use crate::parameter_names::{
     ADMINISTRATOR_PASSWORD_AGE, ADMINISTRATOR_PASSWORDS_EXPIRE_SINCE, PARTNER_PASSWORD_AGE,
     PARTNER_PASSWORDS_EXPIRE_SINCE, PASSWORD_HISTORY, REQUIRE_SECOND_FACTOR,
@@ -114,11 +113,6 @@ pub(crate) fn start_parameter_of(name: &str) -> Option<&'static str> {
     }
 }
 
-/// Whether the parameter is one of these rules. Nodes of the previous release would not enforce it.
-pub(crate) fn is_of_login_policy(name: &str) -> bool {
-    start_parameter_of(name).is_some() || [PASSWORD_HISTORY, REQUIRE_SECOND_FACTOR].contains(&name)
-}
-
 impl State {
     pub(crate) fn partner_password_policy(&self) -> PasswordPolicy {
         self.password_policy(PARTNER_PASSWORD_AGE, PARTNER_PASSWORDS_EXPIRE_SINCE)
@@ -132,7 +126,7 @@ impl State {
         let age_max_ms = self.number(age, 0).saturating_mul(1000);
         // An expired password must not be replaced with itself.
         let history = self.number(PASSWORD_HISTORY, 0).clamp(u64::from(age_max_ms > 0), HISTORY_MAX) as usize;
-        if history == 0 || !self.formats().has(Feature::LoginPolicy) {
+        if history == 0 || !self.has_full_records() {
             return PasswordPolicy::default();
         }
         PasswordPolicy { age_max_ms, since_ms: self.number(since, 0), history }

@@ -11,7 +11,6 @@ use jiff::civil::Date;
 use jiff::tz::Offset;
 use serde::{Deserialize, Serialize};
 
-use crate::formats::Feature;
 use crate::former_cluster::FormerCluster;
 use crate::ids::TransferId;
 use crate::invariants::Violation;
@@ -160,7 +159,7 @@ impl State {
         // The first row stores this time, because the next upgrade changes the parameter.
         let upgraded = || {
             let formats = self.parameter(parameter_names::FORMATS, None)?;
-            self.formats().has(Feature::Reports).then_some(ReportStart { since_ms: formats.changed_ms, dropped: None })
+            self.has_full_records().then_some(ReportStart { since_ms: formats.changed_ms, dropped: None })
         };
         self.report_start.get(&()).copied().or_else(upgraded)
     }

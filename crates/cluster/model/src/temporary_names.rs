@@ -37,7 +37,7 @@ impl<'a> TemporaryNames<'a> {
 impl State {
     pub fn temporary_names(&self) -> TemporaryNames<'_> {
         let default =
-            if self.has_attempts() { TemporaryNames::DEFAULT } else { TemporaryNames::DEFAULT_BEFORE_ATTEMPTS };
+            if self.has_full_records() { TemporaryNames::DEFAULT } else { TemporaryNames::DEFAULT_BEFORE_ATTEMPTS };
         TemporaryNames(self.parameter(parameter_names::TEMPORARY_NAMES, None).map_or(default, |row| &row.value))
     }
 }

@@ -15,7 +15,7 @@ use crate::undelivered::Undelivered;
 /// oldest run.
 const OTHER_RUNS_MAX: usize = 32;
 
-/// The transfer fields introduced with [`crate::Feature::TransferNotes`].
+/// The transfer fields introduced with release 0.9.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct TransferNotes {
     pub(crate) runs: Vec<OtherRun>,

@@ -14,11 +14,11 @@ use crate::unrouted::UnroutedFiles;
 /// An entry has the variant and its type, then:
 ///
 /// - the lookup method, after `find_inherited` if an account without the setting gets it from its groups, and otherwise after `find_own`;
-/// - the [`Feature`] that a cluster needs to store the setting.
+/// - the [`Feature`] that a cluster needs to store the setting, if the previous release cannot read it.
 macro_rules! account_settings {
     ($(
         $(#[$comment:meta])*
-        $variant:ident($type:ty): $find:ident $lookup:ident, $feature:ident;
+        $variant:ident($type:ty): $find:ident $lookup:ident $(, $feature:ident)?;
     )*) => {
         /// A single setting. An account has at most one of each kind. Persisted by name and by position: add new ones at the end.
         #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -40,10 +40,12 @@ macro_rules! account_settings {
                 }
             }
 
-            fn declared_feature(&self) -> Feature {
-                match self {
-                    $(Self::$variant(_) => Feature::$feature,)*
-                }
+            /// The cluster feature that this setting requires.
+            pub(crate) fn feature(&self) -> Option<Feature> {
+                $($(if matches!(self, Self::$variant(_)) {
+                    return Some(Feature::$feature);
+                })?)*
+                None
             }
         }
 
@@ -59,36 +61,36 @@ macro_rules! account_settings {
 
 account_settings! {
     /// The contact person for the partner.
-    Contact(String): find_own contact, AccountSettings;
-    Notes(String): find_own notes, AccountSettings;
+    Contact(String): find_own contact;
+    Notes(String): find_own notes;
     /// Logins are refused from this time on.
-    ExpiresMs(Option<u64>): find_inherited expires_ms, AccountSettings;
+    ExpiresMs(Option<u64>): find_inherited expires_ms;
     /// Addresses and networks from which the partner may log in; empty allows all.
-    Networks(Vec<String>): find_inherited networks, AccountSettings;
+    Networks(Vec<String>): find_inherited networks;
     /// The allowed protocols; empty allows all.
-    Protocols(Vec<Protocol>): find_inherited protocols, AccountSettings;
+    Protocols(Vec<Protocol>): find_inherited protocols;
     /// Rights on folders, inherited by subfolders that have none of their own; empty grants all rights everywhere.
-    Rights(Vec<FolderRights>): find_inherited rights, AccountSettings;
+    Rights(Vec<FolderRights>): find_inherited rights;
     /// Groups whose settings apply where the account has none of its own. The first group with a value wins.
-    Groups(Vec<GroupName>): find_own groups, AccountSettings;
+    Groups(Vec<GroupName>): find_own groups;
     /// Folders that accounts in a group see among their own files. Only groups have this setting.
-    SharedFolders(Vec<SharedFolder>): find_own own_shared_folders, SharedFolders;
+    SharedFolders(Vec<SharedFolder>): find_own own_shared_folders;
     /// The maximum number of concurrent SFTP connections and HTTPS transfers combined, per node.
-    SessionsMax(Option<u32>): find_inherited sessions_max, SharedFolders;
+    SessionsMax(Option<u32>): find_inherited sessions_max;
     /// The maximum bytes per second in each direction, per node.
-    BytesPerSecond(Option<u64>): find_inherited bytes_per_second, SharedFolders;
+    BytesPerSecond(Option<u64>): find_inherited bytes_per_second;
     /// Protocols that require a one-time code. If empty, see [`crate::State::asks_for_code`].
-    CodeProtocols(Vec<Protocol>): find_inherited code_protocols, SharedFolders;
+    CodeProtocols(Vec<Protocol>): find_inherited code_protocols;
     /// Uploads are held until this scanner has checked them.
-    HoldUntilScanned(Option<IntegrationName>): find_inherited hold_until_scanned, Automation;
+    HoldUntilScanned(Option<IntegrationName>): find_inherited hold_until_scanned;
     /// The partner logs in with an SSH key only; no protocol accepts a password.
-    KeysOnly(bool): find_inherited is_keys_only, KeysOnly;
+    KeysOnly(bool): find_inherited is_keys_only;
     /// The partner's site, which steps name as `{partner.site}`.
-    Site(Option<IntegrationName>): find_own site, SharedRoutes;
+    Site(Option<IntegrationName>): find_own site;
     /// The partner's OpenPGP key, which steps name as `{partner.key}`.
-    PgpKey(Option<IntegrationName>): find_own pgp_key, SharedRoutes;
+    PgpKey(Option<IntegrationName>): find_own pgp_key;
     /// Entries `NAME=VALUE`, which steps name as `{partner.NAME}`.
-    Variables(Vec<String>): find_own variables, SharedRoutes;
+    Variables(Vec<String>): find_own variables;
     /// The fate of a file that none of the account's routes takes.
     UnroutedFiles(Option<UnroutedFiles>): find_inherited unrouted_files, Arrivals;
 }
@@ -97,16 +99,5 @@ impl StoredSetting {
     /// Whether the setting is a remark for people that has no effect on access.
     pub fn is_free_text(&self) -> bool {
         matches!(self, Self::Contact(_) | Self::Notes(_))
-    }
-
-    /// The cluster feature that this setting requires.
-    pub(crate) fn feature(&self) -> Feature {
-        match self {
-            Self::Protocols(all) if all.contains(&Protocol::As2) => Feature::As2,
-            Self::Protocols(all) if all.iter().any(|one| matches!(one, Protocol::Ftps | Protocol::Ftp)) => {
-                Feature::Ftps
-            }
-            _ => self.declared_feature(),
-        }
     }
 }

@@ -30,7 +30,7 @@ impl State {
         let password = self.password_unless_keys_only(password, &settings)?;
         // Earlier releases allowed two accounts with similar names.
         if old.is_none()
-            && self.formats().has(Feature::AccountSettings)
+            && self.refuses_similar_accounts()
             && let Some(similar) = self.account_named(name)
         {
             return Err(Rejection::SimilarAccount { name: similar.name.clone() });

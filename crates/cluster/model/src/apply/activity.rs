@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use crate::activity::{Activity, ActivityKind};
 use crate::folder::Entry;
-use crate::formats::Feature;
 use crate::outcome::{Outcome, Rejection};
 use crate::parameter_names;
 use crate::state::State;
@@ -13,7 +12,7 @@ use crate::state::State;
 impl State {
     pub(super) fn record_activity(&mut self, rows: &[Activity], now_ms: u64) -> Result<Outcome, Rejection> {
         self.advance_clock(now_ms);
-        let has_limits = self.formats().has(Feature::Limits);
+        let has_limits = self.has_limits();
         let is_kept = |row: &&Activity| row.owner().is_none_or(|account| self.accounts.contains(account));
         for mut row in rows.iter().filter(is_kept).cloned().collect::<Vec<_>>() {
             if self.predates_correction(row.at_ms) {
@@ -71,7 +70,7 @@ impl State {
             return;
         }
         let (limit, oldest_ms) = self.activity_limits();
-        let has_limits = self.formats().has(Feature::Limits);
+        let has_limits = self.has_limits();
         for _ in 0..most {
             let Some((oldest, row)) = self.activity.first() else { break };
             let number = if row.at_ms < oldest_ms {

@@ -27,7 +27,7 @@ impl State {
     /// Ends the attempts on a path that now has a file. An attempt survives only if the file that it was going to replace has been put
     /// back.
     pub(super) fn end_attempts(&mut self, account: &AccountName, path: &FilePath) {
-        if self.uploads.is_empty() || !self.has_attempts() {
+        if self.uploads.is_empty() || !self.has_full_records() {
             return;
         }
         let lapsed = self.uploads_of(account).filter(|(_, row)| matches!(row.condition, PutCondition::Lapsed(_)));

@@ -86,19 +86,16 @@ impl State {
         // An approval carries out a command that was requested before the hand-over.
         self.check_site_open(command)?;
         if let Command::ChangeApprovals(change) = command {
-            self.check_formats(command)?;
             return self.change_approvals(by, change, now_ms);
         }
         if let Command::ImportAccounts { import, parts } = command {
-            self.check_formats(command)?;
             return self.import_accounts(by, *import, *parts, now_ms);
         }
         if let Command::CommitBatch { batch, parts, configuration } = command {
-            self.check_formats(command)?;
             return self.commit_batch(by, (*batch, *parts), *configuration, now_ms);
         }
         let action = action_of(command).ok_or(Rejection::NestedCommand)?;
-        if self.repeats_key(command) && self.formats().has(Feature::Limits) {
+        if self.repeats_key(command) && self.has_limits() {
             return Ok(Outcome::Done);
         }
         let lowered = self.lowered_audit_limits(command)?;

@@ -7,7 +7,6 @@ use crate::audit_evidence::{
     ROWS_DEFAULT,
 };
 use crate::command::Command;
-use crate::formats::Feature;
 use crate::ids::Sha256;
 use crate::outcome::{Outcome, Rejection};
 use crate::parameter_names::{AUDIT_RETENTION, MAX_AUDIT_RECORDS};
@@ -106,7 +105,7 @@ impl State {
 
     /// Counts a row that has left the log, for whatever reason.
     pub(super) fn count_removed_audit_row(&mut self, row: &AuditRecord) {
-        if !self.formats().has(Feature::AuditEvidence) {
+        if !self.has_full_records() {
             return;
         }
         let (retention_s, removed_ms) = (self.audit_retention_s(), self.header.clock_ms);
@@ -139,7 +138,7 @@ impl State {
             }
             _ => Vec::new(),
         };
-        if changes.is_empty() || !self.formats().has(Feature::AuditEvidence) {
+        if changes.is_empty() || !self.has_full_records() {
             return Ok(Vec::new());
         }
         let lowered = |(parameter, default): (&'static str, u64)| {

@@ -21,7 +21,7 @@ impl State {
     pub(super) fn add_audit_row(&mut self, row: AuditRecord) {
         // The newest row is always kept, because numbering continues from it.
         let limit = self.audit_rows_max().max(1);
-        let protects = self.formats().has(Feature::Limits);
+        let protects = self.has_limits();
         let run_rows = (limit / 4).clamp(1, RUN_ROWS_MAX);
         if protects && self.open_run_rows() >= if row.is_of_administrator() { 1 } else { run_rows } {
             self.end_run(limit, run_rows);

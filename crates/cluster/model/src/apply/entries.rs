@@ -112,7 +112,7 @@ impl State {
         let (Some(new), Some(old)) = (entry.file(), self.entry_at(at).and_then(Entry::file)) else { return entry };
         let (new_s, old_s) = (new.modified_ms() / 1000, old.modified_ms() / 1000);
         let is_mistakable = (new_s..=new_s + 1).contains(&old_s) && new.client_modified_ms.is_none();
-        if !is_mistakable || new.sha256 == old.sha256 || !self.has_attempts() {
+        if !is_mistakable || new.sha256 == old.sha256 || !self.has_full_records() {
             return entry;
         }
         let arrived_ms = (old_s.min(self.header.clock_ms / 1000) + 1) * 1000;

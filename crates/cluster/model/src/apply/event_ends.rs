@@ -202,7 +202,7 @@ impl State {
 
     fn report_retry(&mut self, event: &EventRecord, reason: &str) {
         // The run has failed permanently. The failure must stay visible while the failure steps, such as sending an email, are retried.
-        let first = self.run_failure(event.id).filter(|_| self.has_transfer_notes());
+        let first = self.run_failure(event.id).filter(|_| self.has_full_records());
         let has_failed = first.is_some();
         let reason = first.map_or_else(|| reason.to_owned(), |first| both_reasons(&first.reason, reason));
         let change = if has_failed && event.failures == 0 { TransferChange::Failed } else { TransferChange::Retrying };
@@ -269,7 +269,7 @@ impl State {
         let reason = reason.to_owned();
         let Some(event) = self.events.get(&id) else { return };
         // Users count steps from 1. Nodes before release 0.8 count from 0, and all nodes must store the same text.
-        let number = step.saturating_add(u32::from(self.formats().has(crate::Feature::Automation)));
+        let number = step.saturating_add(u32::from(self.has_automation()));
         let failure = format!("outcome of step {number} unknown: {reason}");
         if let Some(transfer) = event.file().map(|file| file.transfer) {
             self.change_transfer(transfer, |row| {

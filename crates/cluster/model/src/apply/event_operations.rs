@@ -52,7 +52,7 @@ impl State {
                 Ok(()) => {
                     changed += 1;
                     // With transfer notes, every change to a run also updates the transfers of its files.
-                    ended_files += if self.run_files.contains(id) && !self.has_transfer_notes() { 0 } else { files };
+                    ended_files += if self.run_files.contains(id) && !self.has_full_records() { 0 } else { files };
                 }
                 Err(rejection) => refused.push((*id, rejection)),
             }

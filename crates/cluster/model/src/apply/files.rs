@@ -256,7 +256,7 @@ impl State {
         };
         let owner = self.owner_of(account, path.as_str());
         // Parts belong to the account that sends them. Parts in a shared folder must also fit in the folder owner's quota.
-        let is_foreign = owner != *account && !self.has_attempts();
+        let is_foreign = owner != *account && !self.has_full_records();
         let own_parts_bytes = if is_foreign { 0 } else { self.shared_partial_bytes(account, &owner) };
         let freed_bytes = if is_foreign { 0 } else { freed_bytes };
         let account = &owner;

@@ -16,7 +16,7 @@ use crate::work::{StepReport, StepResult};
 impl State {
     /// Stores a spare report for the step that the command has completed.
     pub(super) fn keep_spare_report(&mut self, event: &EventRecord, command: &ChangeRun) {
-        let Some(step) = event.route.steps.get(command.step as usize).filter(|_| self.has_transfer_notes()) else {
+        let Some(step) = event.route.steps.get(command.step as usize).filter(|_| self.has_full_records()) else {
             return;
         };
         let verb = match command.change {

@@ -119,7 +119,7 @@ impl State {
         let (transfer, since_ms) = (one.file.transfer, self.header.clock_ms);
         self.quarantine
             .insert(blob, QuarantinedFile { original: one, event: event.id, reason: reason.to_owned(), since_ms });
-        let counted = u32::from(self.has_transfer_notes());
+        let counted = u32::from(self.has_full_records());
         self.change_transfer(transfer, |row| {
             row.failure = Some(reason.to_owned());
             row.notes.change(|notes| notes.quarantined += counted);
@@ -161,7 +161,7 @@ impl State {
     /// Removes a file from its transfer's count of quarantined files. `failure` is set if the file was deleted, and is recorded on its
     /// event if the event still exists.
     fn leave_quarantine(&mut self, file: &QuarantinedFile, failure: Option<&str>) {
-        if !self.has_transfer_notes() {
+        if !self.has_full_records() {
             return;
         }
         let id = file.original.file.transfer;

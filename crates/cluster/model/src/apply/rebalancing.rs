@@ -6,7 +6,6 @@
 use std::collections::BTreeSet;
 
 use crate::contents::ZONES_WANTED;
-use crate::formats::Feature;
 use crate::ids::{BlobId, NodeId, SessionId};
 use crate::member::Member;
 use crate::outcome::{Outcome, Rejection};
@@ -58,7 +57,7 @@ impl State {
     /// Records that a full member has joined a cluster that already stores contents.
     pub(super) fn note_new_member(&mut self, node: NodeId) {
         let is_full = self.members.get(&node).is_some_and(Member::is_full);
-        if is_full && self.members.len() > 1 && !self.blobs.is_empty() && self.formats().has(Feature::Zones) {
+        if is_full && self.members.len() > 1 && !self.blobs.is_empty() && self.has_full_records() {
             self.filling_members.insert(node, self.header.clock_ms);
         }
     }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use crate::audit::shortened;
 use crate::command::Command;
-use crate::formats::Feature;
 use crate::names::{AccountName, KindPattern};
 use crate::route::{Route, Step, Webhook};
 use crate::route_version::{REMOVED_ROUTES_MAX, ROUTE_VERSIONS_MAX, RouteVersion, RouteVersionKey};
@@ -43,7 +42,7 @@ impl State {
             _ => return None,
         };
         let versions = self.versions_of_route(account.as_ref(), &kind);
-        self.formats().has(Feature::SharedRoutes).then_some(ChangedRoute { account, kind, versions })
+        self.has_full_records().then_some(ChangedRoute { account, kind, versions })
     }
 
     /// Call this after the change.

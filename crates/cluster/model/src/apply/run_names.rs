@@ -18,14 +18,14 @@ use super::transfer_notes::{AddressedNote, TransferNote};
 impl State {
     /// Records one name of one file immediately, outside a run's sequence of notes.
     pub(super) fn note_name(&mut self, id: TransferId, account: &AccountName, path: &FilePath, bound: NameBound) {
-        if self.has_transfer_notes() {
+        if self.has_full_records() {
             self.transfers.update(&id, |row| row.add_names(&[KnownName::in_account(account, path)], bound));
         }
     }
 
     /// Records that the run now works on the selected files.
     pub(super) fn note_selection(&mut self, event: EventId, files: &[WorkFile], adds: bool) {
-        if self.has_transfer_notes() {
+        if self.has_full_records() {
             self.change_run_notes(event, |notes| {
                 notes.transfers.extend(files.iter().map(|one| one.file.transfer));
                 if !adds {
@@ -38,7 +38,7 @@ impl State {
     /// Records that a step has produced `results` from the run's current files. If the results all belong to one transfer, as an archive
     /// does, they also represent the other inputs.
     pub(super) fn note_results(&mut self, event: &EventRecord, results: &[WorkFile], replaces_inputs: bool) {
-        if !self.has_transfer_notes() {
+        if !self.has_full_records() {
             return;
         }
         let carrier = results.first().map(|one| one.file.transfer);
@@ -57,7 +57,7 @@ impl State {
 
     /// Records the files' new names.
     pub(super) fn note_placed(&mut self, event: EventId, files: &[WorkFile]) {
-        if self.has_transfer_notes() {
+        if self.has_full_records() {
             let name = |one: &WorkFile| (one.file.transfer, KnownName::in_account(&one.account, &one.file.path));
             self.send_names(event, files.iter().map(name));
         }
@@ -85,7 +85,7 @@ impl State {
     /// Records that the step has finished the files at these positions. For a `send` step, this means that they have arrived.
     pub(super) fn note_sent(&mut self, event: &EventRecord, step: u32, positions: Range<u32>) {
         let is_send = matches!(event.route.steps.get(step as usize), Some(Step::Action { kind: ActionKind::Send, .. }));
-        if !is_send || !self.has_transfer_notes() {
+        if !is_send || !self.has_full_records() {
             return;
         }
         self.count_sent(event, positions.clone());

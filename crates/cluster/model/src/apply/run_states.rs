@@ -82,7 +82,7 @@ impl State {
             |event: &&EventRecord| self.runs.contains(&id) || matches!(event.kind, EventKind::Scheduled { .. });
         let Some(event) = self.events.get(&id).filter(has_run).cloned() else { return };
         let is_known = self.run_notes(id).is_some_and(|notes| notes.reason.as_deref() == failure);
-        if !self.has_transfer_notes() || (change == TransferChange::Waiting && is_known) {
+        if !self.has_full_records() || (change == TransferChange::Waiting && is_known) {
             return;
         }
         let mut transfers = self.other_transfers(&event);
@@ -106,7 +106,7 @@ impl State {
 
     /// Propagates a run's success to its other transfers.
     pub(super) fn spread_success(&mut self, event: &EventRecord) {
-        if !self.runs.contains(&event.id) || !self.has_transfer_notes() {
+        if !self.runs.contains(&event.id) || !self.has_full_records() {
             return;
         }
         let mut transfers = self.other_transfers(event);
@@ -120,7 +120,7 @@ impl State {
 
     /// Releases the run's unfinished files, which stay failed. Only the transfer `spared` remains with the run.
     pub(super) fn abandon_transfers(&mut self, event: &EventRecord, failure: &str, spared: Option<TransferId>) {
-        if !self.runs.contains(&event.id) || !self.has_transfer_notes() {
+        if !self.runs.contains(&event.id) || !self.has_full_records() {
             return;
         }
         let mut transfers = self.other_transfers(event);

@@ -4,7 +4,6 @@ use crate::names::IntegrationName;
 use std::sync::Arc;
 
 use crate::feed::{FeedEntry, FeedFact, TransferChange};
-use crate::formats::Feature;
 use crate::ids::TransferId;
 use crate::outcome::{Outcome, Rejection};
 use crate::parameter_names;
@@ -37,7 +36,7 @@ impl State {
 
     pub(super) fn add_to_feed(&mut self, fact: FeedFact) {
         // Nodes running the previous release have no feed.
-        if self.feed.is_empty() && !self.formats().has(Feature::Automation) {
+        if self.feed.is_empty() && !self.has_automation() {
             return;
         }
         let position = self.feed_position() + 1;

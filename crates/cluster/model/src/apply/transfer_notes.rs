@@ -45,11 +45,6 @@ pub(crate) enum TransferNote {
 pub(crate) type AddressedNote = (Vec<TransferId>, TransferNote);
 
 impl State {
-    /// Whether transfers record other runs, the quarantine and additional names. Release 0.8 nodes do not record them.
-    pub fn has_transfer_notes(&self) -> bool {
-        self.formats().has(Feature::TransferNotes)
-    }
-
     /// Whether reports or notes are waiting in the backlog. Later ones must not overtake them.
     pub fn has_waiting_notes(&self) -> bool {
         self.jobs.values().any(|job| matches!(job, Job::Report { .. } | Job::Notes(_)))

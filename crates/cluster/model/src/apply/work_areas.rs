@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::arrival::WayIn;
 use crate::event::EventRecord;
 use crate::file::FileRecord;
-use crate::formats::Feature;
 use crate::ids::{BlobId, EventId};
 use crate::names::FilePath;
 use crate::outcome::Rejection;
@@ -49,7 +48,7 @@ impl State {
         let key = |one: &WorkFile| self.placement_key(&one.account, &one.file.path, one.file.blob);
         let keys: Vec<u64> = if event.route.has_work_area() {
             placed.iter().map(key).collect()
-        } else if how == Placement::Copied && self.formats().has(Feature::WorkAreas) {
+        } else if how == Placement::Copied && self.has_full_records() {
             let sources = self.work_files(event);
             placed.iter().map(key).zip(&sources).filter(|(to, from)| *to == key(from)).map(|(to, _)| to).collect()
         } else {

@@ -99,12 +99,7 @@ fn abandoned_import_parts_are_bounded_and_expire() {
 }
 
 #[test]
-fn an_import_is_refused_if_it_is_too_large_or_an_upgrade_is_pending() {
+fn an_import_is_refused_if_it_is_too_large() {
     let many: Vec<_> = (0..10_001).map(partner).collect();
     assert!(matches!(NewAccount::commands(&many, 1, CREATED_MS), Err(Rejection::ImportTooLarge { .. })));
-    let (mut state, (parts, finish)) = (three_nodes(), import(1, 1));
-    state.apply(&state.use_formats(Release::parse("0.8").unwrap(), "", CREATED_MS)).unwrap();
-    for command in [&parts[0], &finish] {
-        assert!(matches!(state.apply(command), Err(Rejection::FeatureNotActive { .. })));
-    }
 }

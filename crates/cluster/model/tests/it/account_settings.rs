@@ -28,7 +28,6 @@ pub(crate) fn group(of: &str, settings: Vec<StoredSetting>) -> Command {
 fn an_account_and_its_settings_are_created_atomically() {
     let mut state = three_nodes();
     let ann = with("ann", vec![contact("Ann"), StoredSetting::ExpiresMs(Some(7))]);
-    assert!(matches!(state.apply(&ann), Err(Rejection::FeatureNotActive { .. })));
     state.apply(&crate::folders::begin()).unwrap();
 
     let long = with("ann", vec![StoredSetting::Notes("x".repeat(20_000))]);
@@ -106,9 +105,6 @@ fn a_keys_only_account_needs_no_password() {
     let mut state = three_nodes();
     let without_password =
         |of, settings| Command::PutAccount(PutAccount { settings, ..PutAccount::new(name(of), CREATED_MS) });
-    state.apply(&state.use_formats(Release::parse("0.8").unwrap(), "", CREATED_MS)).unwrap();
-    let mixed = with("ann", vec![StoredSetting::HoldUntilScanned(None), StoredSetting::KeysOnly(false)]);
-    assert!(matches!(state.apply(&mixed), Err(Rejection::FeatureNotActive { .. })), "0.8 cannot read the setting");
     state.apply(&state.use_formats(Release::newest(), "", CREATED_MS)).unwrap();
 
     state.apply(&group("machines", vec![StoredSetting::KeysOnly(true)])).unwrap();

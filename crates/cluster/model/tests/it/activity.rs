@@ -48,8 +48,6 @@ fn published_as(file: &str) -> Outcome {
 fn rows_are_limited_by_age_and_by_count() {
     let mut state = three_nodes();
     let rows = || vec![downloaded("b", "x", 1, CREATED_MS)];
-    let early = state.apply(&Command::RecordActivity { rows: rows(), now_ms: CREATED_MS });
-    assert!(matches!(early, Err(Rejection::FeatureNotActive { .. })));
     state.apply(&begin()).unwrap();
     state.apply(&stored("b", "x", 1, 1)).unwrap();
     record(&mut state, rows(), CREATED_MS);
@@ -158,15 +156,6 @@ fn a_flood_of_refusals_displaces_only_its_own_rows() {
         assert!(few.iter().all(|row| state.activity.values().any(|kept| kept == row)));
         assert_eq!(state.activity.last().unwrap().1.who(), "guess499");
         assert_eq!(reloaded(&state).digest(), state.digest());
-    }
-}
-
-#[test]
-fn refusals_without_an_account_require_a_finished_upgrade() {
-    let command = |kind| Command::RecordActivity { rows: vec![refused(kind, "a", "")], now_ms: CREATED_MS };
-    assert_eq!(command(ActivityKind::Login).feature(), Some(Feature::Folders));
-    for kind in [ActivityKind::OtherLogin, ActivityKind::RefusedChange] {
-        assert_eq!(command(kind).feature(), Some(Feature::RefusedLogins));
     }
 }
 

@@ -220,7 +220,6 @@ fn switching_on_needs_two_approvers_and_relaxing_needs_an_approval() {
     let mut alone = three_nodes();
     alone.apply(&administrator("ada", Admin)).unwrap();
     alone.apply(&administrator("olga", Operator)).unwrap();
-    assert!(matches!(by(&mut alone, "ada", &policy(&[], 60)), Err(Rejection::FeatureNotActive { .. })));
     alone.apply(&alone.use_formats(Release::newest(), "", CREATED_MS)).unwrap();
     assert_eq!(by(&mut alone, "ada", &policy(&[], 60)), refused(ApprovalRefusal::TooFewApprovers));
 

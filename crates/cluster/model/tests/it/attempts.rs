@@ -172,7 +172,6 @@ fn a_part_from_before_the_upgrade_still_hides_the_old_file() {
     for command in [formats("0.8", 0), stored("b", "x", 1, 1), row(1, "x", PutCondition::Any, 5)] {
         apply(&mut state, command).unwrap();
     }
-    assert!(matches!(apply(&mut state, mark(2, 6)), Err(Rejection::FeatureNotActive { .. })));
     assert!(!state.temporary_names().contain("a.writing"), "nodes of 0.8 start its route");
     apply(&mut state, formats("0.9", 10)).unwrap();
     assert_eq!(shown(&state), Some(0));

@@ -214,11 +214,9 @@ fn only_the_newest_signature_of_the_current_key_is_kept() {
 }
 
 #[test]
-fn nothing_is_signed_or_recorded_until_the_upgrade_is_finished() {
+fn an_old_log_replays_without_a_record_of_removed_rows() {
     let mut state = three_nodes();
     write_rows(&mut state, "ada", 5);
     state.apply(&by("eve", &set(ROWS, 2))).unwrap();
     assert_eq!((state.audit.len(), state.audit_shortening()), (2, AuditShortening::default()));
-    let refused = state.apply(&change(AuditChange::CreateKey(key(1))));
-    assert!(matches!(refused, Err(Rejection::FeatureNotActive { .. })), "{refused:?}");
 }

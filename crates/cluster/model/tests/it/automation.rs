@@ -142,19 +142,6 @@ pub(crate) fn samples() -> [Command; 5] {
 }
 
 #[test]
-fn nothing_new_is_stored_before_the_upgrade_is_finished() {
-    let mut state = three_nodes();
-    let former = state.use_formats(Release::parse("0.7").unwrap(), "test", CREATED_MS);
-    apply(&mut state, [former, stored("a", "x", 1, 1)]);
-    let routes =
-        [route("a", "file.received", vec![Step::OnFailure]), route("a", "file.received.n", vec![Step::CHECKSUM])];
-    for command in samples().into_iter().chain(routes).chain([service("site"), hold("a")]) {
-        assert!(matches!(state.apply(&command), Err(Rejection::FeatureNotActive { .. })), "{command:?}");
-    }
-    assert!(state.feed.is_empty());
-}
-
-#[test]
 fn step_results_become_visible_atomically() {
     let mut state = cluster(vec![action(ActionKind::Decompress)]);
     let event = arrives(&mut state, "x.zip", 1);

@@ -140,12 +140,7 @@ fn abandoned_parts_are_bounded_and_expire() {
 }
 
 #[test]
-fn a_batch_is_refused_if_it_is_too_large_or_an_upgrade_is_pending() {
+fn a_batch_is_refused_if_it_is_too_large() {
     let removals = vec![Command::RemoveAccount { name: name("a") }; Command::BATCH_REMOVALS_MAX + 1];
     assert!(matches!(upgraded().batch_of(&removals, 1, CREATED_MS), Err(Rejection::BatchTooLarge { .. })));
-    let mut state = three_nodes();
-    state.apply(&state.use_formats(Release::parse("0.8").unwrap(), "", CREATED_MS)).unwrap();
-    for command in samples() {
-        assert!(matches!(state.check_formats(&command), Err(Rejection::FeatureNotActive { .. })));
-    }
 }

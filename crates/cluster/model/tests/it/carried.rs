@@ -133,10 +133,3 @@ fn contents_that_do_not_match_their_command_are_rejected() {
     let of_a_stranger = scene.apply(written(9, &[1]));
     assert_eq!(of_a_stranger, Err(Rejection::NoSuchMember { node: NodeId(9) }));
 }
-
-#[test]
-fn carrying_contents_requires_a_finished_upgrade() {
-    let mut state = three_nodes();
-    let refused = state.apply(&small("x", 1, b"abc", &[1, 2]));
-    assert!(matches!(refused, Err(Rejection::FeatureNotActive { .. })), "{refused:?}");
-}

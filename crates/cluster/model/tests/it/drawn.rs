@@ -367,6 +367,16 @@ pub(crate) fn any_command() -> impl Strategy<Value = Command> {
     ]
 }
 
+/// Commands in the formats of the first release, the commands that raise them, and any further commands.
+pub(crate) fn any_history() -> impl Strategy<Value = Vec<Command>> {
+    let old = prop_oneof![4 => any_command_of_work(), 1 => any_command_of_the_set_up(), 1 => any_command_of_access()];
+    (prop::collection::vec(old, 0..40), prop::collection::vec(any_command(), 1..100)).prop_map(|(old, new)| {
+        let mut state = three_nodes();
+        old.iter().for_each(|command| drop(state.apply(command)));
+        [old, state.raising_commands(state.clock_ms()), new].concat()
+    })
+}
+
 const QUEUE_LIMITS: [&str; 8] = [
     "EventQueue.maxEvents",
     "EventQueue.maxBytes",

@@ -159,11 +159,6 @@ fn contents_under_an_unknown_key_or_with_other_carried_bytes_are_refused() {
 }
 
 #[test]
-fn encryption_requires_a_finished_upgrade() {
-    assert!(matches!(three_nodes().apply(&add_key(1)), Err(Rejection::FeatureNotActive { .. })));
-}
-
-#[test]
 fn converted_contents_keep_their_id_and_all_their_names() {
     let (account, replaces) = (name("b"), Replaces::Nothing);
     let copy = CopyEntry { account, from: path("x"), to: path("y"), replaces, is_shallow: false, now_ms: CREATED_MS };

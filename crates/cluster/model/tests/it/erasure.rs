@@ -71,12 +71,11 @@ fn only_the_last_reference_makes_an_erasure_due() {
 }
 
 #[test]
-fn nothing_is_recorded_until_the_upgrade_is_finished() {
+fn a_log_of_release_0_8_replays_without_due_erasures() {
     let mut state = three_nodes();
     state.apply(&state.use_formats(Release::parse("0.8").unwrap(), "", CREATED_MS)).unwrap();
     store_and_delete(&mut state, "b", 1);
     assert_eq!(state.erasure(), Erasure::default());
-    assert!(matches!(state.apply(&Command::erase(CREATED_MS)), Err(Rejection::FeatureNotActive { .. })));
 }
 
 #[test]

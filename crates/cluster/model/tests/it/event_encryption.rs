@@ -131,7 +131,6 @@ fn data_under_a_key_that_the_state_lacks_is_rejected() {
     let mixed = vec![event("order.a", encrypted(1, CARD)), event("order.a", unknown.clone())];
     for command in [publish("a", 1, mixed), convert(&ids, &unknown)] {
         assert_eq!(state.apply(&command), Err(Rejection::NoSuchDataKey { number: 2 }));
-        assert!(matches!(three_nodes().check_formats(&command), Err(Rejection::FeatureNotActive { .. })));
     }
     assert_eq!(state.digest(), digest);
 }

@@ -293,9 +293,8 @@ fn dropped_results_are_admitted() {
 }
 
 #[test]
-fn expectations_need_an_owner_a_sensible_count_and_a_finished_upgrade() {
+fn expectations_need_an_owner_and_a_sensible_count() {
     let mut state = cluster(Vec::new());
     assert!(matches!(state.apply(&put("nobody", csv(1))), Err(Rejection::NoSuchAccount { .. })));
     assert!(matches!(state.apply(&put("a", csv(101))), Err(Rejection::ExpectationTooLarge { .. })));
-    assert!(matches!(three_nodes().apply(&put("a", csv(1))), Err(Rejection::FeatureNotActive { .. })));
 }

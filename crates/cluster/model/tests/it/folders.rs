@@ -77,9 +77,8 @@ fn a_folder_can_exist_without_files() {
 }
 
 #[test]
-fn empty_folders_disappear_until_the_upgrade_is_finished() {
+fn an_old_log_replays_without_empty_folders() {
     let mut state = three_nodes();
-    assert!(matches!(apply(&mut state, make("d")), Err(Rejection::FeatureNotActive { .. })));
     apply(&mut state, stored("b", "d/e/x", 1, 1)).unwrap();
     assert!(state.folder_exists(&name("b"), "d/e"));
     apply(&mut state, Command::RemoveFile { account: name("b"), path: path("d/e/x"), expected: None }).unwrap();

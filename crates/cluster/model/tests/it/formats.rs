@@ -27,45 +27,27 @@ fn with_parameter(mut state: State, name: &str, value: &str) -> State {
     state
 }
 
-fn order() -> Command {
-    let change = AcmeChange::Configure(crate::acme::settings(true));
-    Command::ChangeAcmeCertificate { alias: "site".to_owned(), change, now_ms: CREATED_MS }
+fn with_formats(versions: [&str; 3], release: &str) -> State {
+    with_parameter(cluster(versions), parameter_names::FORMATS, release)
 }
 
-fn webhook() -> Step {
-    let authorities_pem = Some("PEM".to_owned());
-    Step::Webhook(Webhook { url: "https://x/".to_owned(), key: None, timeout_ms: 9, idempotent: true, authorities_pem })
-}
+const SET_BACK: Command = Command::SetClockBack { now_ms: CREATED_MS, by_ms: 1 };
 
-fn snapshot_version(state: &State) -> u8 {
+fn snapshot_head(state: &State) -> SnapshotHead {
     let mut bytes = Vec::new();
     state.encode_snapshot(&mut bytes).unwrap();
     assert_eq!(State::decode_snapshot(&mut bytes.as_slice()).unwrap().digest(), state.digest());
-    bytes[8]
+    *bytes.first_chunk().unwrap()
 }
 
 #[test]
 fn new_features_require_a_finished_upgrade() {
-    let retry = |steps| Command::ChangeEvents {
-        events: vec![EventId(1)],
-        action: EventAction::Retry { steps: Some(steps) },
-        now_ms: CREATED_MS,
-    };
-    let result = WorkResult {
-        event: EventId(1),
-        attempt: 1,
-        worker: WorkerId(1),
-        steps: Vec::new(),
-        end: WorkEnd::Postponed { reason: "later".to_owned(), delay_ms: 1 },
-    };
-    let complete =
-        Command::Complete { node: NodeId(1), session: SessionId(1), results: vec![result], now_ms: CREATED_MS };
-    let route = |steps| Command::put_file_route(name("a"), steps);
-    let new =
-        [order(), route(vec![webhook()]), retry(vec![webhook()]), complete, set(parameter_names::QUOTED_KEYS_FROM, 1)];
-    let old = [route(vec![Step::CHECKSUM]), retry(vec![Step::CHECKSUM]), set("Files.replicas", 2), account("c")];
-    let during = cluster(["0.1.0", "0.2.0", "0.2.0"]);
-    let after = with_parameter(cluster(["0.2.0"; 3]), parameter_names::FORMATS, "0.2");
+    let with_setting =
+        |setting| Command::PutAccount(PutAccount { settings: vec![setting], ..PutAccount::new(name("a"), CREATED_MS) });
+    let new = [SET_BACK, with_setting(StoredSetting::UnroutedFiles(None)), set(parameter_names::STORE_FAULT, 1)];
+    let old = [with_setting(StoredSetting::KeysOnly(true)), set("Files.replicas", 2), account("c")];
+    let during = with_formats(["0.9.0", "0.10.0", "0.10.0"], "0.9");
+    let after = with_formats(["0.10.0"; 3], "0.10");
     for command in &new {
         for command in [command, &attributed("password", command)] {
             assert!(matches!(during.check_formats(command), Err(Rejection::FeatureNotActive { .. })), "{command:?}");
@@ -79,23 +61,19 @@ fn new_features_require_a_finished_upgrade() {
 
 #[test]
 fn a_rejection_names_the_nodes_to_upgrade_or_the_command_to_run() {
-    let refusal = |versions| cluster(versions).check_formats(&order()).unwrap_err().to_string();
-    let mixed = refusal(["0.2.0", "0.1.0", ""]);
-    assert!(mixed.contains("node2 runs 0.1.0, node3 has not started yet; upgrade"), "{mixed}");
-    let upgraded = refusal(["0.2.0", "0.2.1", "1.0.0"]);
+    let refusal = |versions| with_formats(versions, "0.9").check_formats(&SET_BACK).unwrap_err().to_string();
+    let mixed = refusal(["0.10.0", "0.9.0", ""]);
+    assert!(mixed.contains("node2 runs 0.9.0, node3 has not started yet; upgrade"), "{mixed}");
+    let upgraded = refusal(["0.10.0", "0.10.1", "1.0.0"]);
     assert!(upgraded.contains("all nodes are upgraded, so finish it with 'flotilla upgrade finish'"), "{upgraded}");
 }
 
 #[test]
 fn snapshots_use_the_format_that_all_nodes_can_read() {
-    let state = cluster(["0.1.0", "0.2.0", "0.2.0"]);
-    assert_eq!(snapshot_version(&state), 9);
-    assert_eq!(snapshot_version(&with_parameter(state.clone(), parameter_names::FORMATS, "0.2")), 10);
-    // The first 0.2 release switched to its formats without that parameter.
-    assert_eq!(snapshot_version(&with_parameter(state.clone(), parameter_names::QUOTED_KEYS_FROM, "0")), 10);
-    let mut with_rows = state;
-    with_rows.apply(&order()).unwrap();
-    assert_eq!(snapshot_version(&with_rows), 10, "nothing is left out");
+    let heads = ["0.2", "0.8", "0.9", "0.10"].map(|release| snapshot_head(&with_formats(["0.10.0"; 3], release)));
+    assert_eq!(heads.map(|head| head[8]), [24, 24, 24, 27]);
+    assert!(!heads.into_iter().any(State::is_outdated_snapshot));
+    assert!(State::is_outdated_snapshot(*include_bytes!("../golden/snapshot-v16.bin").first_chunk().unwrap()));
 }
 
 #[test]
@@ -106,24 +84,33 @@ fn releases_are_compared_numerically() {
     assert_eq!([Release::parse(""), Release::parse("1"), Release::parse("next.1")], [None; 3]);
     assert_eq!(release(&Release::newest().to_string()), Release::newest());
     assert_eq!(Release::newest().missing_features().count(), 0);
-    assert!(Release::OLDEST.missing_features().count() > 3);
+    assert!(Release::PREVIOUS.missing_features().count() > 3);
 }
 
 #[test]
-fn a_route_that_converts_text_waits_for_the_upgrade() {
-    let steps = vec![Step::Action { kind: flotilla_model::ActionKind::Convert, settings: "{}".to_owned() }];
-    let command = Command::put_file_route(name("a"), steps);
-    assert_eq!(command.feature(), Some(Feature::TextSteps));
-    assert!(!Release::parse("0.8").unwrap().has(Feature::TextSteps));
-}
-
-#[test]
-fn a_route_needs_the_latest_feature_of_any_of_its_steps() {
-    let publish = Step::Publish { account: name("b"), folder: String::new(), replaces: true };
-    let mut steps = vec![publish, Step::Checksum { reads_file: true }, Step::CHECKSUM];
-    for _ in 0..steps.len() {
-        steps.rotate_left(1);
-        let command = Command::put_file_route(name("a"), steps.clone());
-        assert_eq!(command.feature(), Some(Feature::ChecksumOfFile), "{steps:?}");
+fn outdated_formats_are_raised_to_those_of_the_previous_release() {
+    assert!(!State::default().is_outdated() && State::default().raising_commands(1).is_empty());
+    let mut first = three_nodes();
+    first.apply(&stored("a", "in/x", 1, 1)).unwrap();
+    let after_events = (first.events.last().unwrap().id.0 + 1).to_string();
+    let marked = with_parameter(first.clone(), parameter_names::QUOTED_KEYS_FROM, "0");
+    let eighth = with_parameter(marked.clone(), parameter_names::FORMATS, "0.8");
+    for (mut state, formats, quoted_from) in
+        [(first, "0.1", &*after_events), (marked, "0.2", "0"), (eighth, "0.8", "0")]
+    {
+        assert_eq!((state.is_outdated(), state.formats().to_string().as_str()), (true, formats));
+        let commands = state.raising_commands(CREATED_MS + 1);
+        for command in &commands {
+            assert_eq!(state.check_formats(command), Ok(()));
+            state.apply(command).unwrap();
+        }
+        assert_eq!((state.is_outdated(), state.formats()), (false, Release::PREVIOUS));
+        assert_eq!(state.parameter(parameter_names::QUOTED_KEYS_FROM, None).unwrap().value, quoted_from);
+        assert!(state.raising_commands(CREATED_MS + 2).is_empty() && state.folder_exists(&name("a"), "in"));
+        state.check_invariants().unwrap();
+        // A second primary may propose the same commands after the upgrade is finished.
+        state.apply(&state.use_formats(Release::newest(), "ada", CREATED_MS + 2)).unwrap();
+        assert!(commands.iter().all(|command| state.apply(command).is_err()));
+        assert_eq!(state.formats(), Release::newest());
     }
 }

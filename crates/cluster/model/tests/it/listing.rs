@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::common::three_nodes;
-use crate::drawn::any_command;
+use crate::drawn::any_history;
 use flotilla_model::*;
 use proptest::prelude::*;
 
@@ -17,7 +17,7 @@ fn sorted(ids: impl Iterator<Item = EventId>) -> Vec<EventId> {
 
 proptest! {
     #[test]
-    fn listings_match_a_scan_of_all_events(commands in prop::collection::vec(any_command(), 1..80), from in 0u64..8) {
+    fn listings_match_a_scan_of_all_events(commands in any_history(), from in 0u64..8) {
         let mut state = three_nodes();
         for command in &commands {
             let _ = state.apply(command);

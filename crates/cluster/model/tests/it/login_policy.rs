@@ -138,20 +138,3 @@ fn the_record_has_named_fields_in_the_snapshot() {
     state.encode_snapshot(&mut bytes).unwrap();
     assert!(String::from_utf8_lossy(&bytes).contains(r#""password_record":{"set_ms":87400000,"former":["one"]}"#));
 }
-
-#[test]
-fn the_rules_need_a_finished_upgrade() {
-    let state = at_release(Release::parse("0.8").unwrap());
-    for parameter in [ADMINISTRATOR_PASSWORD_AGE, PARTNER_PASSWORD_AGE, PASSWORD_HISTORY, REQUIRE_SECOND_FACTOR] {
-        let value = Some("1".to_owned());
-        let changes = vec![ParameterChange { name: parameter.to_owned(), node: None, value, expected_version: None }];
-        let several = Command::SetParameters {
-            changes: ParameterChanges::Import(changes),
-            changed_by: "ada".to_owned(),
-            now_ms: day(0),
-        };
-        for command in [set(parameter, 1, day(0)), several] {
-            assert!(matches!(state.check_formats(&command), Err(Rejection::FeatureNotActive { .. })), "{parameter}");
-        }
-    }
-}

@@ -41,7 +41,6 @@ fn a_command_without_an_old_form_is_written_with_named_fields() {
 fn named_fields_distinguish_removing_a_quota_from_keeping_it() {
     let password = Some(Password::Hash("$directory$corp$1".to_owned()));
     let put = Command::PutAccount(PutAccount { password, quota_bytes: Some(None), ..PutAccount::new(name("a"), 1) });
-    assert_eq!(put.feature(), Some(Feature::NamedFields));
     assert_eq!(EncodedCommand::new(&put).decode(), Some(put));
 }
 
@@ -55,14 +54,6 @@ fn unknown_fields_and_versions_are_refused() {
         let error = Command::decode(&named_command(&ROUTE_JSON.replace(known, unknown))).unwrap_err();
         assert!(error.to_string().contains(named_in_error), "{error}");
     }
-}
-
-#[test]
-fn a_row_without_an_old_form_needs_a_finished_upgrade() {
-    let mut state = at_release(Release::parse("0.8").unwrap());
-    let command = route_with_named_fields();
-    assert!(matches!(state.check_formats(&command), Err(Rejection::FeatureNotActive { .. })));
-    assert!(matches!(state.apply(&command), Err(Rejection::FeatureNotActive { .. })));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Any sequence of commands preserves the invariants, and any two replicas that apply it end up identical.
 
 use crate::common::three_nodes;
-use crate::drawn::any_command;
+use crate::drawn::any_history;
 use flotilla_model::State;
 use proptest::prelude::*;
 
@@ -15,7 +15,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 400, ..ProptestConfig::default() })]
 
     #[test]
-    fn invariants_hold_after_every_command(commands in prop::collection::vec(any_command(), 1..120)) {
+    fn invariants_hold_after_every_command(commands in any_history()) {
         let mut state = three_nodes();
         for command in &commands {
             let (before, view) = (state.digest(), state.clone());
@@ -29,7 +29,7 @@ proptest! {
     }
 
     #[test]
-    fn replicas_end_with_the_same_digest(commands in prop::collection::vec(any_command(), 1..120), cut in 0usize..120) {
+    fn replicas_end_with_the_same_digest(commands in any_history(), cut in 0usize..120) {
         let (mut first, mut second) = (three_nodes(), three_nodes());
         for (index, command) in commands.iter().enumerate() {
             // The second replica decodes the command from its wire format, and is restored from a snapshot along the way.

@@ -75,11 +75,6 @@ fn remove(node: NodeId) -> Command {
 }
 
 #[test]
-fn a_reserve_waits_for_the_end_of_an_upgrade() {
-    assert!(matches!(admit_reserve(&mut three_nodes(), 4), Err(Rejection::FeatureNotActive { .. })));
-}
-
-#[test]
 fn a_reserve_counts_for_no_copy_no_quorum_and_no_work() {
     let mut state = with_reserve();
     assert_eq!(state.promotion_order(), [NodeId(1), NodeId(2), NodeId(3)]);

@@ -80,12 +80,6 @@ fn own_routes_come_first_and_shared_routes_follow_in_name_order() {
 }
 
 #[test]
-fn shared_routes_wait_for_a_finished_upgrade() {
-    let refused = three_nodes().apply(&share(FILES, &[], &["a"], vec![log("x")]));
-    assert!(matches!(refused, Err(Rejection::FeatureNotActive { .. })), "{refused:?}");
-}
-
-#[test]
 fn a_used_group_stays_and_a_new_account_inherits_nothing_from_its_name() {
     let mut state = partners();
     apply(&mut state, [group("empty", vec![]), share(FILES, &["empty"], &["c"], vec![log("x")])]);

@@ -127,7 +127,6 @@ fn the_command_that_stores_a_small_fetched_file_can_carry_its_contents() {
     };
     assert_eq!(state.apply(&carrying(&state, 2, b"too short")), Err(Rejection::NestedCommand));
     let (first, same_version) = (carrying(&state, 2, b"twelve bytes"), carrying(&state, 9, b"twelve bytes"));
-    assert_eq!(first.feature(), Some(Feature::FetchRounds));
     apply(&mut state, [first.clone(), first, same_version]);
     assert_eq!(state.blobs.carried_bytes(), 12, "a version is stored once");
 }

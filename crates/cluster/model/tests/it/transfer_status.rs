@@ -221,17 +221,11 @@ fn a_deletion_is_recorded_even_if_its_attempt_is_lost_or_recalled() {
 }
 
 #[test]
-fn transfer_rows_stay_compatible_with_the_previous_release() {
+fn a_log_of_release_0_8_replays_without_notes() {
     let mut state = sending();
     let former = state.use_formats(Release::parse("0.8").unwrap(), "test", CREATED_MS);
     apply(&mut state, [former]);
     let event = run_of(&mut state, 1..2);
-    let names = RunChange::NameAtSite { site: "site".to_owned(), first: 0, paths: vec![path("y")] };
-    for command in
-        [crate::automation::change_of(&state, event, names), operate(event, EventAction::RetryWithCurrentRoute)]
-    {
-        assert!(matches!(state.apply(&command), Err(Rejection::FeatureNotActive { .. })), "{command:?}");
-    }
     change(&mut state, event, RunChange::Place { account: None, paths: vec![path("y")], moves: true, replaces: false });
     end(&mut state, event, failed());
     assert!(row(&state, 1).notes == Added::default() && row(&state, 1).steps.is_empty());

@@ -212,7 +212,6 @@ fn join(id: u8, pieces: &[u8]) -> Command {
 #[test]
 fn pieces_are_joined_into_one_upload_and_never_become_files_themselves() {
     let mut state = three_nodes();
-    assert!(matches!(state.apply(&piece(1, 10)), Err(Rejection::FeatureNotActive { .. })));
     apply_all(&mut state, &[begin(), piece(1, 10), piece(2, 20), append("b", 1, 0, 50, 10, 1)]);
     assert_eq!(state.apply(&finish_upload("b", 1, "piece", 10, 50)), Err(Rejection::ConditionFailed));
     assert_eq!(state.apply(&join(3, &[1, 2])), Err(Rejection::UploadOffset { offset: 0 }));

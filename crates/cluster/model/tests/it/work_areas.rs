@@ -245,15 +245,6 @@ fn a_retry_with_a_route_that_has_no_work_area_starts_again() {
     assert_eq!((state.events.get(&event).unwrap().next_step, state.blobs.len()), (0, 1));
 }
 
-#[test]
-fn a_work_area_waits_for_the_end_of_the_upgrade() {
-    let mut state = three_nodes();
-    let former = state.use_formats(Release::parse("0.8").unwrap(), "test", CREATED_MS);
-    apply(&mut state, [former]);
-    let route = crate::automation::route("a", "file.received", vec![action(ActionKind::Afterwards)]);
-    assert!(matches!(state.apply(&route), Err(Rejection::FeatureNotActive { .. })));
-}
-
 /// Adds rows to the tables of work areas. Event 2 is leased, and `automation::fill` has left it a result.
 pub(crate) fn fill(state: &mut State) {
     let files = state.work_files(state.events.get(&EventId(2)).unwrap());

@@ -89,13 +89,6 @@ fn a_member_gets_its_zone_with_its_admission() {
 }
 
 #[test]
-fn zones_wait_for_the_end_of_an_upgrade() {
-    for command in samples() {
-        assert!(matches!(three_nodes().apply(&command), Err(Rejection::FeatureNotActive { .. })), "{command:?}");
-    }
-}
-
-#[test]
 fn a_change_of_zone_is_audited_and_survives_a_snapshot() {
     let mut state = in_zones(["a", "a", "b"]);
     let digests = (state.digest(), state.settings_digest());
