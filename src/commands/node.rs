@@ -274,6 +274,7 @@ pub(super) fn run(arguments: &RunArguments) -> Result<()> {
         RunEnd::Fatal(reason) => Err(coded(FATAL, reason)),
         RunEnd::Removed(reason) => Err(coded(REMOVED, reason)),
         RunEnd::Damaged(error) => Err(coded(USAGE, in_full(&error))),
+        RunEnd::Incompatible(reason) => Err(coded(USAGE, reason)),
         RunEnd::Diverged(reason) => {
             let error = restart::again(|_| ());
             Err(coded(FATAL, format!("{reason}; the node cannot restart itself ({error}): start it manually")))

@@ -22,21 +22,12 @@ pub(super) fn encode(heartbeat: &Heartbeat) -> Result<Bytes, postcard::Error> {
 /// Decodes a heartbeat received on the liveness connection.
 pub fn decode(bytes: &[u8]) -> Result<Heartbeat, Refusal> {
     let malformed = || Refusal::new(CODE_MALFORMED, "the heartbeat cannot be read");
-    let unreadable = |_| malformed();
     let Some((&FORMAT_VERSION, body)) = bytes.split_first() else { return Err(malformed()) };
-    let ((mut heartbeat, further), rest): ((Heartbeat, Further), &[u8]) =
-        postcard::take_from_bytes(body).map_err(unreadable)?;
+    let ((mut heartbeat, further, current, contacts), _newer): ((Heartbeat, Further, Option<Checkpoint>, Contacts), _) =
+        postcard::take_from_bytes(body).map_err(|_| malformed())?;
     (heartbeat.fitness.work_stalled_ms, heartbeat.majority_round_trip_us, heartbeat.unix_ms) = further;
-    // Version 0.1 nodes do not send their current state.
-    if !rest.is_empty() {
-        let (current, rest): (Option<Checkpoint>, &[u8]) = postcard::take_from_bytes(rest).map_err(unreadable)?;
-        heartbeat.current = current;
-        // Nodes before version 0.9 do not send their contacts.
-        if !rest.is_empty() {
-            let (contacts, _newer): (Contacts, &[u8]) = postcard::take_from_bytes(rest).map_err(unreadable)?;
-            (heartbeat.former_primary_age_ms, heartbeat.lacks_majority) = contacts;
-        }
-    }
+    heartbeat.current = current;
+    (heartbeat.former_primary_age_ms, heartbeat.lacks_majority) = contacts;
     Ok(heartbeat)
 }
 
@@ -48,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn heartbeats_from_older_and_newer_versions_are_decoded() {
+    fn heartbeats_keep_their_encoding_and_may_grow() {
         let heartbeat = Heartbeat {
             node: NodeId(2),
             session: SessionId(7),
@@ -70,17 +61,12 @@ mod tests {
         let own_fields = [1, 2, 7, 5, 1, 1, 0xac, 2, 0xab, 2, 1, 2, 1, 0, 9];
         // Worker stall, round-trip time, clock.
         let further = [0x90, 3, 1, 0xac, 2, 1, 0x80, 0xd0, 0x95, 0xff, 0xbc, 0x31];
-        let of_0_1 = [&own_fields[..], &further].concat();
-        assert_eq!(bytes[..of_0_1.len()], of_0_1);
-        let (of_0_8, contacts) = bytes.split_at(bytes.len() - 3);
-        assert_eq!(contacts, [1, 90, 1]);
-        let without_contacts = Heartbeat { former_primary_age_ms: None, lacks_majority: false, ..heartbeat.clone() };
-        assert_eq!(decode(of_0_8).unwrap(), without_contacts);
-        assert_eq!(decode(&of_0_1).unwrap(), Heartbeat { current: None, ..without_contacts });
+        let (current, contacts) = ([1, 0xab, 2, 7], [1, 90, 1]);
+        assert_eq!(bytes, [&own_fields[..], &further, &current, &contacts].concat());
         assert_eq!(decode(&bytes).unwrap(), heartbeat);
         bytes.extend_from_slice(b"of the future");
         assert_eq!(decode(&bytes).unwrap(), heartbeat);
-        assert!(decode(&of_0_1[..9]).is_err());
+        assert!(decode(&bytes[..9]).is_err());
         assert!(decode(&[]).is_err());
     }
 }

@@ -16,6 +16,7 @@ use crate::data_dir::DataDir;
 use crate::service_manager::ServiceManager;
 use crate::signals::Signals;
 use crate::succession::Superseded;
+use crate::upgrade::OlderPeers;
 use crate::{addresses, shutdown};
 
 /// Why a node stopped running.
@@ -29,6 +30,8 @@ pub enum RunEnd {
     Removed(String),
     /// The node's data is damaged; restarting it does not help.
     Damaged(anyhow::Error),
+    /// Running nodes use formats in which this release cannot run; restarting it does not help.
+    Incompatible(String),
     /// The node's state differed from the cluster's and was set aside. After a restart, the node fetches the primary's state.
     Diverged(String),
 }
@@ -72,6 +75,7 @@ async fn live_until(config: NodeConfig, file: PathBuf, log: ProcessLog, loops: L
                 spread_notice(&dir, error.downcast_ref()).await;
                 return Ok(RunEnd::Removed(error.to_string()));
             }
+            Err(error) if error.is::<OlderPeers>() => return Ok(RunEnd::Incompatible(error.to_string())),
             Err(error) if error.is::<Failed>() => return Ok(RunEnd::Fatal(error.to_string())),
             Err(error) if error.is::<Diverged>() => return Ok(RunEnd::Diverged(error.to_string())),
             Err(error) if is_damage(&error) => return Ok(RunEnd::Damaged(error)),
@@ -99,7 +103,9 @@ async fn live_until(config: NodeConfig, file: PathBuf, log: ProcessLog, loops: L
     match &end {
         RunEnd::Stopped => {}
         RunEnd::Removed(reason) => tracing::warn!(reason, "the node is exiting"),
-        RunEnd::Fatal(reason) | RunEnd::Diverged(reason) => tracing::error!(reason, "the node cannot continue"),
+        RunEnd::Fatal(reason) | RunEnd::Diverged(reason) | RunEnd::Incompatible(reason) => {
+            tracing::error!(reason, "the node cannot continue");
+        }
         RunEnd::Damaged(error) => tracing::error!(%error, "the node cannot continue"),
     }
     // After a removal, there is no cluster to notify.

@@ -1,24 +1,29 @@
 //! Drives a cluster upgrade, from the first node running a new release until all nodes use its formats.
 //!
-//! `flotilla_model::Release` describes the formats and explains why their use is deferred.
+//! `flotilla_model::Release` describes the formats and explains why their use is deferred. `survey` and `verdict` decide whether a node
+//! with data from before the previous release may start. See `docs/design/state.md`.
+
+mod survey;
+mod verdict;
 
 use std::time::Duration;
 
 use flotilla_clock::now_ms;
 use flotilla_config::parameters::Parameters;
 use flotilla_consensus::{Consensus, Role};
-use flotilla_mesh::Mesh;
-use flotilla_model::{Command, Feature, ParameterChange, Release, State, parameter_names};
+use flotilla_mesh::{LinkStatus, Mesh};
+use flotilla_model::{Command, Release, State};
 
-use flotilla_steps::quoted_from;
+pub(crate) use survey::survey;
+pub(crate) use verdict::OlderPeers;
 
 /// An upgrade takes minutes, so polling at this interval is enough.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// Finishes upgrades when they are due, and adapts this node to the formats in use. Runs until the node stops.
+/// Raises outdated formats, finishes upgrades when they are due, and adapts this node to the formats in use. Runs until the node stops.
 pub(crate) async fn follow(consensus: Consensus, mesh: Mesh) {
     let mut looked = tokio::time::interval(LOOK_EVERY);
-    let mut known = None;
+    let (mut known, mut has_warned) = (None, false);
     let started_ms = now_ms();
     loop {
         looked.tick().await;
@@ -28,57 +33,55 @@ pub(crate) async fn follow(consensus: Consensus, mesh: Mesh) {
         }
         let formats = state.formats();
         // A node with an earlier release would not respect the isolation.
-        mesh.set_oldest_release(if state.is_isolated() { Release::newest() } else { formats });
+        mesh.set_oldest_release(if state.is_isolated() { Release::newest() } else { formats.max(Release::PREVIOUS) });
         let is_finished_now = known.replace(formats).is_some_and(|former| former != formats);
         // Take a new snapshot, so that the previous release fails early with a clear error instead of reaching unreadable log entries.
         if is_finished_now && let Err(error) = consensus.trigger_snapshot().await {
             tracing::warn!(%error, "cannot take a snapshot in the new formats yet");
         }
-        let Some(next) = next(&state, started_ms, now_ms()).filter(|_| consensus.status().role == Role::Primary) else {
+        let is_held_back = state.is_outdated() && mesh.links().iter().any(is_to_earlier_release);
+        if is_held_back && !std::mem::replace(&mut has_warned, true) {
+            tracing::warn!(
+                %formats,
+                "this node does not serve or work until it has the formats of release {}: if the cluster still uses older ones, run \
+                 'flotilla upgrade finish' on a node of that release",
+                Release::PREVIOUS
+            );
+        }
+        if is_held_back || state.is_handed_over() || consensus.status().role != Role::Primary {
             continue;
+        }
+        let proposed = if state.raising_commands(now_ms()).is_empty() {
+            let Some(next) = next(&state, started_ms, now_ms()) else { continue };
+            consensus.propose(next).await.map(drop)
+        } else {
+            consensus.raise_formats(now_ms()).await
         };
-        if let Err(error) = consensus.propose(next).await {
+        if let Err(error) = proposed {
             tracing::debug!(%error, "the upgrade will continue later");
         }
     }
 }
 
-/// The upgrade command that the primary should propose now, if any. `started_ms` is this node's start time; it is needed because the
-/// log's clock lags after a period in which no node ran.
-fn next(state: &State, started_ms: u64, now_ms: u64) -> Option<Command> {
-    if state.is_handed_over() {
-        return None;
-    }
-    let newest = Release::newest();
-    if state.formats() < newest {
-        let parameters = Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone()));
-        let due_ms =
-            state.runs_since_ms(newest)?.max(started_ms) + parameters.upgrade_finish_delay()?.as_millis() as u64;
-        return (now_ms >= due_ms).then(|| state.use_formats(newest, "cluster", now_ms));
-    }
-    (state.formats().has(Feature::QuotedKeys) && quoted_from(state).is_none()).then(|| begin_quoting(state, now_ms))
+fn is_to_earlier_release(link: &LinkStatus) -> bool {
+    link.software_version.as_deref().and_then(Release::parse).is_some_and(|release| release < Release::newest())
 }
 
-/// The command that records the first event for which webhooks send a quoted idempotency key.
-fn begin_quoting(state: &State, now_ms: u64) -> Command {
-    // Finished events are never retried, so only events that are still in the state can have been sent with an unquoted key.
-    let first = state.events.last().map_or(0, |last| last.id.0 + 1);
-    Command::set_parameter(
-        ParameterChange {
-            name: parameter_names::QUOTED_KEYS_FROM.to_owned(),
-            node: None,
-            value: Some(first.to_string()),
-            // The parameter must not exist yet, so if two primaries propose this, only one succeeds.
-            expected_version: Some(0),
-        },
-        "cluster".to_owned(),
-        now_ms,
-    )
+/// The command that finishes the upgrade, if that is due now. `started_ms` is this node's start time; it is needed because the
+/// log's clock lags after a period in which no node ran.
+fn next(state: &State, started_ms: u64, now_ms: u64) -> Option<Command> {
+    let newest = Release::newest();
+    if state.formats() >= newest {
+        return None;
+    }
+    let parameters = Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone()));
+    let due_ms = state.runs_since_ms(newest)?.max(started_ms) + parameters.upgrade_finish_delay()?.as_millis() as u64;
+    (now_ms >= due_ms).then(|| state.use_formats(newest, "cluster", now_ms))
 }
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::{AdmitMember, Authority, EventId, MemberRole, NodeId, NodeStarted, SessionId};
+    use flotilla_model::{AdmitMember, Authority, MemberRole, NodeId, NodeStarted, SessionId};
 
     use super::*;
 
@@ -127,9 +130,6 @@ mod tests {
         assert_eq!(next(&state, DAY_MS, DAY_MS + 10), None, "no node ran for a day");
         state.apply(&next(&state, 0, DAY_MS + 10).unwrap()).unwrap();
         assert_eq!(state.formats(), Release::newest());
-        assert_eq!(quoted_from(&state), None);
-        state.apply(&next(&state, 0, DAY_MS + 11).unwrap()).unwrap();
-        assert_eq!(quoted_from(&state), Some(EventId(0)));
         assert_eq!(next(&state, 0, u64::MAX), None);
     }
 

@@ -50,7 +50,8 @@ pub struct JoinRequest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_fingerprint: Option<String>,
     /// The zone of the joining node. A full member needs one if all other full members have one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    // Sent even if it is empty, so that a cluster in which this release cannot run refuses the request.
+    #[serde(default)]
     pub zone: Option<String>,
 }
 

@@ -38,6 +38,8 @@ pub struct Config {
     pub kept_entries: u64,
     /// Size of the pieces in which a snapshot is sent; at most 4 MiB.
     pub snapshot_piece_bytes: u64,
+    /// Whether proposals wait while the cluster's formats are outdated. Only tests run in such formats.
+    pub needs_raised_formats: bool,
     /// The registry to which Raft's background loops report their restarts.
     pub loops: Loops,
 }
@@ -59,6 +61,7 @@ impl Config {
             snapshot_pause: Duration::from_secs(10),
             kept_entries: 1000,
             snapshot_piece_bytes: 1 << 20,
+            needs_raised_formats: false,
             loops: Loops::default(),
         }
     }

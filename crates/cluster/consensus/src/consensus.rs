@@ -75,6 +75,9 @@ impl Consensus {
     /// Proposes commands that are applied in order, as one entry. If any of them needs a format that the cluster does not use yet, all are
     /// rejected and none reaches the log, because a node running the previous release would stop at that entry.
     pub async fn propose_many(&self, commands: &[Command]) -> Result<Vec<Applied>, ProposeError> {
+        if self.inner.config.needs_raised_formats && self.view().state.is_outdated() {
+            self.until_raised().await?;
+        }
         let view = self.view();
         if let Some(rejection) = commands.iter().find_map(|command| view.state.check_formats(command).err()) {
             let rejected = || Applied { index: view.index, outcome: Err(rejection.clone()) };

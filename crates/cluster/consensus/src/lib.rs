@@ -8,6 +8,7 @@
 //! | `machine`, `state_machine`, `payloads` | applying entries, and where their data is stored |
 //! | `snapshot`, `compaction`, `from_backup`, `replace` | snapshots, and states from a backup or from another node |
 //! | `erase` | removing old entries and snapshots from the disk |
+//! | `outdated` | data in formats from before the previous release |
 //! | `replay` | the state in the directory of a stopped node, read without changing it |
 //! | `election`, `heartbeat`, `membership`, `restored` | leadership and voting rights |
 //! | `contact_times` | when this node last had contact with primaries, and with the nodes that it answers |
@@ -33,6 +34,7 @@ mod machine;
 mod membership;
 mod network;
 mod older_primary;
+mod outdated;
 mod payloads;
 mod pending_losses;
 mod pieces;
@@ -66,6 +68,7 @@ pub use from_backup::{BeginError, begin_with_state};
 pub use log::{LogError, fuzzing};
 pub use machine::{CHECKPOINT_INTERVAL, Checkpoint};
 pub use membership::MembershipError;
+pub use outdated::{StoredCluster, find_outdated};
 pub use propose::{Applied, ProposeError};
 pub use read::ReadError;
 pub use replace::ReplaceError;

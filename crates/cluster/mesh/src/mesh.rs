@@ -162,7 +162,7 @@ impl Mesh {
 
     /// From now on, refuses nodes that run a release older than `oldest`.
     pub fn set_oldest_release(&self, oldest: Release) {
-        *self.shared.admission.oldest.lock() = oldest;
+        *self.shared.admission.oldest.lock() = Some(oldest);
     }
 
     /// Sends a request to a peer and waits for the response. [`CallError`] shows whether a failed request may have been processed. Dropping

@@ -1,15 +1,16 @@
 //! The foundation of a node: its folder, its mesh and its log.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, anyhow};
 use flotilla_actors::ports::ReplicatedLog;
 use flotilla_config::NodeConfig;
 use flotilla_consensus::disk::DirectoryDisk;
-use flotilla_consensus::{Config as ConsensusConfig, Consensus};
+use flotilla_consensus::{Config as ConsensusConfig, Consensus, find_outdated};
 use flotilla_mesh::{Identity as MeshIdentity, Mesh, MeshConfig, PeerRole, TcpNetwork};
-use flotilla_model::SessionId;
+use flotilla_model::{NodeId, Release, SessionId};
 use flotilla_pki::{ReceiverTrust, SecretHandle, Store};
 use flotilla_supervised_tasks::Loops;
 use flotilla_tcp::Dialler;
@@ -23,6 +24,7 @@ use crate::setup::restore::check_finished;
 use crate::setup::{finish_promotion, random_number};
 use crate::succession::{Succession, Superseded};
 use crate::tls_ports::PortCredentials;
+use crate::upgrade::survey;
 use crate::wiring::{MeshHandler, MeshTransport};
 use flotilla_steps::HttpClients;
 
@@ -70,6 +72,40 @@ impl Ground {
         let receivers = ReceiverTrust::new(ports.cluster.clone());
         Ok(Self { config, node_file, dir, identity, cluster_id, session, pki, secrets, ports, receivers, lock })
     }
+
+    /// Waits until the node may start its log, and returns whether its data is outdated. Changes nothing in the folder.
+    pub(super) async fn check_peers(&self, dialler: &Dialler) -> Result<bool> {
+        let raft = self.dir.raft();
+        let Some(stored) = tokio::task::spawn_blocking(move || find_outdated(&raft)).await? else { return Ok(false) };
+        let is_outdated = stored.state.is_outdated();
+        // This mesh admits every release, so none of its connections may outlive the survey.
+        let mesh = self.open_mesh(dialler, &Loops::default(), Arc::default()).await?;
+        let surveyed = tokio::select! {
+            surveyed = survey(&mesh, self.identity.node, &stored, self.seeds()) => surveyed,
+            // Other nodes with outdated data count this one.
+            () = mesh.accept(), if is_outdated => Err(anyhow!("the cluster port has closed")),
+        };
+        mesh.shutdown().await;
+        surveyed.map(|()| is_outdated)
+    }
+
+    async fn open_mesh(&self, dialler: &Dialler, loops: &Loops, handler: Arc<MeshHandler>) -> Result<Mesh> {
+        let identity = MeshIdentity {
+            node_id: self.identity.node,
+            role: PeerRole::Member,
+            cluster_id: self.identity.cluster_id.clone(),
+            software_version: env!("CARGO_PKG_VERSION").to_owned(),
+        };
+        let mut config = MeshConfig::new(identity, self.config.cluster.listen.to_string());
+        config.limits.connections_max = self.config.limits.cluster_connections_max;
+        config.network = Arc::new(TcpNetwork::new(dialler.clone()));
+        config.loops = loops.clone();
+        Ok(Mesh::open(config, self.ports.cluster.clone(), self.secrets.clone(), handler).await?)
+    }
+
+    fn seeds(&self) -> BTreeMap<NodeId, String> {
+        self.identity.seeds.iter().map(|seed| (seed.node, seed.mesh_address.clone())).collect()
+    }
 }
 
 /// The node's connections and its log.
@@ -86,24 +122,17 @@ pub(super) struct Core {
 
 impl Core {
     pub(super) async fn start(ground: &Ground, dialler: &Dialler, loops: &Loops) -> Result<Self> {
-        let identity = MeshIdentity {
-            node_id: ground.identity.node,
-            role: PeerRole::Member,
-            cluster_id: ground.identity.cluster_id.clone(),
-            software_version: env!("CARGO_PKG_VERSION").to_owned(),
-        };
-        let mut mesh_config = MeshConfig::new(identity, ground.config.cluster.listen.to_string());
-        mesh_config.limits.connections_max = ground.config.limits.cluster_connections_max;
-        mesh_config.network = Arc::new(TcpNetwork::new(dialler.clone()));
-        mesh_config.loops = loops.clone();
         let handler = Arc::new(MeshHandler::default());
-        let mesh =
-            Mesh::open(mesh_config, ground.ports.cluster.clone(), ground.secrets.clone(), handler.clone()).await?;
-        let seeds = ground.identity.seeds.iter().map(|seed| (seed.node, seed.mesh_address.clone()));
-        mesh.set_peers(seeds.collect());
+        let mesh = ground.open_mesh(dialler, loops, handler.clone()).await?;
+        mesh.set_oldest_release(Release::PREVIOUS);
+        mesh.set_peers(ground.seeds());
         let disk = Arc::new(DirectoryDisk::open(&ground.dir.raft()).context("the log's folder cannot be used")?);
         let transport = Arc::new(MeshTransport(mesh.clone()));
-        let config = ConsensusConfig { loops: loops.clone(), ..ConsensusConfig::new(ground.identity.node) };
+        let config = ConsensusConfig {
+            needs_raised_formats: true,
+            loops: loops.clone(),
+            ..ConsensusConfig::new(ground.identity.node)
+        };
         let consensus = Consensus::start(config, disk, transport).await?;
         // The handler was just created, so the cell is still empty.
         let _ = handler.consensus.set(consensus.clone());

@@ -80,7 +80,8 @@ pub(crate) struct Node {
 pub(crate) struct Removed(pub(crate) NodeId);
 
 impl Node {
-    /// Builds a node and waits until it has joined the cluster and is serving. The admin port opens earlier.
+    /// Builds a node and waits until it has joined the cluster and is serving. The admin port opens earlier, unless the node's data
+    /// is outdated.
     pub(crate) async fn start(
         config: NodeConfig,
         node_file: PathBuf,
@@ -90,11 +91,12 @@ impl Node {
         let (started, started_ms) = (Instant::now(), now_ms());
         let ground = Ground::read(config, node_file)?;
         let id = ground.identity.node;
+        let dialler = addresses::dialler(&ground.dir);
+        let is_outdated = ground.check_peers(&dialler).await?;
         let telemetry = traces(&ground.config, id, ground.cluster_id, &ground.receivers, &Handle::current(), &loops)?;
         let admin_listener = listen(ground.config.admin.listen, "admin.listen")?;
         let acme_listener =
             ground.config.gateway.acme_listen.map(|address| listen(address, "gateway.acme_listen")).transpose()?;
-        let dialler = addresses::dialler(&ground.dir);
         let core = Core::start(&ground, &dialler, &loops).await?;
         let log = Arc::clone(&core.log);
         telemetry.ask_before_export(move || log.view().state.check_contact());
@@ -106,6 +108,10 @@ impl Node {
         let alias_of = |port| alias_in_force(&consensus.view().state, id, port);
         for reason in ground.ports.change().follow(&ground.pki, alias_of) {
             tracing::warn!(reason, "a port is starting with a fallback certificate");
+        }
+        if is_outdated {
+            // The log records this process only after the formats are raised.
+            take_part(&parts).await?;
         }
         let admin = administration::start(admin_listener, &parts)?;
 

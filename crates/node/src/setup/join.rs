@@ -4,7 +4,7 @@
 use flotilla_api::JoinRequest;
 use flotilla_api::join_token::{JoinToken, OpenError, TokenError, TokenSecret, open_secret};
 use flotilla_client::{Client, ClientError, LocalToken, LocalTokenError, Login};
-use flotilla_model::{MemberRole, NodeId};
+use flotilla_model::{MemberRole, NodeId, Release};
 use flotilla_pki::{StoreError, pinned_client_config, trusting_client_config};
 
 use super::NodeLocation;
@@ -67,10 +67,11 @@ pub enum JoinError {
     )]
     Unprepared(String),
     #[error(
-        "--zone: the cluster runs a release without zones: upgrade it and run 'flotilla upgrade finish' first, or join without \
-         --zone and run 'flotilla servers set-zone' after the upgrade"
+        "the cluster runs a release before {}, so this release cannot join it: upgrade the cluster first, or join with the cluster's \
+         release",
+        Release::PREVIOUS
     )]
-    ZonesUnknown,
+    OutdatedCluster,
     #[error("TLS cannot be set up: {0}")]
     Tls(#[from] rustls::Error),
     #[error(transparent)]
@@ -139,11 +140,11 @@ pub async fn join(options: &JoinOptions) -> Result<JoinReport, JoinError> {
     })
 }
 
-/// A member of an earlier release refuses the zone as an unknown field.
+/// A member from before the previous release refuses the zone as an unknown field, before it admits the node.
 fn refusal(error: ClientError) -> JoinError {
     match error {
         ClientError::Refused { problem, .. } if problem.detail.contains("unknown field `zone`") => {
-            JoinError::ZonesUnknown
+            JoinError::OutdatedCluster
         }
         other => other.into(),
     }

@@ -41,17 +41,8 @@ pub(super) const CODE_FAILED: u16 = 500;
 pub(super) struct PutHeader {
     pub(super) blob: BlobId,
     pub(super) length: Option<u64>,
-    /// The stream ends with a [`Seal`]. Nodes up to release 0.4 neither send nor read this field.
+    /// The stream ends with a [`Seal`].
     pub(super) is_sealed: bool,
-}
-
-impl PutHeader {
-    fn read(header: &[u8]) -> Result<Self, Refusal> {
-        decode(header, "the header of the blob").or_else(|refusal| {
-            let (blob, length) = decode(header, "the header of the blob").map_err(|_| refusal)?;
-            Ok(Self { blob, length, is_sealed: false })
-        })
-    }
 }
 
 /// The header of a bulk stream that downloads a blob.
@@ -126,7 +117,7 @@ impl Handler for MeshHandler {
 
     async fn upload(&self, _from: NodeId, header: Bytes, chunks: &mut ChunkReader) -> Result<Bytes, Refusal> {
         let files = self.files.get().ok_or_else(starting)?;
-        let header = PutHeader::read(&header)?;
+        let header = decode::<PutHeader>(&header, "the header of the blob")?;
         let (sealed, seal) = oneshot::channel();
         // The stream ends without an error only if the sender has marked it as complete.
         let stream = futures::stream::unfold(Some((chunks, sealed)), |rest| async move {
@@ -214,12 +205,9 @@ mod tests {
     /// During an upgrade, nodes of different releases send each other copies.
     #[test]
     fn copy_headers_are_compatible_between_releases() {
-        let (blob, length) = (BlobId(300), Some(5_u64));
-        let former = encode(&(blob, length)).unwrap();
-        assert_eq!(PutHeader::read(&former).unwrap(), PutHeader { blob, length, is_sealed: false });
-        let header = PutHeader { blob, length, is_sealed: true };
+        let header = PutHeader { blob: BlobId(300), length: Some(5), is_sealed: true };
         let sent = encode(&header).unwrap();
-        assert_eq!(PutHeader::read(&sent).unwrap(), header);
-        assert_eq!(decode::<(BlobId, Option<u64>)>(&sent, "as up to 0.4").unwrap(), (blob, length));
+        assert_eq!(sent, encode(&(header.blob, header.length, true)).unwrap());
+        assert_eq!(decode::<PutHeader>(&sent, "the header").unwrap(), header);
     }
 }

@@ -6,13 +6,14 @@
 #[cfg(test)]
 pub(crate) mod tests;
 
+use std::collections::BTreeSet;
 use std::error::Error;
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::Arc;
 
-use flotilla_model::{Command, State};
+use flotilla_model::{Command, NodeId, State};
 
 use crate::batch;
 use crate::disk::{Disk, ReadOnlyDisk};
@@ -88,6 +89,7 @@ pub struct Replayed {
     pub left_out: Range<u64>,
     /// Damaged snapshots and damaged parts of the log, which were not used.
     pub damage: Vec<String>,
+    pub(crate) voter_sets: Vec<BTreeSet<NodeId>>,
     log: StoredLog,
 }
 
@@ -108,6 +110,16 @@ pub fn replay(
     stop_before: Option<u64>,
     begins: &mut dyn FnMut(u64),
 ) -> Result<Replayed, ReplayError> {
+    replay_until(directory, stop_before, begins, |_| false)
+}
+
+/// Like [`replay`], but ends early at the first state for which `is_enough` holds.
+pub(crate) fn replay_until(
+    directory: &Path,
+    stop_before: Option<u64>,
+    begins: &mut dyn FnMut(u64),
+    is_enough: fn(&State) -> bool,
+) -> Result<Replayed, ReplayError> {
     let disk = Arc::new(ReadOnlyDisk(directory.to_owned()));
     let payloads = PayloadStore::new(Arc::clone(&disk) as Arc<dyn Disk>);
     let (mut machine, mut damage) = newest_snapshot(&disk, &payloads)?;
@@ -120,14 +132,19 @@ pub fn replay(
     // A snapshot from the primary replaces a log that contradicts it, but the node may have crashed before truncating the log.
     let is_replaced = snapshot.is_some_and(|id| log.reader.term_at(id.index).is_some_and(|term| term != term_of(&id)));
     let end = if is_replaced { first } else { log.entries.end.max(first) };
-    let stop = match (stop_before, &log.damage) {
+    let mut stop = match (stop_before, &log.damage) {
         (Some(stop), _) if stop < first => return Err(ReplayError::SnapshotIsPast { stop, snapshot: first - 1 }),
         (Some(stop), _) if stop <= end => stop,
         (_, Some(error)) => return Err(ReplayError::Damaged { index: end, reason: without_remedy(error) }),
         (Some(stop), None) => return Err(ReplayError::NoSuchEntry { stop, end }),
         (None, None) => end,
     };
-    for index in first..stop {
+    let planned = first..stop;
+    for index in planned {
+        if is_enough(machine.state()) {
+            stop = index;
+            break;
+        }
         begins(index);
         let entry = log.entry(index).map_err(|error| ReplayError::Damaged { index, reason: error.to_string() })?;
         let applied = machine.apply(&entry, &payloads, &log.reader);
@@ -135,7 +152,9 @@ pub fn replay(
     }
     damage.extend(log.damage.as_ref().map(|error| without_remedy(error)));
     let confirmed_end = log.reader.committed().map_or(0, |id| id.index + 1).clamp(first, stop);
+    let voter_sets = machine.membership().membership().get_joint_config().iter();
     Ok(Replayed {
+        voter_sets: voter_sets.map(|voters| voters.iter().copied().map(NodeId).collect()).collect(),
         state: machine.state().clone(),
         index: stop.saturating_sub(1),
         unconfirmed: confirmed_end..stop,

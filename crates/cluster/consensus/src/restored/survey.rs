@@ -66,13 +66,8 @@ pub(crate) async fn ask_for_votes(
     transport: &dyn Transport,
 ) -> BTreeMap<NodeId, Option<bool>> {
     let question = |node: NodeId| async move {
-        let votes = match ask_one(node, transport, ANSWER_TIMEOUT).await {
-            Some(Ok(situation)) => Some(!situation.is_restored),
-            // A version 0.1 node does not support this request, and always votes.
-            Some(Err(WireError::Refused { .. })) => Some(true),
-            Some(Err(_)) | None => None,
-        };
-        (node, votes)
+        let situation = ask_one(node, transport, ANSWER_TIMEOUT).await.and_then(Result::ok);
+        (node, situation.map(|situation| !situation.is_restored))
     };
     join_all(nodes.iter().copied().map(question)).await.into_iter().collect()
 }

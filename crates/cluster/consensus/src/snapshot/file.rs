@@ -7,7 +7,7 @@ use std::io::{self, Read, Write};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use flotilla_model::State;
+use flotilla_model::{SnapshotHead, State};
 
 use super::reader::ChecksummedReader;
 use crate::disk::{DiskFile, FileIdentity};
@@ -157,6 +157,14 @@ impl SnapshotFile {
             );
         }
         Ok((meta, state))
+    }
+
+    /// The first bytes of the state, without any verification; `None` if they cannot be read.
+    pub(crate) fn state_head(&self) -> Option<SnapshotHead> {
+        let mut reader = ChecksummedReader::new(self.file.as_ref(), self.file.length().ok()?);
+        self.read_head(&mut reader).ok()?;
+        let mut head = SnapshotHead::default();
+        reader.read_exact(&mut head).ok().map(|()| head)
     }
 
     /// Verifies that a node starting up from this file would find `meta` and a state with this digest.

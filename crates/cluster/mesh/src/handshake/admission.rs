@@ -32,7 +32,7 @@ pub(crate) struct Admission {
     pub(crate) limits: Limits,
     pub(crate) barred: watch::Sender<HashSet<NodeId>>,
     /// Nodes that run an earlier release are refused, because they cannot read the cluster's data formats.
-    pub(crate) oldest: Mutex<Release>,
+    pub(crate) oldest: Mutex<Option<Release>>,
     /// A single permit, so that this node replaces only one connection at a time.
     pub(crate) succession: Semaphore,
     /// Disconnect reasons that could not be sent over the affected connection. There is at most one for each node and traffic class.
@@ -87,7 +87,7 @@ impl Admission {
         let connector = TlsConnector::from(Arc::new(flotilla_pki::mesh_client_config(&credentials)?));
         let acceptor = TlsAcceptor::from(Arc::new(flotilla_pki::mesh_server_config(&credentials)?));
         let barred = watch::Sender::default();
-        let (oldest, untold_cuts) = (Mutex::new(Release::OLDEST), Mutex::default());
+        let (oldest, untold_cuts) = (Mutex::default(), Mutex::default());
         let succession = Semaphore::new(1);
         Ok(Self {
             identity,
@@ -163,7 +163,9 @@ impl Admission {
         judge(&evidence, &self.identity, &self.secrets.current(), &self.barred.borrow())?;
         let oldest = *self.oldest.lock();
         // Tests and tools may send a version that is not a release.
-        if Release::parse(&hello.software_version).is_some_and(|release| release < oldest) {
+        if let Some(oldest) = oldest
+            && Release::parse(&hello.software_version).is_some_and(|release| release < oldest)
+        {
             let (claimed, version) = (hello.node_id, hello.software_version);
             return Err(HandshakeError::OldRelease { claimed, version, oldest });
         }

@@ -26,7 +26,7 @@ use flotilla_config::parameters::TlsPort;
 use flotilla_consensus::disk::{DirectoryDisk, Disk};
 use flotilla_consensus::{BeginError, PeerAddress, begin_with_state};
 use flotilla_files::{OpenError, StoreError as FileStoreError};
-use flotilla_model::{Authority, BlobId, Command, Feature, NewHome, NodeId, Rejection, State};
+use flotilla_model::{Authority, BlobId, Command, NewHome, NodeId, Rejection, State};
 use flotilla_pki::{ClusterSecret, SecretFileError, Store, StoreError};
 use serde::Serialize;
 use tokio::runtime::Handle;
@@ -113,11 +113,6 @@ pub enum RestoreError {
     File(#[from] FileStoreError),
     #[error("the cluster secret in the archive is not usable: {0}")]
     Secret(#[from] SecretFileError),
-    #[error(
-        "--zone: the original cluster used the formats of a release without zones: repeat this without --zone, then run \
-         'flotilla upgrade finish' and 'flotilla servers set-zone'"
-    )]
-    ZonesNotActive,
     #[error("the archive holds no cluster secret")]
     NoSecret,
     #[error(transparent)]
@@ -216,10 +211,10 @@ pub(super) fn settle(
         is_stopped: options.is_stopped,
         now_ms,
     })?;
+    for command in state.raising_commands(now_ms) {
+        state.apply(&command)?;
+    }
     if place.zone.is_some() {
-        if !state.formats().has(Feature::Zones) {
-            return Err(RestoreError::ZonesNotActive);
-        }
         state.apply(&Command::SetMemberZone { node, zone: place.zone.clone(), now_ms })?;
     }
     state.give_up_contents(&absent);
