@@ -40,21 +40,15 @@ const CHECKED_FIELDS: [&str; 13] = [
 const SIGNATURE_WAIT: Duration = Duration::from_secs(5);
 const SIGNATURE_POLL: Duration = Duration::from_millis(100);
 
-/// Waits briefly for the signature that follows a removal, a new key or an export. Returns `None` if the cluster does not sign its log.
-async fn settled_status(client: &Client) -> Result<Option<AuditStatus>> {
+/// Waits briefly for the signature that follows a removal, a new key or an export.
+async fn settled_status(client: &Client) -> Result<AuditStatus> {
     // An export is itself recorded. An empty one comes first, so that this row is signed and part of the real export.
     call(client.export_audit_log(Some(u64::MAX)).await)?;
     let deadline = Instant::now() + SIGNATURE_WAIT;
     loop {
-        let status = match client.audit_status().await {
-            // The previous release reads `status` as a row's number.
-            Err(error) if error.problem().is_some_and(|problem| matches!(problem.status, 400 | 404)) => {
-                return Ok(None);
-            }
-            status => call(status)?,
-        };
-        if !status.is_active || !status.is_signature_outdated || Instant::now() >= deadline {
-            return Ok(status.is_active.then_some(status));
+        let status = call(client.audit_status().await)?;
+        if !status.is_signature_outdated || Instant::now() >= deadline {
+            return Ok(status);
         }
         tokio::time::sleep(SIGNATURE_POLL).await;
     }
@@ -81,7 +75,7 @@ async fn rows_of(
 }
 
 pub(super) async fn export(client: &Client, after: Option<u64>, out: Option<&Path>) -> Result<()> {
-    if settled_status(client).await?.is_some_and(|status| status.is_signature_outdated) {
+    if settled_status(client).await?.is_signature_outdated {
         remark("warning: the audit log has no current signature, so the export may not verify: run 'flotilla doctor'");
     }
     let Some(name) = out else {
@@ -124,7 +118,7 @@ async fn write_rows(
 }
 
 pub(super) async fn verify_cluster(client: &Client, expected: &AuditExpectations) -> Result<Verified> {
-    let is_active = settled_status(client).await?.is_some();
+    settled_status(client).await?;
     let mut check = AuditCheck::default();
     let progress = Progress::on_terminal();
     rows_of(client, None, |_, rows| {
@@ -134,7 +128,7 @@ pub(super) async fn verify_cluster(client: &Client, expected: &AuditExpectations
     })
     .await?;
     // Read after the rows, so that the record includes every removal that they show.
-    let live = if is_active { Some((call(client.audit_status().await)?.shortening, Timestamp::now())) } else { None };
+    let live = Some((call(client.audit_status().await)?.shortening, Timestamp::now()));
     check.finish(expected, live)
 }
 

@@ -36,12 +36,6 @@ fn status_text(status: &AuditStatus) -> String {
         }
         _ => "rows         0".to_owned(),
     }];
-    if !status.is_active {
-        lines.push(
-            "\nThe log is not signed or kept by age until the upgrade is finished: flotilla upgrade finish".to_owned(),
-        );
-        return lines.join("\n");
-    }
     lines.push(match status.signed_row.zip(status.signed_at) {
         Some((row, at)) => format!("signed       up to row {row}, at {at:.0}"),
         None => "signed       not yet".to_owned(),

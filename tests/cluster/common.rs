@@ -57,21 +57,6 @@ impl Scene {
         Self::start_at(NodeNetwork::namespaces(nodes)?, nodes, environment).await
     }
 
-    /// Starts one node that still uses the formats of an earlier release, as during a rolling upgrade.
-    pub(crate) async fn start_with_formats(release: &str) -> Result<Self> {
-        let (dir, base_port) = (tempfile::tempdir()?, free_base_port(1)?);
-        LocalCluster::set_up_with(binary(), dir.path(), base_port, &["--no-encryption"]).await?;
-        let file = flotilla_local_cluster::Layout::node_dir(dir.path(), 1).join("bootstrap.json");
-        let commands = std::fs::read_to_string(&file)?;
-        let (before, rest) = commands.split_once(r#""Cluster.formats""#).context("init has set no formats")?;
-        let (_newest, after) = rest.split_once(']').context("the formats have no value")?;
-        std::fs::write(&file, format!(r#"{before}"Cluster.formats","{release}"]{after}"#))?;
-        let cluster = LocalCluster::start(binary(), dir.path(), 1, base_port, &[], |_| {}).await?;
-        let scene = Self { cluster, is_apart: false, _dir: dir };
-        scene.settled().await?;
-        Ok(scene)
-    }
-
     /// Starts a cluster that stores contents and event data in clear.
     pub(crate) async fn start_unencrypted(nodes: u16) -> Result<Self> {
         let (dir, base_port) = (tempfile::tempdir()?, free_base_port(nodes)?);

@@ -97,12 +97,9 @@ fn with_password(record: &Record) -> Result<AccountToImport> {
 
 async fn check(client: &Client, plan: &AccountImport) -> Result<Vec<ImportedAccount>> {
     let planned = client.import_accounts(plan).await;
-    match planned.as_ref().err().and_then(ClientError::problem) {
-        Some(problem) if matches!(problem.status, 404 | 405) => {
-            bail!("nothing was imported: the node runs a release before 0.9; finish the upgrade first")
-        }
-        Some(problem) if problem.code == "invalid-value" => bail!("{}", problem.detail),
-        _ => {}
+    let problem = planned.as_ref().err().and_then(ClientError::problem);
+    if let Some(problem) = problem.filter(|problem| problem.code == "invalid-value") {
+        bail!("{}", problem.detail);
     }
     let planned = call(planned)?;
     ensure!(

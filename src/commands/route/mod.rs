@@ -82,7 +82,7 @@ pub(super) async fn run(command: RouteCommand, format: Format) -> Result<()> {
         RouteCommand::Steps { kind } => settings::explain(&StepChange::kinds(), kind.as_deref(), format),
         RouteCommand::Export { connection } => {
             let client = connect(&connection)?;
-            for route in shared::beside_own(&client, None).await? {
+            for route in call(client.shared_routes(None).await)? {
                 remark(&format!("the {} is not exported", shared::in_words(&route.kind)));
             }
             exchange::export(&client, format).await
@@ -99,7 +99,7 @@ pub(super) async fn run(command: RouteCommand, format: Format) -> Result<()> {
 
 async fn list(client: &Client, account: Option<&str>, format: Format) -> Result<()> {
     let routes = call(client.routes(account).await)?;
-    let shared = shared::beside_own(client, account).await?;
+    let shared = call(client.shared_routes(account).await)?;
     if let Some(account) = account {
         ensure!(!routes.is_empty() || !shared.is_empty(), "the account {account} has no routes");
     }

@@ -45,7 +45,7 @@ pub struct MonthlyReport {
 /// A fact that a reader needs to interpret a report.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ReportNote {
-    /// `month-not-over`, `not-counting`, `records-begin-later`, `records-dropped`, `deadlines-dropped`, `restored`, `new-accounts`,
+    /// `month-not-over`, `records-begin-later`, `records-dropped`, `deadlines-dropped`, `restored`, `new-accounts`,
     /// `current-members` or `own-accounts`.
     pub code: String,
     pub text: String,

@@ -20,7 +20,7 @@ use crate::statement::Statement;
 /// Why no receipt can be signed. The texts are for administrators.
 #[derive(Debug, thiserror::Error)]
 pub enum SigningError {
-    #[error("the cluster has no key for receipts until its upgrade is finished")]
+    #[error("the cluster has no key for receipts yet")]
     NoKey,
     #[error("the audit log's key cannot be unsealed: replace it with 'flotilla audit replace-key'")]
     Unsealed,

@@ -248,31 +248,3 @@ async fn a_reused_connection_on_which_everything_fails_costs_no_attempt() -> Res
     assert_eq!((remaining(&server), server.ledger().logins, scene.drained(0).await?.queue.dead), (paths(0..2), 3, 0));
     Ok(())
 }
-
-#[tokio::test]
-async fn during_an_upgrade_several_files_travel_both_ways_one_at_a_time() -> Result<()> {
-    let scene = Scene::start_with_formats("0.8").await?;
-    scene.run("param set EventQueue.retryDelayInterval 0").await?;
-    scene.partner("alice", &[]).await?;
-    let names: Vec<_> = (0..5).map(name_of).collect();
-    for name in &names {
-        scene.upload(0, "alice", name, name.clone().into_bytes()).await?;
-    }
-    scene.drained(0).await?;
-    let fault =
-        Fault { operation: Operation::Rename, after: 2, times: 1, takes_effect: true, answer: FaultAnswer::Disconnect };
-    let server = scene.sender("bank", "max_connections=1", &[Habit::Fault(fault)]).await?;
-    scene.run_to_end("bank").await?;
-    assert_eq!(server.ledger().renamed, paths(0..5));
-
-    scene.partner("bob", &[]).await?;
-    scene
-        .run("schedule set bob back --every 1d --paused --step 'fetch site=bank folder=in deletes stable_for=0s'")
-        .await?;
-    scene.run("schedule run bob back").await?;
-    assert_eq!(scene.drained(0).await?.queue.dead, 0);
-    assert_eq!(scene.paths("bob").await?, names);
-    assert_eq!((remaining(&server).len(), server.ledger().handles_max, server.ledger().faults), (0, 1, 1));
-    assert_eq!(scene.run("upgrade show").await?["formats"], "0.8");
-    Ok(())
-}

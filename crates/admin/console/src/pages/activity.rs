@@ -35,7 +35,7 @@ struct ActivityPage {
     filter: Filter,
     kinds: [ActivityKind; ActivityKind::ALL.len()],
     rows: Vec<ActivityView>,
-    /// False until the upgrade is finished.
+    /// False until a new cluster has created its key for receipts.
     can_sign: bool,
     pager: Pager,
 }

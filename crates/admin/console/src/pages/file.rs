@@ -34,7 +34,7 @@ struct Live {
     names: Vec<(u64, String)>,
     may_operate: bool,
     is_delegate: bool,
-    /// False until the upgrade is finished.
+    /// False until a new cluster has created its key for receipts.
     can_sign: bool,
     csrf: String,
 }

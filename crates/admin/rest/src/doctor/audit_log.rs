@@ -15,9 +15,6 @@ const WARNED_FOR_MS: u64 = 30 * DAY_S * 1000;
 
 pub(crate) fn audit_log(state: &State, node: NodeId) -> Vec<Finding> {
     let status = AuditStatus::of(state);
-    if !status.is_active {
-        return Vec::new();
-    }
     let (record, mut findings) = (&status.shortening, Vec::new());
     let mut warn = |detail: String, remedy: &str| findings.push(warning(node, CHECK, detail, Some(remedy)));
     let unsigned_s = unsigned_age_s(state, &status);

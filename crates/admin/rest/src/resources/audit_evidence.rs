@@ -38,10 +38,9 @@ async fn replace_key(
     Ok(web::Json(view))
 }
 
-/// The age of the oldest row without a signature, by the log's time. 0 while the cluster does not sign yet.
+/// The age of the oldest row without a signature, by the log's time.
 pub(crate) fn unsigned_age_s(state: &State, status: &AuditStatus) -> u64 {
-    let since = status.unsigned_since.filter(|_| status.is_active);
-    since.map_or(0, |since| state.clock_ms().saturating_sub(to_ms(since)) / 1000)
+    status.unsigned_since.map_or(0, |since| state.clock_ms().saturating_sub(to_ms(since)) / 1000)
 }
 
 pub(super) fn metrics(registry: &mut Registry, state: &State) {

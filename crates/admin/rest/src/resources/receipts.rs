@@ -116,7 +116,7 @@ fn reader(scope: &Scope) -> Reader {
 fn refusal(error: SigningError) -> ApiError {
     match error {
         SigningError::NoKey => ApiError::new(Code::WrongState, error.to_string())
-            .remedy("run 'flotilla upgrade finish', or wait a few seconds if the cluster is new"),
+            .remedy("wait a few seconds: a new cluster creates the key by itself"),
         _ => ApiError::internal(error.to_string()),
     }
 }

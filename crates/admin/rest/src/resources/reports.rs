@@ -157,9 +157,6 @@ fn gaps(state: &State, month: Month, now_ms: u64) -> Vec<ReportNote> {
         note("month-not-over", format!("The month is not over: the figures are those of {}.", time(now_ms)));
     }
     let start = state.report_start();
-    if start.is_none() {
-        note("not-counting", "Nothing is counted until the upgrade of the cluster is finished.".to_owned());
-    }
     if let Some(start) = start.filter(|start| start.since_ms > since_ms) {
         let text = format!("The records begin on {}: earlier files are not counted.", time(start.since_ms));
         note("records-begin-later", text);

@@ -6,7 +6,7 @@ use flotilla_model::AccountName;
 use flotilla_replicated_log::ProposalFault;
 use serde_json::{Value, json};
 
-use crate::harness::{Harness, PASSWORD, code};
+use crate::harness::{PASSWORD, code};
 use crate::partner_settings::document;
 use crate::scenes::upgraded;
 
@@ -99,17 +99,5 @@ async fn an_interrupted_import_creates_nothing_and_can_be_repeated() {
     client.import_accounts(&request).await.unwrap();
     let state = harness.log.state();
     assert_eq!((state.accounts.len(), state.ssh_keys.len()), (800, 800));
-    harness.stop().await;
-}
-
-#[actix_web::test]
-async fn an_import_requires_a_finished_upgrade() {
-    let harness = Harness::start().await;
-    harness.log.apply(harness.log.state().use_formats(flotilla_model::Release::parse("0.8").unwrap(), "", 1));
-    for dry_run in [true, false] {
-        let accounts = json!([{"name": "ann", "settings": {"password": PASSWORD}}]);
-        let refusal = harness.local().import_accounts(&import(&accounts, dry_run)).await.unwrap_err().to_string();
-        assert!(refusal.contains("flotilla upgrade finish"), "{refusal}");
-    }
     harness.stop().await;
 }

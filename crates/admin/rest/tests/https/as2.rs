@@ -161,14 +161,6 @@ async fn the_configuration_file_has_partners_but_no_identities() {
 }
 
 #[actix_web::test]
-async fn as2_waits_for_the_end_of_an_upgrade() {
-    let harness = Harness::start().await;
-    let refusal = harness.local().put_integration("ours", &identity(BOB, BOBS_KEY)).await.unwrap_err().to_string();
-    assert!(refusal.contains("finish the upgrade"), "{refusal}");
-    harness.stop().await;
-}
-
-#[actix_web::test]
 async fn the_settings_of_release_0_10_wait_for_the_end_of_its_upgrade() {
     let harness = Harness::start().await;
     let (client, use_formats) =

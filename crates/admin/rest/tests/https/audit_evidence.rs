@@ -18,8 +18,6 @@ fn finish_upgrade(harness: &Harness) {
 async fn an_administrator_replaces_the_key_and_an_auditor_reads_it() {
     let harness = Harness::start().await;
     let (client, auditor) = (harness.local(), harness.with_password("auditor", PASSWORD));
-    assert_eq!(code(client.replace_audit_key().await), "wrong-state");
-    assert!(!auditor.audit_status().await.unwrap().is_active);
     finish_upgrade(&harness);
     assert_eq!(code(auditor.replace_audit_key().await), "forbidden");
     let key = client.replace_audit_key().await.unwrap();

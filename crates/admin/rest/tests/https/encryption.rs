@@ -16,11 +16,9 @@ async fn upgraded() -> Harness {
 }
 
 #[actix_web::test]
-async fn encryption_waits_for_a_finished_upgrade_and_is_no_problem_while_off() {
+async fn encryption_is_no_problem_while_off() {
     let harness = Harness::start().await;
     let client = harness.local();
-    let refusal = client.enable_encryption().await.unwrap_err().to_string();
-    assert!(refusal.contains("flotilla upgrade finish"), "{refusal}");
     assert!(!client.encryption().await.unwrap().is_on);
     let findings = client.examine(None).await.unwrap().items;
     let finding = findings.iter().find(|finding| finding.check == "encryption").unwrap();

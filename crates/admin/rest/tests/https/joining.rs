@@ -85,17 +85,6 @@ async fn a_full_member_needs_a_zone_once_all_others_have_one() {
 }
 
 #[actix_web::test]
-async fn a_join_with_a_zone_waits_for_the_end_of_an_upgrade() {
-    let harness = Harness::start().await;
-    let token = token(&harness).await;
-    let request = JoinRequest { zone: Some("east".to_owned()), ..request(&token, "node-3", &authority("node-3")) };
-    let refusal = newcomer(&harness, &token).join(&request).await.unwrap_err().to_string();
-    assert!(refusal.contains("zones are new in 0.9"), "{refusal}");
-    assert_eq!(harness.log.state().members.len(), 2);
-    harness.stop().await;
-}
-
-#[actix_web::test]
 async fn a_used_token_is_valid_only_until_its_node_has_started() {
     let harness = Harness::start().await;
     let token = token(&harness).await;

@@ -77,11 +77,3 @@ async fn dry_runs_repetitions_and_invalid_requests_change_nothing() {
     assert_eq!(code(operator.set_server_zone(NodeId(1), &change(None)).await), "forbidden");
     harness.stop().await;
 }
-
-#[actix_web::test]
-async fn zones_wait_for_the_end_of_an_upgrade() {
-    let harness = Harness::start().await;
-    let refusal = set(&harness, 1, Some("east")).await.unwrap_err().to_string();
-    assert!(refusal.contains("zones are new in 0.9, and the upgrade to it is not finished"), "{refusal}");
-    harness.stop().await;
-}

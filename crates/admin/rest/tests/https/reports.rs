@@ -82,7 +82,6 @@ async fn a_group_has_a_row_per_member_and_a_total() {
 async fn a_report_says_why_it_is_incomplete() {
     let (harness, _) = scene().await;
     let (client, of_ann) = (harness.local(), |month| query(Some("ann"), None, month));
-    assert_eq!(codes(&client.monthly_report(&of_ann(SECOND)).await.unwrap()), ["not-counting"]);
     fill(&harness);
     let first = client.monthly_report(&of_ann(FIRST)).await.unwrap();
     assert_eq!((first.is_complete, codes(&first)), (false, vec!["records-begin-later", "new-accounts"]));

@@ -135,19 +135,6 @@ async fn folders_are_created_and_removed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn folders_are_implicit_until_the_upgrade_is_finished() {
-    let rig = rig().await;
-    rig.log.set("Cluster.formats", "0.2");
-    rig.put("/files/in/a", "hello").await;
-    assert_eq!(rig.ask("MKCOL", "/files/new").send().await.unwrap().status(), 201);
-    problem(rig.ask("DELETE", "/files/in").send().await.unwrap(), 503, "upgrade-unfinished").await;
-    let moved = rig.ask("MOVE", "/files/in/a").header("destination", "/files/b").send().await.unwrap();
-    assert_eq!(moved.status(), 201);
-    problem(rig.ask("GET", "/files/in/").send().await.unwrap(), 404, "not-found").await;
-    assert_eq!(header(&rig.ask("OPTIONS", "/files/").send().await.unwrap(), "dav"), "1");
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn folders_are_copied_and_moved() {
     let rig = rig().await;
     rig.put("/files/in/a", "hello").await;
