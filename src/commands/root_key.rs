@@ -31,7 +31,7 @@ pub(crate) enum RootKeyCommand {
     },
     /// Write a new key into the key file, or move to the newest version of the key in Vault.
     Rotate(NodeFileArguments),
-    /// Store the cluster secret of a stopped node in clear text, as releases before 0.9 need it.
+    /// Store the cluster secret of a stopped node in clear text.
     Remove(NodeFileArguments),
 }
 
