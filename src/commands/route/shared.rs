@@ -106,7 +106,7 @@ pub(in crate::commands) async fn warn_of_hidden(
     kind: &str,
     first: Option<&StepChange>,
 ) {
-    let rows = match beside_own(client, Some(account)).await {
+    let rows = match call(client.shared_routes(Some(account)).await) {
         Ok(rows) => rows,
         Err(error) => return remark(&format!("the account's shared routes could not be checked: {error}")),
     };
@@ -118,14 +118,6 @@ pub(in crate::commands) async fn warn_of_hidden(
     };
     for text in rows.iter().filter_map(warning) {
         remark(&format!("warning: {text}"));
-    }
-}
-
-/// The shared routes to mention beside an account's own. A node of an earlier release has none.
-pub(super) async fn beside_own(client: &Client, account: Option<&str>) -> Result<Vec<SharedRouteView>> {
-    match client.shared_routes(account).await {
-        Err(error) if error.problem().is_some_and(|problem| problem.status == 404) => Ok(Vec::new()),
-        found => call(found),
     }
 }
 

@@ -366,6 +366,7 @@ fn fill(log: &MemoryLog) {
         parameters: flotilla_config::parameters::defaults(),
         now_ms: NOW_MS,
     });
+    log.apply(log.state().use_formats(flotilla_model::Release::PREVIOUS, "init", NOW_MS));
     log.apply(admit(None, "node-1"));
     let secret_hash = flotilla_model::Sha256([1; 32]);
     let token = Command::CreateJoinToken {

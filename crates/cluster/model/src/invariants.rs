@@ -378,7 +378,7 @@ impl State {
             ensure(is_leased, || format!("results of event {id} have outlived their attempt"))?;
         }
         // The progress in a shared schedule outlives the schedule until the primary drops it.
-        let may_be_shared = self.formats().has(crate::Feature::SharedRoutes);
+        let may_be_shared = self.has_full_records();
         ensure(self.schedules.iter().all(|(key, _)| may_be_shared || self.kind_routes.contains(key)), || {
             "a schedule has no route".to_owned()
         })?;

@@ -208,6 +208,7 @@ pub use late_files::{
     LateRecord, LateRemark, LateTables, LateVerdict, OldSiteState, StageLateContents,
 };
 pub use legacy::LegacyRunChange;
+pub use legacy::SnapshotHead;
 pub use limits::Limits;
 pub use lock::{Lock, LockToken, Locks};
 pub use login::{FactorProof, FailedLogins, LoginFailures, LoginSession, LoginSessionId, SecondFactor};

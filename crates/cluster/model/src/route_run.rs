@@ -60,7 +60,7 @@ pub(crate) struct RouteRun {
     pub(crate) upload_generation: Added<u32>,
 }
 
-/// The run fields introduced with [`crate::Feature::TransferNotes`].
+/// The run fields introduced with release 0.9.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct RunNotes {
     /// The transfers of all selected files, including those that results have replaced.

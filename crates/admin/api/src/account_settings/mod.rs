@@ -61,8 +61,8 @@ pub struct AccountSetting {
 #[derive(Debug)]
 pub struct FormField {
     pub name: &'static str,
-    /// A hidden field that repeats the value shown, so that only an edited value is forwarded. Every new setting needs one, because a
-    /// cluster refuses the setting until its upgrade is finished.
+    /// A hidden field that repeats the value shown, so that only an edited value is forwarded. A new setting needs one, because a cluster
+    /// refuses it until the upgrade is finished. Nodes of the previous release expect the existing ones.
     pub before: Option<&'static str>,
     pub label: &'static str,
     /// The text below the field. Backticks mark code.

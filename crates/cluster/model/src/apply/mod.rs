@@ -105,7 +105,6 @@ mod work;
 mod work_areas;
 
 use crate::command::Command;
-use crate::member::MemberRole;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 
@@ -145,40 +144,18 @@ impl State {
         if !created && !matches!(command, C::CreateCluster { .. } | C::Tick { .. }) {
             return Err(Rejection::NoCluster);
         }
-        // Snapshots in older formats cannot store the rows that these commands create.
-        let makes_new_rows = matches!(
+        // The previous release's snapshots cannot store what these commands may create.
+        let may_need_feature = matches!(
             command,
-            C::ChangeSshAccess { .. }
-                | C::ChangeSshHostKeys { .. }
-                | C::WithContents { .. }
-                | C::ChangeEncryption { .. }
-                | C::ContentsWritten { .. }
-                | C::StageAccounts { .. }
+            C::SetClockBack { .. }
                 | C::StageBatch { .. }
-                | C::ChangeAuditLog { .. }
-                | C::PutExpectation { .. }
-                | C::ChangeSharedRoutes { .. }
-                | C::PutPartnerGroup(_)
-                | C::RemovePartnerGroup { .. }
-                | C::PutIntegration { .. }
-                | C::RemoveIntegration { .. }
-                | C::SealIntegration { .. }
-                | C::ChangeErasure { .. }
-                | C::SetClockBack { .. }
-                | C::DirectoryAnswered { .. }
-                | C::NoteSite { .. }
-                | C::RequestSiteSlots { .. }
-                | C::DropReplica { .. }
-                | C::MemberFilled { .. }
-                | C::SetMemberZone { .. }
-                | C::ChangeReserve { .. }
                 | C::StageLateContents(_)
                 | C::RestoreLateFiles { .. }
-        ) || matches!(command, C::PutAccount(put) if !put.settings.is_empty())
-            || matches!(command, C::AdmitMember(member) if member.role == MemberRole::Reserve || member.zone.is_some())
-            || command.needs_transfer_notes()
-            || command.needs_as2();
-        if command.needs_folders() || command.needs_automation() || command.needs_attempts() || makes_new_rows {
+                | C::ChangeRun(_)
+                | C::PutAccount(_)
+                | C::PutPartnerGroup(_)
+        );
+        if may_need_feature {
             self.check_formats(command)?;
         }
         match command {

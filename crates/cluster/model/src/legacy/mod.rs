@@ -9,14 +9,18 @@
 //! | `routes` | routes, and the twin variants of their steps |
 //! | `integrations` | integrations |
 //! | `commands` | the commands that carry these rows, and the twins of commands |
+//! | `rules` | the questions that `apply` asks when it replays a log from before release 0.9 |
+//! | `raising` | the commands that raise such formats |
 //! | `audit_rows`, `request_values` | the texts of audit rows, and the values of requests for approval, up to release 0.9 |
 
 mod audit_rows;
 mod commands;
 mod integrations;
 mod people;
+mod raising;
 mod request_values;
 mod routes;
+mod rules;
 
 use std::hash::{Hash, Hasher};
 
@@ -28,6 +32,7 @@ pub(crate) use audit_rows::{audit_text, cut_audit_row};
 pub use commands::LegacyRunChange;
 pub(crate) use commands::{CommandForm, OldCommand};
 pub(crate) use people::{OldAccount, OldAccountRow};
+pub use raising::SnapshotHead;
 pub(crate) use request_values::{OldValues, changed_values_in_words};
 pub(crate) use routes::OldRoute;
 
