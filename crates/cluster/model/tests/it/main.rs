@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `common`, `drawn` | predefined and random states and commands |
-//! | `properties`, `golden`, `named_fields`, `snapshots`, `formats`, `restored`, `promoted` | invariants, stored formats, upgrades, restores and promotions |
+//! | `properties`, `golden`, `recorded`, `named_fields`, `snapshots`, `formats`, `restored`, `promoted` | invariants, stored formats, upgrades, restores and promotions |
 //! | `late_files` | the restore of an old site's changes after a forced promotion |
 //! | `limits`, `drawn_limits`, `backlog`, `deep_trees` | limits, work that is spread over commands, and states from before the limits |
 //! | `files`, `folders`, `shared_folders`, `uploads`, `attempts`, `copies`, `placement`, `rebalancing`, `carried`, `encryption` | files and contents |
@@ -85,6 +85,7 @@ mod properties;
 mod publishing;
 mod queue;
 mod rebalancing;
+mod recorded;
 mod references;
 mod reports;
 mod reserve;
