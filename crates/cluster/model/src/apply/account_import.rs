@@ -99,7 +99,7 @@ impl State {
                 reason: rejection.to_string(),
             });
         }
-        imported.unstage::<NewAccount>(import);
+        imported.unstage_change::<NewAccount>(import);
         accounts.iter().for_each(|account| imported.audit_new_account(by, self, account));
         imported.check_audit_keeps_rows_since(self)?;
         *self = imported;

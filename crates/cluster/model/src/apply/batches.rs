@@ -175,7 +175,7 @@ impl State {
         check_counts(&commands)?;
         let mut next = self.clone();
         next.advance_clock(now_ms);
-        next.unstage::<EncodedCommand>(batch);
+        next.unstage_change::<EncodedCommand>(batch);
         let mut describer = crate::ChangeDescriber::default();
         for command in &commands {
             let mut apply = |state: &mut Self| state.carried_out_with(&mut describer, by, command, now_ms);

@@ -82,7 +82,7 @@ impl State {
         now_ms: u64,
     ) -> Result<Outcome, Rejection> {
         self.advance_clock(now_ms);
-        self.drop_parts::<T>(|staged| (staged.change, staged.part) == (change, part));
+        self.drop_staged_parts::<T>(|staged| (staged.change, staged.part) == (change, part));
         let staged: Vec<u64> = self.staged_parts::<T>().map(|(number, _)| number).collect();
         if staged.len() >= T::PARTS_MAX {
             self.jobs.remove(&staged[0]);
@@ -110,21 +110,21 @@ impl State {
     /// Drops the parts of a final command.
     pub(super) fn unstage_for(&mut self, command: &Command) {
         match command {
-            Command::CommitBatch { batch, .. } => self.unstage::<EncodedCommand>(*batch),
-            Command::ImportAccounts { import, .. } => self.unstage::<NewAccount>(*import),
+            Command::CommitBatch { batch, .. } => self.unstage_change::<EncodedCommand>(*batch),
+            Command::ImportAccounts { import, .. } => self.unstage_change::<NewAccount>(*import),
             _ => {}
         }
     }
 
-    pub(super) fn unstage<T: Stageable>(&mut self, change: u128) {
-        self.drop_parts::<T>(|staged| staged.change == change);
+    pub(super) fn unstage_change<T: Stageable>(&mut self, change: u128) {
+        self.drop_staged_parts::<T>(|staged| staged.change == change);
     }
 
     pub(super) fn forget_staged_parts(&mut self) {
         let clock_ms = self.header.clock_ms;
         let has_expired = |staged_ms: u64| staged_ms.saturating_add(PART_LIFETIME_MS) <= clock_ms;
-        self.drop_parts::<NewAccount>(|staged| has_expired(staged.staged_ms));
-        self.drop_parts::<EncodedCommand>(|staged| has_expired(staged.staged_ms));
+        self.drop_staged_parts::<NewAccount>(|staged| has_expired(staged.staged_ms));
+        self.drop_staged_parts::<EncodedCommand>(|staged| has_expired(staged.staged_ms));
     }
 
     fn staging_commands<T: Stageable>(&self, change: u128) -> Vec<Command> {
@@ -142,7 +142,7 @@ impl State {
         self.jobs.iter().filter_map(|(number, job)| Some((*number, T::part_in(job)?)))
     }
 
-    fn drop_parts<T: Stageable>(&mut self, is_meant: impl Fn(&StagedPart<T>) -> bool) {
+    fn drop_staged_parts<T: Stageable>(&mut self, is_meant: impl Fn(&StagedPart<T>) -> bool) {
         let meant = self.staged_parts::<T>().filter(|(_, staged)| is_meant(staged));
         for number in meant.map(|(number, _)| number).collect::<Vec<_>>() {
             self.jobs.remove(&number);
