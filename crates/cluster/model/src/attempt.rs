@@ -6,7 +6,6 @@
 
 use crate::command::PutCondition;
 use crate::folder::Entry;
-use crate::formats::Feature;
 use crate::ids::BlobId;
 use crate::names::{AccountName, FilePath};
 use crate::state::State;

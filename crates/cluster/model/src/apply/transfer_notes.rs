@@ -4,7 +4,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::feed::TransferChange;
 use crate::file_names::{DeliveryId, KnownName, NameBound};
-use crate::formats::Feature;
 use crate::ids::{EventId, TransferId};
 use crate::names::AccountName;
 use crate::state::State;

@@ -46,8 +46,10 @@ fn difference(history: &History) -> Option<String> {
     };
     for (number, step) in history.steps.iter().enumerate() {
         let (command, _) = Command::decode(&step.command).unwrap();
-        let answer = state.apply(&command);
         let recorded: Result<Outcome, Rejection> = postcard::from_bytes(&step.answer).unwrap();
+        // No log holds a command of later formats, because its proposer gets this answer instead of writing the entry.
+        let is_unlogged = matches!(recorded, Err(Rejection::FeatureNotActive { .. }));
+        let answer = if is_unlogged { recorded.clone() } else { state.apply(&command) };
         let fault = if answer != recorded {
             format!("the answer is {answer:?}, not {recorded:?}")
         } else if (state.digest(), state.settings_digest()) != (step.digest, step.settings_digest) {
