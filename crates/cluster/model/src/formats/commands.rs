@@ -2,9 +2,11 @@
 
 use super::Feature;
 use crate::account_settings::StoredSetting;
-use crate::command::{ChangeRun, Command, PutAccount, PutCondition, PutPartnerGroup, StoreFile};
+use crate::command::{ChangeRun, Command, EventAction, PutAccount, PutCondition, PutPartnerGroup, StoreFile};
 use crate::parameter_names;
+use crate::route::Step;
 use crate::route_run::RunChange;
+use crate::shared_route::SharedRouteChange;
 
 impl Command {
     /// A cluster feature that the command requires. `None` if the previous release can apply the command.
@@ -15,6 +17,13 @@ impl Command {
             }
             Self::PutAccount(PutAccount { settings, .. }) | Self::PutPartnerGroup(PutPartnerGroup { settings, .. }) => {
                 settings.iter().find_map(StoredSetting::feature)
+            }
+            Self::PutKindRoute { steps, .. }
+            | Self::ChangeEvents { action: EventAction::Retry { steps: Some(steps) }, .. } => {
+                steps.iter().find_map(Step::feature)
+            }
+            Self::ChangeSharedRoutes { change: SharedRouteChange::Put { route, .. }, .. } => {
+                route.steps.iter().find_map(Step::feature)
             }
             Self::SettleItems { .. } => Some(Feature::GuardedApply),
             Self::SetClockBack { .. } => Some(Feature::ClockCorrection),
