@@ -55,7 +55,6 @@ use instrumentation::{RunWatch, StepWatch};
 pub use metrics::WorkMetrics;
 pub use route_test::{RouteTests, TestError, TestStore};
 pub use scratch::remove_scratch;
-pub use webhook::quoted_from;
 
 /// How long a step without its own timeout may run without progress.
 const STEP_TIMEOUT: Duration = Duration::from_secs(3600);

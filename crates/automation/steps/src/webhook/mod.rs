@@ -27,7 +27,6 @@ use ring::hmac;
 use super::{StepFailure, Steps};
 use crate::echoes::EchoFilter;
 
-pub use idempotency::quoted_from;
 use verdict::Verdict;
 
 impl Steps {
