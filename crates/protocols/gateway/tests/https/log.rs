@@ -57,7 +57,7 @@ impl TestLog {
     }
 
     pub(crate) fn set(&self, parameter: &str, value: &str) {
-        self.apply(&Command::set_parameter(
+        self.apply(Command::set_parameter(
             ParameterChange {
                 name: parameter.to_owned(),
                 node: None,
@@ -89,7 +89,7 @@ impl TestLog {
 impl TestLog {
     /// Adds a route for an account's events of one kind.
     pub(crate) fn route(&self, account: &str, kind: &str) {
-        self.apply(&Command::PutKindRoute {
+        self.apply(Command::PutKindRoute {
             account: name(account),
             kind: KindPattern::parse(kind).unwrap(),
             steps: vec![Step::CHECKSUM],
@@ -103,8 +103,7 @@ impl TestLog {
     pub(crate) fn publish(&self, account: &str, kind: &str, count: usize) -> u64 {
         let event = NewEvent::new(KindName::parse(kind).unwrap(), Payload::new(b"{\"by\":\"test\"}"));
         let events = vec![event; count];
-        let outcome =
-            self.apply(&Command::PublishEvents { account: name(account), node: NodeId(2), events, now_ms: 1 });
+        let outcome = self.apply(Command::PublishEvents { account: name(account), node: NodeId(2), events, now_ms: 1 });
         match outcome {
             Outcome::Published(publications) => match publications.last() {
                 Some(Publication::New(id)) => id.0,
@@ -121,7 +120,7 @@ impl TestLog {
         let Outcome::Claimed { leases, .. } = self.apply(&claim) else { panic!("not claimed") };
         let (event, attempt) = leases[0];
         let results = vec![WorkResult { event, attempt, worker: WorkerId(1), end: WorkEnd::Done, steps: vec![] }];
-        self.apply(&Command::Complete { node, session, results, now_ms: 3 });
+        self.apply(Command::Complete { node, session, results, now_ms: 3 });
         event
     }
 }
@@ -133,12 +132,12 @@ pub(crate) fn name(text: &str) -> AccountName {
 /// A cluster with three running members.
 pub(crate) fn three_nodes() -> TestLog {
     let log = TestLog::default();
-    log.apply(&Command::CreateCluster { id: 7, name: "test".to_owned(), parameters: vec![], now_ms: 1 });
+    log.apply(Command::CreateCluster { id: 7, name: "test".to_owned(), parameters: vec![], now_ms: 1 });
     for number in 1..=3_u8 {
         let token = (number > 1).then_some(Sha256([number; 32]));
         if let Some(secret_hash) = token {
             let created_by = "admin".to_owned();
-            log.apply(&Command::CreateJoinToken { secret_hash, expires_ms: 1000, created_by, now_ms: 1 });
+            log.apply(Command::CreateJoinToken { secret_hash, expires_ms: 1000, created_by, now_ms: 1 });
         }
         let (mesh_address, admin_url, transfer_url) = (format!("node{number}:1"), String::new(), String::new());
         let authority = Authority {
@@ -170,7 +169,7 @@ pub(crate) fn three_nodes() -> TestLog {
     }
     log.set("Cluster.formats", &Release::newest().to_string());
     // The gateway's times are compared with the log's time, which follows the primary's ticks.
-    log.apply(&Command::Tick { now_ms: flotilla_clock::now_ms() });
+    log.apply(Command::Tick { now_ms: flotilla_clock::now_ms() });
     log
 }
 

@@ -33,7 +33,7 @@ async fn the_log_decides_whether_a_file_is_new() {
     rig.log.lag();
     for path in ["a", "b"] {
         let path = FilePath::parse(path).unwrap();
-        rig.log.apply(&Command::RemoveFile { account: name("ann"), path, expected: None });
+        rig.log.apply(Command::RemoveFile { account: name("ann"), path, expected: None });
     }
     let created = rig.put("/files/a", "new").await;
     assert_eq!((created.status().as_u16(), header(&created, "location")), (201, "/files/a"));

@@ -231,7 +231,7 @@ async fn a_hostile_name_is_displayed_harmlessly() {
     let path = FilePath::parse(hostile).unwrap();
     rig.put("/files/x", "<script>alert(1)</script>").await;
     let (from, to) = (FilePath::parse("x").unwrap(), path);
-    rig.log.apply(&Command::MoveFile { account: name("ann"), from, to, overwrite: false, now_ms: 1 });
+    rig.log.apply(Command::MoveFile { account: name("ann"), from, to, overwrite: false, now_ms: 1 });
     let visit = visit(&rig).await;
     let page = visit.page(&rig, "/web/files/").await;
     assert!(!page.contains("<img src=x") && !page.contains("\" onmouseover"), "{page}");

@@ -351,7 +351,7 @@ async fn a_late_response_does_not_remove_a_file_that_another_node_assembled() {
         started_ms: 1,
         now_ms: 1,
     });
-    rig.log.apply(&Command::FinishUpload { account: name("ann"), id, file: EncodedCommand::new(&file) });
+    rig.log.apply(Command::FinishUpload { account: name("ann"), id, file: EncodedCommand::new(&file) });
     rig.log.trouble_always(None);
     problem(appended.await.unwrap().unwrap(), 409, "upload-offset").await;
     assert_eq!(offset(&rig, &at).await, "1000");
@@ -444,6 +444,6 @@ async fn an_upload_does_not_expire_while_its_client_is_sending() {
     let at = format!("/uploads/{id}");
     let mut sending = unfinished(&rig, &at, 0, bytes_of(1000, 1), "").await;
     assert_eq!(sending.status().await, 503, "the client is asked to resume before the upload expires");
-    rig.log.apply(&Command::Tick { now_ms: now_ms + 6000 });
+    rig.log.apply(Command::Tick { now_ms: now_ms + 6000 });
     assert_eq!(offset(&rig, &at).await, "1000");
 }

@@ -75,7 +75,7 @@ async fn an_event_can_be_cancelled_only_once() {
 async fn an_event_cannot_be_cancelled_during_a_non_repeatable_step() {
     let rig = rig().await;
     let (url, timeout_ms) = ("https://example.org".to_owned(), 1000);
-    rig.log.apply(&Command::PutKindRoute {
+    rig.log.apply(Command::PutKindRoute {
         account: name("ann"),
         kind: flotilla_model::KindPattern::parse("a").unwrap(),
         steps: vec![Step::Webhook(Webhook { url, key: None, timeout_ms, idempotent: false, authorities_pem: None })],
@@ -85,8 +85,8 @@ async fn an_event_cannot_be_cancelled_during_a_non_repeatable_step() {
     });
     let id = rig.log.publish("ann", "a", 1);
     let (node, session, event) = (NodeId(1), SessionId(1), flotilla_model::EventId(id));
-    rig.log.apply(&Command::Claim { node, session, count: 1, steal_after_ms: 0, now_ms: 2 });
-    rig.log.apply(&Command::BeginStep { event, attempt: 1, node, session, step: 0, now_ms: 2 });
+    rig.log.apply(Command::Claim { node, session, count: 1, steal_after_ms: 0, now_ms: 2 });
+    rig.log.apply(Command::BeginStep { event, attempt: 1, node, session, step: 0, now_ms: 2 });
     assert_eq!(get(&rig, id).await["state"], "leased");
     problem(delete(&rig, id).await, 409, "event-busy").await;
 }
@@ -98,7 +98,7 @@ async fn file_events_and_events_of_other_accounts_are_not_found() {
     rig.log.put_account("bob", Some(&hash), true, (None, None));
     rig.log.route("bob", "a");
     let (queued, ended) = (rig.log.publish("bob", "a", 1), rig.log.publish("bob", "b", 1));
-    rig.log.apply(&Command::put_file_route(name("ann"), vec![Step::CHECKSUM]));
+    rig.log.apply(Command::put_file_route(name("ann"), vec![Step::CHECKSUM]));
     assert_eq!(rig.put("/files/a", "hello").await.status(), 201);
     let file = rig.log.state().events.last().unwrap().id;
     for id in [queued, ended, file.0] {

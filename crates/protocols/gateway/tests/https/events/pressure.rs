@@ -16,7 +16,7 @@ async fn filled(count: usize) -> Rig {
     let rig = rig().await;
     rig.log.set("EventQueue.maxEvents", "100");
     rig.log.route("ann", "a");
-    rig.log.apply(&Command::put_file_route(name("ann"), vec![Step::CHECKSUM]));
+    rig.log.apply(Command::put_file_route(name("ann"), vec![Step::CHECKSUM]));
     if count > 0 {
         rig.log.publish("ann", "a", count);
     }
@@ -57,7 +57,7 @@ async fn a_full_queue_refuses_routed_events() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_full_queue_does_not_affect_uploads_without_a_route() {
     let rig = filled(100).await;
-    rig.log.apply(&Command::put_file_route(name("ann"), vec![]));
+    rig.log.apply(Command::put_file_route(name("ann"), vec![]));
     assert_eq!(rig.put("/files/a", "hello").await.status(), 201);
     assert_eq!(rig.metrics.shared.slowed.load(Ordering::Relaxed), 0);
 }
