@@ -19,7 +19,7 @@ pub(crate) fn change(world: &Arc<World>, node: NodeId) {
     let command = if random_below(3) == 0 {
         Command::MoveMember { node, position: random_below(world.layout.nodes().len() as u64) as u32 }
     } else {
-        let is_leaving = !running.consensus.view().state.leaving.contains(&node);
+        let is_leaving = !running.consensus.view().state.is_leaving(node);
         world.blob_disks.leavers.lock().insert(node);
         Command::SetMemberLeaving { node, is_leaving, now_ms: world.now_ms() }
     };
@@ -40,7 +40,8 @@ pub(crate) async fn settle(world: &World, up: &[NodeId], limit: Duration) -> Res
             return Err(reason);
         }
         if let Some(running) = world.primary().and_then(|primary| world.running().remove(&primary)) {
-            let leaving: Vec<NodeId> = running.consensus.view().state.leaving.iter().map(|(node, _)| *node).collect();
+            let state = running.consensus.view().state;
+            let leaving: Vec<NodeId> = state.members.values().filter_map(|row| row.leaving.map(|_| row.id)).collect();
             for node in leaving {
                 stay(world, &running.consensus, node).await;
             }
@@ -82,7 +83,8 @@ fn check(world: &World, up: &[NodeId]) -> Result<(), String> {
         let (status, view) = (process.consensus.status(), process.consensus.view());
         let voters: BTreeSet<NodeId> = status.voters.keys().copied().collect();
         check_voters(&world.layout, &voters).map_err(|reason| format!("{reason}: {status:#?}"))?;
-        if status.next_voters.is_some() || status.is_restored || !view.state.leaving.is_empty() {
+        let has_leaver = view.state.members.values().any(|member| member.leaving.is_some());
+        if status.next_voters.is_some() || status.is_restored || has_leaver {
             return Err(format!("the voters have not settled: {status:#?}"));
         }
         // A change of voters that was decided while a node was leaving still happens, even if the node is now staying.

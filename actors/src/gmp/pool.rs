@@ -135,7 +135,7 @@ impl Pool {
         let settings = self.settings.read(state, self.parts.config.node, Settings::read);
         let own = self.parts.config.node;
         // A node that is about to be removed starts no new work either.
-        let is_halted = state.stopped_tms.contains(&own) || state.leaving.contains(&own) || state.is_isolated();
+        let is_halted = state.is_tm_stopped(own) || state.is_leaving(own) || state.is_isolated();
         let may_work = settings.mode != ClusterMode::Passive || self.parts.raft.status().is_primary;
         self.fence_ms = settings.fence_ms;
         self.drain(is_halted, settings.drain_ms, now);

@@ -80,8 +80,7 @@ pub(crate) async fn make_cluster(
     let (zone, first): (Vec<_>, Vec<_>) =
         first.into_iter().partition(|command| matches!(command, Command::SetMemberZone { .. }));
     let state = &view.state;
-    let entries =
-        [(first, state.cluster().id == 0), (key, state.data_keys.is_empty()), (zone, state.member_zones.is_empty())];
+    let entries = [(first, state.cluster().id == 0), (key, state.data_keys.is_empty()), (zone, !state.has_zones())];
     for (commands, is_due) in entries {
         if !is_due || commands.is_empty() {
             continue;

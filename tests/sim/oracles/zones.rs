@@ -25,7 +25,7 @@ pub(crate) struct ZoneCopies {
 
 impl ZoneCopies {
     pub(crate) fn view(&self, layout: &Layout, view: &View) {
-        let staying = view.state.members.values().filter(|member| !view.state.leaving.contains(&member.id));
+        let staying = view.state.members.values().filter(|member| member.leaving.is_none());
         let present = staying.filter_map(|member| {
             if layout.refuses_one_zone {
                 Some((member.id, 0))

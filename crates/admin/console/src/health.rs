@@ -32,7 +32,7 @@ pub(super) struct Health {
 
 impl Health {
     pub(super) fn new(admin: &Admin, cluster: &ClusterStatus, nodes: &[NodeStatus]) -> Self {
-        let has_zones = !admin.view().state.member_zones.is_empty();
+        let has_zones = admin.view().state.has_zones();
         let zone_problems = if has_zones { zones::outlook(admin, nodes).problems } else { Vec::new() };
         let nodes: Vec<_> = nodes.iter().collect();
         let mut alerts = alerts::of(cluster, &nodes, from_ms(now_ms()));

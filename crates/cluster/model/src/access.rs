@@ -14,6 +14,7 @@ pub(crate) const API_TOKENS_MAX: usize = 1000;
 /// An API token that an administrator has issued to a program, stored under the hash of its secret. The secret is 256 random bits, so the
 /// hash needs no protection against guessing.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct ApiToken {
     /// Unique within the cluster.
     pub name: AccountName,
@@ -41,6 +42,7 @@ pub(crate) const CERTIFICATES_MAX: usize = 20;
 /// An administrator's client certificate, stored under its SHA-256. A client that presents it and proves possession of its key is
 /// authenticated as its owner, regardless of the issuer.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct AdministratorCertificate {
     /// The certificate is removed together with this administrator.
     pub owner: AccountName,
@@ -66,6 +68,7 @@ pub(crate) const DELEGATED_ACCOUNTS_MAX: usize = 1000;
 
 /// The accounts of a delegate.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Delegation {
     /// Only existing accounts. A removed account is dropped, so that a new account with the same name is not delegated by accident.
     pub accounts: BTreeSet<AccountName>,

@@ -75,6 +75,7 @@ pub struct AcmeFailure {
 
 /// A certificate that the cluster orders and renews.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct AcmeCertificate {
     pub settings: AcmeSettings,
     /// Incremented by each change that an administrator makes. Results of orders started before the change are rejected.

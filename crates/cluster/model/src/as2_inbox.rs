@@ -199,8 +199,6 @@ impl State {
             self.as2_message(&row.partner, &row.message_id).is_some_and(|(found, _)| found == *transfer)
         };
         let rules = [
-            (messages.digest() == messages.recomputed_digest(), "the digest of the messages is wrong"),
-            (arrivals.digest() == arrivals.recomputed_digest(), "the digest of the arrivals is wrong"),
             (by_message_id.len() == messages.len() && messages.iter().all(is_found), "a Message-ID is not indexed"),
             (
                 message_shares.records == messages.values().map(As2Message::records).sum::<usize>(),

@@ -319,8 +319,6 @@ impl State {
             messages.values().filter(|row| row.envelope.is_none()).map(As2Dispatch::records).sum();
         let links: usize = messages.values().map(|row| row.transfers.len()).sum();
         let rules = [
-            (messages.digest() == messages.recomputed_digest(), "the digest of the sent messages is wrong"),
-            (unseen.digest() == unseen.recomputed_digest(), "the digest of the unseen receipts is wrong"),
             (open_rows().count() == open.len() && open_rows().all(is_indexed), "an open message has no run or index"),
             (closed_shares.records == closed_records, "closed messages are miscounted"),
             (by_transfer.len() == links, "a sent message is not indexed by its transfers"),

@@ -20,6 +20,7 @@ const SIGNING_INTERVAL_DEFAULT_S: u64 = 60;
 
 /// The Ed25519 key with which the cluster signs its audit log, and certifies the keys of its receipts.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct AuditKey {
     /// A `SubjectPublicKeyInfo` in DER.
     pub public: Vec<u8>,
@@ -44,6 +45,7 @@ impl AuditKey {
 
 /// A signature of the log up to `row`, by the current key.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct AuditSignature {
     pub row: AuditId,
     pub hash: Sha256,
@@ -57,6 +59,7 @@ pub struct AuditSignature {
 
 /// The record of all removals from the log. Its counts only grow.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct AuditShortening {
     /// Rows removed for any reason, the early ones included.
     pub removed_rows: u64,

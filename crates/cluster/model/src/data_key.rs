@@ -18,6 +18,7 @@ pub const CONVERSIONS_MAX: usize = 256;
 pub const REENCRYPTED_EVENTS_MAX: usize = 512;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct DataKeyRow {
     pub sealed: Sealed,
     pub created_ms: u64,

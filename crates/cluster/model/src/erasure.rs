@@ -20,6 +20,7 @@ const DROPPED_MAX: usize = 65_536;
 
 /// The latest request, and the progress of all requests. A request covers everything that earlier ones cover.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Erasure {
     /// The latest request, counted from 1; 0 if there has been none.
     pub number: u64,

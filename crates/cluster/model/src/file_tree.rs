@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use crate::file::{FileRecord, Usage};
 use crate::folder::{Entry, Extent, Folder, FolderMode, FolderRecord, Walk};
@@ -26,7 +26,7 @@ pub struct FileTree {
 }
 
 /// A row of the flat table.
-#[derive(Hash, Serialize, Deserialize)]
+#[derive(Hash, Deserialize)]
 pub(crate) struct FlatRecord {
     blob: BlobId,
     length: u64,
@@ -148,6 +148,11 @@ impl FileTree {
         let digest = self.tops().fold(0_u64, |sum, (account, top)| sum.wrapping_add(top.digest_as(account.as_str())));
         let files: u64 = self.tops().map(|(_, top)| top.usage().files).sum();
         (digest, files) == (self.digest, self.files) && self.tops().all(|(_, top)| top.is_summed_up())
+    }
+
+    /// Sets the flat digest of trees that were put in as a whole.
+    pub(crate) fn restore_flat_digest(&mut self) {
+        self.flat_digest = self.recomputed_flat_digest();
     }
 
     /// Computes the flat digest from scratch.

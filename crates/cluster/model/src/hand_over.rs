@@ -15,6 +15,7 @@ use crate::state::State;
 
 /// The hand-over that has closed this site.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct HandOver {
     pub reserve: NodeId,
     /// Distinguishes this hand-over from cancelled ones. Never 0.

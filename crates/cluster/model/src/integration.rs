@@ -70,6 +70,7 @@ impl Integration {
 
 /// Counts a directory user's failed password attempts. Too many would lock the user out in the directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct DirectoryRefusals {
     pub count: u32,
     pub first_ms: u64,

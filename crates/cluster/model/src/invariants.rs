@@ -102,36 +102,9 @@ impl State {
     }
 
     fn check_digests(&self) -> Result<(), Violation> {
-        macro_rules! table {
-            ($($name:ident),*) => {$(
-                ensure(self.$name.digest() == self.$name.recomputed_digest(), || {
-                    concat!("the running digest of ", stringify!($name), " differs from its rows").to_owned()
-                })?;
-            )*};
+        if let Some(part) = self.unsound_part() {
+            return Err(Violation(format!("the running digest of {part} differs from its rows")));
         }
-        table!(members, authorities, join_tokens, parameters, accounts, administrators, routes, blobs, data_keys);
-        table!(events, transfers, lanes, kind_routes, shared_routes, route_versions, idempotency_keys, journal);
-        table!(audit, parameter_history, certificates, revocations, stopped_tms, secret_rotations, leaving);
-        table!(api_tokens, login_sessions, login_failures, second_factors, requests, administrator_certificates);
-        table!(delegations, uploads, partner_sessions, acme_certificates, activity, locks, recounts, ssh_keys);
-        table!(partner_factors, ssh_host_keys, partner_groups, integrations, directory_refusals, runs, run_files);
-        table!(run_results, counters, fetched, schedules, quarantine, feed, feed_readers, report_rows, report_start);
-        table!(run_placements, run_deliveries, file_expiries, expiry_sweep);
-        table!(objects, erasure, jobs, site_states, login_turns, site_slots, downloads);
-        table!(audit_keys, audit_signatures, audit_shortenings);
-        table!(reserve_reports, hand_overs, member_zones);
-        table!(manual_changes, filling_members);
-        self.check_derived_digests()
-    }
-
-    fn check_derived_digests(&self) -> Result<(), Violation> {
-        ensure(self.accounts.settings_digest() == self.accounts.recomputed_settings_digest(), || {
-            "the running digest of the accounts' settings differs from their rows".to_owned()
-        })?;
-        let passes = self.queue.lines.passes();
-        ensure(passes.digest() == passes.recomputed_digest(), || {
-            "the running digest of the lanes' turns differs from its rows".to_owned()
-        })?;
         ensure(self.tally.is_empty(), || "lane counts from a command were not written".to_owned())
     }
 
@@ -147,14 +120,6 @@ impl State {
         let of_members = |node: &crate::ids::NodeId| self.members.contains(node);
         ensure(self.certificates.iter().all(|((node, _), _)| of_members(node)), || {
             "certificates are stored for a non-member".to_owned()
-        })?;
-        ensure(self.stopped_tms.iter().all(|(node, _)| of_members(node)), || {
-            "the TM is marked as stopped on a non-member".to_owned()
-        })?;
-        ensure(self.member_zones.iter().all(|(node, _)| of_members(node)), || "a non-member has a zone".to_owned())?;
-        ensure(self.filling_members.iter().all(|(node, _)| of_members(node)), || "a non-member is filling".to_owned())?;
-        ensure(self.leaving.iter().all(|(node, _)| of_members(node)), || {
-            "a non-member is marked as leaving".to_owned()
         })?;
         ensure(self.parameters.iter().filter_map(|((_, node), _)| node.as_ref()).all(of_members), || {
             "a parameter is stored for a non-member".to_owned()
@@ -282,10 +247,6 @@ impl State {
             "a blob is encrypted under a key that does not exist".to_owned()
         })?;
         ensure(self.files.is_summed_up(), || "the folder totals are wrong".to_owned())?;
-        let is_flat = !self.has_folders();
-        ensure(!is_flat || self.files.flat_digest() == self.files.recomputed_flat_digest(), || {
-            "the digest of the flat file table is wrong".to_owned()
-        })?;
         let drops_holders = self.jobs.values().any(|job| matches!(job, Job::DropHolders { .. }));
         let has_lost_contents = self.parameter(crate::parameter_names::LOST_CONTENTS, None).is_some();
         for (id, blob) in self.blobs.iter() {

@@ -31,6 +31,7 @@ pub struct LaneTotals {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Lane {
     pub name: LaneName,
     /// The lane's share relative to the other lanes that have work.

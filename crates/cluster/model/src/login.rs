@@ -35,6 +35,7 @@ impl LoginSessionId {
 
 /// An administrator's login session.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct LoginSession {
     pub administrator: AccountName,
     pub created_ms: u64,
@@ -48,6 +49,7 @@ pub struct LoginSession {
 
 /// The recent failed logins of one administrator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct LoginFailures {
     pub count: u32,
     /// The start of the window in which failures are counted.
@@ -58,6 +60,7 @@ pub struct LoginFailures {
 
 /// The secret for generating one-time codes (RFC 6238), and the recovery codes in case it is lost.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct SecondFactor {
     /// Encrypted under a key derived from the cluster secret.
     pub secret: Sealed,

@@ -1,4 +1,4 @@
-//! The named encoding, which lets the rows that people edit gain fields: JSON with a version. See `docs/design/stored-rows.md`.
+//! The named encoding, which lets rows gain fields: JSON with a version. See `docs/design/stored-rows.md`.
 //!
 //! A field with its default value is omitted, so adding a field changes no existing bytes. An unknown field is an error, so a node never
 //! drops what a later release has stored.
@@ -44,4 +44,19 @@ pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 /// For `deserialize_with` on an `Option<Option<T>>`, where `null` removes a value and an absent field keeps it.
 pub(crate) fn present<'de, T: Deserialize<'de>, D: Deserializer<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
     T::deserialize(deserializer).map(Some)
+}
+
+/// For `with` on a field of a row that is also stored by position. The field takes no bytes there, and is read as its default.
+pub(crate) mod only {
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    pub(crate) fn serialize<T: Serialize, S: Serializer>(value: &T, serializer: S) -> Result<S::Ok, S::Error> {
+        if serializer.is_human_readable() { value.serialize(serializer) } else { serializer.serialize_unit() }
+    }
+
+    pub(crate) fn deserialize<'de, T: Default + Deserialize<'de>, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<T, D::Error> {
+        if deserializer.is_human_readable() { T::deserialize(deserializer) } else { Ok(T::default()) }
+    }
 }

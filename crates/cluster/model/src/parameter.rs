@@ -6,6 +6,7 @@ use crate::ids::NodeId;
 
 /// A configuration option, for the cluster or for one node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Parameter {
     pub value: String,
     /// Incremented by every change.
@@ -16,6 +17,7 @@ pub struct Parameter {
 
 /// A past or current value of a parameter.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct ParameterVersion {
     pub name: String,
     /// If set, the value applies to this node instead of the whole cluster.

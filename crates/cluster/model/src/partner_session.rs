@@ -11,6 +11,7 @@ use crate::table::Table;
 
 /// A partner's login session. It lasts until it expires, the partner logs out, the password changes or the account is disabled.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct PartnerSession {
     pub account: AccountName,
     pub created_ms: u64,

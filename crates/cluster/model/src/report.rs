@@ -146,6 +146,7 @@ pub(crate) struct ReportRow {
 
 /// How far back the monthly figures reach.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct ReportStart {
     /// When the cluster began to count.
     pub since_ms: u64,

@@ -40,6 +40,7 @@ pub enum ReserveChange {
 
 /// The result of comparing a reserve's disk with a state that a primary has confirmed as current. Times are the reserve's cluster time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct ReserveReport {
     /// When the reserve asked the primary.
     pub contact_ms: u64,
@@ -90,6 +91,14 @@ impl State {
         self.members.get(&node).is_some_and(Member::is_reserve)
     }
 
+    pub fn reserve_report(&self, node: NodeId) -> Option<&ReserveReport> {
+        self.members.get(&node)?.reserve_report.as_ref()
+    }
+
+    fn reserve_reports(&self) -> impl Iterator<Item = (NodeId, &ReserveReport)> {
+        self.members.values().filter_map(|member| Some((member.id, member.reserve_report.as_ref()?)))
+    }
+
     /// A reserve that a conversion to another key has to wait for. Converting a file makes the reserve's copy useless, so a conversion
     /// that is faster than the link would put old files at risk. A reserve without contact is not waited for: it may never return.
     pub fn reserve_delaying_conversion(&self, now_ms: u64) -> Option<NodeId> {
@@ -97,8 +106,9 @@ impl State {
             let (files, bytes) = report.missing(self);
             files > CONVERSION_LEAD_FILES || bytes > CONVERSION_LEAD_BYTES
         };
-        let mut reports = self.reserve_reports.iter();
-        reports.find(|(_, report)| report.is_in_contact(now_ms) && is_behind(report)).map(|(node, _)| *node)
+        self.reserve_reports()
+            .find(|(_, report)| report.is_in_contact(now_ms) && is_behind(report))
+            .map(|(node, _)| node)
     }
 
     /// A digest of everything that a reserve can lose: the whole state except its time, the reserves' reports and the hand-over.
@@ -116,11 +126,12 @@ impl State {
             ReserveChange::Report { node, report, answer } => {
                 self.check_reserve(*node)?;
                 // A report whose proposal timed out can arrive after the next one.
-                if self.reserve_reports.get(node).is_some_and(|last| last.applied_index > report.applied_index) {
+                if self.reserve_report(*node).is_some_and(|last| last.applied_index > report.applied_index) {
                     return Err(Rejection::ConditionFailed);
                 }
                 let obstacle = report.obstacle.clone().map(shortened);
-                self.reserve_reports.insert(*node, ReserveReport { obstacle, ..report.clone() });
+                self.members
+                    .update(node, |row| row.reserve_report = Some(ReserveReport { obstacle, ..report.clone() }));
                 self.take_hand_over_answer(*node, *answer);
                 Ok(Outcome::Done)
             }
@@ -144,7 +155,6 @@ impl State {
 
     /// Removing a reserve also ends a hand-over to it.
     pub(crate) fn forget_reserve(&mut self, node: NodeId) {
-        self.reserve_reports.remove(&node);
         if self.hand_over().is_some_and(|row| row.reserve == node) {
             self.hand_overs.remove(&());
         }
@@ -152,11 +162,14 @@ impl State {
 
     /// A new cluster is open for changes and has no reserve.
     pub(crate) fn forget_reserves(&mut self) {
-        (self.reserve_reports, self.hand_overs) = (Table::default(), Table::default());
+        for node in self.reserve_reports().map(|(node, _)| node).collect::<Vec<_>>() {
+            self.members.update(&node, |row| row.reserve_report = None);
+        }
+        self.hand_overs = Table::default();
     }
 
     pub(crate) fn reserve_violation(&self) -> Option<String> {
-        let named = self.reserve_reports.iter().map(|(node, _)| *node);
+        let named = self.reserve_reports().map(|(node, _)| node);
         let mut named = named.chain(self.hand_over().map(|row| row.reserve));
         named.find(|node| !self.is_reserve(*node)).map(|node| format!("node {node} is treated as a reserve"))
     }

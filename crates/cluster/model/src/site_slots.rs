@@ -9,6 +9,7 @@ use crate::ids::{NodeId, SessionId};
 
 /// The row of a site whose slots some node holds or wants.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct SiteSlots {
     /// The site's `max_connections`. After a change of that setting, the nodes may hold more slots for a while.
     pub limit: u32,

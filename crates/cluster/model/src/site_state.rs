@@ -14,6 +14,7 @@ const LATER_PAUSE_MS: u64 = 24 * 3_600_000;
 
 /// The row for a site that has been used with its current settings. Changing the settings removes it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct SiteState {
     /// The time of the last recorded success; 0 if there was none.
     pub answered_ms: u64,
@@ -56,6 +57,7 @@ pub enum SiteNews {
 
 /// The owner of the login in progress.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct LoginTurn {
     pub node: NodeId,
     /// The time in the node's [`SiteNews::LoginBegins`], which tells its logins apart.

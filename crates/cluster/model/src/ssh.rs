@@ -13,6 +13,7 @@ pub(crate) const SSH_KEY_MAX_BYTES: usize = 8 << 10;
 
 /// A public key that a partner logs in with.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct SshKey {
     /// In OpenSSH's format: `SHA256:` followed by Base64.
     pub fingerprint: String,
@@ -36,6 +37,7 @@ impl SshKey {
 
 /// The secret for generating a partner's one-time codes (RFC 6238).
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct PartnerFactor {
     /// Encrypted under a key derived from the cluster secret.
     pub secret: Sealed,
@@ -52,6 +54,7 @@ impl PartnerFactor {
 
 /// A key pair by which SSH clients recognise the cluster. All nodes share it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct SshHostKey {
     /// The algorithm name, such as `ssh-ed25519`. The cluster has one key per algorithm.
     pub algorithm: String,

@@ -21,7 +21,7 @@ use crate::lane::{Lane, LaneTotals};
 use crate::limits::Limits;
 use crate::lock::Locks;
 use crate::login::{LoginFailures, LoginSession, LoginSessionId, SecondFactor};
-use crate::member::{Authority, Cluster, JoinToken, Leaving, Member};
+use crate::member::{Authority, Cluster, JoinToken, Member};
 use crate::names::{AccountName, EventKey, GroupName, IntegrationName, KindPattern, LaneName};
 use crate::ordered_map::{OrderedMap, OrderedSet};
 use crate::parameter::{Parameter, ParameterVersion};
@@ -34,13 +34,14 @@ use crate::request::RememberedRequest;
 use crate::route::Route;
 use crate::route_run::{FetchedFile, RouteRun, WorkFile};
 use crate::ssh::{PartnerFactor, SshHostKey, SshKey};
-use crate::table::{Table, row_digest};
+use crate::table::Table;
 use crate::transfer::Transfer;
-use crate::trust::{CertificateRecord, Revocation, SecretRotation, StoppedTm};
+use crate::trust::{CertificateRecord, Revocation, SecretRotation};
 use crate::upload::{PartialUpload, UploadId};
 
 /// The state's scalar fields.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct Header {
     pub(crate) cluster: Cluster,
     /// The log's time: the latest timestamp of any command.
@@ -129,19 +130,10 @@ pub struct State {
     pub certificates: Table<(NodeId, String), CertificateRecord>,
     /// By serial number.
     pub revocations: Table<String, Revocation>,
-    pub stopped_tms: Table<NodeId, StoppedTm>,
     /// The last rotation of the cluster secret, keyed by the new secret's fingerprint. At most one row.
     pub secret_rotations: Table<String, SecretRotation>,
-    /// Members that are about to be removed.
-    pub leaving: Table<NodeId, Leaving>,
-    /// The zone of each member that has one.
-    pub member_zones: Table<NodeId, crate::ZoneName>,
-    /// The last report of each reserve.
-    pub reserve_reports: Table<NodeId, crate::ReserveReport>,
     /// At most one row.
     pub(crate) hand_overs: Table<(), crate::HandOver>,
-    /// New members that have not taken their share of the stored contents yet, each with the time of its admission.
-    pub filling_members: Table<NodeId, u64>,
     /// Keyed by the hash of the token's secret.
     pub api_tokens: Table<Sha256, ApiToken>,
     pub login_sessions: Table<LoginSessionId, LoginSession>,
@@ -311,142 +303,7 @@ impl State {
 
     /// Whether copies on the node count as permanent. The copies on a reserve never count.
     pub fn keeps_contents(&self, node: NodeId) -> bool {
-        self.may_hold_contents(node) && !self.leaving.contains(&node)
-    }
-
-    /// A hash of the state. It is equal on any two nodes that have applied the same commands.
-    pub fn digest(&self) -> u64 {
-        use std::hash::{Hash, Hasher};
-        let mut hasher = rustc_hash::FxHasher::default();
-        self.header.hash(&mut hasher);
-        for table in self.table_digests() {
-            hasher.write_u64(table);
-        }
-        // Empty tables are skipped, so that a version without these tables has the same digest until they are used.
-        if !self.acme_certificates.is_empty() {
-            hasher.write_u64(self.acme_certificates.digest());
-        }
-        for table in self.newer_table_digests().filter(|digest| *digest != 0) {
-            hasher.write_u64(table);
-        }
-        hasher.finish()
-    }
-
-    fn newer_table_digests(&self) -> impl Iterator<Item = u64> {
-        [
-            self.activity.digest(),
-            self.locks.digest(),
-            self.recounts.digest(),
-            self.ssh_keys.digest(),
-            self.partner_factors.digest(),
-            self.ssh_host_keys.digest(),
-            self.blobs.carried().digest(),
-            self.accounts.settings_digest(),
-            self.partner_groups.digest(),
-            self.integrations.digest(),
-            self.directory_refusals.digest(),
-            self.runs.digest(),
-            self.run_files.digest(),
-            self.run_results.digest(),
-            self.run_placements.digest(),
-            self.run_deliveries.digest(),
-            self.file_expiries.digest(),
-            self.expiry_sweep.digest(),
-            self.counters.digest(),
-            self.fetched.digest(),
-            self.schedules.digest(),
-            self.quarantine.digest(),
-            self.feed.digest(),
-            self.feed_readers.digest(),
-            self.objects.digest(),
-            self.blobs.held.digest(),
-            self.jobs.digest(),
-            self.site_states.digest(),
-            self.downloads.digest(),
-            self.expectations_digest(),
-            self.approvals.digest(),
-            self.report_rows.digest(),
-            self.report_start.digest(),
-            self.shared_routes.digest(),
-            self.route_versions.digest(),
-            self.erasure.digest(),
-            self.data_keys.digest(),
-            self.blobs.encrypted().digest(),
-            self.audit_keys.digest(),
-            self.audit_signatures.digest(),
-            self.audit_shortenings.digest(),
-            self.member_zones.digest(),
-            self.reserve_reports.digest(),
-            self.hand_overs.digest(),
-            self.filling_members.digest(),
-            self.login_turns.digest(),
-            self.site_slots.digest(),
-            self.as2_inbox.messages.digest(),
-            self.as2_inbox.arrivals.digest(),
-            self.as2_outbox.messages.digest(),
-            self.as2_outbox.unseen.digest(),
-            self.late.digest(),
-            self.manual_changes.digest(),
-            self.blobs.waiting.rows().digest(),
-        ]
-        .into_iter()
-    }
-
-    /// A digest that changes with the members, their keys and their settings, but not with files, events or time.
-    pub fn settings_digest(&self) -> u64 {
-        let digests = [
-            row_digest(&self.header.cluster, &self.header.servers),
-            self.members.digest(),
-            self.leaving.digest(),
-            self.parameters.digest(),
-            self.authorities.digest(),
-            self.certificates.digest(),
-            self.acme_certificates.digest(),
-            self.revocations.digest(),
-            self.secret_rotations.digest(),
-            self.routes.digest(),
-            self.kind_routes.digest(),
-            self.integrations.digest(),
-        ];
-        // Without shared routes and zones, the digest is that of the previous release.
-        row_digest(&(), &digests).wrapping_add(self.shared_routes.digest()).wrapping_add(self.member_zones.digest())
-    }
-
-    fn table_digests(&self) -> [u64; 32] {
-        [
-            self.members.digest(),
-            self.authorities.digest(),
-            self.join_tokens.digest(),
-            self.parameters.digest(),
-            self.accounts.digest(),
-            self.administrators.digest(),
-            self.routes.digest(),
-            if self.has_folders() { self.files.digest() } else { self.files.flat_digest() },
-            self.blobs.digest(),
-            self.events.digest(),
-            self.transfers.digest(),
-            self.lanes.digest(),
-            self.kind_routes.digest(),
-            self.idempotency_keys.digest(),
-            self.journal.digest(),
-            self.audit.digest(),
-            self.parameter_history.digest(),
-            self.certificates.digest(),
-            self.revocations.digest(),
-            self.stopped_tms.digest(),
-            self.secret_rotations.digest(),
-            self.leaving.digest(),
-            self.api_tokens.digest(),
-            self.login_sessions.digest(),
-            self.login_failures.digest(),
-            self.second_factors.digest(),
-            self.requests.digest(),
-            self.administrator_certificates.digest(),
-            self.delegations.digest(),
-            self.uploads.digest(),
-            self.partner_sessions.digest(),
-            self.queue.lines.passes().digest(),
-        ]
+        self.may_hold_contents(node) && !self.is_leaving(node)
     }
 
     pub(crate) fn next_version(&mut self) -> u64 {

@@ -63,6 +63,11 @@ impl<K: Ord + Clone + Hash, V: Clone + Hash> Table<K, V> {
         Some(answer)
     }
 
+    /// The digest that an optional field of the rows would have as a table of its own. Walks all rows.
+    pub(crate) fn field_digest<F: Hash>(&self, field: fn(&V) -> Option<&F>) -> u64 {
+        self.iter().filter_map(|(key, row)| Some(row_digest(key, field(row)?))).fold(0, u64::wrapping_add)
+    }
+
     /// Computes from scratch the value that [`Table::digest`] must have.
     pub(crate) fn recomputed_digest(&self) -> u64 {
         self.rows.iter().fold(0, |sum, (key, row)| sum.wrapping_add(row_digest(key, &**row)))

@@ -7,6 +7,7 @@ use crate::sealed::Sealed;
 
 /// A local certificate in a node's store, as the node reports it. The key stays on its node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct CertificateRecord {
     pub alias: String,
     /// The certificate chain, starting with the node's own certificate.
@@ -25,6 +26,7 @@ pub struct CertificateRecord {
 
 /// A certificate that is refused although its CA is trusted.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Revocation {
     /// In lower-case hexadecimal, without leading zeros.
     pub serial: String,
@@ -38,6 +40,7 @@ pub struct Revocation {
 
 /// A rotation of the cluster secret. Both secrets are accepted until every member has the new one.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct SecretRotation {
     /// The fingerprint of the new secret.
     pub fingerprint: String,
@@ -54,6 +57,7 @@ pub struct SecretRotation {
 
 /// A node whose Transaction Manager an operator has stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct StoppedTm {
     pub since_ms: u64,
 }

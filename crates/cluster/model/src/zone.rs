@@ -76,28 +76,33 @@ impl<'de> Deserialize<'de> for ZoneName {
 
 impl State {
     pub fn zone_of(&self, node: NodeId) -> Option<&ZoneName> {
-        self.member_zones.get(&node)
+        self.members.get(&node)?.zone.as_ref()
+    }
+
+    /// Whether any member has a zone.
+    pub fn has_zones(&self) -> bool {
+        self.members.values().any(|member| member.zone.is_some())
     }
 
     /// The zones of the full members that are not leaving, whether or not they are running.
     pub fn data_zones(&self) -> BTreeSet<&ZoneName> {
-        self.staying_full_members().filter_map(|member| self.zone_of(member.id)).collect()
+        self.staying_full_members().filter_map(|member| member.zone.as_ref()).collect()
     }
 
     /// The full members that are not leaving and have no zone. A single one switches the zone rules off.
     pub fn members_without_zone(&self) -> impl Iterator<Item = &Member> {
-        self.staying_full_members().filter(|member| !self.member_zones.contains(&member.id))
+        self.staying_full_members().filter(|member| member.zone.is_none())
     }
 
     /// Whether the zone rules apply: every full member that is not leaving has a zone, and these members are in at least two zones.
     pub fn spans_zones(&self) -> bool {
         // This runs for every upload, so it does not allocate.
-        let mut zones = self.staying_full_members().map(|member| self.zone_of(member.id));
+        let mut zones = self.staying_full_members().map(|member| member.zone.as_ref());
         let Some(Some(first)) = zones.next() else { return false };
         zones.try_fold(false, |differs, zone| Some(zone? != first || differs)).unwrap_or(false)
     }
 
     fn staying_full_members(&self) -> impl Iterator<Item = &Member> {
-        self.members.values().filter(|member| member.is_full() && !self.leaving.contains(&member.id))
+        self.members.values().filter(|member| member.is_full() && member.leaving.is_none())
     }
 }

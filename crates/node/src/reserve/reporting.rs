@@ -136,7 +136,7 @@ impl Reserve {
             tracing::warn!(reason, "the reserve is falling behind");
         }
         let changes_phase = hand_over.is_some_and(|row| (row.phase == HandOverPhase::Ready) != answer.is_some());
-        if !changes_phase && !is_news(&report, state.reserve_reports.get(&self.node)) {
+        if !changes_phase && !is_news(&report, state.reserve_report(self.node)) {
             return;
         }
         let change = ReserveChange::Report { node: self.node, report, answer };

@@ -25,7 +25,8 @@ fn mark(kind: ChangeKind, state: &State) -> u64 {
     let mut hasher = DefaultHasher::new();
     match kind {
         ChangeKind::Servers => {
-            (state.members.digest(), state.leaving.digest(), state.member_zones.digest()).hash(&mut hasher);
+            state.members.digest().hash(&mut hasher);
+            state.members.values().for_each(|member| (member.leaving, &member.zone).hash(&mut hasher));
             state.servers().hash(&mut hasher);
         }
         ChangeKind::Parameters => state.parameters.digest().hash(&mut hasher),
@@ -45,7 +46,10 @@ fn mark(kind: ChangeKind, state: &State) -> u64 {
         }
         ChangeKind::CertificateAuthorities => state.authorities.digest().hash(&mut hasher),
         ChangeKind::Secret => state.secret_rotations.digest().hash(&mut hasher),
-        ChangeKind::TransactionManager => state.stopped_tms.digest().hash(&mut hasher),
+        ChangeKind::TransactionManager => {
+            let stopped = state.members.values().filter_map(|member| Some((member.id, member.stopped_tm?)));
+            stopped.for_each(|row| row.hash(&mut hasher));
+        }
         ChangeKind::Administrators => {
             (state.administrators.digest(), state.second_factors.digest(), state.login_failures.digest())
                 .hash(&mut hasher);

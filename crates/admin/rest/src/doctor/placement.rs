@@ -20,7 +20,7 @@ pub(crate) fn store_fault(status: &NodeStatus) -> Option<Finding> {
 fn overridden_by_zones(state: &State, node: NodeId) -> Option<Finding> {
     let wants_one_copy = state.parameter(parameter_names::REPLICAS, None).is_some_and(|row| row.value == "1");
     // The prediction of the zones reports a cluster in which only some nodes have a zone, or all the same one.
-    let (detail, remedy) = if state.member_zones.is_empty() && state.refuses_single_zone() {
+    let (detail, remedy) = if !state.has_zones() && state.refuses_single_zone() {
         (
             "Files.zoneLoss is refuse, but the cluster does not span two zones, so uploads are accepted in one place",
             "give every full node a zone with 'flotilla servers set-zone', or run 'flotilla param set Files.zoneLoss accept'",

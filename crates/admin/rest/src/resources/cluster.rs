@@ -58,7 +58,7 @@ fn assemble(view: &View, own: &NodeStatus, peers: &[PeerFacts], differs: &BTreeM
     let parameters = Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone()));
     let described = |id: &NodeId| {
         let row = node(state.members.get(id)?, own, peers, committed_index);
-        let manager_stopped_at = state.stopped_tms.get(id).map(|row| from_ms(row.since_ms));
+        let manager_stopped_at = state.members.get(id)?.stopped_tm.map(|row| from_ms(row.since_ms));
         let zone = state.zone_of(*id).map(ToString::to_string);
         let recorded = || state.store_fault(*id).filter(|_| row.is_up).map(str::to_owned);
         let store_fault = if *id == own.node { own.files.store_fault.clone() } else { recorded() };

@@ -52,7 +52,7 @@ pub async fn set(
 fn warnings(before: &State, after: &State, node: NodeId) -> Vec<String> {
     let mut warnings = Vec::from_iter(rules_switched_off(before, after));
     if !before.spans_zones()
-        && !after.member_zones.is_empty()
+        && after.has_zones()
         && let Some(reason) = why_rules_are_off(after)
     {
         warnings.push(format!("The zone rules do not apply yet, because {reason}."));

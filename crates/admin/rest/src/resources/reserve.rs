@@ -120,7 +120,7 @@ fn view(member: &Member, report: &ReserveReport, current: Option<&State>, now_ms
 
 fn of_last_report(member: &Member, state: &State, is_current: bool, now_ms: u64) -> ReserveView {
     let nothing = ReserveReport { complete_ms: state.cluster().created_ms, ..ReserveReport::default() };
-    let report = state.reserve_reports.get(&member.id).unwrap_or(&nothing);
+    let report = state.reserve_report(member.id).unwrap_or(&nothing);
     let (missing_files, missing_bytes) = report.missing(state);
     // The log learns of a process that has ended long before the reports are overdue.
     let view = view(member, report, (is_current && member.is_up()).then_some(state), now_ms);

@@ -80,7 +80,7 @@ fn members(state: &State) -> impl Iterator<Item = &Member> {
 }
 
 fn leaving(state: &State, node: NodeId) -> Option<LeavingView> {
-    let row = state.leaving.get(&node)?;
+    let row = state.members.get(&node)?.leaving?;
     let (contents, events) = (state.contents_in_need_of(node), state.leased_to(node).count() as u64);
     Some(LeavingView { since: from_ms(row.since_ms), contents, events })
 }
@@ -218,7 +218,7 @@ async fn give_up_vote(admin: &Admin, caller: &Caller, state: &State, node: NodeI
     if !votes() || !state.members.get(&node).is_some_and(Member::is_up) {
         return Ok(false);
     }
-    let has_begun = !state.leaving.contains(&node);
+    let has_begun = !state.is_leaving(node);
     if has_begun {
         set_leaving(admin, caller, node, true).await?;
     }

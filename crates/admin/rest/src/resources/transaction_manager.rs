@@ -40,7 +40,7 @@ pub async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<ManagerVie
 }
 
 async fn describe(admin: &Admin, state: &State, member: &Member) -> ManagerView {
-    let stopped = state.stopped_tms.get(&member.id);
+    let stopped = member.stopped_tm;
     let mut view = ManagerView {
         node: member.id,
         name: member.name.clone(),

@@ -31,7 +31,7 @@ pub async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<ZonesView> {
 /// Asks the full nodes for their disks, and predicts the loss of each zone. A cluster without zones sends no request.
 pub(super) async fn current(admin: &Admin) -> ZonesView {
     let state = admin.view().state;
-    let is_asked = |member: &&Member| !state.member_zones.is_empty() && member.is_full() && member.is_up();
+    let is_asked = |member: &&Member| state.has_zones() && member.is_full() && member.is_up();
     let asked: Vec<NodeId> = state.members.values().filter(is_asked).map(|member| member.id).collect();
     outlook(admin, &statuses::fresh(admin, &asked).await)
 }

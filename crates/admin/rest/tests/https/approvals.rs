@@ -156,7 +156,7 @@ async fn secrets_leave_the_cluster_only_after_an_approval() {
     ];
     held(root.remove_server(NodeId(1)).await);
     held(root.rotate_secret(None).await);
-    assert!(harness.log.state().leaving.is_empty());
+    assert!(!harness.log.state().is_leaving(NodeId(1)));
     let chosen = flotilla_pki::ClusterSecret::generate().unwrap().to_text().to_string();
     assert_eq!(code(root.rotate_secret(Some(chosen)).await), "wrong-state");
     for request in requests {

@@ -62,7 +62,7 @@ async fn dry_runs_repetitions_and_invalid_requests_change_nothing() {
     let harness = upgraded().await;
     set(&harness, 1, Some("east")).await.unwrap();
     let root = Browser::of(&harness, "root").await;
-    let seen = || (harness.log.state().member_zones.digest(), harness.log.state().audit.len());
+    let seen = || (harness.log.state().settings_digest(), harness.log.state().audit.len());
     let before = seen();
     let dry_run = ZoneChange { dry_run: true, ..change(Some("west")) };
     assert!(harness.local().set_server_zone(NodeId(2), &dry_run).await.unwrap().spans_zones);

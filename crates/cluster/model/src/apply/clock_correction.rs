@@ -185,13 +185,13 @@ impl State {
         change_rows(&mut self.members, |row| {
             by.redate(&mut row.joined_ms);
             by.redate(&mut row.changed_ms);
+            row.filling_since_ms.iter_mut().for_each(|since_ms| by.redate(since_ms));
+            if let Some(report) = &mut row.reserve_report {
+                by.redate(&mut report.contact_ms);
+                by.redate(&mut report.complete_ms);
+            }
         });
         change_rows(&mut self.join_tokens, |row| by.redate_with(&mut row.created_ms, Some(&mut row.expires_ms)));
-        change_rows(&mut self.filling_members, |since_ms| by.redate(since_ms));
-        change_rows(&mut self.reserve_reports, |row| {
-            by.redate(&mut row.contact_ms);
-            by.redate(&mut row.complete_ms);
-        });
         change_rows(&mut self.acme_certificates, |row| {
             if let Some(failure) = &mut row.failure {
                 by.redate_with(&mut failure.failed_ms, Some(&mut failure.next_ms));

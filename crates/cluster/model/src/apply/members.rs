@@ -99,6 +99,11 @@ impl State {
             joined_ms: *now_ms,
             changed_ms: *now_ms,
             authority: authority.fingerprint.clone(),
+            zone: None,
+            filling_since_ms: None,
+            leaving: None,
+            stopped_tm: None,
+            reserve_report: None,
         };
         self.members.insert(node, member);
         self.header.servers.push(node);
@@ -121,10 +126,7 @@ impl State {
             return Err(Rejection::NoSuchMember { node });
         }
         self.advance_clock(now_ms);
-        match zone {
-            Some(zone) => self.member_zones.insert(node, zone.clone()),
-            None => drop(self.member_zones.remove(&node)),
-        }
+        self.members.update(&node, |member| member.zone = zone.cloned());
         Ok(Outcome::Done)
     }
 
@@ -143,10 +145,6 @@ impl State {
         self.members.remove(&node);
         self.header.servers.retain(|other| *other != node);
         self.forget_trust_of(&member);
-        self.stopped_tms.remove(&node);
-        self.filling_members.remove(&node);
-        self.leaving.remove(&node);
-        self.member_zones.remove(&node);
         self.forget_parameters_of(node);
         self.forget_reserve(node);
         if self.has_limits() {
@@ -253,11 +251,8 @@ impl State {
             self.check_quorum_without(&member)?;
         }
         self.advance_clock(now_ms);
-        match (is_leaving, self.leaving.contains(&node)) {
-            (true, false) => self.leaving.insert(node, Leaving { since_ms: self.header.clock_ms }),
-            (false, true) => drop(self.leaving.remove(&node)),
-            _ => {}
-        }
+        let leaving = member.leaving.unwrap_or(Leaving { since_ms: self.header.clock_ms });
+        self.members.update(&node, |member| member.leaving = is_leaving.then_some(leaving));
         Ok(Outcome::Done)
     }
 }

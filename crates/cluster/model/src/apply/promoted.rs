@@ -95,9 +95,9 @@ impl State {
                 self.authorities.insert(issuer.fingerprint.clone(), Authority { node: None, ..issuer });
             }
         }
-        self.leaving.remove(&node);
         self.members.update(&node, |member| {
             (member.role, member.session, member.changed_ms) = (MemberRole::Full, None, now_ms);
+            member.leaving = None;
         });
         self.header.servers = vec![node];
     }

@@ -31,6 +31,7 @@ type Renamed = BTreeMap<EventId, HashMap<WorkFile, WorkFile>>;
 
 /// A quarantined file, visible only to administrators.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct QuarantinedFile {
     pub original: WorkFile,
     pub event: EventId,

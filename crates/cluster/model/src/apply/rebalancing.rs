@@ -58,13 +58,14 @@ impl State {
     pub(super) fn note_new_member(&mut self, node: NodeId) {
         let is_full = self.members.get(&node).is_some_and(Member::is_full);
         if is_full && self.members.len() > 1 && !self.blobs.is_empty() && self.has_full_records() {
-            self.filling_members.insert(node, self.header.clock_ms);
+            let since_ms = self.header.clock_ms;
+            self.members.update(&node, |member| member.filling_since_ms = Some(since_ms));
         }
     }
 
     pub(super) fn member_filled(&mut self, node: NodeId) -> Result<Outcome, Rejection> {
         self.check_member(node)?;
-        self.filling_members.remove(&node);
+        self.members.update(&node, |member| member.filling_since_ms = None);
         Ok(Outcome::Done)
     }
 }

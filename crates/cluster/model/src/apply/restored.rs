@@ -79,7 +79,8 @@ impl State {
             self.blobs.change_holders(content, |holders| *holders = vec![node]);
         }
         if home.is_stopped {
-            self.stopped_tms.insert(node, StoppedTm { since_ms: self.header.clock_ms });
+            let since_ms = self.header.clock_ms;
+            self.members.update(&node, |member| member.stopped_tm = Some(StoppedTm { since_ms }));
         }
         self.set_isolated(home.is_stopped);
         Ok(node)
@@ -163,10 +164,6 @@ impl State {
         self.members.remove(&member.id);
         self.header.servers.retain(|other| *other != member.id);
         self.forget_trust_of(member);
-        self.stopped_tms.remove(&member.id);
-        self.filling_members.remove(&member.id);
-        self.leaving.remove(&member.id);
-        self.member_zones.remove(&member.id);
         self.forget_parameters_of(member.id);
     }
 

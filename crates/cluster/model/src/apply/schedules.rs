@@ -12,6 +12,7 @@ use crate::work::StepReport;
 
 /// The state of a scheduled route and its runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Schedule {
     /// Every firing up to this time has started a run or was skipped.
     pub settled_ms: u64,

@@ -164,12 +164,9 @@ impl State {
             Some(node) => vec![node],
             None => self.members.iter().map(|(id, _)| *id).collect(),
         };
+        let now = StoppedTm { since_ms: self.header.clock_ms };
         for node in nodes {
-            match (is_stopped, self.stopped_tms.contains(&node)) {
-                (true, false) => self.stopped_tms.insert(node, StoppedTm { since_ms: self.header.clock_ms }),
-                (false, true) => drop(self.stopped_tms.remove(&node)),
-                _ => {}
-            }
+            self.members.update(&node, |row| row.stopped_tm = is_stopped.then_some(row.stopped_tm.unwrap_or(now)));
         }
         Ok(Outcome::Done)
     }

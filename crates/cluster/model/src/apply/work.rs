@@ -42,7 +42,7 @@ impl State {
         self.check_session(node, session)?;
         self.advance_clock(now_ms);
         // The node's pool may still be claiming, because it sees this state change slightly later.
-        if self.stopped_tms.contains(&node) || !self.keeps_contents(node) || self.is_handed_over() {
+        if self.is_tm_stopped(node) || !self.keeps_contents(node) || self.is_handed_over() {
             return Ok(Outcome::Claimed { leases: Vec::new(), more: false });
         }
         let count = count.min(MAX_CLAIM).into();

@@ -79,6 +79,7 @@ pub struct EmergencyChange {
 
 /// The policy, and what outlasts it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct FourEyes {
     pub(crate) policy: Option<ApprovalPolicy>,
     pub(crate) last_request: u64,
@@ -121,6 +122,7 @@ impl ApprovalStatus {
 
 /// A change that needs, or needed, an approval.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct ApprovalRequest {
     pub origin: Origin,
     pub credential: String,
@@ -268,10 +270,6 @@ impl Approvals {
 
     pub fn waiting(&self) -> usize {
         self.requests.values().filter(|row| row.status == ApprovalStatus::Waiting).count()
-    }
-
-    pub(crate) fn digest(&self) -> u64 {
-        self.settings.digest().wrapping_add(self.requests.digest()).wrapping_add(self.commands.digest())
     }
 }
 

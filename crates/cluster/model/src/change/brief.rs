@@ -38,13 +38,14 @@ pub(crate) fn brief(state: &State, command: &Command) -> Option<String> {
             state.revocations.get(serial).map(|row| format!("revoked: {}", row.reason))
         }
         C::SetTransactionManager { .. } => {
-            let stopped: Vec<_> = state.stopped_tms.iter().map(|(node, _)| node.to_string()).collect();
+            let stopped = state.members.values().filter(|member| member.stopped_tm.is_some());
+            let stopped: Vec<_> = stopped.map(|member| member.id.to_string()).collect();
             Some(if stopped.is_empty() { "all running".to_owned() } else { format!("stopped: {}", stopped.join(", ")) })
         }
         C::SetMemberZone { node, .. } => state.zone_of(*node).map(ToString::to_string),
         C::ChangeReserve { .. } => state.hand_over().map(crate::HandOver::in_words),
         C::SetMemberLeaving { node, .. } => {
-            let is_leaving = state.leaving.contains(node);
+            let is_leaving = state.is_leaving(*node);
             state.members.contains(node).then(|| if is_leaving { "leaves" } else { "stays" }.to_owned())
         }
         C::ChangeAuditLog { .. } => state.audit_key().map(|key| key.fingerprint().to_string()),

@@ -106,8 +106,9 @@ impl Lookup<'_> {
     }
 
     fn members(&self, member: Option<&Member>) -> Subject {
-        let except = ["session", "version", "joined_ms", "changed_ms"];
-        let member = member.map(|row| Row::of(row, &except).with("zone", self.state.zone_of(row.id)).0);
+        let except = ["session", "version", "joined_ms", "changed_ms", "filling_since_ms", "leaving", "stopped_tm"];
+        // A report holds a number that is too large for a JSON value.
+        let member = member.map(|row| Row::of(Member { reserve_report: None, ..row.clone() }, &except).0);
         let row = Row::default().with("order", brief(self.state, self.command)).with("member", member);
         self.brief_with("the members", Some(row))
     }

@@ -150,12 +150,11 @@ impl Contents {
         encrypted
     }
 
-    /// Whether the encrypted blobs exist, and their digest and indexes match their rows.
+    /// Whether the encrypted blobs exist, and their indexes match their rows.
     pub(crate) fn are_encrypted_rightly(&self) -> bool {
         let EncryptedBlobs { rows, moved, by_key } = &self.encrypted;
         let expected = self.indexed(rows.clone());
-        rows.digest() == rows.recomputed_digest()
-            && rows.iter().all(|(blob, _)| self.rows.contains(blob))
+        rows.iter().all(|(blob, _)| self.rows.contains(blob))
             && moved.iter().all(|(contents, _)| !self.rows.contains(contents))
             && moved.iter().eq(expected.moved.iter())
             && by_key.iter().eq(expected.by_key.iter())

@@ -202,9 +202,7 @@ impl Contents {
             self.rows.get(id).is_some_and(|row| row.length == content.bytes.len() as u64 && is_awaited(row))
         };
         let bytes: u64 = self.carried.values().map(|content| content.bytes.len() as u64).sum();
-        self.carried.digest() == self.carried.recomputed_digest()
-            && bytes == self.carried_bytes
-            && self.carried.iter().all(fits)
+        bytes == self.carried_bytes && self.carried.iter().all(fits)
     }
 }
 

@@ -19,7 +19,6 @@ use crate::named::is_default;
 use crate::names::{AccountName, ExpectationName, FilePath, GroupName, IntegrationName};
 use crate::selector::matches_pattern;
 use crate::state::State;
-use crate::table::Table;
 
 pub use results::DeadlineCounts;
 pub(crate) use results::DeadlineResults;
@@ -247,22 +246,8 @@ impl State {
         keys.take_while(|(owner, _)| owner == account).cloned().collect()
     }
 
-    /// Zero while the tables are empty.
-    pub(crate) fn expectations_digest(&self) -> u64 {
-        let DeadlineResults { counts, known_since } = &self.deadline_results;
-        let tables = [self.expectations.digest(), self.deadline_watches.digest(), counts.digest()];
-        tables.into_iter().fold(known_since.digest(), u64::wrapping_add)
-    }
-
     /// Describes the first violated invariant of these tables.
     pub(crate) fn expectation_violation(&self) -> Option<String> {
-        fn is_sound<K: Ord + Clone + Hash, V: Clone + Hash>(table: &Table<K, V>) -> bool {
-            table.digest() == table.recomputed_digest()
-        }
-        let counts = &self.deadline_results.counts;
-        if !(is_sound(&self.expectations) && is_sound(&self.deadline_watches) && is_sound(counts)) {
-            return Some("a running digest of expected files differs from its rows".to_owned());
-        }
         if let Some((key, _)) =
             self.expectations.iter().find(|(key, _)| self.check_expectation_owner(&key.owner).is_err())
         {

@@ -64,10 +64,3 @@ pub struct LateTables {
     /// The steps that wait for an operator when their event reaches them. A row replaces the general doubt of a forced promotion.
     pub(crate) doubts: Table<EventId, BTreeSet<u32>>,
 }
-
-impl LateTables {
-    /// 0 while all tables are empty.
-    pub fn digest(&self) -> u64 {
-        self.restored.digest().wrapping_add(self.staged.digest()).wrapping_add(self.doubts.digest())
-    }
-}

@@ -11,6 +11,7 @@
 //! | `commands` | the commands that carry these rows, and the twins of commands |
 //! | `rules` | the questions that `apply` asks when it replays a log from before release 0.9 |
 //! | `raising` | the commands that raise such formats |
+//! | `snapshots` | the rows that snapshots up to version 18 store in another form |
 //! | `audit_rows`, `request_values` | the texts of audit rows, and the values of requests for approval, up to release 0.9 |
 
 mod audit_rows;
@@ -21,6 +22,7 @@ mod raising;
 mod request_values;
 mod routes;
 mod rules;
+pub(crate) mod snapshots;
 
 use std::hash::{Hash, Hasher};
 
@@ -31,10 +33,8 @@ use crate::{Account, Administrator, Integration, PartnerGroup, Route};
 pub(crate) use audit_rows::{audit_text, cut_audit_row};
 pub use commands::LegacyRunChange;
 pub(crate) use commands::{CommandForm, OldCommand};
-pub(crate) use people::{OldAccount, OldAccountRow};
 pub use raising::SnapshotHead;
 pub(crate) use request_values::{OldValues, changed_values_in_words};
-pub(crate) use routes::OldRoute;
 
 /// A value that earlier releases store in a positional form.
 pub(crate) trait HasOldForm: PartialEq + Sized {

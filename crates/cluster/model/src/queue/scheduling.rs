@@ -77,8 +77,9 @@ impl State {
         if self.parameter(parameter_names::CLUSTER_MODE, None).is_some_and(|row| row.value == "passive") {
             return false;
         }
-        let can_work = self.members.get(&node).is_some_and(|member| member.is_up() && member.is_full());
-        can_work && !self.stopped_tms.contains(&node) && !self.leaving.contains(&node)
+        self.members.get(&node).is_some_and(|member| {
+            member.is_up() && member.is_full() && member.stopped_tm.is_none() && member.leaving.is_none()
+        })
     }
 
     fn choose_of_others(&self, node: NodeId, count: u64, steal_after_ms: u64, now_ms: u64, choice: &mut Choice) {

@@ -8,31 +8,26 @@ use serde::{Deserialize, Serialize};
 use super::SnapshotError;
 use super::rows::{Reader, Writer};
 use crate::file::{FileRecord, Properties};
-use crate::file_tree::{FileTree, FlatRecord};
-use crate::folder::{Entry, Folder, FolderMode, FolderRecord, Walk};
+use crate::file_tree::FileTree;
+use crate::folder::{Entry, Folder, FolderRecord, Walk};
+use crate::legacy;
 use crate::names::{AccountName, FilePath};
 
 /// How many distinct property sets the reader interns. Copies of a folder share their properties, and must still do so after a restart.
 const KNOWN_PROPERTIES_MAX: usize = 100_000;
 
-/// A folder and the number of files that follow it. `P` is its path up to version 16, and its depth and name after that. Both are empty for
-/// an account's top folder.
+/// A folder and the number of files that follow it. An account's top folder has the depth 0 and no name.
 #[derive(Serialize, Deserialize)]
-struct FolderRow<P> {
+struct FolderRow<Name> {
     account: AccountName,
-    place: P,
+    depth: u64,
+    name: Name,
     record: FolderRecord,
     files: u64,
 }
 
 impl Writer<'_, '_> {
-    pub(super) fn files(&mut self, tree: &FileTree) -> Result<(), SnapshotError> {
-        if self.version < 11 {
-            self.count(tree.len() as u64)?;
-            return tree
-                .iter()
-                .try_for_each(|(account, path, file)| self.row(&((account, path), FlatRecord::from(file))));
-        }
+    pub(crate) fn files(&mut self, tree: &FileTree) -> Result<(), SnapshotError> {
         self.count(tree.tops().map(|(_, top)| top.usage().folders + 1).sum())?;
         for (account, top) in tree.tops() {
             let mut walk = Walk::of(top);
@@ -47,32 +42,25 @@ impl Writer<'_, '_> {
     fn folder(&mut self, account: &AccountName, at: &Walk<'_>, folder: &Folder) -> Result<(), SnapshotError> {
         let files = || folder.entries(None).filter_map(|(name, entry)| Some((name, entry.file()?)));
         let (account, record, count) = (account.clone(), folder.record().clone(), files().count() as u64);
-        if self.version < 17 {
-            self.row(&FolderRow { account, place: at.path(), record, files: count })?;
-        } else {
-            let name = at.path().rsplit('/').next().unwrap_or_default();
-            self.row(&FolderRow { account, place: (at.depth() as u64, name), record, files: count })?;
-        }
+        let name = at.path().rsplit('/').next().unwrap_or_default();
+        self.row(&FolderRow { account, depth: at.depth() as u64, name, record, files: count })?;
         files().try_for_each(|file| self.row(&file))
     }
 }
 
 impl Reader<'_, '_> {
-    pub(super) fn files(&mut self) -> Result<FileTree, SnapshotError> {
+    pub(crate) fn files(&mut self) -> Result<FileTree, SnapshotError> {
         if self.version < 11 {
-            return self.flat_files();
+            return legacy::snapshots::flat_files(self);
         }
-        let mut builder = Builder { keeps_entries: self.keeps_all, ..Builder::default() };
+        let mut builder = TreeBuilder { keeps_entries: self.keeps_rows, ..TreeBuilder::default() };
         for _ in 0..self.count()? {
             let (record, files) = if self.version < 17 {
+                legacy::snapshots::folder(self, &mut builder)?
+            } else {
                 let row: FolderRow<String> = self.row()?;
                 builder.begin_account(row.account);
-                builder.go_to(row.place.split('/').filter(|name| !name.is_empty()));
-                (row.record, row.files)
-            } else {
-                let row: FolderRow<(u64, String)> = self.row()?;
-                builder.begin_account(row.account);
-                builder.open_at(row.place.0 as usize, row.place.1)?;
+                builder.open_at(row.depth as usize, row.name)?;
                 (row.record, row.files)
             };
             let properties = builder.shared(record.properties);
@@ -86,16 +74,6 @@ impl Reader<'_, '_> {
         builder.end_account();
         Ok(builder.tree)
     }
-
-    /// Reads the flat table of paths used up to release 0.2.
-    fn flat_files(&mut self) -> Result<FileTree, SnapshotError> {
-        let mut tree = FileTree::default();
-        for _ in 0..self.count()? {
-            let ((account, path), row): ((AccountName, FilePath), FlatRecord) = self.row()?;
-            tree.replace(&account, path.as_str(), Some(Entry::File(Arc::new(row.into()))), FolderMode::ByFiles);
-        }
-        Ok(tree)
-    }
 }
 
 /// Builds the trees from their rows.
@@ -103,7 +81,7 @@ impl Reader<'_, '_> {
 /// Up to version 16, names deeper than 500 levels contain slashes, and a move may have brought them to any depth. They are split into
 /// folders. If such a name collides with an ordinary one, folders are merged and a file gets a number.
 #[derive(Default)]
-struct Builder {
+pub(crate) struct TreeBuilder {
     tree: FileTree,
     account: Option<AccountName>,
     top: Folder,
@@ -113,8 +91,8 @@ struct Builder {
     known: HashSet<Arc<BTreeMap<String, String>>>,
 }
 
-impl Builder {
-    fn begin_account(&mut self, account: AccountName) {
+impl TreeBuilder {
+    pub(crate) fn begin_account(&mut self, account: AccountName) {
         if self.account.as_ref() != Some(&account) {
             self.end_account();
             self.account = Some(account);
@@ -146,7 +124,7 @@ impl Builder {
         Ok(())
     }
 
-    fn go_to<'a>(&mut self, names: impl Iterator<Item = &'a str> + Clone) {
+    pub(crate) fn go_to<'a>(&mut self, names: impl Iterator<Item = &'a str> + Clone) {
         let common = self.open.iter().zip(names.clone()).take_while(|((open, _), name)| open == name).count();
         self.close_to(common);
         names.skip(common).for_each(|name| self.open_folder(name.to_owned()));

@@ -1,26 +1,63 @@
-//! The snapshot encoding of the state: a version, then the header and each table, row by row, each prefixed with its length.
+//! The snapshot encoding of the state: a version, the header, each table row by row, and the digest.
 //!
-//! Each version has the previous version's tables and appends new ones. Version 17 also identifies a folder by its depth instead of its
-//! path, and an event's route by a number. Version 19 gives named fields to the rows that people edit.
+//! This program writes its own version and that of the previous release, and reads all versions since 9. See `docs/design/stored-rows.md`.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `part` | the declaration of a table: how it is written, read, digested and checked |
+//! | `order` | the list of all parts, and the digest over them |
+//! | `tables` | the encodings of tables |
+//! | `folders` | the encoding of the trees of files |
+//! | `rows` | the bytes of rows |
+//! | `administrators`, `approvals`, `as2`, `audit`, `backlog`, `configuration`, `contents`, `encryption`, `expectations`, `files`, `integrations` | the parts of these subjects |
+//! | `members`, `parameters`, `partners`, `queue`, `recovery`, `routes`, `runs`, `tracking`, `transfers`, `trust`, `uploads` | the parts of these subjects |
 
-mod edited;
+mod administrators;
+mod approvals;
+mod as2;
+mod audit;
+mod backlog;
+mod configuration;
+mod contents;
+mod encryption;
+mod expectations;
+mod files;
 mod folders;
-mod read;
+mod integrations;
+mod members;
+mod order;
+mod parameters;
+mod part;
+mod partners;
+mod queue;
+mod recovery;
+mod routes;
 mod rows;
-mod write;
+mod runs;
+mod tables;
+mod tracking;
+mod transfers;
+mod trust;
+mod uploads;
 
 use std::io::{self, Read, Write};
 
+use crate::formats::Release;
 use crate::named::NamedError;
 use crate::payload::Payload;
 use crate::state::State;
-use rows::{Reader, Writer};
+use order::PARTS;
+use tables::NAMED_SINCE;
+
+pub(crate) use folders::TreeBuilder;
+pub(crate) use part::{Part, table_part};
+pub(crate) use rows::{Reader, Writer};
 
 /// Incremented when the format changes. All formats back to the oldest version stay readable.
-const VERSION: u32 = 26;
+const VERSION: u32 = 27;
+/// The version of the previous release. It can also hold a state with older formats.
+const PREVIOUS_VERSION: u32 = 24;
 const OLDEST_VERSION: u32 = 9;
-/// Programs that write versions 11 to 16 cannot read deeper trees.
-const FORMER_DEPTH_MAX: u32 = 501;
 
 /// Why a snapshot could not be written or read.
 #[derive(Debug, thiserror::Error)]
@@ -37,8 +74,6 @@ pub enum SnapshotError {
     Row(#[source] postcard::Error),
     #[error("a row with named fields could not be written or read")]
     Named(#[from] NamedError),
-    #[error("a row has fields that the cluster's snapshot format cannot hold")]
-    NoOldForm,
     #[error("a row refers to {0} that the snapshot does not contain: the snapshot is damaged")]
     Reference(&'static str),
     #[error("the digest is {actual:016x}, but the snapshot records {expected:016x}: it is damaged")]
@@ -50,15 +85,6 @@ pub enum SnapshotError {
 pub type PlacePayload<'a> = dyn FnMut(&Payload, usize) + 'a;
 
 impl State {
-    /// The snapshot version to write: the one that all nodes can read, unless it cannot store some of the state's rows.
-    fn snapshot_version(&self) -> u32 {
-        match self.formats().snapshot_version() {
-            11.. if !self.files.is_within_depth(FORMER_DEPTH_MAX) => VERSION,
-            9 if !self.acme_certificates.is_empty() => 10,
-            version => version,
-        }
-    }
-
     /// Writes the whole state. Can run on a clone while the original keeps changing.
     pub fn encode_snapshot(&self, writer: &mut dyn Write) -> Result<(), SnapshotError> {
         self.encode_snapshot_placing(writer, &mut |_, _| ())
@@ -70,7 +96,15 @@ impl State {
         writer: &mut dyn Write,
         place: &mut PlacePayload<'_>,
     ) -> Result<(), SnapshotError> {
-        Writer::begin(writer, self.snapshot_version(), place)?.state(self)
+        let version = if self.formats() < Release::newest() { PREVIOUS_VERSION } else { VERSION };
+        let mut writer = Writer::begin(writer, version, place)?;
+        if version < NAMED_SINCE {
+            writer.row(&self.header)?;
+        } else {
+            writer.named_row(&(), &self.header)?;
+        }
+        parts_of(version).try_for_each(|part| (part.write)(self, &mut writer))?;
+        writer.count(self.digest())
     }
 
     /// Reads what [`State::encode_snapshot`] wrote, and checks its digest. For tests: real nodes also need the location of event data.
@@ -80,8 +114,8 @@ impl State {
 
     /// Like [`State::decode_snapshot`], but reports the location of event data to `place`.
     pub fn decode_snapshot_placing(reader: &mut dyn Read, place: &mut PlacePayload<'_>) -> Result<Self, SnapshotError> {
-        let mut reader = Reader::begin(reader, place, true)?;
-        let mut state = reader.state()?;
+        let mut reader = Reader::begin(reader, place)?;
+        let mut state = read_parts(&mut reader, true)?;
         let (expected, actual) = (reader.count()?, state.digest());
         match reader.version {
             // Version 9 may come from a release whose digest covered different tables. The file has its own checksum.
@@ -91,7 +125,7 @@ impl State {
             11..=16 if !state.files.is_within_depth(1) => state.is_repaired = true,
             _ => return Err(SnapshotError::Digest { expected, actual }),
         }
-        state.rebuild_indexes();
+        PARTS.iter().for_each(|(_, _, part)| (part.index)(&mut state));
         Ok(state)
     }
 
@@ -99,8 +133,8 @@ impl State {
     /// so that the check does not double the node's memory.
     pub fn check_snapshot(reader: &mut dyn Read) -> Result<u64, SnapshotError> {
         let mut nowhere = |_: &Payload, _| ();
-        let mut reader = Reader::begin(reader, &mut nowhere, false)?;
-        let actual = reader.state()?.digest();
+        let mut reader = Reader::begin(reader, &mut nowhere)?;
+        let actual = read_parts(&mut reader, false)?.digest();
         let expected = reader.count()?;
         if expected == actual { Ok(actual) } else { Err(SnapshotError::Digest { expected, actual }) }
     }
@@ -111,4 +145,19 @@ impl State {
     pub fn was_read_with_repairs(&self) -> bool {
         self.is_repaired
     }
+}
+
+fn parts_of(version: u32) -> impl Iterator<Item = &'static Part> {
+    PARTS.iter().filter(move |(versions, ..)| versions.contains(&version)).map(|(_, _, part)| part)
+}
+
+/// Reads everything except the final digest. The state's indexes are left empty.
+fn read_parts(reader: &mut Reader<'_, '_>, keeps_all: bool) -> Result<State, SnapshotError> {
+    let header = if reader.version < NAMED_SINCE { reader.row()? } else { reader.named_row::<(), _>()?.1 };
+    let mut state = State { header, ..State::default() };
+    for part in parts_of(reader.version) {
+        reader.keeps_rows = keeps_all || part.is_kept;
+        (part.read)(&mut state, reader)?;
+    }
+    Ok(state)
 }

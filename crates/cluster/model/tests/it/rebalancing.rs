@@ -110,7 +110,7 @@ fn members_that_are_down_do_not_lower_the_copies_that_a_drop_leaves() {
 
 #[test]
 fn a_full_member_that_joins_stored_contents_is_filling_until_it_reports() {
-    let filling = |state: &State| state.filling_members.iter().map(|(node, _)| node.0).collect::<Vec<_>>();
+    let filling = |state: &State| state.filling_members().map(|node| node.0).collect::<Vec<_>>();
     let mut empty = three_nodes();
     apply(&mut empty, [begin()]);
     join(&mut empty, 4, MemberRole::Full);

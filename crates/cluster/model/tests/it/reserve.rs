@@ -146,7 +146,7 @@ fn a_late_report_and_a_report_of_another_role_are_rejected() {
     state.apply(&report(RESERVE, 9)).unwrap();
     assert_eq!(state.apply(&report(RESERVE, 8)), Err(Rejection::ConditionFailed));
     assert_eq!(state.apply(&report(NodeId(1), 9)), Err(Rejection::NotReserve { node: NodeId(1) }));
-    assert_eq!(reloaded(&state).reserve_reports.get(&RESERVE).unwrap().applied_index, 9);
+    assert_eq!(reloaded(&state).reserve_report(RESERVE).unwrap().applied_index, 9);
 }
 
 #[test]

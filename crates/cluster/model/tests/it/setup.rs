@@ -140,7 +140,7 @@ fn a_stopped_transaction_manager_gets_no_work() {
     state.apply(&set_tm(Some(1), true)).unwrap();
     assert_eq!(claimed(&mut state, 1, 5), []);
     state.apply(&set_tm(None, true)).unwrap();
-    assert_eq!(state.stopped_tms.len(), 3);
+    assert_eq!([1, 2, 3].map(|node| state.is_tm_stopped(NodeId(node))), [true; 3]);
     state.apply(&set_tm(None, false)).unwrap();
     assert_eq!(claimed(&mut state, 1, 5), [EventId(1)]);
     assert!(matches!(state.apply(&set_tm(Some(9), true)), Err(Rejection::NoSuchMember { .. })));
@@ -166,7 +166,7 @@ fn a_member_can_only_be_removed_if_a_majority_stays_up() {
     state.apply(&remove(3)).unwrap();
     state.apply(&remove(2)).unwrap();
     assert_eq!(state.apply(&remove(1)), Err(Rejection::LastMember));
-    assert!(state.certificates.is_empty() && state.stopped_tms.is_empty());
+    assert!(state.certificates.is_empty() && state.members.values().all(|row| row.stopped_tm.is_none()));
     state.check_invariants().unwrap();
 }
 
@@ -253,7 +253,7 @@ fn files_are_copied_to_other_nodes_before_a_member_leaves() {
     state.apply(&Command::ReplicaAdded { blob: BlobId(1), node: NodeId(3) }).unwrap();
     assert_eq!(state.contents_only_on(NodeId(1)), 0);
     state.apply(&remove).unwrap();
-    assert!(state.leaving.is_empty());
+    assert!(state.members.values().all(|row| row.leaving.is_none()));
     assert!(matches!(state.apply(&leave(9, true)), Err(Rejection::NoSuchMember { .. })));
     state.check_invariants().unwrap();
 }

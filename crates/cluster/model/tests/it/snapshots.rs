@@ -165,6 +165,10 @@ fn filled_with_folders() -> State {
     state
 }
 
+fn members_with(state: &State, has: fn(&Member) -> bool) -> usize {
+    state.members.values().filter(|row| has(row)).count()
+}
+
 /// How many rows each table of version 9 has.
 fn rows(state: &State) -> [(&'static str, usize); 31] {
     [
@@ -187,9 +191,9 @@ fn rows(state: &State) -> [(&'static str, usize); 31] {
         ("parameter history", state.parameter_history.len()),
         ("certificates", state.certificates.len()),
         ("revocations", state.revocations.len()),
-        ("stopped Transaction Managers", state.stopped_tms.len()),
+        ("stopped Transaction Managers", members_with(state, |row| row.stopped_tm.is_some())),
         ("secret rotations", state.secret_rotations.len()),
-        ("leaving members", state.leaving.len()),
+        ("leaving members", members_with(state, |row| row.leaving.is_some())),
         ("API tokens", state.api_tokens.len()),
         ("login sessions", state.login_sessions.len()),
         ("login failures", state.login_failures.len()),
@@ -227,10 +231,10 @@ fn has_rows_of_version_21(state: &State) -> [bool; 7] {
 
 fn has_rows_of_version_22(state: &State) -> [bool; 4] {
     [
-        state.member_zones.len() == 2,
-        state.reserve_reports.len() == 1,
+        members_with(state, |row| row.zone.is_some()) == 2,
+        members_with(state, |row| row.reserve_report.is_some()) == 1,
         state.is_handed_over(),
-        state.filling_members.len() == 1,
+        state.filling_members().count() == 1,
     ]
 }
 
@@ -254,6 +258,16 @@ fn filled_completely() -> State {
     // The hand-over comes last, because it closes the site.
     crate::reserve::fill(&mut state);
     state
+}
+
+/// During an upgrade, a node writes the bytes that the previous release writes. No other old version is written.
+fn check_rewriting(state: &State, sample: &[u8]) {
+    let (version, written) = (version_of(sample), encoded(state));
+    assert_eq!(version_of(&written), if version <= 24 { 24 } else { 27 });
+    assert!(version != version_of(&written) || written == sample, "version {version} is written in another form");
+    assert_eq!(State::check_snapshot(&mut written.as_slice()).ok(), Some(state.digest()), "version {version}");
+    let read = State::decode_snapshot(&mut written.as_slice()).unwrap();
+    assert!(read.members.iter().eq(state.members.iter()), "version {version}");
 }
 
 /// Each new version needs its own sample; `UPDATE_GOLDEN=1` writes the missing one. Existing samples must never change.
@@ -310,12 +324,7 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
             if version >= 15 { (Some(4), Some(5), &[Protocol::Https][..]) } else { (None, None, &[][..]) }
         );
         assert_eq!(state.entry(&name("b"), "ours").is_some(), version >= 15, "version {version}");
-        // During an upgrade, a node writes the previous release's format, which that release must be able to read. No release writes
-        // versions 17 to 23, or 25.
-        assert!(
-            matches!(version, 17..=23 | 25) || encoded(&state) == sample,
-            "version {version} is written in another form than its release wrote it"
-        );
+        check_rewriting(&state, &sample);
         let states: Vec<_> = state.events.values().map(|event| event.state.name()).collect();
         assert_eq!(states[..5], ["dead", "leased", "ready", "ready", "blocked"], "version {version}");
         assert_eq!(states.len(), if version >= 21 { 6 } else { 5 }, "version {version}");
@@ -325,6 +334,20 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
         state.apply(&stored("b", "new", 60, 1)).unwrap();
         state.check_invariants().unwrap();
         assert_eq!(State::decode_snapshot(&mut encoded(&state).as_slice()).unwrap().digest(), state.digest());
+    }
+}
+
+#[test]
+fn rarely_written_rows_have_named_fields_and_reject_unknown_ones() {
+    let sample = std::fs::read(sample_file(27)).unwrap();
+    for field in ["zone", "stopped_tm", "reserve_report", "used_by", "recovery_codes", "rejected_logins", "runs_total"]
+    {
+        let key = format!("\"{field}\":");
+        let at = sample.windows(key.len()).position(|bytes| bytes == key.as_bytes()).expect(field);
+        let mut bytes = sample.clone();
+        bytes[at + 1] = b'X';
+        let Err(SnapshotError::Named(error)) = State::decode_snapshot(&mut bytes.as_slice()) else { panic!("{field}") };
+        assert!(error.to_string().contains("unknown field `X"), "{field}: {error}");
     }
 }
 

@@ -70,7 +70,7 @@ fn a_leaving_member_does_not_count_and_its_zone_is_removed_with_it() {
         apply(&mut state, [leave()]);
         assert_eq!(state.spans_zones(), spans, "{names:?}");
         apply(&mut state, [Command::RemoveMember { node: NodeId(3), now_ms: CREATED_MS }]);
-        assert_eq!(state.member_zones.len(), 2);
+        assert_eq!(state.members.values().filter(|row| row.zone.is_some()).count(), 2);
         assert_eq!(state.apply(&set_zone(3, "a")), Err(Rejection::NoSuchMember { node: NodeId(3) }));
     }
 }

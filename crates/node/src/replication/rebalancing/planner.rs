@@ -51,7 +51,7 @@ pub(super) enum Planned {
 
 /// Whether the cluster drops and moves copies at all, unless `Files.rebalance` is `off`. A site that has handed over accepts no drops.
 pub(super) fn is_called_for(state: &State, mode: RebalanceMode) -> bool {
-    let has_reason = mode == RebalanceMode::Always || state.spans_zones() || !state.filling_members.is_empty();
+    let has_reason = mode == RebalanceMode::Always || state.spans_zones() || state.filling_members().count() > 0;
     has_reason && !state.is_handed_over()
 }
 
@@ -196,7 +196,7 @@ impl Planner {
     fn count_work(&self, inputs: &PlanInputs<'_>, shares: &Shares<'_>, status: &mut RebalancingStatus) {
         let state = inputs.state;
         status.contents_with_surplus = state.blobs.holding(|holders| shares.leaver(holders).is_some()).contents;
-        let mut receivers: BTreeSet<NodeId> = state.filling_members.iter().map(|(node, _)| *node).collect();
+        let mut receivers: BTreeSet<NodeId> = state.filling_members().collect();
         receivers.extend(self.is_taking.then_some(self.node));
         status.bytes_to_move =
             receivers.into_iter().map(|node| shares.bytes_to_level(node, &shares.donors(node, Gap::END))).sum();
@@ -232,7 +232,7 @@ impl Planner {
         status: &mut RebalancingStatus,
     ) -> Option<Planned> {
         let (state, node) = (inputs.state, self.node);
-        let is_new = state.filling_members.contains(&node);
+        let is_new = state.filling_members().any(|member| member == node);
         let unfinished = state.blobs.holding(|holders| holders.contains(&node) && shares.leaver(holders).is_some());
         if unfinished.bytes > UNFINISHED_BYTES_MAX {
             return None;
