@@ -9,6 +9,7 @@
 //! | `convert` | character sets, line endings and records |
 //! | `send`, `fetch` | transfers to and from sites |
 //! | `as2`, `as2_receipt` | `send` to an AS2 partner; our asynchronous receipts for its messages |
+//! | `proposals` | a step's commands to the log |
 //! | `partner` | the partner's own values in a step |
 //! | `faults` | the failures that are faults of the partner's file |
 //! | `scan`, `notify` | virus scanners and mail |
@@ -23,6 +24,7 @@ mod fetch;
 mod file_space;
 mod notify;
 mod partner;
+mod proposals;
 mod results;
 mod scan;
 mod send;
@@ -30,13 +32,11 @@ mod tested;
 mod transform;
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
-use flotilla_actors::ports::{Progress, ProposalError};
+use flotilla_actors::ports::Progress;
 use flotilla_clock::now_ms;
 use flotilla_model::{
-    ActionKind, ChangeRun, Command, EventRecord, FilePath, Rejection, RunChange, State, Step, StepProgress, Subject,
-    WorkFile, WorkItem,
+    ActionKind, EventRecord, FilePath, RunChange, State, Step, StepProgress, Subject, WorkFile, WorkItem,
 };
 use flotilla_routes::{
     CopyStep, MoveStep, Naming, NamingError, PlaceStep, Placeholders, RenameStep, StepChange, StepKind,
@@ -44,10 +44,8 @@ use flotilla_routes::{
 
 pub(crate) use self::tested::{Tested, reads_contents};
 use super::instrumentation::StepWatch;
-use super::{SPARE_TIMEOUT, StepFailure, Steps};
+use super::{StepFailure, Steps};
 
-/// The pause between two proposals of a change during an election.
-const PROPOSAL_PAUSE: Duration = Duration::from_millis(100);
 /// The longest interval between the checks of a waiting step.
 const WAITING_MS_MAX: u64 = 60_000;
 /// The number of files that a report lists by name.
@@ -259,54 +257,6 @@ impl<'a> StepRun<'a> {
     /// The run's files after this step's changes.
     fn names_now(&self) -> String {
         listed(self.state().work_files(&self.work.event).iter().map(|one| &one.file.path))
-    }
-
-    /// Retries the proposal until it gets a response, so that an election does not waste the work of the attempt.
-    async fn change(&self, change: RunChange) -> Result<(), StepFailure> {
-        self.propose(self.command(change)).await
-    }
-
-    fn command(&self, change: RunChange) -> Command {
-        let (event, lease) = (self.work.event.id, self.work.lease);
-        Command::ChangeRun(ChangeRun {
-            event,
-            attempt: lease.attempt,
-            node: lease.node,
-            session: lease.session,
-            step: self.index,
-            change,
-            now_ms: now_ms(),
-        })
-    }
-
-    async fn propose(&self, command: Command) -> Result<(), StepFailure> {
-        let answers = self.propose_together(&[command]).await?;
-        answers.into_iter().try_for_each(|answer| answer.map_err(|rejection| ProposalError::Rejected(rejection).into()))
-    }
-
-    /// Proposes commands as one log entry. They are applied in order, and each has its own answer.
-    async fn propose_together(&self, commands: &[Command]) -> Result<Vec<Result<(), Rejection>>, StepFailure> {
-        let started = Instant::now();
-        // Check the size here: the log would reject an oversized command with the same error as during an election, and the step would be
-        // retried.
-        let bytes: usize = commands.iter().map(Command::encoded_bytes).sum();
-        if bytes > Command::BYTES_MAX {
-            return Err(StepFailure::permanent(format!(
-                "the step's change is {bytes} bytes long, but the limit is {}: use shorter names, or fewer files in one run",
-                Command::BYTES_MAX
-            )));
-        }
-        self.progress.advanced();
-        loop {
-            match self.steps.log.propose_many(commands).await {
-                Err(ProposalError::NotDone { .. } | ProposalError::Unknown { .. })
-                    if started.elapsed() < SPARE_TIMEOUT =>
-                {
-                    tokio::time::sleep(PROPOSAL_PAUSE).await;
-                }
-                applied => return Ok(applied?.answers.into_iter().map(|answer| answer.map(drop)).collect()),
-            }
-        }
     }
 
     /// The interval between checks grows with the time that the run has waited, because each check costs two log entries.
