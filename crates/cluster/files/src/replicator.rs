@@ -58,8 +58,8 @@ impl FileService {
         Self { remains: Some(remains), ..self }
     }
 
-    /// Stores a copy and responds once it is durable. An interrupted stream leaves nothing in the store. Nodes up to release 0.4 send no
-    /// `seal`, in which case this node hashes the bytes itself.
+    /// Stores a copy and responds once it is durable. An interrupted stream leaves nothing in the store. Without a
+    /// `seal`, this node hashes the bytes itself.
     pub async fn handle_put(
         &self,
         blob: BlobId,

@@ -99,10 +99,6 @@ impl Release {
     pub fn missing_features(self) -> impl Iterator<Item = Feature> {
         FEATURES.iter().map(|(feature, ..)| *feature).filter(move |feature| !self.has(*feature))
     }
-
-    pub(crate) fn snapshot_version(self) -> u32 {
-        if self < Self::newest() { 24 } else { 26 }
-    }
 }
 
 impl fmt::Display for Release {
