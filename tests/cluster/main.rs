@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `common`, `load`, `browser`, `terminal`, `receiver`, `collector`, `slow_client` | clusters, clients and receivers that scenarios share |
-//! | `setup`, `procedure`, `manual_join`, `demo`, `servers`, `witness`, `service`, `shutdown_log`, `upgrade` | creating, changing and running a cluster |
+//! | `setup`, `procedure`, `manual_join`, `demo`, `servers`, `witness`, `service`, `shutdown_log`, `upgrade`, `old_releases` | creating, changing and running a cluster |
 //! | `failover`, `primary`, `reads`, `cable`, `clocks`, `synchronisation`, `disks`, `repair`, `restore`, `backup`, `restored_copy`, `recover` | faults, and recovery from them |
 //! | `zones`, `reserve` | several data centres |
 //! | `files`, `small_files`, `replicas`, `erasure`, `uploads`, `sftp`, `ftps`, `differences`, `partner`, `balancers`, `edge` | partner transfers |
@@ -55,6 +55,7 @@ mod ftps;
 mod import;
 mod load;
 mod manual_join;
+mod old_releases;
 mod ordering;
 mod parameters;
 mod partner;

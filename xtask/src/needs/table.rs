@@ -344,7 +344,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         tests: &[
             cluster(&[
                 "automation::contents::a_program_can_return_files_but_a_failed_step_stores_none",
-                "upgrade::a_first_release_node_keeps_its_data_and_formats_until_the_upgrade_finishes",
+                "old_releases::",
             ]),
             Tests::of(
                 "flotilla-archives",
@@ -367,7 +367,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         name: "tar",
         source: Source::Debian(&[program("tar", "tar")]),
         tests: &[
-            cluster(&["upgrade::a_first_release_node_keeps_its_data_and_formats_until_the_upgrade_finishes"]),
+            cluster(&["old_releases::"]),
             Tests::of("flotilla-archives", &["foreign_archives::decompression_fails_if_input_would_be_lost"]),
         ],
     },
