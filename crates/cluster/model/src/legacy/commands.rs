@@ -167,18 +167,20 @@ impl CommandForm {
             return Self::Old(Box::new(old));
         }
         match old_command(command) {
-            None if matches!(
-                command,
-                Command::ChangeSharedRoutes { .. } | Command::PutExpectation { .. } | Command::WithContents { .. }
-            ) =>
-            {
-                Self::Named
-            }
+            None if needs_names(command) => Self::Named,
             None => Self::Positional,
             Some(old) if Command::from(old.clone()) == *command => Self::Old(Box::new(old)),
             Some(_) => Self::Named,
         }
     }
+}
+
+/// Whether a command without an old form has fields that cannot be written by position.
+fn needs_names(command: &Command) -> bool {
+    matches!(
+        command,
+        Command::ChangeSharedRoutes { .. } | Command::PutExpectation { .. } | Command::WithContents { .. }
+    )
 }
 
 /// The old forms that lose nothing, so uploads need no conversion back to check that. The patterns name every field.
