@@ -40,7 +40,7 @@ pub(crate) async fn settle(world: &World, up: &[NodeId], limit: Duration) -> Res
             return Err(reason);
         }
         if let Some(running) = world.primary().and_then(|primary| world.running().remove(&primary)) {
-            let state = running.consensus.view().state;
+            let state = running.consensus.view().state.clone();
             let leaving: Vec<NodeId> = state.members.values().filter_map(|row| row.leaving.map(|_| row.id)).collect();
             for node in leaving {
                 stay(world, &running.consensus, node).await;

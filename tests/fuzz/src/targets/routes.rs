@@ -65,7 +65,7 @@ pub(super) fn check_pattern(input: &[u8]) -> bool {
     let file = FileSubject { path, blob: BlobId(1), length: 2, sha256: Sha256([3; 32]), transfer: TransferId(4) };
     let files = [WorkFile { account: account(), file }];
     let values = Placeholders { account: "alice", files: &files, at_ms, reason: "{name}", ..Placeholders::default() };
-    assert_eq!(values.fill(&pattern.replace('{', "{{"), 0).as_deref(), Ok(pattern));
+    assert_eq!(values.fill(&pattern.replace('{', "{{"), 0).ok().as_deref(), Some(pattern));
     let Ok(text) = values.fill(pattern, 0) else { return false };
     // A placeholder expands to a path, or to a time field with at most 255 bytes of padding.
     assert!(text.len() <= pattern.len() * files[0].file.path.as_str().len().max(255), "{text}");

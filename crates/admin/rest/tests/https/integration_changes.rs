@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::harness::{Harness, code};
+use crate::harness::code;
 use crate::partner_settings::document;
 use crate::scenes::upgraded;
 
