@@ -26,7 +26,7 @@ pub use expectation::{ExpectationSettings, ExpectedMove};
 pub use form::{Field, FieldKind, SettingError, Settings, pairs_in_words, pairs_of};
 pub use names::{VARIABLE_NAME_BYTES_MAX, composed, is_variable_name};
 pub use reports::{IntegrationProblem, SiteHabits};
-pub use rights::{RIGHT_SETS, check_rule_folder, contains_rule, right_named, right_set_named};
+pub use rights::{RIGHT_SETS, RuleInFolder, check_rule_folder, contains_rule, right_named, right_set_named};
 pub use secret::{Password, SecretChanges, SecretPart, UnknownSecretPart};
 pub use service::Service;
 pub use stored::{read_stored, without_defaults};

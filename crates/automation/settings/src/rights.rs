@@ -26,7 +26,11 @@ pub fn contains_rule(name: &str) -> bool {
     })
 }
 
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("contains another rule: give each folder its own rule")]
+pub struct RuleInFolder;
+
 /// Rejects a folder name that is a misread list of rules, regardless of how the rule was entered.
-pub fn check_rule_folder(folder: &str) -> Result<(), &'static str> {
-    if contains_rule(folder) { Err("contains another rule: give each folder its own rule") } else { Ok(()) }
+pub fn check_rule_folder(folder: &str) -> Result<(), RuleInFolder> {
+    if contains_rule(folder) { Err(RuleInFolder) } else { Ok(()) }
 }
