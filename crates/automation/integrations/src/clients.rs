@@ -77,6 +77,10 @@ macro_rules! client_of_kind {
     )*};
 }
 
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("its secret cannot be decrypted with the cluster secret: set it again")]
+pub(crate) struct SealedSecret;
+
 impl Services {
     pub fn new(
         node: NodeId,
@@ -150,9 +154,8 @@ impl Services {
         self.as2.drop_removed(&state);
     }
 
-    pub(crate) fn secret(&self, name: &IntegrationName, row: &Integration) -> Result<SecretParts, &'static str> {
-        SecretParts::open(&self.secrets.current(), name, row)
-            .ok_or("its secret cannot be decrypted with the cluster secret: set it again")
+    pub(crate) fn secret(&self, name: &IntegrationName, row: &Integration) -> Result<SecretParts, SealedSecret> {
+        SecretParts::open(&self.secrets.current(), name, row).ok_or(SealedSecret)
     }
 
     pub(crate) fn tls(&self, row: &Integration, parts: &SecretParts) -> Result<ClientConfig, Box<dyn Error>> {

@@ -58,9 +58,13 @@ impl Services {
     }
 }
 
-pub(crate) fn check_privacy(url: &str, payload: Payload) -> Result<(), &'static str> {
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("an Edge must not see plain text; use https://")]
+pub(crate) struct PlainTextAtEdge;
+
+pub(crate) fn check_privacy(url: &str, payload: Payload) -> Result<(), PlainTextAtEdge> {
     let is_private = payload == Payload::Encrypted || reqwest::Url::parse(url).is_ok_and(|url| url.scheme() == "https");
-    if is_private { Ok(()) } else { Err("an Edge must not see plain text; use https://") }
+    if is_private { Ok(()) } else { Err(PlainTextAtEdge) }
 }
 
 /// The addresses that may get asynchronous receipts. A receipt is not encrypted, so an Edge passes it only inside TLS.

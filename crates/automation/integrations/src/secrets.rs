@@ -124,7 +124,7 @@ impl SecretParts {
                 self.0.remove(&part);
                 continue;
             };
-            check_use(part, row).map_err(wrong)?;
+            check_use(part, row)?;
             if text.as_str().is_empty() || text.as_str().len() > PART_BYTES_MAX {
                 return Err(wrong(&format!("a part must have 1 to {PART_BYTES_MAX} bytes")));
             }
@@ -138,7 +138,7 @@ impl SecretParts {
 }
 
 /// Refuses a part that the integration would never use.
-fn check_use(part: SecretPart, row: &Integration) -> Result<(), &'static str> {
+fn check_use(part: SecretPart, row: &Integration) -> Result<(), SettingError> {
     let service = Service::of(row);
     let site = if let Some(Service::Site(site)) = &service { Some(site) } else { None };
     let is_plain_http = |url: &str| url.to_ascii_lowercase().starts_with("http:");
@@ -161,7 +161,7 @@ fn check_use(part: SecretPart, row: &Integration) -> Result<(), &'static str> {
             "only an FTPS, HTTPS or S3 site, an AS2 partner, or a feed reader that uses TLS, has a client certificate",
         ),
     };
-    if is_used { Ok(()) } else { Err(otherwise) }
+    if is_used { Ok(()) } else { Err(SettingError::new(&format!("secrets.{part}"), otherwise)) }
 }
 
 /// Checks a key or a certificate, and removes its passphrase.

@@ -46,21 +46,34 @@ impl Place {
     }
 
     /// The value as it is written in the setting, or why it cannot be used there.
-    fn written(self, value: &str) -> Result<String, &'static str> {
+    fn written(self, value: &str) -> Result<String, Unfitness> {
         match self {
-            _ if value.contains(char::is_control) => Err("contains a line break or a control character"),
-            Self::Integration if IntegrationName::parse(value).is_err() => Err("is not a valid name"),
-            Self::Address if value.matches('@').count() != 1 => {
-                Err("is not one mail address, such as desk@example.org")
-            }
+            _ if value.contains(char::is_control) => Err(Unfitness::Control),
+            Self::Integration if IntegrationName::parse(value).is_err() => Err(Unfitness::Name),
+            Self::Address if value.matches('@').count() != 1 => Err(Unfitness::Address),
             Self::Path | Self::Pattern if value.contains(['/', '\\']) || matches!(value, "." | "..") => {
-                Err("cannot be part of a file or folder name")
+                Err(Unfitness::Path)
             }
-            Self::Pattern if value.contains(['*', '?']) => Err("would be a wildcard"),
+            Self::Pattern if value.contains(['*', '?']) => Err(Unfitness::Wildcard),
             _ if self.is_whole() => Ok(value.to_owned()),
             _ => Ok(value.replace('{', "{{")),
         }
     }
+}
+
+/// Why a value does not fit its place.
+#[derive(Debug, thiserror::Error)]
+enum Unfitness {
+    #[error("contains a line break or a control character")]
+    Control,
+    #[error("is not a valid name")]
+    Name,
+    #[error("is not one mail address, such as desk@example.org")]
+    Address,
+    #[error("cannot be part of a file or folder name")]
+    Path,
+    #[error("would be a wildcard")]
+    Wildcard,
 }
 
 /// A partner's value that cannot be inserted.
@@ -77,7 +90,7 @@ enum ValueError {
     #[error("the account {account} has {lacking}")]
     Missing { account: AccountName, lacking: String },
     #[error("{{partner.{name}}} of the account {account} {problem}: {value:?}")]
-    Unfit { name: String, account: AccountName, problem: &'static str, value: String },
+    Unfit { name: String, account: AccountName, problem: Unfitness, value: String },
 }
 
 /// Returns the text for a value's name.

@@ -189,7 +189,9 @@ impl Syntax {
             Self::Pattern | Self::SimplePattern => pattern(text, self),
             Self::Condition => condition(text),
             Self::Folder => path(text, self),
-            Self::RuleFolder => check_rule_folder(text).err().map(str::to_owned).or_else(|| path(text, self)),
+            Self::RuleFolder => {
+                check_rule_folder(text).err().map(|error| error.to_string()).or_else(|| path(text, self))
+            }
             _ => None,
         };
         self.judged(message, text)

@@ -27,7 +27,7 @@ fn message_id(partner: &As2Partner, id: As2DispatchId) -> MessageId {
     MessageId::new(&id.local_part(), &partner.our_name)
 }
 
-fn receipt_request(partner: &As2Partner) -> Result<Option<ReceiptRequest>, &'static str> {
+fn receipt_request(partner: &As2Partner) -> Result<Option<ReceiptRequest>, FailureText> {
     let url = match partner.settings.receipt {
         ReceiptMode::None => return Ok(None),
         ReceiptMode::Sync => None,
@@ -38,12 +38,12 @@ fn receipt_request(partner: &As2Partner) -> Result<Option<ReceiptRequest>, &'sta
     Ok(Some(ReceiptRequest::new(!partner.settings.unsigned_receipt, url)))
 }
 
-fn signing(partner: &As2Partner, now_ms: u64) -> Result<Signing, &'static str> {
+fn signing(partner: &As2Partner, now_ms: u64) -> Result<Signing, FailureText> {
     let identity = partner.signing_identity(now_ms).ok_or("it has no identity to sign with")?.clone();
     Ok(Signing { identity, digest: partner.digest, scheme: partner.signature_scheme })
 }
 
-fn encryption(partner: &As2Partner, now_ms: u64) -> Result<Encryption, &'static str> {
+fn encryption(partner: &As2Partner, now_ms: u64) -> Result<Encryption, FailureText> {
     let missing = "it has no valid RSA certificate to encrypt for: add its current certificate, and check encrypt_for";
     let certificate = partner.encryption_certificate(now_ms).ok_or(missing)?.clone();
     Ok(Encryption { certificate, cipher: partner.cipher, key_transport: partner.key_transport })
