@@ -10,7 +10,7 @@ const PGP_EXTENSIONS: [&str; 3] = ["pgp", "gpg", "asc"];
 const SHOWN_BYTES: usize = 100;
 
 /// A pattern that cannot be expanded for the files of a run, or whose result cannot be used.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NamingError {
     #[error("a placeholder is not closed with }}")]
     NotClosed,
