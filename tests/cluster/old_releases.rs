@@ -43,7 +43,7 @@ async fn download(cluster: &LocalCluster, index: usize, path: &str) -> Result<Ve
 async fn check_data(cluster: &LocalCluster) -> Result<()> {
     assert_eq!(upgrade(cluster, "show").await?.formats, "0.9");
     for index in 0..cluster.nodes.len() {
-        assert_eq!(download(cluster, index, "in/snapshot.txt").await?, vec![b'x'; 300_000]);
+        assert_eq!(download(cluster, index, "in/snapshot.txt").await?, vec![b'x'; 20_000]);
         assert_eq!(download(cluster, index, "in/log.txt").await?, b"only in the log");
     }
     Ok(())

@@ -81,7 +81,7 @@ fn next(state: &State, started_ms: u64, now_ms: u64) -> Option<Command> {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::{AdmitMember, Authority, MemberRole, NodeId, NodeStarted, SessionId};
+    use flotilla_model::{AdmitMember, Authority, MemberRole, NodeId, NodeStarted, ParameterChange, SessionId};
 
     use super::*;
 
