@@ -137,7 +137,7 @@ mod tests {
     fn a_manual_upgrade_does_not_finish_automatically() {
         let mut state = upgraded();
         let manual = Command::set_parameter(
-            flotilla_model::ParameterChange {
+            ParameterChange {
                 name: "Cluster.upgradeFinishDelay".to_owned(),
                 node: None,
                 value: Some("0".to_owned()),
