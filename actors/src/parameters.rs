@@ -8,7 +8,7 @@ pub(crate) type StoredParameters<'a> = Parameters<Box<dyn Fn(&str) -> Option<Str
 
 /// The parameters that apply to a node.
 pub(crate) fn stored(state: &State, node: NodeId) -> StoredParameters<'_> {
-    Parameters(Box::new(move |name| state.parameter(name, Some(node)).map(|row| row.value.clone())))
+    Parameters(Box::new(move |name| state.parameters.effective(name, Some(node)).map(|row| row.value.clone())))
 }
 
 /// A value read from the parameters, cached with their digest.

@@ -55,9 +55,9 @@ impl BackupJob {
         loop {
             let (log_index, file) = self.connection.state(&self.scratch)?;
             let (state, before) = (&file.state, std::mem::take(&mut missing));
-            let is_new = |id: &BlobId| before.contains(id) || !former.iter().any(|state| state.blobs.contains(id));
+            let is_new = |id: &BlobId| before.contains(id) || !former.iter().any(|state| state.contents.contains(id));
             let mut lost = self.lost_contents(state)?;
-            let rows = state.blobs.iter().filter(|(id, _)| is_new(id) && !lost.contains(id));
+            let rows = state.contents.iter().filter(|(id, _)| is_new(id) && !lost.contains(id));
             let wanted: Vec<BlobRequest> = rows.map(|(id, row)| BlobRequest::of(*id, row)).collect();
             let new_bytes: u64 = wanted.iter().map(|content| content.length).sum();
             self.total_bytes.store(self.meter.bytes.load(Ordering::Relaxed) + new_bytes, Ordering::Relaxed);
@@ -89,7 +89,7 @@ impl BackupJob {
     /// Fetches the secrets again if the cluster secret was rotated during the backup, because the state's data keys are then sealed under
     /// the new one. Returns the data keys that a restored node could not open. This function blocks.
     pub(crate) fn complete_secrets(&self, secrets: &mut Vec<Zeroizing<String>>, state: &State) -> Result<Vec<u32>> {
-        let (known, latest) = (restored_secrets(secrets)?, state.secret_rotations.values().next_back());
+        let (known, latest) = (restored_secrets(secrets)?, state.trust.secret_rotations().values().next_back());
         if latest.is_some_and(|row| known.iter().all(|secret| secret.fingerprint() != row.fingerprint)) {
             let Connection { client, runtime, .. } = &self.connection;
             *secrets = runtime.block_on(client.begin_backup())?.secrets.into_iter().map(Zeroizing::new).collect();
@@ -156,8 +156,8 @@ fn end_of(log_index: u64, state: &State, missing: &BTreeSet<BlobId>) -> End {
     End {
         log_index,
         finished_at: from_ms(now_ms()).to_string(),
-        contents: state.blobs.len() as u64,
-        content_bytes: state.blobs.iter().map(|(_, row)| row.length).sum(),
+        contents: state.contents.len() as u64,
+        content_bytes: state.contents.iter().map(|(_, row)| row.length).sum(),
         missing: missing.iter().map(ToString::to_string).collect(),
         ..End::default()
     }

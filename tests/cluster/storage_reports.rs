@@ -71,7 +71,7 @@ fn forget_contents(raft: &Path) -> Result<()> {
     // The layout is: magic, version, metadata length, metadata, state, checksum.
     let state_at = 14 + u32::from_le_bytes(bytes[10..14].try_into()?) as usize;
     let mut state = State::decode_snapshot(&mut &bytes[state_at..])?;
-    state.blobs = Contents::default();
+    state.contents = Contents::default();
     bytes.truncate(state_at);
     state.encode_snapshot(&mut bytes)?;
     bytes.extend(crc32fast::hash(&bytes).to_le_bytes());

@@ -19,7 +19,7 @@ pub(crate) fn change(world: &Arc<World>, node: NodeId) {
     let command = if random_below(3) == 0 {
         Command::MoveMember { node, position: random_below(world.layout.nodes().len() as u64) as u32 }
     } else {
-        let is_leaving = !running.consensus.view().state.is_leaving(node);
+        let is_leaving = !running.consensus.view().state.members.is_leaving(node);
         world.blob_disks.leavers.lock().insert(node);
         Command::SetMemberLeaving { node, is_leaving, now_ms: world.now_ms() }
     };

@@ -42,7 +42,7 @@ pub(crate) async fn write(world: Arc<World>) {
         let Some((node, running)) = world.any_running() else { continue };
         let state = Arc::clone(&running.consensus.view().state);
         let mut contents = Vec::new();
-        for (blob, content) in state.blobs.carried().iter().filter(|(_, content)| content.awaited.contains(&node)) {
+        for (blob, content) in state.contents.carried().iter().filter(|(_, content)| content.awaited.contains(&node)) {
             match content.bytes.read() {
                 Ok(bytes) => {
                     world.blob_disks.contents.lock().insert((node, *blob), bytes.to_vec());
@@ -71,8 +71,8 @@ impl BlobDisks {
         let copies_min = if self.leavers.lock().len() < 2 { 2 } else { 1 };
         for path in paths {
             let Some(file) = state.file(&account, &FilePath::parse(path).unwrap()) else { continue };
-            let is_carried = state.blobs.carried().get(&file.blob).map(|content| content.bytes.read().unwrap());
-            let holders = state.blobs.get(&file.blob).map_or_else(Vec::new, |row| row.holders.clone());
+            let is_carried = state.contents.carried().get(&file.blob).map(|content| content.bytes.read().unwrap());
+            let holders = state.contents.get(&file.blob).map_or_else(Vec::new, |row| row.holders.clone());
             let is_written =
                 |node: &NodeId| disks.get(&(*node, file.blob)).is_some_and(|bytes| bytes == path.as_bytes());
             let is_there = match is_carried {

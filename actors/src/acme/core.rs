@@ -80,11 +80,14 @@ impl AcmeCore {
         // A stale view may contain an older certificate than the store does.
         let member = state.members.get(&self.config.node);
         self.is_announced |= member.is_some_and(|member| member.session == Some(self.config.session));
-        if !self.is_announced || state.acme_certificates.is_empty() {
+        if !self.is_announced || state.trust.acme_certificates().is_empty() {
             return Vec::new();
         }
-        let order =
-            if is_primary && !state.is_isolated() && !state.is_handed_over() { self.order(state, now) } else { None };
+        let order = if is_primary && !state.is_isolated() && !state.members.is_handed_over() {
+            self.order(state, now)
+        } else {
+            None
+        };
         order.into_iter().chain(self.install(state, now)).collect()
     }
 
@@ -93,7 +96,7 @@ impl AcmeCore {
             return None;
         }
         let is_due = |(alias, row): &(&String, &AcmeCertificate)| is_due(row, now, self.ordered_ms.get(*alias));
-        let (alias, row) = state.acme_certificates.iter().find(is_due)?;
+        let (alias, row) = state.trust.acme_certificates().iter().find(is_due)?;
         self.status.ordering = Some(alias.clone());
         Some(Effect::Order { alias: alias.clone(), wanted: Box::new(row.clone()) })
     }
@@ -123,9 +126,10 @@ impl AcmeCore {
         if self.is_installing || now.monotonic_ms < self.no_install_before_ms {
             return None;
         }
-        let mut issues = state.acme_certificates.iter().filter_map(|(alias, row)| Some((alias, row.issue.as_ref()?)));
+        let mut issues =
+            state.trust.acme_certificates().iter().filter_map(|(alias, row)| Some((alias, row.issue.as_ref()?)));
         let is_missing = |(alias, issue): &(&String, &AcmeIssue)| {
-            let reported = state.certificates.get(&(self.config.node, (*alias).clone()));
+            let reported = state.trust.certificates().get(&(self.config.node, (*alias).clone()));
             reported.is_none_or(|record| record.fingerprint != issue.fingerprint)
                 && self.installed.get(*alias) != Some(&issue.fingerprint)
         };
@@ -158,7 +162,7 @@ impl AcmeCore {
 
 /// Whether the cluster is on track to renew this certificate. If so, no expiry warning is needed.
 pub(crate) fn renews_in_time(state: &State, alias: &str, now_ms: u64) -> bool {
-    let row = state.acme_certificates.get(&alias.to_owned()).filter(|row| row.failure.is_none());
+    let row = state.trust.acme_certificates().get(&alias.to_owned()).filter(|row| row.failure.is_none());
     row.and_then(|row| row.issue.as_ref()).is_some_and(|issue| {
         let life_ms = issue.not_after_ms.saturating_sub(issue.not_before_ms);
         issue.not_after_ms.saturating_sub(now_ms) > life_ms / 6

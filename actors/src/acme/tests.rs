@@ -30,7 +30,7 @@ fn want(cluster: &mut Cluster, name: &str) {
 }
 
 fn version(cluster: &Cluster) -> u64 {
-    cluster.state().acme_certificates.get(&"site".to_owned()).unwrap().version
+    cluster.state().trust.acme_certificates().get(&"site".to_owned()).unwrap().version
 }
 
 fn issue(cluster: &mut Cluster, name: &str, fingerprint: &str, from_ms: u64) {

@@ -250,7 +250,7 @@ impl CertificatesCore {
         }
         let own = self.stored.as_ref().and_then(|stored| stored.authority.as_ref());
         let own = own.map(|own| own.authority.fingerprint.clone());
-        let is_listed = |fingerprint: &String| state.authorities.contains(fingerprint);
+        let is_listed = |fingerprint: &String| state.trust.authorities().contains(fingerprint);
         self.authority_listed = match (own.filter(is_listed), self.authority_listed.take()) {
             (Some(own), Some((known, since_ms))) if own == known => Some((known, since_ms)),
             (Some(own), _) => Some((own, now.monotonic_ms)),

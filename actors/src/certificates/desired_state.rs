@@ -24,17 +24,18 @@ impl DesiredStateReader {
     pub(super) fn read(&mut self, state: &State, node: NodeId, session: SessionId) -> Option<Trust> {
         // Once the view has shown this session, it stays recent enough for this process, even if the node is later declared lost.
         self.is_announced |= state.members.get(&node).is_some_and(|member| member.session == Some(session));
-        let digests = (state.authorities.digest(), state.parameters.digest(), state.revocations.digest());
-        if !self.is_announced || state.authorities.is_empty() || self.read == Some(digests) {
+        let digests =
+            (state.trust.authorities().digest(), state.parameters.digest(), state.trust.revocations().digest());
+        if !self.is_announced || state.trust.authorities().is_empty() || self.read == Some(digests) {
             return None;
         }
         self.read = Some(digests);
         Some(Trust {
-            authorities: state.authorities.values().cloned().collect(),
+            authorities: state.trust.authorities().values().cloned().collect(),
             alias: alias_in_force(state, node, TlsPort::Cluster),
             administration_alias: alias_in_force(state, node, TlsPort::Administration),
             partners_alias: alias_in_force(state, node, TlsPort::Partners),
-            revoked: state.revocations.iter().map(|(serial, _)| serial.clone()).collect(),
+            revoked: state.trust.revocations().iter().map(|(serial, _)| serial.clone()).collect(),
         })
     }
 }

@@ -134,7 +134,7 @@ impl Warning {
         let key = format!("{EXPIRING} {} {}", self.fingerprint, self.expiry.within_days);
         let event =
             NewEvent { idempotency_key: EventKey::parse(&key).ok(), ..NewEvent::new(kind, Payload::new(&payload)) };
-        let wants = state.kind_routes.iter().filter(|((_, kind), _)| kind.as_str() == EXPIRING);
+        let wants = state.routes.kind_routes().iter().filter(|((_, kind), _)| kind.as_str() == EXPIRING);
         let publish = |((account, _), _): (&(_, _), &_)| Command::PublishEvents {
             account: flotilla_model::AccountName::clone(account),
             node,

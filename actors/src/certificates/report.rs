@@ -31,6 +31,6 @@ pub(super) fn commands(
 
 fn is_known(state: &State, node: NodeId, certificates: &[CertificateRecord]) -> bool {
     let from = (node, String::new())..(NodeId(node.0.saturating_add(1)), String::new());
-    let rows = state.certificates.range(from).map(|(_, record)| record);
+    let rows = state.trust.certificates().range(from).map(|(_, record)| record);
     rows.eq(certificates)
 }

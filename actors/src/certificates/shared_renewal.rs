@@ -24,13 +24,13 @@ pub(super) fn turn(state: &State, node: NodeId, own: &StoredCertificate, now_ms:
     }
     let life = ValidityPeriod { from_ms: own.record.not_before_ms, to_ms: own.ends_ms };
     let is_late = life.is_late(now_ms);
-    let rows = || state.certificates.iter().filter(|((_, alias), _)| *alias == own.record.alias);
+    let rows = || state.trust.certificates().iter().filter(|((_, alias), _)| *alias == own.record.alias);
     let is_successor = |row: &CertificateRecord| {
         let life = ValidityPeriod { from_ms: row.not_before_ms, to_ms: row.not_after_ms };
         row.subject == own.record.subject
             && row.not_before_ms > own.record.not_before_ms
             && !life.is_renewal_due(now_ms)
-            && !state.revocations.contains(&row.serial)
+            && !state.trust.revocations().contains(&row.serial)
     };
     if let Some(((from, _), _)) = rows().find(|((other, _), row)| *other != node && is_successor(row))
         && !(is_late && has_failed)
@@ -40,7 +40,7 @@ pub(super) fn turn(state: &State, node: NodeId, own: &StoredCertificate, now_ms:
     let mut holders: Vec<NodeId> =
         rows().filter(|(_, row)| row.fingerprint == own.record.fingerprint).map(|((holder, _), _)| *holder).collect();
     holders.push(node);
-    let issuer = own.record.authority.as_ref().and_then(|authority| state.authorities.get(authority)?.node);
+    let issuer = own.record.authority.as_ref().and_then(|authority| state.trust.authorities().get(authority)?.node);
     let chosen = issuer.filter(|issuer| holders.contains(issuer)).or_else(|| holders.into_iter().min());
     // The chosen node may be down, and it is better for this node to issue its own certificate than to have none.
     if chosen == Some(node) || is_late { RenewalRole::Issue } else { RenewalRole::Wait }

@@ -176,7 +176,7 @@ impl FailoverCore {
         self.report(observed, &healths, next_primary(&candidates, &order, stall_limit_ms), stall_limit_ms);
         let misses_primary = !observed.raft.is_primary
             && observed.raft.primary_age_ms >= closes_after_ms(patience.connection_timeout_ms);
-        self.status.is_cut_off = observed.state.spans_zones() && (self.lacks_majority || misses_primary);
+        self.status.is_cut_off = observed.state.members.spans_zones() && (self.lacks_majority || misses_primary);
         effects
     }
 
@@ -282,7 +282,7 @@ impl FailoverCore {
             Some((beat, _)) => beat.lacks_majority,
             None => *node == self.config.node && self.lacks_majority,
         };
-        let spans_zones = observed.state.spans_zones();
+        let spans_zones = observed.state.members.spans_zones();
         raft.voters.iter().filter(|node| !(spans_zones && lacks_majority(node))).filter_map(candidate).collect()
     }
 
@@ -298,7 +298,7 @@ impl FailoverCore {
         let raft = observed.raft;
         let Some(primary) = raft.primary.filter(|primary| *primary != self.config.node) else { return };
         // A reserve takes no part in elections.
-        if observed.state.is_reserve(self.config.node) {
+        if observed.state.members.is_reserve(self.config.node) {
             return;
         }
         let health = healths.get(&primary).copied().unwrap_or(Health::Suspected);
@@ -325,7 +325,7 @@ impl FailoverCore {
         let silent_ms = self.tracks.get(&primary).map_or(0, Track::seen_ms);
         observed.beats.iter().any(|(node, (beat, at_ms))| {
             *node != primary
-                && !observed.state.is_reserve(*node)
+                && !observed.state.members.is_reserve(*node)
                 && healths.get(node) == Some(&Health::Alive)
                 && *at_ms > silent_ms
                 && beat.hears_primary == Some(primary)
@@ -340,7 +340,8 @@ impl FailoverCore {
                 && beat.is_some_and(|(_, at_ms)| now_ms.saturating_sub(*at_ms) < OVERDUE_MS)
         };
         let mut others = observed.state.members.values().filter(|member| member.id != self.config.node);
-        observed.state.spans_zones() && others.any(|member| member.is_full() && member.is_up() && !responds(member.id))
+        observed.state.members.spans_zones()
+            && others.any(|member| member.is_full() && member.is_up() && !responds(member.id))
     }
 
     fn declare_lost(
@@ -429,7 +430,7 @@ impl FailoverCore {
         let fresh = |(node, (_, at_ms)): &(&NodeId, &(Heartbeat, u64))| {
             healths.get(node) == Some(&Health::Alive)
                 && now_ms.saturating_sub(*at_ms) < limit_ms
-                && !observed.state.is_reserve(**node)
+                && !observed.state.members.is_reserve(**node)
         };
         let words: Vec<bool> =
             observed.beats.iter().filter(fresh).map(|(_, (beat, _))| beat.hears_primary == Some(own)).collect();

@@ -53,11 +53,11 @@ impl PeerFences {
     ) -> BTreeSet<NodeId> {
         let mut closed = BTreeSet::new();
         let Some((leads_since_ms, contact)) = &self.primary else { return closed };
-        let zoned = observed.state.spans_zones().then_some(contact);
+        let zoned = observed.state.members.spans_zones().then_some(contact);
         for (node, track) in tracks {
             let Some(health @ (Health::Suspected | Health::Lost)) = healths.get(node).copied() else { continue };
             // A reserve has no work to take over, and its link may stall for seconds.
-            let least_ms = if observed.state.is_reserve(*node) { RESERVE_SILENCE_MS } else { 0 };
+            let least_ms = if observed.state.members.is_reserve(*node) { RESERVE_SILENCE_MS } else { 0 };
             let taken_after_ms = taken_after_ms.max(least_ms);
             // The previous primary may have been in contact with a node until the takeover, even if this node lost contact long before.
             let noticed_ms = track.reached_ms().max(*leads_since_ms).max(zoned.map_or(0, |it| it.down_ms(*node)));

@@ -1,6 +1,6 @@
 //! The events that a node can claim from the queue now. This is the only place where the pool queries events that it does not hold.
 
-use flotilla_model::{REST_MS, State};
+use flotilla_model::{REST_MS, State, queue};
 
 use super::core::PoolConfig;
 use crate::ports::Now;
@@ -22,17 +22,17 @@ pub(crate) struct ClaimableEvents {
 
 impl ClaimableEvents {
     pub(crate) fn read(state: &State, config: &PoolConfig, now: Now) -> Self {
-        let ready = state.ready_count() as u32;
+        let ready = state.queue.ready_count() as u32;
         if ready == 0 {
             return Self { own: 0, others: 0, may_steal: false, oldest_ms: 0, ripe_in_ms: 0 };
         }
-        let own = state.ready_for(config.node) as u32;
+        let own = queue::ready_for(state, config.node) as u32;
         // Use the time that the log will have when the claim is applied. A wrong clock does not advance it.
         let is_wrong = now.unix_ms > state.clock_ms().saturating_add(REST_MS);
         let clock_ms = if is_wrong { state.clock_ms() } else { now.unix_ms.max(state.clock_ms()) };
         let others = ready - own;
-        let may_steal = others > 0 && state.may_steal(config.node, config.steal_after_ms, clock_ms);
-        let oldest_ms = state.oldest_ready_age_ms();
+        let may_steal = others > 0 && queue::may_steal(state, config.node, config.steal_after_ms, clock_ms);
+        let oldest_ms = queue::oldest_ready_age_ms(state);
         let ripe_in_ms = match config.steal_after_ms.saturating_sub(oldest_ms) {
             // This node may not claim the oldest event yet; check again later.
             0 => config.steal_after_ms,

@@ -320,7 +320,7 @@ impl PoolCore {
         self.looked_at_leases_ms = now.monotonic_ms;
         // Use the log's time as well; otherwise a node whose clock is behind would let its leases expire.
         let due_ms = now.unix_ms.max(view.state.clock_ms()) + self.lease_timeout_ms / 3 * 2;
-        let is_due = |event: &EventId| match view.state.events.get(event).map(|row| &row.state) {
+        let is_due = |event: &EventId| match view.state.queue.events().get(event).map(|row| &row.state) {
             Some(EventState::Leased(lease)) => lease.expires_ms < due_ms,
             _ => false,
         };

@@ -168,7 +168,7 @@ impl Leases {
         let reached = self.granted.extract_if(.., |pending| pending.index <= view.index);
         for (event, attempt) in reached.flat_map(|pending| pending.leases).collect::<Vec<_>>() {
             // The event was removed before the view reached the grant.
-            let Some(record) = view.state.events.get(&event) else { continue };
+            let Some(record) = view.state.queue.events().get(&event) else { continue };
             let Some(lease) = hand_out.lease(record).filter(|lease| lease.attempt == attempt) else { continue };
             if !self.is_known(event, attempt) {
                 self.take_on(record, lease, hand_out);
@@ -179,7 +179,7 @@ impl Leases {
     /// Compares all leases with the view.
     fn compare(&mut self, view: &View, hand_out: &mut HandOut<'_>) {
         let mut leased = BTreeMap::new();
-        for record in view.state.leased_to(hand_out.config.node) {
+        for record in view.state.queue.leased_to(hand_out.config.node) {
             let Some(lease) = hand_out.lease(record) else { continue };
             leased.insert(record.id, lease.attempt);
             if !self.is_known(record.id, lease.attempt) {

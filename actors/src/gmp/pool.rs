@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use flotilla_config::parameters::{ClusterMode, GmpSizing};
-use flotilla_model::{Member, State, WorkerId};
+use flotilla_model::{Member, State, WorkerId, queue};
 use parking_lot::Mutex;
 
 use super::claimable::ClaimableEvents;
@@ -135,16 +135,16 @@ impl Pool {
         let settings = self.settings.read(state, self.parts.config.node, Settings::read);
         let own = self.parts.config.node;
         // A node that is about to be removed starts no new work either.
-        let is_halted = state.is_tm_stopped(own) || state.is_leaving(own) || state.is_isolated();
+        let is_halted = state.members.is_tm_stopped(own) || state.members.is_leaving(own) || state.is_isolated();
         let may_work = settings.mode != ClusterMode::Passive || self.parts.raft.status().is_primary;
         self.fence_ms = settings.fence_ms;
         self.drain(is_halted, settings.drain_ms, now);
         let holds_files = state.members.get(&self.parts.config.node).is_none_or(Member::is_full);
         // A hand-over waits for running events however long they take, because an interrupted step may have an unknown outcome.
-        if state.is_handed_over() {
+        if state.members.is_handed_over() {
             self.parts.queue.return_queued();
         }
-        let claims = may_work && !is_halted && holds_files && !state.is_handed_over();
+        let claims = may_work && !is_halted && holds_files && !state.members.is_handed_over();
         let load = match settings.bounds.sizing {
             GmpSizing::Fixed => Load::default(),
             GmpSizing::Auto => self.load(state, now),
@@ -325,7 +325,7 @@ impl Supervised for Pool {
         let (log, node) = (Arc::clone(&self.parts.log), self.parts.config.node);
         let has_work = move || {
             let state = &log.view().state;
-            state.ready_for(node) > 0 || state.leased_to(node).next().is_some()
+            queue::ready_for(state, node) > 0 || state.queue.leased_to(node).next().is_some()
         };
         vec![calmed_unless(self.parts.log.changes(), has_work), self.parts.queue.changes()]
     }

@@ -8,7 +8,7 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_model::{Command, Member, MemberRole, NodeId, NodeStarted, SessionId, State};
+use flotilla_model::{Command, Member, MemberRole, NodeId, NodeStarted, SessionId, State, members};
 
 use super::status::MembershipStatus;
 use super::voters::{VoterFacts, desired_voters};
@@ -150,7 +150,7 @@ impl MembershipCore {
             effects.push(Effect::SetPeers(peers.clone()));
             self.peers = Some(peers);
         }
-        let barred: Vec<_> = view.state.former_members().collect();
+        let barred: Vec<_> = members::former_members(&view.state).collect();
         if self.barred != barred {
             effects.push(Effect::SetBarred(barred.clone()));
             self.barred = barred;
@@ -188,8 +188,8 @@ impl MembershipCore {
     fn next_change(&self, view: &View, raft: &RaftStatus, now: Now) -> Option<Effect> {
         let members = &view.state.members;
         let own = self.config.node;
-        if !view.state.keeps_contents(own) {
-            let stays = |node: &&NodeId| **node != own && view.state.keeps_contents(**node);
+        if !view.state.members.keeps_contents(own) {
+            let stays = |node: &&NodeId| **node != own && view.state.members.keeps_contents(**node);
             let heirs: Vec<_> = raft.voters.iter().filter(stays).copied().collect();
             let order = view.state.promotion_order();
             let best = order.iter().find(|node| heirs.contains(node) && has_log(raft, **node));
@@ -225,7 +225,7 @@ impl MembershipCore {
         let own = self.config.node;
         let may_vote = |member: &&Member| {
             // A node about to be removed gives up its vote while still running: with two voters, the other could not make that change alone.
-            let stays = member.id == own || state.keeps_contents(member.id);
+            let stays = member.id == own || state.members.keeps_contents(member.id);
             stays && matches!(member.role, MemberRole::Full | MemberRole::Witness)
         };
         let facts = |member: &Member| VoterFacts {
@@ -236,12 +236,12 @@ impl MembershipCore {
             long_gone: !member.is_up() && now.unix_ms.saturating_sub(member.changed_ms) >= LONG_GONE_MS,
         };
         let members = state.servers().iter().filter_map(|node| state.members.get(node)).filter(may_vote);
-        if !state.spans_zones() {
+        if !state.members.spans_zones() {
             return desired_voters(&members.map(facts).collect::<Vec<_>>(), own);
         }
         let zoned = members.map(|member| ZonedMember {
             facts: facts(member),
-            zone: state.zone_of(member.id),
+            zone: state.members.zone_of(member.id),
             is_witness: member.role == MemberRole::Witness,
             is_up: member.is_up(),
         });

@@ -54,7 +54,7 @@ impl RotationCore {
     }
 
     fn next(&self, state: &State, is_primary: bool) -> Option<Effect> {
-        let rotation = state.secret_rotations.values().next_back()?;
+        let rotation = state.trust.secret_rotations().values().next_back()?;
         let has_new = self.status.fingerprint == rotation.fingerprint;
         if rotation.finished_ms.is_some() {
             // Retire only the secret that the rotation replaced, not one that an operator has added.
@@ -65,7 +65,7 @@ impl RotationCore {
             return Some(Effect::Adopt(rotation.clone()));
         }
         if rotation.adopted.binary_search(&self.node).is_err() {
-            return state.is_member(self.node).then(|| Effect::Announce(rotation.fingerprint.clone()));
+            return state.members.is_member(self.node).then(|| Effect::Announce(rotation.fingerprint.clone()));
         }
         let all = state.members.iter().all(|(node, _)| rotation.adopted.binary_search(node).is_ok());
         (is_primary && all).then(|| Effect::Finish(rotation.fingerprint.clone()))

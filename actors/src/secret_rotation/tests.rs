@@ -116,7 +116,7 @@ async fn the_shell_completes_a_rotation() {
     let over = |status: &super::RotationStatus| status.fingerprint == "new" && status.previous.is_none();
     within(rotations.status().wait_for(over)).await;
     let state = log.wait_for(|_| true).await.state;
-    assert!(state.secret_rotations.values().all(|row| row.finished_ms.is_some()));
+    assert!(state.trust.secret_rotations().values().all(|row| row.finished_ms.is_some()));
     assert!(log.proposed().iter().flatten().any(|command| matches!(command, Command::Tick { now_ms: 9_999 })));
     within(rotations.stop(std::time::Duration::from_secs(10))).await.unwrap();
     within(supervisor.shutdown()).await.unwrap();

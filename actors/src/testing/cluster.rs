@@ -156,7 +156,7 @@ impl Cluster {
 
     pub(crate) fn route(&mut self, steps: Vec<Step>) {
         let account = AccountName::parse("acme").unwrap();
-        if !self.view.state.accounts.contains(&account) {
+        if !self.view.state.partners.accounts().contains(&account) {
             let put = Command::PutAccount(PutAccount {
                 password: Some(Password::Hash("hash".to_owned())),
                 enabled: Some(true),

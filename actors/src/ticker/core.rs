@@ -3,7 +3,7 @@
 //! A tick is a log entry, so an idle cluster should tick rarely, but retries and lease expiries should not be noticeably delayed. The state
 //! provides its next deadline, so the ticker can meet it exactly without writing anything earlier.
 
-use flotilla_model::{CLOCK_TOLERANCE_MS, State};
+use flotilla_model::{CLOCK_TOLERANCE_MS, State, queue};
 
 use super::status::TickerStatus;
 use super::time::{ClusterTime, clock_error_ms, jump_max_ms, time_for_log, time_of_majority};
@@ -25,7 +25,7 @@ const LONGEST_PAUSE_MS: u64 = 5_000;
 pub struct Observed {
     /// This node is the primary.
     pub is_primary: bool,
-    /// `State::next_deadline_ms`.
+    /// `queue::next_deadline_ms`.
     pub next_deadline_ms: Option<u64>,
     /// `State::clock_ms`.
     pub log_clock_ms: u64,
@@ -41,7 +41,7 @@ impl Observed {
     pub fn of(state: &State, raft: &RaftStatus, beats: &Heartbeats) -> Self {
         Self {
             is_primary: raft.is_primary,
-            next_deadline_ms: state.next_deadline_ms(),
+            next_deadline_ms: queue::next_deadline_ms(state),
             log_clock_ms: state.clock_ms(),
             others_ms: beats.clocks_ms(),
             voters: raft.voters.len(),

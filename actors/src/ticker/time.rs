@@ -14,7 +14,7 @@ const AGREEMENT_MS: u64 = 1_000;
 
 /// The value of `Cluster.maxClockJump`.
 pub(crate) fn jump_max_ms(state: &State) -> u64 {
-    let parameters = Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone()));
+    let parameters = Parameters(|name: &str| state.parameters.effective(name, None).map(|row| row.value.clone()));
     parameters.cluster_max_clock_jump().as_millis() as u64
 }
 

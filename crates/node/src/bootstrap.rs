@@ -80,7 +80,11 @@ pub(crate) async fn make_cluster(
     let (zone, first): (Vec<_>, Vec<_>) =
         first.into_iter().partition(|command| matches!(command, Command::SetMemberZone { .. }));
     let state = &view.state;
-    let entries = [(first, state.cluster().id == 0), (key, state.data_keys.is_empty()), (zone, !state.has_zones())];
+    let entries = [
+        (first, state.cluster().id == 0),
+        (key, state.encryption.data_keys().is_empty()),
+        (zone, !state.members.has_zones()),
+    ];
     for (commands, is_due) in entries {
         if !is_due || commands.is_empty() {
             continue;

@@ -69,7 +69,7 @@ impl DeadLetterTracker {
             return Vec::new();
         }
         let is_new = |event: &&EventRecord| !self.told.contains(&event.id);
-        let dead: Vec<_> = state.dead_since(self.since_ms).filter(is_new).cloned().collect();
+        let dead: Vec<_> = state.queue.dead_since(self.since_ms).filter(is_new).cloned().collect();
         for event in &dead {
             let EventState::Dead { since_ms, .. } = event.state else { continue };
             if since_ms > self.since_ms {

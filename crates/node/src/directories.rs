@@ -21,7 +21,11 @@ pub(crate) async fn keep(directories: Arc<Directories>, sign_ons: Arc<SignOns>, 
     loop {
         tokio::time::sleep(LOOK_EVERY).await;
         let state = consensus.view().state.clone();
-        if state.integrations.is_empty() || state.is_isolated() || state.is_handed_over() || state.is_reserve(node) {
+        if state.integrations.is_empty()
+            || state.is_isolated()
+            || state.members.is_handed_over()
+            || state.members.is_reserve(node)
+        {
             (probed, compared) = (None, None);
             continue;
         }
@@ -29,7 +33,7 @@ pub(crate) async fn keep(directories: Arc<Directories>, sign_ons: Arc<SignOns>, 
             tokio::join!(directories.probe(), sign_ons.probe());
             probed = Some(Instant::now());
         }
-        let every = Parameters(|name: &str| state.parameter(name, Some(node)).map(|row| row.value.clone()));
+        let every = Parameters(|name: &str| state.parameters.effective(name, Some(node)).map(|row| row.value.clone()));
         if consensus.status().leader != Some(node) {
             // A new primary rechecks the users promptly, because a check may have been due on the previous primary.
             compared = None;

@@ -239,7 +239,7 @@ impl Facts {
         let view = self.consensus.view();
         let announced = view.state.members.get(&self.node).is_some_and(|member| member.session == Some(self.session));
         let is_witness = view.state.members.get(&self.node).is_some_and(Member::is_witness);
-        let (is_reserve, is_closed) = (view.state.is_reserve(self.node), view.state.is_handed_over());
+        let (is_reserve, is_closed) = (view.state.members.is_reserve(self.node), view.state.members.is_handed_over());
         let reasons: Vec<String> = [
             (status.leader.is_none(), "this node cannot reach a primary"),
             (

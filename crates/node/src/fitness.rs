@@ -12,7 +12,7 @@ use flotilla_clock::now_ms;
 use flotilla_config::parameters::{ClusterMode, Parameters};
 use flotilla_consensus::Consensus;
 use flotilla_files::{DiskProbe, StoreFault, StoreSample, StoreWatch};
-use flotilla_model::{Feature, Member, NodeId};
+use flotilla_model::{Feature, Member, NodeId, contents};
 use parking_lot::Mutex;
 
 /// How often the disk is probed with a small synced write. The cost is negligible, even on an idle node.
@@ -162,7 +162,7 @@ impl Health {
             let is_recorded =
                 state.formats().has(Feature::StoreFaults) && state.members.get(&self.node).is_some_and(Member::is_full);
             let fault = self.store_fault().map(|fault| fault.to_string());
-            state.record_store_fault(self.node, fault, now_ms()).filter(|_| is_recorded)
+            contents::record_store_fault(&state, self.node, fault, now_ms()).filter(|_| is_recorded)
         };
         if let Some(command) = command
             && let Err(error) = self.consensus.propose(command).await
@@ -179,11 +179,12 @@ impl Health {
     /// downloads. The last nodes stay, and so does the primary of a passive cluster until it has handed over.
     pub(crate) fn sends_partners_away(&self) -> bool {
         let view = self.consensus.view();
-        let parameters = Parameters(|name: &str| view.state.parameter(name, None).map(|row| row.value.clone()));
+        let parameters =
+            Parameters(|name: &str| view.state.parameters.effective(name, None).map(|row| row.value.clone()));
         matches!(self.store_fault(), Some(StoreFault::Failing(_)))
             // Until then, the faults of the other nodes are unknown.
             && view.state.formats().has(Feature::StoreFaults)
-            && view.state.has_sound_store_besides(self.node)
+            && contents::has_sound_store_besides(&view.state, self.node)
             && parameters.cluster_mode() != ClusterMode::Passive
     }
 }

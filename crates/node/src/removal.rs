@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use flotilla_consensus::Consensus;
 use flotilla_mesh::{Mesh, PeerReachability, Reachability};
-use flotilla_model::NodeId;
+use flotilla_model::{NodeId, members};
 use parking_lot::Mutex;
 
 /// For this long after the advance notice, refusals are interpreted as a removal.
@@ -35,7 +35,7 @@ impl Removal {
     }
 
     fn is_former_member(&self) -> bool {
-        self.consensus.view().state.former_members().any(|node| node == self.node)
+        members::former_members(&self.consensus.view().state).any(|node| node == self.node)
     }
 
     /// Waits until the node is no longer a member.

@@ -40,7 +40,7 @@ use flotilla_clock::now_ms;
 use flotilla_config::parameters::Parameters;
 use flotilla_consensus::Consensus;
 use flotilla_files::Files;
-use flotilla_model::{BlobId, BlobRecord, Command, NodeId, State};
+use flotilla_model::{BlobId, BlobRecord, Command, NodeId, State, contents};
 use parking_lot::Mutex;
 use tokio::time::{Instant, MissedTickBehavior};
 
@@ -121,7 +121,7 @@ pub(crate) struct Replication {
 }
 
 fn parameters(state: &State) -> Parameters<impl Fn(&str) -> Option<String> + '_> {
-    Parameters(move |name: &str| state.parameter(name, None).map(|row| row.value.clone()))
+    Parameters(move |name: &str| state.parameters.effective(name, None).map(|row| row.value.clone()))
 }
 
 fn layout_of(state: &State) -> Layout {
@@ -160,7 +160,7 @@ impl Replication {
             round.tick().await;
             let view = self.consensus.view();
             // A reserve is no holder, and has its own loop.
-            if view.state.is_reserve(self.node) {
+            if view.state.members.is_reserve(self.node) {
                 continue;
             }
             let layout = layout_of(&view.state);
@@ -168,7 +168,7 @@ impl Replication {
             let rests = is_stuck && looked.is_some_and(|at| at.elapsed() < RETRY_INTERVAL);
             // The copies of a lost zone count as too few, but they are not this loop's work.
             let is_missing =
-                view.state.blobs.by_holders().any(|(holders, _)| layout.needs(holders).contains(&Need::Missing));
+                view.state.contents.by_holders().any(|(holders, _)| layout.needs(holders).contains(&Need::Missing));
             let unfinished = (is_missing || self.counters.unusable.load(Ordering::Relaxed) > 0) && !rests;
             // The required number of copies may change without a membership change, through a parameter or a node's restart.
             if last.as_ref() != Some(&layout) {
@@ -211,7 +211,7 @@ impl Replication {
     fn tell<'a>(&self, damaged: impl Iterator<Item = &'a BlobId>) {
         let view = self.consensus.view();
         for blob in damaged {
-            match view.state.blobs.get(blob) {
+            match view.state.contents.get(blob) {
                 Some(record) if record.holders.iter().any(|node| *node != self.node) => {
                     tracing::error!(%blob, "a copy on this node is damaged; it will be replaced from another node");
                 }
@@ -227,12 +227,12 @@ impl Replication {
         let (mut unusable, mut unusable_for_good) = (0, 0);
         // There are few sets of holders, so most blobs cost only a lookup.
         let needs: BTreeMap<&[NodeId], Vec<Need>> =
-            state.blobs.by_holders().map(|(holders, _)| (holders, layout.needs(holders))).collect();
-        for (blob, record) in state.blobs.iter() {
+            state.contents.by_holders().map(|(holders, _)| (holders, layout.needs(holders))).collect();
+        for (blob, record) in state.contents.iter() {
             // Yield regularly, because uploads share this thread and there may be millions of blobs.
             tokio::task::consume_budget().await;
             // The loop `carried-contents` handles the contents that the state carries. Blobs without holders are in an object store.
-            if record.holders.is_empty() || state.blobs.carried().contains(blob) {
+            if record.holders.is_empty() || state.contents.carried().contains(blob) {
                 continue;
             }
             let needs = needs.get(record.holders.as_slice()).map_or(&[][..], Vec::as_slice);
@@ -245,7 +245,7 @@ impl Replication {
                 continue;
             }
             if is_lacking {
-                let is_uncounted = u64::from(!state.is_short_of_copies(record));
+                let is_uncounted = u64::from(!contents::is_short_of_copies(state, record));
                 unusable += is_uncounted;
                 // The last holder is never removed from the state.
                 if record.holders.len() == 1 {
@@ -331,14 +331,14 @@ impl Replication {
     }
 
     fn is_holder(&self, state: &State, blob: BlobId) -> bool {
-        state.blobs.get(&blob).is_some_and(|row| row.holders.contains(&self.node))
+        state.contents.get(&blob).is_some_and(|row| row.holders.contains(&self.node))
     }
 
     async fn sweep(&self) {
         // Only a view that is known to be current can prove that a blob is unreferenced.
         let Ok(view) = self.consensus.linearizable_view().await else { return };
         // A reserve also keeps the contents that the other nodes have moved to an object store.
-        let is_reserve = view.state.is_reserve(self.node);
+        let is_reserve = view.state.members.is_reserve(self.node);
         let (removes_surplus, strays) = (rebalancing::removes_surplus(&view.state, self.node), Mutex::new(Vec::new()));
         let known = |blob: BlobId| {
             if removes_surplus
@@ -347,7 +347,7 @@ impl Replication {
             {
                 strays.lock().push(blob);
             }
-            view.state.blobs.get(&blob).is_some_and(|row| is_reserve || !row.holders.is_empty())
+            view.state.contents.get(&blob).is_some_and(|row| is_reserve || !row.holders.is_empty())
         };
         match self.files.sweep(known, SWEEP_GRACE_MS, now_ms()).await {
             Ok(report) if report.removed_blobs > 0 => {

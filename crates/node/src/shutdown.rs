@@ -35,7 +35,8 @@ async fn phase(name: &str, budget: Duration, work: impl Future<Output = ()>) {
 /// How long [`stop`] may take.
 pub(crate) fn budget(node: &Node) -> Duration {
     let view = node.consensus.view();
-    let parameters = Parameters(|name: &str| view.state.parameter(name, Some(node.id)).map(|row| row.value.clone()));
+    let parameters =
+        Parameters(|name: &str| view.state.parameters.effective(name, Some(node.id)).map(|row| row.value.clone()));
     parameters.http_shutdown_timeout().max(parameters.transaction_manager_shutdown_timeout()) + OTHER_BUDGETS
 }
 
@@ -44,7 +45,7 @@ pub(crate) fn budget(node: &Node) -> Duration {
 pub(crate) async fn stop(node: Node, is_fatal: bool, is_removed: bool) {
     let state = node.consensus.view().state.clone();
     let id = node.id;
-    let parameters = Parameters(|name: &str| state.parameter(name, Some(id)).map(|row| row.value.clone()));
+    let parameters = Parameters(|name: &str| state.parameters.effective(name, Some(id)).map(|row| row.value.clone()));
     let (http, manager) = (parameters.http_shutdown_timeout(), parameters.transaction_manager_shutdown_timeout());
     node.health.drain();
     let partner_ports = &node.facts.partner_ports;

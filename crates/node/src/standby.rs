@@ -16,10 +16,10 @@ pub(crate) fn standby(consensus: &Consensus) -> Standby {
 /// string is also empty on a site that is closed for a hand-over.
 pub(crate) fn partners_elsewhere(consensus: &Consensus) -> Option<String> {
     let view = consensus.view();
-    if view.state.is_handed_over() {
+    if view.state.members.is_handed_over() {
         return Some(String::new());
     }
-    let parameters = Parameters(|name: &str| view.state.parameter(name, None).map(|row| row.value.clone()));
+    let parameters = Parameters(|name: &str| view.state.parameters.effective(name, None).map(|row| row.value.clone()));
     if parameters.cluster_mode() != ClusterMode::Passive {
         return None;
     }

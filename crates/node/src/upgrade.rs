@@ -48,7 +48,7 @@ pub(crate) async fn follow(consensus: Consensus, mesh: Mesh) {
                 Release::PREVIOUS
             );
         }
-        if is_held_back || state.is_handed_over() || consensus.status().role != Role::Primary {
+        if is_held_back || state.members.is_handed_over() || consensus.status().role != Role::Primary {
             continue;
         }
         let proposed = if state.raising_commands(now_ms()).is_empty() {
@@ -74,7 +74,7 @@ fn next(state: &State, started_ms: u64, now_ms: u64) -> Option<Command> {
     if state.formats() >= newest {
         return None;
     }
-    let parameters = Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone()));
+    let parameters = Parameters(|name: &str| state.parameters.effective(name, None).map(|row| row.value.clone()));
     let due_ms = state.runs_since_ms(newest)?.max(started_ms) + parameters.upgrade_finish_delay()?.as_millis() as u64;
     (now_ms >= due_ms).then(|| state.use_formats(newest, "cluster", now_ms))
 }

@@ -57,7 +57,7 @@ impl Log {
     }
 
     fn noted(&self) -> AuditExpectations {
-        let key = Some(self.state.audit_key().unwrap().fingerprint().to_string());
+        let key = Some(self.state.audit.key().unwrap().fingerprint().to_string());
         AuditExpectations { key, ..AuditExpectations::default() }
     }
 }

@@ -35,7 +35,8 @@ const DAY: Duration = Duration::from_secs(86_400);
 
 /// Makes all existing API tokens expire now. Their rows remain, because the log's time has not reached their expiry.
 pub fn expire_api_tokens(log: &MemoryLog) {
-    let tokens: Vec<_> = log.state().api_tokens.iter().map(|(hash, token)| (*hash, token.clone())).collect();
+    let tokens: Vec<_> =
+        log.state().administrators.api_tokens().iter().map(|(hash, token)| (*hash, token.clone())).collect();
     for (secret_hash, token) in tokens {
         let ApiToken { name, owner, role, description, created_by, created_ms: now_ms, .. } = token;
         log.apply(Command::RevokeApiToken { name: name.clone() });
@@ -458,5 +459,8 @@ pub async fn wait_for_refusal(harness: &Harness, who: &str, reason: &str, creden
             && row.failure.as_ref().is_some_and(|failure| failure.contains(reason))
             && row.target.as_deref().unwrap_or_default().contains(credential)
     };
-    wait_until(&format!("{who} is recorded with {reason:?}"), || harness.log.state().activity.values().any(fits)).await;
+    wait_until(&format!("{who} is recorded with {reason:?}"), || {
+        harness.log.state().tracking.activity().values().any(fits)
+    })
+    .await;
 }

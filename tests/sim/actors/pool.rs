@@ -78,7 +78,7 @@ pub(super) async fn run(process: Arc<Process>) {
         }
         let (view, now) = (process.log.view(), process.clock.now());
         alarm = Instant::now() + TICK;
-        let claims = !view.state.is_leaving(process.node) && !process.world.layout.is_witness(process.node);
+        let claims = !view.state.members.is_leaving(process.node) && !process.world.layout.is_witness(process.node);
         core.on_settings(WORKERS, claims, LEASE_TIMEOUT_MS);
         for effect in core.decide(&view, now) {
             match effect {

@@ -25,7 +25,7 @@ fn holders(world: &World, state: &State, node: NodeId, blob: BlobId) -> Vec<Node
     }
     let running = world.running();
     let responds = |other: &NodeId| running.contains_key(other) && random_below(4) > 0;
-    let copies = state.needed_replicas() + usize::from(!state.keeps_contents(node));
+    let copies = state.needed_replicas() + usize::from(!state.members.keeps_contents(node));
     std::iter::once(node).chain(state.copy_candidates(node, blob).into_iter().filter(responds)).take(copies).collect()
 }
 

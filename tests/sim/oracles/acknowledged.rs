@@ -36,13 +36,13 @@ pub(crate) const ACCOUNT: &str = "partner";
 
 fn is_there(state: &State, key: &Key) -> bool {
     match key {
-        Key::Parameter(name) => state.parameter(name, None).is_some(),
+        Key::Parameter(name) => state.parameters.effective(name, None).is_some(),
         Key::File(path) | Key::SmallFile(path) => {
             let account = flotilla_model::AccountName::parse(ACCOUNT).unwrap();
             let path = flotilla_model::FilePath::parse(path).unwrap();
             state.file(&account, &path).is_some()
         }
-        Key::Event(data) => state.journal.iter().any(|entry| entry.data.read().unwrap() == data.as_bytes()),
+        Key::Event(data) => state.queue.journal().iter().any(|entry| entry.data.read().unwrap() == data.as_bytes()),
     }
 }
 

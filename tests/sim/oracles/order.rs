@@ -8,7 +8,7 @@ use flotilla_model::State;
 pub(crate) fn check_order(state: &State) -> Result<(), String> {
     let mut seen = BTreeSet::new();
     let mut last_end_ms: BTreeMap<String, u64> = BTreeMap::new();
-    for entry in state.journal.iter() {
+    for entry in state.queue.journal().iter() {
         let data = String::from_utf8_lossy(&entry.data.read().unwrap()).into_owned();
         if !seen.insert(data.clone()) {
             return Err(format!("{data} was published twice"));

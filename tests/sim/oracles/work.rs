@@ -78,8 +78,10 @@ impl Work {
 
 /// Checks that every lease belongs to a process that the state considers running.
 pub(crate) fn check_leases(state: &State) -> Result<(), String> {
-    for id in state.leased_events() {
-        let Some(EventState::Leased(lease)) = state.events.get(&id).map(|event| event.state.clone()) else { continue };
+    for id in state.queue.leased_events() {
+        let Some(EventState::Leased(lease)) = state.queue.events().get(&id).map(|event| event.state.clone()) else {
+            continue;
+        };
         let session = state.members.get(&lease.node).and_then(|member| member.session);
         if session != Some(lease.session) {
             return Err(format!("event {id} is leased to {lease:?}, and the node's process is {session:?}"));

@@ -62,10 +62,12 @@ impl ZoneCopies {
             };
             // Another oracle reports a missing file. Carried contents are as safe as the log.
             let Some(file) = state.file(&account, &FilePath::parse(path).unwrap()) else { continue };
-            if state.blobs.carried().contains(&file.blob) || self.steady_zones(layout, *index, placed_index).len() < 2 {
+            if state.contents.carried().contains(&file.blob)
+                || self.steady_zones(layout, *index, placed_index).len() < 2
+            {
                 continue;
             }
-            let holders = state.blobs.get(&file.blob).map_or_else(Vec::new, |row| row.holders.clone());
+            let holders = state.contents.get(&file.blob).map_or_else(Vec::new, |row| row.holders.clone());
             let zones: BTreeSet<char> = holders.iter().filter_map(|node| layout.zone_of(*node)).collect();
             if zones.len() < 2 {
                 return Err(format!("{path} was acknowledged, and would be lost with zone {zones:?} of {holders:?}"));

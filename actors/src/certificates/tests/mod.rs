@@ -255,7 +255,8 @@ fn stored_certificates_and_new_cas_are_reported_to_the_log() {
     let mut cluster = Cluster::new(2);
     let mut stored = store(0, 365);
     let mut core = running(&mut cluster, &stored, at_day(0));
-    let rows = |cluster: &Cluster| cluster.state().certificates.iter().map(|(key, _)| key.clone()).collect::<Vec<_>>();
+    let rows =
+        |cluster: &Cluster| cluster.state().trust.certificates().iter().map(|(key, _)| key.clone()).collect::<Vec<_>>();
     assert_eq!(rows(&cluster), [(NodeId(1), ALIAS.to_owned())]);
     assert!(core.status().is_reported);
     stored.certificates.push(certificate("second", 0, 365 * DAY_MS));
@@ -425,7 +426,7 @@ async fn the_shell_retries_a_publication_until_it_is_accepted() {
     };
     let certificates = certificates::start(&supervisor, ports, CONFIG).unwrap();
     within(certificates.status().wait_for(|status| status.published == 1 && status.authorities == 1)).await;
-    log.wait_for(|view| view.state.certificates.len() == 1).await;
+    log.wait_for(|view| view.state.trust.certificates().len() == 1).await;
     log.change_cluster(|cluster| cluster.admit(2));
     let status = within(certificates.status().wait_for(|status| status.authorities == 2)).await;
     assert_eq!((status.published, status.publish_failures), (2, 1));

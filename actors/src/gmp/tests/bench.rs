@@ -147,7 +147,8 @@ impl Bench {
 
     /// Waits until the event's state satisfies `is_so`.
     pub(super) async fn event_is(&self, event: EventId, is_so: impl Fn(&EventState) -> bool) {
-        within(self.log.wait_for(|view| view.state.events.get(&event).is_some_and(|row| is_so(&row.state)))).await;
+        within(self.log.wait_for(|view| view.state.queue.events().get(&event).is_some_and(|row| is_so(&row.state))))
+            .await;
     }
 
     /// The number of worker failures that the supervisor has counted.

@@ -98,7 +98,7 @@ async fn without_a_majority_repeatable_steps_are_interrupted_and_the_others_wait
     within(bench.gmp.status().wait_for(|status| status.busy == 2)).await;
     bench.log.cut_off(true);
     within(bench.gmp.status().wait_for(|status| status.busy == 1)).await;
-    assert!(bench.log.view().state.events.contains(&repeatable), "nothing of it is known to the log yet");
+    assert!(bench.log.view().state.queue.events().contains(&repeatable), "nothing of it is known to the log yet");
 
     bench.log.cut_off(false);
     within(bench.gmp.status().wait_for(|status| status.busy == 2)).await;
@@ -143,7 +143,7 @@ async fn a_stop_lets_workers_finish_and_returns_queued_events() {
     within(stopping).await.unwrap().unwrap();
     let view = bench.log.wait_for(|_| true).await;
     assert_eq!(view.state.totals().events_completed, 1);
-    assert_eq!(view.state.ready_count(), 2, "nothing stays leased");
+    assert_eq!(view.state.queue.ready_count(), 2, "nothing stays leased");
     within(bench.supervisor.shutdown()).await.unwrap();
 }
 
@@ -161,7 +161,7 @@ async fn a_stopping_pool_renews_the_leases_of_running_events() {
         EventState::Leased(lease) => lease.expires_ms,
         _ => 0,
     };
-    let first_ms = expires_ms(&bench.log.view().state.events.get(&event).unwrap().state);
+    let first_ms = expires_ms(&bench.log.view().state.queue.events().get(&event).unwrap().state);
     bench.event_is(event, |state| expires_ms(state) > first_ms).await;
     bench.runner.gate.add_permits(1);
     within(stopping).await.unwrap().unwrap();
@@ -176,7 +176,7 @@ async fn events_that_miss_the_stop_deadline_are_returned() {
     within(bench.gmp.status().wait_for(|status| status.busy == 1)).await;
     within(bench.gmp.stop(Duration::from_millis(100))).await.unwrap();
     let view = bench.log.view();
-    let state = &view.state.events.get(&event).unwrap().state;
+    let state = &view.state.queue.events().get(&event).unwrap().state;
     assert!(matches!(state, EventState::Ready { .. }), "{state:?}");
     within(bench.supervisor.shutdown()).await.unwrap();
 }
@@ -188,7 +188,7 @@ async fn events_queued_behind_long_steps_are_left_to_other_nodes() {
     // One event was prefetched before the pool had measured how long the work takes.
     let status = within(bench.gmp.status().wait_for(|status| status.busy == 1 && status.totals.returned > 0)).await;
     within(bench.gmp.status().wait_for(|later| later.beat > status.beat + 2)).await;
-    assert_eq!(bench.log.view().state.ready_count(), 2, "none is claimed again");
+    assert_eq!(bench.log.view().state.queue.ready_count(), 2, "none is claimed again");
     bench.runner.gate.add_permits(1000);
     bench.completed(3).await;
     bench.end().await;

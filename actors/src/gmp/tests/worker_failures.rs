@@ -80,7 +80,7 @@ async fn a_blocking_step_is_abandoned_and_its_late_result_is_ignored() {
     bench.completed(1).await;
     drop(let_go);
     let view = bench.log.wait_for(|_| true).await;
-    assert!(view.state.events.get(&behind).is_none(), "the other event was done by the new incarnation");
+    assert!(view.state.queue.events().get(&behind).is_none(), "the other event was done by the new incarnation");
     assert_eq!(bench.gmp.status().get().totals.stale, 0);
     bench.end().await;
 }

@@ -94,7 +94,7 @@ pub struct AuditLoweringView {
 
 impl AuditStatus {
     pub fn of(state: &State) -> Self {
-        let (first, signature) = (state.audit.first(), state.audit_signature());
+        let (first, signature) = (state.audit.first(), state.audit.signature());
         let unsigned = flotilla_model::AuditId(signature.map_or(0, |signature| signature.row.0 + 1));
         Self {
             rows: state.audit.len() as u64,
@@ -102,11 +102,11 @@ impl AuditStatus {
             first_at: first.map(|(_, row)| from_ms(row.at_ms)),
             newest_row: state.audit.last().map(|(id, _)| id.0),
             is_active: true,
-            key: state.audit_key().map(AuditKeyView::of),
+            key: state.audit.key().map(AuditKeyView::of),
             signed_row: signature.map(|signature| signature.row.0),
             signed_at: signature.map(|signature| from_ms(signature.signed_ms)),
             unsigned_since: state.audit.range(unsigned..).next().map(|(_, row)| from_ms(row.at_ms)),
-            is_signature_outdated: state.is_audit_signature_outdated(),
+            is_signature_outdated: state.audit.is_signature_outdated(),
             shortening: AuditShorteningView::of(state),
         }
     }
@@ -124,7 +124,7 @@ impl AuditKeyView {
 
 impl AuditShorteningView {
     pub(crate) fn of(state: &State) -> Self {
-        let record = state.audit_shortening();
+        let record = state.audit.shortening();
         let written = state.audit.last().map_or(0, |(id, _)| id.0);
         let lowerings = record.lowerings.iter().map(|lowering| AuditLoweringView {
             parameter: lowering.parameter.clone(),
@@ -136,8 +136,8 @@ impl AuditShorteningView {
             at: from_ms(lowering.at_ms),
         });
         Self {
-            retention_s: state.audit_retention_s(),
-            max_records: state.audit_rows_max(),
+            retention_s: state.parameters.audit_retention_s(),
+            max_records: state.parameters.audit_rows_max(),
             removed_rows: record.removed_rows,
             unrecorded_rows: written.saturating_sub(state.audit.len() as u64 + record.removed_rows),
             early: record.early.map(|early| EarlyRemovalsView {

@@ -90,7 +90,7 @@ pub fn sign_audit_log(
     secrets: &SecretSet,
     now_ms: u64,
 ) -> Result<Option<AuditChange>, AuditSigningError> {
-    let (Some(key), Some((first, _)), Some((_, row))) = (state.audit_key(), state.audit.first(), state.audit.last())
+    let (Some(key), Some((first, _)), Some((_, row))) = (state.audit.key(), state.audit.first(), state.audit.last())
     else {
         return Ok(None);
     };
@@ -109,7 +109,7 @@ pub fn sign_audit_log(
         shortening: AuditShorteningView::of(state),
     })?;
     let value = pair.sign(format!("{LABEL}{statement}").as_bytes()).as_ref().to_vec();
-    let revision = state.audit_shortening().revision();
+    let revision = state.audit.shortening().revision();
     let signature = AuditSignature { row: row.id, hash, revision, signed_ms: now_ms, statement, value };
     Ok(Some(AuditChange::Sign { key: key.fingerprint(), signature }))
 }
@@ -123,11 +123,11 @@ pub fn audit_key_fingerprint(public_key: &str) -> Option<String> {
 impl AuditSignatureView {
     /// The state's signature, if it is on this row.
     pub(crate) fn on_row(state: &State, id: u64) -> Option<Self> {
-        let signature = state.audit_signature().filter(|signature| signature.row.0 == id)?;
+        let signature = state.audit.signature().filter(|signature| signature.row.0 == id)?;
         Some(Self {
             version: VERSION,
             statement: signature.statement.clone(),
-            public_key: STANDARD.encode(&state.audit_key()?.public),
+            public_key: STANDARD.encode(&state.audit.key()?.public),
             value: STANDARD.encode(&signature.value),
         })
     }

@@ -96,7 +96,8 @@ pub fn member_of(text: &str, state: &State, secrets: &SecretSet, now_ms: u64) ->
     let node = NodeId(u64::from_be_bytes(node.try_into().ok()?));
     let made_ms = u64::from_be_bytes(made_ms.try_into().ok()?);
     let member = state.members.get(&node).filter(|_| made_ms.abs_diff(now_ms) <= VALID_MS)?;
-    let authority = parse_chain_pem(state.authorities.get(&member.authority)?.certificate_pem.as_bytes()).ok()?;
+    let authority =
+        parse_chain_pem(state.trust.authorities().get(&member.authority)?.certificate_pem.as_bytes()).ok()?;
     let knows_secret = secrets.keys(Purpose::MemberLogin).iter().any(|key| key.verify_mac(&[statement], mac));
     (knows_secret && is_signed_by(authority.first()?, statement, signature)).then_some(node)
 }

@@ -178,14 +178,15 @@ mod tests {
     #[test]
     fn every_operation_has_a_sentence() {
         let sources = [
-            include_str!("../../../cluster/model/src/apply/approvals.rs"),
-            include_str!("../../../cluster/model/src/apply/approval_decisions.rs"),
-            include_str!("../../../cluster/model/src/apply/audit_operations.rs"),
+            include_str!("../../../cluster/model/src/approvals/gate.rs"),
+            include_str!("../../../cluster/model/src/approvals/decisions.rs"),
+            include_str!("../../../cluster/model/src/audit/operations.rs"),
             include_str!("../../../cluster/model/src/apply/clock_confirmation.rs"),
-            include_str!("../../../cluster/model/src/audit.rs"),
-            include_str!("../../../cluster/model/src/apply/audit_evidence.rs"),
-            include_str!("../../../cluster/model/src/apply/batches.rs"),
-            include_str!("../../../cluster/model/src/apply/ssh.rs"),
+            include_str!("../../../cluster/model/src/audit/record.rs"),
+            include_str!("../../../cluster/model/src/audit/evidence_changes.rs"),
+            include_str!("../../../cluster/model/src/configuration/batches.rs"),
+            include_str!("../../../cluster/model/src/partners/ssh.rs"),
+            include_str!("../../../cluster/model/src/trust/host_keys.rs"),
             include_str!("../../../node/src/setup/recover/mod.rs"),
             include_str!("../../rest/src/resources/route_test.rs"),
             include_str!("../../rest/src/resources/sync.rs"),

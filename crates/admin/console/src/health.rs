@@ -8,7 +8,7 @@ use flotilla_api::{
     ClusterNode, ClusterStatus, FindingLevel, NodeRole, NodeStatus, ZoneProblem, ZoneProblemKind, from_ms,
 };
 use flotilla_client::alerts::{self, Alert, NO_MAJORITY};
-use flotilla_model::DeadlineState;
+use flotilla_model::{DeadlineState, recovery};
 
 use super::{Answer, Tone, Visitor, filters, page};
 use crate::resources::{cluster, deadlines, zones};
@@ -32,7 +32,7 @@ pub(super) struct Health {
 
 impl Health {
     pub(super) fn new(admin: &Admin, cluster: &ClusterStatus, nodes: &[NodeStatus]) -> Self {
-        let has_zones = admin.view().state.has_zones();
+        let has_zones = admin.view().state.members.has_zones();
         let zone_problems = if has_zones { zones::outlook(admin, nodes).problems } else { Vec::new() };
         let nodes: Vec<_> = nodes.iter().collect();
         let mut alerts = alerts::of(cluster, &nodes, from_ms(now_ms()));
@@ -67,7 +67,8 @@ fn missing_files(admin: &Admin) -> Option<Alert> {
 }
 
 fn old_site(admin: &Admin) -> Option<Alert> {
-    let addresses: Vec<String> = admin.view().state.old_nodes().into_iter().map(|old| old.mesh_address).collect();
+    let addresses: Vec<String> =
+        recovery::old_nodes(&admin.view().state).into_iter().map(|old| old.mesh_address).collect();
     (!addresses.is_empty()).then(|| Alert {
         level: FindingLevel::Warning,
         text: format!("These nodes of the old site may still be running: {}.", addresses.join(", ")),

@@ -96,10 +96,10 @@ pub(super) fn text(name: &str, state: &State, cluster: &ClusterStatus) -> Option
             Some(format!("The primary is now {}.", cluster.label(node)))
         }
         Some(("lane-changed", lane)) => {
-            let (_, lane) = state.lane(&LaneName::parse(lane).ok()?)?;
+            let (_, lane) = state.queue.lane(&LaneName::parse(lane).ok()?)?;
             Some(format!("Lane {} is {}.", lane.name, if lane.is_paused { "paused" } else { "running" }))
         }
-        Some((name, "zone-rules-off")) if !state.spans_zones() => Some(format!(
+        Some((name, "zone-rules-off")) if !state.members.spans_zones() => Some(format!(
             "{} The zone rules no longer apply, so all copies of a new file may be in one data centre.",
             fixed(name)?
         )),

@@ -5,7 +5,7 @@ use std::pin::Pin;
 
 use actix_web::dev::Payload;
 use actix_web::{FromRequest, HttpMessage, HttpRequest, web};
-use flotilla_model::{AccountName, AdministratorRole, PasswordExpiry};
+use flotilla_model::{AccountName, AdministratorRole, PasswordExpiry, administrators};
 
 use super::health::{Health, attention};
 use super::refusal::Refusal;
@@ -39,7 +39,7 @@ impl Visitor {
 
     pub(super) fn password_expiry(&self) -> Option<PasswordExpiry> {
         let (state, name) = (self.admin.view().state, AccountName::parse(&self.caller.name).ok()?);
-        state.administrator_password_expiry(state.administrators.get(&name)?)
+        administrators::password_expiry(&state, state.administrators.get(&name)?)
     }
 
     pub(super) fn frame(&self, title: impl Into<String>, section: Section) -> Frame {

@@ -119,14 +119,14 @@ fn renewal_ms(not_before_ms: u64, not_after_ms: u64) -> u64 {
 
 /// The certificates that the CA currently refuses to issue.
 pub(crate) fn refused(state: &State) -> Vec<AcmeCertificateView> {
-    let refused = state.acme_certificates.iter().filter(|(_, row)| row.failure.is_some());
+    let refused = state.trust.acme_certificates().iter().filter(|(_, row)| row.failure.is_some());
     refused.map(|(alias, row)| describe(state, alias, row)).collect()
 }
 
 pub(crate) fn describe(state: &State, alias: &str, row: &AcmeCertificate) -> AcmeCertificateView {
     let (settings, issue) = (&row.settings, row.issue.as_ref());
     let has_it = |node: &NodeId| {
-        let record = state.certificates.get(&(*node, alias.to_owned()));
+        let record = state.trust.certificates().get(&(*node, alias.to_owned()));
         record.zip(issue).is_some_and(|(record, issue)| record.fingerprint == issue.fingerprint)
     };
     let (directory_url, profile) = acme_directory_and_profile(settings);

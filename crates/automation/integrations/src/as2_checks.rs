@@ -73,7 +73,7 @@ pub(crate) fn check_partner(
         _ => Vec::new(),
     };
     check_settings(settings, urls, &known, now_ms())?;
-    let has_account = AccountName::parse(&settings.account).is_ok_and(|name| state.accounts.contains(&name));
+    let has_account = AccountName::parse(&settings.account).is_ok_and(|name| state.partners.accounts().contains(&name));
     ensure(has_account, "account", format!("there is no account {:?}", settings.account))?;
     for identity in &settings.identities {
         let row = IntegrationName::parse(identity).ok().and_then(|name| state.integrations.get(&name));

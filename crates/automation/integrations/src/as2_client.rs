@@ -13,7 +13,7 @@ use std::time::Duration;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use flotilla_as2::{Document, Headers, RECEIPT_MAX_BYTES};
 use flotilla_config::TimeSpan;
-use flotilla_model::Integration;
+use flotilla_model::{Integration, recovery};
 use flotilla_settings::SecretPart;
 use flotilla_sites::{Chunks, HttpProxy, ProxyError, destination_of_url};
 use futures::future::{BoxFuture, Fuse};
@@ -272,7 +272,7 @@ impl Services {
         payload: Payload,
     ) -> Result<As2Client, ServiceError> {
         let (name, settings) = (partner.name.as_str(), &partner.settings);
-        self.log.view().state.check_contact().map_err(|error| unusable(name, error))?;
+        recovery::check_contact(&self.log.view().state).map_err(|error| unusable(name, error))?;
         let (key, row) = self.row(Integration::AS2_PARTNER, name)?;
         let build = || -> Result<As2Client, Box<dyn Error>> {
             let parts = self.secret(&key, &row)?;

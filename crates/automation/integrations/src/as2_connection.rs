@@ -19,7 +19,9 @@ impl As2Partner {
     /// Why messages would fail now although the settings were valid when they were saved.
     pub(crate) fn obstacle(&self, state: &State, now_ms: u64) -> Option<String> {
         let account = &self.account;
-        let Some(row) = state.accounts.get(account) else { return Some(format!("there is no account {account}")) };
+        let Some(row) = state.partners.accounts().get(account) else {
+            return Some(format!("there is no account {account}"));
+        };
         let settings = state.settings_of(account);
         let protocols = settings.protocols();
         if !row.enabled || settings.expires_ms().is_some_and(|at_ms| at_ms <= now_ms) {

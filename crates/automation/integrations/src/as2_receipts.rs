@@ -128,10 +128,10 @@ impl Services {
         let id = As2DispatchId::of_message_id(original.as_str()).ok_or_else(unknown)?;
         let mut state = self.log.view().state;
         // Another node has logged the message before posting it, but this node may be behind.
-        if state.as2_dispatch(id).is_none() {
+        if state.as2.dispatch(id).is_none() {
             state = self.log.latest().await.map_err(unavailable)?.state;
         }
-        let row = state.as2_dispatch(id).filter(|row| row.sealed.partner == partner.name).ok_or_else(unknown)?;
+        let row = state.as2.dispatch(id).filter(|row| row.sealed.partner == partner.name).ok_or_else(unknown)?;
         let answer = partner.judge(&receipt, &document, &row.sealed, now_ms()).map_err(invalid)?;
         // Anybody can replay a receipt, so a repetition must not cost a log entry.
         if !row.takes(&answer) {

@@ -9,7 +9,7 @@ use std::time::Instant;
 use flotilla_config::SiteSettings;
 use flotilla_integration_core::HealthOfAll;
 use flotilla_mail::Mailer;
-use flotilla_model::{Integration, IntegrationName, NodeId};
+use flotilla_model::{Integration, IntegrationName, NodeId, recovery};
 use flotilla_openpgp::{PrivateKey, PublicKey};
 use flotilla_pki::{ReceiverAuthorities, ReceiverTrust, SecretHandle};
 use flotilla_replicated_log::ReplicatedLog;
@@ -137,7 +137,7 @@ impl Services {
 
     fn client(&self, kind: &'static str, name: &str) -> Result<ServiceClient, ServiceError> {
         let (key, row) = self.row(kind, name)?;
-        self.log.view().state.check_contact().map_err(|error| unusable(name, error))?;
+        recovery::check_contact(&self.log.view().state).map_err(|error| unusable(name, error))?;
         let mut clients = self.clients.lock();
         if let Some((_, client)) = clients.get(&key).filter(|(version, _)| *version == row.version) {
             return Ok(client.clone());

@@ -131,13 +131,14 @@ pub fn detail(state: &State, name: &IntegrationName, row: &Integration) -> Optio
             Some(format!("{} to {}, in the account {}", partner.their_name, partner.our_name, partner.account))
         }
         Service::As2Identity(_) => as2_certificates(row).pop().map(|certificate| certificate.in_words()),
-        Service::Tracking(_) => {
-            Some(format!("entries to send: {}", state.feed_position() - state.feed_readers.get(name)?))
-        }
+        Service::Tracking(_) => Some(format!(
+            "entries to send: {}",
+            state.tracking.feed_position() - state.tracking.feed_readers().get(name)?
+        )),
         Service::Calendar(settings) => Some(format!("holidays: {}", settings.holidays.len())),
         Service::Store(settings) => {
-            let own = state.objects.iter().filter(|(_, object)| object.site.as_str() == settings.site);
-            let contents = own.filter_map(|(blob, _)| state.blobs.get(blob));
+            let own = state.contents.objects().iter().filter(|(_, object)| object.site.as_str() == settings.site);
+            let contents = own.filter_map(|(blob, _)| state.contents.get(blob));
             let (all, only) =
                 contents.fold((0, 0), |(all, only), row| (all + 1, only + u64::from(row.holders.is_empty())));
             Some(format!("files in the store: {all}, only there: {only}"))

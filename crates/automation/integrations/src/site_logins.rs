@@ -124,7 +124,7 @@ impl<'a> Login<'a> {
     fn row(&self) -> Option<SiteState> {
         let state = self.services.log.view().state;
         let is_current = state.integrations.get(&self.name).is_some_and(|row| row.version == self.version);
-        let row = || state.site_states.get(&self.name).cloned().unwrap_or_default();
+        let row = || state.integrations.site_states().get(&self.name).cloned().unwrap_or_default();
         is_current.then(row)
     }
 

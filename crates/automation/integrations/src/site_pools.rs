@@ -155,7 +155,7 @@ impl Services {
         entries.retain(|name, entry| {
             entry.refresh(name, &state);
             // Idle connections may be the cause of another node's failure, if the server limits the sessions of an account.
-            if is_isolated || state.site_states.get(name).is_some_and(|row| row.failure.is_some()) {
+            if is_isolated || state.integrations.site_states().get(name).is_some_and(|row| row.failure.is_some()) {
                 entry.pool.retire_connections();
             }
             let idle = entry.pool.close_expired(idle_left);

@@ -54,7 +54,7 @@ impl Services {
 
     fn may_have_connections_elsewhere(&self, name: &str) -> bool {
         let state = self.log.view().state;
-        let row = IntegrationName::parse(name).ok().and_then(|name| state.site_states.get(&name));
+        let row = IntegrationName::parse(name).ok().and_then(|name| state.integrations.site_states().get(&name));
         state.members.len() > 1
             && row.is_some_and(|row| row.failure.is_none() && row.answered_ms + CONNECTED_MS > now_ms())
     }
@@ -110,7 +110,12 @@ impl Services {
 
     fn check_not_held_back(&self, name: &IntegrationName) -> Result<(), ConnectError> {
         let state = self.log.view().state;
-        let reason = state.site_states.get(name).filter(|row| is_held_back(row)).and_then(|row| trouble(name, row));
+        let reason = state
+            .integrations
+            .site_states()
+            .get(name)
+            .filter(|row| is_held_back(row))
+            .and_then(|row| trouble(name, row));
         reason.map_or(Ok(()), |reason| Err(ConnectError::HeldBack(reason)))
     }
 

@@ -60,10 +60,10 @@ impl PoolEntry {
 
 impl Services {
     pub(crate) async fn share_slots(&self, session: SessionId) {
-        let (mut seen, mut swept_at) = (self.log.view().state.site_slots.clone(), Instant::now());
+        let (mut seen, mut swept_at) = (self.log.view().state.integrations.site_slots().clone(), Instant::now());
         loop {
             let mut names = std::mem::take(&mut *self.pools.unsettled.names.lock());
-            let rows = self.log.view().state.site_slots.clone();
+            let rows = self.log.view().state.integrations.site_slots().clone();
             names.extend(rows.changed_since(&seen).into_iter().map(|(name, _)| name.clone()));
             seen = rows;
             if swept_at.elapsed() >= SWEEP_EVERY {
@@ -94,7 +94,7 @@ impl Services {
             let Some(entry) = entries.get_mut(&name) else { continue };
             entry.refresh(&name, state);
             let mut request = SlotRequest { node: self.node, session, number: 0, limit: 0, kept: 0, wanted: 0 };
-            let (is_sent, is_unsettled) = entry.plan(state.site_slots.get(&name), &mut request);
+            let (is_sent, is_unsettled) = entry.plan(state.integrations.site_slots().get(&name), &mut request);
             if is_sent && requests.len() < REQUESTS_MAX {
                 entry.is_unconfirmed = true;
                 request.number = self.pools.requests_total.fetch_add(1, Ordering::Relaxed) + 1;

@@ -117,7 +117,9 @@ fn check_reference(
     let row = state.integrations.get(&name_at(field, name)?);
     let row = row.filter(|row| Service::of(row).is_some_and(|service| Some(service.kind()) == *kind));
     let message = match (kind, row) {
-        (None, _) if !state.accounts.contains(&name_at(field, name)?) => format!("there is no account {name}"),
+        (None, _) if !state.partners.accounts().contains(&name_at(field, name)?) => {
+            format!("there is no account {name}")
+        }
         (Some(kind), None) => format!("there is no {kind} {name}: add it under integrations first"),
         (_, Some(row)) if step.private_keys.contains(field) && row.secret.is_none() => {
             format!("{name} is a public key, but a private key is needed")

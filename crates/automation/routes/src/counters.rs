@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_model::{AccountName, State};
+use flotilla_model::{AccountName, State, routes};
 
 use crate::{Naming, StepChange};
 
@@ -32,13 +32,18 @@ pub struct CounterGap {
 
 /// Computes the gaps for all counters in a backup's state. `chosen` lets the operator override the estimate.
 pub fn counter_gaps(state: &State, now_ms: u64, chosen: Option<u64>) -> Vec<CounterGap> {
-    let mut counters: BTreeMap<_, _> = state.counters.iter().map(|(key, last)| (key.clone(), *last)).collect();
+    let mut counters: BTreeMap<_, _> = state.runs.counters().iter().map(|(key, last)| (key.clone(), *last)).collect();
     // A counter may have been used for the first time after the backup.
-    let routes = state.routes.iter().chain(state.kind_routes.iter().map(|((account, _), route)| (account, route)));
+    let routes = state
+        .routes
+        .file_routes()
+        .iter()
+        .chain(state.routes.kind_routes().iter().map(|((account, _), route)| (account, route)));
     let shared = state
-        .shared_routes
+        .routes
+        .shared_routes()
         .values()
-        .flat_map(|row| state.accounts_of_route(row).map(move |account| (account, &row.route)));
+        .flat_map(|row| routes::accounts_of_route(state, row).map(move |account| (account, &row.route)));
     for (account, route) in routes.chain(shared) {
         let steps = crate::steps_for_partner(state, account, &route.steps);
         for pattern in steps.iter().filter_map(StepChange::of).filter_map(|step| Naming::of(&step, 1).counter()) {

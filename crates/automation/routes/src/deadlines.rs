@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use flotilla_model::{
     AccountName, Command, DeadlinePlan, DeadlineRule, DeadlineTimes, DeadlineWatch, Expectation, ExpectationKey,
-    NodeId, State, Table, WatchKey,
+    NodeId, State, Table, WatchKey, expectations,
 };
 use flotilla_settings::{Service, SettingError};
 use flotilla_timetable::{Holidays, Timetable, Zone};
@@ -111,7 +111,7 @@ struct QuietPeriod {
 }
 
 fn settings_digests(state: &State) -> [u64; 3] {
-    [state.expectations.digest(), state.integrations.digest(), state.accounts.digest()]
+    [state.expectations.digest(), state.integrations.digest(), state.partners.accounts().digest()]
 }
 
 /// The first time after `now_ms` at which the clock alone can change a deadline.
@@ -133,9 +133,9 @@ impl DeadlinePlanner {
         }
         let commands = self.scan(state, nodes, now_ms, most);
         self.quiet = (commands.is_empty() && !nodes.is_empty() && most > 0).then(|| {
-            let changes = state.deadline_watches.values().map(|watch| next_change_ms(watch, now_ms));
+            let changes = state.expectations.watches().values().map(|watch| next_change_ms(watch, now_ms));
             let until_ms = changes.min().unwrap_or(u64::MAX);
-            QuietPeriod { digests: settings_digests(state), watches: state.deadline_watches.clone(), until_ms }
+            QuietPeriod { digests: settings_digests(state), watches: state.expectations.watches().clone(), until_ms }
         });
         commands
     }
@@ -143,14 +143,15 @@ impl DeadlinePlanner {
     /// Reads only the rows that have changed since the last call, because every counted file changes one.
     fn is_still_quiet(&mut self, state: &State, now_ms: u64) -> bool {
         let Some(mut quiet) = self.quiet.take() else { return false };
-        let watches = &state.deadline_watches;
+        let watches = state.expectations.watches();
         if now_ms >= quiet.until_ms || quiet.digests != settings_digests(state) || quiet.watches.len() != watches.len()
         {
             return false;
         }
         for (key, changed) in watches.changed_since(&quiet.watches) {
-            let Some(row) = state.watched_expectation(key) else { return false };
-            if self.plan(state, row, state.deadline_watch(key, row), now_ms).is_some() || changed.needs_judging(now_ms)
+            let Some(row) = expectations::watched_expectation(state, key) else { return false };
+            if self.plan(state, row, state.expectations.deadline_watch(key, row), now_ms).is_some()
+                || changed.needs_judging(now_ms)
             {
                 return false;
             }
@@ -163,16 +164,20 @@ impl DeadlinePlanner {
     /// Reads the deadlines of all accounts.
     fn scan(&mut self, state: &State, nodes: &[NodeId], now_ms: u64, most: usize) -> Vec<Command> {
         self.scans_total += 1;
-        let watched = state.accounts.iter().flat_map(|(account, _)| {
-            let rows = state.expectations_for(account).filter(|(_, row)| !row.is_paused);
+        let watched = state.partners.accounts().iter().flat_map(|(account, _)| {
+            let rows = expectations::expectations_for(state, account).filter(|(_, row)| !row.is_paused);
             rows.map(move |(key, row)| (account, key, row))
         });
         let changed = watched.filter_map(|(account, key, row)| {
-            let watch = state.deadline_watch(&(account.clone(), key.clone()), row);
+            let watch = state.expectations.deadline_watch(&(account.clone(), key.clone()), row);
             let plan = self.plan(state, row, watch, now_ms);
             (plan.is_some() || watch.is_some_and(|watch| watch.needs_judging(now_ms))).then_some((account, key, plan))
         });
-        let void = state.deadline_watches.iter().filter(|(key, _)| state.watched_expectation(key).is_none());
+        let void = state
+            .expectations
+            .watches()
+            .iter()
+            .filter(|(key, _)| expectations::watched_expectation(state, key).is_none());
         let void = void.map(|((account, key), _)| (account, key, None));
         let command = |((account, key, plan), node): ((&AccountName, &ExpectationKey, _), &NodeId)| {
             Command::AdvanceDeadlines { account: account.clone(), key: key.clone(), plan, node: *node, now_ms }

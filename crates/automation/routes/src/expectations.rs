@@ -2,7 +2,7 @@
 
 use flotilla_model::{
     DeadlineMail, DeadlineRule, DeadlineState, Expectation, ExpectationKind, ExpectedFiles, Integration,
-    IntegrationName, State,
+    IntegrationName, State, files,
 };
 use flotilla_settings::{ExpectationSettings, SettingError};
 use flotilla_timetable::CronAmbiguity;
@@ -32,7 +32,7 @@ fn files_of(state: &State, settings: &ExpectationSettings, findings: &mut Findin
     let ExpectationSettings { min_bytes, max_bytes, .. } = *settings;
     let (kind, count) = (ExpectationKind::from(settings.kind), settings.count.unwrap_or(1));
     let folder = settings.folder.as_deref().unwrap_or_default().trim_matches('/');
-    let is_temporary = |name: &&String| kind == ExpectationKind::Arrive && state.temporary_names().contain(name);
+    let is_temporary = |name: &&String| kind == ExpectationKind::Arrive && files::temporary_names(state).contain(name);
     for name in settings.names.iter().filter(is_temporary) {
         findings
             .add("names", format!("{name:?} is a temporary name (Files.temporaryNames), and such files never count"));

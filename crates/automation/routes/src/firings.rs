@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use flotilla_model::{AccountName, Command, Firing, KindPattern, NodeId, Route, SharedRouteChange, State};
+use flotilla_model::{AccountName, Command, Firing, KindPattern, NodeId, Route, SharedRouteChange, State, routes};
 
 use crate::schedule::{LATE_MS, Times};
 
@@ -40,9 +40,11 @@ impl SchedulePlanner {
     pub fn commands(&mut self, state: &State, nodes: &[NodeId], now_ms: u64, most: usize) -> Vec<ScheduleCommand> {
         self.follow_settings(state);
         let mut commands = self.firings(state, nodes, now_ms, most);
-        self.leftovers.retain(|key| state.schedules.contains(key));
+        self.leftovers.retain(|key| state.routes.schedules().contains(key));
         // A run in progress keeps its row, so that it cannot overlap with the next run if the account returns.
-        let is_idle = |key: &&ScheduleKey| state.schedules.get(key).is_some_and(|row| state.active_run(row).is_none());
+        let is_idle = |key: &&ScheduleKey| {
+            state.routes.schedules().get(key).is_some_and(|row| routes::active_run(state, row).is_none())
+        };
         let forgotten = self.leftovers.iter().filter(is_idle).map(|(account, kind)| {
             let change = SharedRouteChange::Forget { account: account.clone(), kind: kind.clone() };
             ScheduleCommand { command: Command::ChangeSharedRoutes { change, now_ms }, skips_firings: false }
@@ -60,8 +62,8 @@ impl SchedulePlanner {
     /// Reads all schedules again if their settings may have changed.
     fn follow_settings(&mut self, state: &State) {
         let calendars = state.integrations.digest();
-        let (own, shared) = (state.kind_routes.digest(), state.shared_routes.digest());
-        let digests = [state.clock_corrections(), own, shared, state.accounts.digest(), calendars];
+        let (own, shared) = (state.routes.kind_routes().digest(), state.routes.shared_routes().digest());
+        let digests = [state.clock_corrections(), own, shared, state.partners.accounts().digest(), calendars];
         if self.digests == digests {
             return;
         }
@@ -76,11 +78,11 @@ impl SchedulePlanner {
             let Some((row, route)) = state.schedule(&key) else { continue };
             let parse = || parsed.remove(&route.version).unwrap_or_else(|| Times::of(state, route).ok());
             let times = self.times.entry(route.version).or_insert_with(parse);
-            let is_enabled = state.accounts.get(&key.0).is_some_and(|account| account.enabled);
+            let is_enabled = state.partners.accounts().get(&key.0).is_some_and(|account| account.enabled);
             let next_ms = times.as_ref().filter(|_| is_enabled).and_then(|times| times.next_after(row.settled_ms));
             self.upcoming.extend(next_ms.map(|next_ms| (next_ms, key)));
         }
-        let keys = state.schedules.iter().map(|(key, _)| key);
+        let keys = state.routes.schedules().iter().map(|(key, _)| key);
         self.leftovers = keys.filter(|key| state.schedule(key).is_none()).cloned().collect();
     }
 
@@ -95,7 +97,7 @@ impl SchedulePlanner {
             let Some((row, route)) = state.schedule(&key) else { continue };
             let Some(times) = self.times_of(route) else { continue };
             let Some(next_ms) = times.next_after(row.settled_ms) else { continue };
-            let may_fire = next_ms <= now_ms && !row.is_suspended && state.active_run(&row).is_none();
+            let may_fire = next_ms <= now_ms && !row.is_suspended && routes::active_run(state, &row).is_none();
             let turn = ((route.version + row.runs_total) as usize + commands.len()).checked_rem(nodes.len());
             if let Some(turn) = turn.filter(|_| may_fire)
                 && let Some(firing) = times.firing(row.settled_ms, now_ms)

@@ -92,7 +92,8 @@ impl Rehearsal<'_> {
 
     /// A step that fails if the contents of the first file are no longer stored.
     pub(crate) fn needing_contents(&self, does: String) -> Planned {
-        let is_gone = |file: &FileSubject| file.transfer != Plan::MADE_UP && !self.state.blobs.has_contents(file.blob);
+        let is_gone =
+            |file: &FileSubject| file.transfer != Plan::MADE_UP && !self.state.contents.has_contents(file.blob);
         match self.file().is_some_and(is_gone) {
             true => Planned::new(does).failing("the contents are gone: the file was removed or replaced"),
             false => Planned::new(does),
@@ -151,7 +152,7 @@ impl<'a> Plan<'a> {
         let naming = step.declaration().naming(self.files.len());
         let counter = naming.and_then(|naming| naming.counter());
         let first_number =
-            counter.and_then(|pattern| state.counters.get(&(account.clone(), pattern))).unwrap_or(&0) + 1;
+            counter.and_then(|pattern| state.runs.counters().get(&(account.clone(), pattern))).unwrap_or(&0) + 1;
         let values =
             Placeholders { account: account.as_str(), event, at_ms, files: &self.files, first_number, reason: "" };
         let paths = naming.map(|naming| naming.paths(&values)).transpose()?.unwrap_or_default();

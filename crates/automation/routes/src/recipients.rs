@@ -58,7 +58,7 @@ pub fn is_partner_address(state: &State, account: &AccountName, step: &NotifySte
     match known_audience(state, Some(account), step, to) {
         Ok(audience) => audience == Audience::Partners,
         Err(UnknownRecipient(address)) => {
-            state.accounts.iter().any(|(other, _)| addresses_of(state, other).contains(&address))
+            state.partners.accounts().iter().any(|(other, _)| addresses_of(state, other).contains(&address))
         }
     }
 }

@@ -67,5 +67,5 @@ pub fn deletions(state: &State, account: &AccountName, steps: &[Step], now_ms: u
     }
     let files = deleted?.len() as u64;
     // Files in a folder shared by another account count towards that account's usage.
-    Some(Deletions { files, files_later: later, files_total: state.usage(account).files.max(files + later) })
+    Some(Deletions { files, files_later: later, files_total: state.files.usage(account).files.max(files + later) })
 }

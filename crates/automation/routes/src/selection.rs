@@ -3,7 +3,7 @@
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use flotilla_model::{AccountName, BlobId, Entry, FilePath, FileRecord, State, WorkFile, matches_pattern};
+use flotilla_model::{AccountName, BlobId, Entry, FilePath, FileRecord, State, WorkFile, files, matches_pattern, runs};
 
 use crate::names::abridged;
 use crate::{NamingError, Placeholders, SelectStep, WaitForStep};
@@ -73,7 +73,7 @@ impl<'a> Collector<'a> {
             path += name;
             match entry {
                 Entry::File(file) => {
-                    if !state.is_held(file.blob) && is_wanted(name.rsplit('/').next().unwrap_or(name), file) {
+                    if !state.contents.is_held(file.blob) && is_wanted(name.rsplit('/').next().unwrap_or(name), file) {
                         self.offer(&path, file, reserved);
                     }
                 }
@@ -134,7 +134,7 @@ pub fn selected(
     let names = values.patterns(&step.names)?;
     let [arrived_until_ms, fetched_until_ms] =
         [&step.older_than, &step.fetched_before].map(|age| age.as_ref().map(|age| age.before_ms(now_ms)));
-    let temporary = state.temporary_names();
+    let temporary = files::temporary_names(state);
     // A pattern such as `*.part` explicitly asks for leftovers.
     let takes_temporary =
         |name: &str| names.iter().any(|pattern| temporary.contain(pattern) && matches_pattern(pattern, name));
@@ -142,7 +142,7 @@ pub fn selected(
     let owner = state.owner_of(account, &folder);
     // The event for a file in a shared folder belongs to the account that sent it.
     let unfinished: LazyCell<BTreeSet<BlobId>, _> = LazyCell::new(|| {
-        let others = state.events.values().filter(|event| event.id.0 != values.event).filter_map(|event| {
+        let others = state.queue.events().values().filter(|event| event.id.0 != values.event).filter_map(|event| {
             let file = event.file()?;
             (event.account == *account || state.owner_of(&event.account, file.path.as_str()) == owner)
                 .then_some(file.blob)
@@ -150,8 +150,8 @@ pub fn selected(
         others.collect()
     });
     let mut collector = Collector::default();
-    collector.walk((state, account), (&folder, step.recursive), &state.reserved_files(account), |name, row| {
-        let sent_as = || state.name_before_numbering(row.transfer, name);
+    collector.walk((state, account), (&folder, step.recursive), &runs::reserved_files(state, account), |name, row| {
+        let sent_as = || files::name_before_numbering(state, row.transfer, name);
         (matches_any(&names, name) || sent_as().is_some_and(|sent| matches_any(&names, &sent)))
             && (!temporary.contain(name) || takes_temporary(name))
             && arrived_until_ms.is_none_or(|until| row.arrived_ms <= until)
@@ -204,7 +204,7 @@ pub fn awaited(
             }
         }
     }
-    let (mut collector, temporary) = (Collector::default(), state.temporary_names());
+    let (mut collector, temporary) = (Collector::default(), files::temporary_names(state));
     for (folder, patterns) in &folders {
         collector.walk((state, account), (folder, false), &BTreeSet::new(), |name, _| {
             let mut is_wanted = false;

@@ -25,14 +25,14 @@ pub struct SendWait {
 /// Returns `None` if no earlier event of the account still has to send files to the site. Reads each earlier event at most once.
 pub fn wait_before_send(state: &State, event: &EventRecord, site: &str, now_ms: u64) -> Option<SendWait> {
     // A report of a failure must not wait for another failed event.
-    if state.run_failure(event.id).is_some() {
+    if state.runs.run_failure(event.id).is_some() {
         return None;
     }
     let mut known = HashMap::new();
-    let earlier = state.events.range(EventId(0)..event.id);
+    let earlier = state.queue.events().range(EventId(0)..event.id);
     let mut ahead =
         earlier.filter(|other| other.account == event.account && may_have_files(state, other)).filter(|other| {
-            let step = state.run_failure(other.id).map_or(other.next_step, |failure| failure.progress.step);
+            let step = state.runs.run_failure(other.id).map_or(other.next_step, |failure| failure.progress.step);
             *known.entry((Arc::as_ptr(&other.route), step)).or_insert_with(|| sends_to(state, other, step, site))
         });
     let first = ahead.next()?;
@@ -51,7 +51,7 @@ pub fn wait_before_send(state: &State, event: &EventRecord, site: &str, now_ms: 
 /// A run that has failed before it found a file has nothing that could be overtaken.
 fn may_have_files(state: &State, event: &EventRecord) -> bool {
     !matches!(event.state, EventState::Dead { .. })
-        || state.run_files.get(&event.id).map_or(event.file().is_some(), |files| !files.is_empty())
+        || state.runs.files().get(&event.id).map_or(event.file().is_some(), |files| !files.is_empty())
 }
 
 /// Whether the event reaches a `send` to the site from this step on, without a failure and without waiting for other files.
@@ -114,8 +114,8 @@ mod tests {
             };
             apply(&mut state, [put, fire]);
         }
-        assert_eq!(wait_before_send(&state, state.events.first().unwrap(), "bank", START_MS), None);
-        wait_before_send(&state, state.events.last().unwrap(), "bank", START_MS + after_ms)
+        assert_eq!(wait_before_send(&state, state.queue.events().first().unwrap(), "bank", START_MS), None);
+        wait_before_send(&state, state.queue.events().last().unwrap(), "bank", START_MS + after_ms)
     }
 
     #[test]

@@ -47,7 +47,7 @@ impl Source for ContentReader {
         let (state, range) = (self.log.view().state, ByteRange { start: offset, end: None });
         let deleted = || io::Error::other("the file was deleted");
         let download = if self.is_as_stored {
-            let row = state.blobs.get(&self.blob).ok_or_else(deleted)?;
+            let row = state.contents.get(&self.blob).ok_or_else(deleted)?;
             let (digest, holders) = (BlobDigest { sha256: row.sha256, length: row.length }, row.holders.clone());
             self.files.read(ReadRequest { blob: self.blob, digest, range, holders }).await
         } else {

@@ -1,6 +1,6 @@
 //! Keeps a step from acting for an account that has only its name in common with the one that the step meant.
 
-use flotilla_model::{EventRecord, Step};
+use flotilla_model::{EventRecord, Step, configuration};
 
 use super::{StepFailure, Steps};
 
@@ -11,12 +11,15 @@ impl Steps {
             return Ok(());
         }
         let (state, owner) = (self.log.view().state, &event.account);
-        if uses_partner && state.accounts.get(owner).is_some_and(|row| !row.has_published(event.created_ms)) {
+        if uses_partner && state.partners.accounts().get(owner).is_some_and(|row| !row.has_published(event.created_ms))
+        {
             return Err(StepFailure::permanent(format!(
                 "the event belongs to a removed account {owner}, and must not use the site, key or contact of the new one: discard it"
             )));
         }
-        match target.filter(|target| state.is_later_account(target, (Some(owner), &event.route), event.created_ms)) {
+        match target.filter(|target| {
+            configuration::is_later_account(&state, target, (Some(owner), &event.route), event.created_ms)
+        }) {
             Some(target) => Err(StepFailure::permanent(format!(
                 "the step means a removed account {target}, not the new one of that name: if it is the same partner, save the route again, \
                  and retry with the current route"

@@ -106,7 +106,7 @@ impl Steps {
         watch: &RunWatch<'_>,
     ) -> WorkOutcome {
         let route = Arc::clone(&work.event.route);
-        let is_held = |file: &flotilla_model::FileSubject| self.log.view().state.is_held(file.blob);
+        let is_held = |file: &flotilla_model::FileSubject| self.log.view().state.contents.is_held(file.blob);
         let is_basic = !route.steps.iter().any(Step::is_automation) && !work.event.file().is_some_and(is_held);
         for (index, step) in route.steps.iter().enumerate().skip(work.event.next_step as usize) {
             let index = index as u32;
@@ -168,10 +168,10 @@ impl Steps {
     fn is_skipped(&self, work: &WorkItem, step: &Step) -> bool {
         let (state, event) = (self.log.view().state, work.event.id);
         !StepKind::of(step).effects.next.are_searched_for()
-            && state.run_files.get(&event).is_some_and(Vec::is_empty)
-            && state.run_failure(event).is_none()
+            && state.runs.files().get(&event).is_some_and(Vec::is_empty)
+            && state.runs.run_failure(event).is_none()
             // The originals of earlier steps still need their end.
-            && (!step.is_afterwards() || state.originals(&work.event).is_empty())
+            && (!step.is_afterwards() || state.runs.originals(&work.event).is_empty())
     }
 }
 

@@ -1,7 +1,7 @@
 //! Determines the cluster to which each record belongs. A restored cluster delivers the records from its backup under the original
 //! cluster's id, so that readers recognise the ones they already have.
 
-use flotilla_model::{RestorePoint, State};
+use flotilla_model::{RestorePoint, State, recovery};
 
 /// A cluster and the clusters from which it was restored.
 pub struct Lineage<'a> {
@@ -13,7 +13,7 @@ pub struct Lineage<'a> {
 impl<'a> Lineage<'a> {
     pub fn new(own: &'a str, state: &State) -> Self {
         let named = |point: RestorePoint| (point, format!("{:032x}", point.cluster));
-        Self { own, former: state.restore_points().into_iter().map(named).collect() }
+        Self { own, former: recovery::restore_points(state).into_iter().map(named).collect() }
     }
 
     pub(crate) fn own(&self) -> &'a str {

@@ -261,7 +261,7 @@ impl ArchiveReader<'_> {
     ) -> Result<(), ArchiveError> {
         let (mut missing, mut first) = (0, String::new());
         let known_missing = end.missing_contents();
-        for (id, row) in state.state.blobs.iter() {
+        for (id, row) in state.state.contents.iter() {
             let name = ContentName { id: *id, sha256: row.sha256 };
             if self.seen.get(id) == Some(&row.sha256) {
                 continue;

@@ -136,7 +136,7 @@ impl Machine {
                 let commands = batch::decode(payload)?;
                 #[cfg(test)]
                 crate::replay::tests::panic_at_poison(&commands);
-                payloads.note(&commands, index, &payload.0, log, self.state.queue_memory_bytes());
+                payloads.note(&commands, index, &payload.0, log, self.state.parameters.queue_memory_bytes());
                 results.extend(commands.iter().map(|command| self.state.apply(command)));
             }
         }

@@ -31,12 +31,12 @@ pub struct Location {
 impl Location {
     /// `None` if the state does not have these contents.
     pub fn of(state: &State, contents: BlobId) -> Option<Self> {
-        let (blob, row) = (state.blobs.blob_of(contents), state.blobs.row_of(contents)?);
-        let (length, _) = state.blobs.clear_digest(contents)?;
+        let (blob, row) = (state.contents.blob_of(contents), state.contents.row_of(contents)?);
+        let (length, _) = state.contents.clear_digest(contents)?;
         let mut holders = row.holders.clone();
         holders.sort_by_key(|node| !state.members.get(node).is_some_and(Member::is_up));
         let stored = BlobDigest { sha256: row.sha256, length: row.length };
-        Some(Self { contents, length, blob, stored, is_encrypted: state.blobs.key_of(blob).is_some(), holders })
+        Some(Self { contents, length, blob, stored, is_encrypted: state.contents.key_of(blob).is_some(), holders })
     }
 
     /// An upload that no command references yet.
@@ -57,7 +57,7 @@ impl Location {
     /// The location that the node's latest state gives, if the contents have moved to another blob.
     fn moved(&self, files: &Files) -> Option<Self> {
         let state = files.config.keyring.latest_state()?;
-        (state.blobs.blob_of(self.contents) != self.blob)
+        (state.contents.blob_of(self.contents) != self.blob)
             .then(|| Some(Self::of(&state, self.contents)?.near_first(files)))?
     }
 

@@ -3,7 +3,7 @@
 //!
 //! In a cluster that spans zones, `spares` chooses the spare nodes from the latest state.
 
-use flotilla_model::{BlobId, NodeId, Rejection, State};
+use flotilla_model::{BlobId, NodeId, Rejection, State, contents, members};
 use futures::{StreamExt, future::FutureExt, stream, stream::FuturesUnordered};
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -134,7 +134,9 @@ impl<'a> Copies<'a> {
 
     fn shortage(&self, state: &State) -> UploadError {
         match state.check_copies(&self.good) {
-            Err(Rejection::TooFewZones { .. }) if state.running_zones().len() < state.needed_zones() => {
+            Err(Rejection::TooFewZones { .. })
+                if members::running_zones(state).len() < contents::needed_zones(state) =>
+            {
                 UploadError::ZoneDown
             }
             Err(Rejection::TooFewZones { .. }) => UploadError::TooFewZones,

@@ -108,7 +108,7 @@ pub(crate) async fn read(files: &Files, request: ReadRequest, checks: Checks) ->
 /// Rebalancing may have moved the copies since the reader looked them up. For a backup, that can be hours ago.
 fn add_new_holders(files: &Files, blob: BlobId, known: &mut Vec<NodeId>, untried: &mut VecDeque<Origin>) {
     let Some(state) = (files.config.state)() else { return };
-    for node in state.blobs.get(&blob).map_or(&[][..], |row| &row.holders) {
+    for node in state.contents.get(&blob).map_or(&[][..], |row| &row.holders) {
         if !known.contains(node) {
             known.push(*node);
             let origin = if *node == files.node { Origin::Local } else { Origin::Node(*node) };

@@ -18,8 +18,11 @@ pub struct MissingFiles {
 
 /// Whether the state has no record of any location that holds the blob.
 pub fn is_nowhere(state: &State, blob: BlobId) -> bool {
-    let is_elsewhere = || state.objects.contains(&blob) || state.blobs.carried().contains(&blob);
-    state.blobs.get(&blob).is_none_or(|row| !row.holders.iter().any(|node| state.is_member(*node)) && !is_elsewhere())
+    let is_elsewhere = || state.contents.objects().contains(&blob) || state.contents.carried().contains(&blob);
+    state
+        .contents
+        .get(&blob)
+        .is_none_or(|row| !row.holders.iter().any(|node| state.members.is_member(*node)) && !is_elsewhere())
 }
 
 impl MissingFiles {
@@ -27,7 +30,7 @@ impl MissingFiles {
     pub fn find(state: &State, mut is_missing: impl FnMut(BlobId) -> bool) -> Self {
         let mut found = Self::default();
         let mut check = |contents, name: fmt::Arguments<'_>| {
-            if is_missing(state.blobs.blob_of(contents)) {
+            if is_missing(state.contents.blob_of(contents)) {
                 found.count += 1;
                 if found.names.len() < NAMES_MAX {
                     found.names.push(name.to_string());
@@ -42,15 +45,15 @@ impl MissingFiles {
                 check(part.blob, format_args!("{account}/{} (part of an upload)", upload.path));
             }
         }
-        for (event, file) in state.events.values().filter_map(|event| Some((event, event.file()?))) {
+        for (event, file) in state.queue.events().values().filter_map(|event| Some((event, event.file()?))) {
             check(file.blob, format_args!("{}/{} (event {})", event.account, file.path, event.id));
         }
-        for (event, files) in state.run_files.iter() {
+        for (event, files) in state.runs.files().iter() {
             for one in files {
                 check(one.file.blob, format_args!("{}/{} (run of event {event})", one.account, one.file.path));
             }
         }
-        for one in state.quarantine.values().map(|row| &row.original) {
+        for one in state.files.quarantine().values().map(|row| &row.original) {
             check(one.file.blob, format_args!("{}/{} (in quarantine)", one.account, one.file.path));
         }
         found

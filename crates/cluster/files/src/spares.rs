@@ -48,7 +48,7 @@ pub(crate) fn would_help(state: &State, holders: &[NodeId], node: NodeId) -> boo
     match state.check_copies(holders) {
         Ok(()) => false,
         Err(Rejection::TooFewZones { .. }) => {
-            state.zones_among(&[holders, &[node]].concat()) > state.zones_among(holders)
+            state.members.zones_among(&[holders, &[node]].concat()) > state.members.zones_among(holders)
         }
         Err(_) => !holders.contains(&node),
     }

@@ -7,7 +7,7 @@ use std::{mem, time::Duration};
 
 use bytes::Bytes;
 use flotilla_cipher::stored_length;
-use flotilla_model::{BlobId, Ciphertext, NodeId, Sha256};
+use flotilla_model::{BlobId, Ciphertext, NodeId, Sha256, contents};
 use futures::{Stream, StreamExt};
 use tokio::time::{Instant, MissedTickBehavior, interval_at};
 
@@ -165,7 +165,7 @@ async fn store(
 fn weigh_own_copy(files: &Files, wanted: usize, candidates: &[NodeId]) -> (usize, OwnCopyNeed) {
     let state = (files.config.state)();
     // The copy on a node that is about to be removed is an additional one.
-    let is_leaving = state.as_ref().is_some_and(|state| !state.keeps_contents(files.node));
+    let is_leaving = state.as_ref().is_some_and(|state| !state.members.keeps_contents(files.node));
     let copies = (wanted - usize::from(is_leaving)).max(1);
     let is_unwanted = state.filter(|state| state.steps_aside(files.node)).is_some_and(|state| {
         let sound: Vec<NodeId> = candidates.iter().copied().filter(|node| !state.steps_aside(*node)).collect();
@@ -182,7 +182,8 @@ fn weigh_own_copy(files: &Files, wanted: usize, candidates: &[NodeId]) -> (usize
 /// Whether a committed command is on as many disks as the upload needs. A carried file therefore never lists more holders than it has
 /// copies, and the log's check of the holders also catches a `Files.replicas` that is raised later.
 fn log_stands_for(files: &Files, copies: usize) -> bool {
-    (files.config.state)().is_none_or(|state| state.may_carry_contents()) && copies <= (files.config.log_copies)()
+    (files.config.state)().is_none_or(|state| contents::may_carry_contents(&state))
+        && copies <= (files.config.log_copies)()
 }
 
 fn candidates_of(files: &Files, request: &UploadRequest) -> Vec<NodeId> {

@@ -4,7 +4,7 @@
 
 use std::{future::pending, sync::Arc, time::Duration};
 
-use flotilla_model::{Member, NodeId, State};
+use flotilla_model::{Member, NodeId, State, contents};
 use tokio::time::sleep;
 
 use crate::Files;
@@ -15,13 +15,13 @@ pub(crate) const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 impl Files {
     /// The node's latest state, if the cluster spans zones.
     pub(crate) fn state_with_zones(&self) -> Option<Arc<State>> {
-        (self.config.state)().filter(|state| state.spans_zones())
+        (self.config.state)().filter(|state| state.members.spans_zones())
     }
 
     /// Sorts holders for a read: reachable ones first, and among them those in this node's zone.
     pub(crate) fn prefer_near(&self, holders: &mut [NodeId]) {
         if let Some(state) = self.state_with_zones() {
-            state.sort_for_reading(self.node, holders);
+            contents::sort_for_reading(&state, self.node, holders);
             holders.sort_by_cached_key(|node| !self.reaches(*node));
         }
     }

@@ -23,8 +23,12 @@ fn main() {
         apply(&mut state, &publish("later", DATA_BYTES / 4));
     }
     if backlog > 0 {
-        let per_event = (resident_kib() - before_kib) * 1024 / state.events.len();
-        println!("backlog of {} events: {per_event} bytes each, built in {:?}", state.events.len(), begun.elapsed());
+        let per_event = (resident_kib() - before_kib) * 1024 / state.queue.events().len();
+        println!(
+            "backlog of {} events: {per_event} bytes each, built in {:?}",
+            state.queue.events().len(),
+            begun.elapsed()
+        );
     }
     for run in 1..=3 {
         let mut took = [Duration::ZERO; 5];

@@ -13,10 +13,10 @@ mod commands;
 use std::fmt;
 
 use crate::command::{Command, ParameterChange};
-use crate::member::Member;
+use crate::members::Member;
 use crate::outcome::Rejection;
-use crate::parameter_names;
 use crate::state::State;
+use crate::{legacy, parameter_names};
 
 /// A release, identified by its formats. All releases with the same minor version share the same formats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -137,8 +137,8 @@ impl Member {
 impl State {
     /// The release whose formats the cluster uses.
     pub fn formats(&self) -> Release {
-        let set = self.parameter(parameter_names::FORMATS, None).and_then(|row| Release::parse(&row.value));
-        set.unwrap_or_else(|| self.unrecorded_formats())
+        let set = self.parameters.effective(parameter_names::FORMATS, None).and_then(|row| Release::parse(&row.value));
+        set.unwrap_or_else(|| legacy::unrecorded_formats(self))
     }
 
     /// Members that are not known to support a release's formats.
@@ -157,7 +157,7 @@ impl State {
     /// The command that switches the cluster to a release's formats. Propose it only when no member is [older](Self::members_before). All
     /// releases apply it identically.
     pub fn use_formats(&self, release: Release, changed_by: &str, now_ms: u64) -> Command {
-        let expected_version = self.parameter(parameter_names::FORMATS, None).map_or(0, |row| row.version);
+        let expected_version = self.parameters.effective(parameter_names::FORMATS, None).map_or(0, |row| row.version);
         Command::set_parameter(
             ParameterChange {
                 name: parameter_names::FORMATS.to_owned(),

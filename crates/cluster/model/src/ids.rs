@@ -54,6 +54,7 @@ macro_rules! display_number {
         }
     )*};
 }
+
 display_number!(NodeId, EventId, TransferId, WorkerId, LaneId);
 
 impl fmt::Display for SessionId {

@@ -279,7 +279,7 @@ impl KindPattern {
     }
 
     pub(crate) fn of_files() -> Self {
-        Self(crate::event::EventKind::FILE_RECEIVED.into())
+        Self(crate::queue::EventKind::FILE_RECEIVED.into())
     }
 
     /// Sorts before every pattern; used as the start of a range search.
@@ -346,6 +346,7 @@ macro_rules! text_newtype {
         }
     };
 }
+
 text_newtype!(AccountName);
 text_newtype!(GroupName);
 text_newtype!(ExpectationName);

@@ -2,10 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::administrators::LoginSessionId;
 use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId};
-use crate::login::LoginSessionId;
 use crate::names::{AccountName, FilePath, GroupName, IntegrationName, PathError};
-use crate::upload::UploadId;
+use crate::uploads::UploadId;
 
 /// The result of a command that took effect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -68,6 +68,20 @@ impl<K: Ord + Clone + Hash, V: Clone + Hash> Table<K, V> {
         self.iter().filter_map(|(key, row)| Some(row_digest(key, field(row)?))).fold(0, u64::wrapping_add)
     }
 
+    /// Applies `change` to every row. Rows that stay the same remain shared with earlier views.
+    pub(crate) fn change_all(&mut self, change: impl Fn(&mut V))
+    where
+        V: PartialEq,
+    {
+        for (key, row) in self.clone().iter() {
+            let mut changed = row.clone();
+            change(&mut changed);
+            if changed != *row {
+                self.insert(key.clone(), changed);
+            }
+        }
+    }
+
     /// Computes from scratch the value that [`Table::digest`] must have.
     pub(crate) fn recomputed_digest(&self) -> u64 {
         self.rows.iter().fold(0, |sum, (key, row)| sum.wrapping_add(row_digest(key, &**row)))

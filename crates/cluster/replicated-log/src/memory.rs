@@ -53,8 +53,13 @@ pub fn apply(view: &mut View, command: &Command) -> Result<Outcome, Rejection> {
     let answer = state.apply(command);
     view.index += 1;
     view.digest = state.digest();
-    let rows =
-        [state.accounts.len(), state.files.len(), state.events.len(), state.journal.len(), state.transfers.len()];
+    let rows = [
+        state.partners.accounts().len(),
+        state.files.len(),
+        state.queue.events().len(),
+        state.queue.journal().len(),
+        state.transfers.len(),
+    ];
     if rows.iter().sum::<usize>() < CHECKED_ROWS_MAX {
         state.check_invariants().expect("the command preserves the invariants");
     }

@@ -77,7 +77,7 @@ impl Source<'_> {
                     // An earlier release may have created the account without the group's limits, and the account would still be
                     // accessible through SSH keys and sessions.
                     Err(refusal @ Refusal::MissingGroup(_)) => {
-                        let row = state.accounts.values().find(|row| self.is_of(&row.password, &person.id));
+                        let row = state.partners.accounts().values().find(|row| self.is_of(&row.password, &person.id));
                         record(log, row.and_then(|row| self.without_partner(row)).into_iter().collect()).await?;
                         return Err(refusal.into());
                     }
@@ -114,7 +114,7 @@ impl Source<'_> {
         let mappings: Vec<_> = self.partners.iter().filter(|mapping| is_in(&mapping.members_of)).collect();
         let mut groups = Vec::new();
         for text in mappings.iter().filter_map(|mapping| mapping.group.as_deref()) {
-            let group = GroupName::parse(text).ok().filter(|group| state.partner_groups.contains(group));
+            let group = GroupName::parse(text).ok().filter(|group| state.partners.groups().contains(group));
             let group = group.ok_or_else(|| Refusal::MissingGroup(text.to_owned()))?;
             if !groups.contains(&group) {
                 groups.push(group);
@@ -137,11 +137,11 @@ impl Source<'_> {
             return Err(Refusal::ShutOut(reason));
         }
         let groups = self.groups(state, person)?;
-        let row = state.accounts.values().find(|row| self.is_of(&row.password, &person.id));
+        let row = state.partners.accounts().values().find(|row| self.is_of(&row.password, &person.id));
         let name = match row {
             // A renamed person keeps the account.
             Some(row) => row.name.clone(),
-            None => self.free_name(person, |name| state.account_named(name).map(|row| row.name.clone()))?,
+            None => self.free_name(person, |name| state.partners.account_named(name).map(|row| row.name.clone()))?,
         };
         let mut commands = Vec::new();
         let password = self.password(person);
@@ -170,13 +170,14 @@ impl Source<'_> {
             self.attributed(&Command::ChangeSshAccess { account, change, now_ms: now_ms() })
         };
         let is_wanted = |fingerprint: &str| wanted.iter().any(|key| key.fingerprint == fingerprint);
-        let former = state.ssh_keys_of(name).filter(|key| key.added_by == *author && !is_wanted(&key.fingerprint));
+        let former =
+            state.partners.ssh_keys_of(name).filter(|key| key.added_by == *author && !is_wanted(&key.fingerprint));
         let removals = former.map(|key| SshAccessChange::RemoveKey { fingerprint: key.fingerprint.clone() });
         let mut commands: Vec<Command> = removals.map(change).collect();
         let is_there = |new: &SshKey| {
             let has_limits = |old: &SshKey| (&old.networks, old.expires_ms) == (&new.networks, new.expires_ms);
             let stays = |old: &SshKey| old.added_by != *author || has_limits(old);
-            state.ssh_keys_of(name).any(|old| old.fingerprint == new.fingerprint && stays(old))
+            state.partners.ssh_keys_of(name).any(|old| old.fingerprint == new.fingerprint && stays(old))
         };
         // If a key is listed twice, the first entry wins.
         let mut seen = BTreeSet::new();
@@ -329,7 +330,7 @@ mod tests {
         assert_eq!(log.state().administrators.get(&ann).unwrap().password.hash(), Some("local"));
         log.overtake(put_account(&ann, None, Password::Hash("local".to_owned()), Vec::new()));
         assert_eq!(source.admit(&log, Side::Partners, &person).await, refused);
-        assert_eq!(log.state().accounts.get(&ann).unwrap().password.hash(), Some("local"));
+        assert_eq!(log.state().partners.accounts().get(&ann).unwrap().password.hash(), Some("local"));
     }
 
     #[tokio::test]
@@ -348,10 +349,10 @@ mod tests {
             let person = Person { dn: String::new(), id, name, groups, public_keys, refusal: None };
             source.admit(&log, Side::Partners, &person).await
         };
-        let is_gone = || log.state().accounts.get(&ann).unwrap().password.is_gone();
+        let is_gone = || log.state().partners.accounts().get(&ann).unwrap().password.is_gone();
         let missing = Err(Refusal::MissingGroup("banks".to_owned()).into());
         assert_eq!(admit(Some("banks"), KEY).await, missing);
-        assert!(log.state().accounts.is_empty());
+        assert!(log.state().partners.accounts().is_empty());
 
         admit(None, KEY).await.unwrap();
         assert_eq!(admit(Some("banks"), KEY).await, missing);
@@ -368,6 +369,6 @@ mod tests {
         admit(Some("banks"), &format!("from=\"192.0.2.7\" {KEY}")).await.unwrap();
         let state = log.state();
         assert_eq!((is_gone(), state.settings_of(&ann).groups()), (false, &[banks][..]));
-        assert_eq!(state.ssh_keys_of(&ann).next().unwrap().networks, ["192.0.2.7"]);
+        assert_eq!(state.partners.ssh_keys_of(&ann).next().unwrap().networks, ["192.0.2.7"]);
     }
 }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use flotilla_clock::now_ms;
 use flotilla_config::{DirectoryServer, DirectorySettings};
 use flotilla_integration_core::{Health, HealthOfAll, secret_context};
-use flotilla_model::{AccountName, Command, DirectoryPerson, Integration, IntegrationName, State};
+use flotilla_model::{AccountName, Command, DirectoryPerson, Integration, IntegrationName, State, recovery};
 use flotilla_pki::{Purpose, ReceiverAuthorities, ReceiverTrust, SecretHandle};
 use flotilla_replicated_log::ReplicatedLog;
 use flotilla_tcp::Dialler;
@@ -105,7 +105,7 @@ impl Directories {
     }
 
     fn directory(&self, name: &IntegrationName, row: &Integration) -> Result<Arc<Directory>, UnusableDirectory> {
-        self.log.view().state.check_contact()?;
+        recovery::check_contact(&self.log.view().state)?;
         if let Some((version, directory)) = self.known.lock().get(name)
             && *version == row.version
         {
@@ -173,7 +173,7 @@ impl Directories {
         password: &str,
     ) -> DirectoryVerdict {
         let state = self.log.view().state;
-        if let Err(error) = state.check_contact() {
+        if let Err(error) = recovery::check_contact(&state) {
             // An unavailable directory must not count as a wrong password, which could lead to a lockout.
             return known.map_or(DirectoryVerdict::NotAsked, |_| DirectoryVerdict::Unavailable(error.to_string()));
         }
@@ -236,7 +236,7 @@ impl Directories {
         }
         // Count by the directory's own name, because a person may have several names and a lockout there affects all of them.
         let counted = local_name(&person.name).unwrap_or_else(|| name.clone());
-        let refusals = self.log.view().state.directory_refusals(&counted, now_ms());
+        let refusals = self.log.view().state.partners.directory_refusals(&counted, now_ms());
         if refusals >= REFUSALS_MAX {
             return Ok(SearchOutcome::Limited);
         }
@@ -320,7 +320,7 @@ impl Directories {
             self.health.note(name, &found);
             found
         };
-        for row in state.accounts.values() {
+        for row in state.partners.accounts().values() {
             let Some(person) = row.password.directory_person().filter(is_of_this) else { continue };
             let commands = match find(person).await?.map(|person| source.partner(state, &person)) {
                 Some(Ok((_, commands))) => commands,

@@ -9,7 +9,9 @@ use flotilla_config::SignOnSettings;
 use flotilla_http_client::HttpPeer;
 use flotilla_integration_core::{Health, HealthOfAll, secret_context};
 use flotilla_ldap::{AdmissionError, Person, Refusal, Side, Source};
-use flotilla_model::{AccountName, Command, DirectoryPerson, Integration, IntegrationName, Password, Rejection, State};
+use flotilla_model::{
+    AccountName, Command, DirectoryPerson, Integration, IntegrationName, Password, Rejection, State, recovery,
+};
 use flotilla_pki::{Purpose, ReceiverAuthorities, ReceiverTrust, SecretHandle};
 use flotilla_replicated_log::{ProposalError, ReplicatedLog};
 use parking_lot::Mutex;
@@ -114,7 +116,7 @@ impl SignOns {
     fn provider(&self, name: &IntegrationName) -> Result<Arc<Provider>, SignOnError> {
         let state = self.log.view().state;
         let row = state.integrations.get(name).ok_or(SignOnError::Unknown)?;
-        state.check_contact().map_err(|error| SignOnError::Settings(error.to_string()))?;
+        recovery::check_contact(&state).map_err(|error| SignOnError::Settings(error.to_string()))?;
         if let Some((version, provider)) = self.known.lock().get(name)
             && *version == row.version
         {
@@ -311,9 +313,9 @@ fn ends_of(state: &State, provider: &IntegrationName, subject: &str) -> Vec<Comm
         password.directory_person().is_some_and(|person| person.directory == *provider && person.id == subject)
     };
     let is_administrator = |name| state.administrators.get(name).is_some_and(|row| is_theirs(&row.password));
-    let is_partner = |name| state.accounts.get(name).is_some_and(|row| is_theirs(&row.password));
-    let own = state.login_sessions.iter().filter(|(_, row)| is_administrator(&row.administrator));
-    let of_partners = state.partner_sessions.iter().filter(|(_, row)| is_partner(&row.account));
+    let is_partner = |name| state.partners.accounts().get(name).is_some_and(|row| is_theirs(&row.password));
+    let own = state.administrators.login_sessions().iter().filter(|(_, row)| is_administrator(&row.administrator));
+    let of_partners = state.partners.sessions().iter().filter(|(_, row)| is_partner(&row.account));
     let ends = own.map(|(id, _)| Command::EndLoginSession { id: *id });
     ends.chain(of_partners.map(|(id, _)| Command::EndPartnerSession { id: *id })).collect()
 }

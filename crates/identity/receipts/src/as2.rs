@@ -41,9 +41,9 @@ pub fn as2_exchanges(state: &State, transfer: u64, reader: &Reader) -> Vec<As2Ex
 }
 
 pub(crate) fn exchanges_of(state: &State, row: &Transfer, reader: &Reader) -> Vec<As2Exchange> {
-    let arrival = state.as2_arrival(row.id).map(|arrival| received(arrival, reader));
+    let arrival = state.as2.arrival(row.id).map(|arrival| received(arrival, reader));
     // A sent message's receipt names its recipient, who may be another partner.
-    let dispatches = state.as2_dispatches(row.id).filter(|_| reader.is_staff());
+    let dispatches = state.as2.dispatches(row.id).filter(|_| reader.is_staff());
     arrival.into_iter().chain(dispatches.map(|(id, dispatch)| sent(id, dispatch))).collect()
 }
 

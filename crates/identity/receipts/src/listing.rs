@@ -1,6 +1,6 @@
 //! The receipts that a reader can get, newest first. Partners have no other view of the two logs.
 
-use flotilla_model::{State, TransferId};
+use flotilla_model::{State, TransferId, transfers};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -74,7 +74,7 @@ impl Listing {
         let rows = rows.filter(|row| {
             reader.sees_transfer(state, row) && (has(row.path.as_str(), &part) || has(row.sent_as().as_str(), &part))
         });
-        let kind_of = state.undelivered_kinds();
+        let kind_of = transfers::undelivered_kinds(state);
         let rows = rows.filter(|row| match query.state {
             ListedState::Any => true,
             ListedState::Undelivered => kind_of(row).is_some(),
@@ -98,7 +98,7 @@ impl Listing {
     /// Downloads, failed uploads and received files. May read the whole activity log.
     pub fn of_activity(state: &State, reader: &Reader, query: &ListingQuery) -> Self {
         let part = query.contains.trim().to_lowercase();
-        let rows = state.activity.range(..query.before.unwrap_or(u64::MAX)).rev();
+        let rows = state.tracking.activity().range(..query.before.unwrap_or(u64::MAX)).rev();
         let rows = rows.filter(|(_, row)| reader.sees_activity(state, row) && has(&row.path, &part));
         let rows = rows.filter(|(_, row)| match query.state {
             ListedState::Any => true,

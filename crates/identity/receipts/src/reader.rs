@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_model::{AccountName, Activity, ActivityKind, Protocol, State, Transfer};
+use flotilla_model::{AccountName, Activity, ActivityKind, Protocol, State, Transfer, files};
 
 /// The person who asks for a receipt.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,7 +25,9 @@ impl Reader {
         match self {
             Self::Administrator => true,
             Self::Delegate(accounts) => accounts.contains(account),
-            Self::Partner(own) => own == account && state.accounts.get(own).is_some_and(|row| row.created_ms <= at_ms),
+            Self::Partner(own) => {
+                own == account && state.partners.accounts().get(own).is_some_and(|row| row.created_ms <= at_ms)
+            }
         }
     }
 
@@ -46,14 +48,14 @@ impl Reader {
     pub(crate) fn sees_activity(&self, state: &State, row: &Activity) -> bool {
         let is_transfer = match row.kind {
             ActivityKind::Download | ActivityKind::Upload => true,
-            ActivityKind::Receive => self.is_staff() || state.shows_digest(&row.account, &row.path),
+            ActivityKind::Receive => self.is_staff() || files::shows_digest(state, &row.account, &row.path),
             _ => false,
         };
         is_transfer && self.sees_account(state, &row.account, row.at_ms)
     }
 
     fn sees_contents(&self, state: &State, row: &Transfer) -> bool {
-        self.is_staff() || state.shows_digest(&row.account, row.path.as_str())
+        self.is_staff() || files::shows_digest(state, &row.account, row.path.as_str())
     }
 
     /// The reader, as a receipt names it.

@@ -57,7 +57,7 @@ impl SigningKey for AuthorityKey {
 
 impl Signer {
     pub fn open(state: &State, secrets: &SecretSet) -> Result<Self, SigningError> {
-        let row = state.audit_key().ok_or(SigningError::NoKey)?;
+        let row = state.audit.key().ok_or(SigningError::NoKey)?;
         let sealing = secrets.keys(Purpose::SealedValues);
         let seed = sealing.iter().find_map(|sealing| sealing.open(AuditKey::SEALING_CONTEXT, &row.private.0).ok());
         let pair = seed.and_then(|seed| Ed25519KeyPair::from_seed_unchecked(&seed).ok());

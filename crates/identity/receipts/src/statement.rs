@@ -51,7 +51,7 @@ impl Statement {
                 transfer::facts(state, row, reader)
             }
             Record::Activity(id) => {
-                let row = state.activity.get(&id).filter(|row| reader.sees_activity(state, row))?;
+                let row = state.tracking.activity().get(&id).filter(|row| reader.sees_activity(state, row))?;
                 activity::facts(state, row, reader)
             }
         };

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use flotilla_model::{
     Activity, EventState, KnownName, NameScope, Protocol, RESTORE_KIND, Receiver, State, StepReport, StepResult,
-    Transfer, TransferState, UndeliveredKind,
+    Transfer, TransferState, UndeliveredKind, runs, tracking, transfers,
 };
 
 use crate::activity;
@@ -20,7 +20,7 @@ const DOWNLOADS_MAX: usize = 1000;
 pub(crate) fn facts(state: &State, row: &Transfer, reader: &Reader) -> Facts {
     let (outcome, reason) = outcome(state, row, reader);
     let sends: Vec<_> = row.names().iter().filter_map(|name| send(state, row, name, reader)).collect();
-    let mut rows = state.activity.values().filter(|done| is_download_of(done, row));
+    let mut rows = state.tracking.activity().values().filter(|done| is_download_of(done, row));
     let downloads: Vec<_> =
         rows.by_ref().take(DOWNLOADS_MAX).map(|done| activity::download(state, done, reader)).collect();
     let sha256 = reader.sees_sha256(state, row).then(|| row.sha256.to_string());
@@ -29,12 +29,12 @@ pub(crate) fn facts(state: &State, row: &Transfer, reader: &Reader) -> Facts {
         (Gap::NAMES, row.may_lack_names() || row.may_lack_receivers()),
         (Gap::RESTORED, row.steps.iter().any(|report| report.kind == RESTORE_KIND)),
         (Gap::UNNAMED, has_unnamed_deliveries(row)),
-        (Gap::DOWNLOADS, rows.next().is_some() || state.may_lack_activity_since(row.stored_ms)),
-        (Gap::BACKLOG, state.has_waiting_notes()),
+        (Gap::DOWNLOADS, rows.next().is_some() || tracking::may_lack_activity_since(state, row.stored_ms)),
+        (Gap::BACKLOG, transfers::has_waiting_notes(state)),
         (Gap::UNCONFIRMED, sends.iter().any(|send| send.outcome != Outcome::Completed)),
         (Gap::SENT_CONTENTS, sends.iter().any(|send| send.sent_bytes.is_none())),
         (Gap::SHA256_WITHHELD, sha256.is_none()),
-        (Gap::AS2, row.protocol == Protocol::As2 && state.as2_arrival(row.id).is_none()),
+        (Gap::AS2, row.protocol == Protocol::As2 && state.as2.arrival(row.id).is_none()),
     ]);
     let has_ended =
         matches!(outcome, Outcome::Completed | Outcome::Failed | Outcome::Undelivered | Outcome::Unconfirmed);
@@ -76,7 +76,7 @@ pub(crate) fn outcome(state: &State, row: &Transfer, reader: &Reader) -> (Outcom
     let (standing, undelivered) = (row.standing(), state.undelivered(row));
     let failure = standing.failure.filter(|_| reader.is_staff()).map(str::to_owned);
     let is_being_sent = |name: &KnownName| match &name.place {
-        NameScope::Site { delivery, sent_ms: None, .. } => state.events.contains(&delivery.event()),
+        NameScope::Site { delivery, sent_ms: None, .. } => state.queue.events().contains(&delivery.event()),
         _ => false,
     };
     let because = |outcome, reason: &str| (outcome, Some(reason.to_owned()));
@@ -85,15 +85,16 @@ pub(crate) fn outcome(state: &State, row: &Transfer, reader: &Reader) -> (Outcom
         (TransferState::InProgress, _) => (Outcome::Unfinished, failure),
         (TransferState::Failed | TransferState::FailedSubtransmission, undelivered) => {
             let own = undelivered.map(|why| why.reason).filter(|reason| standing.failure == Some(reason.as_str()));
-            let discarded = row.last_fault().filter(|_| row.event.is_none_or(|event| !state.events.contains(&event)));
-            let sentence = discarded.map_or_else(|| state.failure_for_partner(row), |fault| fault.sentence());
+            let discarded =
+                row.last_fault().filter(|_| row.event.is_none_or(|event| !state.queue.events().contains(&event)));
+            let sentence = discarded.map_or_else(|| runs::failure_for_partner(state, row), |fault| fault.sentence());
             (Outcome::Failed, failure.or(own).or_else(|| Some(sentence.to_owned())))
         }
         (TransferState::Processed, Some(why)) if why.kind == UndeliveredKind::TemporaryName => {
             (Outcome::Unfinished, Some(why.reason))
         }
         (TransferState::Processed, Some(why)) => (Outcome::Undelivered, Some(why.reason)),
-        (TransferState::Processed, None) if state.is_held(row.blob) => {
+        (TransferState::Processed, None) if state.contents.is_held(row.blob) => {
             because(Outcome::Unfinished, "the file has not been scanned")
         }
         (TransferState::Processed, None) if row.names().iter().any(is_being_sent) => {
@@ -102,9 +103,8 @@ pub(crate) fn outcome(state: &State, row: &Transfer, reader: &Reader) -> (Outcom
         (TransferState::Processed, None) if has_only_unconfirmed_deliveries(row) => {
             because(Outcome::Unconfirmed, "a delivery was begun, but none is confirmed")
         }
-        (TransferState::Processed, None) => {
-            state.awaited_run(row).map_or((Outcome::Completed, None), |reason| because(Outcome::Unfinished, reason))
-        }
+        (TransferState::Processed, None) => transfers::awaited_run(state, row)
+            .map_or((Outcome::Completed, None), |reason| because(Outcome::Unfinished, reason)),
     }
 }
 
@@ -143,7 +143,7 @@ fn step(report: &StepReport, reader: &Reader) -> Step {
 
 fn send(state: &State, row: &Transfer, name: &KnownName, reader: &Reader) -> Option<Delivery> {
     let NameScope::Site { site: site_name, delivery, sent_ms } = &name.place else { return None };
-    let outcome = match (sent_ms, state.events.get(&delivery.event()).map(|event| &event.state)) {
+    let outcome = match (sent_ms, state.queue.events().get(&delivery.event()).map(|event| &event.state)) {
         (Some(_), _) => Outcome::Completed,
         // The run has stopped, and the row does not record whether this file had left by then.
         (None, None | Some(EventState::Dead { .. } | EventState::OutcomeUnknown { .. })) => Outcome::Unconfirmed,

@@ -27,7 +27,7 @@ use flotilla_config::NodeConfig;
 use flotilla_consensus::{Consensus, PeerAddress, Role};
 use flotilla_files::BlobStore;
 use flotilla_mesh::Mesh;
-use flotilla_model::{NodeId, SessionId};
+use flotilla_model::{NodeId, SessionId, recovery};
 use flotilla_supervised_tasks::Loops;
 use flotilla_telemetry::{ProcessLog, Telemetry};
 use tokio::runtime::Handle;
@@ -99,7 +99,7 @@ impl Node {
             ground.config.gateway.acme_listen.map(|address| listen(address, "gateway.acme_listen")).transpose()?;
         let core = Core::start(&ground, &dialler, &loops).await?;
         let log = Arc::clone(&core.log);
-        telemetry.ask_before_export(move || log.view().state.check_contact());
+        telemetry.ask_before_export(move || recovery::check_contact(&log.view().state));
         let parts = Parts::new(ground, core, dialler, &telemetry, process_log, (started, started_ms), &loops)?;
         let (ground, consensus) = (&parts.ground, &parts.core.consensus);
         let mut background = parts.start_loops();

@@ -337,7 +337,8 @@ fn log_copies(consensus: Consensus) -> Arc<dyn Fn() -> usize + Send + Sync> {
 fn repair_rate(consensus: Consensus, node: NodeId) -> Arc<dyn Fn() -> u64 + Send + Sync> {
     Arc::new(move || {
         let state = &consensus.view().state;
-        Parameters(|name: &str| state.parameter(name, Some(node)).map(|row| row.value.clone())).files_repair_rate()
+        Parameters(|name: &str| state.parameters.effective(name, Some(node)).map(|row| row.value.clone()))
+            .files_repair_rate()
     })
 }
 

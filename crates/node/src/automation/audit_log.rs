@@ -2,7 +2,7 @@
 
 use flotilla_api::{AuditSigningError, new_audit_key, sign_audit_log};
 use flotilla_clock::now_ms;
-use flotilla_model::{AuditChange, Command, State};
+use flotilla_model::{AuditChange, Command, State, audit};
 use flotilla_pki::SecretSet;
 
 use super::{Automation, LOOK_EVERY};
@@ -30,7 +30,7 @@ impl Automation {
             let is_signature = matches!(change, AuditChange::Sign { .. });
             match self.log.propose_as_primary(&[Command::ChangeAuditLog { change, now_ms: now_ms() }]).await {
                 // Until the next signature, an export would look as if its start were cut.
-                Ok(_) => is_signature_next = !is_signature && self.log.view().state.is_audit_signature_outdated(),
+                Ok(_) => is_signature_next = !is_signature && self.log.view().state.audit.is_signature_outdated(),
                 Err(error) => tracing::debug!(%error, "a change of the audit log will be retried"),
             }
         }
@@ -38,11 +38,11 @@ impl Automation {
 }
 
 fn next_change(state: &State, secrets: &SecretSet, now_ms: u64) -> Result<Option<AuditChange>, AuditSigningError> {
-    if state.audit_key().is_none() {
+    if state.audit.key().is_none() {
         Ok(Some(AuditChange::CreateKey(new_audit_key(secrets, now_ms)?)))
-    } else if state.is_audit_shortening_due() {
+    } else if audit::is_shortening_due(state) {
         Ok(Some(AuditChange::Shorten))
-    } else if state.is_audit_signature_due(now_ms) {
+    } else if audit::is_signature_due(state, now_ms) {
         sign_audit_log(state, secrets, now_ms)
     } else {
         Ok(None)

@@ -20,10 +20,10 @@ impl Automation {
                 tokio::time::sleep(Duration::from_millis(1001 - now_ms() % 1000)).await;
             }
             let state = self.log.view().state;
-            if !self.is_primary() || (state.expectations.is_empty() && state.deadline_watches.is_empty()) {
+            if !self.is_primary() || (state.expectations.is_empty() && state.expectations.watches().is_empty()) {
                 continue;
             }
-            let before = state.deadline_watches.digest();
+            let before = state.expectations.watches().digest();
             let working = state.members.values().filter(|member| member.is_full() && member.is_up());
             let mut nodes: Vec<NodeId> = working.map(|member| member.id).collect();
             if nodes.is_empty() {
@@ -45,8 +45,8 @@ impl Automation {
             match self.log.propose_as_primary(&commands).await {
                 // After an outage, the commands change nothing until a tick has advanced the log's time.
                 Ok(_) => {
-                    has_more =
-                        commands.len() == COMMANDS_MAX && self.log.view().state.deadline_watches.digest() != before;
+                    has_more = commands.len() == COMMANDS_MAX
+                        && self.log.view().state.expectations.watches().digest() != before;
                 }
                 Err(error) => tracing::debug!(%error, "deadlines have not been judged yet"),
             }

@@ -12,7 +12,7 @@ pub(super) type AwaitedObjects = Option<(u64, BTreeSet<BlobId>)>;
 
 /// Whether an operator is waiting for the objects of deleted contents to go.
 pub(super) fn is_urgent(state: &State) -> bool {
-    let erasure = state.erasure();
+    let erasure = state.encryption.erasure();
     erasure.objects < erasure.urgent
 }
 
@@ -20,19 +20,19 @@ impl Automation {
     /// Call this between two rounds, when no object is being written.
     pub(super) async fn report_erased_objects(&self, awaited: &mut AwaitedObjects) {
         let state = self.log.view().state;
-        let erasure = state.erasure();
+        let erasure = state.encryption.erasure();
         if !self.is_primary() || erasure.objects >= erasure.number {
             *awaited = None;
             return;
         }
-        let is_orphan = |blob: &BlobId| state.objects.contains(blob) && !state.blobs.contains(blob);
+        let is_orphan = |blob: &BlobId| state.contents.objects().contains(blob) && !state.contents.contains(blob);
         if awaited.as_ref().is_none_or(|(number, _)| *number <= erasure.objects) {
             // Until the backlog is done, deleted folders still hold their contents.
             if state.has_backlog() {
                 return;
             }
             let mut orphans = BTreeSet::new();
-            for (blob, _) in state.objects.iter() {
+            for (blob, _) in state.contents.objects().iter() {
                 tokio::task::consume_budget().await;
                 orphans.extend(Some(*blob).filter(is_orphan));
             }

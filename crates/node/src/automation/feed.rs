@@ -20,12 +20,14 @@ struct FeedView(Arc<State>);
 
 impl Feed for FeedView {
     fn last_position(&self) -> u64 {
-        self.0.feed_position()
+        self.0.tracking.feed_position()
     }
 
     fn after(&self, position: u64, limit: usize) -> Vec<(u64, Arc<FeedEntry>)> {
-        let entries = self.0.feed.range(position.saturating_add(1)..).take(limit);
-        entries.filter_map(|(position, _)| Some((*position, Arc::clone(self.0.feed.shared(position)?)))).collect()
+        let entries = self.0.tracking.feed().range(position.saturating_add(1)..).take(limit);
+        entries
+            .filter_map(|(position, _)| Some((*position, Arc::clone(self.0.tracking.feed().shared(position)?))))
+            .collect()
     }
 
     fn state(&self) -> &State {
@@ -41,7 +43,7 @@ impl Automation {
                 Some(name) = readers.next() => drop(names.remove(&name)),
                 () = tokio::time::sleep(LOOK_EVERY) => {}
             }
-            for (name, position) in self.log.view().state.feed_readers.iter() {
+            for (name, position) in self.log.view().state.tracking.feed_readers().iter() {
                 if self.is_primary() && !self.is_isolated() && names.insert(name.clone()) {
                     readers.push(self.send_to(name.clone(), *position));
                 }
@@ -75,7 +77,7 @@ impl Automation {
     }
 
     fn recorded_position(&self, name: &IntegrationName) -> Option<u64> {
-        self.log.view().state.feed_readers.get(name).copied().filter(|_| self.is_primary())
+        self.log.view().state.tracking.feed_readers().get(name).copied().filter(|_| self.is_primary())
     }
 
     async fn advance(&self, name: &IntegrationName, position: u64) -> Result<u64> {

@@ -74,7 +74,7 @@ impl Automation {
 
     /// False on a site that is closed for a hand-over, because the primary's work is then left to the next site.
     fn is_primary(&self) -> bool {
-        self.consensus.status().leader == Some(self.node) && !self.consensus.view().state.is_handed_over()
+        self.consensus.status().leader == Some(self.node) && !self.consensus.view().state.members.is_handed_over()
     }
 
     /// The clients refuse to connect from an isolated cluster anyway. The loops pause so that they do not report failures.
@@ -88,7 +88,7 @@ impl Automation {
             tokio::time::sleep(LOOK_EVERY).await;
             self.watch_as2_expiry(&mut warnings).await;
             // A reserve uses no service, and often cannot reach any.
-            if !self.is_isolated() && !self.consensus.view().state.is_reserve(self.node) {
+            if !self.is_isolated() && !self.consensus.view().state.members.is_reserve(self.node) {
                 self.services.probe().await;
             }
         }

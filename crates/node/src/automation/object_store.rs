@@ -15,7 +15,7 @@ use flotilla_clock::now_ms;
 use flotilla_config::StoreSettings;
 use flotilla_files::{ChunkStream, ObjectSource, StreamError};
 use flotilla_integrations::Services;
-use flotilla_model::{BlobId, Command, Entry, FileRecord, Integration, IntegrationName, ObjectChange, State};
+use flotilla_model::{BlobId, Command, Entry, FileRecord, Integration, IntegrationName, ObjectChange, State, recovery};
 use flotilla_sites::{CommitError, Delivery, Session};
 use futures::TryStreamExt;
 use ring::digest;
@@ -37,7 +37,7 @@ const VERSION_BYTES_MAX: usize = 1024;
 
 /// The path of a blob's object. It is specific to the cluster, because clusters may share a bucket.
 pub(crate) fn object_path(state: &State, blob: BlobId) -> String {
-    format!("{}/{blob}", state.cluster_of_object(blob))
+    format!("{}/{blob}", recovery::cluster_of_object(state, blob))
 }
 
 pub(crate) struct ObjectReader {
@@ -51,8 +51,8 @@ impl ObjectReader {
         let session = self.services.site(site)?.connect().await?;
         let object = session.stat(path).await?.with_context(|| format!("the object {path} is missing"))?;
         // The reader verifies a complete content by its hash. A partial range can be verified only by the object's version.
-        let is_whole = state.blobs.get(&blob).is_some_and(|row| range == (0..row.length));
-        let verified = state.objects.get(&blob).and_then(|row| row.version.as_ref());
+        let is_whole = state.contents.get(&blob).is_some_and(|row| range == (0..row.length));
+        let verified = state.contents.objects().get(&blob).and_then(|row| row.version.as_ref());
         ensure!(is_whole || verified.is_none_or(|version| *version == object.version), "the object {path} has changed");
         Ok(Box::pin(session.read(&object, range).map_err(|error| StreamError::Aborted(error.to_string()))))
     }
@@ -61,12 +61,12 @@ impl ObjectReader {
 #[async_trait]
 impl ObjectSource for ObjectReader {
     fn has(&self, blob: BlobId) -> bool {
-        self.log.view().state.objects.contains(&blob)
+        self.log.view().state.contents.objects().contains(&blob)
     }
 
     async fn get(&self, blob: BlobId, range: Range<u64>) -> Result<ChunkStream, StreamError> {
         let state = self.log.view().state;
-        let site = state.objects.get(&blob).map_or("", |object| object.site.as_str());
+        let site = state.contents.objects().get(&blob).map_or("", |object| object.site.as_str());
         let opened = self.read(&state, site, blob, range).await;
         self.services.note(site, &opened);
         opened.map_err(|error| StreamError::Aborted(error.to_string()))
@@ -91,7 +91,7 @@ struct Rounds {
 
 /// Iterates over all files without building their paths, because an earlier release may have left folders of any depth.
 fn all_files(state: &State) -> impl Iterator<Item = &FileRecord> {
-    let tops = state.accounts.iter().filter_map(|(name, _)| state.folder(name, ""));
+    let tops = state.partners.accounts().iter().filter_map(|(name, _)| state.folder(name, ""));
     let mut levels: Vec<_> = tops.map(|top| top.entries(None)).collect();
     std::iter::from_fn(move || {
         loop {
@@ -116,24 +116,24 @@ fn tasks(
     let files = all_files(state).filter(|file| file.arrived_ms <= until_ms && file.length >= least_bytes);
     // Converting a blob would make its object useless.
     let is_new = |blob: &BlobId| {
-        !state.objects.contains(blob)
-            && !state.blobs.carried().contains(blob)
-            && !state.is_to_be_converted(state.blobs.key_of(*blob))
+        !state.contents.objects().contains(blob)
+            && !state.contents.carried().contains(blob)
+            && !state.encryption.is_to_be_converted(state.contents.key_of(*blob))
     };
-    let blobs = files.filter(|file| !state.is_held(file.blob)).map(|file| state.blobs.blob_of(file.blob));
+    let blobs = files.filter(|file| !state.contents.is_held(file.blob)).map(|file| state.contents.blob_of(file.blob));
     let copies = blobs.filter(is_new).map(|blob| (Task::Copy, blob));
     // A conversion brings the contents of a whole bucket back to the nodes, which have no room to keep them.
-    let keep_ms_of = |blob: BlobId| if state.blobs.contents_of(blob) == blob { keep_ms } else { 0 };
+    let keep_ms_of = |blob: BlobId| if state.contents.contents_of(blob) == blob { keep_ms } else { 0 };
     let delay_ms = if is_urgent(state) { 0 } else { DELETION_DELAY_MS.min(keep_ms) };
-    orphans.retain(|blob, _| state.objects.contains(blob));
-    let objects = state.objects.iter().filter(|(_, object)| object.site.as_str() == rule.site);
+    orphans.retain(|blob, _| state.contents.objects().contains(blob));
+    let objects = state.contents.objects().iter().filter(|(_, object)| object.site.as_str() == rule.site);
     // After a forced promotion, the old site may still delete its objects, so the nodes keep their copies until it has stopped.
-    let shared_until_ms = state.objects_shared_until_ms();
+    let shared_until_ms = recovery::objects_shared_until_ms(state);
     let may_evict = |blob: BlobId, since_ms: u64| {
         since_ms.saturating_add(keep_ms_of(blob)) <= now_ms
             && shared_until_ms.is_none_or(|until_ms| since_ms > until_ms)
     };
-    let others = objects.filter_map(|(blob, object)| match state.blobs.get(blob) {
+    let others = objects.filter_map(|(blob, object)| match state.contents.get(blob) {
         Some(row) => (!row.holders.is_empty() && may_evict(*blob, object.since_ms)).then_some((Task::Evict, *blob)),
         None => (*orphans.entry(*blob).or_insert(now_ms) + delay_ms <= now_ms).then_some((Task::Delete, *blob)),
     });
@@ -188,7 +188,7 @@ impl Automation {
         let mut by_site: BTreeMap<IntegrationName, BTreeSet<(Task, BlobId)>> = BTreeMap::new();
         for blob in orphans {
             let has_no_rule = |site: &&IntegrationName| rules.iter().all(|(_, rule)| rule.site != site.as_str());
-            if let Some(site) = state.objects.get(blob).map(|object| &object.site).filter(has_no_rule) {
+            if let Some(site) = state.contents.objects().get(blob).map(|object| &object.site).filter(has_no_rule) {
                 by_site.entry(site.clone()).or_default().insert((Task::Delete, *blob));
             }
         }
@@ -256,7 +256,7 @@ impl Automation {
         (task, blob): (Task, BlobId),
         path: String,
     ) -> Result<Option<ObjectChange>> {
-        let row = self.log.view().state.blobs.get(&blob).cloned();
+        let row = self.log.view().state.contents.get(&blob).cloned();
         Ok(Some(match (task, row) {
             (Task::Delete, None) => session.remove(&path).await.map(|()| ObjectChange::Gone)?,
             (Task::Copy, Some(row)) => {

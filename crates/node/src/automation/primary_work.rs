@@ -40,7 +40,7 @@ impl Automation {
         let open_ms = {
             let state = self.log.view().state;
             let parameters =
-                Parameters(|name: &str| state.parameter(name, Some(self.node)).map(|row| row.value.clone()));
+                Parameters(|name: &str| state.parameters.effective(name, Some(self.node)).map(|row| row.value.clone()));
             closes_after_ms(parameters.cluster_connection_timeout().as_millis() as u64)
         };
         let asked_ms = clock.monotonic_ms();

@@ -43,7 +43,7 @@ impl Automation {
                 tokio::time::sleep(Duration::from_millis(1000 - now_ms() % 1000)).await;
             }
             let state = self.log.view().state;
-            if !self.is_primary() || (state.schedules.is_empty() && state.shared_routes.is_empty()) {
+            if !self.is_primary() || (state.routes.schedules().is_empty() && state.routes.shared_routes().is_empty()) {
                 planner = SchedulePlanner::default();
                 self.schedule_metrics.overdue.set(0);
                 continue;

@@ -81,16 +81,20 @@ impl IntegrationMetrics {
 
     fn register_backlog(&self, registry: &mut Registry) {
         let (state, lag) = (self.log.view().state, Family::<IntegrationLabels, Gauge>::default());
-        for (name, position) in state.feed_readers.iter() {
+        for (name, position) in state.tracking.feed_readers().iter() {
             lag.get_or_create(&IntegrationLabels { integration: name.to_string() })
-                .set((state.feed_position() - position) as i64);
+                .set((state.tracking.feed_position() - position) as i64);
         }
         registry.register("tracking_lag_entries", "Tracking feed entries that the reader has not received yet", lag);
-        registry.register("quarantined_files", "Files in quarantine", ConstGauge::new(state.quarantine.len() as i64));
+        registry.register(
+            "quarantined_files",
+            "Files in quarantine",
+            ConstGauge::new(state.files.quarantine().len() as i64),
+        );
         registry.register(
             "stored_objects",
             "Contents with a copy in an object store",
-            ConstGauge::new(state.objects.len() as i64),
+            ConstGauge::new(state.contents.objects().len() as i64),
         );
     }
 

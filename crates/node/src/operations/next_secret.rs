@@ -21,7 +21,7 @@ impl Operations {
     /// Refuses once the rotation has ended, so that a connection made with the old secret cannot be used to get the new one later.
     pub(super) async fn next_secret(&self, fingerprint: String) -> Result<NodeAnswer, NodeProblem> {
         let view = self.consensus.view();
-        if view.state.secret_rotations.get(&fingerprint).is_none_or(|row| row.finished_ms.is_some()) {
+        if view.state.trust.secret_rotations().get(&fingerprint).is_none_or(|row| row.finished_ms.is_some()) {
             return Err(NodeProblem::wrong_state("no rotation to this secret is in progress"));
         }
         let wanted = fingerprint.clone();

@@ -73,7 +73,7 @@ impl Operations {
         let shown =
             PresentedCredentials { node, ports: self.keys.ports.clone(), admin_url: self.keys.admin_url.clone() };
         let uses = TlsPort::ALL.map(|port| (port, alias_in_force(state, node, port)));
-        let internal = state.authorities.values().filter(|row| row.node.is_some());
+        let internal = state.trust.authorities().values().filter(|row| row.node.is_some());
         let internal: Vec<Fingerprint> = internal.filter_map(|row| row.fingerprint.parse().ok()).collect();
         if let PkiRequest::RenewAuthority(request) = request.operation() {
             shown.approve_authority(request, &internal)?;
@@ -95,7 +95,7 @@ impl Operations {
     async fn log_is_told(&self, answer: &PkiAnswer, deleted: Option<String>) {
         let deleted = deleted.map(|alias| (self.node, alias));
         let is_shown = |state: &State| match &deleted {
-            Some(row) => !state.certificates.contains(row),
+            Some(row) => !state.trust.certificates().contains(row),
             None => is_shown(state, self.node, answer),
         };
         let told = async {
@@ -121,7 +121,7 @@ fn is_shown(state: &State, node: NodeId, answer: &PkiAnswer) -> bool {
             state.members.get(&node).is_some_and(|member| member.authority == *fingerprint)
         }
         PkiAnswer::Certificate { alias, fingerprint, .. } => {
-            let row = state.certificates.get(&(node, alias.clone()));
+            let row = state.trust.certificates().get(&(node, alias.clone()));
             row.is_some_and(|row| row.fingerprint == *fingerprint)
         }
         _ => true,

@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use flotilla_config::parameters::RebalanceMode;
 use flotilla_consensus::Consensus;
 use flotilla_files::{BlobDigest, FileService, RateLimiter, RepairError, StoreError};
-use flotilla_model::{BlobId, Command, NodeId, State};
+use flotilla_model::{BlobId, Command, NodeId, State, contents};
 use parking_lot::Mutex;
 
 use super::layout::Layout;
@@ -50,7 +50,7 @@ impl BusyBlobs {
 
     /// The blobs that were deleted while they were being worked on.
     pub(super) fn deleted(&self, state: &State) -> BTreeSet<BlobId> {
-        self.0.lock().iter().copied().filter(|blob| !state.blobs.contains(blob)).collect()
+        self.0.lock().iter().copied().filter(|blob| !state.contents.contains(blob)).collect()
     }
 }
 
@@ -74,14 +74,14 @@ impl Replication {
         let Some(_busy) = self.counters.busy.claim(blob) else { return Ok(false) };
         let state = Arc::clone(&self.consensus.view().state);
         let layout = layout_of(&state);
-        let Some(record) = state.blobs.get(&blob).filter(|row| !row.holders.is_empty()) else { return Ok(false) };
+        let Some(record) = state.contents.get(&blob).filter(|row| !row.holders.is_empty()) else { return Ok(false) };
         let need = layout.need_of(self.node, blob, &record.holders);
         if record.holders.contains(&self.node) || (purpose == CopyPurpose::Repair && need.is_none()) {
             return Ok(false);
         }
         let expected = BlobDigest { sha256: record.sha256, length: record.length };
         let mut holders: Vec<NodeId> = record.holders.iter().copied().filter(|node| layout.is_present(*node)).collect();
-        state.sort_for_reading(self.node, &mut holders);
+        contents::sort_for_reading(&state, self.node, &mut holders);
         let sources: Vec<_> = holders.into_iter().map(|node| (node, self.limits(&state, node, purpose))).collect();
         drop(state);
         let store = self.files.store();
@@ -114,7 +114,7 @@ impl Replication {
         let view = self.consensus.view();
         let state: &State = &view.state;
         let may_move = || parameters(state).files_rebalance() != RebalanceMode::Off && layout_of(state) == *layout;
-        state.blobs.get(&blob).is_some_and(|row| !row.holders.is_empty())
+        state.contents.get(&blob).is_some_and(|row| !row.holders.is_empty())
             && (purpose == CopyPurpose::Repair || may_move())
     }
 
@@ -125,7 +125,7 @@ impl Replication {
     pub(crate) async fn remove_abandoned(&self, blob: BlobId) -> Result<(), StoreError> {
         let Some(_busy) = self.counters.busy.claim(blob) else { return Ok(()) };
         // This node fetches only blobs that its own view lists.
-        let is_recorded = self.consensus.view().state.blobs.contains(&blob);
+        let is_recorded = self.consensus.view().state.contents.contains(&blob);
         if is_recorded {
             let Ok(view) = self.consensus.linearizable_view().await else { return Ok(()) };
             if self.is_holder(&view.state, blob) {
@@ -136,7 +136,11 @@ impl Replication {
     }
 
     fn limits(&self, state: &State, source: NodeId, purpose: CopyPurpose) -> Vec<&RateLimiter> {
-        let is_far = state.zone_of(self.node).zip(state.zone_of(source)).is_some_and(|(own, other)| own != other);
+        let is_far = state
+            .members
+            .zone_of(self.node)
+            .zip(state.members.zone_of(source))
+            .is_some_and(|(own, other)| own != other);
         let limits = [(is_far, &self.rates.between_zones), (purpose == CopyPurpose::Move, &self.rates.moves)];
         limits.into_iter().filter(|(applies, _)| *applies).map(|(_, limit)| limit).collect()
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::{Result, bail, ensure};
 use flotilla_clock::now_ms;
 use flotilla_config::parameters::Parameters;
-use flotilla_model::{BlobId, Command, ErasureChange, State};
+use flotilla_model::{BlobId, Command, ErasureChange, State, encryption};
 use tokio::time::{Instant, sleep};
 
 use super::Replication;
@@ -32,10 +32,10 @@ struct Progress {
 }
 
 fn is_request_due(state: &State) -> bool {
-    let parameters = Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone()));
+    let parameters = Parameters(|name: &str| state.parameters.effective(name, None).map(|row| row.value.clone()));
     let delay_ms = parameters.files_erasure_delay().as_millis() as u64;
     let is_old = |at_ms: u64| at_ms.saturating_add(delay_ms) <= now_ms().max(state.clock_ms());
-    !state.is_handed_over() && state.erasure().deleted_ms.is_some_and(is_old)
+    !state.members.is_handed_over() && state.encryption.erasure().deleted_ms.is_some_and(is_old)
 }
 
 impl Replication {
@@ -44,7 +44,7 @@ impl Replication {
         let mut views = self.consensus.watch();
         loop {
             let (state, started) = (views.borrow_and_update().state.clone(), Instant::now());
-            self.files.store().confirm(|blob| state.blobs.contains(&blob));
+            self.files.store().confirm(|blob| state.contents.contains(&blob));
             drop(state);
             sleep(CONFIRM_PAUSE.max(started.elapsed() * CONFIRM_PAUSE_FACTOR)).await;
             if views.changed().await.is_err() {
@@ -61,15 +61,16 @@ impl Replication {
             if is_request_due(&self.consensus.view().state) && self.consensus.status().leader == Some(self.node) {
                 self.tell_log(Command::erase(now_ms())).await;
             }
-            let erasure = self.consensus.view().state.erasure();
+            let erasure = self.consensus.view().state.encryption.erasure();
             let (number, own) = (erasure.number, erasure.nodes.get(&self.node).cloned().unwrap_or_default());
-            if own.finished >= number || self.consensus.view().state.is_erased(number) {
+            if own.finished >= number || self.consensus.view().state.encryption.is_erased(number) {
                 continue;
             }
             if progress.number != number {
                 // A view that is replaying the log shows old requests. Until the backlog is done, deleted folders still hold contents.
                 let view = self.consensus.linearizable_view().await;
-                if !view.is_ok_and(|view| view.state.erasure().number == number && !view.state.has_backlog()) {
+                if !view.is_ok_and(|view| view.state.encryption.erasure().number == number && !view.state.has_backlog())
+                {
                     continue;
                 }
                 progress = Progress { number, ..Progress::default() };
@@ -109,7 +110,7 @@ impl Replication {
             bail!("{} holds an old log; delete it when you no longer need it", old_log.display());
         }
         let count = self.files.keyring().clear_uploads();
-        if count > 0 && self.consensus.view().state.current_data_key().is_some() {
+        if count > 0 && self.consensus.view().state.encryption.current_data_key().is_some() {
             bail!("uploads that began before encryption was switched on are still running: {count}");
         }
         Ok(())
@@ -127,11 +128,12 @@ impl Replication {
             // In this order: a blob that was confirmed after the view was taken would look deleted.
             let is_confirmed = store.is_confirmed(*blob);
             let view = self.consensus.view();
-            if view.state.blobs.contains(blob) || !store.contains(*blob) {
+            if view.state.contents.contains(blob) || !store.contains(*blob) {
                 continue;
             }
             // A reserve receives no uploads.
-            if is_confirmed || view.state.was_committed(*blob) || view.state.is_reserve(self.node) {
+            if is_confirmed || encryption::was_committed(&view.state, *blob) || view.state.members.is_reserve(self.node)
+            {
                 store.delete(*blob).await?;
             } else {
                 left.push(*blob);
@@ -164,7 +166,7 @@ impl Replication {
             let page = self.files.store().list(after, PAGE_BLOBS);
             let Some((last, _)) = page.last() else { return unlisted };
             after = Some(*last);
-            unlisted.extend(page.iter().map(|(blob, _)| *blob).filter(|blob| !view.state.blobs.contains(blob)));
+            unlisted.extend(page.iter().map(|(blob, _)| *blob).filter(|blob| !view.state.contents.contains(blob)));
             tokio::task::yield_now().await;
         }
     }

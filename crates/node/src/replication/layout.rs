@@ -43,12 +43,14 @@ impl Layout {
         let full = || state.members.values().filter(|member| member.is_full());
         let is_present = |member: &&Member| member.is_up() || member.changed_ms.saturating_add(LOSS_GRACE_MS) > now_ms;
         let present: BTreeSet<NodeId> = full().filter(is_present).map(|member| member.id).collect();
-        let keepers: BTreeSet<NodeId> = present.iter().copied().filter(|node| state.keeps_contents(*node)).collect();
+        let keepers: BTreeSet<NodeId> =
+            present.iter().copied().filter(|node| state.members.keeps_contents(*node)).collect();
         let (mut zones, mut lost_zones, mut lost) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        let data_zones = if state.spans_zones() { state.data_zones() } else { BTreeSet::new() };
+        let data_zones = if state.members.spans_zones() { state.members.data_zones() } else { BTreeSet::new() };
         for zone in data_zones {
-            let is_inside =
-                |member: &&Member| state.keeps_contents(member.id) && state.zone_of(member.id) == Some(zone);
+            let is_inside = |member: &&Member| {
+                state.members.keeps_contents(member.id) && state.members.zone_of(member.id) == Some(zone)
+            };
             let members: Vec<&Member> = full().filter(is_inside).collect();
             zones.extend(members.iter().map(|member| (member.id, zone.clone())));
             if !members.iter().any(|member| keepers.contains(&member.id)) {

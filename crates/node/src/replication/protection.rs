@@ -1,6 +1,6 @@
 //! Logs when uploads gain or lose their second zone, so that the log shows for which period files were acknowledged in one.
 
-use flotilla_model::{State, ZONES_WANTED};
+use flotilla_model::{State, ZONES_WANTED, contents, members};
 
 use super::{ROUND_INTERVAL, Replication};
 
@@ -15,7 +15,7 @@ enum Protection {
 
 impl Protection {
     fn of(state: &State) -> Self {
-        Self::from_zones(state.needed_zones(), state.running_zones().len())
+        Self::from_zones(contents::needed_zones(state), members::running_zones(state).len())
     }
 
     fn from_zones(needed: usize, running: usize) -> Self {
@@ -39,7 +39,7 @@ impl Replication {
             if std::mem::replace(&mut logged, protection) == protection {
                 continue;
             }
-            let running = state.running_zones().iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
+            let running = members::running_zones(&state).iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
             match protection {
                 Protection::WithoutZones => tracing::warn!("the zone rules no longer apply"),
                 Protection::TwoZones => tracing::info!(running, "uploads are stored in two zones"),

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Result;
 use flotilla_consensus::Consensus;
 use flotilla_files::{BlobDigest, ByteRange, ReadRequest, collect};
-use flotilla_model::{BlobId, CarriedContent, Command, NodeId, Payload, State};
+use flotilla_model::{BlobId, CarriedContent, Command, NodeId, Payload, State, contents};
 use futures::{StreamExt, stream};
 use tokio::time::MissedTickBehavior;
 
@@ -23,17 +23,17 @@ const WRITES_MAX: usize = 1024;
 
 /// Returns a function that finds the bytes of a carried blob in the latest state.
 pub(crate) fn carried(consensus: Consensus) -> Arc<dyn Fn(BlobId) -> Option<Payload> + Send + Sync> {
-    Arc::new(move |blob| consensus.view().state.blobs.carried().get(&blob).map(|content| content.bytes.clone()))
+    Arc::new(move |blob| consensus.view().state.contents.carried().get(&blob).map(|content| content.bytes.clone()))
 }
 
 /// Whether this node has to write or report a carried blob.
 fn is_due(state: &State, node: NodeId, layout: &Layout, blob: BlobId, content: &CarriedContent) -> bool {
-    let Some(record) = state.blobs.get(&blob) else { return false };
+    let Some(record) = state.contents.get(&blob) else { return false };
     if content.awaited.contains(&node) {
         return true;
     }
     let has_written = record.holders.contains(&node);
-    if state.is_written_enough(blob) {
+    if contents::is_written_enough(state, blob) {
         // `Files.replicas` was lowered after the last report. Another report lets the contents leave the state.
         return has_written;
     }
@@ -63,12 +63,12 @@ impl Replication {
         let _writing = self.counters.writing.lock().await;
         let view = self.consensus.view();
         let state = &view.state;
-        if state.blobs.carried().is_empty() {
+        if state.contents.carried().is_empty() {
             return true;
         }
         let layout = layout_of(state);
         let mut due = Vec::new();
-        for (blob, content) in state.blobs.carried().iter() {
+        for (blob, content) in state.contents.carried().iter() {
             tokio::task::consume_budget().await;
             if is_due(state, self.node, &layout, *blob, content) {
                 due.push(*blob);
@@ -107,7 +107,7 @@ impl Replication {
 
     async fn write(&self, state: &State, blob: BlobId) -> Result<()> {
         let store = self.files.store();
-        let Some(record) = state.blobs.get(&blob) else { return Ok(()) };
+        let Some(record) = state.contents.get(&blob) else { return Ok(()) };
         let (digest, holders) = (BlobDigest { sha256: record.sha256, length: record.length }, record.holders.clone());
         if store.is_damaged(blob) {
             self.files.repair(blob, digest, &holders).await?;

@@ -226,7 +226,7 @@ impl Scene {
     }
 
     fn holders(&self, blob: BlobId) -> Vec<NodeId> {
-        self.replication.consensus.view().state.blobs.get(&blob).unwrap().holders.clone()
+        self.replication.consensus.view().state.contents.get(&blob).unwrap().holders.clone()
     }
 }
 
@@ -324,13 +324,13 @@ async fn contents_carried_by_the_log_are_written_to_disk() {
     scene.propose(&blobs.iter().map(|blob| carried(*blob, vec![HERE, OTHER])).collect::<Vec<_>>()).await;
     assert_eq!(scene.look().await, 0, "nothing is missing");
     assert!(scene.replication.write_carried().await);
-    assert_eq!(state().blobs.carried().len(), 300, "the other node has not written its copies");
+    assert_eq!(state().contents.carried().len(), 300, "the other node has not written its copies");
     let store = scene.replication.files.store();
     for blob in &blobs {
         assert_eq!(store.verify(*blob).await.unwrap().length, 3);
     }
     scene.propose(&[Command::ContentsWritten { node: OTHER, contents: blobs }]).await;
-    assert!(state().blobs.carried().is_empty());
+    assert!(state().contents.carried().is_empty());
     assert_eq!(scene.look().await, 0);
     scene.replication.consensus.shutdown().await;
 }
@@ -347,16 +347,16 @@ async fn contents_carried_by_the_log_are_written_without_waiting_for_a_lost_node
     scene.other_goes().await;
     assert!(scene.replication.write_carried().await);
     assert!(scene.replication.files.store().contains(BlobId(1)));
-    assert_eq!((state().blobs.carried().len(), scene.holders(BlobId(1))), (0, vec![HERE]));
+    assert_eq!((state().contents.carried().len(), scene.holders(BlobId(1))), (0, vec![HERE]));
 
     // Two copies are required and one exists; then the requirement drops to one.
     scene.other_comes_back().await;
     scene.propose(&[replicas("2"), carried(BlobId(2), vec![HERE, OTHER])]).await;
     assert!(scene.replication.write_carried().await);
     scene.propose(&[replicas("1")]).await;
-    assert_eq!(state().blobs.carried().len(), 1);
+    assert_eq!(state().contents.carried().len(), 1);
     assert!(scene.replication.write_carried().await);
-    assert_eq!((state().blobs.carried().len(), scene.holders(BlobId(2))), (0, vec![HERE]));
+    assert_eq!((state().contents.carried().len(), scene.holders(BlobId(2))), (0, vec![HERE]));
     scene.replication.consensus.shutdown().await;
 }
 
@@ -455,7 +455,7 @@ async fn a_copy_that_was_dropped_during_a_scan_is_not_missing() {
     let blob = BlobId(1);
     scene.propose(&[stored(blob, put(&scene.peer.store, b"contents", blob).await)]).await;
     let scanned = scene.replication.consensus.view();
-    let record = scanned.state.blobs.get(&blob).unwrap();
+    let record = scanned.state.contents.get(&blob).unwrap();
     assert!(scene.replication.lacks(blob, record));
     scene.propose(&[Command::ReplicaLost { blob, node: HERE }]).await;
     assert!(!scene.replication.lacks(blob, record));

@@ -62,7 +62,7 @@ impl RunningFetches {
     /// Returns when the running fetches of blobs that `state` does not list have ended. A fetch ends at the next chunk after a deletion.
     pub(crate) async fn settle(&self, state: &State) {
         let mut deleted = self.0.lock().clone();
-        deleted.retain(|blob| !state.blobs.contains(blob));
+        deleted.retain(|blob| !state.contents.contains(blob));
         while deleted.iter().any(|blob| self.0.lock().contains(blob)) {
             sleep(LOOK_EVERY).await;
         }
@@ -91,7 +91,7 @@ impl Reserve {
             sleep(LOOK_EVERY).await;
             let due: Vec<BlobId> = {
                 let view = self.consensus.view();
-                view.state.blobs.carried().iter().map(|(blob, _)| *blob).filter(|blob| self.lacks(*blob)).collect()
+                view.state.contents.carried().iter().map(|(blob, _)| *blob).filter(|blob| self.lacks(*blob)).collect()
             };
             let write = |blob| async move {
                 self.try_to_fetch(blob).await;
@@ -122,8 +122,8 @@ impl Reserve {
     fn offer_new_blobs(&self) {
         let view = self.consensus.view();
         let first = BlobId(u128::from(now_ms().saturating_sub(NEW_MS)) << RANDOM_BITS);
-        for (blob, row) in view.state.blobs.range(first..) {
-            if self.lacks(*blob) && !view.state.blobs.carried().contains(blob) {
+        for (blob, row) in view.state.contents.range(first..) {
+            if self.lacks(*blob) && !view.state.contents.carried().contains(blob) {
                 self.queue.lock().offer(*blob, BlobKind::of(row));
             }
         }
@@ -162,7 +162,7 @@ impl Reserve {
             _ => self.files.read(request).await?.chunks,
         };
         while let Some(chunk) = chunks.next().await {
-            if !self.consensus.view().state.blobs.contains(&blob) {
+            if !self.consensus.view().state.contents.contains(&blob) {
                 return Ok(());
             }
             let chunk = chunk?;
@@ -178,13 +178,13 @@ impl Reserve {
     /// Where to read a blob, and whether the log carries it. `None` if the blob is no longer missing.
     fn request_for(&self, blob: BlobId) -> Result<Option<(ReadRequest, bool)>, FetchError> {
         let view = self.consensus.view();
-        let Some(row) = view.state.blobs.get(&blob).filter(|_| self.lacks(blob)) else { return Ok(None) };
-        let is_carried = view.state.blobs.carried().contains(&blob);
+        let Some(row) = view.state.contents.get(&blob).filter(|_| self.lacks(blob)) else { return Ok(None) };
+        let is_carried = view.state.contents.carried().contains(&blob);
         let mut holders: Vec<_> = row.holders.iter().copied().filter(|node| self.files.reaches(*node)).collect();
         // The holders share the load.
         match blob.0.checked_rem(holders.len() as u128) {
             Some(first) => holders.rotate_left(first as usize),
-            None if is_carried || row.length == 0 || view.state.objects.contains(&blob) => {}
+            None if is_carried || row.length == 0 || view.state.contents.objects().contains(&blob) => {}
             None => return Err(FetchError::NoSource),
         }
         let digest = BlobDigest { sha256: row.sha256, length: row.length };

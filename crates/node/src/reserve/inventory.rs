@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
-use flotilla_model::{BlobId, BlobRecord, State, Table};
+use flotilla_model::{BlobId, BlobRecord, State, Table, members};
 
 /// The low bits of a blob's id are random, and the others are a time in milliseconds.
 pub(super) const RANDOM_BITS: u32 = 80;
@@ -62,7 +62,7 @@ impl Inventory {
         damaged: BTreeSet<BlobId>,
         mut is_missing: impl FnMut(BlobId, &BlobRecord) -> bool,
     ) -> Shortfall {
-        let hand_over = state.hand_over().and_then(|row| state.is_closed_for(row.reserve));
+        let hand_over = state.members.hand_over().and_then(|row| members::is_closed_for(state, row.reserve));
         let suspects = self.suspects(state, hand_over, damaged);
         let (mut shortfall, mut missing) = (Shortfall::default(), BTreeMap::new());
         let mut check = |blob: BlobId, row: &BlobRecord| {
@@ -79,14 +79,14 @@ impl Inventory {
         };
         match suspects {
             Some(blobs) => {
-                let rows = blobs.into_iter().filter_map(|blob| Some((blob, state.blobs.get(&blob)?)));
+                let rows = blobs.into_iter().filter_map(|blob| Some((blob, state.contents.get(&blob)?)));
                 rows.for_each(|(blob, row)| check(blob, row));
             }
-            None => state.blobs.iter().for_each(|(blob, row)| check(*blob, row)),
+            None => state.contents.iter().for_each(|(blob, row)| check(*blob, row)),
         }
         let is_exhaustive = missing.len() as u64 == shortfall.files;
         if let Some(contact_ms) = contact_ms {
-            let rows = Table::clone(&state.blobs);
+            let rows = Table::clone(&state.contents);
             self.confirmed = Some(ConfirmedBlobs { rows, contact_ms, missing, is_exhaustive, hand_over });
         } else if let Some(confirmed) = &mut self.confirmed {
             // The slice moves on, so its findings must be remembered.
@@ -105,9 +105,9 @@ impl Inventory {
     ) -> Option<BTreeSet<BlobId>> {
         let confirmed = self.confirmed.as_ref().filter(|last| last.is_exhaustive && last.hand_over == hand_over)?;
         blobs.extend(confirmed.missing.keys());
-        blobs.extend(state.blobs.changed_since(&confirmed.rows).into_iter().map(|(blob, _)| *blob));
+        blobs.extend(state.contents.changed_since(&confirmed.rows).into_iter().map(|(blob, _)| *blob));
         let after = self.checked_until.map_or(Bound::Unbounded, Bound::Excluded);
-        let rows = state.blobs.range((after, Bound::Unbounded));
+        let rows = state.contents.range((after, Bound::Unbounded));
         let slice: Vec<BlobId> = rows.take(self.slice_blobs).map(|(blob, _)| *blob).collect();
         self.checked_until = slice.get(self.slice_blobs - 1).copied();
         blobs.extend(slice);
@@ -116,7 +116,7 @@ impl Inventory {
 
     fn acknowledged_after_ms(&self, state: &State, blob: BlobId) -> u64 {
         // A conversion to another key gives old contents a new blob.
-        let contents = state.blobs.contents_of(blob);
+        let contents = state.contents.contents_of(blob);
         let known_ms = self.confirmed.as_ref().and_then(|last| {
             let is_new = contents == blob && !last.rows.contains(&blob);
             last.missing.get(&blob).copied().or(is_new.then_some(last.contact_ms))

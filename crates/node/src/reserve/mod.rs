@@ -81,7 +81,7 @@ impl Reserve {
     }
 
     async fn until_reserve(&self) {
-        while !self.consensus.view().state.is_reserve(self.node) {
+        while !self.consensus.view().state.members.is_reserve(self.node) {
             tokio::time::sleep(ROLE_INTERVAL).await;
         }
     }

@@ -9,7 +9,9 @@ use std::time::Duration;
 use anyhow::Result;
 use flotilla_clock::now_ms;
 use flotilla_consensus::View;
-use flotilla_model::{Command, HandOverPhase, RESERVE_SILENCE_MS, ReserveAnswer, ReserveChange, ReserveReport, State};
+use flotilla_model::{
+    Command, HandOverPhase, RESERVE_SILENCE_MS, ReserveAnswer, ReserveChange, ReserveReport, State, members,
+};
 use tokio::task::JoinError;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -49,8 +51,8 @@ impl Reserve {
                 let report = ReserveReport {
                     contact_ms,
                     applied_index: view.index,
-                    data_digest: view.state.data_digest(),
-                    newest_blob: view.state.blobs.last().map(|(blob, _)| *blob),
+                    data_digest: members::data_digest(&view.state),
+                    newest_blob: view.state.contents.last().map(|(blob, _)| *blob),
                     ..ReserveReport::default()
                 };
                 self.publish(self.with_shortfall(report, shortfall, &view.state), &view.state, verified).await;
@@ -108,7 +110,7 @@ impl Reserve {
 
     fn with_shortfall(&self, report: ReserveReport, shortfall: Shortfall, state: &State) -> ReserveReport {
         let mut failure = self.failure.lock();
-        failure.take_if(|failure| !state.blobs.contains(&failure.blob) || !self.lacks(failure.blob));
+        failure.take_if(|failure| !state.contents.contains(&failure.blob) || !self.lacks(failure.blob));
         let unreadable = self.verification.lock().failure.clone();
         ReserveReport {
             complete_ms: shortfall.since_ms.map_or(report.contact_ms, |since_ms| since_ms.min(report.contact_ms)),
@@ -121,9 +123,9 @@ impl Reserve {
 
     /// `verified` is the hand-over for which all contents were read before the report's comparison.
     async fn publish(&self, mut report: ReserveReport, state: &State, verified: Option<u64>) {
-        let complete =
-            state.is_closed_for(self.node).filter(|number| report.missing_files == 0 && verified == Some(*number));
-        let hand_over = state.hand_over().filter(|row| row.reserve == self.node);
+        let complete = members::is_closed_for(state, self.node)
+            .filter(|number| report.missing_files == 0 && verified == Some(*number));
+        let hand_over = state.members.hand_over().filter(|row| row.reserve == self.node);
         let cancelled = hand_over.filter(|row| row.phase == HandOverPhase::Cancelling).map(|row| row.number);
         let mut answer = complete.map(ReserveAnswer::HasEverything).or(cancelled.map(ReserveAnswer::StaysReserve));
         if let Err(error) = self.save(ReserveProgress::of(&report, complete)).await {
@@ -136,7 +138,7 @@ impl Reserve {
             tracing::warn!(reason, "the reserve is falling behind");
         }
         let changes_phase = hand_over.is_some_and(|row| (row.phase == HandOverPhase::Ready) != answer.is_some());
-        if !changes_phase && !is_news(&report, state.reserve_report(self.node)) {
+        if !changes_phase && !is_news(&report, state.members.reserve_report(self.node)) {
             return;
         }
         let change = ReserveChange::Report { node: self.node, report, answer };

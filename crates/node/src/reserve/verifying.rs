@@ -37,7 +37,7 @@ impl Reserve {
                 let Some(number) = self.awaited(&view.state).filter(|number| Some(*number) != finished) else {
                     continue;
                 };
-                (number, view.state.blobs.iter().map(|(blob, _)| *blob).collect::<Vec<BlobId>>())
+                (number, view.state.contents.iter().map(|(blob, _)| *blob).collect::<Vec<BlobId>>())
             };
             tracing::info!(blobs = blobs.len(), "the reserve verifies its contents for a hand-over");
             let reads = stream::iter(blobs).map(|blob| self.verify(blob, number)).buffer_unordered(READS_MAX);
@@ -48,7 +48,7 @@ impl Reserve {
 
     /// The number of the hand-over to this reserve, unless it is being cancelled.
     fn awaited(&self, state: &State) -> Option<u64> {
-        let row = state.hand_over()?;
+        let row = state.members.hand_over()?;
         (row.reserve == self.node && row.phase != HandOverPhase::Cancelling).then_some(row.number)
     }
 

@@ -21,7 +21,7 @@ use std::time::Duration;
 
 use flotilla_consensus::{Consensus, Role};
 use flotilla_mesh::{PlainAnswer, PlainRequest, TcpNetwork, plain_call};
-use flotilla_model::NodeId;
+use flotilla_model::{NodeId, recovery};
 use flotilla_pki::SecretHandle;
 use flotilla_tcp::Dialler;
 use tokio::sync::watch;
@@ -83,7 +83,7 @@ impl Succession {
 
     async fn answer_inquiry(&self, shown: &[String]) -> PlainAnswer {
         if !self.proofs().is_inquiry_for(self.node, shown) {
-            let mut notices = self.consensus.view().state.promotion_notices().into_iter();
+            let mut notices = recovery::promotion_notices(&self.consensus.view().state).into_iter();
             let found = notices.find(|notice| proofs::is_among(&notice.inquiry_hashes, shown));
             return found.map_or(PlainAnswer::Refused, |notice| PlainAnswer::Replaced { sealed: notice.sealed });
         }
@@ -96,7 +96,7 @@ impl Succession {
         if !has_primary && let Ok(Some(progress)) = ReserveProgress::read(&self.dir) {
             return PlainAnswer::Reserve { complete_ms: progress.complete_ms };
         }
-        PlainAnswer::Member { has_primary, is_closed: self.consensus.view().state.is_handed_over() }
+        PlainAnswer::Member { has_primary, is_closed: self.consensus.view().state.members.is_handed_over() }
     }
 
     /// Whether this node is the primary, or is in contact with one.

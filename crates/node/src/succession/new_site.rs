@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use flotilla_clock::now_ms;
 use flotilla_consensus::Role;
 use flotilla_mesh::{PlainAnswer, PlainRequest};
-use flotilla_model::{OldNode, State};
+use flotilla_model::{OldNode, State, recovery};
 use futures::future::join_all;
 use tokio::time::sleep;
 
@@ -29,7 +29,7 @@ impl Succession {
         loop {
             let state = self.consensus.view().state.clone();
             let is_in_charge = self.consensus.status().role == Role::Primary && !state.is_isolated();
-            let old_nodes = if is_in_charge { state.old_nodes() } else { Vec::new() };
+            let old_nodes = if is_in_charge { recovery::old_nodes(&state) } else { Vec::new() };
             let sending: Vec<_> = old_nodes.iter().map(|old| self.notify(&state, old)).collect();
             for (old, has_refused) in old_nodes.iter().zip(join_all(sending).await) {
                 if has_refused && self.rivals.note(&old.mesh_address, Instant::now()) {
@@ -51,7 +51,7 @@ impl Succession {
             self.end_notices(old).await;
             return false;
         }
-        let mut notices = state.promotion_notices().into_iter();
+        let mut notices = recovery::promotion_notices(state).into_iter();
         let Some(notice) = notices.find(|one| one.promotion.former_cluster == old.former_cluster) else { return false };
         let request = PlainRequest::Notice { sealed: notice.sealed };
         match ask(&self.dialler, &old.mesh_address, &request, ANSWER_TIMEOUT).await {
@@ -68,7 +68,7 @@ impl Succession {
     /// Returns whether the receipts are those of an old node that had not confirmed.
     pub(super) async fn record_receipts(&self, receipts: &[String]) -> bool {
         // Check this node's own view first, so that a stranger's request costs the primary nothing.
-        let mut old_nodes = self.consensus.view().state.old_nodes().into_iter();
+        let mut old_nodes = recovery::old_nodes(&self.consensus.view().state).into_iter();
         let Some(old) = old_nodes.find(|old| proofs::is_among(&old.receipt_hashes, receipts)) else { return false };
         self.end_notices(&old).await;
         true
@@ -77,7 +77,9 @@ impl Succession {
     async fn end_notices(&self, old: &OldNode) {
         for _ in 0..RECORDING_ATTEMPTS {
             let Ok(view) = self.consensus.linearizable_view().await else { continue };
-            let Some(command) = view.state.end_of_notices(|other| other == old, "system", now_ms()) else { return };
+            let Some(command) = recovery::end_of_notices(&view.state, |other| other == old, "system", now_ms()) else {
+                return;
+            };
             if self.consensus.propose(command).await.is_ok_and(|applied| applied.outcome.is_ok()) {
                 return tracing::info!(node = %old.node, address = old.mesh_address, "a node of the old site has stopped");
             }

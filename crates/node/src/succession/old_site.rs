@@ -58,7 +58,7 @@ impl Succession {
         let (proofs, state) = (self.proofs(), self.consensus.view().state.clone());
         let Some(promotion) = proofs.open_notice(&sealed) else { return PlainAnswer::Refused };
         // Backups and removed nodes have the secret too. Without this check, they could stop any cluster.
-        if !state.is_reserve(promotion.node) {
+        if !state.members.is_reserve(promotion.node) {
             let address = &promotion.mesh_address;
             if self.rivals.note(address, Instant::now()) {
                 tracing::error!(
@@ -89,7 +89,7 @@ impl Succession {
     /// Asks the reserves whether they were promoted. A site that returns after an outage thus stops before it runs any step.
     pub(crate) async fn ask_reserves(&self) -> anyhow::Result<()> {
         let (proofs, state) = (self.proofs(), self.consensus.view().state.clone());
-        let reserves = state.reserves().filter(|member| member.id != self.node);
+        let reserves = state.members.reserves().filter(|member| member.id != self.node);
         let inquiries: Vec<_> = reserves.map(|member| (&member.mesh_address, proofs.inquiry_for(member.id))).collect();
         let asking: Vec<_> =
             inquiries.iter().map(|(address, inquiry)| ask(&self.dialler, address, inquiry, ANSWER_TIMEOUT)).collect();

@@ -77,7 +77,7 @@ impl AcmeProtocol {
     fn have_applied(&self, index: u64) -> bool {
         let (now_ms, state) = (self.clock.monotonic_ms(), self.log.view().state);
         self.beats.latest().into_iter().all(|(node, (beat, came_ms))| {
-            let is_heard = state.is_member(node) && now_ms.saturating_sub(came_ms) < SILENCE_MAX_MS;
+            let is_heard = state.members.is_member(node) && now_ms.saturating_sub(came_ms) < SILENCE_MAX_MS;
             !is_heard || beat.applied_index >= index
         })
     }
@@ -191,7 +191,7 @@ impl OrderStorage for KeptInLog<'_> {
 }
 
 fn answer(state: &State, is_it: impl Fn(&AcmeAnswer) -> bool) -> Option<String> {
-    let mut answers = state.acme_certificates.values().flat_map(|row| &row.answers);
+    let mut answers = state.trust.acme_certificates().values().flat_map(|row| &row.answers);
     answers.find(|answer| is_it(answer)).map(|answer| answer.key_authorization.clone())
 }
 

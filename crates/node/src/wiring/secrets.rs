@@ -66,8 +66,8 @@ impl SecretStore for Secrets {
     fn seal_anew(&self, state: &State) -> Result<Vec<Command>, PortError> {
         let set = self.handle.current();
         let files = KindPattern::parse(EventKind::FILE_RECEIVED)?;
-        let of_files = state.routes.iter().map(|(account, route)| (account, &files, route));
-        let of_kinds = state.kind_routes.iter().map(|((account, kind), route)| (account, kind, route));
+        let of_files = state.routes.file_routes().iter().map(|(account, route)| (account, &files, route));
+        let of_kinds = state.routes.kind_routes().iter().map(|((account, kind), route)| (account, kind, route));
         let mut commands = Vec::new();
         for (account, kind, route) in of_files.chain(of_kinds) {
             if let Some(steps) = steps_anew(route, &set)? {
@@ -94,8 +94,8 @@ impl SecretStore for Secrets {
 
 /// Reseals the webhook keys in shared routes and in the versions of all routes.
 fn shared_routes_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
-    let shared = state.shared_routes.iter().map(|(kind, row)| (None, kind, &row.route));
-    let versions = state.route_versions.iter().map(|((account, kind, _), row)| (account.as_ref(), kind, &row.route));
+    let shared = state.routes.shared_routes().iter().map(|(kind, row)| (None, kind, &row.route));
+    let versions = state.routes.versions().iter().map(|((account, kind, _), row)| (account.as_ref(), kind, &row.route));
     let (mut commands, mut seen) = (Vec::new(), std::collections::BTreeSet::new());
     for (account, kind, route) in shared.chain(versions) {
         for former in route.steps.iter().filter_map(|step| step.webhook()?.key.as_ref()) {
@@ -118,7 +118,7 @@ fn shared_routes_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
 /// Reseals the data keys. A key that cannot be unsealed stops the rotation: another node may still open it, and the files depend on it.
 fn data_keys_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
     let mut commands = Vec::new();
-    for (&number, row) in state.data_keys.iter() {
+    for (&number, row) in state.encryption.data_keys().iter() {
         let context = DataKeyRow::context(number);
         if set.keys(Purpose::SealedValues).iter().all(|key| key.open(&context, &row.sealed.0).is_err()) {
             bail!("this node cannot unseal data key {number}: make another node primary");
@@ -136,7 +136,7 @@ fn second_factors_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
     let current = set.current().derive(Purpose::SealedValues);
     let keys = set.keys(Purpose::SealedValues);
     let mut commands = Vec::new();
-    for (name, factor) in state.second_factors.iter() {
+    for (name, factor) in state.administrators.second_factors().iter() {
         let context = second_factor_context(name);
         if current.open(&context, &factor.secret.0).is_ok() {
             continue;
@@ -158,7 +158,7 @@ fn acme_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
     let current = set.current().derive(Purpose::SealedValues);
     let keys = set.keys(Purpose::SealedValues);
     let mut commands = Vec::new();
-    for (alias, row) in state.acme_certificates.iter() {
+    for (alias, row) in state.trust.acme_certificates().iter() {
         let context = acme_context(alias);
         for former in row.sealed().filter(|sealed| current.open(&context, &sealed.0).is_err()) {
             let Some(opened) = keys.iter().find_map(|key| key.open(&context, &former.0).ok()) else {
@@ -180,13 +180,13 @@ fn acme_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
 /// Reseals the SFTP host keys and the partners' second factors.
 fn ssh_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
     let mut commands = Vec::new();
-    for (algorithm, key) in state.ssh_host_keys.iter() {
+    for (algorithm, key) in state.trust.ssh_host_keys().iter() {
         if let Some(secret) = sealed_anew(&host_key_context(algorithm), &key.private, set)? {
             let change = SshHostKeyChange::Seal { former: key.private.clone(), secret };
             commands.push(Command::ChangeSshHostKeys { change, now_ms: now_ms() });
         }
     }
-    for (account, factor) in state.partner_factors.iter() {
+    for (account, factor) in state.partners.second_factors().iter() {
         if let Some(secret) = sealed_anew(&partner_factor_context(account), &factor.secret, set)? {
             let change = SshAccessChange::SealFactor { former: factor.secret.clone(), secret };
             commands.push(Command::ChangeSshAccess { account: account.clone(), change, now_ms: now_ms() });
@@ -209,7 +209,7 @@ fn integrations_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
 
 /// Reseals the key that signs the audit log.
 fn audit_key_anew(state: &State, set: &SecretSet) -> Result<Option<Command>> {
-    let Some(key) = state.audit_key() else { return Ok(None) };
+    let Some(key) = state.audit.key() else { return Ok(None) };
     Ok(sealed_anew(AUDIT_KEY_CONTEXT, &key.private, set)?.map(|secret| {
         let change = AuditChange::SealKey { former: key.private.clone(), secret };
         Command::ChangeAuditLog { change, now_ms: now_ms() }
@@ -301,7 +301,7 @@ mod tests {
         let mut with_old = state(seal(&old));
         let commands = second_factors_anew(&with_old, &set).unwrap();
         commands.iter().for_each(|command| drop(with_old.apply(command).unwrap()));
-        let sealed = &with_old.second_factors.get(&ada).unwrap().secret;
+        let sealed = &with_old.administrators.second_factors().get(&ada).unwrap().secret;
         let opened = new.derive(Purpose::SealedValues).open(&second_factor_context(&ada), &sealed.0).unwrap();
         assert_eq!(opened.as_slice(), b"hush");
         for settled in [seal(&new), seal(&strange)] {
@@ -324,7 +324,7 @@ mod tests {
             let create = Command::CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: 1 };
             state.apply(&create).unwrap();
             state.apply(&change(AcmeChange::Configure(settings))).unwrap();
-            let version = state.acme_certificates.values().next().unwrap().version;
+            let version = state.trust.acme_certificates().values().next().unwrap().version;
             state.apply(&change(account(version))).unwrap();
             state
         };
@@ -334,7 +334,7 @@ mod tests {
             with_old.apply(&command).unwrap();
         }
         let key = new.derive(Purpose::SealedValues);
-        let row = with_old.acme_certificates.values().next().unwrap();
+        let row = with_old.trust.acme_certificates().values().next().unwrap();
         let opened: Vec<_> = row.sealed().map(|it| key.open(&acme_context("site"), &it.0).unwrap().to_vec()).collect();
         assert_eq!(opened, [b"external".to_vec(), b"account".to_vec()]);
         assert_eq!(acme_anew(&with_old, &set).unwrap(), []);

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use flotilla_config::{EdgeDestination, EdgeService, EdgeSettings, HostPort};
 use flotilla_integration_core::{HealthOfAll, secret_context};
-use flotilla_model::{Integration, IntegrationName, Isolated, State};
+use flotilla_model::{Integration, IntegrationName, Isolated, State, recovery};
 use flotilla_pki::{Fingerprint, Purpose, SecretHandle};
 use flotilla_replicated_log::ReplicatedLog;
 use flotilla_tcp::{Dialler, EdgeDataPorts, RelayedClient, dial_own_port};
@@ -178,7 +178,7 @@ impl Edges {
 
     /// The time of the restore that created this cluster.
     pub(crate) fn restored_ms(&self) -> Option<u64> {
-        self.log.view().state.restore_points().last().map(|point| point.restored_ms)
+        recovery::restore_points(&self.log.view().state).last().map(|point| point.restored_ms)
     }
 
     pub(crate) fn edge(&self, name: &IntegrationName, row: &Integration) -> Result<Edge, EdgeError> {
@@ -232,7 +232,7 @@ impl Edges {
 
     fn own_cluster(&self, to: &Endpoint) -> Result<NodeCluster, Isolated> {
         let state = self.log.view().state;
-        state.check_contact()?;
+        recovery::check_contact(&state)?;
         Ok(NodeCluster {
             id: format!("{:032x}", state.cluster().id),
             has_inherited_key: to.is_inherited,
@@ -283,7 +283,8 @@ impl Edges {
     async fn serve(self: Arc<Self>, edge: Arc<Edge>, stop: CancellationToken) {
         // With inherited keys, the control connection's only purpose is to notify both clusters of the refusal.
         let is_own = !edge.endpoint.is_inherited;
-        let is_successor = !is_own && self.log.view().state.is_only_successor_since(edge.settings.renewed_at_ms);
+        let is_successor =
+            !is_own && recovery::is_only_successor_since(&self.log.view().state, edge.settings.renewed_at_ms);
         tokio::select! {
             () = stop.cancelled() => {}
             () = self.control(&edge) => {}

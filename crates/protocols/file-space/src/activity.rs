@@ -133,7 +133,8 @@ impl Recorder {
     /// Notes that a browser was asked for a one-time code. The login is recorded as refused unless a correct code follows soon.
     pub fn code_expected(&self, state: &State, account: &AccountName, client: Client) {
         let attempt = refusal(Some(account.as_str()), client, "no one-time code followed the password");
-        let last_step = |state: &State, account: &AccountName| state.partner_factor(account).map(|row| row.last_step);
+        let last_step =
+            |state: &State, account: &AccountName| state.partners.second_factor(account).map(|row| row.last_step);
         let (before, account) = (last_step(state, account), account.clone());
         self.refusals.record_unless_code_follows(attempt, move |state| last_step(state, &account) != before);
     }

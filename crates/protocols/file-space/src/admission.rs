@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use flotilla_files::UploadError;
-use flotilla_model::{AccountName, BlobId, FilePath, NodeId, State};
+use flotilla_model::{AccountName, BlobId, FilePath, NodeId, State, contents, members, uploads};
 
 use crate::codes;
 use crate::counters::{Counters, OwnedGauge, add};
@@ -39,8 +39,8 @@ impl SizeLimit {
         let size_max = check_size(partners, state, length)?;
         let owner = &state.owner_of(account, path.as_str());
         let quota = state.quota_bytes(owner);
-        let parts_bytes = state.partial_bytes(owner) + state.shared_partial_bytes(account, owner);
-        let used = (state.usage(owner).bytes + parts_bytes).saturating_sub(replaced_bytes);
+        let parts_bytes = state.uploads.partial_bytes(owner) + uploads::shared_partial_bytes(state, account, owner);
+        let used = (state.files.usage(owner).bytes + parts_bytes).saturating_sub(replaced_bytes);
         let quota_left = quota.map_or(u64::MAX, |quota| quota.saturating_sub(used));
         Ok(Self { bytes: size_max.min(quota_left), is_quota: quota_left < size_max })
     }
@@ -48,7 +48,7 @@ impl SizeLimit {
 
 /// Whether a small file may currently be carried in the log.
 pub fn may_be_carried(state: &State) -> bool {
-    state.may_carry_contents() && state.blobs.carried_bytes() < CARRIED_BYTES_MAX
+    contents::may_carry_contents(state) && state.contents.carried_bytes() < CARRIED_BYTES_MAX
 }
 
 /// Returns the maximum file size, and refuses a larger `length`.
@@ -127,8 +127,8 @@ fn shed(partners: &Partners, uploads_max: usize) -> Problem {
 
 /// Refuses an upload while `Files.zoneLoss` requires a second zone and none is running.
 pub fn check_zones(state: &State) -> Result<(), UploadError> {
-    let needed = state.needed_zones();
-    if needed > 1 && state.running_zones().len() < needed { Err(UploadError::ZoneDown) } else { Ok(()) }
+    let needed = contents::needed_zones(state);
+    if needed > 1 && members::running_zones(state).len() < needed { Err(UploadError::ZoneDown) } else { Ok(()) }
 }
 
 /// The nodes for the copies of a new blob.
@@ -145,7 +145,7 @@ impl ReplicaPlan {
         check_zones(state)?;
         let candidates = state.copy_candidates(node, blob);
         // The copy on a node that is about to be removed does not count.
-        let replicas = state.needed_replicas() + usize::from(!state.keeps_contents(node));
+        let replicas = state.needed_replicas() + usize::from(!state.members.keeps_contents(node));
         if candidates.len() + 1 < replicas {
             return Err(UploadError::TooFewNodes { wanted: replicas, reached: candidates.len() + 1 });
         }

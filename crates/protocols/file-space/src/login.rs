@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use flotilla_credentials::{BasicCredentials, CredentialError, is_of_other_kind};
 use flotilla_ldap::{DirectoryVerdict, local_name};
-use flotilla_model::{AccountName, Command, IntegrationName, Password, Protocol, PutAccount, State};
+use flotilla_model::{AccountName, Command, IntegrationName, Password, Protocol, PutAccount, State, administrators};
 use http::header;
 use tokio::time::timeout;
 
@@ -40,7 +40,7 @@ pub struct Client {
 impl Partners {
     /// The account's stored spelling of a name. Names are case-insensitive.
     pub fn known_name(&self, name: AccountName) -> AccountName {
-        self.state().account_named(&name).map_or(name, |row| row.name.clone())
+        self.state().partners.account_named(&name).map_or(name, |row| row.name.clone())
     }
 
     /// Looks up a partner in the directories after they offer an unknown key. Returns whether anything may have changed.
@@ -48,7 +48,7 @@ impl Partners {
         let Some(directories) = self.directories.as_ref().filter(|_| !state.integrations.is_empty()) else {
             return false;
         };
-        let row = state.accounts.get(name);
+        let row = state.partners.accounts().get(name);
         let person = row.and_then(|row| row.password.directory_person());
         if row.is_some() && person.is_none() {
             return false;
@@ -62,7 +62,10 @@ impl Partners {
     pub fn reason_against(&self, name: &str, client: Client) -> Option<&'static str> {
         let Ok(name) = AccountName::parse(name) else { return Some("the name is not valid") };
         let state = self.state();
-        state.account_named(&name).map_or(Some("no account has this name"), |row| shut_out(&state, row, client))
+        state
+            .partners
+            .account_named(&name)
+            .map_or(Some("no account has this name"), |row| shut_out(&state, row, client))
     }
 
     /// Starts the check of an AS2 message or receipt. Failures are limited like wrong passwords, but counted apart from them.
@@ -120,7 +123,7 @@ impl CredentialCheck<'_> {
     fn reason_against(&self) -> Option<&'static str> {
         self.partners.reason_against(self.name, self.client).or_else(|| {
             let state = self.partners.state();
-            let row = state.account_named(&AccountName::parse(self.name).ok()?)?;
+            let row = state.partners.account_named(&AccountName::parse(self.name).ok()?)?;
             shut_out_with_password(&state, row, self.client)
                 .filter(|_| [WRONG_PASSWORD, REFUSED_BY_DIRECTORY].contains(&self.reason))
         })
@@ -170,7 +173,8 @@ pub async fn check_password(
 
 /// Refuses an expired password. Call this only after the password was checked, because the error reveals that the account exists.
 pub fn check_password_age(state: &State, account: &AccountName) -> Result<(), Problem> {
-    let expiry = state.accounts.get(account).and_then(|row| state.account_password_expiry(row));
+    let expiry =
+        state.partners.accounts().get(account).and_then(|row| administrators::account_password_expiry(state, row));
     let Some(expiry) = expiry.filter(|expiry| expiry.is_over(now_ms())) else { return Ok(()) };
     let detail = format!("the password expired on {expiry}: set a new one on the web page, or ask the administrator");
     Err(Problem::new(&codes::PASSWORD_EXPIRED, detail))
@@ -219,10 +223,10 @@ async fn by_directory(
         return Ok(None);
     }
     // A local account that this node has not applied yet must not be mistaken for a directory user.
-    if !state.accounts.contains(name) {
+    if !state.partners.accounts().contains(name) {
         state = partners.latest_or_refuse().await?;
     }
-    let row = state.accounts.get(name);
+    let row = state.partners.accounts().get(name);
     let person = row.and_then(|row| row.password.directory_person());
     if row.is_some() && person.is_none() {
         return Ok(None);
@@ -244,11 +248,11 @@ async fn by_directory(
         }
     };
     let mut state = partners.state();
-    if !state.accounts.contains(&account) {
+    if !state.partners.accounts().contains(&account) {
         // This login may have created the account.
         state = partners.latest_or_refuse().await?;
     }
-    let row = state.accounts.get(&account).ok_or_else(refused)?;
+    let row = state.partners.accounts().get(&account).ok_or_else(refused)?;
     if shut_out_with_password(&state, row, check.client).is_some() {
         add(&partners.counters.logins_failed, 1);
         return Err(refused());
@@ -264,7 +268,9 @@ async fn renew_hash(
     name: &AccountName,
     state: Arc<State>,
 ) -> Arc<State> {
-    let Some(account) = state.accounts.get(name).filter(|row| row.password.hash().is_some_and(is_of_other_kind)) else {
+    let Some(account) =
+        state.partners.accounts().get(name).filter(|row| row.password.hash().is_some_and(is_of_other_kind))
+    else {
         return state;
     };
     // A password that is too short for a new account stays valid and keeps its hash.
@@ -307,7 +313,7 @@ async fn matching(
 }
 
 fn stored_hash(state: &State, account: Option<&AccountName>, client: Client) -> Option<String> {
-    let account = state.accounts.get(account?)?;
+    let account = state.partners.accounts().get(account?)?;
     account.password.hash().filter(|_| shut_out_with_password(state, account, client).is_none()).map(str::to_owned)
 }
 

@@ -155,7 +155,7 @@ impl Partners {
     pub fn refuse_on_standby(&self) -> Result<(), Problem> {
         let detail = match (self.standby)() {
             None => return Ok(()),
-            Some(_) if self.state().is_handed_over() => {
+            Some(_) if self.state().members.is_handed_over() => {
                 "this site is closed while another takes over: try again shortly at the usual address".to_owned()
             }
             Some(url) if url.is_empty() => "there is no primary at the moment".to_owned(),
@@ -166,7 +166,7 @@ impl Partners {
 
     /// The parameters in force on this node.
     pub fn parameters<'a>(&'a self, state: &'a State) -> Parameters<impl Fn(&str) -> Option<String> + use<'a>> {
-        Parameters(|name: &str| state.parameter(name, Some(self.node)).map(|row| row.value.clone()))
+        Parameters(|name: &str| state.parameters.effective(name, Some(self.node)).map(|row| row.value.clone()))
     }
 }
 

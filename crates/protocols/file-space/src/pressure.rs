@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use flotilla_model::{AccountName, Room, State};
+use flotilla_model::{AccountName, Room, State, partners, routes};
 use tokio::time::sleep;
 
 use crate::codes;
@@ -38,8 +38,8 @@ impl Pressure {
 
     /// The pressure on an upload. Only uploads that start an event fill the queue.
     fn of_upload(state: &State, account: &AccountName) -> Self {
-        let is_held = state.scanner_of(account).is_some();
-        if is_held || state.file_routes(account).next().is_some() { Self::of(state) } else { Self::None }
+        let is_held = partners::scanner_of(state, account).is_some();
+        if is_held || routes::file_routes(state, account).next().is_some() { Self::of(state) } else { Self::None }
     }
 }
 

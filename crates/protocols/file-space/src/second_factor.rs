@@ -71,7 +71,7 @@ pub async fn enrol(
     client: Client,
 ) -> Result<Authenticator, Problem> {
     let internal = |error: &dyn std::fmt::Display| Problem::new(&codes::INTERNAL, error);
-    let known = state.partner_factors.get(account).and_then(|factor| secret_of(partners, account, factor));
+    let known = state.partners.second_factors().get(account).and_then(|factor| secret_of(partners, account, factor));
     let secret = match known {
         Some(secret) => secret,
         None => {

@@ -10,7 +10,7 @@ use flotilla_credentials::PreLoginSlot;
 use flotilla_file_space::partner::Partner;
 use flotilla_file_space::port::LOGIN_TIMEOUT;
 use flotilla_file_space::{Caller, Client, Problem, Proof, check_password, codes};
-use flotilla_model::Protocol;
+use flotilla_model::{Protocol, partners};
 use flotilla_tcp::EdgeDataPorts;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
@@ -276,7 +276,7 @@ impl Session {
     async fn enter(&mut self, credentials: &BasicCredentials) -> Result<(), Problem> {
         let (partners, client) = (&self.shared.partners, self.who());
         let (account, state) = check_password(partners, credentials, client).await?;
-        if state.asks_for_code(&account, client.protocol) {
+        if partners::asks_for_code(&state, &account, client.protocol) {
             partners.activity.refused(&account, client, "a one-time code is needed");
             return Err(Problem::new(&codes::CODE_NEEDED, "name and password alone are not enough for this account"));
         }

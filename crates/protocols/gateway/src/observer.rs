@@ -86,5 +86,5 @@ impl Senders {
 
 /// The newest event ever added to the journal.
 pub(crate) fn newest(state: &State) -> EventId {
-    state.journal.newest().unwrap_or(state.journal_lost())
+    state.queue.journal().newest().unwrap_or(state.journal_lost())
 }

@@ -8,7 +8,7 @@ use flotilla_credentials::BasicCredentials;
 use flotilla_credentials::PreLoginSlot;
 use flotilla_file_space::second_factor::check_code;
 use flotilla_file_space::{Caller, Client, Problem, Proof, check_password, codes};
-use flotilla_model::{AccountName, Protocol, State};
+use flotilla_model::{AccountName, Protocol, State, partners};
 use russh::client::GexParams;
 use russh::kex::dh::groups::{DH_GROUP14, DhGroup};
 use russh::keys::{Algorithm, Certificate, PublicKey};
@@ -95,7 +95,7 @@ impl Connection {
 
     /// Logs the client in, unless a one-time code is still required.
     fn accept(&mut self, partial: PartialLogin) -> Auth {
-        if partial.state.asks_for_code(&partial.account, Protocol::Sftp) {
+        if partners::asks_for_code(&partial.state, &partial.account, Protocol::Sftp) {
             self.offers.code_expected(&partial.account, partial.credential.fingerprint());
             self.half = Some(partial);
             let rest = MethodSet::from([MethodKind::KeyboardInteractive].as_slice());
@@ -152,7 +152,7 @@ impl Connection {
     async fn code(&mut self, code: &str) -> Auth {
         let Some(half) = self.half.take() else { return Self::refused() };
         self.offers.code(&half.account);
-        let factor = half.state.partner_factor(&half.account);
+        let factor = half.state.partners.second_factor(&half.account);
         match check_code(&self.shared.partners, (&half.account, self.client()), factor, code).await {
             Ok(true) => {
                 self.enter(half);

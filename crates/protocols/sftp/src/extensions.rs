@@ -41,8 +41,8 @@ pub(crate) fn space(partner: &Partner, path: &str, answers: &ResponseQueue, id: 
     let owner = state.owner_of(&partner.account, path);
     let disk = rustix::fs::statvfs(partners.files.store().directory())
         .map_err(|error| Problem::new(&codes::STORAGE_FAILED, error))?;
-    let usage = state.usage(&owner);
-    let used_bytes = usage.bytes + state.partial_bytes(&owner);
+    let usage = state.files.usage(&owner);
+    let used_bytes = usage.bytes + state.uploads.partial_bytes(&owner);
     let (bytes, free_bytes) = match state.quota_bytes(&owner) {
         Some(quota) => (quota, quota.saturating_sub(used_bytes)),
         None => (disk.f_blocks * disk.f_frsize, disk.f_bavail * disk.f_frsize),

@@ -9,7 +9,7 @@ use russh::keys::{Certificate, HashAlg};
 
 fn admitted<'a>(state: &'a State, account: &AccountName, address: IpAddr) -> Option<&'a Account> {
     let client = Client { address, protocol: Protocol::Sftp };
-    state.accounts.get(account).filter(|account| shut_out(state, account, client).is_none())
+    state.partners.accounts().get(account).filter(|account| shut_out(state, account, client).is_none())
 }
 
 /// Returns the proof if the account may log in with this key from this address.

@@ -61,7 +61,7 @@ impl Offers {
     fn reason_against_key(&self, name: &str, fingerprint: &str) -> &'static str {
         let state = self.partners.state();
         let account = AccountName::parse(name).ok().map(|name| self.partners.known_name(name));
-        match account.and_then(|account| state.ssh_keys.get(&(account, fingerprint.to_owned()))) {
+        match account.and_then(|account| state.partners.ssh_keys().get(&(account, fingerprint.to_owned()))) {
             None => "the account does not have this key",
             Some(key) if key.expires_ms.is_some_and(|expires_ms| expires_ms <= now_ms()) => "the key has expired",
             Some(key)

@@ -111,7 +111,7 @@ impl Sftp {
 /// Generates the cluster's host keys; the first node to succeed wins.
 async fn make_host_keys(shared: Arc<Shared>) {
     let partners = &*shared.partners;
-    while partners.state().ssh_host_keys.is_empty() {
+    while partners.state().trust.ssh_host_keys().is_empty() {
         let keys = match begin_host_keys(&partners.secrets.current(), now_ms()) {
             Ok(keys) => keys,
             Err(error) => return tracing::error!(%error, "SFTP has no host keys"),
@@ -131,7 +131,7 @@ impl Shared {
             |known: &SshSettings| Arc::clone(if profile == Profile::Legacy { &known.legacy } else { &known.default });
         let state = self.partners.state();
         let with_nist_curves = self.partners.parameters(&state).sftp_nist_curves();
-        let host_keys_digest = state.ssh_host_keys.digest();
+        let host_keys_digest = state.trust.ssh_host_keys().digest();
         let mut known = self.ssh.lock();
         if let Some(known) = &*known
             && (known.host_keys_digest, known.with_nist_curves) == (host_keys_digest, with_nist_curves)
@@ -140,7 +140,7 @@ impl Shared {
         }
         let secrets = self.partners.secrets.current();
         let mut keys: Vec<_> =
-            state.ssh_host_keys.values().filter_map(|key| Some((key, open_host_key(key, &secrets)?))).collect();
+            state.trust.ssh_host_keys().values().filter_map(|key| Some((key, open_host_key(key, &secrets)?))).collect();
         // Ed25519 first, so that clients that accept any key type get it.
         keys.sort_by_key(|(key, _)| key.algorithm != "ssh-ed25519");
         if keys.is_empty() {

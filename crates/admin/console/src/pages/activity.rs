@@ -62,6 +62,6 @@ async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -
         filter,
         kinds: ActivityKind::ALL,
         rows: found.items,
-        can_sign: visitor.admin.view().state.audit_key().is_some(),
+        can_sign: visitor.admin.view().state.audit.key().is_some(),
     }))
 }

@@ -91,7 +91,7 @@ async fn read(visitor: &Visitor, frame: &Frame, id: u64) -> Result<Live, ApiErro
         names: cluster.nodes.iter().map(|node| (node.node.0, cluster.label(node.node))).collect(),
         may_operate: frame.may_operate,
         is_delegate: frame.is_delegate,
-        can_sign: admin.view().state.audit_key().is_some(),
+        can_sign: admin.view().state.audit.key().is_some(),
         csrf: frame.csrf.clone(),
     })
 }

@@ -123,10 +123,10 @@ fn offered_pages(visitor: &Visitor, frame: &Frame, text: &str) -> Vec<(String, S
     let named = |what: &str, path: &str, name: &str| {
         fits(name, text).then(|| (format!("/console/{path}/{name}"), format!("{what} {name}")))
     };
-    let groups = state.partner_groups.iter().filter_map(|(name, _)| named("Group", "groups", name.as_str()));
+    let groups = state.partners.groups().iter().filter_map(|(name, _)| named("Group", "groups", name.as_str()));
     let integrations =
         state.integrations.iter().filter_map(|(name, _)| named("Integration", "integrations", name.as_str()));
-    let schedules = state.kind_routes.iter().filter_map(|((account, kind), _)| {
+    let schedules = state.routes.kind_routes().iter().filter_map(|((account, kind), _)| {
         let name = kind.schedule_name().filter(|name| fits(name, text))?;
         Some((format!("/console/routes/edit?account={account}&kind={kind}"), format!("Schedule {name} of {account}")))
     });

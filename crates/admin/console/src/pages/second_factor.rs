@@ -36,7 +36,7 @@ async fn enrol(Form { visitor, fields: Nothing {} }: Form<Nothing>) -> Answer {
     let own = web::Path::from(visitor.caller.name.clone());
     let enrolment = second_factor::enrol(visitor.admin.clone(), visitor.anybody()?, own).await?.into_inner();
     let qr = qr_picture(&enrolment.uri);
-    let is_required = visitor.admin.view().state.requires_second_factor();
+    let is_required = visitor.admin.view().state.parameters.requires_second_factor();
     Ok(page(&EnrolmentPage { frame: visitor.frame("Second factor", Section::Own), enrolment, qr, is_required }))
 }
 

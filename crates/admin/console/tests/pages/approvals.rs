@@ -23,13 +23,13 @@ async fn a_held_form_says_so_and_a_second_administrator_approves_its_difference(
     assert_eq!(answer.status(), StatusCode::PRECONDITION_REQUIRED);
     let text = answer.text().await.unwrap();
     assert!(text.contains("request 1") && text.contains("will not be shown again"), "{text}");
-    assert!(harness.log.state().accounts.is_empty());
+    assert!(harness.log.state().partners.accounts().is_empty());
 
     let (own, other) = (root.read("/console/approvals/1").await, bob.read("/console/approvals/1").await);
     assert!(own.contains("value=\"withdraw\"") && !own.contains("value=\"approve\""), "{own}");
     assert!(other.contains("<ins>77</ins>") && other.contains("value=\"approve\""), "{other}");
     assert_eq!(root.send("/console/approvals/1", &[("verdict", "approve")]).await.status(), StatusCode::FORBIDDEN);
     bob.send("/console/approvals/1", &[("verdict", "approve")]).await;
-    assert_eq!(harness.log.state().accounts.len(), 1);
+    assert_eq!(harness.log.state().partners.accounts().len(), 1);
     harness.stop().await;
 }

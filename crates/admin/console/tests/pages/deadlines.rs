@@ -1,7 +1,7 @@
 //! Deadlines that have passed: the health field, the overview and the list.
 
 use flotilla_api::{ExpectationOwnerQuery, ExpectationSettings, to_ms};
-use flotilla_model::{AccountName, Command, DeadlinePlan, DeadlineTimes, FileStored, NodeId, StoreFile};
+use flotilla_model::{AccountName, Command, DeadlinePlan, DeadlineTimes, FileStored, NodeId, StoreFile, expectations};
 
 use crate::forms::Console;
 use crate::harness::Harness;
@@ -16,7 +16,7 @@ fn advance(harness: &Harness, after_ms: u64, now_ms: u64) {
     let (state, due_ms) = (harness.log.state(), now_ms + HOUR_MS);
     let times = Some(DeadlineTimes { opens_ms: 0, at_risk_ms: None, due_ms, closes_ms: due_ms });
     for account in ["ann", "bob"].map(|name| AccountName::parse(name).unwrap()) {
-        let (key, row) = state.expectations_for(&account).next().unwrap();
+        let (key, row) = expectations::expectations_for(&state, &account).next().unwrap();
         for plan in [None, Some(DeadlinePlan { versions: (row.version, 0), after_ms, times })] {
             let (account, key) = (account.clone(), key.clone());
             harness.log.apply(Command::AdvanceDeadlines { account, key, plan, node: NodeId(2), now_ms });

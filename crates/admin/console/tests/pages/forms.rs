@@ -70,7 +70,7 @@ fn links(page: &str) -> Vec<String> {
 }
 
 fn account(harness: &Harness, name: &str) -> Account {
-    harness.log.state().accounts.get(&AccountName::parse(name).unwrap()).unwrap().clone()
+    harness.log.state().partners.accounts().get(&AccountName::parse(name).unwrap()).unwrap().clone()
 }
 
 async fn lets_in(account: &Account, password: &str) -> bool {
@@ -181,7 +181,7 @@ async fn a_user_with_a_temporary_password_may_log_out() {
     assert_eq!(first.open("/console/cluster").await.url().path(), "/console/password");
     let out = first.send("/console/logout", &[]).await;
     assert_eq!((out.status(), out.url().path()), (StatusCode::OK, "/console/login"));
-    assert!(harness.log.state().login_sessions.is_empty());
+    assert!(harness.log.state().administrators.login_sessions().is_empty());
     harness.stop().await;
 }
 
@@ -237,7 +237,7 @@ async fn saving_or_running_a_schedule_that_deletes_files_needs_confirmation() {
     };
     store(1);
     let root = Console::of(&harness, "root").await;
-    let runs = || harness.log.state().schedules.values().next().map(|row| row.runs_total);
+    let runs = || harness.log.state().routes.schedules().values().next().map(|row| row.runs_total);
     let answer = async |path: &str, form: &[(&str, &str)], more: &[(&str, &str)]| {
         root.send(path, &[form, more].concat()).await.text().await.unwrap()
     };

@@ -10,7 +10,7 @@ use crate::scenes::upgraded;
 async fn a_change_of_zone_with_warnings_is_reviewed_first() {
     let harness = upgraded().await;
     let root = Console::of(&harness, "root").await;
-    let zone_of = |node| harness.log.state().zone_of(NodeId(node)).map(ToString::to_string);
+    let zone_of = |node| harness.log.state().members.zone_of(NodeId(node)).map(ToString::to_string);
     let set = async |node: &str, zone: &str, is_reviewed: &str| {
         root.send("/console/cluster/zone", &[("node", node), ("zone", zone), ("is_reviewed", is_reviewed)]).await
     };

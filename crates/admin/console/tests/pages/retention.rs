@@ -24,7 +24,7 @@ async fn a_rule_is_saved_only_after_its_deletions_are_confirmed() {
         let fields = [("folder", folder), ("count", count), ("unit", unit), ("has_subfolders", "true")];
         root.send(PAGE, &[&fields[..], more].concat()).await.text().await.unwrap()
     };
-    let schedules = || harness.log.state().schedules.values().count();
+    let schedules = || harness.log.state().routes.schedules().values().count();
     assert_eq!(quoted(&send(["", "", "days"], &[]).await, "data-field=\""), ["folder", "count"]);
     assert_eq!(quoted(&send(["in", "3", "m"], &[]).await, "data-field=\""), ["unit"]);
     assert_eq!(quoted(&send(["in/{date}", "3", "days"], &[]).await, "data-field=\""), ["folder"]);

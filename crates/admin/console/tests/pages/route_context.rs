@@ -60,9 +60,9 @@ async fn saving_offers_to_retry_the_failed_files_of_this_route_only() {
     root.send("/console/queue/bulk", &sent.each_ref().map(|(name, text)| (*name, text.as_str()))).await;
 
     let state = harness.log.state();
-    let [ann, bob] = [1, 2].map(|id| state.events.get(&EventId(id)).unwrap());
+    let [ann, bob] = [1, 2].map(|id| state.queue.events().get(&EventId(id)).unwrap());
     assert_eq!([ann.state.name(), bob.state.name()], ["ready", "dead"]);
-    assert_eq!(ann.route.steps, state.routes.get(&ann.account).unwrap().steps);
+    assert_eq!(ann.route.steps, state.routes.file_routes().get(&ann.account).unwrap().steps);
     assert_ne!(ann.route.steps, bob.route.steps);
     harness.stop().await;
 }

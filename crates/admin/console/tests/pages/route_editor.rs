@@ -75,7 +75,7 @@ pub(crate) async fn put(harness: &Harness, kind: &str, route: Value) {
 
 pub(crate) fn stored(harness: &Harness, account: Option<&str>, kind: &str) -> RouteVersion {
     let account = account.map(|name| AccountName::parse(name).unwrap());
-    harness.log.state().route_in_use(account.as_ref(), &KindPattern::parse(kind).unwrap()).unwrap()
+    harness.log.state().routes.route_in_use(account.as_ref(), &KindPattern::parse(kind).unwrap()).unwrap()
 }
 
 pub(crate) async fn start() -> (Harness, Console) {
@@ -108,7 +108,7 @@ async fn all_errors_are_shown_at_once_and_the_input_is_kept() {
         ["for.3", "groups", "min_size.0", "name", "name.1", "priority", "site.1", "timeout_ms.2", "url.2"]
     );
     assert!(typed.iter().all(|(name, text)| kept.contains(&((*name).to_owned(), (*text).to_owned()))), "{kept:?}");
-    assert!(!refused.contains("<nowhere>") && harness.log.state().shared_routes.is_empty());
+    assert!(!refused.contains("<nowhere>") && harness.log.state().routes.shared_routes().is_empty());
     harness.stop().await;
 }
 

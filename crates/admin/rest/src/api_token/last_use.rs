@@ -65,14 +65,14 @@ mod tests {
     #[test]
     fn entries_of_removed_tokens_do_not_accumulate() {
         let (state, uses) = (state(), LastUse::default());
-        uses.note(Sha256([1; 32]), 5, &state.api_tokens);
+        uses.note(Sha256([1; 32]), 5, state.administrators.api_tokens());
         for number in 2..50 {
-            uses.note(Sha256([number; 32]), 6, &state.api_tokens);
+            uses.note(Sha256([number; 32]), 6, state.administrators.api_tokens());
             assert!(uses.0.lock().len() <= 2);
         }
         assert_eq!(uses.of(&Sha256([1; 32])), Some(5));
         assert_eq!(uses.of(&Sha256([2; 32])), None);
-        uses.note(Sha256([1; 32]), 7, &state.api_tokens);
+        uses.note(Sha256([1; 32]), 7, state.administrators.api_tokens());
         assert_eq!(uses.of(&Sha256([1; 32])), Some(7));
     }
 }

@@ -2,7 +2,7 @@
 //! those CAs.
 
 use flotilla_config::parameters::TlsPort;
-use flotilla_model::{NodeId, State};
+use flotilla_model::{NodeId, State, trust};
 
 use super::validation::alias_of;
 use crate::error::ApiError;
@@ -11,9 +11,9 @@ use crate::problems::Code;
 /// Refuses a removal that would leave another member with an untrusted certificate. The error lists all such members.
 pub(crate) fn check_departure(state: &State, node: NodeId) -> Result<(), ApiError> {
     let Some(member) = state.members.get(&node) else { return Ok(()) };
-    let gone = state.authorities_gone_with(member);
+    let gone = trust::authorities_gone_with(state, member);
     let in_force = |other: NodeId| {
-        let record = state.certificates.get(&(other, alias_of(state, other, TlsPort::Cluster)))?;
+        let record = state.trust.certificates().get(&(other, alias_of(state, other, TlsPort::Cluster)))?;
         record.authority.as_ref().filter(|authority| gone.contains(authority)).map(|_| (other, record.alias.as_str()))
     };
     let others = state.members.iter().map(|(other, _)| *other).filter(|other| *other != node);

@@ -58,7 +58,7 @@ fn fault(
     former: &str,
     alias: &str,
 ) -> Option<Fault> {
-    let Some(record) = state.certificates.get(&(node, alias.to_owned())) else {
+    let Some(record) = state.trust.certificates().get(&(node, alias.to_owned())) else {
         return Some(Fault { text: format!("has no certificate {alias}"), remedy: GIVE });
     };
     if let Some(reason) = verdicts.refusal(node, record, port) {
@@ -68,7 +68,7 @@ fn fault(
         return None;
     }
     let chain = |alias: &str| -> Option<Vec<CertificateDer<'static>>> {
-        parse_chain_pem(state.certificates.get(&(node, alias.to_owned()))?.chain_pem.as_bytes()).ok()
+        parse_chain_pem(state.trust.certificates().get(&(node, alias.to_owned()))?.chain_pem.as_bytes()).ok()
     };
     // Check only for regressions from the current certificate, because the port may be behind a proxy that has its own certificate.
     let (next, now) = (chain(alias)?, chain(former)?);

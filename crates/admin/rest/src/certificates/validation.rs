@@ -17,7 +17,7 @@ pub(crate) struct Verdicts<'a> {
 impl<'a> Verdicts<'a> {
     pub(crate) fn new(state: &'a State, now_ms: u64) -> Self {
         let mut trust = TrustStore::new();
-        for authority in state.authorities.values() {
+        for authority in state.trust.authorities().values() {
             // No node trusts a CA whose certificate cannot be parsed.
             if trust.add_pem(authority.certificate_pem.as_bytes()).is_err() {
                 tracing::warn!(
@@ -66,7 +66,7 @@ impl<'a> Verdicts<'a> {
     }
 
     pub(crate) fn is_revoked(&self, serial: &str) -> bool {
-        self.state.revocations.contains(&serial.to_owned())
+        self.state.trust.revocations().contains(&serial.to_owned())
     }
 
     /// The ports on which the node is configured to present this certificate.
@@ -116,7 +116,7 @@ impl<'a> Verdicts<'a> {
 
 /// The alias of the certificate that a node is configured to present on a port.
 pub(super) fn alias_of(state: &State, node: NodeId, port: TlsPort) -> String {
-    alias_by(state, node, port, |name| state.parameter(name, Some(node)).map(|row| row.value.clone()))
+    alias_by(state, node, port, |name| state.parameters.effective(name, Some(node)).map(|row| row.value.clone()))
 }
 
 /// Like [`alias_of`], but takes the parameter values from `value` instead of using the current ones.

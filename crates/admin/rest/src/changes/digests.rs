@@ -30,32 +30,43 @@ fn mark(kind: ChangeKind, state: &State) -> u64 {
             state.servers().hash(&mut hasher);
         }
         ChangeKind::Parameters => state.parameters.digest().hash(&mut hasher),
-        ChangeKind::Accounts => state.accounts.digest().hash(&mut hasher),
-        ChangeKind::Routes => {
-            (state.routes.digest(), state.kind_routes.digest(), state.shared_routes.digest()).hash(&mut hasher)
-        }
-        ChangeKind::Lanes => state.lanes.values().for_each(|lane| {
+        ChangeKind::Accounts => state.partners.accounts().digest().hash(&mut hasher),
+        ChangeKind::Routes => (
+            state.routes.file_routes().digest(),
+            state.routes.kind_routes().digest(),
+            state.routes.shared_routes().digest(),
+        )
+            .hash(&mut hasher),
+        ChangeKind::Lanes => state.queue.lanes().values().for_each(|lane| {
             (lane.name.as_str(), lane.weight, lane.is_paused).hash(&mut hasher);
         }),
-        ChangeKind::Queue => state.events.digest().hash(&mut hasher),
+        ChangeKind::Queue => state.queue.events().digest().hash(&mut hasher),
         ChangeKind::Transfers => state.transfers.digest().hash(&mut hasher),
         ChangeKind::Audit => state.audit.digest().hash(&mut hasher),
         ChangeKind::Certificates => {
-            (state.certificates.digest(), state.revocations.digest(), state.acme_certificates.digest())
+            (
+                state.trust.certificates().digest(),
+                state.trust.revocations().digest(),
+                state.trust.acme_certificates().digest(),
+            )
                 .hash(&mut hasher);
         }
-        ChangeKind::CertificateAuthorities => state.authorities.digest().hash(&mut hasher),
-        ChangeKind::Secret => state.secret_rotations.digest().hash(&mut hasher),
+        ChangeKind::CertificateAuthorities => state.trust.authorities().digest().hash(&mut hasher),
+        ChangeKind::Secret => state.trust.secret_rotations().digest().hash(&mut hasher),
         ChangeKind::TransactionManager => {
             let stopped = state.members.values().filter_map(|member| Some((member.id, member.stopped_tm?)));
             stopped.for_each(|row| row.hash(&mut hasher));
         }
         ChangeKind::Administrators => {
-            (state.administrators.digest(), state.second_factors.digest(), state.login_failures.digest())
+            (
+                state.administrators.digest(),
+                state.administrators.second_factors().digest(),
+                state.administrators.login_failures().digest(),
+            )
                 .hash(&mut hasher);
         }
-        ChangeKind::Sessions => state.login_sessions.digest().hash(&mut hasher),
-        ChangeKind::ApiTokens => state.api_tokens.digest().hash(&mut hasher),
+        ChangeKind::Sessions => state.administrators.login_sessions().digest().hash(&mut hasher),
+        ChangeKind::ApiTokens => state.administrators.api_tokens().digest().hash(&mut hasher),
         // The nodes' status is not in the replicated state, so it is compared directly.
         ChangeKind::Nodes => {}
     }

@@ -18,7 +18,7 @@ pub(crate) fn audit_log(state: &State, node: NodeId) -> Vec<Finding> {
     let (record, mut findings) = (&status.shortening, Vec::new());
     let mut warn = |detail: String, remedy: &str| findings.push(warning(node, CHECK, detail, Some(remedy)));
     let unsigned_s = unsigned_age_s(state, &status);
-    if unsigned_s > state.audit_signing_interval_ms() / 1000 + SIGNATURE_GRACE_S {
+    if unsigned_s > state.parameters.audit_signing_interval_ms() / 1000 + SIGNATURE_GRACE_S {
         warn(
             format!("rows of the audit log have had no signature for {unsigned_s} s"),
             "look for the reason with 'flotilla log --contains audit'",
@@ -33,7 +33,7 @@ pub(crate) fn audit_log(state: &State, node: NodeId) -> Vec<Finding> {
         );
     }
     // A long row counts as several.
-    let rows = state.counted_audit_rows();
+    let rows = state.audit.counted_rows();
     if rows * 10 >= record.max_records.saturating_mul(9) {
         warn(
             format!("the audit log has {rows} rows, and Audit.maxRecords is {}", record.max_records),

@@ -1,7 +1,7 @@
 //! Findings about restored and promoted clusters: whether a copy is isolated, whether the old site has stopped, and whether two clusters connect to the same Edge.
 
 use flotilla_api::{Finding, IntegrationProblem, NodeStatus};
-use flotilla_model::{NodeId, OldNode, State};
+use flotilla_model::{NodeId, OldNode, State, recovery};
 
 use super::{failed, warning};
 
@@ -20,7 +20,7 @@ pub(crate) fn old_nodes(state: &State, node: NodeId) -> Vec<Finding> {
             format!("node {} of the old site ({}) has not confirmed that it has stopped", old.node, old.mesh_address);
         warning(node, "old-site", detail, Some(remedy))
     };
-    state.old_nodes().into_iter().map(unconfirmed).collect()
+    recovery::old_nodes(state).into_iter().map(unconfirmed).collect()
 }
 
 pub(crate) fn rival_nodes(status: &NodeStatus) -> Vec<Finding> {

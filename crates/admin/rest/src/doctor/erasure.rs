@@ -7,9 +7,9 @@ use flotilla_model::{NodeId, State};
 use super::warning;
 
 fn overdue_since_ms(state: &State, now_ms: u64) -> Option<u64> {
-    let parameters = Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone()));
+    let parameters = Parameters(|name: &str| state.parameters.effective(name, None).map(|row| row.value.clone()));
     let allowed_ms = parameters.files_erasure_delay().as_millis() as u64;
-    state.erasure().waiting_since_ms.filter(|since| since.saturating_add(allowed_ms) < now_ms)
+    state.encryption.erasure().waiting_since_ms.filter(|since| since.saturating_add(allowed_ms) < now_ms)
 }
 
 pub(crate) fn is_erasure_overdue(state: &State, now_ms: u64) -> bool {

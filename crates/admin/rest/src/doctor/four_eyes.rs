@@ -1,7 +1,7 @@
 //! Findings about four eyes: recent emergency changes, and too few approvers.
 
 use flotilla_api::{Finding, from_ms};
-use flotilla_model::{NodeId, State};
+use flotilla_model::{NodeId, State, approvals};
 
 use super::{fine, warning};
 
@@ -20,7 +20,7 @@ pub(crate) fn four_eyes(state: &State, node: NodeId) -> Vec<Finding> {
         findings.push(warning(node, CHECK, detail, Some(remedy)));
     }
     if state.approvals.policy().is_some() {
-        findings.push(match state.approvers().count() {
+        findings.push(match approvals::approvers(state).count() {
             0 | 1 => {
                 let remedy = "add an administrator on a node's host: flotilla admin add NAME --emergency REASON";
                 warning(node, CHECK, "fewer than two administrators can approve changes".to_owned(), Some(remedy))

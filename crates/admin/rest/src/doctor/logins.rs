@@ -1,7 +1,7 @@
 //! Finds passwords that have expired or expire soon, and administrators who lack a required second factor.
 
 use flotilla_api::Finding;
-use flotilla_model::{AccountName, NodeId, PasswordExpiry, State};
+use flotilla_model::{AccountName, NodeId, PasswordExpiry, State, administrators};
 
 use super::warning;
 use crate::server::must_enrol;
@@ -11,9 +11,10 @@ const NAMES_MAX: usize = 10;
 
 pub(crate) fn login_problems(state: &State, node: NodeId, now_ms: u64) -> Vec<Finding> {
     let administrators = state.administrators.values().filter(|row| row.enabled);
-    let administrators = administrators.filter_map(|row| Some((state.administrator_password_expiry(row)?, &row.name)));
-    let accounts = state.accounts.values().filter(|row| row.enabled);
-    let accounts = accounts.filter_map(|row| Some((state.account_password_expiry(row)?, &row.name)));
+    let administrators =
+        administrators.filter_map(|row| Some((administrators::password_expiry(state, row)?, &row.name)));
+    let accounts = state.partners.accounts().values().filter(|row| row.enabled);
+    let accounts = accounts.filter_map(|row| Some((administrators::account_password_expiry(state, row)?, &row.name)));
     let mut findings = Vec::new();
     for (owners, rows, remedy) in [
         (
@@ -50,8 +51,8 @@ fn near<'a>(
 
 fn missing_factors(state: &State, node: NodeId) -> Option<Finding> {
     let has_programs = |name: &AccountName| {
-        state.api_tokens.values().any(|token| token.owner == *name)
-            || state.administrator_certificates.values().any(|certificate| certificate.owner == *name)
+        state.administrators.api_tokens().values().any(|token| token.owner == *name)
+            || state.administrators.certificates().values().any(|certificate| certificate.owner == *name)
     };
     let rows = state.administrators.values().filter(|row| row.enabled && must_enrol(state, row));
     let names = rows.map(|row| {

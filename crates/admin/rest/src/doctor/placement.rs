@@ -18,14 +18,15 @@ pub(crate) fn store_fault(status: &NodeStatus) -> Option<Finding> {
 }
 
 fn overridden_by_zones(state: &State, node: NodeId) -> Option<Finding> {
-    let wants_one_copy = state.parameter(parameter_names::REPLICAS, None).is_some_and(|row| row.value == "1");
+    let wants_one_copy =
+        state.parameters.effective(parameter_names::REPLICAS, None).is_some_and(|row| row.value == "1");
     // The prediction of the zones reports a cluster in which only some nodes have a zone, or all the same one.
-    let (detail, remedy) = if !state.has_zones() && state.refuses_single_zone() {
+    let (detail, remedy) = if !state.members.has_zones() && state.parameters.refuses_single_zone() {
         (
             "Files.zoneLoss is refuse, but the cluster does not span two zones, so uploads are accepted in one place",
             "give every full node a zone with 'flotilla servers set-zone', or run 'flotilla param set Files.zoneLoss accept'",
         )
-    } else if state.spans_zones() && wants_one_copy {
+    } else if state.members.spans_zones() && wants_one_copy {
         (
             "Files.replicas is 1, but each file has two copies, because the cluster spans zones",
             "plan the disks for two copies, and run 'flotilla param set Files.replicas 2'",

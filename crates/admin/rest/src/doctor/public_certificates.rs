@@ -9,7 +9,7 @@ const CHECK: &str = "certificates";
 
 /// Returns one finding per certificate. The certificates belong to the whole cluster, so the responding node reports them.
 pub(crate) fn public_certificates(state: &State, node: NodeId, now_ms: u64) -> Vec<Finding> {
-    state.acme_certificates.iter().map(|(alias, row)| judge(alias, row, node, now_ms)).collect()
+    state.trust.acme_certificates().iter().map(|(alias, row)| judge(alias, row, node, now_ms)).collect()
 }
 
 fn judge(alias: &str, row: &AcmeCertificate, node: NodeId, now_ms: u64) -> Finding {

@@ -6,7 +6,7 @@ use flotilla_model::{NodeId, State};
 use super::warning;
 
 pub(crate) fn ambiguous_schedules(state: &State, node: NodeId) -> Vec<Finding> {
-    let findings = state.kind_routes.iter().filter_map(|((account, kind), route)| {
+    let findings = state.routes.kind_routes().iter().filter_map(|((account, kind), route)| {
         let (name, problem) = (kind.schedule_name()?, flotilla_routes::cron_warning(&route.steps)?);
         let remedy = "save the schedule with an unambiguous cron line";
         Some(warning(node, "schedules", format!("schedule {name} of {account}: {problem}"), Some(remedy)))

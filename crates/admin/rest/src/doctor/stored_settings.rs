@@ -1,7 +1,7 @@
 //! Finds stored settings that the checker would refuse today, and references to items that an earlier release has removed.
 
 use flotilla_api::{Finding, Service};
-use flotilla_model::{NodeId, Route, State};
+use flotilla_model::{NodeId, Route, State, configuration, routes};
 use flotilla_routes::{Checker, EXPECTATION, colliding_partners, expectation_problem, expectation_settings};
 use flotilla_settings::SettingError;
 use serde_json::json;
@@ -42,14 +42,14 @@ impl Findings {
 /// Reads the whole configuration, so call it on a blocking thread.
 pub(crate) fn stored_settings(state: &State, node: NodeId) -> Vec<Finding> {
     let (mut findings, checker) = (Findings { node, listed: Vec::new(), others: 0 }, Checker::of_stored(state));
-    for (name, users) in state.missing_accounts() {
+    for (name, users) in configuration::missing_accounts(state) {
         findings.add("references", format!("the account {name} was removed, but {users}"), "change or remove these");
     }
     check_routes(state, &mut findings);
-    for row in state.accounts.values() {
+    for row in state.partners.accounts().values() {
         findings.add_errors(|| format!("account {}", row.name), checker.account(&row.settings, &[]));
     }
-    for (name, row) in state.partner_groups.iter() {
+    for (name, row) in state.partners.groups().iter() {
         findings.add_errors(|| format!("group {name}"), checker.account(&row.settings, &[]));
     }
     for (key, row) in state.expectations.iter() {
@@ -86,7 +86,7 @@ pub(crate) fn stored_settings(state: &State, node: NodeId) -> Vec<Finding> {
 }
 
 fn check_routes(state: &State, findings: &mut Findings) {
-    for (owner, kind, route) in state.routes_in_use() {
+    for (owner, kind, route) in configuration::routes_in_use(state) {
         let at = |position: usize| format!("{}, step {}", Route::title(owner, kind), position + 1);
         for (position, step) in route.steps.iter().enumerate() {
             findings.add_errors(|| at(position), steps::text_errors(Checker::of_stored(state), step, &[]));
@@ -100,15 +100,18 @@ fn check_routes(state: &State, findings: &mut Findings) {
         for problem in flotilla_routes::audience_warnings(state, owner, &route.steps) {
             findings.add("settings", format!("{}: {problem}", Route::title(owner, kind)), "change the step");
         }
-        for (position, account) in state.later_accounts_of(owner, route) {
+        for (position, account) in configuration::later_accounts_of(state, owner, route) {
             let detail = format!("{}: the account {account} is newer than the route, so the step fails", at(position));
             findings.add("references", detail, "if it is the same partner, save the route again");
         }
     }
-    for (kind, row) in
-        state.shared_routes.iter().filter(|(_, row)| row.route.steps.iter().any(flotilla_routes::may_use_partner))
+    for (kind, row) in state
+        .routes
+        .shared_routes()
+        .iter()
+        .filter(|(_, row)| row.route.steps.iter().any(flotilla_routes::may_use_partner))
     {
-        let accounts: Vec<_> = state.accounts_of_route(row).cloned().collect();
+        let accounts: Vec<_> = routes::accounts_of_route(state, row).cloned().collect();
         if let Some((position, [one, other])) = colliding_partners(state, &row.route.steps, &accounts) {
             let detail = format!(
                 "the {}, step {}: files of {one} and {other} replace each other",

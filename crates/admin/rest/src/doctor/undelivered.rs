@@ -1,7 +1,7 @@
 //! Findings about stored files that nothing will deliver.
 
 use flotilla_api::Finding;
-use flotilla_model::{NodeId, State, Transfer, UndeliveredKind};
+use flotilla_model::{NodeId, State, Transfer, UndeliveredKind, transfers};
 
 use super::{fine, warning};
 
@@ -15,7 +15,7 @@ const TRIGGER_EXPECTED_MS: u64 = 86_400_000;
 
 pub(crate) fn undelivered_files(state: &State, node: NodeId, now_ms: u64) -> Vec<Finding> {
     let (mut unrouted, mut unnamed) = (Vec::new(), Vec::new());
-    for (row, kind) in state.waiting_files() {
+    for (row, kind) in transfers::waiting_files(state) {
         (if kind == UndeliveredKind::NoRoute { &mut unrouted } else { &mut unnamed }).push(row);
     }
     let mut findings = Vec::new();
@@ -38,7 +38,7 @@ pub(crate) fn undelivered_files(state: &State, node: NodeId, now_ms: u64) -> Vec
     let is_forgotten = |row: &&Transfer| {
         row.awaits_trigger()
             && row.stored_ms.saturating_add(TRIGGER_EXPECTED_MS) <= now_ms
-            && state.blobs.has_contents(row.blob)
+            && state.contents.has_contents(row.blob)
     };
     let forgotten: Vec<_> = state.transfers.values().rev().filter(is_forgotten).collect();
     if !forgotten.is_empty() {
@@ -47,7 +47,7 @@ pub(crate) fn undelivered_files(state: &State, node: NodeId, now_ms: u64) -> Vec
         findings.push(warning(node, CHECK, detail, Some(remedy)));
     }
     let crowded: Vec<_> =
-        state.accounts_with_too_many_waiting_files().take(NAMED_MAX).map(|name| name.as_str()).collect();
+        transfers::accounts_with_too_many_waiting_files(state).take(NAMED_MAX).map(|name| name.as_str()).collect();
     if !crowded.is_empty() {
         let detail = format!(
             "too many files wait, such as those of {}: further ones are not listed after they leave the transfer log, and a rename \

@@ -94,8 +94,10 @@ impl LoginGuard {
     /// Notes that the console has asked for a one-time code. The login is recorded as refused unless a correct code follows soon.
     pub(crate) fn code_expected(&self, state: &State, name: &AccountName, remote: &str) {
         let attempt = attempt(Some(name.as_str()), remote, "no one-time code followed the password");
-        let (before, name) = (state.second_factor(name).cloned(), name.clone());
-        self.refusals.record_unless_code_follows(attempt, move |state| state.second_factor(&name) != before.as_ref());
+        let (before, name) = (state.administrators.second_factor(name).cloned(), name.clone());
+        self.refusals.record_unless_code_follows(attempt, move |state| {
+            state.administrators.second_factor(&name) != before.as_ref()
+        });
     }
 
     pub(crate) fn record_change(&self, name: &str, remote: &str, reason: &str, request: &str) {

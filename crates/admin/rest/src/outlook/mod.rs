@@ -76,7 +76,7 @@ impl Situation {
         self.nodes.iter().filter(|node| node.is_voter).count() / 2 + 1
     }
 
-    /// Follows `State::needed_zones`: a zone whose nodes have never run is not required yet.
+    /// Follows `contents::needed_zones`: a zone whose nodes have never run is not required yet.
     fn refuses_uploads_in_one_zone(&self) -> bool {
         let started = self.nodes.iter().filter(|node| node.stores_files() && node.has_run);
         self.refuses_one_zone && started.map(|node| &node.zone).collect::<BTreeSet<_>>().len() > 1

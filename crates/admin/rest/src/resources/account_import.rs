@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use actix_web::web;
 use flotilla_api::{AccessView, AccountImport, AccountToImport, ImportResult, ImportedAccount, Page};
 use flotilla_credentials::{PasswordRules, random_bytes};
-use flotilla_model::{Account, Command, ConfigurationItem, NewAccount, Protocol, PutAccount, State};
+use flotilla_model::{Account, Command, ConfigurationItem, NewAccount, Protocol, PutAccount, State, partners};
 use flotilla_ssh_keys::NewKeys;
 
 use super::accounts::check_brought_hash;
@@ -86,19 +86,20 @@ fn plan(state: &State, given: &[AccountToImport], author: &str, allow_undo: &[St
             refusals.push((index, ApiError::invalid("name", "the name appears twice")));
             continue;
         }
-        let checked = read(one, author, now_ms).and_then(|account| match state.accounts.get(&account.name) {
-            Some(row) => existing(state, row, &account, one).map(|row| rows.push((index, row))),
-            None => check_password(one, rules).and_then(|()| check_texts(state, &account)).map(|()| {
-                indexes.push(index);
-                accounts.push(account);
-            }),
-        });
+        let checked =
+            read(one, author, now_ms).and_then(|account| match state.partners.accounts().get(&account.name) {
+                Some(row) => existing(state, row, &account, one).map(|row| rows.push((index, row))),
+                None => check_password(one, rules).and_then(|()| check_texts(state, &account)).map(|()| {
+                    indexes.push(index);
+                    accounts.push(account);
+                }),
+            });
         refusals.extend(checked.err().map(|error| (index, error)));
     }
     super::settings_check::check_new_accounts(state, accounts.iter().map(|account| &account.name))?;
     // A dry run also finds an import that is too large.
     NewAccount::commands(&accounts, 0, now_ms)?;
-    let (after, rejections) = state.with_accounts(&accounts, now_ms);
+    let (after, rejections) = partners::with_accounts(state, &accounts, now_ms);
     refusals.extend(rejections.into_iter().map(|(new, rejection)| (indexes[new], rejection.into())));
     if !refusals.is_empty() {
         return Err(refusal(given, refusals));
@@ -162,7 +163,7 @@ fn existing(
     if (wanted.state, &wanted.groups, &wanted.in_force) != (shown.state, &shown.groups, &shown.in_force) {
         shown.remarks.push("its limits differ from those in the import, and were not changed".to_owned());
     }
-    let has = |fingerprint: &str| state.ssh_keys_of(&row.name).any(|key| key.fingerprint == fingerprint);
+    let has = |fingerprint: &str| state.partners.ssh_keys_of(&row.name).any(|key| key.fingerprint == fingerprint);
     if !account.keys.iter().all(|key| has(&key.fingerprint)) {
         shown.remarks.push("the import has additional SSH keys for it, which were not added".to_owned());
     }
@@ -170,7 +171,8 @@ fn existing(
 }
 
 fn describe(state: &State, row: &Account, result: ImportResult) -> ImportedAccount {
-    let (in_force, ssh_keys) = (AccessView::of_account(state, &row.name), state.ssh_keys_of(&row.name).count() as u64);
+    let (in_force, ssh_keys) =
+        (AccessView::of_account(state, &row.name), state.partners.ssh_keys_of(&row.name).count() as u64);
     let allows_sftp = in_force.protocols.is_empty() || in_force.protocols.contains(&Protocol::Sftp);
     let obstacles = [(ssh_keys == 0, "has no key"), (!allows_sftp, "may not use SFTP")];
     let obstacles = obstacles.into_iter().filter(|(applies, _)| *applies && in_force.is_keys_only);

@@ -30,7 +30,7 @@ pub async fn list(
     scope.require(&name)?;
     let (state, now_ms) = (admin.view().state, now_ms());
     accounts::find(&state, &name)?;
-    let rows = state.partner_sessions.iter().rev();
+    let rows = state.partners.sessions().iter().rev();
     let own = rows.filter(|(_, row)| row.account == name && row.expires_ms > now_ms);
     let describe = |(id, row): (&LoginSessionId, &flotilla_model::PartnerSession)| PartnerSessionView {
         id: id.to_string(),
@@ -52,7 +52,7 @@ pub async fn end(
     scope.require(&name)?;
     let missing = || ApiError::not_found(format!("account {name} has no session {id:.40}"));
     let id = LoginSessionId::parse(&id).ok_or_else(missing)?;
-    let is_own = admin.view().state.partner_sessions.get(&id).is_some_and(|row| row.account == name);
+    let is_own = admin.view().state.partners.sessions().get(&id).is_some_and(|row| row.account == name);
     if !is_own {
         return Err(missing());
     }

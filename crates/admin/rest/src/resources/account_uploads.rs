@@ -31,7 +31,7 @@ pub async fn list(
     scope.require(&name)?;
     let state = admin.view().state;
     accounts::find(&state, &name)?;
-    let items = state.uploads_of(&name).map(|(id, row)| describe(id, row)).collect();
+    let items = state.uploads.of_account(&name).map(|(id, row)| describe(id, row)).collect();
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
@@ -45,7 +45,7 @@ pub async fn cancel(
     scope.require(&name)?;
     let missing = || ApiError::not_found(format!("account {name} has no upload {id:.40}"));
     let id = UploadId::parse(&id).ok_or_else(missing)?;
-    if admin.view().state.upload(&name, id).is_none() {
+    if admin.view().state.uploads.upload(&name, id).is_none() {
         return Err(missing());
     }
     Ok(done(&admin.change(&caller, Command::CancelUpload { account: name, id }).await?))

@@ -4,7 +4,9 @@ use actix_web::web;
 use flotilla_api::account_settings::HasSettings;
 use flotilla_api::{AccessView, AccountChange, AccountView, AccountsQuery, Done, Page, from_ms};
 use flotilla_credentials::check_hash;
-use flotilla_model::{Account, AccountName, Command, Password, PutAccount, State, StoredSetting, VersionedRow};
+use flotilla_model::{
+    Account, AccountName, Command, Password, PutAccount, State, StoredSetting, VersionedRow, administrators,
+};
 
 use super::new_password::{check_hash_unused, hash_chosen, recent_hashes};
 use super::{MakeCommand, amend, changed, done, if_version, login_state, name_in_path, page_size, settings_check};
@@ -55,7 +57,7 @@ pub async fn list(
             && query.contains.as_deref().is_none_or(|part| name.contains(part))
     };
     let state = admin.view().state;
-    let rows = state.accounts.values().filter(is_wanted).take(limit);
+    let rows = state.partners.accounts().values().filter(is_wanted).take(limit);
     let items = rows.map(|account| describe(account, &state)).collect();
     Ok(web::Json(Page { items, next_cursor: None }))
 }
@@ -65,9 +67,9 @@ pub fn search(admin: &Admin, ReadOf(scope): &ReadOf, part_of_name: &str, part: &
     let (state, wanted) = (admin.view().state, part_of_name.trim().to_lowercase());
     let is_wanted =
         |row: &&Account| scope.covers(&row.name) && row.name.as_str().to_lowercase().contains(wanted.as_str());
-    let found = select(state.accounts.values().filter(is_wanted), part, |row, column| match column {
-        "files" => SortKey::Number(state.usage(&row.name).files),
-        "size" => SortKey::Number(state.usage(&row.name).bytes),
+    let found = select(state.partners.accounts().values().filter(is_wanted), part, |row, column| match column {
+        "files" => SortKey::Number(state.files.usage(&row.name).files),
+        "size" => SortKey::Number(state.files.usage(&row.name).bytes),
         "time" => SortKey::Number(row.created_ms),
         _ => SortKey::Text(row.name.as_str()),
     });
@@ -146,12 +148,14 @@ impl Patch for AccountChange {
 
 async fn hash(admin: &Admin, name: &AccountName, change: &AccountChange) -> Result<Option<String>, ApiError> {
     check_brought_hash(change)?;
-    let recent = |state: &State| state.accounts.get(name).map(|row| state.recent_account_passwords(row));
+    let recent = |state: &State| {
+        state.partners.accounts().get(name).map(|row| administrators::recent_account_passwords(state, row))
+    };
     match (&change.password, &change.password_hash) {
         (Some(password), _) => Ok(Some(hash_chosen(admin, password, recent).await?)),
         (None, Some(hash)) => {
             let (recent, state) = (recent_hashes(admin, recent).await?, admin.view().state);
-            check_hash_unused(&recent, state.accounts.get(name).and_then(|row| row.password.hash()), hash)?;
+            check_hash_unused(&recent, state.partners.accounts().get(name).and_then(|row| row.password.hash()), hash)?;
             Ok(Some(hash.clone()))
         }
         (None, None) => Ok(None),
@@ -202,12 +206,12 @@ pub async fn remove(
 }
 
 pub(super) fn find<'a>(state: &'a State, name: &AccountName) -> Result<&'a Account, ApiError> {
-    state.accounts.get(name).ok_or_else(|| ApiError::not_found(format!("there is no account {name}")))
+    state.partners.accounts().get(name).ok_or_else(|| ApiError::not_found(format!("there is no account {name}")))
 }
 
 fn describe(account: &Account, state: &State) -> AccountView {
-    let (usage, settings) = (state.usage(&account.name), state.settings_of(&account.name).without_groups());
-    let expiry = state.account_password_expiry(account);
+    let (usage, settings) = (state.files.usage(&account.name), state.settings_of(&account.name).without_groups());
+    let expiry = administrators::account_password_expiry(state, account);
     AccountView {
         name: account.name.to_string(),
         is_enabled: account.enabled,

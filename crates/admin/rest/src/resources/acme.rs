@@ -39,7 +39,7 @@ pub(super) fn add(routes: &mut Routes) {
 
 pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<AcmeCertificateView>> {
     let state = admin.view().state;
-    let items = state.acme_certificates.iter().map(|(alias, row)| describe(&state, alias, row)).collect();
+    let items = state.trust.acme_certificates().iter().map(|(alias, row)| describe(&state, alias, row)).collect();
     web::Json(Page { items, next_cursor: None })
 }
 
@@ -49,7 +49,7 @@ async fn show(
     alias: web::Path<String>,
 ) -> Result<web::Json<AcmeCertificateView>, ApiError> {
     let state = admin.view().state;
-    let row = state.acme_certificates.get(&alias);
+    let row = state.trust.acme_certificates().get(&alias);
     let row = row.ok_or_else(|| ApiError::not_found(format!("there is no order for the certificate {alias:?}")))?;
     Ok(web::Json(describe(&state, &alias, row)))
 }
@@ -94,7 +94,7 @@ async fn change(admin: &Admin, caller: &Caller, alias: &str, change: AcmeChange)
 /// Whether this alias is used for traffic between the nodes.
 fn shows_to_nodes(state: &State, alias: &str) -> bool {
     state.members.iter().any(|(node, _)| {
-        let stored = |name: &str| state.parameter(name, Some(*node)).map(|row| row.value.clone());
+        let stored = |name: &str| state.parameters.effective(name, Some(*node)).map(|row| row.value.clone());
         Parameters(stored).cluster_crypto_alias() == alias
     })
 }

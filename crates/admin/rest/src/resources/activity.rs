@@ -29,7 +29,7 @@ pub(crate) async fn list(
     let limit = page_size(query.limit)?;
     let (state, wanted) = (admin.view().state, ActivityFilter::new(query.into_inner(), scope)?);
     let found = move || {
-        let mut rows = state.activity.range(..wanted.query.cursor.unwrap_or(u64::MAX)).rev();
+        let mut rows = state.tracking.activity().range(..wanted.query.cursor.unwrap_or(u64::MAX)).rev();
         let mut found = rows.by_ref().filter(|(_, row)| wanted.fits(row));
         let items: Vec<_> = found.by_ref().take(limit).map(|(id, row)| describe(*id, row)).collect();
         let next_cursor = items.last().filter(|_| found.next().is_some()).map(|row| row.id);
@@ -47,7 +47,7 @@ pub async fn search(
 ) -> Result<Found<ActivityView>, ApiError> {
     let (state, wanted) = (admin.view().state, ActivityFilter::new(query, scope)?);
     let found = move || {
-        let rows = state.activity.iter().rev().filter(|(_, row)| wanted.fits(row));
+        let rows = state.tracking.activity().iter().rev().filter(|(_, row)| wanted.fits(row));
         let found = select(rows, &part, |(id, row), column| match column {
             "account" => SortKey::Text(row.who()),
             "kind" => SortKey::Text(row.kind.name()),
@@ -69,7 +69,7 @@ async fn export(
     let (state, wanted) = (admin.fresh_view().await?.state, ActivityFilter::new(query.into_inner(), scope)?);
     let table = move || {
         let first = wanted.query.cursor.map_or(0, |last| last.saturating_add(1));
-        let rows = state.activity.range(first..).filter(|(_, row)| wanted.fits(row)).take(limit);
+        let rows = state.tracking.activity().range(first..).filter(|(_, row)| wanted.fits(row)).take(limit);
         listing::table(COLUMNS, rows.map(|(id, row)| cells(describe(*id, row))))
     };
     let table = web::block(table).await.map_err(|error| ApiError::internal(error.to_string()))?;

@@ -53,7 +53,7 @@ pub async fn list(
     if !state.administrators.contains(&name) {
         return Err(ApiError::not_found(format!("there is no administrator {name}")));
     }
-    let rows = state.administrator_certificates.iter().filter(|(_, row)| row.owner == name);
+    let rows = state.administrators.certificates().iter().filter(|(_, row)| row.owner == name);
     let mut items: Vec<_> = rows.map(|(fingerprint, row)| describe(fingerprint, row)).collect();
     items.sort_by(|left, right| (left.created_at, &left.fingerprint).cmp(&(right.created_at, &right.fingerprint)));
     Ok(web::Json(Page { items, next_cursor: None }))
@@ -136,7 +136,7 @@ fn read(pem: &str, state: &State, now_ms: u64) -> Result<CertificateInfo, ApiErr
     let info = info.map_err(|error| invalid(error.to_string()))?;
     // A self-signed certificate is often marked as a CA too. That is harmless, because only the certificate itself is registered.
     let is_for_clients = info.is_authority || info.usages.iter().any(|usage| usage == CLIENT_USAGE);
-    let is_of_cluster = info.node_id.is_some() || state.authorities.contains(&info.fingerprint.to_string());
+    let is_of_cluster = info.node_id.is_some() || state.trust.authorities().contains(&info.fingerprint.to_string());
     if is_of_cluster || !is_for_clients {
         let detail = format!("the certificate of {} is for another purpose", info.subject);
         return Err(ApiError::new(Code::WrongUsage, detail)

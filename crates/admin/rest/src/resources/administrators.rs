@@ -2,7 +2,9 @@
 
 use actix_web::web;
 use flotilla_api::{AdministratorChange, AdministratorView, Done, Page, from_ms};
-use flotilla_model::{AccountName, Administrator, AdministratorRole, Command, Password, State, VersionedRow};
+use flotilla_model::{
+    AccountName, Administrator, AdministratorRole, Command, Password, State, VersionedRow, administrators,
+};
 
 use super::new_password::hash_chosen;
 use super::{MakeCommand, amend, changed, done, if_version, login_state, name_in_path};
@@ -200,7 +202,9 @@ async fn hash(
         let given = state.administrators.get(name).and_then(Administrator::given_password).map(str::to_owned);
         admin.parts().passwords.check_unused(given.into_iter().collect(), password).await?;
     }
-    let recent = |state: &State| state.administrators.get(name).map(|row| state.recent_administrator_passwords(row));
+    let recent = |state: &State| {
+        state.administrators.get(name).map(|row| administrators::recent_administrator_passwords(state, row))
+    };
     hash_chosen(admin, password, recent).await.map(Some)
 }
 
@@ -228,7 +232,7 @@ fn command(
             let error = ApiError::invalid("accounts", "only a delegate can be assigned accounts");
             return Err(error.remedy("set the role to delegate, or omit the accounts"));
         }
-        None => is_delegate.then(|| state.delegated_accounts(&name).into_iter().collect()),
+        None => is_delegate.then(|| state.administrators.delegated_accounts(&name).into_iter().collect()),
     };
     let role = if is_delegate { Some(AdministratorRole::Delegate) } else { change.role };
     let password = password_hash.map(Password::Hash);
@@ -299,14 +303,14 @@ fn describe(row: &Administrator, state: &State, now_ms: u64) -> AdministratorVie
         is_enabled: row.enabled,
         created_at: from_ms(row.created_ms),
         version: row.version,
-        locked_until: state.locked_until(&row.name, now_ms).map(from_ms),
+        locked_until: state.administrators.locked_until(&row.name, now_ms).map(from_ms),
         source: Some(login_state::source(state, &row.password)),
         state: Some(login_state::of_administrator(state, row, now_ms)),
-        password_expires_at: state.administrator_password_expiry(row).map(|expiry| from_ms(expiry.at_ms)),
+        password_expires_at: administrators::password_expiry(state, row).map(|expiry| from_ms(expiry.at_ms)),
         has_password_expired: has_password_expired(state, row, now_ms),
         must_enrol_second_factor: must_enrol(state, row),
-        has_second_factor: state.second_factor(&row.name).is_some(),
+        has_second_factor: state.administrators.second_factor(&row.name).is_some(),
         accounts: (row.role == AdministratorRole::Delegate)
-            .then(|| state.delegated_accounts(&row.name).iter().map(ToString::to_string).collect()),
+            .then(|| state.administrators.delegated_accounts(&row.name).iter().map(ToString::to_string).collect()),
     }
 }

@@ -39,7 +39,7 @@ pub async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<ApiTokenVi
     let state = admin.view().state;
     let describe =
         |(hash, token)| ApiTokenView { last_used_at: admin.api_token_use().of(hash).map(from_ms), ..described(token) };
-    let mut items: Vec<ApiTokenView> = state.api_tokens.iter().map(describe).collect();
+    let mut items: Vec<ApiTokenView> = state.administrators.api_tokens().iter().map(describe).collect();
     items.sort_by(|left, right| left.name.cmp(&right.name));
     web::Json(Page { items, next_cursor: None })
 }
@@ -107,7 +107,7 @@ pub async fn revoke(
     let state = admin.view().state;
     let is_own = match &caller.credential {
         Credential::ApiToken(own) => *own == name,
-        _ => state.api_token(&name).is_some_and(|token| caller.is_in_person(&token.owner)),
+        _ => state.administrators.api_token(&name).is_some_and(|token| caller.is_in_person(&token.owner)),
     };
     if !is_own {
         caller.require_administrator()?;

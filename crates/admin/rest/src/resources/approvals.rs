@@ -6,7 +6,7 @@ use flotilla_api::{
 };
 use flotilla_model::{
     AdministratorRole, ApprovalChange, ApprovalPolicy, ApprovalRefusal, ApprovalRequest, ChangeKind, Command,
-    JoinToken, Origin, Rejection, Sha256, State, visible,
+    JoinToken, Origin, Rejection, Sha256, State, approvals, configuration, members, visible,
 };
 
 use super::held_changes::change_view;
@@ -56,7 +56,7 @@ pub async fn policy(admin: web::Data<Admin>, _: Read) -> web::Json<FourEyesView>
 
 fn policy_view(state: &State) -> FourEyesView {
     let policy = state.approvals.policy();
-    let join_tokens = state.usable_join_tokens().map(|entry| {
+    let join_tokens = members::usable_join_tokens(state).map(|entry| {
         let (token, until) = (join_token_in_words(entry), from_ms(entry.1.expires_ms));
         format!("{token} is unused: until {until:.0}, a node can join with it and get the cluster secret")
     });
@@ -64,10 +64,10 @@ fn policy_view(state: &State) -> FourEyesView {
         enabled: policy.is_some(),
         kinds: policy.map(ApprovalPolicy::held_kinds).unwrap_or_default(),
         lifetime_s: policy.map(|policy| policy.lifetime_s),
-        approvers: state.approvers().map(|row| row.name.to_string()).collect(),
+        approvers: approvals::approvers(state).map(|row| row.name.to_string()).collect(),
         waiting: state.approvals.waiting() as u64,
         emergencies: state.approvals.emergencies(),
-        warnings: state.shared_credentials().into_iter().chain(join_tokens).collect(),
+        warnings: approvals::shared_credentials(state).into_iter().chain(join_tokens).collect(),
     }
 }
 
@@ -98,8 +98,9 @@ pub async fn set_policy(
     }
     let now = admin.latest_view().await.state;
     let mut view = policy_view(&now);
-    let is_cancelled = |hash: &Sha256| now.join_tokens.get(hash).is_none_or(|row| row.expires_ms <= now.clock_ms());
-    let cancelled = state.usable_join_tokens().filter(|(hash, _)| is_cancelled(hash));
+    let is_cancelled =
+        |hash: &Sha256| now.members.join_tokens().get(hash).is_none_or(|row| row.expires_ms <= now.clock_ms());
+    let cancelled = members::usable_join_tokens(&state).filter(|(hash, _)| is_cancelled(hash));
     view.warnings
         .extend(cancelled.map(|entry| format!("{} was unused, and is no longer valid", join_token_in_words(entry))));
     Ok(web::Json(view))
@@ -111,7 +112,7 @@ fn may_see(caller: &Caller, row: &ApprovalRequest) -> bool {
 }
 
 fn find<'a>(state: &'a State, caller: &Caller, request: u64) -> Result<&'a ApprovalRequest, ApiError> {
-    let row = state.approvals.requests.get(&request).filter(|row| may_see(caller, row));
+    let row = state.approvals.requests().get(&request).filter(|row| may_see(caller, row));
     row.ok_or_else(|| Rejection::from(ApprovalRefusal::NoSuchRequest { request }).into())
 }
 
@@ -121,7 +122,7 @@ pub async fn list(
     query: web::Query<ApprovalsQuery>,
 ) -> web::Json<Page<ApprovalView>> {
     let state = admin.latest_view().await.state;
-    let rows = state.approvals.requests.iter().rev();
+    let rows = state.approvals.requests().iter().rev();
     let rows = rows.filter(|(_, row)| may_see(&caller, row) && (query.all || row.status.is_open()));
     web::Json(Page { items: rows.map(|(id, row)| describe(&state, *id, row)).collect(), next_cursor: None })
 }
@@ -135,9 +136,14 @@ pub async fn show(
     let request = describe(&state, id, find(&state, &caller, id)?);
     let is_open = request.status.is_open();
     let comparing = web::block(move || {
-        let differences = if is_open { state.difference_of(id) } else { Ok(Vec::new()) };
+        let differences = if is_open { approvals::difference_of(&state, id) } else { Ok(Vec::new()) };
         let changes = differences.map(|differences| differences.into_iter().map(change_view).collect::<Vec<_>>());
-        changes.map(|changes| (changes, [state.remarks_on_request(id), state.undone_by_request(id)].concat()))
+        changes.map(|changes| {
+            (
+                changes,
+                [approvals::remarks_on_request(&state, id), configuration::undone_by_request(&state, id)].concat(),
+            )
+        })
     });
     let ((changes, remarks), obstacle) = match comparing.await.map_err(|error| ApiError::internal(error.to_string()))? {
         Ok(found) => (found, None),
@@ -188,7 +194,7 @@ async fn decide(
     change: ApprovalChange,
 ) -> Result<web::Json<ApprovalView>, ApiError> {
     let origin = Origin { who: caller.name.clone(), remote: caller.remote.clone() };
-    admin.fresh_view().await?.state.check_decision(&origin, &caller.credential.to_string(), &change)?;
+    approvals::check_decision(&admin.fresh_view().await?.state, &origin, &caller.credential.to_string(), &change)?;
     admin.change(caller, Command::ChangeApprovals(change)).await?;
     let state = admin.latest_view().await.state;
     let view = describe(&state, id, find(&state, caller, id)?);
@@ -209,7 +215,7 @@ fn describe(state: &State, id: u64, row: &ApprovalRequest) -> ApprovalView {
         requested_at: from_ms(row.requested_ms),
         expires_at: from_ms(row.expires_ms),
         needs_repeat: row.needs_repeat,
-        approvals_needed: state.approvals_needed(row) as u64,
+        approvals_needed: approvals::approvals_needed(state, row) as u64,
         approved_by: row.approved_by.clone(),
         note: row.note().map(str::to_owned),
     }

@@ -7,7 +7,9 @@ use flotilla_api::{As2Sheet, Done, IntegrationRequest, NewAs2Identity, Password,
 use flotilla_config::{As2IdentitySettings, As2PartnerSettings};
 use flotilla_credentials::random_bytes;
 use flotilla_integrations::{NewSecrets, as2_partners_with, open_as2_identity};
-use flotilla_model::{AccountName, Command, Integration, IntegrationName, PutAccount, Rejection, State, StoredSetting};
+use flotilla_model::{
+    AccountName, Command, Integration, IntegrationName, PutAccount, Rejection, State, StoredSetting, configuration,
+};
 use flotilla_replicated_log::ProposalError;
 
 use super::{changed, cluster, done, integrations, staging, typed_name};
@@ -117,7 +119,7 @@ fn own_account(state: &State, name: &str, settings: &mut As2PartnerSettings) -> 
         return Ok(None);
     }
     let account: AccountName = typed_name(name)?;
-    if state.accounts.contains(&account) {
+    if state.partners.accounts().contains(&account) {
         let exists = ApiError::invalid("account", format!("an account {account} exists already"));
         return Err(exists.remedy("name the account that is to receive the partner's files"));
     }
@@ -178,7 +180,8 @@ pub async fn add_partner(
     let mut command = put_new(name, partner);
     if !commands.is_empty() {
         commands.push(command);
-        let (parts, commit) = state.batch_of(&commands, u128::from_le_bytes(random_bytes()?), now_ms())?;
+        let (parts, commit) =
+            configuration::batch_of(&state, &commands, u128::from_le_bytes(random_bytes()?), now_ms())?;
         staging::stage(&admin, parts).await?;
         command = commit;
     }

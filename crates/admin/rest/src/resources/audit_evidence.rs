@@ -44,7 +44,7 @@ pub(crate) fn unsigned_age_s(state: &State, status: &AuditStatus) -> u64 {
 }
 
 pub(super) fn metrics(registry: &mut Registry, state: &State) {
-    let (status, record) = (AuditStatus::of(state), state.audit_shortening());
+    let (status, record) = (AuditStatus::of(state), state.audit.shortening());
     gauge(registry, "audit_rows", "Rows in the audit log", status.rows);
     gauge(registry, "audit_rows_max", "Audit.maxRecords", status.shortening.max_records);
     let unsigned_s = unsigned_age_s(state, &status);

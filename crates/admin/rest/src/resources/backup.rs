@@ -59,7 +59,7 @@ async fn begin(
         cluster_name: state.cluster().name.clone(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
         secrets: secrets.all().map(|secret| secret.to_text().to_string()).collect(),
-        is_encryption_on: state.current_data_key().is_some(),
+        is_encryption_on: state.encryption.current_data_key().is_some(),
         has_outside_root_key: admin.parts().facts.has_outside_root_key(),
     }))
 }

@@ -63,7 +63,7 @@ pub async fn ids(
 
 fn groups(state: &State, scope: &Scope) -> Vec<Group> {
     let mut groups: BTreeMap<(&AccountName, bool, String), Vec<&EventRecord>> = BTreeMap::new();
-    let rows = state.dead_events(EventId(0)).chain(state.doubtful_events(EventId(0)));
+    let rows = state.queue.dead_events(EventId(0)).chain(state.queue.doubtful_events(EventId(0)));
     for row in rows.filter(|row| scope.covers(&row.account)).take(EVENTS_MAX) {
         let Some((reason, _, is_unclear)) = trouble(row) else { continue };
         groups.entry((&row.account, is_unclear, cause(reason))).or_default().push(row);

@@ -121,7 +121,7 @@ pub async fn import(
         one.add(der.clone()).map_err(|error| ApiError::internal(error.to_string()))?;
         let fingerprint = info.fingerprint.to_string();
         // A CA that is already trusted is not added again, so it stays associated with its node.
-        if !admin.view().state.authorities.contains(&fingerprint) {
+        if !admin.view().state.trust.authorities().contains(&fingerprint) {
             let authority = Authority {
                 fingerprint: fingerprint.clone(),
                 certificate_pem: one.to_pem(),
@@ -149,7 +149,8 @@ pub async fn remove(
 }
 
 fn views(state: &State) -> Vec<AuthorityView> {
-    let mut views: Vec<AuthorityView> = state.authorities.values().filter_map(|row| describe(state, row)).collect();
+    let mut views: Vec<AuthorityView> =
+        state.trust.authorities().values().filter_map(|row| describe(state, row)).collect();
     views.sort_by_key(|view| (view.node, !view.is_current, view.fingerprint.clone()));
     views
 }
@@ -187,7 +188,7 @@ fn describe(state: &State, row: &Authority) -> Option<AuthorityView> {
         not_after: from_ms(info.not_after_ms),
         key: info.key,
         is_current,
-        live_certificates: state.certificates.values().filter(is_live).count() as u64,
+        live_certificates: state.trust.certificates().values().filter(is_live).count() as u64,
         certificate_pem: row.certificate_pem.clone(),
     })
 }

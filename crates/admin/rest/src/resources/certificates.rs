@@ -107,7 +107,7 @@ pub async fn list(
         known(&state, node)?;
     }
     let verdicts = Verdicts::new(&state, now_ms());
-    let rows = state.certificates.iter().filter(|((node, _), _)| query.node.is_none_or(|only| only == *node));
+    let rows = state.trust.certificates().iter().filter(|((node, _), _)| query.node.is_none_or(|only| only == *node));
     let items = rows.map(|((node, _), record)| verdicts.describe(*node, record, false)).collect();
     Ok(web::Json(Page { items, next_cursor: None }))
 }
@@ -248,7 +248,7 @@ pub async fn revocations(admin: web::Data<Admin>, _: Read) -> web::Json<Page<Rev
         revoked_at: from_ms(row.revoked_ms),
         not_after: from_ms(row.not_after_ms),
     };
-    web::Json(Page { items: state.revocations.values().map(view).collect(), next_cursor: None })
+    web::Json(Page { items: state.trust.revocations().values().map(view).collect(), next_cursor: None })
 }
 
 pub async fn revoke(
@@ -271,7 +271,8 @@ pub async fn revoke(
         _ => return Err(ApiError::invalid("serial", "give either a serial number, or a node and an alias")),
     };
     let rows: Vec<(NodeId, &CertificateRecord)> = state
-        .certificates
+        .trust
+        .certificates()
         .iter()
         .filter(|(_, record)| record.serial == serial)
         .map(|((node, _), record)| (*node, record))
@@ -328,7 +329,9 @@ async fn certificate(
     };
     let state = admin.latest_view().await.state;
     let verdicts = Verdicts::new(&state, now_ms());
-    if let Some(record) = state.certificates.get(&(node, alias.clone())).filter(|row| row.fingerprint == fingerprint) {
+    if let Some(record) =
+        state.trust.certificates().get(&(node, alias.clone())).filter(|row| row.fingerprint == fingerprint)
+    {
         return Ok(tagged(verdicts.describe(node, record, true)));
     }
     // The certificate is not in the log yet, because there is no quorum or the node is slow.
@@ -364,7 +367,7 @@ fn known(state: &State, node: NodeId) -> Result<(), ApiError> {
 
 fn find<'a>(state: &'a State, node: NodeId, alias: &str) -> Result<&'a CertificateRecord, ApiError> {
     known(state, node)?;
-    let found = state.certificates.get(&(node, alias.to_owned()));
+    let found = state.trust.certificates().get(&(node, alias.to_owned()));
     found.ok_or_else(|| {
         ApiError::not_found(format!("node {node} has no certificate with the alias {alias}"))
             .remedy("flotilla cert list shows the existing certificates")

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use actix_web::web;
 use flotilla_api::{ClusterNode, ClusterStatus, NodeRole, NodeStanding, NodeStatus, from_ms};
 use flotilla_config::parameters::Parameters;
-use flotilla_model::{Member, MemberRole, NodeId};
+use flotilla_model::{Member, MemberRole, NodeId, contents, recovery};
 use flotilla_replicated_log::View;
 
 use super::queue;
@@ -55,22 +55,22 @@ fn assemble(view: &View, own: &NodeStatus, peers: &[PeerFacts], differs: &BTreeM
     let state = &view.state;
     let heard = peers.iter().filter_map(|peer| peer.applied_index).max().unwrap_or(0);
     let committed_index = own.consensus.committed_index.max(heard);
-    let parameters = Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone()));
+    let parameters = Parameters(|name: &str| state.parameters.effective(name, None).map(|row| row.value.clone()));
     let described = |id: &NodeId| {
         let row = node(state.members.get(id)?, own, peers, committed_index);
         let manager_stopped_at = state.members.get(id)?.stopped_tm.map(|row| from_ms(row.since_ms));
-        let zone = state.zone_of(*id).map(ToString::to_string);
-        let recorded = || state.store_fault(*id).filter(|_| row.is_up).map(str::to_owned);
+        let zone = state.members.zone_of(*id).map(ToString::to_string);
+        let recorded = || contents::store_fault(state, *id).filter(|_| row.is_up).map(str::to_owned);
         let store_fault = if *id == own.node { own.files.store_fault.clone() } else { recorded() };
         Some(ClusterNode { differs_at_index: differs.get(id).copied(), manager_stopped_at, zone, store_fault, ..row })
     };
-    let paused = state.lanes.values().filter(|lane| lane.is_paused);
+    let paused = state.queue.lanes().values().filter(|lane| lane.is_paused);
     ClusterStatus {
         id: format!("{:032x}", state.cluster().id),
         name: state.cluster().name.clone(),
         mode: parameters.cluster_mode().name().to_owned(),
         created_at: from_ms(state.cluster().created_ms),
-        isolated_since: state.isolated_since_ms().map(from_ms),
+        isolated_since: recovery::isolated_since_ms(state).map(from_ms),
         answered_by: own.node,
         term: own.consensus.term,
         primary: own.consensus.primary,
@@ -80,7 +80,7 @@ fn assemble(view: &View, own: &NodeStatus, peers: &[PeerFacts], differs: &BTreeM
         room: queue::room(state),
         lanes_paused: queue::lanes_paused(state),
         paused_lanes: paused.take(PAUSED_LANES_SHOWN).map(|lane| lane.name.to_string()).collect(),
-        accounts: state.accounts.len() as u64,
+        accounts: state.partners.accounts().len() as u64,
         files: state.files.len() as u64,
         transfers: state.transfers.len() as u64,
         replica_shortfall: state.replica_shortfall(),

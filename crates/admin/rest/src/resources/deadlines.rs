@@ -4,7 +4,7 @@ use actix_web::web;
 use flotilla_api::{CountedFileView, DeadlineResultView, DeadlineView, DeadlinesQuery, Page, from_ms};
 use flotilla_model::{
     AccountName, CountedFile, Deadline, DeadlineState, DeadlineWatch, Expectation, ExpectationKey, ExpectationOwner,
-    State,
+    State, expectations, transfers,
 };
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::family::Family;
@@ -63,10 +63,10 @@ impl DeadlineRow<'_> {
 
 fn rows<'a>(state: &'a State, is_wanted: impl Fn(&AccountName) -> bool) -> impl Iterator<Item = DeadlineRow<'a>> {
     let (now_ms, most) = (now_ms(), if state.expectations.is_empty() { 0 } else { usize::MAX });
-    let accounts = state.accounts.iter().take(most).map(|(account, _)| account);
+    let accounts = state.partners.accounts().iter().take(most).map(|(account, _)| account);
     accounts.filter(move |account| is_wanted(account)).flat_map(move |account| {
-        state.expectations_for(account).map(move |(key, expectation)| {
-            let watch = state.deadline_watch(&(account.clone(), key.clone()), expectation);
+        expectations::expectations_for(state, account).map(move |(key, expectation)| {
+            let watch = state.expectations.deadline_watch(&(account.clone(), key.clone()), expectation);
             DeadlineRow { account, key, expectation, watch, shown: watch.and_then(|watch| watch.shown(now_ms)) }
         })
     })
@@ -142,10 +142,10 @@ pub fn last_results(admin: &Admin, ReadOf(scope): &ReadOf) -> [(&'static str, us
 /// The rows that are missing, or those that are late. Every console page calls this, so it looks up only the expectations of those rows.
 pub fn missed(state: &State, wanted: DeadlineState) -> Vec<&(AccountName, ExpectationKey)> {
     let now_ms = now_ms();
-    let found = state.deadline_watches.iter().filter_map(|(key, watch)| {
+    let found = state.expectations.watches().iter().filter_map(|(key, watch)| {
         watch.shown(now_ms).filter(|shown| shown.state == wanted)?;
         // The primary may not have removed the watch of a paused or replaced expectation yet.
-        state.deadline_watch(key, state.watched_expectation(key)?).map(|_| key)
+        state.expectations.deadline_watch(key, expectations::watched_expectation(state, key)?).map(|_| key)
     });
     found.collect()
 }
@@ -178,7 +178,8 @@ fn describe(state: &State, row: &DeadlineRow<'_>) -> DeadlineView {
     };
     let of_mail = mail.and_then(|mail| match mail {
         Err(reason) => Some(format!("no mail was sent: {reason}")),
-        Ok(id) => state.reason_of(state.events.get(id)?).map(|reason| format!("the mail has not been sent: {reason}")),
+        Ok(id) => transfers::reason_of(state, state.queue.events().get(id)?)
+            .map(|reason| format!("the mail has not been sent: {reason}")),
     });
     let has_ended = next.is_none() && row.watch.is_some_and(|watch| watch.versions.0 == row.expectation.version);
     DeadlineView {

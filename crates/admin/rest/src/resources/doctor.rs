@@ -92,7 +92,7 @@ async fn ask(admin: &Admin, node: NodeId, clocks_ahead_ms: i64) -> NodeExaminati
         Ok(_) => Err("unexpected response".into()),
         Err(error) => Err(error.detail.into()),
     };
-    let renewed_aliases = admin.view().state.acme_certificates.iter().map(|(alias, _)| alias.clone()).collect();
+    let renewed_aliases = admin.view().state.trust.acme_certificates().iter().map(|(alias, _)| alias.clone()).collect();
     // The node reads its clock at the very end of its examination.
     NodeExamination {
         node,

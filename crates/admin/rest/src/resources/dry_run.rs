@@ -7,7 +7,7 @@ use actix_web::web;
 use flotilla_api::{DryRun, DryRunRequest, DryStep, StepChange};
 use flotilla_model::{
     AccountName, BlobId, DataKeySource, EventId, EventKind, FilePath, FileSubject, KindPattern, LaneName, Protocol,
-    Route, RouteInput, Sha256, State, Step, TransferId,
+    Route, RouteInput, Sha256, State, Step, TransferId, partners, routes,
 };
 use flotilla_routes::{Forecast, Plan, StepKind, deletions};
 
@@ -34,7 +34,7 @@ pub async fn dry_run(
         _ => {}
     }
     let (kind, route) = subject.route(&state);
-    let shared = KindPattern::parse(&kind).ok().and_then(|kind| state.shared_routes.get(&kind));
+    let shared = KindPattern::parse(&kind).ok().and_then(|kind| state.routes.shared_routes().get(&kind));
     let is_shared = shared.zip(route.as_ref()).is_some_and(|(shared, route)| shared.route.version == route.version);
     let former = route.as_ref().map_or(&[][..], |route| &route.steps);
     let own = request.steps.map(|given| steps::read_all(given, former, &admin.parts().secrets)).transpose()?;
@@ -133,12 +133,12 @@ impl Subject {
             // A catch-all route does not count as a schedule.
             let route = match KindPattern::parse(&self.kind).ok().filter(|kind| kind.schedule_name().is_some()) {
                 Some(kind) => state.schedule(&(self.account.clone(), kind)).map(|(_, route)| route),
-                None => state.kind_route(&self.account, &self.kind),
+                None => state.routes.kind_route(&self.account, &self.kind),
             };
             return (self.kind.clone(), route.cloned());
         };
-        let kind = state.matching_route(&self.account, &arrival).map_or(self.kind.as_str(), |(kind, _)| kind);
-        (kind.to_owned(), state.route_for(&self.account, &arrival, state.scanner_of(&self.account)))
+        let kind = routes::matching_route(state, &self.account, &arrival).map_or(self.kind.as_str(), |(kind, _)| kind);
+        (kind.to_owned(), state.route_for(&self.account, &arrival, partners::scanner_of(state, &self.account)))
     }
 
     fn mismatch(&self, state: &State, step: &Step) -> Option<String> {
@@ -181,7 +181,7 @@ impl Subject {
     }
 
     fn of_event(state: &State, account: &AccountName, id: EventId, keys: &dyn DataKeySource) -> Result<Self, ApiError> {
-        let row = state.events.get(&id).filter(|row| row.account == *account);
+        let row = state.queue.events().get(&id).filter(|row| row.account == *account);
         let row = row.ok_or_else(|| ApiError::not_found(format!("the account {account} has no event {id}")))?;
         let unreadable = |error| ApiError::internal(format!("the data of event {id} cannot be read: {error}"));
         Ok(Self {

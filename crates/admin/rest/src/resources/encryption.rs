@@ -6,7 +6,7 @@ use actix_web::web;
 use flotilla_api::nodes::{NodeAnswer, NodeRequest};
 use flotilla_api::{DataKeyState, DataKeyView, EncryptionView, NodeStatus, from_ms};
 use flotilla_cipher::DataKey;
-use flotilla_model::{Command, DataKeyRow, EncryptionChange, Member, Rejection, Sealed, State};
+use flotilla_model::{Command, DataKeyRow, EncryptionChange, Member, Rejection, Sealed, State, encryption, members};
 use flotilla_pki::Purpose;
 use flotilla_replicated_log::ProposalError;
 use futures::future::join_all;
@@ -49,7 +49,7 @@ pub async fn enable(
     Administer(caller): Administer,
 ) -> Result<web::Json<EncryptionView>, ApiError> {
     let state = admin.fresh_view().await?.state;
-    if state.current_data_key().is_none() {
+    if state.encryption.current_data_key().is_none() {
         match admin.propose(&caller, next_key(&admin, &state)?).await {
             // Another administrator was faster.
             Ok(_) | Err(ProposalError::Rejected(Rejection::DataKeyAddedMeanwhile)) => {}
@@ -64,7 +64,7 @@ pub async fn rotate(
     Administer(caller): Administer,
 ) -> Result<web::Json<EncryptionView>, ApiError> {
     let state = admin.fresh_view().await?.state;
-    if state.current_data_key().is_none() {
+    if state.encryption.current_data_key().is_none() {
         let error = ApiError::new(Code::WrongState, "encryption is off, so there is no data key to rotate");
         return Err(error.remedy("switch it on with 'flotilla encryption enable'"));
     }
@@ -85,11 +85,11 @@ pub async fn retire(
 
 fn next_key(admin: &Admin, state: &State) -> Result<Command, ApiError> {
     // During a rotation, the key could be sealed under the old secret, or under one that some nodes lack.
-    if let Some(row) = state.secret_rotations.values().find(|row| row.finished_ms.is_none()) {
+    if let Some(row) = state.trust.secret_rotations().values().find(|row| row.finished_ms.is_none()) {
         return Err(Rejection::RotationUnderWay { started_ms: row.started_ms }.into());
     }
     let (number, sealing_key) =
-        (state.next_data_key(), admin.parts().secrets.current().current().derive(Purpose::SealedValues));
+        (state.encryption.next_data_key(), admin.parts().secrets.current().current().derive(Purpose::SealedValues));
     let key = DataKey::generate(number).map_err(|error| ApiError::internal(error.to_string()))?;
     let sealed = sealing_key.seal(&DataKeyRow::context(number), key.bytes());
     let sealed = Sealed(sealed.map_err(|error| ApiError::internal(error.to_string()))?);
@@ -117,8 +117,9 @@ async fn failure_of(admin: &Admin, member: &Member) -> Option<String> {
 
 /// The status as far as the state shows it.
 pub(crate) fn describe(state: &State) -> EncryptionView {
-    let keys: Vec<DataKeyView> = state.data_keys.iter().map(|(number, row)| key(state, *number, row)).collect();
-    let (is_on, left) = (!keys.is_empty(), state.left_to_convert());
+    let keys: Vec<DataKeyView> =
+        state.encryption.data_keys().iter().map(|(number, row)| key(state, *number, row)).collect();
+    let (is_on, left) = (!keys.is_empty(), encryption::left_to_convert(state));
     let is_erasure_pending = is_erasure_pending(state);
     let is_retiring = keys.iter().any(|key| key.state == DataKeyState::Retiring);
     let mut obstacles = Vec::new();
@@ -130,11 +131,11 @@ pub(crate) fn describe(state: &State) -> EncryptionView {
             obstacles.push(format!("node {node} is down: it erases its old copies when it returns"));
         }
     }
-    if let Some(node) = state.reserve_delaying_conversion(now_ms()).filter(|_| left.contents > 0) {
+    if let Some(node) = members::reserve_delaying_conversion(state, now_ms()).filter(|_| left.contents > 0) {
         obstacles.push(format!("node {node} is a reserve that has to catch up: see 'flotilla reserve status'"));
     }
     if is_erasure_pending {
-        let erasing = state.erasure().nodes.into_iter();
+        let erasing = state.encryption.erasure().nodes.into_iter();
         obstacles
             .extend(erasing.filter_map(|(node, row)| Some(format!("node {node} cannot erase: {}", row.obstacle?))));
     }
@@ -151,7 +152,12 @@ pub(crate) fn describe(state: &State) -> EncryptionView {
 
 /// The state does not record which request followed a conversion, so every unfinished erasure counts.
 fn is_erasure_pending(state: &State) -> bool {
-    state.data_keys.values().next_back().is_some_and(|row| row.needs_erasure || !state.erasure().is_finished())
+    state
+        .encryption
+        .data_keys()
+        .values()
+        .next_back()
+        .is_some_and(|row| row.needs_erasure || !state.encryption.erasure().is_finished())
 }
 
 fn key(state: &State, number: u32, row: &DataKeyRow) -> DataKeyView {
@@ -159,20 +165,21 @@ fn key(state: &State, number: u32, row: &DataKeyRow) -> DataKeyView {
         number,
         state: match &row.retirement {
             Some(_) => DataKeyState::Retiring,
-            None if state.current_data_key() == Some(number) => DataKeyState::Current,
+            None if state.encryption.current_data_key() == Some(number) => DataKeyState::Current,
             None => DataKeyState::Former,
         },
         created_at: from_ms(row.created_ms),
         stored: state.key_usage(Some(number)).into(),
         retiring_since: row.retirement.as_ref().map(|retirement| from_ms(retirement.since_ms)),
-        unreleased_by: row.retirement.as_ref().map(|one| state.nodes_holding_key(one)).unwrap_or_default(),
+        unreleased_by: row.retirement.as_ref().map(|one| encryption::nodes_holding_key(state, one)).unwrap_or_default(),
     }
 }
 
 pub(super) fn metrics(registry: &mut Registry, state: &State, status: &NodeStatus) {
-    let (current, clear, left) = (state.data_keys.values().next_back(), state.key_usage(None), state.left_to_convert());
+    let (current, clear, left) =
+        (state.encryption.data_keys().values().next_back(), state.key_usage(None), encryption::left_to_convert(state));
     gauge(registry, "encryption_on", "1 when new contents and event data are encrypted", u64::from(current.is_some()));
-    gauge(registry, "encryption_keys", "Data keys", state.data_keys.len() as u64);
+    gauge(registry, "encryption_keys", "Data keys", state.encryption.data_keys().len() as u64);
     let help = "Creation of the current data key, Unix time; 0 without one";
     gauge(registry, "encryption_key_created_seconds", help, current.map_or(0, |row| row.created_ms / 1000));
     gauge(registry, "encryption_clear_contents", "File contents that are stored unencrypted", clear.contents);

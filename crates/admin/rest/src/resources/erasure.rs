@@ -3,7 +3,7 @@
 use actix_web::web;
 use flotilla_api::{ErasureRequest, ErasureView, KeptContents, NodeErasureView, from_ms};
 use flotilla_config::parameters::Parameters;
-use flotilla_model::{Command, ErasureChange, Member, State};
+use flotilla_model::{Command, ErasureChange, Member, State, encryption};
 
 use crate::Admin;
 use crate::error::ApiError;
@@ -35,9 +35,9 @@ async fn start(
 ) -> Result<web::Json<ErasureView>, ApiError> {
     let change = |change| Command::ChangeErasure { change, now_ms: now_ms() };
     if request.event_history
-        && let Some(until) = admin.fresh_view().await?.state.journal.newest()
+        && let Some(until) = admin.fresh_view().await?.state.queue.journal().newest()
     {
-        while admin.fresh_view().await?.state.has_history_until(until) {
+        while encryption::has_history_until(&admin.fresh_view().await?.state, until) {
             let dropped = admin.change(&caller, change(ErasureChange::DropHistory { until })).await;
             dropped.map_err(|error| if error.approval.is_some() { error.remedy(AFTER_APPROVAL) } else { error })?;
         }
@@ -47,8 +47,8 @@ async fn start(
 }
 
 fn describe(state: &State) -> ErasureView {
-    let erasure = state.erasure();
-    let parameters = Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone()));
+    let erasure = state.encryption.erasure();
+    let parameters = Parameters(|name: &str| state.parameters.effective(name, None).map(|row| row.value.clone()));
     let delay_ms = parameters.files_erasure_delay().as_millis() as u64;
     let node = |member: &Member| NodeErasureView {
         node: member.id,
@@ -66,13 +66,13 @@ fn describe(state: &State) -> ErasureView {
         next_at: erasure.deleted_ms.map(|at| from_ms(at.saturating_add(delay_ms))),
         nodes: state.members.values().map(node).collect(),
         objects_finished: erasure.objects,
-        objects_left: state.objects.iter().filter(|(blob, _)| !state.blobs.contains(blob)).count() as u64,
+        objects_left: state.contents.objects().iter().filter(|(blob, _)| !state.contents.contains(blob)).count() as u64,
         kept: KeptContents {
-            unfinished_events: (state.events.len() as u64).saturating_sub(dead_letters),
+            unfinished_events: (state.queue.events().len() as u64).saturating_sub(dead_letters),
             dead_letters,
-            quarantined_files: state.quarantine.len() as u64,
+            quarantined_files: state.files.quarantine().len() as u64,
             unfinished_uploads: state.uploads.values().filter(|upload| !upload.parts.is_empty()).count() as u64,
-            history_events: state.journal.len() as u64,
+            history_events: state.queue.journal().len() as u64,
         },
     }
 }

@@ -1,7 +1,7 @@
 //! Event filters and searches. A search examines a bounded number of events at a time, and uses an index where possible.
 
 use flotilla_api::{EventQuery, to_ms};
-use flotilla_model::{AccountName, EventId, EventRecord, EventState, KindPattern, LaneName, State};
+use flotilla_model::{AccountName, EventId, EventRecord, EventState, KindPattern, LaneName, State, transfers};
 
 use super::SCANNED_ROWS_MAX;
 use crate::error::ApiError;
@@ -38,9 +38,9 @@ impl EventFilter {
     }
 
     pub(super) fn matches(&self, state: &State, row: &EventRecord) -> bool {
-        let is_in_lane = |name: &LaneName| state.lanes.get(&row.lane).is_some_and(|lane| lane.name == *name);
+        let is_in_lane = |name: &LaneName| state.queue.lanes().get(&row.lane).is_some_and(|lane| lane.name == *name);
         let has_reason =
-            |part: &String| state.reason_of(row).is_some_and(|reason| reason.to_lowercase().contains(part));
+            |part: &String| transfers::reason_of(state, row).is_some_and(|reason| reason.to_lowercase().contains(part));
         self.scope.covers(&row.account)
             && self.state.is_none_or(|name| row.state.name() == name)
             && self.account.as_ref().is_none_or(|account| row.account == *account)
@@ -108,23 +108,23 @@ pub(super) fn all<'a>(state: &'a State, filter: &'a EventFilter) -> impl Iterato
 fn candidates<'a>(state: &'a State, filter: &EventFilter, from: EventId) -> Rows<'a> {
     let lane = match &filter.lane {
         None => None,
-        Some(name) => match state.lane(name) {
-            Some((id, _)) if state.lane_counts(id).all() > 0 => Some(id),
+        Some(name) => match state.queue.lane(name) {
+            Some((id, _)) if state.queue.lane_counts(id).all() > 0 => Some(id),
             _ => return Box::new(std::iter::empty()),
         },
     };
     let queue = state.queue_statistics();
     match (filter.state, lane) {
-        (Some("dead"), _) => Box::new(state.dead_events(from)),
-        (Some("outcome-unknown"), _) => Box::new(state.doubtful_events(from)),
+        (Some("dead"), _) => Box::new(state.queue.dead_events(from)),
+        (Some("outcome-unknown"), _) => Box::new(state.queue.doubtful_events(from)),
         (Some("blocked"), _) if queue.blocked == 0 => Box::new(std::iter::empty()),
-        (Some("leased"), _) if is_few(queue.leased) => in_order(state, from, state.leased_events()),
-        (Some("waiting"), _) if is_few(queue.waiting) => in_order(state, from, state.waiting_events()),
+        (Some("leased"), _) if is_few(queue.leased) => in_order(state, from, state.queue.leased_events()),
+        (Some("waiting"), _) if is_few(queue.waiting) => in_order(state, from, state.queue.waiting_events()),
         (Some("ready"), None) if queue.ready == 0 => Box::new(std::iter::empty()),
-        (Some("ready"), Some(lane)) if is_few(state.lane_counts(lane).ready) => {
-            in_order(state, from, state.ready_events_of(lane))
+        (Some("ready"), Some(lane)) if is_few(state.queue.lane_counts(lane).ready) => {
+            in_order(state, from, state.queue.ready_events_of(lane))
         }
-        _ => Box::new(state.events.range(from..)),
+        _ => Box::new(state.queue.events().range(from..)),
     }
 }
 
@@ -136,7 +136,7 @@ fn is_few(count: u64) -> bool {
 fn in_order<'a>(state: &'a State, from: EventId, ids: impl Iterator<Item = EventId>) -> Rows<'a> {
     let mut ids: Vec<EventId> = ids.filter(|id| *id >= from).collect();
     ids.sort_unstable();
-    Box::new(ids.into_iter().filter_map(|id| state.events.get(&id)))
+    Box::new(ids.into_iter().filter_map(|id| state.queue.events().get(&id)))
 }
 
 #[cfg(test)]

@@ -154,7 +154,7 @@ async fn change_many(admin: &Admin, who: ScopedCaller<'_>, ids: Vec<EventId>, ac
     let asked: BTreeSet<EventId> = ids.iter().copied().collect();
     let (applied, changed, refused) = change(admin, who, ids, action).await?;
     let after = admin.view().state;
-    let added = after.quarantine.changed_since(&before.quarantine).into_iter().map(|(_, row)| row);
+    let added = after.files.quarantine().changed_since(before.files.quarantine()).into_iter().map(|(_, row)| row);
     let added = added.filter(|row| asked.contains(&row.event) && scope.covers(&row.original.account));
     let quarantined = added.map(quarantine::describe).collect();
     let refused = refused.into_iter().map(|(id, error)| RefusedEvent {
@@ -208,7 +208,7 @@ fn split(state: &State, scope: &Scope, events: Vec<EventId>) -> (Vec<EventId>, V
     if !scope.is_of_delegate() {
         return (events, Vec::new());
     }
-    let is_covered = |id: &EventId| state.events.get(id).is_some_and(|row| scope.covers(&row.account));
+    let is_covered = |id: &EventId| state.queue.events().get(id).is_some_and(|row| scope.covers(&row.account));
     let (own, others): (Vec<_>, Vec<_>) = events.into_iter().partition(is_covered);
     let refused = others.into_iter().map(|id| (id, Rejection::NoSuchEvent { event: id }.into()));
     (own, refused.collect())

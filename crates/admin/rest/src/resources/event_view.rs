@@ -19,7 +19,7 @@ pub(super) fn describe(state: &State, row: &EventRecord) -> EventView {
         id: row.id,
         kind: row.kind.name().to_owned(),
         account: row.account.to_string(),
-        lane: state.lanes.get(&row.lane).map(|lane| lane.name.to_string()).unwrap_or_default(),
+        lane: state.queue.lanes().get(&row.lane).map(|lane| lane.name.to_string()).unwrap_or_default(),
         priority: row.priority.value(),
         path: row.file().map(|file| file.path.to_string()),
         size_bytes: row.file().map_or_else(|| row.data().map_or(0, Payload::clear_length), |file| file.length),
@@ -31,7 +31,7 @@ pub(super) fn describe(state: &State, row: &EventRecord) -> EventView {
         created_at: from_ms(row.created_ms),
         state: row.state.name().to_owned(),
         state_at: from_ms(state_ms(&row.state)),
-        reason: state.reason_of(row).map(String::from),
+        reason: flotilla_model::transfers::reason_of(state, row).map(String::from),
         doubtful_step: match row.state {
             EventState::OutcomeUnknown { step, .. } => Some(step),
             _ => None,

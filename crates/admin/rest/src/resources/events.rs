@@ -98,7 +98,7 @@ pub async fn show(
     id: web::Path<u64>,
 ) -> Result<web::Json<EventView>, ApiError> {
     let state = admin.view().state;
-    let row = state.events.get(&EventId(*id));
+    let row = state.queue.events().get(&EventId(*id));
     let row = row.filter(|row| scope.covers(&row.account)).ok_or_else(|| not_in_queue(&state, EventId(*id), &scope))?;
     event_view::describe_in_full(&state, row, admin.parts().data_keys.as_ref()).map(web::Json)
 }
@@ -115,7 +115,7 @@ pub struct EndedEvent {
 
 pub fn ended(admin: &Admin, ReadOf(scope): &ReadOf, id: u64) -> Option<EndedEvent> {
     let state = admin.view().state;
-    let entry = state.journal.get(EventId(id)).filter(|entry| scope.covers(&entry.account))?;
+    let entry = state.queue.journal().get(EventId(id)).filter(|entry| scope.covers(&entry.account))?;
     let (end, ended_ms) = entry.ended?;
     Some(EndedEvent {
         kind: entry.kind.as_str().to_owned(),
@@ -133,7 +133,7 @@ pub fn ended(admin: &Admin, ReadOf(scope): &ReadOf, id: u64) -> Option<EndedEven
 
 /// The error for an event that has finished or never existed. The journal keeps the outcome of application events for a while.
 fn not_in_queue(state: &State, id: EventId, scope: &Scope) -> ApiError {
-    let entry = state.journal.get(id).filter(|entry| scope.covers(&entry.account));
+    let entry = state.queue.journal().get(id).filter(|entry| scope.covers(&entry.account));
     match entry.and_then(|entry| entry.ended) {
         Some((end, ended_ms)) => {
             let end = match end {

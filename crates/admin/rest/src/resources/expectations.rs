@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use actix_web::web;
 use flotilla_api::{Done, ExpectationOwnerQuery, ExpectationSettings, ExpectationView, ExpectationsQuery, Page};
-use flotilla_model::{Command, Expectation, ExpectationKey, ExpectationOwner, NameError, State};
+use flotilla_model::{Command, Expectation, ExpectationKey, ExpectationOwner, NameError, State, expectations};
 pub use flotilla_routes::listed_weekdays;
 use flotilla_routes::{expectation_of, expectation_problem, expectation_settings, expectation_summary};
 
@@ -67,10 +67,10 @@ pub async fn list(
     let (state, part) = (admin.view().state, part_of(query.cursor, query.limit)?);
     let owner = owner_of(query.account.as_deref(), query.group.as_deref())?;
     match &owner {
-        Some(ExpectationOwner::Account(name)) if !state.accounts.contains(name) => {
+        Some(ExpectationOwner::Account(name)) if !state.partners.accounts().contains(name) => {
             return Err(ApiError::not_found(format!("there is no account {name}")));
         }
-        Some(ExpectationOwner::Group(name)) if !state.partner_groups.contains(name) => {
+        Some(ExpectationOwner::Group(name)) if !state.partners.groups().contains(name) => {
             return Err(ApiError::not_found(format!("there is no group {name}")));
         }
         _ => {}
@@ -105,8 +105,8 @@ pub fn applying_to(admin: &Admin, _: &Read, owners: &[ExpectationOwner], part: &
     let (state, mut rows) = (admin.view().state, BTreeMap::new());
     for owner in owners {
         match owner {
-            ExpectationOwner::Account(account) => rows.extend(state.expectations_for(account)),
-            ExpectationOwner::Group(_) => rows.extend(state.expectations_of(owner.clone())),
+            ExpectationOwner::Account(account) => rows.extend(expectations::expectations_for(&state, account)),
+            ExpectationOwner::Group(_) => rows.extend(state.expectations.expectations_of(owner.clone())),
         }
     }
     let found = select(rows.into_iter(), part, |(key, _), _| SortKey::Text(key.name.as_str()));

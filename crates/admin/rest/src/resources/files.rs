@@ -36,7 +36,8 @@ pub(crate) async fn list(
     let (state, query) = (admin.view().state, query.into_inner());
     let found = move || {
         // A cursor reveals a file name, so a delegate's cursor must point to a file in their scope.
-        let rows = state.files_after(account.as_ref(), cursor.after.clone()).filter(|(owner, ..)| scope.covers(owner));
+        let rows =
+            state.files.files_after(account.as_ref(), cursor.after.clone()).filter(|(owner, ..)| scope.covers(owner));
         let mut rows = rows.skip(cursor.skipped);
         let (mut page, mut cursor, mut bytes) = (FileList::default(), cursor, 0);
         for (owner, path, file) in rows.by_ref().take(SCANNED_ROWS_MAX) {
@@ -69,7 +70,7 @@ pub async fn search(
     let (account, wanted, state) = (name_in_path(account)?, part_of_path.trim().to_lowercase(), admin.view().state);
     scope.require(&account)?;
     let found = move || {
-        let rows = state.files_after(Some(&account), None);
+        let rows = state.files.files_after(Some(&account), None);
         let rows = rows.filter(|(_, path, _)| wanted.is_empty() || path.as_str().to_lowercase().contains(&wanted));
         let found = select(rows, &part, |(_, path, file), column| match column {
             "size" => SortKey::Number(file.length),
@@ -128,9 +129,9 @@ impl Cursor {
 }
 
 fn describe(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> FileView {
-    let blob = state.blobs.blob_of(file.blob);
-    let nodes = state.blobs.get(&blob).map_or_else(Vec::new, |blob| blob.holders.clone());
-    let is_available = (state.objects.contains(&blob) && state.blobs.contains(&blob))
+    let blob = state.contents.blob_of(file.blob);
+    let nodes = state.contents.get(&blob).map_or_else(Vec::new, |blob| blob.holders.clone());
+    let is_available = (state.contents.objects().contains(&blob) && state.contents.contains(&blob))
         || nodes.iter().any(|node| state.members.get(node).is_some_and(|member| member.is_up()));
     FileView {
         account: account.to_string(),

@@ -32,13 +32,13 @@ pub(super) fn add(routes: &mut Routes) {
 
 pub async fn list(admin: web::Data<Admin>, _: Read) -> Result<web::Json<Page<GroupView>>, ApiError> {
     let state = admin.view().state;
-    let items = state.partner_groups.iter().map(|(name, group)| describe(&state, name, group)).collect();
+    let items = state.partners.groups().iter().map(|(name, group)| describe(&state, name, group)).collect();
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
 pub async fn show(admin: web::Data<Admin>, _: Read, name: web::Path<String>) -> Result<Tagged<GroupView>, ApiError> {
     let (name, state) = (typed_name(&name)?, admin.view().state);
-    let group = state.partner_groups.get(&name);
+    let group = state.partners.groups().get(&name);
     let group = group.ok_or_else(|| ApiError::not_found(format!("there is no group {name}")))?;
     Ok(Tagged { version: group.version, document: describe(&state, &name, group) })
 }
@@ -84,7 +84,7 @@ fn describe(state: &State, name: &GroupName, group: &PartnerGroup) -> GroupView 
         name: name.to_string(),
         quota_bytes: group.quota_bytes,
         quota_files: group.quota_files,
-        accounts: state.accounts_in(name).map(AccountName::to_string).collect(),
+        accounts: state.partners.accounts_in(name).map(AccountName::to_string).collect(),
         version: group.version,
         ..GroupView::of_settings(state.settings_of_group(group))
     }

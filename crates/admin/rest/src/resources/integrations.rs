@@ -291,8 +291,8 @@ async fn check_endpoint(state: &Arc<State>, name: &IntegrationName, new: &Servic
     };
     let (state, site) = (Arc::clone(state), name.clone());
     let has_only_copy = move || {
-        let is_only_copy = |blob| state.blobs.get(blob).is_some_and(|row| row.holders.is_empty());
-        state.objects.iter().any(|(blob, row)| row.site == site && is_only_copy(blob))
+        let is_only_copy = |blob| state.contents.get(blob).is_some_and(|row| row.holders.is_empty());
+        state.contents.objects().iter().any(|(blob, row)| row.site == site && is_only_copy(blob))
     };
     if former.endpoint != new.endpoint
         && web::block(has_only_copy).await.map_err(|error| ApiError::internal(error.to_string()))?

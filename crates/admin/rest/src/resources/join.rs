@@ -105,7 +105,7 @@ async fn check_token(admin: &Admin, secret: &TokenSecret) -> Result<State, ApiEr
 /// A used token is passed on to the state machine, which recognises a retry by the node's name and CA. Neither is secret, so retries are
 /// refused once that node has started. By then it has everything that a join provides, so a further request must come from someone else.
 fn check_row(state: &State, secret: &TokenSecret) -> Result<(), ApiError> {
-    let row = state.join_tokens.get(&secret.hash()).ok_or(Rejection::TokenUnknown)?;
+    let row = state.members.join_tokens().get(&secret.hash()).ok_or(Rejection::TokenUnknown)?;
     if row.used_by.and_then(|node| state.members.get(&node)).is_some_and(Member::has_run) {
         return Err(Rejection::TokenUsed.into());
     }
@@ -119,19 +119,21 @@ fn check_row(state: &State, secret: &TokenSecret) -> Result<(), ApiError> {
 /// that names another zone, because the repetition changes nothing.
 fn check_zone(state: &State, joining: &AdmitMember, zone: Option<&ZoneName>) -> Result<(), ApiError> {
     let refusal = |detail: String| ApiError::new(Code::WrongState, detail).at("zone");
-    if let Some(node) = joining.token.and_then(|token| state.join_tokens.get(&token)?.used_by) {
+    if let Some(node) = joining.token.and_then(|token| state.members.join_tokens().get(&token)?.used_by) {
         let is_repeated = state.members.get(&node).is_some_and(|row| row.authority == joining.authority.fingerprint);
         // The log refuses the token of another node.
-        if !is_repeated || state.zone_of(node) == zone {
+        if !is_repeated || state.members.zone_of(node) == zone {
             return Ok(());
         }
-        let option =
-            state.zone_of(node).map_or_else(|| "without --zone".to_owned(), |zone| format!("with --zone {zone}"));
+        let option = state
+            .members
+            .zone_of(node)
+            .map_or_else(|| "without --zone".to_owned(), |zone| format!("with --zone {zone}"));
         return Err(refusal(format!("this node was already admitted as node {node}, {option}"))
             .remedy(format!("repeat the join {option}; 'flotilla servers set-zone' changes the zone")));
     }
-    let zones: Vec<&str> = state.data_zones().into_iter().map(ZoneName::as_str).collect();
-    let all_have_zones = !zones.is_empty() && state.members_without_zone().next().is_none();
+    let zones: Vec<&str> = state.members.data_zones().into_iter().map(ZoneName::as_str).collect();
+    let all_have_zones = !zones.is_empty() && state.members.members_without_zone().next().is_none();
     if zone.is_none() && joining.role == MemberRole::Full && all_have_zones {
         let detail = "all full members have a zone, and the zone rules cannot apply while one member has none";
         return Err(refusal(detail.to_owned())
@@ -181,7 +183,7 @@ fn answer(admin: &Admin, secret: &TokenSecret, node: NodeId, again: bool) -> Res
     let state = admin.view().state;
     let secrets = admin.parts().secrets.current();
     let sealed = seal_secret(secret, secrets.current()).map_err(|error| ApiError::internal(error.to_string()))?;
-    let parameters = Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone()));
+    let parameters = Parameters(|name: &str| state.parameters.effective(name, None).map(|row| row.value.clone()));
     Ok(JoinAnswer {
         node,
         again,
@@ -189,7 +191,7 @@ fn answer(admin: &Admin, secret: &TokenSecret, node: NodeId, again: bool) -> Res
         cluster_name: state.cluster().name.clone(),
         sealed_secret: sealed,
         certificate_alias: parameters.cluster_crypto_alias(),
-        authorities_pem: state.authorities.values().map(|row| row.certificate_pem.clone()).collect(),
+        authorities_pem: state.trust.authorities().values().map(|row| row.certificate_pem.clone()).collect(),
         members: members(&state),
     })
 }

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use flotilla_model::{Lane, LaneCounts, LaneId, LaneTotals, State};
+use flotilla_model::{Lane, LaneCounts, LaneId, LaneTotals, State, queue};
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -31,7 +31,7 @@ struct DepthLabels {
 type Row<'a> = (LaneId, &'a Lane, LaneCounts);
 
 pub(super) fn queue(registry: &mut Registry, state: &State) {
-    let (queue, totals, bounds) = (state.queue_statistics(), state.totals(), state.queue_bounds());
+    let (queue, totals, bounds) = (state.queue_statistics(), state.totals(), state.parameters.queue_bounds());
     gauge(registry, "queue_ready", "Events waiting for a worker", queue.ready);
     gauge(registry, "queue_waiting", "Events waiting for their due time or their next attempt", queue.waiting);
     gauge(registry, "queue_blocked", "Events blocked by earlier events with the same ordering key", queue.blocked);
@@ -43,7 +43,7 @@ pub(super) fn queue(registry: &mut Registry, state: &State) {
     gauge(registry, "queue_events_max", "Maximum number of events in the queue", bounds.events);
     gauge(registry, "queue_data_bytes", "Total size of the data in application events", queue.data_bytes);
     gauge(registry, "queue_data_bytes_max", "Maximum amount of data in the queue", bounds.bytes);
-    gauge(registry, "lanes", "Lanes in the queue", state.lanes.len());
+    gauge(registry, "lanes", "Lanes in the queue", state.queue.lanes().len());
     gauge(registry, "lanes_paused", "Lanes that are paused", lanes_paused(state));
     counter(registry, "events_published", "Events published since the cluster was created", totals.events_published);
     counter(registry, "events_repeated", "Events published again with the same key", totals.events_repeated);
@@ -59,14 +59,14 @@ pub(super) fn queue(registry: &mut Registry, state: &State) {
 }
 
 pub(super) fn lanes(registry: &mut Registry, state: &State) {
-    let (shown, others) = deepest(state.lanes_from(LaneId(0)).collect(), LANES_SHOWN);
+    let (shown, others) = deepest(state.queue.lanes_from(LaneId(0)).collect(), LANES_SHOWN);
     let depth = Family::<DepthLabels, Gauge>::default();
     let age = Family::<LaneLabels, Gauge<f64, std::sync::atomic::AtomicU64>>::default();
     let (weight, paused) = (Family::<LaneLabels, Gauge>::default(), Family::<LaneLabels, Gauge>::default());
     for (id, lane, counts) in &shown {
         let labels = LaneLabels { lane: lane.name.to_string() };
         set_depth(&depth, &labels.lane, *counts);
-        age.get_or_create(&labels).set(state.lane_oldest_ready_age_ms(*id) as f64 / 1000.0);
+        age.get_or_create(&labels).set(queue::lane_oldest_ready_age_ms(state, *id) as f64 / 1000.0);
         weight.get_or_create(&labels).set(i64::from(lane.weight));
         paused.get_or_create(&labels).set(i64::from(lane.is_paused));
     }

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{Done, LaneChange, LaneQuery, LaneView, Page};
-use flotilla_model::{Command, Lane, LaneCounts, LaneId, LaneName, State, VersionedRow};
+use flotilla_model::{Command, Lane, LaneCounts, LaneId, LaneName, State, VersionedRow, queue};
 
 use super::{SCANNED_ROWS_MAX, done, if_version, page_size};
 use crate::Admin;
@@ -32,7 +32,7 @@ pub(crate) async fn list(
     let Ok(from) = u32::try_from(after).map(LaneId) else {
         return Ok(web::Json(Page { items: Vec::new(), next_cursor: None }));
     };
-    let mut lanes = state.lanes_from(from);
+    let mut lanes = state.queue.lanes_from(from);
     let mut page = Page { items: Vec::new(), next_cursor: None };
     for (id, lane, counts) in lanes.by_ref().take(SCANNED_ROWS_MAX) {
         page.next_cursor = Some(u64::from(id.0));
@@ -54,7 +54,7 @@ pub(crate) async fn list(
 /// Returns a page of lanes and their total number, for the console.
 pub fn search(admin: &Admin, _: Read, part: &Part) -> Found<LaneView> {
     let state = admin.view().state;
-    let found = select(state.lanes_from(LaneId(0)), part, |(_, lane, counts), column| match column {
+    let found = select(state.queue.lanes_from(LaneId(0)), part, |(_, lane, counts), column| match column {
         "ready" => SortKey::Number(counts.ready),
         "failed" => SortKey::Number(counts.dead + counts.outcome_unknown),
         "completed" => SortKey::Number(lane.totals.completed),
@@ -65,8 +65,8 @@ pub fn search(admin: &Admin, _: Read, part: &Part) -> Found<LaneView> {
 
 async fn show(admin: web::Data<Admin>, _: Read, name: web::Path<String>) -> Result<Tagged<LaneView>, ApiError> {
     let (name, state) = (lane_in_path(&name)?, admin.view().state);
-    let (id, lane) = state.lane(&name).ok_or_else(|| no_such_lane(&name))?;
-    Ok(Tagged { version: lane.version(), document: describe(&state, id, lane, state.lane_counts(id)) })
+    let (id, lane) = state.queue.lane(&name).ok_or_else(|| no_such_lane(&name))?;
+    Ok(Tagged { version: lane.version(), document: describe(&state, id, lane, state.queue.lane_counts(id)) })
 }
 
 pub async fn change(
@@ -83,7 +83,7 @@ pub async fn change(
     }
     // A lane may be configured before its first event, but a name that no account or route refers to is a typo.
     let state = admin.fresh_view().await?.state;
-    if state.lane(&lane).is_none() && !state.lane_is_named(&lane) {
+    if state.queue.lane(&lane).is_none() && !queue::lane_is_named(&state, &lane) {
         return Err(no_such_lane(&lane));
     }
     let command = Command::SetLane { lane: lane.clone(), weight, is_paused, now_ms: now_ms() };
@@ -114,7 +114,7 @@ fn describe(state: &State, id: LaneId, lane: &Lane, counts: LaneCounts) -> LaneV
         leased: counts.leased,
         dead: counts.dead,
         outcome_unknown: counts.outcome_unknown,
-        oldest_ready_age_ms: state.lane_oldest_ready_age_ms(id),
+        oldest_ready_age_ms: queue::lane_oldest_ready_age_ms(state, id),
         published_total: totals.published,
         completed_total: totals.completed,
         retried_total: totals.retried,

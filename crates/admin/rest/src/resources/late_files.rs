@@ -13,7 +13,7 @@ use base64::engine::general_purpose::STANDARD;
 use flotilla_api::{
     Done, LateChangesMade, LateChangesRequest, LateContents, LateFilesPermission, LateFilesRequest, RefusedLateChange,
 };
-use flotilla_model::{Command, LateChange, LateChanges, NodeId, Outcome, Rejection, Sha256};
+use flotilla_model::{Command, LateChange, LateChanges, NodeId, Outcome, Rejection, Sha256, recovery};
 use futures::{SinkExt, StreamExt};
 use tokio::time::timeout;
 
@@ -77,8 +77,7 @@ async fn begin(
     Body(request): Body<LateFilesRequest>,
 ) -> Result<web::Json<LateFilesPermission>, ApiError> {
     let (cluster, state) = (cluster_of(&request.cluster_id)?, admin.fresh_view().await?.state);
-    state
-        .site_replaced_by_force(cluster)
+    recovery::site_replaced_by_force(&state, cluster)
         .map_err(|rejection| ApiError::new(Code::WrongState, rejection.to_string()))?;
     state.check_formats(&restore_command(&admin, cluster, LateChanges(Vec::new())))?;
     let permission =

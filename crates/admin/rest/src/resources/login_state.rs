@@ -37,7 +37,7 @@ pub(super) fn of_administrator(state: &State, row: &Administrator, now_ms: u64) 
         LoginState::Gone
     } else if !row.enabled {
         LoginState::Disabled
-    } else if state.locked_until(&row.name, now_ms).is_some()
+    } else if state.administrators.locked_until(&row.name, now_ms).is_some()
         || (person.is_some() && is_paused(state, &row.name, now_ms))
     {
         LoginState::Locked
@@ -48,5 +48,5 @@ pub(super) fn of_administrator(state: &State, row: &Administrator, now_ms: u64) 
 
 /// Whether directory logins for this person are paused after too many wrong passwords.
 fn is_paused(state: &State, name: &AccountName, now_ms: u64) -> bool {
-    state.directory_refusals(name, now_ms) >= REFUSALS_MAX
+    state.partners.directory_refusals(name, now_ms) >= REFUSALS_MAX
 }

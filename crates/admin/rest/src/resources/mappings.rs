@@ -33,7 +33,7 @@ pub(super) fn check(state: &State, partners: &[PartnerMapping], roles: &[RoleMap
 }
 
 fn missing_group<'a>(state: &State, partners: &'a [PartnerMapping]) -> Option<&'a str> {
-    let exists = |group: &str| GroupName::parse(group).is_ok_and(|group| state.partner_groups.contains(&group));
+    let exists = |group: &str| GroupName::parse(group).is_ok_and(|group| state.partners.groups().contains(&group));
     partners.iter().filter_map(|mapping| mapping.group.as_deref()).find(|group| !exists(group))
 }
 

@@ -35,15 +35,15 @@ pub async fn set(
     let before = admin.fresh_view().await?.state;
     let mut after = State::clone(&before);
     after.apply(&command)?;
-    if !request.dry_run && before.zone_of(node) != after.zone_of(node) {
+    if !request.dry_run && before.members.zone_of(node) != after.members.zone_of(node) {
         admin.change(&caller, command).await?;
     }
-    let name = |state: &State| state.zone_of(node).map(ToString::to_string);
+    let name = |state: &State| state.members.zone_of(node).map(ToString::to_string);
     Ok(web::Json(ZoneChanged {
         node,
         zone: name(&after),
         previous_zone: name(&before),
-        spans_zones: after.spans_zones(),
+        spans_zones: after.members.spans_zones(),
         warnings: warnings(&before, &after, node),
     }))
 }
@@ -51,8 +51,8 @@ pub async fn set(
 /// The consequences of changing the zone of `node`, the most serious first.
 fn warnings(before: &State, after: &State, node: NodeId) -> Vec<String> {
     let mut warnings = Vec::from_iter(rules_switched_off(before, after));
-    if !before.spans_zones()
-        && after.has_zones()
+    if !before.members.spans_zones()
+        && after.members.has_zones()
         && let Some(reason) = why_rules_are_off(after)
     {
         warnings.push(format!("The zone rules do not apply yet, because {reason}."));
@@ -64,11 +64,11 @@ fn warnings(before: &State, after: &State, node: NodeId) -> Vec<String> {
              depend on that zone. 'flotilla zones' shows the progress."
         ));
     }
-    let former_zones = before.data_zones();
-    if let Some(zone) = after.zone_of(node)
-        && before.spans_zones()
+    let former_zones = before.members.data_zones();
+    if let Some(zone) = after.members.zone_of(node)
+        && before.members.spans_zones()
         && !former_zones.contains(zone)
-        && after.data_zones().contains(zone)
+        && after.members.data_zones().contains(zone)
     {
         warnings.push(format!(
             "No other full member is in zone {zone}; the zones were {}. Check the spelling, because each name counts as \
@@ -76,9 +76,9 @@ fn warnings(before: &State, after: &State, node: NodeId) -> Vec<String> {
             listed(former_zones)
         ));
     }
-    let zones = after.data_zones();
+    let zones = after.members.data_zones();
     for witness in after.members.values().filter(|member| member.role == MemberRole::Witness) {
-        if let Some(zone) = after.zone_of(witness.id).filter(|zone| zones.len() == 2 && zones.contains(zone)) {
+        if let Some(zone) = after.members.zone_of(witness.id).filter(|zone| zones.len() == 2 && zones.contains(zone)) {
             warnings.push(format!(
                 "The witness, node {}, shares zone {zone} with full members. It cannot help when that zone is lost; move it \
                  to a third place.",
@@ -91,17 +91,17 @@ fn warnings(before: &State, after: &State, node: NodeId) -> Vec<String> {
 
 /// The warning for a change of the members that switches the zone rules off.
 pub(super) fn rules_switched_off(before: &State, after: &State) -> Option<String> {
-    let reason = why_rules_are_off(after).filter(|_| before.spans_zones())?;
+    let reason = why_rules_are_off(after).filter(|_| before.members.spans_zones())?;
     Some(format!(
         "This switches the zone rules off, because {reason}. All copies of a new file may then be in one data centre."
     ))
 }
 
 fn why_rules_are_off(state: &State) -> Option<String> {
-    let without: Vec<NodeId> = state.members_without_zone().map(|member| member.id).collect();
+    let without: Vec<NodeId> = state.members.members_without_zone().map(|member| member.id).collect();
     match without.as_slice() {
-        [] if state.spans_zones() => None,
-        [] => Some(format!("all full members are in zone {}", listed(state.data_zones()))),
+        [] if state.members.spans_zones() => None,
+        [] => Some(format!("all full members are in zone {}", listed(state.members.data_zones()))),
         [node] => Some(format!("node {node} has no zone")),
         nodes => Some(format!("nodes {} have no zone", listed(nodes))),
     }

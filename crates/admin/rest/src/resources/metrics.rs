@@ -3,6 +3,7 @@
 use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
 use flotilla_api::{CertificateStatus, GmpStatus, NodeStatus, to_ms};
+use flotilla_model::transfers;
 use flotilla_replicated_log::View;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::encoding::{EncodeGaugeValue, EncodeLabelSet};
@@ -61,9 +62,14 @@ fn access(registry: &mut Registry, admin: &Admin, view: &View) {
     counter(registry, "admin_logins_refused", "Administrator logins that this node has refused", guard.refused_total());
     let help = "Administrator logins that this node has refused without checking credentials, after too many failures";
     counter(registry, "admin_logins_limited", help, guard.limited_total());
-    let locked = state.login_failures.iter().filter(|(name, _)| state.locked_until(name, now_ms).is_some()).count();
+    let locked = state
+        .administrators
+        .login_failures()
+        .iter()
+        .filter(|(name, _)| state.administrators.locked_until(name, now_ms).is_some())
+        .count();
     gauge(registry, "administrators_locked", "Administrators whose login is locked", locked as u64);
-    gauge(registry, "admin_sessions", "Administrator sessions", state.login_sessions.len() as u64);
+    gauge(registry, "admin_sessions", "Administrator sessions", state.administrators.login_sessions().len() as u64);
     gauge(registry, "four_eyes_enabled", "1 while four eyes is on", u64::from(state.approvals.policy().is_some()));
     gauge(
         registry,
@@ -72,7 +78,7 @@ fn access(registry: &mut Registry, admin: &Admin, view: &View) {
         state.approvals.waiting() as u64,
     );
     counter(registry, "emergency_changes", "Changes that have skipped the approval", state.approvals.emergencies());
-    gauge(registry, "api_tokens", "API tokens", state.api_tokens.len() as u64);
+    gauge(registry, "api_tokens", "API tokens", state.administrators.api_tokens().len() as u64);
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -250,7 +256,7 @@ fn cluster(registry: &mut Registry, view: &View) {
     let failed = view.state.transfers.values().filter(|row| row.standing().state.is_failure()).count();
     gauge(registry, "transfers_failed", "Rows in the transfer log that have failed or have an unknown outcome", failed);
     let (mut no_route, mut unnamed) = (0_usize, 0_usize);
-    for (_, kind) in view.state.waiting_files() {
+    for (_, kind) in transfers::waiting_files(&view.state) {
         *(if kind == flotilla_model::UndeliveredKind::NoRoute { &mut no_route } else { &mut unnamed }) += 1;
     }
     gauge(registry, "files_without_route", "Stored files that none of their account's routes takes", no_route);

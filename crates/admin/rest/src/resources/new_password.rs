@@ -2,7 +2,7 @@
 
 use flotilla_config::parameters::Parameters;
 use flotilla_credentials::PasswordRules;
-use flotilla_model::State;
+use flotilla_model::{State, administrators};
 
 use crate::Admin;
 use crate::error::ApiError;
@@ -23,7 +23,7 @@ pub(super) async fn recent_hashes(
     admin: &Admin,
     recent: impl FnOnce(&State) -> Option<Vec<String>>,
 ) -> Result<Vec<String>, ApiError> {
-    if !admin.view().state.remembers_passwords() {
+    if !administrators::remembers_passwords(&admin.view().state) {
         return Ok(Vec::new());
     }
     Ok(recent(&admin.fresh_view().await?.state).unwrap_or_default())
@@ -39,6 +39,6 @@ pub(super) fn check_hash_unused(recent: &[String], current: Option<&str>, hash: 
 }
 
 pub(super) fn rules(state: &State) -> PasswordRules {
-    let parameters = Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone()));
+    let parameters = Parameters(|name: &str| state.parameters.effective(name, None).map(|row| row.value.clone()));
     PasswordRules { characters_min: parameters.password_characters_min(), kinds_min: parameters.password_kinds_min() }
 }

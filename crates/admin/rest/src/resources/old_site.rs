@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{NodeStatus, OldNodeView, OldSite, from_ms};
-use flotilla_model::{OldNode, State};
+use flotilla_model::{OldNode, State, recovery};
 use prometheus_client::registry::Registry;
 
 use super::metrics::gauge;
@@ -28,14 +28,14 @@ async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<OldSite> {
 
 async fn end_notices(admin: web::Data<Admin>, Administer(caller): Administer) -> Result<web::Json<OldSite>, ApiError> {
     let state = admin.fresh_view().await?.state;
-    if let Some(command) = state.end_of_notices(|_| true, &caller.name, now_ms()) {
+    if let Some(command) = recovery::end_of_notices(&state, |_| true, &caller.name, now_ms()) {
         admin.change(&caller, command).await?;
     }
     Ok(web::Json(view(&admin.view().state)))
 }
 
 fn view(state: &State) -> OldSite {
-    let last = state.promotions().pop();
+    let last = recovery::promotions(state).pop();
     let shown = |old: OldNode| OldNodeView {
         node: old.node,
         name: old.name,
@@ -45,13 +45,13 @@ fn view(state: &State) -> OldSite {
     OldSite {
         promoted_at: last.as_ref().map(|last| from_ms(last.promoted_ms)),
         is_forced: last.is_some_and(|last| last.is_forced),
-        unconfirmed: state.old_nodes().into_iter().map(shown).collect(),
+        unconfirmed: recovery::old_nodes(state).into_iter().map(shown).collect(),
     }
 }
 
 pub(super) fn metrics(registry: &mut Registry, state: &State, status: &NodeStatus) {
     let help = "Nodes of a replaced site that have not confirmed that they have stopped";
-    gauge(registry, "old_site_unconfirmed_nodes", help, state.old_nodes().len() as u64);
+    gauge(registry, "old_site_unconfirmed_nodes", help, recovery::old_nodes(state).len() as u64);
     gauge(
         registry,
         "rival_nodes",

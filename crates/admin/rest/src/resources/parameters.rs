@@ -142,7 +142,7 @@ pub async fn history(
     let parameter = find(&name)?;
     let state = admin.view().state;
     let is_its = |row: &ParameterVersion| row.name == parameter.name && row.node == query.node;
-    let items = state.parameter_history.iter().rev().filter(|(_, row)| is_its(row)).take(PAGE_ROWS_MAX);
+    let items = state.parameters.history().iter().rev().filter(|(_, row)| is_its(row)).take(PAGE_ROWS_MAX);
     let items = items.map(|(version, row)| ParameterVersionView {
         version: *version,
         value: row.value.clone(),
@@ -172,7 +172,7 @@ fn find(name: &str) -> Result<&'static Parameter, ApiError> {
 /// Describes the effective value on a node, or for the cluster.
 fn describe(parameter: &Parameter, node: Option<NodeId>, state: &State) -> ParameterView {
     let key = |node| (parameter.name.to_owned(), node);
-    let in_force = state.parameter(parameter.name, node);
+    let in_force = state.parameters.effective(parameter.name, node);
     let value = in_force.map_or(parameter.default, |row| row.value.as_str());
     // Report the version of the row that a change would modify.
     let row = state.parameters.get(&key(node));

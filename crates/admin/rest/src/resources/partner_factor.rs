@@ -66,7 +66,7 @@ pub(crate) async fn confirm(
     let state = admin.fresh_view().await?.state;
     let missing =
         || ApiError::not_found(format!("{name} has no second factor")).remedy("set one up: POST second-factor");
-    let sealed = &state.partner_factors.get(&name).ok_or_else(missing)?.secret;
+    let sealed = &state.partners.second_factors().get(&name).ok_or_else(missing)?.secret;
     let keys = admin.parts().secrets.current().keys(Purpose::SealedValues);
     let secret = keys.iter().find_map(|key| key.open(&partner_factor_context(&name), &sealed.0).ok());
     let step = secret.and_then(|secret| code_step(&secret, &confirmation.code, now_ms())).ok_or_else(|| {

@@ -24,7 +24,7 @@ pub(super) fn add(routes: &mut Routes) {
 pub async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<PrimaryView> {
     let state = admin.view().state;
     let own = admin.parts().facts.status();
-    let parameters = Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone()));
+    let parameters = Parameters(|name: &str| state.parameters.effective(name, None).map(|row| row.value.clone()));
     let primary = own.consensus.primary;
     let member = |id: &NodeId| state.members.get(id);
     web::Json(PrimaryView {

@@ -39,7 +39,7 @@ pub(super) fn describe(row: &QuarantinedFile) -> QuarantineView {
 
 pub async fn list(admin: web::Data<Admin>, _: Administer) -> Result<web::Json<Page<QuarantineView>>, ApiError> {
     Ok(web::Json(Page {
-        items: admin.view().state.quarantine.values().rev().map(describe).collect(),
+        items: admin.view().state.files.quarantine().values().rev().map(describe).collect(),
         next_cursor: None,
     }))
 }
@@ -62,7 +62,7 @@ pub async fn remove(
 
 async fn end(admin: &Admin, caller: &Caller, id: &str, releases: bool) -> Result<web::Json<Done>, ApiError> {
     let state = admin.fresh_view().await?.state;
-    let blob = id.parse::<BlobId>().ok().filter(|blob| state.quarantine.contains(blob));
+    let blob = id.parse::<BlobId>().ok().filter(|blob| state.files.quarantine().contains(blob));
     let blob = blob.ok_or_else(|| ApiError::not_found(format!("the quarantine has no file with the id {id:?}")))?;
     Ok(done(&admin.change(caller, Command::EndQuarantine { blob, releases }).await?))
 }

@@ -4,7 +4,7 @@ use flotilla_api::{EventStatistics, RoomStatus};
 use flotilla_model::{Room, State};
 
 pub(super) fn room(state: &State) -> RoomStatus {
-    let bounds = state.queue_bounds();
+    let bounds = state.parameters.queue_bounds();
     RoomStatus {
         level: match state.queue_room() {
             Room::Ample => "ample",
@@ -12,7 +12,7 @@ pub(super) fn room(state: &State) -> RoomStatus {
             Room::Full => "full",
         }
         .to_owned(),
-        events: state.events.len() as u64,
+        events: state.queue.events().len() as u64,
         events_max: bounds.events,
         data_bytes: state.queue_statistics().data_bytes,
         data_bytes_max: bounds.bytes,
@@ -20,7 +20,7 @@ pub(super) fn room(state: &State) -> RoomStatus {
 }
 
 pub(super) fn lanes_paused(state: &State) -> u64 {
-    state.lanes.values().filter(|lane| lane.is_paused).count() as u64
+    state.queue.lanes().values().filter(|lane| lane.is_paused).count() as u64
 }
 
 pub(super) fn statistics(state: &State) -> EventStatistics {
@@ -28,7 +28,7 @@ pub(super) fn statistics(state: &State) -> EventStatistics {
     EventStatistics {
         queue: state.queue_statistics().into(),
         room: room(state),
-        lanes: state.lanes.len() as u64,
+        lanes: state.queue.lanes().len() as u64,
         lanes_paused: lanes_paused(state),
         published_total: totals.events_published,
         repeated_total: totals.events_repeated,

@@ -3,7 +3,7 @@
 use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
 use flotilla_api::{AccountReport, MonthlyReport, MonthlyReportQuery, ReportFigures, ReportNote, from_ms};
-use flotilla_model::{Account, AccountName, GroupName, Month, State};
+use flotilla_model::{Account, AccountName, GroupName, Month, State, expectations, transfers};
 
 use crate::Admin;
 use crate::error::ApiError;
@@ -97,30 +97,31 @@ pub(super) fn accounts_of<'a>(
         (Some(name), None) => {
             let name = AccountName::parse(name).map_err(|error| ApiError::invalid("account", error.to_string()))?;
             scope.require(&name)?;
-            let account = state.accounts.get(&name);
+            let account = state.partners.accounts().get(&name);
             Ok(vec![account.ok_or_else(|| ApiError::not_found(format!("there is no account {name}")))?])
         }
         (None, Some(name)) => {
             let name = GroupName::parse(name).map_err(|error| ApiError::invalid("group", error.to_string()))?;
-            let members = state.accounts_in(&name).filter(|account| scope.covers(account));
-            let members: Vec<&'a Account> = members.filter_map(|account| state.accounts.get(account)).collect();
+            let members = state.partners.accounts_in(&name).filter(|account| scope.covers(account));
+            let members: Vec<&'a Account> =
+                members.filter_map(|account| state.partners.accounts().get(account)).collect();
             // A delegate does not learn whether a group of other accounts exists.
             if members.is_empty() && scope.is_of_delegate() {
                 let detail = format!("none of the accounts that you manage is in a group {name}");
                 return Err(ApiError::new(Code::Forbidden, detail).remedy("ask an administrator"));
             }
-            if !state.partner_groups.contains(&name) {
+            if !state.partners.groups().contains(&name) {
                 return Err(ApiError::not_found(format!("there is no group {name}")));
             }
             Ok(members)
         }
-        (None, None) => Ok(state.accounts.values().filter(|row| scope.covers(&row.name)).collect()),
+        (None, None) => Ok(state.partners.accounts().values().filter(|row| scope.covers(&row.name)).collect()),
     }
 }
 
 fn describe(state: &State, account: &Account, month: Month) -> AccountReport {
-    let (since_ms, counted) = (month.start_ms(), state.monthly_figures(&account.name, month));
-    let deadlines = state.deadline_counts(&account.name, since_ms, month.next().start_ms());
+    let (since_ms, counted) = (month.start_ms(), state.transfers.monthly_figures(&account.name, month));
+    let deadlines = expectations::deadline_counts(state, &account.name, since_ms, month.next().start_ms());
     AccountReport {
         account: account.name.to_string(),
         created_at: (account.created_ms > since_ms).then(|| from_ms(account.created_ms)),
@@ -156,7 +157,7 @@ fn gaps(state: &State, month: Month, now_ms: u64) -> Vec<ReportNote> {
     if now_ms < until_ms {
         note("month-not-over", format!("The month is not over: the figures are those of {}.", time(now_ms)));
     }
-    let start = state.report_start();
+    let start = transfers::report_start(state);
     if let Some(start) = start.filter(|start| start.since_ms > since_ms) {
         let text = format!("The records begin on {}: earlier files are not counted.", time(start.since_ms));
         note("records-begin-later", text);
@@ -165,13 +166,13 @@ fn gaps(state: &State, month: Month, now_ms: u64) -> Vec<ReportNote> {
         let text = "Records of this month were dropped to stay within Reports.maxRecords: the figures may be too low.";
         note("records-dropped", text.to_owned());
     }
-    let known_ms = state.deadlines_known_since_ms();
+    let known_ms = state.expectations.deadlines_known_since_ms();
     if known_ms > since_ms {
         let text =
             format!("Results of deadlines before {} were dropped: their figures may be too low.", time(known_ms));
         note("deadlines-dropped", text);
     }
-    for (left_ms, restored_ms) in state.restore_gaps_ms() {
+    for (left_ms, restored_ms) in transfers::restore_gaps_ms(state) {
         if left_ms < until_ms && restored_ms > since_ms {
             let (left, restored) = (time(left_ms), time(restored_ms));
             let text = format!("The cluster was restored from a backup: nothing is counted from {left} to {restored}.");

@@ -80,7 +80,7 @@ fn successor(status: &ReserveStatus, to: Option<NodeId>) -> Result<NodeId, ApiEr
 
 /// Needs no other node, so that either site can answer while the other is gone.
 pub(crate) fn status(admin: &Admin, state: &State) -> ReserveStatus {
-    if state.reserves().next().is_none() {
+    if state.members.reserves().next().is_none() {
         return ReserveStatus::default();
     }
     let (own, is_current, now_ms) = (admin.parts().facts.own_reserve_report(), is_current(admin, state), now_ms());
@@ -89,8 +89,8 @@ pub(crate) fn status(admin: &Admin, state: &State) -> ReserveStatus {
         _ => of_last_report(member, state, is_current, now_ms),
     };
     ReserveStatus {
-        reserves: state.reserves().map(describe).collect(),
-        hand_over: state.hand_over().map(|row| describe_hand_over(row, state)),
+        reserves: state.members.reserves().map(describe).collect(),
+        hand_over: state.members.hand_over().map(|row| describe_hand_over(row, state)),
     }
 }
 
@@ -99,7 +99,9 @@ fn is_current(admin: &Admin, state: &State) -> bool {
     let (own, peers) = (admin.parts().facts.status(), admin.parts().facts.peers());
     let reaches =
         |node: NodeId| node == own.node || peers.iter().any(|peer| peer.node == node && peer.link.is_connected);
-    !state.is_reserve(own.node) && !own.consensus.has_lost_quorum() && own.consensus.primary.is_some_and(reaches)
+    !state.members.is_reserve(own.node)
+        && !own.consensus.has_lost_quorum()
+        && own.consensus.primary.is_some_and(reaches)
 }
 
 /// Only a `current` state can prove that nothing has changed since the report.
@@ -120,7 +122,7 @@ fn view(member: &Member, report: &ReserveReport, current: Option<&State>, now_ms
 
 fn of_last_report(member: &Member, state: &State, is_current: bool, now_ms: u64) -> ReserveView {
     let nothing = ReserveReport { complete_ms: state.cluster().created_ms, ..ReserveReport::default() };
-    let report = state.reserve_report(member.id).unwrap_or(&nothing);
+    let report = state.members.reserve_report(member.id).unwrap_or(&nothing);
     let (missing_files, missing_bytes) = report.missing(state);
     // The log learns of a process that has ended long before the reports are overdue.
     let view = view(member, report, (is_current && member.is_up()).then_some(state), now_ms);
@@ -129,7 +131,7 @@ fn of_last_report(member: &Member, state: &State, is_current: bool, now_ms: u64)
 
 fn describe_hand_over(row: &HandOver, state: &State) -> SiteHandOver {
     let running = |id| {
-        let event = state.events.get(&id)?;
+        let event = state.queue.events().get(&id)?;
         let EventState::Leased(lease) = &event.state else { return None };
         Some(RunningEvent { event: event.id.0, account: event.account.to_string(), node: lease.node })
     };
@@ -141,8 +143,8 @@ fn describe_hand_over(row: &HandOver, state: &State) -> SiteHandOver {
             HandOverPhase::Ready => SiteHandOverPhase::Ready,
             HandOverPhase::Cancelling => SiteHandOverPhase::Cancelling,
         },
-        running_events: state.leased_events().count() as u64,
-        running: state.leased_events().filter_map(running).take(RUNNING_EVENTS_SHOWN).collect(),
+        running_events: state.queue.leased_events().count() as u64,
+        running: state.queue.leased_events().filter_map(running).take(RUNNING_EVENTS_SHOWN).collect(),
     }
 }
 

@@ -7,7 +7,7 @@ use actix_web::web;
 use flotilla_api::{Deletions, RouteQuery, RouteReach, RouteVersionView, StepChange};
 use flotilla_model::{
     AccountName, BlobId, FilePath, FileSubject, KindPattern, Route, RouteVersion, Sha256, SharedRoute, State, Step,
-    TransferId, WorkFile,
+    TransferId, WorkFile, configuration,
 };
 use flotilla_routes::{CopyStep, MoveStep, Placeholders, RenameStep, Times};
 
@@ -48,17 +48,18 @@ pub fn find(
         return Ok(None);
     }
     let is_wanted = |row: &RouteVersion| version.is_none_or(|version| version == row.route.version);
-    let mut found = state.route_in_use(account.as_ref(), &kind).filter(is_wanted);
+    let mut found = state.routes.route_in_use(account.as_ref(), &kind).filter(is_wanted);
     if found.is_none() && version.is_some() && *scope == Scope::All {
-        found = state.versions_of_route(account.as_ref(), &kind).into_iter().find(is_wanted);
+        found = state.routes.versions_of(account.as_ref(), &kind).into_iter().find(is_wanted);
     }
     Ok(found.map(|mut row| {
         row.accounts.retain(|account| scope.covers(account));
         let mut left_out = route_versions::leave_out_removed(state, &mut row);
         let mut view = route_versions::describe(&row);
         // The editor must not offer an old version's receiver as if it were the present account of that name.
-        for (position, name) in
-            state.later_accounts_of(account.as_ref(), &row.route).into_iter().filter(|_| row.saved_ms.is_some())
+        for (position, name) in configuration::later_accounts_of(state, account.as_ref(), &row.route)
+            .into_iter()
+            .filter(|_| row.saved_ms.is_some())
         {
             view.steps[position] =
                 with_receiver(view.steps[position].clone().into(), format!("{name} (removed)")).into();
@@ -95,7 +96,7 @@ pub fn read_step(admin: &Admin, change: StepChange, origin: Option<&Step>) -> Re
 /// Checks that the things which a step names exist. `in_use` holds the route's present steps.
 pub fn check_step(state: &State, _: &Read, step: &Step, in_use: &[Step]) -> Result<(), ApiError> {
     if let Step::Publish { account, .. } = step
-        && !state.accounts.contains(account)
+        && !state.partners.accounts().contains(account)
     {
         return Err(ApiError::invalid("steps[0].account", format!("there is no account {account}")));
     }
@@ -128,7 +129,7 @@ impl RouteProposal {
         }
         let mut errors = Vec::new();
         let existing = |name: &str| match name_at::<AccountName>("account", name)? {
-            account if state.accounts.contains(&account) => Ok(account),
+            account if state.partners.accounts().contains(&account) => Ok(account),
             account => Err(ApiError::invalid("account", format!("there is no account {account}"))),
         };
         let account = noted(&mut errors, self.account.as_deref().map(existing).transpose()).flatten();
@@ -182,7 +183,10 @@ impl CheckedRoute {
                 accounts: wanted.accounts.iter().map(|name| (name.clone(), 0)).collect(),
                 ..SharedRoute::default()
             };
-            let accounts = account.map_or_else(|| state.accounts_of_route(&row).cloned().collect(), |one| vec![one]);
+            let accounts = account.map_or_else(
+                || flotilla_model::routes::accounts_of_route(&state, &row).cloned().collect(),
+                |one| vec![one],
+            );
             RouteEffects {
                 reach: reach(&state, shared, steps, &accounts),
                 deletes: kind.schedule_name().and_then(|_| total_deletions(&state, shared, steps, &accounts)),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use flotilla_api::{Deletions, PartnerProblem, RouteReach, StepChange};
-use flotilla_model::{AccountName, KindPattern, Route, State, Step};
+use flotilla_model::{AccountName, KindPattern, Route, State, Step, routes};
 use flotilla_routes::{checked_for_partner, deletions, may_use_partner, takes_all_files_of};
 use flotilla_settings::SettingError;
 
@@ -27,10 +27,11 @@ pub(super) fn partner_step(
 /// Names the route that keeps an account from ever using the shared route of this kind.
 fn hidden_by(state: &State, account: &AccountName, kind: &KindPattern, steps: &[Step]) -> Option<String> {
     if kind.schedule_name().is_some() {
-        let has_own = state.kind_routes.contains(&(account.clone(), kind.clone()));
+        let has_own = state.routes.kind_routes().contains(&(account.clone(), kind.clone()));
         return has_own.then(|| "its own schedule of this name comes first".to_owned());
     }
-    let (other, route) = state.file_routes(account).find(|(_, route)| takes_all_files_of(&route.steps, steps))?;
+    let (other, route) =
+        routes::file_routes(state, account).find(|(_, route)| takes_all_files_of(&route.steps, steps))?;
     let files = if matches!(route.steps.first(), Some(Step::When { .. })) { "the same files" } else { "all files" };
     match KindPattern::parse(other).ok().filter(|other| is_shared(state, other, route)) {
         Some(other) => {
@@ -42,7 +43,7 @@ fn hidden_by(state: &State, account: &AccountName, kind: &KindPattern, steps: &[
 
 /// Whether this route is the shared one of its kind, and not an account's own.
 fn is_shared(state: &State, kind: &KindPattern, route: &Arc<Route>) -> bool {
-    state.shared_routes.get(kind).is_some_and(|row| Arc::ptr_eq(&row.route, route))
+    state.routes.shared_routes().get(kind).is_some_and(|row| Arc::ptr_eq(&row.route, route))
 }
 
 /// `shared` is the kind of a shared route, or `None` for an account's own.
@@ -99,7 +100,7 @@ fn warnings(state: &State, kind: &KindPattern, steps: &[Step], accounts: &[Accou
         return warnings;
     }
     let mut displaced = BTreeMap::<&KindPattern, u64>::new();
-    for (other, row) in accounts.iter().flat_map(|account| state.shared_routes_of(account)) {
+    for (other, row) in accounts.iter().flat_map(|account| routes::shared_routes_of(state, account)) {
         if other > kind && other.route_name().is_some() && takes_all_files_of(steps, &row.route.steps) {
             *displaced.entry(other).or_default() += 1;
         }

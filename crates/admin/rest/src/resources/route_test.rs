@@ -7,7 +7,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use flotilla_api::{RouteQuery, RouteTest, RouteTestRequest, StepChange, TestedFile, TestedStepOutcome};
 use flotilla_model::{
-    AccountName, Command, FilePath, KindPattern, Protocol, Rejection, Route, RouteInput, State, Step,
+    AccountName, Command, FilePath, KindPattern, Protocol, Rejection, Route, RouteInput, State, Step, partners, routes,
 };
 use flotilla_routes::{TestInput, TestOrder};
 
@@ -44,7 +44,7 @@ pub async fn test_route(
         caller.require_administrator()?;
     }
     let state = admin.fresh_view().await?.state;
-    if !state.accounts.contains(&account) {
+    if !state.partners.accounts().contains(&account) {
         return Err(ApiError::not_found(format!("there is no account {account}")));
     }
     let kind = request.kind.clone().map(|kind| kind_of(&RouteQuery { kind: Some(kind) })).transpose()?;
@@ -102,7 +102,7 @@ fn input_of(
             .at("path")
             .remedy("choose a file of the account, or send a sample; files in the quarantine cannot be tested")
     })?;
-    if state.is_held(row.blob) {
+    if state.contents.is_held(row.blob) {
         return Err(ApiError::new(Code::WrongState, format!("the virus scanner has not released {path}")).at("path"));
     }
     Ok(TestInput::File(row.subject(path)))
@@ -180,15 +180,15 @@ impl Subject<'_> {
             (Some(kind), None) => {
                 state.schedule(&(account.clone(), kind.clone())).map(|(_, route)| (kind.as_str(), route))
             }
-            (Some(kind), Some(_)) => state.file_routes(account).find(|(own, _)| *own == kind.as_str()),
-            (None, arrival) => arrival.and_then(|arrival| state.matching_route(account, &arrival)),
+            (Some(kind), Some(_)) => routes::file_routes(&state, account).find(|(own, _)| *own == kind.as_str()),
+            (None, arrival) => arrival.and_then(|arrival| routes::matching_route(&state, account, &arrival)),
         };
         let (kind, route) = found.ok_or_else(|| {
             let wanted = kind.map_or("this file", KindPattern::as_str);
             ApiError::not_found(format!("the account {account} has no route for {wanted}"))
                 .remedy("name one of the account's routes, or send the steps with the request")
         })?;
-        let is_shared = state.shared_routes.values().any(|row| Arc::ptr_eq(&row.route, route));
+        let is_shared = state.routes.shared_routes().values().any(|row| Arc::ptr_eq(&row.route, route));
         Ok(Chosen { kind: kind.to_owned(), route: Arc::clone(route), is_saved: true, is_shared })
     }
 
@@ -203,7 +203,8 @@ impl Subject<'_> {
         let (state, account) = (self.state, self.account);
         let Some(arrival) = self.arrival() else { return Vec::new() };
         let mut remarks = Vec::new();
-        let taken = state.matching_route(account, &arrival).filter(|(_, route)| !Arc::ptr_eq(route, &chosen.route));
+        let taken =
+            routes::matching_route(&state, account, &arrival).filter(|(_, route)| !Arc::ptr_eq(route, &chosen.route));
         if !self.meets_conditions(&chosen.route) {
             remarks.push("This file would not take the route. The test ran the steps anyway.".to_owned());
         } else if let Some((kind, _)) = taken.filter(|(kind, _)| chosen.is_saved || *kind != chosen.kind) {
@@ -219,7 +220,7 @@ impl Subject<'_> {
                 state.file(account, path).map(|_| format!("The sample took the place of {path} in the copy."));
             remarks.extend(replaced);
             remarks.extend(
-                state.scanner_of(account).map(|scanner| {
+                partners::scanner_of(&state, account).map(|scanner| {
                     format!("A real upload is first scanned by {scanner}. The test left out that scan.")
                 }),
             );

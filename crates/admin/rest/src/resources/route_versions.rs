@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{Page, RouteQuery, RouteSaved, RouteVersionView, RouteVersionsQuery, from_ms};
-use flotilla_model::{AccountName, KindPattern, Priority, RouteVersion, State};
+use flotilla_model::{AccountName, KindPattern, Priority, RouteVersion, State, configuration};
 
 use super::shared_routes::{name_at, save};
 use super::{routes, steps};
@@ -35,10 +35,10 @@ pub async fn list(
     query: web::Query<RouteVersionsQuery>,
 ) -> Result<web::Json<Page<RouteVersionView>>, ApiError> {
     let ((account, kind), state) = (route_of(&query)?, admin.view().state);
-    let versions = state.versions_of_route(account.as_ref(), &kind);
+    let versions = state.routes.versions_of(account.as_ref(), &kind);
     let mut items: Vec<_> = versions.iter().rev().map(describe).collect();
     if let Some(newest) = items.first_mut() {
-        newest.is_in_use = state.route_in_use(account.as_ref(), &kind).is_some();
+        newest.is_in_use = state.routes.route_in_use(account.as_ref(), &kind).is_some();
     }
     Ok(web::Json(Page { items, next_cursor: None }))
 }
@@ -52,9 +52,11 @@ async fn restore(
 ) -> Result<web::Json<RouteSaved>, ApiError> {
     let ((account, kind), version) = (route_of(&query)?, version.into_inner());
     let state = admin.fresh_view().await?.state;
-    let found = state.versions_of_route(account.as_ref(), &kind).into_iter().find(|row| row.route.version == version);
+    let found = state.routes.versions_of(account.as_ref(), &kind).into_iter().find(|row| row.route.version == version);
     let mut wanted = found.ok_or_else(|| ApiError::not_found(format!("the route has no version {version}")))?;
-    if let Some((position, name)) = state.later_accounts_of(account.as_ref(), &wanted.route).into_iter().next() {
+    if let Some((position, name)) =
+        configuration::later_accounts_of(&state, account.as_ref(), &wanted.route).into_iter().next()
+    {
         let detail = format!("this version means a removed account {name}, not the new one of that name");
         let error = ApiError::new(Code::WrongState, detail).at(format!("steps[{position}].account"));
         return Err(error.remedy("if it is the same partner, set the route with these steps"));
@@ -67,11 +69,11 @@ async fn restore(
 /// Takes out the groups and accounts that have been removed since, and names them. A new account of the same name is another partner.
 pub(super) fn leave_out_removed(state: &State, row: &mut RouteVersion) -> Vec<String> {
     let saved_ms = row.saved_ms.unwrap_or(u64::MAX);
-    let groups = row.groups.extract_if(.., |name| !state.partner_groups.contains(name));
+    let groups = row.groups.extract_if(.., |name| !state.partners.groups().contains(name));
     let mut names: Vec<_> = groups.map(|name| format!("group {name}")).collect();
     let accounts = row
         .accounts
-        .extract_if(.., |name| state.accounts.get(name).is_none_or(|account| account.created_ms > saved_ms));
+        .extract_if(.., |name| state.partners.accounts().get(name).is_none_or(|account| account.created_ms > saved_ms));
     names.extend(accounts.map(|name| format!("account {name}")));
     names
 }

@@ -63,8 +63,8 @@ pub async fn list(
 
 /// All routes, file routes first.
 fn all(state: &State) -> impl Iterator<Item = (&AccountName, &str, &Arc<Route>)> {
-    let of_files = state.routes.iter().map(|(account, route)| (account, EventKind::FILE_RECEIVED, route));
-    of_files.chain(state.kind_routes.iter().map(|((account, kind), route)| (account, kind.as_str(), route)))
+    let of_files = state.routes.file_routes().iter().map(|(account, route)| (account, EventKind::FILE_RECEIVED, route));
+    of_files.chain(state.routes.kind_routes().iter().map(|((account, kind), route)| (account, kind.as_str(), route)))
 }
 
 /// Returns a page of matching routes and the total number of matches, for the console. The search ignores case.
@@ -237,8 +237,8 @@ pub(super) fn check_against(state: &State, steps: &[Step], former: &[Step]) -> R
 
 fn find<'a>(state: &'a State, account: &AccountName, kind: &KindPattern) -> Result<&'a Route, ApiError> {
     let route = match kind.as_str() {
-        EventKind::FILE_RECEIVED => state.routes.get(account),
-        _ => state.kind_routes.get(&(account.clone(), kind.clone())),
+        EventKind::FILE_RECEIVED => state.routes.file_routes().get(account),
+        _ => state.routes.kind_routes().get(&(account.clone(), kind.clone())),
     };
     let route = route.ok_or_else(|| ApiError::not_found(format!("the account {account} has no route for {kind}")))?;
     Ok(route)

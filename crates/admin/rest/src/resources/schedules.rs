@@ -4,6 +4,7 @@ use actix_web::web;
 use flotilla_api::{Page, ScheduleRunView, ScheduleView, SchedulesQuery, StepView, from_ms};
 use flotilla_model::{
     AccountName, Command, EventEnd, FailureText, Firing, KindPattern, ScheduleRun, State, StepReport, StepResult,
+    routes,
 };
 use flotilla_routes::Times;
 
@@ -51,7 +52,7 @@ pub async fn run(
     let missing = || ApiError::not_found(format!("the account {account} has no schedule {name:?}"));
     let kind = KindPattern::parse(&format!("{}{name}", KindPattern::SCHEDULE)).map_err(|_| missing())?;
     let (key, state) = ((account.clone(), kind.clone()), admin.fresh_view().await?.state);
-    if let Some(event) = state.active_run(&state.schedule(&key).ok_or_else(missing)?.0) {
+    if let Some(event) = routes::active_run(&state, &state.schedule(&key).ok_or_else(missing)?.0) {
         let error = ApiError::new(
             Code::WrongState,
             format!("the last run has not finished: event {} is {}", event.id, event.state.name()),
@@ -99,7 +100,8 @@ fn describe(state: &State, key: &(AccountName, KindPattern), known: &mut KnownRo
         }
     });
     let times = known.times.as_ref().map_err(Clone::clone);
-    let times = if state.accounts.get(&key.0)?.enabled { times } else { Err("the account is disabled".into()) };
+    let times =
+        if state.partners.accounts().get(&key.0)?.enabled { times } else { Err("the account is disabled".into()) };
     let times = if row.is_suspended {
         Err("suspended by a restore: check its files, then resume or save it".into())
     } else {
@@ -108,7 +110,7 @@ fn describe(state: &State, key: &(AccountName, KindPattern), known: &mut KnownRo
     Some(ScheduleView {
         account: key.0.to_string(),
         name: key.1.schedule_name()?.to_owned(),
-        is_shared: !state.kind_routes.contains(key),
+        is_shared: !state.routes.kind_routes().contains(key),
         steps: known.steps.clone(),
         next_run_at: times.as_ref().ok().and_then(|times| times.next_after(row.settled_ms.max(now_ms()))).map(from_ms),
         problem: times.err().map(|reason| reason.to_string()),
@@ -130,7 +132,7 @@ fn describe_run(state: &State, run: &ScheduleRun) -> ScheduleRunView {
         EventEnd::Discarded => "discarded",
         EventEnd::Cancelled | EventEnd::Expired => "cancelled",
     };
-    let name = state.events.get(&run.event).map(|event| event.state.name()).or(run.end.map(ended));
+    let name = state.queue.events().get(&run.event).map(|event| event.state.name()).or(run.end.map(ended));
     let results = run.steps.iter().filter(|report| report.kind != "schedule").map(result).collect();
     ScheduleRunView {
         event: run.event.0,

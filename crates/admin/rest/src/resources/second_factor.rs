@@ -56,7 +56,7 @@ pub async fn confirm(
 ) -> Result<web::Json<Done>, ApiError> {
     let name = own(&caller, &name)?;
     let (state, now_ms) = (admin.fresh_view().await?.state, now_ms());
-    let factor = state.second_factors.get(&name).ok_or_else(|| {
+    let factor = state.administrators.second_factors().get(&name).ok_or_else(|| {
         ApiError::not_found(format!("{name} has no second factor")).remedy("set one up: POST second-factor")
     })?;
     let secrets = admin.parts().secrets.current();

@@ -44,7 +44,7 @@ pub async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<SecretView> {
     web::Json(SecretView {
         fingerprint: secrets.current().fingerprint(),
         previous: secrets.previous().map(ClusterSecret::fingerprint),
-        rotation: state.secret_rotations.values().next_back().map(|row| describe(row, &state)),
+        rotation: state.trust.secret_rotations().values().next_back().map(|row| describe(row, &state)),
     })
 }
 
@@ -106,7 +106,7 @@ pub async fn rotate(
 /// Puts the new secret on the disks of a majority of the running members, so that the rotation survives the loss of this node. The other
 /// members fetch it from them.
 async fn hand_out(admin: &Admin, state: &State, new: &ClusterSecret) -> Result<(), ApiError> {
-    if let Some(row) = state.secret_rotations.values().find(|row| row.finished_ms.is_none()) {
+    if let Some(row) = state.trust.secret_rotations().values().find(|row| row.finished_ms.is_none()) {
         return Err(Rejection::RotationUnderWay { started_ms: row.started_ms }.into());
     }
     let request = NodeRequest::KeepNextSecret { secret: Hidden::new(new.to_text().as_bytes()) };
@@ -132,7 +132,7 @@ pub async fn finish(
     Body(request): Body<RotationFinish>,
 ) -> Result<web::Json<Done>, ApiError> {
     let state = admin.fresh_view().await?.state;
-    let row = state.secret_rotations.values().next_back().filter(|row| row.finished_ms.is_none());
+    let row = state.trust.secret_rotations().values().next_back().filter(|row| row.finished_ms.is_none());
     let fingerprint = row
         .map(|row| row.fingerprint.clone())
         .ok_or_else(|| ApiError::new(Code::WrongState, "no rotation of the cluster secret is in progress"))?;

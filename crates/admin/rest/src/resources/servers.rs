@@ -11,7 +11,7 @@ use flotilla_api::{
 };
 use flotilla_config::check_host;
 use flotilla_config::servers::{Server, parse, render};
-use flotilla_model::{Command, Member, NodeId, Rejection, SecretRotation, State, VersionedRow};
+use flotilla_model::{Command, Member, NodeId, Rejection, SecretRotation, State, VersionedRow, contents};
 use flotilla_replicated_log::Committed;
 
 use super::join_tokens::expiry_ms;
@@ -81,7 +81,7 @@ fn members(state: &State) -> impl Iterator<Item = &Member> {
 
 fn leaving(state: &State, node: NodeId) -> Option<LeavingView> {
     let row = state.members.get(&node)?.leaving?;
-    let (contents, events) = (state.contents_in_need_of(node), state.leased_to(node).count() as u64);
+    let (contents, events) = (state.contents_in_need_of(node), state.queue.leased_to(node).count() as u64);
     Some(LeavingView { since: from_ms(row.since_ms), contents, events })
 }
 
@@ -95,7 +95,7 @@ pub fn views(admin: &Admin, _: &Read) -> Vec<ServerView> {
             node: member.id,
             host: member.name.clone(),
             admin_url: member.admin_url.clone(),
-            zone: state.zone_of(member.id).map(ToString::to_string),
+            zone: state.members.zone_of(member.id).map(ToString::to_string),
             leaving: leaving(&state, member.id),
         })
         .collect()
@@ -136,13 +136,13 @@ pub async fn invite(
     let secrets = admin.parts().secrets.current();
     let is_former =
         |row: &SecretRotation| row.finished_ms.is_none() && row.fingerprint != secrets.current().fingerprint();
-    if state.secret_rotations.values().any(is_former) {
+    if state.trust.secret_rotations().values().any(is_former) {
         // A permission derived from the previous secret must not be valid for the new one.
         let detail = "the cluster secret is being changed, and this node does not have the new one yet";
         return Err(ApiError::new(Code::Unavailable, detail).remedy("try again in a moment"));
     }
     let secret = TokenSecret::by_hand(secrets.current(), &request.host);
-    let used = state.join_tokens.get(&secret.hash()).and_then(|row| row.used_by);
+    let used = state.members.join_tokens().get(&secret.hash()).and_then(|row| row.used_by);
     // A host that was removed may join again.
     if let Some(node) = used.filter(|node| state.members.contains(node)) {
         let detail = format!("{} has joined by hand as node {node}", request.host);
@@ -218,7 +218,7 @@ async fn give_up_vote(admin: &Admin, caller: &Caller, state: &State, node: NodeI
     if !votes() || !state.members.get(&node).is_some_and(Member::is_up) {
         return Ok(false);
     }
-    let has_begun = !state.is_leaving(node);
+    let has_begun = !state.members.is_leaving(node);
     if has_begun {
         set_leaving(admin, caller, node, true).await?;
     }
@@ -244,7 +244,7 @@ fn check_removal(state: &State, node: NodeId) -> Result<(), ApiError> {
     // Try the command on a cheap copy of the state.
     State::clone(state).apply(&Command::SetMemberLeaving { node, is_leaving: true, now_ms: now_ms() })?;
     check_departure(state, node)?;
-    state.check_zones_without(node)?;
+    contents::check_zones_without(state, node)?;
     let is_up = state.members.get(&node).is_some_and(Member::is_up);
     match state.contents_only_on(node) {
         contents if is_up && contents > 0 => Err(Rejection::OnlyHolder { node, contents }.into()),

@@ -79,7 +79,8 @@ async fn open_for(
     caller: &Caller,
 ) -> Result<HttpResponse, ApiError> {
     let (now_ms, state, remote) = (now_ms(), admin.view().state, caller.remote.clone());
-    let lifetime = Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone())).session_lifetime();
+    let lifetime =
+        Parameters(|name: &str| state.parameters.effective(name, None).map(|row| row.value.clone())).session_lifetime();
     let id = draw_id(now_ms).map_err(|error| ApiError::internal(error.to_string()))?;
     let csrf = random_bytes().map_err(|error| ApiError::internal(error.to_string()))?;
     let user_agent = request.headers().get(USER_AGENT).and_then(|value| value.to_str().ok()).unwrap_or_default();
@@ -109,7 +110,7 @@ fn second_factor(
     code: Option<&str>,
 ) -> Result<Option<FactorProof>, ApiError> {
     let (state, guard, remote) = (admin.view().state, admin.login_guard(), remote_address(request));
-    let Some(factor) = state.second_factor(&row.name) else { return Ok(None) };
+    let Some(factor) = state.administrators.second_factor(&row.name) else { return Ok(None) };
     let Some(code) = code else {
         // The console asks for the code only after the password, so this is the normal first step of a console login.
         if request.path().starts_with("/console/") {
@@ -167,7 +168,7 @@ fn told(
 pub async fn list(admin: web::Data<Admin>, request: HttpRequest, _: Read) -> web::Json<Page<SessionView>> {
     let own = session_of(&admin, &request).map(|opened| opened.cookie.id);
     let (state, now_ms) = (admin.view().state, now_ms());
-    let rows = state.login_sessions.iter().rev().filter(|(_, session)| session.expires_ms > now_ms);
+    let rows = state.administrators.login_sessions().iter().rev().filter(|(_, session)| session.expires_ms > now_ms);
     let items = rows.map(|(id, session)| describe(*id, session, own)).collect();
     web::Json(Page { items, next_cursor: None })
 }
@@ -179,7 +180,7 @@ async fn current(
 ) -> Result<web::Json<CurrentSession>, ApiError> {
     let cookie = own_cookie(&admin, &request, &caller)?;
     let state = admin.view().state;
-    let session = state.login_sessions.get(&cookie.id).ok_or_else(no_session)?;
+    let session = state.administrators.login_sessions().get(&cookie.id).ok_or_else(no_session)?;
     let row = state.administrators.get(&session.administrator).ok_or_else(no_session)?;
     describe_current(&admin, row, &cookie).map(web::Json)
 }
@@ -202,7 +203,11 @@ pub async fn end(
 ) -> Result<web::Json<Done>, ApiError> {
     let id = LoginSessionId::parse(&id).ok_or_else(|| ApiError::invalid("id", "this is not a valid session id"))?;
     let state = admin.view().state;
-    let is_own = state.login_sessions.get(&id).is_some_and(|session| caller.is_in_person(&session.administrator));
+    let is_own = state
+        .administrators
+        .login_sessions()
+        .get(&id)
+        .is_some_and(|session| caller.is_in_person(&session.administrator));
     if !is_own {
         caller.require_administrator()?;
     }
@@ -234,7 +239,7 @@ fn describe(id: LoginSessionId, session: &LoginSession, own: Option<LoginSession
 
 fn describe_current(admin: &Admin, row: &Administrator, cookie: &SessionCookie) -> Result<CurrentSession, ApiError> {
     let state = admin.view().state;
-    let session = state.login_sessions.get(&cookie.id).ok_or_else(no_session)?;
+    let session = state.administrators.login_sessions().get(&cookie.id).ok_or_else(no_session)?;
     Ok(CurrentSession {
         view: describe(cookie.id, session, Some(cookie.id)),
         role: row.role,

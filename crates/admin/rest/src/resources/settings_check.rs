@@ -3,7 +3,7 @@
 //! The state machine refuses most of these removals too, but only after an upgrade is finished, and it cannot search the queue.
 
 use flotilla_config::parameters::{self, Kind};
-use flotilla_model::{AccountName, Command, ParameterChange, ParameterChanges, Rejection, State, Users};
+use flotilla_model::{AccountName, Command, ParameterChange, ParameterChanges, Rejection, State, Users, configuration};
 use flotilla_routes::Checker;
 use flotilla_settings::SettingError;
 
@@ -21,34 +21,34 @@ pub(super) fn check(state: &State, command: &Command) -> Result<(), ApiError> {
     let checker = Checker::of(state);
     match command {
         Command::PutAccount(put) => {
-            let former = state.accounts.get(&put.name).map_or(&[][..], |row| &row.settings);
+            let former = state.partners.accounts().get(&put.name).map_or(&[][..], |row| &row.settings);
             Ok(first(checker.account(&put.settings, former))?)
         }
         Command::PutPartnerGroup(put) => {
-            let former = state.partner_groups.get(&put.name).map_or(&[][..], |row| &row.settings);
+            let former = state.partners.groups().get(&put.name).map_or(&[][..], |row| &row.settings);
             Ok(first(checker.account(&put.settings, former))?)
         }
         Command::SetParameters {
             changes: ParameterChanges::One(ParameterChange { name, value: Some(value), .. }),
             ..
         } => check_parameter(state, name, value),
-        Command::RemoveAccount { name } if state.accounts.contains(name) => {
+        Command::RemoveAccount { name } if state.partners.accounts().contains(name) => {
             let refusal = |by| Rejection::AccountNamed { name: name.clone(), by };
             unused(
-                state.users_of_account(name),
+                configuration::users_of_account(state, name),
                 refusal,
                 "change or remove these first; disabling the account needs neither",
             )?;
-            unused(state.pending_users(name.as_str(), true), refusal, END_PENDING)
+            unused(configuration::pending_users(state, name.as_str(), true), refusal, END_PENDING)
         }
         Command::RemoveIntegration { name, .. } if state.integrations.contains(name) => {
             let refusal = |by| Rejection::IntegrationInUse { name: name.clone(), by };
-            unused(state.users_of_integration(name), refusal, "change or remove these first")?;
-            unused(state.pending_users(name.as_str(), false), refusal, END_PENDING)
+            unused(configuration::users_of_integration(state, name), refusal, "change or remove these first")?;
+            unused(configuration::pending_users(state, name.as_str(), false), refusal, END_PENDING)
         }
-        Command::RemovePartnerGroup { name, .. } if state.partner_groups.contains(name) => {
+        Command::RemovePartnerGroup { name, .. } if state.partners.groups().contains(name) => {
             let refusal = |by| Rejection::GroupNamed { name: name.clone(), by };
-            unused(state.users_of_group(name), refusal, "change or remove these first")
+            unused(configuration::users_of_group(state, name), refusal, "change or remove these first")
         }
         _ => Ok(()),
     }
@@ -75,7 +75,7 @@ pub(crate) fn parameter_errors(name: &str, value: &str, former: &str) -> Vec<Set
 }
 
 pub(super) fn check_parameter(state: &State, name: &str, value: &str) -> Result<(), ApiError> {
-    Ok(first(parameter_errors(name, value, state.parameter(name, None).map_or("", |row| &row.value)))?)
+    Ok(first(parameter_errors(name, value, state.parameters.effective(name, None).map_or("", |row| &row.value)))?)
 }
 
 /// Refuses a new account that would get the files of a removed one, which stored settings still name. This reads all routes once.
@@ -83,8 +83,8 @@ pub(super) fn check_new_accounts<'a>(
     state: &State,
     names: impl IntoIterator<Item = &'a AccountName>,
 ) -> Result<(), ApiError> {
-    let missing = std::cell::LazyCell::new(|| state.missing_accounts());
-    for name in names.into_iter().filter(|name| !state.accounts.contains(name)) {
+    let missing = std::cell::LazyCell::new(|| configuration::missing_accounts(state));
+    for name in names.into_iter().filter(|name| !state.partners.accounts().contains(name)) {
         let refusal = |by| Rejection::AccountNamed { name: name.clone(), by };
         let remedy = "these still mean a removed account: change or remove them first, or choose another name";
         unused((*missing).get(name).cloned().unwrap_or_default(), refusal, remedy).map_err(|error| error.at("name"))?;

@@ -11,9 +11,9 @@ use flotilla_api::nodes::{PkiAnswer, PkiRequest};
 
 /// The other nodes that have the same certificate under this alias.
 pub(super) fn sharers(state: &State, node: NodeId, alias: &str) -> Vec<NodeId> {
-    let Some(own) = state.certificates.get(&(node, alias.to_owned())) else { return Vec::new() };
+    let Some(own) = state.trust.certificates().get(&(node, alias.to_owned())) else { return Vec::new() };
     let is_its = |other: &NodeId| {
-        let row = state.certificates.get(&(*other, alias.to_owned()));
+        let row = state.trust.certificates().get(&(*other, alias.to_owned()));
         *other != node && row.is_some_and(|row| row.fingerprint == own.fingerprint)
     };
     state.members.iter().map(|(other, _)| *other).filter(is_its).collect()

@@ -48,8 +48,8 @@ pub async fn list(
     account.iter().try_for_each(|account| scope.require(account))?;
     let state = admin.view().state;
     let rows: Vec<_> = match &account {
-        Some(account) => state.shared_routes_of(account).collect(),
-        None => state.shared_routes.iter().filter(|(kind, _)| is_visible(&state, &scope, kind)).collect(),
+        Some(account) => flotilla_model::routes::shared_routes_of(&state, account).collect(),
+        None => state.routes.shared_routes().iter().filter(|(kind, _)| is_visible(&state, &scope, kind)).collect(),
     };
     let items = rows.into_iter().map(|(kind, row)| describe(&scope, kind, row)).collect();
     Ok(web::Json(Page { items, next_cursor: None }))
@@ -58,9 +58,9 @@ pub async fn list(
 pub(super) fn is_visible(state: &State, scope: &Scope, kind: &KindPattern) -> bool {
     match scope {
         Scope::All => true,
-        Scope::Accounts(accounts) => {
-            accounts.iter().any(|account| state.shared_routes_of(account).any(|(other, _)| other == kind))
-        }
+        Scope::Accounts(accounts) => accounts
+            .iter()
+            .any(|account| flotilla_model::routes::shared_routes_of(state, account).any(|(other, _)| other == kind)),
     }
 }
 
@@ -70,11 +70,14 @@ async fn show(
     kind: web::Path<String>,
 ) -> Result<Versioned<SharedRouteView>, ApiError> {
     let (kind, state) = (kind_of(&kind)?, admin.view().state);
-    let row = state.shared_routes.get(&kind).filter(|_| is_visible(&state, &scope, &kind));
+    let row = state.routes.shared_routes().get(&kind).filter(|_| is_visible(&state, &scope, &kind));
     let row = row.ok_or_else(|| missing(&kind))?.clone();
     let view = describe(&scope, &kind, &row);
     let checking = move || {
-        let accounts: Vec<_> = state.accounts_of_route(&row).filter(|account| scope.covers(account)).cloned().collect();
+        let accounts: Vec<_> = flotilla_model::routes::accounts_of_route(&state, &row)
+            .filter(|account| scope.covers(account))
+            .cloned()
+            .collect();
         reach(&state, Some(&kind), &row.route.steps, &accounts)
     };
     let reach = web::block(checking).await.map_err(|error| ApiError::internal(error.to_string()))?;
@@ -89,7 +92,7 @@ async fn change(
     Body(request): Body<SharedRouteRequest>,
 ) -> Result<Versioned<RouteSaved>, ApiError> {
     let (kind, state) = (kind_of(&kind)?, admin.fresh_view().await?.state);
-    let former = state.shared_routes.get(&kind).map(|row| Arc::clone(&row.route)).unwrap_or_default();
+    let former = state.routes.shared_routes().get(&kind).map(|row| Arc::clone(&row.route)).unwrap_or_default();
     // A concurrent change is reported first, because it may be the reason why a key cannot be kept.
     if let Some(expected) = expected_version.filter(|expected| *expected != former.version) {
         return Err(Rejection::VersionConflict { expected, actual: former.version }.into());
@@ -122,7 +125,7 @@ pub(super) async fn save(
     if account.is_none() {
         check_shared(&state, &wanted)?;
     }
-    let former = state.route_in_use(account.as_ref(), &kind).unwrap_or_default();
+    let former = state.routes.route_in_use(account.as_ref(), &kind).unwrap_or_default();
     routes::check_order(&kind, &wanted.route.steps)?;
     routes::check_against(&state, &wanted.route.steps, &former.route.steps)?;
     let (route, groups, accounts) = (Route::clone(&wanted.route), wanted.groups.clone(), wanted.accounts.clone());
@@ -150,11 +153,11 @@ fn preview(state: &State, account: Option<AccountName>, kind: &KindPattern, want
         accounts: wanted.accounts.iter().cloned().chain(account).map(|name| (name, 0)).collect(),
         ..SharedRoute::default()
     };
-    let accounts: Vec<_> = state.accounts_of_route(&row).cloned().collect();
+    let accounts: Vec<_> = flotilla_model::routes::accounts_of_route(state, &row).cloned().collect();
     let deletes = kind.schedule_name().and_then(|_| total_deletions(state, shared, steps, &accounts));
     let mut reach = reach(state, shared, steps, &accounts);
     if shared.is_none() {
-        let others = accounts.iter().flat_map(|account| state.shared_routes_of(account));
+        let others = accounts.iter().flat_map(|account| flotilla_model::routes::shared_routes_of(state, account));
         reach
             .warnings
             .extend(others.filter_map(|(other, row)| hiding_warning((kind, steps), (other, &row.route.steps))));
@@ -170,10 +173,10 @@ pub(super) fn check_shared(state: &State, wanted: &RouteVersion) -> Result<(), A
 }
 
 pub(super) fn check_members_and_steps(state: &State, wanted: &RouteVersion) -> Result<(), ApiError> {
-    if let Some(name) = wanted.groups.iter().find(|name| !state.partner_groups.contains(name)) {
+    if let Some(name) = wanted.groups.iter().find(|name| !state.partners.groups().contains(name)) {
         return Err(ApiError::invalid("groups", format!("there is no group {name}")));
     }
-    let unknown = wanted.accounts.iter().filter(|name| !state.accounts.contains(name));
+    let unknown = wanted.accounts.iter().filter(|name| !state.partners.accounts().contains(name));
     let unknown: Vec<_> = unknown.map(AccountName::as_str).collect();
     if !unknown.is_empty() {
         return Err(ApiError::invalid("accounts", format!("these accounts do not exist: {}", unknown.join(", "))));
@@ -191,7 +194,7 @@ pub async fn remove(
     IfMatch(expected_version): IfMatch,
 ) -> Result<web::Json<Done>, ApiError> {
     let kind = kind_of(&kind)?;
-    if !admin.fresh_view().await?.state.shared_routes.contains(&kind) {
+    if !admin.fresh_view().await?.state.routes.shared_routes().contains(&kind) {
         return Err(missing(&kind));
     }
     let change = SharedRouteChange::Remove { kind, expected_version };

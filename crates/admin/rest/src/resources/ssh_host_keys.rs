@@ -35,7 +35,7 @@ pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<Ssh
         added_by: key.added_by.clone(),
         added_at: from_ms(key.added_ms),
     };
-    let items = admin.view().state.ssh_host_keys.values().map(describe).collect();
+    let items = admin.view().state.trust.ssh_host_keys().values().map(describe).collect();
     web::Json(Page { items, next_cursor: None })
 }
 

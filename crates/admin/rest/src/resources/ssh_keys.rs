@@ -39,7 +39,7 @@ pub async fn list(
 }
 
 fn page(state: &State, name: &AccountName) -> Page<SshKeyView> {
-    Page { items: state.ssh_keys_of(name).map(describe).collect(), next_cursor: None }
+    Page { items: state.partners.ssh_keys_of(name).map(describe).collect(), next_cursor: None }
 }
 
 pub async fn put(
@@ -94,7 +94,7 @@ pub async fn remove(
     let name = name_in_path(&name)?;
     scope.require(&name)?;
     let state = admin.fresh_view().await?.state;
-    let key = state.ssh_keys_of(&name).find(|key| id_of(key) == id);
+    let key = state.partners.ssh_keys_of(&name).find(|key| id_of(key) == id);
     let missing = || ApiError::not_found(format!("account {name} has no key {id:.60}"));
     let fingerprint = key.ok_or_else(missing)?.fingerprint.clone();
     let change = SshAccessChange::RemoveKey { fingerprint };

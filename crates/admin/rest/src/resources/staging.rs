@@ -33,7 +33,7 @@ pub(super) async fn commit(
     let reading = async {
         loop {
             match admin.fresh_view().await {
-                Ok(view) => return view.state.requests.contains(&key),
+                Ok(view) => return view.state.administrators.requests().contains(&key),
                 Err(_) => tokio::time::sleep(OUTCOME_PAUSE).await,
             }
         }

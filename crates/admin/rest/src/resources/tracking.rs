@@ -36,11 +36,12 @@ pub(super) fn add(routes: &mut Routes) {
 fn events(state: &State, after: Option<u64>, limit: usize) -> Vec<(u64, Value)> {
     let (cluster, next) = (format!("{:032x}", state.cluster().id), after.unwrap_or(0).saturating_add(1));
     let lineage = Lineage::new(&cluster, state);
-    let first = state.feed.first().filter(|(first, _)| after.is_some() && **first > next);
+    let first = state.tracking.feed().first().filter(|(first, _)| after.is_some() && **first > next);
     let gap = first
         .map(|(first, entry)| (first - 1, gap_event(lineage.of_position(first - 1), next..=first - 1, entry.at_ms)));
     let entries = state
-        .feed
+        .tracking
+        .feed()
         .range(next..)
         .map(|(position, entry)| (*position, cloud_event(lineage.of_position(*position), *position, entry)));
     gap.into_iter().chain(entries).take(limit).collect()
@@ -50,7 +51,7 @@ async fn page(admin: web::Data<Admin>, _: Read, query: web::Query<FeedQuery>) ->
     let state = admin.view().state;
     let (positions, events): (Vec<u64>, _) = events(&state, query.after, page_size(query.limit)?).into_iter().unzip();
     let position = positions.last().copied().or(query.after).unwrap_or(0);
-    Ok(web::Json(FeedPage { events, position, last_position: state.feed_position() }))
+    Ok(web::Json(FeedPage { events, position, last_position: state.tracking.feed_position() }))
 }
 
 struct FeedSource {

@@ -4,7 +4,7 @@
 use actix_web::web;
 use flotilla_api::{Done, ManagerOperation, ManagerState, ManagerView, Page, from_ms};
 use flotilla_config::parameters::Parameters;
-use flotilla_model::{Command, Member, State};
+use flotilla_model::{Command, Member, State, recovery};
 use futures::future::join_all;
 
 use super::done;
@@ -80,7 +80,7 @@ fn state_of(is_stopped: bool, is_claiming: bool, is_drained: bool) -> ManagerSta
 
 /// The time that events in progress have to finish after a stop.
 fn patience_ms(state: &State, member: &Member) -> u64 {
-    let value = |name: &str| state.parameter(name, Some(member.id)).map(|row| row.value.clone());
+    let value = |name: &str| state.parameters.effective(name, Some(member.id)).map(|row| row.value.clone());
     u64::try_from(Parameters(value).transaction_manager_shutdown_timeout().as_millis()).unwrap_or(u64::MAX)
 }
 
@@ -90,7 +90,7 @@ pub async fn start(
     Body(operation): Body<ManagerOperation>,
 ) -> Result<web::Json<Done>, ApiError> {
     let started = set(&admin, &caller, operation, false).await?;
-    match admin.fresh_view().await?.state.end_of_isolation(&caller.name, now_ms()) {
+    match recovery::end_of_isolation(&admin.fresh_view().await?.state, &caller.name, now_ms()) {
         Some(command) => Ok(done(&admin.change(&caller, command).await?)),
         None => Ok(started),
     }

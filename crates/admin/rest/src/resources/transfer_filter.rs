@@ -3,7 +3,7 @@
 use flotilla_api::{TransferQuery, to_ms};
 use flotilla_model::{
     AccountName, KnownName, NameScope, State, StepReport, StepResult, Transfer, TransferId, TransferState,
-    UndeliveredKind,
+    UndeliveredKind, transfers,
 };
 
 use crate::error::ApiError;
@@ -98,7 +98,8 @@ impl TransferFilter {
 
     pub(super) fn for_people(mut self, state: &State) -> Self {
         let is_account = |name: &str| {
-            AccountName::parse(name).is_ok_and(|name| state.accounts.contains(&name) && self.scope.covers(&name))
+            AccountName::parse(name)
+                .is_ok_and(|name| state.partners.accounts().contains(&name) && self.scope.covers(&name))
         };
         if !self.query.account.as_deref().is_some_and(is_account) {
             self.part_of_account = self.query.account.take().map(|part| part.to_lowercase());
@@ -111,14 +112,14 @@ impl TransferFilter {
         let mut logged = state.transfers.range(..TransferId(before)).rev().peekable();
         // A file that still waits is found by this filter even after its row has left the log.
         let before = if matches!(self.state, WantedState::Undelivered(_)) { before } else { 0 };
-        let mut waiting = state.waiting_transfers().range(..TransferId(before)).rev().peekable();
+        let mut waiting = transfers::waiting_transfers(state).range(..TransferId(before)).rev().peekable();
         let rows = std::iter::from_fn(move || {
             let is_newer = waiting.peek().map(|(id, _)| **id) > logged.peek().map(|(id, _)| **id);
             if is_newer { waiting.next() } else { logged.next() }
         });
         let visible =
             rows.filter_map(move |(_, row)| VisibleTransfer::of(row, &self.scope, self.query.account.as_deref()));
-        let kind_of = state.undelivered_kinds();
+        let kind_of = transfers::undelivered_kinds(state);
         visible.filter(move |visible| self.has_account(visible) && self.fits(&kind_of, visible.row()))
     }
 

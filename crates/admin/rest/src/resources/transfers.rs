@@ -6,7 +6,7 @@ use actix_web::web;
 use flotilla_api::{DeliveryView, NameView, Page, Resubmitted, StepRunView, TransferQuery, TransferView, from_ms};
 use flotilla_model::{
     AccountName, Command, KnownName, NameScope, Outcome, Receiver, State, StepReport, StepResult, Transfer, TransferId,
-    UndeliveredKind,
+    UndeliveredKind, transfers,
 };
 
 use super::page_size;
@@ -97,7 +97,7 @@ pub async fn waiting(
         let is_wanted =
             |name: &AccountName| scope.covers(name) && account.as_deref().is_none_or(|only| only == name.as_str());
         let mut groups: BTreeMap<_, (u64, UndeliveredKind, &Transfer)> = BTreeMap::new();
-        for (row, kind) in state.waiting_files().filter(|(row, _)| is_wanted(&row.account)) {
+        for (row, kind) in transfers::waiting_files(&state).filter(|(row, _)| is_wanted(&row.account)) {
             let count = groups.get(&(&row.account, kind.name())).map_or(0, |(count, ..)| *count);
             groups.insert((&row.account, kind.name()), (count + 1, kind, row));
         }
@@ -128,7 +128,7 @@ pub async fn show(
     let (view, blob) = (TransferView { names, as2_messages, ..describe(&state, &visible, &scope) }, row.blob);
     let found = move || {
         let deliveries =
-            state.activity.values().filter(|done| done.fetched == Some(blob) && scope.covers(&done.account));
+            state.tracking.activity().values().filter(|done| done.fetched == Some(blob) && scope.covers(&done.account));
         let deliveries = deliveries.map(|done| DeliveryView {
             at: from_ms(done.at_ms),
             account: done.account.to_string(),
@@ -183,7 +183,7 @@ fn describe(state: &State, visible: &VisibleTransfer<'_>, scope: &Scope) -> Tran
             let receivers = row.receivers().iter().filter(|receiver| scope.covers(&receiver.account));
             let (kind, reason) = state.undelivered(row).map(|why| (why.kind.name().to_owned(), why.reason)).unzip();
             let receivers = receivers.map(describe_receiver).collect();
-            let awaits_run = state.awaited_run(row).map(str::to_owned);
+            let awaits_run = transfers::awaited_run(state, row).map(str::to_owned);
             TransferView { undelivered: kind, undelivered_reason: reason, awaits_run, receivers, ..describe_row(row) }
         }
         VisibleTransfer::Received(row) => TransferView {

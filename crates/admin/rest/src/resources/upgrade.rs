@@ -28,7 +28,7 @@ async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<UpgradeView> {
 fn view(admin: &Admin, state: &State) -> UpgradeView {
     let (formats, newest) = (state.formats(), Release::newest());
     let is_finished = formats >= newest;
-    let parameters = Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone()));
+    let parameters = Parameters(|name: &str| state.parameters.effective(name, None).map(|row| row.value.clone()));
     let delay = parameters.upgrade_finish_delay().filter(|_| !is_finished);
     // The log's time lags after a period in which no node was running.
     let started_ms = to_ms(admin.parts().facts.status().started_at);

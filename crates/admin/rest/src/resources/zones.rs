@@ -5,7 +5,7 @@ use flotilla_api::{
     FilesStatus, NodeRole, NodeStatus, Prediction, UploadOutlook, ZoneProblemKind, ZoneView, ZonesView,
 };
 use flotilla_config::parameters::Parameters;
-use flotilla_model::{Member, NodeId, State};
+use flotilla_model::{Member, NodeId, State, contents};
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
@@ -31,7 +31,7 @@ pub async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<ZonesView> {
 /// Asks the full nodes for their disks, and predicts the loss of each zone. A cluster without zones sends no request.
 pub(super) async fn current(admin: &Admin) -> ZonesView {
     let state = admin.view().state;
-    let is_asked = |member: &&Member| state.has_zones() && member.is_full() && member.is_up();
+    let is_asked = |member: &&Member| state.members.has_zones() && member.is_full() && member.is_up();
     let asked: Vec<NodeId> = state.members.values().filter(is_asked).map(|member| member.id).collect();
     outlook(admin, &statuses::fresh(admin, &asked).await)
 }
@@ -45,16 +45,17 @@ pub fn outlook(admin: &Admin, statuses: &[NodeStatus]) -> ZonesView {
         // A size of 0 means that the node could not measure its disk.
         let disk = status.map(|status| &status.files).filter(|files| files.disk_size_bytes > 0);
         let is_down = standings.iter().any(|standing| standing.node == member.id && standing.role == NodeRole::Down);
-        let parameters = Parameters(|name: &str| state.parameter(name, Some(member.id)).map(|row| row.value.clone()));
+        let parameters =
+            Parameters(|name: &str| state.parameters.effective(name, Some(member.id)).map(|row| row.value.clone()));
         let headroom = disk.map_or(0, |files| files.disk_size_bytes / 100 * parameters.files_disk_headroom_percent());
         SituatedNode {
             id: member.id,
-            zone: state.zone_of(member.id).map(ToString::to_string),
+            zone: state.members.zone_of(member.id).map(ToString::to_string),
             is_witness: member.is_witness(),
-            is_leaving: !state.keeps_contents(member.id),
+            is_leaving: !state.members.keeps_contents(member.id),
             has_run: member.has_run(),
             is_running: member.is_up() && !is_down,
-            has_store_fault: state.store_fault(member.id).is_some(),
+            has_store_fault: contents::store_fault(&state, member.id).is_some(),
             is_voter: own.consensus.voters.contains(&member.id),
             is_restored: status.is_some_and(|status| status.consensus.is_restored),
             free_bytes: disk.map(|files| files.disk_free_bytes.saturating_sub(FilesStatus::KEPT_FREE_BYTES)),
@@ -62,15 +63,15 @@ pub fn outlook(admin: &Admin, statuses: &[NodeStatus]) -> ZonesView {
         }
     };
     let takes_part = |member: &&Member| member.is_full() || member.is_witness();
-    let parameters = Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone()));
+    let parameters = Parameters(|name: &str| state.parameters.effective(name, None).map(|row| row.value.clone()));
     predict(&Situation {
         answered_by: own.node,
         is_current: !own.consensus.is_without_quorum(),
-        spans_zones: state.spans_zones(),
+        spans_zones: state.members.spans_zones(),
         nodes: state.members.values().filter(takes_part).map(describe).collect(),
         holdings: holdings(state),
         replicas: parameters.files_replicas(),
-        refuses_one_zone: state.refuses_single_zone(),
+        refuses_one_zone: state.parameters.refuses_single_zone(),
         contents_short_of_zones: state.contents_short_of_zones(),
         low_room_bytes: LOW_ROOM_BYTES,
     })
@@ -78,7 +79,7 @@ pub fn outlook(admin: &Admin, statuses: &[NodeStatus]) -> ZonesView {
 
 /// Contents without holders are in an object store, which belongs to no zone.
 fn holdings(state: &State) -> Vec<HeldContents> {
-    let on_nodes = state.blobs.by_holders().filter(|(holders, _)| !holders.is_empty());
+    let on_nodes = state.contents.by_holders().filter(|(holders, _)| !holders.is_empty());
     on_nodes
         .map(|(holders, held)| HeldContents { holders: holders.to_vec(), contents: held.contents, bytes: held.bytes })
         .collect()

@@ -108,7 +108,7 @@ impl Admin {
 
     async fn first_answer<T: DeserializeOwned>(&self, key: &Sha256) -> Result<T, ApiError> {
         let state = self.fresh_view().await?.state;
-        let sealed = state.requests.get(key).map(|row| &row.answer.0);
+        let sealed = state.administrators.requests().get(key).map(|row| &row.answer.0);
         let opened = sealed.and_then(|sealed| open(&self.parts().secrets.current(), sealed));
         opened.and_then(|answer| serde_json::from_slice(&answer).ok()).ok_or_else(|| {
             ApiError::new(

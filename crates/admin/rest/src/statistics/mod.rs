@@ -82,11 +82,12 @@ pub(crate) fn count(
             return Err(TooManyRows { limit: ROWS_MAX });
         }
     }
-    for entry in state.journal.iter().filter(|entry| is_within(entry.published_ms) && is_wanted(&entry.account)) {
-        let needs_person = state
-            .events
-            .get(&entry.id)
-            .is_some_and(|event| matches!(event.state, EventState::Dead { .. } | EventState::OutcomeUnknown { .. }));
+    for entry in state.queue.journal().iter().filter(|entry| is_within(entry.published_ms) && is_wanted(&entry.account))
+    {
+        let needs_person =
+            state.queue.events().get(&entry.id).is_some_and(|event| {
+                matches!(event.state, EventState::Dead { .. } | EventState::OutcomeUnknown { .. })
+            });
         count_event(&mut counted.entry((key(entry.published_ms), &entry.account)).or_default().1, entry, needs_person);
         if counted.len() > ROWS_MAX {
             return Err(TooManyRows { limit: ROWS_MAX });
@@ -126,7 +127,7 @@ fn first_transfer(state: &State) -> Option<&Transfer> {
 }
 
 fn first_event(state: &State) -> Option<&JournalEntry> {
-    state.journal.iter().next().filter(|_| state.journal_lost().0 > 0)
+    state.queue.journal().iter().next().filter(|_| state.journal_lost().0 > 0)
 }
 
 #[cfg(test)]

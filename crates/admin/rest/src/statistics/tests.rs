@@ -125,7 +125,7 @@ fn files_and_events_are_counted_by_hour_and_account() {
 fn event_outcomes_are_counted() {
     let mut state = state();
     state.apply(&published("alice", 3, DAY_MS)).unwrap();
-    let ids: Vec<_> = state.events.values().map(|event| event.id).collect();
+    let ids: Vec<_> = state.queue.events().values().map(|event| event.id).collect();
     let cancel = Command::ChangeEvents { events: vec![ids[0]], action: EventAction::Cancel, now_ms: DAY_MS };
     state.apply(&cancel).unwrap();
     let events = counted(&state, Per::Day, DAY_MS, DAY_MS + HOUR_MS).events;

@@ -14,7 +14,7 @@ fn account(name: &str) -> AccountName {
 }
 
 fn log_in(harness: &Harness, name: &str, id: u128) {
-    let account_version = harness.log.state().accounts.get(&account(name)).unwrap().version;
+    let account_version = harness.log.state().partners.accounts().get(&account(name)).unwrap().version;
     harness.log.apply(Command::OpenPartnerSession(OpenPartnerSession {
         id: LoginSessionId(id),
         account: account(name),

@@ -79,7 +79,7 @@ async fn the_dry_run_shows_the_limits_that_the_import_sets() {
     assert_eq!(client.account("ann").await.unwrap().in_force, planned[0].in_force);
     let (state, passwords) = (harness.log.state(), Passwords::new(Limits::default()).unwrap());
     for (name, is_right) in [("ann", false), ("bob", true)] {
-        let hash = state.accounts.get(&AccountName::parse(name).unwrap()).unwrap().password.hash();
+        let hash = state.partners.accounts().get(&AccountName::parse(name).unwrap()).unwrap().password.hash();
         assert_eq!(passwords.verify(name, hash, PASSWORD).await, Ok(is_right), "{name}");
     }
     let stricter = json!([{"name": "bob", "settings": {"networks": ["192.0.2.7"]}}]);
@@ -95,9 +95,9 @@ async fn an_interrupted_import_creates_nothing_and_can_be_repeated() {
     let (client, request) = (harness.local(), import(&many(), false));
     harness.log.trouble_next(&[ProposalFault::AnswerLost]);
     assert_eq!(code(client.import_accounts(&request).await), "unavailable");
-    assert!(harness.log.state().accounts.is_empty());
+    assert!(harness.log.state().partners.accounts().is_empty());
     client.import_accounts(&request).await.unwrap();
     let state = harness.log.state();
-    assert_eq!((state.accounts.len(), state.ssh_keys.len()), (800, 800));
+    assert_eq!((state.partners.accounts().len(), state.partners.ssh_keys().len()), (800, 800));
     harness.stop().await;
 }

@@ -24,7 +24,8 @@ async fn accounts_can_be_created_changed_and_removed() {
     let stored = harness
         .log
         .state()
-        .accounts
+        .partners
+        .accounts()
         .get(&AccountName::parse("ann").unwrap())
         .unwrap()
         .password
@@ -72,7 +73,7 @@ async fn an_account_can_use_a_password_hash_from_another_server() {
     let brought = AccountChange { password_hash: Some(hash.clone()), ..AccountChange::default() };
     client.put_account("ann", &brought, None).await.unwrap();
     let name = AccountName::parse("ann").unwrap();
-    assert_eq!(harness.log.state().accounts.get(&name).unwrap().password.hash().unwrap(), hash);
+    assert_eq!(harness.log.state().partners.accounts().get(&name).unwrap().password.hash().unwrap(), hash);
     for change in [
         AccountChange { password: Some("another password".to_owned()), ..brought },
         AccountChange { password_hash: Some("$2y$10$abcdefghijklmnopqrstuv".to_owned()), ..AccountChange::default() },
@@ -80,7 +81,7 @@ async fn an_account_can_use_a_password_hash_from_another_server() {
         let error = client.put_account("ann", &change, None).await.unwrap_err();
         assert_eq!(error.problem().unwrap().field.as_deref(), Some("password_hash"), "{error}");
     }
-    assert_eq!(harness.log.state().accounts.get(&name).unwrap().password.hash().unwrap(), hash);
+    assert_eq!(harness.log.state().partners.accounts().get(&name).unwrap().password.hash().unwrap(), hash);
     harness.stop().await;
 }
 

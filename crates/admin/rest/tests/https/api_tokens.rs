@@ -188,12 +188,12 @@ async fn a_repeated_request_returns_the_same_token() {
         let reused = post("k1", other).await.unwrap();
         assert_eq!(reused.status(), 422, "{path}");
         assert_eq!(post("", body).await.unwrap().status(), 400, "{path}");
-        let sealed = format!("{:?}", harness.log.state().requests.values().collect::<Vec<_>>());
+        let sealed = format!("{:?}", harness.log.state().administrators.requests().values().collect::<Vec<_>>());
         let token = serde_json::from_slice::<serde_json::Value>(&first).unwrap()["token"].as_str().unwrap().to_owned();
         assert!(!sealed.contains(&token), "{path}");
     }
     // The same key from another administrator counts as a different key.
-    assert_eq!(harness.log.state().requests.len(), 2);
+    assert_eq!(harness.log.state().administrators.requests().len(), 2);
     let url = format!("{}/api/v2.0/api-tokens", harness.url());
     let request = harness.raw().post(&url).basic_auth("auditor", Some(PASSWORD)).header("idempotency-key", "k1");
     let body = r#"{"name": "three", "role": "auditor"}"#;

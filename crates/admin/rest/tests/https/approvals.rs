@@ -7,7 +7,7 @@ use flotilla_api::{
     FourEyesChange,
 };
 use flotilla_client::{Client, ClientError, Login};
-use flotilla_model::{AdministratorRole, ApprovalStatus, ChangeKind, Command, NodeId, ParameterChange};
+use flotilla_model::{AdministratorRole, ApprovalStatus, ChangeKind, Command, NodeId, ParameterChange, approvals};
 use flotilla_openpgp::PublicKey;
 use flotilla_rest::resources::pgp_keys;
 use serde_json::json;
@@ -71,7 +71,7 @@ async fn a_token_counts_as_its_owner_and_approves_only_if_its_owner_made_it() {
     {
         assert_eq!(code(client.approve(request).await), "forbidden");
     }
-    let replicas = || harness.log.state().parameter("Files.replicas", None).map(|row| row.value.clone());
+    let replicas = || harness.log.state().parameters.effective("Files.replicas", None).map(|row| row.value.clone());
     assert_ne!(replicas().as_deref(), Some("1"));
     assert_eq!(of_bob.approve(request).await.unwrap().status, ApprovalStatus::Applied);
     assert_eq!(replicas().as_deref(), Some("1"));
@@ -117,7 +117,7 @@ async fn the_parameters_that_open_accounts_wait_as_a_change_of_accounts() {
             changed_by,
             0,
         );
-        state.kinds_of_change(&set, Some("root")).contains(&ChangeKind::Accounts)
+        approvals::kinds_of_change(&state, &set, Some("root")).contains(&ChangeKind::Accounts)
     };
     assert_eq!(
         flotilla_config::parameters::names().filter(opens_accounts).collect::<Vec<_>>(),
@@ -156,7 +156,7 @@ async fn secrets_leave_the_cluster_only_after_an_approval() {
     ];
     held(root.remove_server(NodeId(1)).await);
     held(root.rotate_secret(None).await);
-    assert!(!harness.log.state().is_leaving(NodeId(1)));
+    assert!(!harness.log.state().members.is_leaving(NodeId(1)));
     let chosen = flotilla_pki::ClusterSecret::generate().unwrap().to_text().to_string();
     assert_eq!(code(root.rotate_secret(Some(chosen)).await), "wrong-state");
     for request in requests {

@@ -55,7 +55,7 @@ async fn one_request_adds_a_partner_with_its_account_and_identity_or_nothing() {
     let harness = upgraded().await;
     let client = harness.local();
     assert_eq!(wrong_field(client.add_as2_partner("shop", &partner(json!({"cipher": "rot13"}))).await), "cipher");
-    assert!(harness.log.state().integrations.is_empty() && harness.log.state().accounts.is_empty());
+    assert!(harness.log.state().integrations.is_empty() && harness.log.state().partners.accounts().is_empty());
 
     client.add_as2_partner("shop", &partner(json!({}))).await.unwrap();
     client.add_as2_partner("mall", &partner(json!({"their_name": "MALL", "account": "shop"}))).await.unwrap();
@@ -71,7 +71,7 @@ async fn one_request_adds_a_partner_with_its_account_and_identity_or_nothing() {
     ] {
         assert_eq!(wrong_field(client.add_as2_partner(name, &partner(changes)).await), field);
     }
-    assert_eq!((harness.log.state().integrations.len(), harness.log.state().accounts.len()), (3, 1));
+    assert_eq!((harness.log.state().integrations.len(), harness.log.state().partners.accounts().len()), (3, 1));
     harness.stop().await;
 }
 

@@ -275,7 +275,7 @@ async fn a_node_operation_is_audited_before_it_runs() {
     for (operation, code) in ask().await {
         assert_eq!(code, "unavailable", "{operation}: the node is not reached");
     }
-    let rows = harness.log.state().audit.clone();
+    let rows = harness.log.state().audit.rows().clone();
     let written: Vec<_> = rows.values().map(|row| row.operation.clone()).collect();
     assert_eq!(written, ask().await.map(|(operation, _)| operation));
     assert_eq!(

@@ -52,7 +52,7 @@ async fn a_dry_run_describes_each_step_and_predicts_failures() {
         vec![Step::CHECKSUM, Step::Publish { account: bob, folder: "in".to_owned(), replaces: false }],
     );
     let transfer = store(&harness.log, "a.csv", 1);
-    let (index, events) = (harness.log.index(), harness.log.state().events.len());
+    let (index, events) = (harness.log.index(), harness.log.state().queue.events().len());
     let found = client.dry_run_route("ann", &on(transfer)).await.unwrap();
     let does: Vec<_> = found.steps.iter().map(|step| step.does.as_str()).collect();
     assert!(does[0].starts_with("reports the SHA-256") && does[1] == "gives the file to bob as in/a.csv", "{does:?}");
@@ -72,7 +72,7 @@ async fn a_dry_run_describes_each_step_and_predicts_failures() {
     assert!(found.steps[2].does.starts_with("reads 10 bytes"), "{found:?}");
     assert!(sends.contains(r#""path":"a.csv""#) && !format!("{found:?}").contains("hush"), "{found:?}");
     assert!(!found.steps[0].is_repeatable && found.steps[1].problem.is_some(), "{found:?}");
-    assert_eq!((harness.log.index(), harness.log.state().events.len()), (index, events), "something was done");
+    assert_eq!((harness.log.index(), harness.log.state().queue.events().len()), (index, events), "something was done");
 
     assert_eq!(code(client.dry_run_route("bob", &on(transfer)).await), "not-found");
     assert_eq!(code(client.dry_run_route("ann", &DryRunRequest::default()).await), "invalid-value");

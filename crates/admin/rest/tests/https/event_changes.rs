@@ -83,7 +83,8 @@ async fn retrying_with_other_steps_requires_an_administrator() {
     assert_eq!(operator.retry_events(&[1], None).await.unwrap().changed, 1);
     assert_eq!(root.retry_events(&[2], steps()).await.unwrap().changed, 1);
     let state = harness.log.state();
-    let Step::Webhook(Webhook { url, key: Some(key), .. }) = &state.events.get(&EventId(2)).unwrap().route.steps[0]
+    let Step::Webhook(Webhook { url, key: Some(key), .. }) =
+        &state.queue.events().get(&EventId(2)).unwrap().route.steps[0]
     else {
         panic!("another step")
     };

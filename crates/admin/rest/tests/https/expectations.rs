@@ -56,7 +56,7 @@ async fn expectations_are_set_judged_paged_and_removed() {
     client.put_expectation(&of("ann"), "daily", &ExpectationSettings { paused: true, ..settings }, None).await.unwrap();
     client.delete_expectation(&of("bob"), "daily").await.unwrap();
     assert_eq!(findings().await, [""; 0]);
-    assert_eq!((judge(&harness, start_ms + 3 * DAY_MS), harness.log.state().deadline_watches.len()), (2, 0));
+    assert_eq!((judge(&harness, start_ms + 3 * DAY_MS), harness.log.state().expectations.watches().len()), (2, 0));
     assert_eq!(client.deadlines(&DeadlinesQuery::default()).await.unwrap().items[0].state, "paused");
     harness.stop().await;
 }

@@ -39,7 +39,7 @@ fn newcomer(harness: &Harness, token: &JoinToken) -> Client {
 async fn a_token_admits_one_node_and_delivers_the_secret() {
     let harness = Harness::start().await;
     let token = token(&harness).await;
-    assert!(harness.log.state().join_tokens.get(&token.secret.hash()).is_some(), "only the hash is kept");
+    assert!(harness.log.state().members.join_tokens().get(&token.secret.hash()).is_some(), "only the hash is kept");
     let (client, ca) = (newcomer(&harness, &token), authority("node-3"));
     let answer = client.join(&request(&token, "node-3", &ca)).await.unwrap();
     assert_eq!((answer.node, answer.again), (NodeId(3), false));
@@ -78,7 +78,7 @@ async fn a_full_member_needs_a_zone_once_all_others_have_one() {
 
     let witness = JoinRequest { role: MemberRole::Witness, ..request(&second, "node-4", &authority("node-4")) };
     client.join(&witness).await.unwrap();
-    assert!(harness.log.state().spans_zones());
+    assert!(harness.log.state().members.spans_zones());
     let warnings = crate::member_zone::set(&harness, 4, Some("east")).await.unwrap().warnings;
     assert!(warnings.concat().contains("The witness, node 4, shares zone east"), "{warnings:?}");
     harness.stop().await;

@@ -43,7 +43,7 @@ async fn an_unused_lane_can_be_configured_only_if_its_name_is_known() {
     assert_eq!(code(client.set_lane("bulk", &paused(true)).await), "not-found");
     add_publisher(&harness.log, "bob", Some("bulk"));
     client.set_lane("bulk", &paused(true)).await.unwrap();
-    assert_eq!(harness.log.state().lanes.len(), 2);
+    assert_eq!(harness.log.state().queue.lanes().len(), 2);
     harness.stop().await;
 }
 

@@ -14,7 +14,7 @@ async fn start() -> Harness {
 }
 
 fn is_locked(state: &State, name: &str) -> bool {
-    state.locked_until(&AccountName::parse(name).unwrap(), 0).is_some()
+    state.administrators.locked_until(&AccountName::parse(name).unwrap(), 0).is_some()
 }
 
 /// Attempts a login with a wrong password, and returns the error code.
@@ -91,7 +91,10 @@ async fn a_node_rate_limits_a_name_before_checking_its_password() {
     assert!(value("flotilla_admin_logins_refused_total") >= 30.0);
     assert!(value("flotilla_admin_logins_limited_total") >= 1.0);
     assert_eq!(value("flotilla_administrators_locked"), 0.0);
-    assert!(harness.log.state().login_failures.is_empty(), "names that nobody has are not counted in the log");
+    assert!(
+        harness.log.state().administrators.login_failures().is_empty(),
+        "names that nobody has are not counted in the log"
+    );
     harness.stop().await;
 }
 
@@ -104,7 +107,7 @@ async fn failures_are_batched_before_they_enter_the_log() {
     }
     let name = AccountName::parse("root").unwrap();
     wait_until("all failures are counted", || {
-        harness.log.state().login_failures.get(&name).is_some_and(|row| row.count == 9)
+        harness.log.state().administrators.login_failures().get(&name).is_some_and(|row| row.count == 9)
     })
     .await;
     let entries = harness.log.index() - before;

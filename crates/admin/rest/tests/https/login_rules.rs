@@ -207,7 +207,7 @@ async fn no_way_of_setting_a_partners_password_accepts_a_recent_one_or_shows_its
     let (local, browser) = (harness.local(), Browser::of(&harness, "root").await);
     local.put_account("ann", &document(json!({"password": "first password"})), None).await.unwrap();
     let ann: AccountName = "ann".parse().unwrap();
-    let hash = harness.log.state().accounts.get(&ann).unwrap().password.hash().unwrap().to_owned();
+    let hash = harness.log.state().partners.accounts().get(&ann).unwrap().password.hash().unwrap().to_owned();
     local.put_account("ann", &document(json!({"password": "second password"})), None).await.unwrap();
     for (key, value) in [("password", "first password"), ("password_hash", hash.as_str())] {
         for (method, kind) in [(Method::PUT, "application/json"), (Method::PATCH, MERGE_PATCH)] {

@@ -45,7 +45,7 @@ async fn refused_credentials_of_every_kind_are_recorded_without_their_secrets() 
 
     local.set_parameter("Access.maxLoginFailures", Some("1"), None).await.unwrap();
     refused(harness.with_password("root", "secret guess")).await;
-    wait_until("root is locked", || !harness.log.state().login_failures.is_empty()).await;
+    wait_until("root is locked", || !harness.log.state().administrators.login_failures().is_empty()).await;
     refused(root).await;
     for (who, reason, credential) in [
         ("administrator root", "the token has expired", "token nightly"),

@@ -85,7 +85,7 @@ async fn every_refusal_is_a_problem_document() {
         let problem = send(&harness, method.clone(), path, &headers, body).await;
         assert_eq!((problem.status, problem.code.as_str()), (status, code), "{method} {path}: {problem:?}");
     }
-    assert!(harness.log.state().accounts.is_empty());
+    assert!(harness.log.state().partners.accounts().is_empty());
     harness.stop().await;
 }
 

@@ -35,8 +35,8 @@ async fn an_account_has_separate_routes_for_files_and_event_kinds() {
     assert_eq!(client.routes(Some("bob")).await.unwrap().len(), 1);
 
     let state = harness.log.state();
-    assert!(state.kind_route(&account("ann"), "order.paid").is_some());
-    assert!(state.kind_route(&account("ann"), "stock.low").is_none());
+    assert!(state.routes.kind_route(&account("ann"), "order.paid").is_some());
+    assert!(state.routes.kind_route(&account("ann"), "stock.low").is_none());
     harness.stop().await;
 }
 

@@ -111,6 +111,6 @@ async fn the_log_holds_neither_the_secret_nor_the_codes_in_clear_text() {
     let holds = |part: &[u8]| bytes.windows(part.len()).any(|window| window == part);
     assert!(!holds(&secret) && !holds(enrolment.secret.as_bytes()));
     assert!(enrolment.recovery_codes.iter().all(|code| !holds(code.as_bytes())));
-    assert_eq!(harness.log.state().second_factors.get(&root).unwrap().recovery_codes.len(), 10);
+    assert_eq!(harness.log.state().administrators.second_factors().get(&root).unwrap().recovery_codes.len(), 10);
     harness.stop().await;
 }

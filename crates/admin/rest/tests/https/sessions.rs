@@ -74,7 +74,7 @@ async fn a_cross_site_login_is_refused() {
         assert!(cookie_of(&response).is_none());
         assert_eq!(refusal(response).await, "bad-credentials");
     }
-    assert!(harness.log.state().login_sessions.is_empty());
+    assert!(harness.log.state().administrators.login_sessions().is_empty());
     harness.stop().await;
 }
 
@@ -225,7 +225,8 @@ async fn a_session_with_a_temporary_password_can_only_change_the_password() {
 async fn an_expired_session_is_refused_before_its_row_is_removed() {
     let harness = Harness::start().await;
     let browser = Browser::of(&harness, "root").await;
-    let (id, session) = harness.log.state().login_sessions.iter().map(|(id, row)| (*id, row.clone())).next().unwrap();
+    let (id, session) =
+        harness.log.state().administrators.login_sessions().iter().map(|(id, row)| (*id, row.clone())).next().unwrap();
     let version = harness.log.state().administrators.get(&session.administrator).unwrap().version;
     harness.log.apply(Command::OpenLoginSession(OpenLoginSession {
         id,

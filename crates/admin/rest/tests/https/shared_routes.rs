@@ -70,7 +70,7 @@ async fn a_restored_version_has_its_key_and_leaves_out_removed_accounts() {
     let steps = json!([{"type": "webhook", "url": "https://127.0.0.1:1/", "key": "hush hush"}]);
     let first = document(json!({"accounts": ["ann", "bob"], "steps": steps}));
     let first = client.put_shared_route(KIND, &first, None).await.unwrap().version;
-    let stored = || harness.log.state().shared_routes.values().next().unwrap().route.steps.clone();
+    let stored = || harness.log.state().routes.shared_routes().values().next().unwrap().route.steps.clone();
     let signed = stored();
     let second = document(json!({"accounts": ["ann"], "steps": [{"type": "checksum"}]}));
     client.put_shared_route(KIND, &second, Some(first)).await.unwrap();

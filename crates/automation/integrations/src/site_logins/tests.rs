@@ -34,6 +34,6 @@ async fn an_interrupted_login_gives_its_turn_back() {
     let login = services.begin_login(name.clone(), &site, LoginPurpose::Step, now_ms()).await.unwrap();
     assert!(login.has_turn);
     drop(login);
-    let is_free = |view: &View| view.state.site_states.get(&name) == Some(&SiteState::default());
+    let is_free = |view: &View| view.state.integrations.site_states().get(&name) == Some(&SiteState::default());
     tokio::time::timeout(Duration::from_secs(60), log.wait_for(is_free)).await.expect("the turn has ended");
 }

@@ -103,7 +103,11 @@ impl<'a> Checker<'a> {
         let problem = syntax.problem(text)?;
         let is_there = |state: &State| {
             let folder = text.trim_matches('/');
-            state.accounts.iter().any(|(account, _)| matches!(state.entry(account, folder), Some(Entry::Folder(_))))
+            state
+                .partners
+                .accounts()
+                .iter()
+                .any(|(account, _)| matches!(state.entry(account, folder), Some(Entry::Folder(_))))
         };
         let is_real = self.accepts_real_folders
             && matches!(syntax, Syntax::Folder | Syntax::RuleFolder)

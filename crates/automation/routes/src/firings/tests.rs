@@ -1,6 +1,6 @@
 //! Which schedules fire, and how many of them the planner reads.
 
-use flotilla_model::{ActionKind, EventAction, PutAccount, Step};
+use flotilla_model::{ActionKind, EventAction, PutAccount, Step, routes};
 
 use super::*;
 use crate::test_states::{START_MS, account, apply, with_accounts};
@@ -30,7 +30,7 @@ fn shared(accounts: std::ops::Range<usize>) -> Command {
 }
 
 fn end_runs(state: &mut State) {
-    let active = state.schedules.values().filter_map(|row| state.active_run(row));
+    let active = state.routes.schedules().values().filter_map(|row| routes::active_run(state, row));
     let cancel = |event| Command::ChangeEvents { events: vec![event], action: EventAction::Cancel, now_ms: START_MS };
     let commands: Vec<_> = active.map(|event| cancel(event.id)).collect();
     apply(state, commands);
@@ -58,7 +58,7 @@ fn two_thousand_schedules_fire_in_four_batches_and_are_not_read_in_between() {
             assert!(fire(&mut planner, &mut state, minute * MINUTE + second * 1000).is_empty());
         }
         assert_eq!(planner.reads_total - before, 2 * 2000, "once to fire, and once to find the next time");
-        assert!(state.schedules.values().all(|row| row.runs_total == minute));
+        assert!(state.routes.schedules().values().all(|row| row.runs_total == minute));
     }
 }
 
@@ -113,6 +113,6 @@ fn the_row_of_a_former_account_of_a_shared_schedule_is_dropped_after_its_run() {
     assert!(fire(&mut planner, &mut state, MINUTE + 1000).is_empty());
     end_runs(&mut state);
     assert_eq!(fire(&mut planner, &mut state, MINUTE + 2000).len(), 1);
-    assert_eq!(state.schedules.len(), 1);
+    assert_eq!(state.routes.schedules().len(), 1);
     assert!(fire(&mut planner, &mut state, MINUTE + 3000).is_empty());
 }

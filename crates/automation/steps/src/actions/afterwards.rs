@@ -1,13 +1,13 @@
 //! The steps that remove files from folders, `afterwards` and `delete`. Both name the files that they leave.
 
-use flotilla_model::{Conclusion, FilePath, OriginalFate, RunChange, State, WorkFile};
+use flotilla_model::{Conclusion, FilePath, OriginalFate, RunChange, State, WorkFile, runs};
 use flotilla_routes::{AfterwardsStep, Naming, StepChange, original_file, paths_of_originals};
 
 use super::file_space::at;
 use super::{Report, StepFailure, StepRun, listed};
 
 fn is_in_folder(state: &State, one: &WorkFile) -> bool {
-    state.is_in_folder(&one.account, &one.file.path, one.file.blob)
+    runs::is_in_folder(state, &one.account, &one.file.path, one.file.blob)
 }
 
 /// A part of a report, if there are any files for it.
@@ -39,11 +39,12 @@ impl StepRun<'_> {
     ) -> Result<(OriginalFate, Vec<WorkFile>, Vec<String>), StepFailure> {
         let (event, step) = (std::sync::Arc::clone(&self.work.event), step.clone());
         self.computed(move |state, values| {
-            let originals = state.originals(&event).into_iter();
+            let originals = state.runs.originals(&event).into_iter();
             let originals: Vec<_> = originals.map(|one| original_file(state, &event.account, one)).collect();
             let (there, gone): (Vec<&WorkFile>, Vec<&WorkFile>) =
                 originals.iter().partition(|one| is_in_folder(state, one));
-            let is_placed = |one: &&WorkFile| state.is_placed(event.id, &one.account, &one.file.path, one.file.blob);
+            let is_placed =
+                |one: &&WorkFile| runs::is_placed(&state, event.id, &one.account, &one.file.path, one.file.blob);
             let (placed, settled): (Vec<&WorkFile>, Vec<&WorkFile>) = there.into_iter().partition(is_placed);
             let mut targets = Vec::new();
             let (fate, words) = match step.kept_in() {
@@ -74,7 +75,7 @@ impl StepRun<'_> {
         self.change(RunChange::Delete).await?;
         let state = self.state();
         let (copies, others): (Vec<&WorkFile>, Vec<&WorkFile>) = self.files.iter().partition(|one| {
-            state.is_placed(self.work.event.id, &one.account, &one.file.path, one.file.blob)
+            runs::is_placed(&state, self.work.event.id, &one.account, &one.file.path, one.file.blob)
                 && is_in_folder(&state, one)
         });
         let (deleted, unseen): (Vec<&WorkFile>, Vec<&WorkFile>) =

@@ -36,7 +36,7 @@ use std::sync::Arc;
 use flotilla_actors::ports::Progress;
 use flotilla_clock::now_ms;
 use flotilla_model::{
-    ActionKind, EventRecord, FilePath, RunChange, State, Step, StepProgress, Subject, WorkFile, WorkItem,
+    ActionKind, EventRecord, FilePath, RunChange, State, Step, StepProgress, Subject, WorkFile, WorkItem, runs,
 };
 use flotilla_routes::{
     CopyStep, MoveStep, Naming, NamingError, PlaceStep, Placeholders, RenameStep, StepChange, StepKind,
@@ -80,7 +80,7 @@ fn settings_of(step: &Step) -> Result<StepChange, StepFailure> {
 
 impl<'a> StepRun<'a> {
     pub(super) fn new(steps: &'a Steps, work: &'a WorkItem, index: u32, progress: &'a Progress) -> Self {
-        Self { steps, work, index, progress, files: steps.log.view().state.work_files(&work.event) }
+        Self { steps, work, index, progress, files: steps.log.view().state.runs.work_files(&work.event) }
     }
 
     pub(super) async fn run(&self, step: &Step, seen: &StepWatch<'_>) -> Report {
@@ -103,7 +103,7 @@ impl<'a> StepRun<'a> {
     async fn run_basic(&self, step: &Step, seen: &StepWatch<'_>) -> Report {
         match step {
             _ if self.files.is_empty()
-                || !(self.state().run_files.contains(&self.work.event.id) || self.publishes_onto_itself(step)) =>
+                || !(self.state().runs.files().contains(&self.work.event.id) || self.publishes_onto_itself(step)) =>
             {
                 self.steps.run_step(self.work, self.index, step, self.progress, seen).await
             }
@@ -119,11 +119,11 @@ impl<'a> StepRun<'a> {
 
     /// Returns the step's report if it must not run because a file is held for a scanner.
     fn refuse_held_files(&self, step: &Step) -> Option<Report> {
-        let held = self.files.iter().find(|one| self.state().is_held(one.file.blob));
+        let held = self.files.iter().find(|one| self.state().contents.is_held(one.file.blob));
         let one = held.filter(|_| !StepKind::of(step).accepts_held_files)?;
         let reason = format!("the virus scanner has not released {}", one.file.path);
         // Later failure-handling steps, such as a mail, still have to run.
-        let is_for_failures = self.state().run_failure(self.work.event.id).is_some();
+        let is_for_failures = self.state().runs.run_failure(self.work.event.id).is_some();
         Some(if is_for_failures { Ok(format!("skipped: {reason}")) } else { Err(StepFailure::permanent(reason)) })
     }
 
@@ -131,7 +131,7 @@ impl<'a> StepRun<'a> {
     fn publishes_onto_itself(&self, step: &Step) -> bool {
         let (Step::Publish { account, folder, .. }, [one]) = (step, self.files.as_slice()) else { return false };
         let state = self.state();
-        let is_same = |path: FilePath| state.is_same_place((&one.account, &one.file.path), (account, &path));
+        let is_same = |path: FilePath| runs::is_same_place(&state, (&one.account, &one.file.path), (account, &path));
         one.file.path.inside(folder).is_ok_and(is_same)
     }
 
@@ -230,7 +230,7 @@ impl<'a> StepRun<'a> {
     }
 
     fn noted(&self) -> StepProgress {
-        self.state().step_progress(self.work.event.id, self.index)
+        self.state().runs.step_progress(self.work.event.id, self.index)
     }
 
     fn values(&self) -> Placeholders<'_> {
@@ -256,7 +256,7 @@ impl<'a> StepRun<'a> {
 
     /// The run's files after this step's changes.
     fn names_now(&self) -> String {
-        listed(self.state().work_files(&self.work.event).iter().map(|one| &one.file.path))
+        listed(self.state().runs.work_files(&self.work.event).iter().map(|one| &one.file.path))
     }
 
     /// The interval between checks grows with the time that the run has waited, because each check costs two log entries.

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_model::{FileFault, FileSubject, Original, RunChange, RunFailure, State, Step, WorkFile};
+use flotilla_model::{FileFault, FileSubject, Original, RunChange, RunFailure, State, Step, WorkFile, runs};
 use flotilla_routes::{NotifyStep, Placeholders, StepChange, checked_for_partner, is_partner_address, original_file};
 
 use super::{Report, StepFailure, StepRun};
@@ -28,7 +28,7 @@ struct Mail {
 impl StepRun<'_> {
     /// `step` still has its placeholders for the partner's values, so that a missing contact keeps no mail from an operator.
     pub(super) async fn notify(&self, step: &NotifyStep) -> Report {
-        let failure = self.state().run_failure(self.work.event.id).cloned();
+        let failure = self.state().runs.run_failure(self.work.event.id).cloned();
         // A run that fails again after a retry gets a new message id.
         let id = format!(
             "{}-{}",
@@ -80,9 +80,10 @@ impl StepRun<'_> {
         let ([usual_subject, usual_body], reason) = match failure {
             None => (USUAL, ""),
             Some(failure) if !is_partner => (OF_FAILURE, failure.reason.as_str()),
-            Some(_) => {
-                (OF_FAILURE_FOR_PARTNER, state.file_fault(event.id).map_or(FileFault::OURS, FileFault::sentence))
-            }
+            Some(_) => (
+                OF_FAILURE_FOR_PARTNER,
+                runs::file_fault(&state, event.id).map_or(FileFault::OURS, FileFault::sentence),
+            ),
         };
         let originals = (is_partner && hides_results).then(|| self.files_as_they_arrived(&state));
         let values = Placeholders { reason, files: originals.as_deref().unwrap_or(&self.files), ..self.values() };
@@ -109,10 +110,9 @@ impl StepRun<'_> {
             Some(StepChange::Send(send)) => is_own_site(&send.site),
             _ => !is_own_contact && step.target_account().is_some(),
         };
-        self.files
-            .iter()
-            .all(|one| one.account == event.account && state.is_in_folder(&one.account, &one.file.path, one.file.blob))
-            || event.route.steps[..self.index as usize].iter().any(hands_over)
+        self.files.iter().all(|one| {
+            one.account == event.account && runs::is_in_folder(state, &one.account, &one.file.path, one.file.blob)
+        }) || event.route.steps[..self.index as usize].iter().any(hands_over)
     }
 
     fn files_as_they_arrived(&self, state: &State) -> Vec<WorkFile> {
@@ -125,6 +125,6 @@ impl StepRun<'_> {
             let WorkFile { account, file } = original_file(state, &event.account, original);
             WorkFile { account, file: own.unwrap_or(FileSubject { length: length.unwrap_or(file.length), ..file }) }
         };
-        state.originals(event).into_iter().map(as_it_arrived).collect()
+        state.runs.originals(event).into_iter().map(as_it_arrived).collect()
     }
 }

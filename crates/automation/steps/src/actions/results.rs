@@ -149,7 +149,7 @@ impl StepRun<'_> {
         // Held results do not count against a quota yet, and many small archives may unpack to any size.
         let account = self.files.first().map_or(&self.work.event.account, |one| &one.account);
         let mut room_bytes = match self.work_area_bytes_max() {
-            Some(bytes_max) => bytes_max.saturating_sub(self.state().held_result_bytes(self.work.event.id)),
+            Some(bytes_max) => bytes_max.saturating_sub(self.state().runs.held_result_bytes(self.work.event.id)),
             None => self.state().quota_bytes(account).unwrap_or(u64::MAX),
         };
         while let Some(result) = results.recv().await {
@@ -217,7 +217,8 @@ impl StepRun<'_> {
         let (blob, node) = (BlobId(new_id()), self.steps.node);
         let limit_bytes = {
             let state = self.state();
-            let parameters = Parameters(|name: &str| state.parameter(name, Some(node)).map(|row| row.value.clone()));
+            let parameters =
+                Parameters(|name: &str| state.parameters.effective(name, Some(node)).map(|row| row.value.clone()));
             parameters.files_size_max_bytes().min(bytes_max)
         };
         if let Some(store) = &self.steps.test_store {

@@ -23,7 +23,7 @@ impl StepRun<'_> {
         for one in &self.files {
             let blob = one.file.blob;
             // A retry must not release a file from quarantine merely because it could not be scanned.
-            let may_pass = !self.state().quarantine.contains(&blob);
+            let may_pass = !self.state().files.quarantine().contains(&blob);
             match self.verdict(scanner, &one.file).await? {
                 Ok(Verdict::Clean { detail }) => clean.push(detail),
                 Ok(Verdict::Infected { threat }) => {

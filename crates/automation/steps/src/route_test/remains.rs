@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use flotilla_model::{AccountName, BlobId, EventRecord, FilePath, State};
+use flotilla_model::{AccountName, BlobId, EventRecord, FilePath, State, runs};
 use flotilla_routes::TestedFiles;
 
 use super::shown;
@@ -24,19 +24,23 @@ impl Remains {
         let Self { before, after, event, blobs, .. } = self;
         let (account, owners) = (&event.account, self.owners());
         let mut originals = BTreeMap::<BlobId, Vec<FilePath>>::new();
-        for one in after.originals(event) {
+        for one in after.runs.originals(event) {
             originals.entry(one.blob).or_default().push(one.path);
         }
         let is_original = |owner: &AccountName, path: &FilePath, blob: BlobId| {
-            originals.get(&blob).into_iter().flatten().any(|own| after.is_same_place((account, own), (owner, path)))
+            originals
+                .get(&blob)
+                .into_iter()
+                .flatten()
+                .any(|own| runs::is_same_place(&after, (account, own), (owner, path)))
         };
         let stays =
-            owners.iter().flat_map(|owner| after.files_after(Some(owner), None)).filter(|(owner, path, row)| {
+            owners.iter().flat_map(|owner| after.files.files_after(Some(owner), None)).filter(|(owner, path, row)| {
                 // An earlier run may have given the same contents other names.
                 blobs.contains(&row.blob)
-                    && (!before.is_in_folder(owner, path, row.blob) || is_original(owner, path, row.blob))
+                    && (!runs::is_in_folder(&before, owner, path, row.blob) || is_original(owner, path, row.blob))
             });
-        let former = owners.iter().flat_map(|owner| before.files_after(Some(owner), None));
+        let former = owners.iter().flat_map(|owner| before.files.files_after(Some(owner), None));
         let removed = former.filter(|(owner, path, row)| match after.file(owner, path) {
             Some(now) => now.blob != row.blob && blobs.contains(&now.blob),
             None => blobs.contains(&row.blob),

@@ -116,7 +116,7 @@ impl<'a> TestRun<'a> {
 
     /// The files that the next step gets.
     fn files(&mut self) -> TestedFiles {
-        let (files, account) = (self.log.view().state.work_files(&self.work.event), &self.work.event.account);
+        let (files, account) = (self.log.view().state.runs.work_files(&self.work.event), &self.work.event.account);
         self.blobs.extend(files.iter().map(|one| one.file.blob));
         files.iter().map(|one| shown(account, &one.account, &one.file.path, one.file.length)).collect()
     }
@@ -158,7 +158,7 @@ impl<'a> TestRun<'a> {
     }
 
     async fn attempt(&self, step: &Step, index: u32) -> Result<Tested, Setback> {
-        let files = self.log.view().state.work_files(&self.work.event);
+        let files = self.log.view().state.runs.work_files(&self.work.event);
         let bytes: u64 = files.iter().map(|one| one.file.length).sum();
         if reads_contents(step) && bytes > BYTES_MAX {
             return Err(stopped(format!(

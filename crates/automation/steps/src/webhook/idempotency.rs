@@ -13,7 +13,7 @@ pub(super) fn header(state: &State, event: EventId, key: String) -> String {
 
 /// The first event whose key is quoted, if that has been decided.
 fn quoted_from(state: &State) -> Option<EventId> {
-    state.parameter(parameter_names::QUOTED_KEYS_FROM, None)?.value.parse().ok().map(EventId)
+    state.parameters.effective(parameter_names::QUOTED_KEYS_FROM, None)?.value.parse().ok().map(EventId)
 }
 
 #[cfg(test)]

@@ -146,7 +146,7 @@ async fn back_fill(rows: &mut ExportRows<'_>, state: &State, position: u64) -> R
         rows.fill_transfer(position, transfer);
         rows.flush_at(BATCH_MAX_ENTRIES).await?;
     }
-    for (number, activity) in state.activity.iter() {
+    for (number, activity) in state.tracking.activity().iter() {
         rows.add_activity(*number, activity);
         rows.flush_at(BATCH_MAX_ENTRIES).await?;
     }

@@ -137,7 +137,10 @@ impl TestFeed {
                 at_ms: NOW_MS,
             };
             self.state.apply(&Command::RecordActivity { rows: vec![row.clone()], now_ms: NOW_MS }).unwrap();
-            self.push(FeedFact::Activity { number: *self.state.activity.last().unwrap().0, row: row.into() });
+            self.push(FeedFact::Activity {
+                number: *self.state.tracking.activity().last().unwrap().0,
+                row: row.into(),
+            });
         }
     }
 
@@ -156,7 +159,7 @@ impl TestFeed {
             at_ms: NOW_MS,
         };
         self.state.apply(&Command::RecordActivity { rows: vec![row.clone()], now_ms: NOW_MS }).unwrap();
-        self.push(FeedFact::Activity { number: *self.state.activity.last().unwrap().0, row: row.into() });
+        self.push(FeedFact::Activity { number: *self.state.tracking.activity().last().unwrap().0, row: row.into() });
     }
 
     fn push(&mut self, fact: FeedFact) {

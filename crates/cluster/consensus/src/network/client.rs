@@ -77,7 +77,7 @@ pub(super) type RpcError = RPCError<TypeConfig>;
 
 impl PeerClient {
     fn is_reserve(&self) -> bool {
-        self.clients.published.view().state.is_reserve(self.peer)
+        self.clients.published.view().state.members.is_reserve(self.peer)
     }
 
     async fn call(&self, action: RPCTypes, request: Vec<Bytes>, timeout: Duration) -> Result<Bytes, RpcError> {

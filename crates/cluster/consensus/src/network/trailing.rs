@@ -71,7 +71,7 @@ impl TrailingFollowers {
 pub(super) fn may_trail(state: &State, primary: NodeId, peer: NodeId) -> bool {
     let is_candidate = |node: &NodeId| *node != primary && state.members.get(node).is_some_and(Member::is_up);
     let successor = state.promotion_order().into_iter().find(is_candidate);
-    successor.is_some_and(|successor| successor != peer) && !state.spans_zones()
+    successor.is_some_and(|successor| successor != peer) && !state.members.spans_zones()
 }
 
 #[cfg(test)]

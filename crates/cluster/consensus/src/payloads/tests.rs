@@ -105,7 +105,7 @@ impl Bench {
     }
 
     fn payloads(&self) -> Vec<Payload> {
-        self.machine.state().events.values().map(|event| event.data().unwrap().clone()).collect()
+        self.machine.state().queue.events().values().map(|event| event.data().unwrap().clone()).collect()
     }
 
     async fn purge(&mut self) {
@@ -205,11 +205,11 @@ async fn event_data_moves_to_each_new_snapshot() {
 
 /// Checks a state in which every second event has finished.
 fn check_state(state: &State, published: u64) {
-    assert_eq!((state.events.len() as u64, state.journal.len() as u64), (published / 2, published));
-    for event in state.events.values() {
+    assert_eq!((state.queue.events().len() as u64, state.queue.journal().len() as u64), (published / 2, published));
+    for event in state.queue.events().values() {
         assert_eq!(*event.data().unwrap().read().unwrap(), *data(event.id.0 - 1), "event {}", event.id);
     }
-    for entry in state.journal.iter() {
+    for entry in state.queue.journal().iter() {
         assert_eq!(*entry.data.read().unwrap(), *data(entry.id.0 - 1), "entry {} of the journal", entry.id);
     }
 }
@@ -221,7 +221,7 @@ async fn receiving_a_state_from_another_node_leaves_no_files_behind() {
     let mut bytes = Vec::new();
     bench.machine.state().encode_snapshot(&mut bytes).unwrap();
     let read = bench.store.read_state(&mut bytes.as_slice()).unwrap();
-    let payloads: Vec<_> = read.events.values().map(|event| event.data().unwrap().clone()).collect();
+    let payloads: Vec<_> = read.queue.events().values().map(|event| event.data().unwrap().clone()).collect();
     check(&payloads, 0);
     assert!(!bench.disk.list().unwrap().iter().any(|name| name.starts_with("payloads")));
 }

@@ -83,7 +83,7 @@ impl History {
 
 fn replayed(folder: &TempDir, stop_before: Option<u64>) -> Replayed {
     let replayed = replay(folder.path(), stop_before, &mut |_| {}).unwrap();
-    assert_eq!(replayed.state.parameter("last", None).unwrap().value, marker(replayed.index));
+    assert_eq!(replayed.state.parameters.effective("last", None).unwrap().value, marker(replayed.index));
     replayed
 }
 

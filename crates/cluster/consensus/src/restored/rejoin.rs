@@ -118,7 +118,7 @@ impl Rejoin {
         let is_complete = answers.len() == known.len() || begun.elapsed() >= ABSENT_WAIT;
         answers.insert(self.node, Situation::of(&self.raft, &self.log, &self.right));
         let decision = survey::judge(self.node, &answers, is_complete);
-        answers.retain(|node, _| !members.state.is_reserve(*node));
+        answers.retain(|node, _| !members.state.members.is_reserve(*node));
         if let RejoinDecision::NewestLog { last, .. } = decision
             && let RejoinDecision::NewestLog { last: of_site, .. } = survey::judge(self.node, &answers, is_complete)
             && of_site < last

@@ -54,7 +54,7 @@ async fn commands_from_one_caller_share_an_entry_and_keep_their_order() {
     let applied = cluster.node(2).propose_many(&commands).await.unwrap();
     assert_eq!(applied.len(), 100);
     assert!(applied.iter().all(|one| one.index == applied[0].index));
-    let row = cluster.node(2).view().state.parameter("counter", None).unwrap().value.clone();
+    let row = cluster.node(2).view().state.parameters.effective("counter", None).unwrap().value.clone();
     assert_eq!(row, "99");
     assert_eq!(cluster.node(2).propose_many(&[]).await, Ok(Vec::new()));
 }

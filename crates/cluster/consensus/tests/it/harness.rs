@@ -32,7 +32,7 @@ pub(crate) fn set(name: &str, value: u64) -> Command {
 }
 
 pub(crate) fn value(consensus: &Consensus, name: &str) -> Option<String> {
-    consensus.view().state.parameter(name, None).map(|row| row.value.clone())
+    consensus.view().state.parameters.effective(name, None).map(|row| row.value.clone())
 }
 
 impl Cluster {

@@ -53,15 +53,16 @@ async fn publish(cluster: &Cluster, numbers: std::ops::RangeInclusive<u64>) {
 
 fn check(node: &Consensus, count: u64) {
     let state = node.view().state.clone();
-    assert_eq!(state.events.len() as u64, count);
-    for event in state.events.values() {
+    assert_eq!(state.queue.events().len() as u64, count);
+    for event in state.queue.events().values() {
         assert_eq!(*event.data().unwrap().read().unwrap(), *data(event.id.0), "event {}", event.id);
     }
-    for entry in state.journal.iter() {
+    for entry in state.queue.journal().iter() {
         assert_eq!(*entry.data.read().unwrap(), *data(entry.id.0), "entry {} of the journal", entry.id);
     }
     let in_memory: usize = state
-        .events
+        .queue
+        .events()
         .values()
         .filter_map(|event| event.data())
         .filter(|data| data.is_in_memory())

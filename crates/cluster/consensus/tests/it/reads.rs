@@ -64,7 +64,7 @@ async fn a_read_completes_even_if_the_awaited_entry_is_replaced() {
 
     let (view, waited) = time(read).await;
     let view = view.unwrap().unwrap();
-    assert!(view.index < 101 && view.state.parameter("before", None).is_some());
+    assert!(view.index < 101 && view.state.parameters.effective("before", None).is_some());
     assert!(waited < Duration::from_secs(2), "the election takes less than a second, the read took {waited:?}");
 }
 
@@ -115,5 +115,5 @@ async fn a_wrong_index_from_a_primary_of_the_previous_release_is_not_trusted() {
 
     cluster.network.heal();
     let view = cluster.node(4).linearizable_view().await.unwrap();
-    assert!(view.state.parameter("acknowledged", None).is_some());
+    assert!(view.state.parameters.effective("acknowledged", None).is_some());
 }

@@ -57,7 +57,7 @@ impl Keyring {
         // The state is read under the lock, so that nobody takes a key after `is_in_use` has found it unused.
         let mut opened = keys.opened.lock();
         let state = (keys.state)();
-        state.current_data_key().map(|number| keys.open(&mut opened, &state, number)).transpose()
+        state.encryption.current_data_key().map(|number| keys.open(&mut opened, &state, number)).transpose()
     }
 
     pub fn get(&self, number: u32) -> Result<Arc<DataKey>, KeyError> {
@@ -85,7 +85,7 @@ impl Keyring {
         if let Some(keys) = &self.0 {
             let mut opened = keys.opened.lock();
             let state = (keys.state)();
-            opened.retain(|number, _| state.data_keys.contains(number));
+            opened.retain(|number, _| state.encryption.data_keys().contains(number));
         }
     }
 
@@ -111,7 +111,7 @@ impl Keys {
             return Ok(Arc::clone(key));
         }
         let (row, context) =
-            (state.data_keys.get(&number).ok_or(KeyError::Unknown(number))?, DataKeyRow::context(number));
+            (state.encryption.data_keys().get(&number).ok_or(KeyError::Unknown(number))?, DataKeyRow::context(number));
         let sealing_keys = self.secrets.current().keys(Purpose::SealedValues);
         let bytes = sealing_keys.iter().find_map(|key| key.open(&context, &row.sealed.0).ok());
         let key = Arc::new(DataKey::from_bytes(number, &bytes.ok_or(KeyError::Sealed(number))?)?);

@@ -17,9 +17,9 @@ pub fn copy_in_clear(
     stored: &mut dyn Read,
     clear: &mut dyn Write,
 ) -> io::Result<()> {
-    let blob = state.blobs.blob_of(contents);
-    let (length, _) = state.blobs.clear_digest(contents).ok_or(io::ErrorKind::NotFound)?;
-    let mut opener = state.blobs.key_of(blob).map(|_| Opener::new(keyring.clone(), blob, length, 0..length));
+    let blob = state.contents.blob_of(contents);
+    let (length, _) = state.contents.clear_digest(contents).ok_or(io::ErrorKind::NotFound)?;
+    let mut opener = state.contents.key_of(blob).map(|_| Opener::new(keyring.clone(), blob, length, 0..length));
     let (mut buffer, mut written_bytes) = (vec![0; PIECE_BYTES], 0);
     loop {
         let count = stored.read(&mut buffer)?;

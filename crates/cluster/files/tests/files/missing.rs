@@ -91,7 +91,7 @@ fn every_reference_to_an_unrecorded_blob_is_listed() {
     store(&mut state, 1);
     append(&mut state, 2);
     assert!(lost(&state).is_empty());
-    state.blobs = Contents::default();
+    state.contents = Contents::default();
     store(&mut state, 3);
     let expected = "3 files: alice/in/1, alice/large (part of an upload), alice/in/1 (event 1)";
     assert_eq!(lost(&state).to_string(), expected);

@@ -60,7 +60,7 @@ async fn an_upload_has_its_copies_for_every_value_size_and_layout() {
             } else {
                 let on_disk = scene.stores_with(blob);
                 assert!(stored.nodes.iter().all(|node| on_disk.contains(node)), "{case}: {stored:?}");
-                assert!(on_disk.iter().filter(|node| state.keeps_contents(**node)).count() >= needed, "{case}");
+                assert!(on_disk.iter().filter(|node| state.members.keeps_contents(**node)).count() >= needed, "{case}");
             }
         }
     }

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use flotilla_files::*;
 use flotilla_model::{
     AdmitMember, Authority, Command, MemberRole, NodeStarted, ParameterChange, Release, SessionId, State, ZoneName,
-    parameter_names,
+    contents, parameter_names,
 };
 use futures::{StreamExt, stream};
 use parking_lot::Mutex;
@@ -78,7 +78,7 @@ impl Scene {
             }
             if flags.contains('f') {
                 scene.fleet.node(node).disk.is_full.store(true, Ordering::SeqCst);
-                let full = scene.state.lock().record_store_fault(NodeId(node), Some("full".to_owned()), 1);
+                let full = contents::record_store_fault(&scene.state.lock(), NodeId(node), Some("full".to_owned()), 1);
                 scene.apply(&full.unwrap());
             }
         }
@@ -141,7 +141,7 @@ impl Scene {
     /// The request that a gateway on node 1 makes.
     pub(crate) fn plan(&self, blob: BlobId) -> UploadRequest {
         let state = self.state.lock();
-        let replicas = state.needed_replicas() + usize::from(!state.keeps_contents(NodeId(1)));
+        let replicas = state.needed_replicas() + usize::from(!state.members.keeps_contents(NodeId(1)));
         let candidates = state.copy_candidates(NodeId(1), blob);
         UploadRequest { candidates, ..self.fleet.request(blob.0, replicas, &[]) }
     }

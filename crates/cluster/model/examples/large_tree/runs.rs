@@ -64,7 +64,7 @@ fn begin(cluster: &mut Cluster, fire: &Command) -> Result<EventId, Failure> {
 }
 
 fn change(cluster: &Cluster, event: EventId, change: RunChange) -> Command {
-    let step = cluster.state.events.get(&event).map_or(0, |event| event.next_step);
+    let step = cluster.state.queue.events().get(&event).map_or(0, |event| event.next_step);
     Command::ChangeRun(ChangeRun { event, attempt: 1, node: NODE, session: SESSION, step, change, now_ms: NOW_MS })
 }
 

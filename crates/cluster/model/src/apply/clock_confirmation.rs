@@ -1,10 +1,10 @@
 //! Sets the cluster's time on an administrator's word. The audit row and the new time are one entry of the log, so neither exists alone.
 
+use crate::approvals;
+use crate::audit::Author;
 use crate::command::Command;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
-
-use super::audit::Author;
 
 /// A duration to the minute or, from two hours on, to the hour.
 pub fn rounded_duration(duration_ms: u64) -> String {
@@ -38,7 +38,7 @@ impl Command {
 }
 
 impl State {
-    pub(super) fn confirm_clock(
+    pub(crate) fn confirm_clock(
         &mut self,
         by: Author<'_>,
         change: &Command,
@@ -46,7 +46,7 @@ impl State {
     ) -> Result<Outcome, Rejection> {
         let operation = change.as_clock_confirmation(now_ms).ok_or(Rejection::NestedCommand)?;
         let mut next = self.clone();
-        let outcome = next.gated(by, &operation, now_ms)?;
+        let outcome = approvals::gated(&mut next, by, &operation, now_ms)?;
         if !matches!(outcome, Outcome::AwaitsApproval { .. }) {
             next.dispatch(change)?;
         }

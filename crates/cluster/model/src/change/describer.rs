@@ -1,10 +1,11 @@
 //! Describes a command by comparing its subject before and after it, so the description states what happened, not what was asked for.
 
+use super::compare::compare_fields;
 use super::details::details_of;
 use super::partners::{Owners, PartnerIndex};
 use super::subjects::Subject;
 use super::values::text;
-use super::{ChangeDescription, ChangeEffect, FieldChange, FieldChangeKind, Fields, compare_fields, events};
+use super::{ChangeDescription, ChangeEffect, FieldChange, FieldChangeKind, Fields, events};
 use crate::command::Command;
 use crate::state::State;
 

@@ -3,7 +3,7 @@
 use super::Fields;
 use super::rows::{self, Row};
 use crate::command::{Command, EventAction, ResolveAnswer};
-use crate::erasure::ErasureChange;
+use crate::encryption::ErasureChange;
 
 /// The details are equal in each repetition of a request.
 pub(crate) fn details_of(command: &Command) -> Fields {

@@ -3,9 +3,9 @@
 use super::partners::Owners;
 use super::rows::{self, Row};
 use super::subjects::Subject;
-use crate::event::EventRecord;
 use crate::ids::EventId;
-use crate::route::Route;
+use crate::queue::EventRecord;
+use crate::routes::Route;
 use crate::state::State;
 
 /// Formats numbers as ranges, such as `3, 7-12`.
@@ -29,8 +29,8 @@ pub(super) fn name_of(events: &[EventId]) -> String {
 pub(super) fn sides(before: &State, after: &State, events: &[EventId]) -> [Subject; 2] {
     let (mut old, mut new, mut owners) = (Row::default(), Row::default(), Owners::default());
     let mut rerouted: Vec<([&Route; 2], Vec<EventId>)> = Vec::new();
-    for former in events.iter().filter_map(|id| before.events.get(id)) {
-        let current = after.events.get(&former.id);
+    for former in events.iter().filter_map(|id| before.queue.events().get(id)) {
+        let current = after.queue.events().get(&former.id);
         if current == Some(former) {
             continue;
         }

@@ -39,7 +39,7 @@ pub use sentences::visible;
 pub(crate) use subjects::Subject;
 
 /// The named values of a subject.
-type Fields = serde_json::Map<String, serde_json::Value>;
+pub(crate) type Fields = serde_json::Map<String, serde_json::Value>;
 
 /// The effect of one command on one subject. Persisted by position.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -6,11 +6,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::AffectedPartners;
-use crate::account_settings::AccountSettings;
-use crate::expectation::ExpectationOwner;
+use crate::expectations::ExpectationOwner;
 use crate::names::{AccountName, GroupName, IntegrationName};
-use crate::route::{Route, Step};
-use crate::shared_route::SharedRoute;
+use crate::partners::AccountSettings;
+use crate::routes::{Route, SharedRoute, Step};
 use crate::state::State;
 
 /// The accounts and groups that a subject belongs to.
@@ -66,7 +65,7 @@ impl PartnerIndex {
     pub(super) fn partners(&mut self, state: &State, owners: &Owners) -> AffectedPartners {
         let mut all: BTreeSet<&AccountName> = owners.accounts.iter().collect();
         if !owners.groups.is_empty() {
-            let digest = state.accounts.settings_digest();
+            let digest = state.partners.accounts().settings_digest();
             self.members.take_if(|(built_from, _)| *built_from != digest);
             let members = &self.members.get_or_insert_with(|| (digest, members_of_groups(state))).1;
             all.extend(owners.groups.iter().filter_map(|group| members.get(group)).flatten());
@@ -83,11 +82,11 @@ impl PartnerIndex {
     /// The accounts and groups whose settings, routes or expectations name the integration.
     pub(super) fn users_of(&mut self, state: &State, name: &IntegrationName) -> Option<&Owners> {
         let digests = [
-            state.accounts.settings_digest(),
-            state.partner_groups.digest(),
-            state.routes.digest(),
-            state.kind_routes.digest(),
-            state.shared_routes.digest(),
+            state.partners.accounts().settings_digest(),
+            state.partners.groups().digest(),
+            state.routes.file_routes().digest(),
+            state.routes.kind_routes().digest(),
+            state.routes.shared_routes().digest(),
             state.expectations.digest(),
         ];
         self.users.take_if(|(built_from, _)| *built_from != digests);
@@ -97,7 +96,7 @@ impl PartnerIndex {
 
 fn members_of_groups(state: &State) -> BTreeMap<GroupName, Vec<AccountName>> {
     let mut members: BTreeMap<GroupName, Vec<AccountName>> = BTreeMap::new();
-    for account in state.accounts.values() {
+    for account in state.partners.accounts().values() {
         for group in AccountSettings::own(&account.settings).groups() {
             members.entry(group.clone()).or_default().push(account.name.clone());
         }
@@ -112,17 +111,17 @@ fn users_of_integrations(state: &State) -> BTreeMap<String, Owners> {
             users.entry(name).or_default().add(&owners);
         }
     };
-    for account in state.accounts.values() {
+    for account in state.partners.accounts().values() {
         note(named_by_settings(AccountSettings::own(&account.settings)), Owners::account(&account.name));
     }
-    for (name, group) in state.partner_groups.iter() {
+    for (name, group) in state.partners.groups().iter() {
         note(named_by_settings(state.settings_of_group(group)), Owners::group(name));
     }
-    let of_kinds = state.kind_routes.iter().map(|((account, _), route)| (account, route));
-    for (account, route) in state.routes.iter().chain(of_kinds) {
+    let of_kinds = state.routes.kind_routes().iter().map(|((account, _), route)| (account, route));
+    for (account, route) in state.routes.file_routes().iter().chain(of_kinds) {
         note(named_by_route(route), Owners::account(account));
     }
-    for row in state.shared_routes.values() {
+    for row in state.routes.shared_routes().values() {
         note(named_by_route(&row.route), Owners::of_shared_route(row));
     }
     for (key, row) in state.expectations.iter() {

@@ -11,17 +11,16 @@ use super::Fields;
 use super::armoured::fingerprints;
 use super::secrets::{is_secret_name, without_named_secrets};
 use super::values::{partly_secret, secret};
-use crate::account_settings::StoredSetting;
-use crate::acme::AcmeSettings;
-use crate::expectation::ExpectationOwner;
-use crate::integration::Integration;
+use crate::administrators::Administrator;
+use crate::expectations::ExpectationOwner;
+use crate::integrations::Integration;
 use crate::names::{AccountName, IntegrationName, KindPattern};
+use crate::partners::{Account, PartnerGroup, StoredSetting};
 use crate::password::Password;
-use crate::route::{Route, Step};
+use crate::routes::{Route, SharedRoute, Step};
 use crate::sealed::Sealed;
-use crate::shared_route::SharedRoute;
 use crate::state::State;
-use crate::{Account, Administrator, PartnerGroup};
+use crate::trust::AcmeSettings;
 
 /// Stored in milliseconds, and described as times under the names of the REST API.
 const TIMES: [(&str, &str); 3] =
@@ -93,7 +92,7 @@ fn variable(state: &State, entry: &str) -> (String, Value) {
         value.contains('/') && !value.contains(|character: char| character.is_ascii_uppercase() || character == '+');
     let is_destination = is_path
         || value.contains('@')
-        || AccountName::parse(value).is_ok_and(|name| state.accounts.contains(&name))
+        || AccountName::parse(value).is_ok_and(|name| state.partners.accounts().contains(&name))
         || IntegrationName::parse(value).is_ok_and(|name| state.integrations.contains(&name));
     let described = match (is_destination, is_secret_name(name)) {
         (true, _) => value.into(),
@@ -117,14 +116,16 @@ pub(super) fn account(state: &State, row: &Account) -> Row {
 /// An account, and the names of everything that is removed with it.
 pub(super) fn account_and_belongings(state: &State, row: &Account) -> Row {
     let name = &row.name;
-    let of_kinds = state.kind_routes.range((name.clone(), KindPattern::lowest())..).map(|(key, _)| key);
+    let of_kinds = state.routes.kind_routes().range((name.clone(), KindPattern::lowest())..).map(|(key, _)| key);
     let kinds = of_kinds.take_while(|(owner, _)| owner == name).map(|(_, kind)| kind.clone());
-    let routes: Vec<_> = state.routes.get(name).map(|_| KindPattern::of_files()).into_iter().chain(kinds).collect();
-    let listing = state.shared_routes.iter().filter(|(_, shared)| shared.accounts.contains_key(name));
-    let delegates = state.delegations.iter().filter(|(_, delegation)| delegation.accounts.contains(name));
+    let routes: Vec<_> =
+        state.routes.file_routes().get(name).map(|_| KindPattern::of_files()).into_iter().chain(kinds).collect();
+    let listing = state.routes.shared_routes().iter().filter(|(_, shared)| shared.accounts.contains_key(name));
+    let delegates =
+        state.administrators.delegations().iter().filter(|(_, delegation)| delegation.accounts.contains(name));
     account(state, row)
-        .with("ssh_keys", state.ssh_keys_of(name).map(|key| &key.fingerprint).collect::<Vec<_>>())
-        .with_secret("second_factor", state.partner_factors.get(name).map(|factor| &factor.secret))
+        .with("ssh_keys", state.partners.ssh_keys_of(name).map(|key| &key.fingerprint).collect::<Vec<_>>())
+        .with_secret("second_factor", state.partners.second_factors().get(name).map(|factor| &factor.secret))
         .with("routes", routes)
         .with("shared_routes", listing.map(|(kind, _)| kind).collect::<Vec<_>>())
         .with("delegates", delegates.map(|(delegate, _)| delegate).collect::<Vec<_>>())
@@ -132,7 +133,7 @@ pub(super) fn account_and_belongings(state: &State, row: &Account) -> Row {
 }
 
 pub(super) fn expectation_names(state: &State, owner: ExpectationOwner) -> Vec<String> {
-    state.expectations_of(owner).map(|(key, _)| key.name.to_string()).collect()
+    state.expectations.expectations_of(owner).map(|(key, _)| key.name.to_string()).collect()
 }
 
 pub(super) fn group(state: &State, row: &PartnerGroup) -> Row {
@@ -142,14 +143,14 @@ pub(super) fn group(state: &State, row: &PartnerGroup) -> Row {
 /// Includes the credentials, because a lower role, a lock-out or a removal ends them.
 pub(super) fn administrator(state: &State, row: &Administrator) -> Row {
     let name = &row.name;
-    let tokens = state.api_tokens.values().filter(|token| token.owner == *name);
-    let certificates = state.administrator_certificates.iter().filter(|(_, certificate)| certificate.owner == *name);
+    let tokens = state.administrators.api_tokens().values().filter(|token| token.owner == *name);
+    let certificates = state.administrators.certificates().iter().filter(|(_, certificate)| certificate.owner == *name);
     Row::of(row, &["name", "password", "password_record", "sharing", "created_ms", "version"])
         .with_password(&row.password)
-        .with("accounts", state.delegations.get(name).map(|delegation| &delegation.accounts))
+        .with("accounts", state.administrators.delegations().get(name).map(|delegation| &delegation.accounts))
         .with("api_tokens", tokens.map(|token| &token.name).collect::<Vec<_>>())
         .with("client_certificates", certificates.map(|(hash, _)| hash.to_string()).collect::<Vec<_>>())
-        .with_secret("second_factor", state.second_factors.get(name).map(|factor| &factor.secret))
+        .with_secret("second_factor", state.administrators.second_factors().get(name).map(|factor| &factor.secret))
 }
 
 pub(super) fn integration(row: &Integration) -> Row {
@@ -175,8 +176,12 @@ pub(super) fn route(row: &Route) -> Row {
 
 pub(super) fn own_route(state: &State, account: &AccountName, kind: &KindPattern) -> Option<Row> {
     let key = (account.clone(), kind.clone());
-    let row = if *kind == KindPattern::of_files() { state.routes.get(account) } else { state.kind_routes.get(&key) };
-    let is_suspended = state.schedules.get(&key).is_some_and(|schedule| schedule.is_suspended);
+    let row = if *kind == KindPattern::of_files() {
+        state.routes.file_routes().get(account)
+    } else {
+        state.routes.kind_routes().get(&key)
+    };
+    let is_suspended = state.routes.schedules().get(&key).is_some_and(|schedule| schedule.is_suspended);
     Some(route(row?).with("is_suspended", is_suspended.then_some(true)))
 }
 

@@ -7,16 +7,17 @@ use super::partners::Owners;
 use super::rows::{self, Row};
 use super::secrets::without_secrets;
 use super::{Fields, events, values};
-use crate::approval::ApprovalChange;
+use crate::approvals::ApprovalChange;
 use crate::command::{AddAdministratorCertificate, Command, CreateApiToken, ParameterChange, ParameterChanges};
-use crate::expectation::ExpectationOwner;
-use crate::integration::Integration;
+use crate::encryption::EncryptionChange;
+use crate::expectations::ExpectationOwner;
+use crate::integrations::Integration;
+use crate::members::Member;
 use crate::names::{AccountName, KindPattern};
+use crate::partners::{SshAccessChange, SshKey};
+use crate::routes::SharedRouteChange;
 use crate::sealed::Sealed;
-use crate::shared_route::SharedRouteChange;
-use crate::ssh::{SshAccessChange, SshKey};
 use crate::state::State;
-use crate::{EncryptionChange, Member};
 
 /// The subject of a command in one state.
 pub(crate) struct Subject {
@@ -91,7 +92,8 @@ impl Lookup<'_> {
 
     fn administrator(&self, name: &AccountName) -> Subject {
         let row = self.state.administrators.get(name);
-        let accounts = self.state.delegations.get(name).into_iter().flat_map(|row| row.accounts.iter().cloned());
+        let accounts =
+            self.state.administrators.delegations().get(name).into_iter().flat_map(|row| row.accounts.iter().cloned());
         let subject =
             Subject::new(format!("administrator {name}"), row.map(|row| rows::administrator(self.state, row)));
         subject.of(Owners::accounts(accounts))
@@ -118,22 +120,25 @@ impl Lookup<'_> {
         use Command as C;
         let state = self.state;
         Some(match self.command {
-            C::PutAccount(crate::PutAccount { name, .. }) => {
-                Subject::new(format!("account {name}"), state.accounts.get(name).map(|row| rows::account(state, row)))
-                    .of(Owners::account(name))
-            }
+            C::PutAccount(crate::PutAccount { name, .. }) => Subject::new(
+                format!("account {name}"),
+                state.partners.accounts().get(name).map(|row| rows::account(state, row)),
+            )
+            .of(Owners::account(name)),
             C::RemoveAccount { name } => {
-                let row = state.accounts.get(name).map(|row| rows::account_and_belongings(state, row));
+                let row = state.partners.accounts().get(name).map(|row| rows::account_and_belongings(state, row));
                 Subject::new(format!("account {name}"), row).of(Owners::account(name))
             }
-            C::PutPartnerGroup(crate::PutPartnerGroup { name, .. }) => {
-                Subject::new(format!("group {name}"), state.partner_groups.get(name).map(|row| rows::group(state, row)))
-                    .of(Owners::group(name))
-            }
+            C::PutPartnerGroup(crate::PutPartnerGroup { name, .. }) => Subject::new(
+                format!("group {name}"),
+                state.partners.groups().get(name).map(|row| rows::group(state, row)),
+            )
+            .of(Owners::group(name)),
             C::RemovePartnerGroup { name, .. } => {
                 let expectations = rows::expectation_names(state, ExpectationOwner::Group(name.clone()));
                 let row = state
-                    .partner_groups
+                    .partners
+                    .groups()
                     .get(name)
                     .map(|row| rows::group(state, row).with("expectations", expectations));
                 Subject::new(format!("group {name}"), row)
@@ -143,12 +148,12 @@ impl Lookup<'_> {
                 change: SshAccessChange::PutKey(SshKey { fingerprint, .. }) | SshAccessChange::RemoveKey { fingerprint },
                 ..
             } => {
-                let key = state.ssh_keys.get(&(account.clone(), fingerprint.clone()));
+                let key = state.partners.ssh_keys().get(&(account.clone(), fingerprint.clone()));
                 let row = key.map(|key| Row::of(key, &["public", "added_by", "added_ms", "used_ms"]));
                 Subject::new(format!("SSH key {fingerprint} of {account}"), row).of(Owners::account(account))
             }
             C::ChangeSshAccess { account, .. } => {
-                let secret = state.partner_factors.get(account).map(|factor| &factor.secret);
+                let secret = state.partners.second_factors().get(account).map(|factor| &factor.secret);
                 self.second_factor(&format!("the partner {account}"), secret).of(Owners::account(account))
             }
             C::PutKindRoute { account, kind, .. } => self.route(account, kind),
@@ -156,7 +161,7 @@ impl Lookup<'_> {
                 change: SharedRouteChange::Put { kind, .. } | SharedRouteChange::Remove { kind, .. },
                 ..
             } => {
-                let row = state.shared_routes.get(kind);
+                let row = state.routes.shared_routes().get(kind);
                 Subject::new(kind.shared_in_words(), row.map(rows::shared_route))
                     .of(row.map(Owners::of_shared_route).unwrap_or_default())
             }
@@ -186,11 +191,11 @@ impl Lookup<'_> {
                 self.brief(format!("transfer {transfer}")).of(Owners::accounts(account))
             }
             C::EndQuarantine { blob, .. } => {
-                let account = state.quarantine.get(blob).map(|row| row.original.account.clone());
+                let account = state.files.quarantine().get(blob).map(|row| row.original.account.clone());
                 self.brief(format!("file {blob} in the quarantine")).of(Owners::accounts(account))
             }
             C::EndPartnerSession { id } => {
-                let account = state.partner_sessions.get(id).map(|row| row.account.clone());
+                let account = state.partners.sessions().get(id).map(|row| row.account.clone());
                 self.brief(format!("session {id}")).of(Owners::accounts(account))
             }
             C::RestoreLateFiles { cluster, changes, .. } => {
@@ -213,21 +218,21 @@ impl Lookup<'_> {
             C::EnrolSecondFactor { name, .. }
             | C::ConfirmSecondFactor { name, .. }
             | C::RemoveSecondFactor { name } => {
-                let secret = state.second_factors.get(name).map(|factor| &factor.secret);
+                let secret = state.administrators.second_factors().get(name).map(|factor| &factor.secret);
                 self.second_factor(&format!("the administrator {name}"), secret)
             }
             C::CreateApiToken(CreateApiToken { name, .. }) | C::RevokeApiToken { name } => {
-                let row = state.api_token(name).map(|token| Row::of(token, &["name", "created_ms"]));
+                let row = state.administrators.api_token(name).map(|token| Row::of(token, &["name", "created_ms"]));
                 Subject::new(format!("API token {name}"), row).drawing("expires_at")
             }
             C::AddAdministratorCertificate(AddAdministratorCertificate { fingerprint, .. })
             | C::RemoveAdministratorCertificate { fingerprint, .. } => {
-                let row = state.administrator_certificates.get(fingerprint).map(|row| Row::of(row, &["created_ms"]));
+                let row = state.administrators.certificates().get(fingerprint).map(|row| Row::of(row, &["created_ms"]));
                 self.brief_with(format!("client certificate {fingerprint}"), row)
             }
             C::OpenLoginSession(crate::OpenLoginSession { id, .. }) | C::EndLoginSession { id } => self.brief_with(
                 format!("session {id}"),
-                state.login_sessions.get(id).map(|row| Row::of(row, &["created_ms"])),
+                state.administrators.login_sessions().get(id).map(|row| Row::of(row, &["created_ms"])),
             ),
             C::ChangeApprovals(ApprovalChange::SetPolicy(_)) => {
                 let policy = state.approvals.policy();
@@ -254,7 +259,7 @@ impl Lookup<'_> {
                 Subject::new("the parameters", Some(Row(values.collect())))
             }
             C::CreateJoinToken { secret_hash, .. } => {
-                let row = state.join_tokens.get(secret_hash).map(|token| Row::of(token, &["created_ms"]));
+                let row = state.members.join_tokens().get(secret_hash).map(|token| Row::of(token, &["created_ms"]));
                 Subject::new("a join token", row).drawing("expires_at")
             }
             C::AdmitMember(member) => {
@@ -263,33 +268,33 @@ impl Lookup<'_> {
             C::RemoveMember { node, .. } => self.members(state.members.get(node)),
             C::MoveMember { .. } => self.members(None),
             C::SetMemberZone { node, .. } => {
-                let rules = if state.spans_zones() { "on" } else { "off" };
-                let row = Row::default().with("zone", state.zone_of(*node)).with("zone rules", rules);
+                let rules = if state.members.spans_zones() { "on" } else { "off" };
+                let row = Row::default().with("zone", state.members.zone_of(*node)).with("zone rules", rules);
                 self.brief_with(format!("node {node}"), Some(row))
             }
             C::SetMemberLeaving { node, .. } => self.brief(format!("node {node}")),
             C::SetTransactionManager { .. } => self.brief("the Transaction Managers"),
             C::SetLane { lane, .. } => {
-                let row = state.lane(lane).map(|(_, row)| Row::of(row, &["name", "totals"]));
+                let row = state.queue.lane(lane).map(|(_, row)| Row::of(row, &["name", "totals"]));
                 self.brief_with(format!("lane {lane}"), row)
             }
             C::ChangeReserve { .. } => self.brief("the hand-over to a reserve"),
             C::TrustAuthority { authority: crate::Authority { fingerprint, .. } }
             | C::ReplaceAuthority { authority: crate::Authority { fingerprint, .. }, .. }
             | C::DistrustAuthority { fingerprint, .. } => {
-                let row = state.authorities.get(fingerprint).map(|row| Row::of(row, &["added_ms"]));
+                let row = state.trust.authorities().get(fingerprint).map(|row| Row::of(row, &["added_ms"]));
                 self.brief_with(format!("CA {fingerprint}"), row)
             }
             C::RevokeCertificate { serial, .. } => {
-                let row = state.revocations.get(serial).map(|row| Row::of(row, &["revoked_ms"]));
+                let row = state.trust.revocations().get(serial).map(|row| Row::of(row, &["revoked_ms"]));
                 self.brief_with(format!("the revocation of certificate {serial}"), row)
             }
             C::ChangeAcmeCertificate { alias, .. } => {
-                let row = state.acme_certificates.get(alias).map(|row| rows::acme(&row.settings));
+                let row = state.trust.acme_certificates().get(alias).map(|row| rows::acme(&row.settings));
                 Subject::new(format!("ACME certificate {alias}"), row)
             }
             C::ChangeSshHostKeys { .. } => {
-                let keys = state.ssh_host_keys.values();
+                let keys = state.trust.ssh_host_keys().values();
                 let row = keys.fold(Row::default(), |row, key| row.with(&key.algorithm, &key.fingerprint));
                 self.brief_with("the SSH host keys", Some(row))
             }
@@ -303,7 +308,7 @@ impl Lookup<'_> {
                 ..
             } => {
                 let words = |key: &crate::DataKeyRow| if key.retirement.is_some() { "retiring" } else { "in use" };
-                let row = state.data_keys.get(number).map(|key| Row::default().with("state", words(key)));
+                let row = state.encryption.data_keys().get(number).map(|key| Row::default().with("state", words(key)));
                 Subject::new(format!("data key {number}"), row)
             }
             C::ChangeErasure { .. } => Subject::new("the erasure of deleted data", None),

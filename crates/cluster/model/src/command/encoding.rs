@@ -5,11 +5,13 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{ChangeRun, Command, FileStored, StoreFile};
+use super::Command;
+use super::files::{FileStored, StoreFile};
+use super::steps::ChangeRun;
 use crate::legacy::{CommandForm, OldCommand};
 use crate::named::{self, NamedError};
 use crate::numbered::Numbered;
-use crate::route_run::RunChange;
+use crate::runs::RunChange;
 
 /// Precedes a command with named fields. It is far above the number of any variant.
 const NAMED: u32 = 10_000;

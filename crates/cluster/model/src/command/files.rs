@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 use super::{Command, PutCondition, Replaces};
 use crate::ids::{BlobId, NodeId, Sha256};
 use crate::names::{AccountName, FilePath};
-use crate::transfer::Protocol;
-use crate::upload::UploadId;
+use crate::transfers::Protocol;
+use crate::uploads::UploadId;
 
 /// A file whose bytes are synced on `holders`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,8 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{NodeId, SessionId, Sha256};
-use crate::member::{Authority, MemberRole};
-use crate::zone::ZoneName;
+use crate::members::{Authority, MemberRole, ZoneName};
 
 /// Admits a member and trusts its CA. `token` is the hash of the token's secret; the first member needs none.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -18,27 +18,22 @@ mod steps;
 
 use serde::{Deserialize, Serialize};
 
-use crate::acme::AcmeChange;
-use crate::activity::Activity;
-use crate::administrator::AdministratorRole;
-use crate::apply::{Firing, ObjectChange};
+use crate::administrators::{AdministratorRole, FailedLogins, LoginSessionId};
 use crate::audit::Origin;
+use crate::contents::ObjectChange;
+use crate::files::{Lock, LockToken};
 use crate::ids::{BlobId, EventId, NodeId, SessionId, Sha256, TransferId};
-use crate::integration::Integration;
-use crate::lane::Priority;
-use crate::lock::{Lock, LockToken};
-use crate::login::{FailedLogins, LoginSessionId};
-use crate::member::Authority;
+use crate::integrations::Integration;
+use crate::members::Authority;
 use crate::names::{AccountName, FilePath, GroupName, IntegrationName, KindPattern, LaneName};
-use crate::new_event::NewEvent;
+use crate::partners::SshAccessChange;
 use crate::password::Password;
-use crate::payload::Payload;
-use crate::route::Step;
+use crate::queue::{NewEvent, Payload, Priority, WorkResult};
+use crate::routes::{Firing, Step};
 use crate::sealed::Sealed;
-use crate::ssh::{SshAccessChange, SshHostKeyChange};
-use crate::trust::CertificateRecord;
-use crate::upload::UploadId;
-use crate::work::WorkResult;
+use crate::tracking::Activity;
+use crate::trust::{AcmeChange, CertificateRecord, SshHostKeyChange};
+use crate::uploads::UploadId;
 
 pub use encoding::{EncodedCommand, EncodingError};
 pub use files::{

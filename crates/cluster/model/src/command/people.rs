@@ -2,13 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::account_settings::StoredSetting;
-use crate::administrator::AdministratorRole;
+use crate::administrators::{AdministratorRole, FactorProof, LoginSessionId};
 use crate::ids::Sha256;
-use crate::login::{FactorProof, LoginSessionId};
 use crate::names::{AccountName, GroupName};
+use crate::partners::{SshKey, StoredSetting};
 use crate::password::Password;
-use crate::ssh::SshKey;
 
 /// Creates or updates an account. `None` keeps the current value.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

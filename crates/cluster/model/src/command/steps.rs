@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::{EventId, NodeId, SessionId};
 use crate::names::{AccountName, FilePath};
-use crate::route_run::RunChange;
+use crate::runs::RunChange;
 
 /// The `publish` step of a leased event, which makes the file visible in `target_account` as well.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,8 +6,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::Contents;
-use crate::data_key::{Ciphertext, Conversion, KeyUsage};
-use crate::file::BlobRecord;
+use crate::encryption::{Ciphertext, Conversion, KeyUsage};
+use crate::files::BlobRecord;
 use crate::ids::{BlobId, NodeId, Sha256};
 use crate::ordered_map::OrderedMap;
 use crate::table::Table;

@@ -5,10 +5,28 @@
 //!
 //! The status, the metrics, the console and `servers remove --wait` all ask how many blobs lack copies, in clusters with millions of blobs.
 //! So blobs are counted per set of holders; with few nodes, there are few such sets.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `copies`, `replicas`, `zones` | the copies that exist, and those that are required |
+//! | `placement`, `rebalancing`, `store_faults` | where copies go |
+//! | `holds` | contents that are held for a scanner, and the transfers that wait with their contents |
+//! | `carried` | small contents that travel in the log |
+//! | `encrypted` | the link between contents and encrypted blobs |
+//! | `object_store` | copies in an object store |
+//! | `recount` | deferred reference counting |
+//! | `snapshot` | the tables in a snapshot, and their digests |
 
+mod carried;
+mod copies;
 mod encrypted;
+mod holds;
+mod object_store;
 mod placement;
+mod rebalancing;
+mod recount;
 mod replicas;
+pub(crate) mod snapshot;
 mod store_faults;
 mod zones;
 
@@ -17,16 +35,32 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::file::BlobRecord;
+use crate::apply::Correction;
+use crate::files::BlobRecord;
 use crate::ids::{BlobId, NodeId};
-use crate::member::Member;
 use crate::ordered_map::OrderedMap;
-use crate::payload::Payload;
-use crate::state::State;
+use crate::queue::Payload;
 use crate::table::Table;
+use crate::transfers::WaitingTransfers;
+
+pub(crate) use carried::{contents_written, with_contents};
+pub(crate) use copies::{check_holders, contents_held_by_none_but, replica_added, replica_lost};
+pub use copies::{is_short_of_copies, is_written_enough, written_holders};
 pub use encrypted::EncryptedBlob;
 use encrypted::EncryptedBlobs;
-pub use placement::ZONES_WANTED;
+pub(crate) use object_store::change_object;
+pub use object_store::{ObjectChange, StoredObject};
+pub use placement::{ZONES_WANTED, needed_zones, sort_for_reading, would_lose_zone};
+pub(crate) use rebalancing::drop_replica;
+pub use rebalancing::lasting_replicas;
+use recount::Recount;
+pub(crate) use recount::{
+    Change, check_backlog, count_folder, recount, recount_rows, release_content, release_contents,
+};
+pub use replicas::{lacks_copies, may_carry_contents};
+pub use store_faults::{has_sound_store_besides, record_store_fault, store_fault};
+pub use zones::check_zones_without;
+pub(crate) use zones::zones_of_keepers;
 
 /// All blobs, readable as a table. To look up the contents that a file or an event names, use [`Contents::row_of`].
 #[derive(Clone, Default)]
@@ -40,8 +74,34 @@ pub struct Contents {
     carried: Table<BlobId, CarriedContent>,
     carried_bytes: u64,
     /// Contents that are withheld from partners, each with the scanner that must release it.
-    pub(crate) held: Table<BlobId, crate::IntegrationName>,
-    pub(crate) waiting: crate::undelivered::WaitingTransfers,
+    held: Table<BlobId, crate::IntegrationName>,
+    waiting: WaitingTransfers,
+    /// Blob references that have not been counted yet.
+    recounts: Table<u64, Recount>,
+    objects: Table<BlobId, StoredObject>,
+    // Derived from the tables, and not stored.
+    /// The total number of references in `recounts`.
+    uncounted: u64,
+}
+
+impl Contents {
+    pub(crate) fn recounts(&self) -> &Table<u64, Recount> {
+        &self.recounts
+    }
+
+    pub(crate) fn uncounted(&self) -> u64 {
+        self.uncounted
+    }
+
+    pub fn objects(&self) -> &Table<BlobId, StoredObject> {
+        &self.objects
+    }
+
+    pub(crate) fn redate(&mut self, by: Correction) {
+        let mut waiting = self.waiting.rows().clone();
+        waiting.change_all(|row| by.redate_transfer(row));
+        self.waiting = waiting.into();
+    }
 }
 
 /// A number of blobs, and the stored length of one copy of each.
@@ -109,6 +169,14 @@ impl Contents {
         self.count_out(&old, length);
         self.count_in(new, length);
         Some(())
+    }
+
+    pub(crate) fn held(&self) -> &Table<BlobId, crate::IntegrationName> {
+        &self.held
+    }
+
+    pub(crate) fn waiting(&self) -> &crate::transfers::WaitingTransfers {
+        &self.waiting
     }
 
     /// Contents whose bytes are in the state.
@@ -221,85 +289,5 @@ impl Deref for Contents {
 
     fn deref(&self) -> &Self::Target {
         &self.rows
-    }
-}
-
-/// The replication requirement for a file's contents.
-struct CopyRequirement {
-    /// Full members that are running and not leaving. A node that is down may never return with its copies.
-    running: Vec<NodeId>,
-    /// The number of copies that a new file needs.
-    needed: usize,
-}
-
-impl CopyRequirement {
-    fn of(state: &State) -> Self {
-        let is_counted = |member: &&Member| member.is_full() && member.is_up() && state.keeps_contents(member.id);
-        let running = state.members.values().filter(is_counted).map(|member| member.id).collect();
-        Self { running, needed: state.needed_replicas() }
-    }
-
-    /// Whether another copy should be made: one is missing, and there is a node that could hold it.
-    fn is_short(&self, holders: &[NodeId]) -> bool {
-        let copies = holders.iter().filter(|node| self.running.contains(node)).count();
-        // Contents without holders are in an object store.
-        !holders.is_empty() && copies < self.needed.min(self.running.len())
-    }
-}
-
-impl State {
-    /// Whether carried contents are on enough disks, in enough zones, to leave the state.
-    pub fn is_written_enough(&self, id: BlobId) -> bool {
-        self.check_copies(&self.written_holders(id)).is_ok()
-    }
-
-    /// The holders that have written the carried contents to disk, excluding holders that are leaving.
-    pub fn written_holders(&self, id: BlobId) -> Vec<NodeId> {
-        let awaited = self.blobs.carried.get(&id).map_or(&[][..], |content| &content.awaited);
-        let holders = self.blobs.get(&id).map_or(&[][..], |row| &row.holders);
-        holders.iter().copied().filter(|node| !awaited.contains(node) && self.keeps_contents(*node)).collect()
-    }
-
-    /// Whether a blob has fewer copies than `Files.replicas` requires, although the running nodes could hold more. Copies on nodes that are
-    /// down or about to be removed do not count, and witnesses hold none.
-    pub fn is_short_of_copies(&self, content: &BlobRecord) -> bool {
-        CopyRequirement::of(self).is_short(&content.holders)
-    }
-
-    /// How many blobs are [short of copies](Self::is_short_of_copies), including parts of unfinished uploads.
-    pub fn contents_short_of_copies(&self) -> u64 {
-        let wanted = CopyRequirement::of(self);
-        self.blobs.count(|holders| wanted.is_short(holders))
-    }
-
-    /// How many blobs would be short of copies without this member. If there are none, every blob still has `Files.replicas` copies after
-    /// the removal, or one copy per remaining node if there are fewer nodes than that, and no blob loses its second zone.
-    pub fn contents_in_need_of(&self, leaving: NodeId) -> u64 {
-        let wanted = CopyRequirement::of(self);
-        let runs = |node: &NodeId| self.members.get(node).is_some_and(Member::is_up);
-        let loses_zone = self.loses_zone_without(leaving);
-        self.blobs.count(|holders| {
-            if !holders.contains(&leaving) {
-                // Contents that were lost with other nodes cannot be copied, so they are not a reason to keep this node.
-                return wanted.is_short(holders) && holders.iter().any(runs);
-            }
-            // While other nodes are down, no additional copy can be made, so this node's copy is still needed.
-            let staying = holders.iter().filter(|node| **node != leaving && self.keeps_contents(**node)).count();
-            wanted.is_short(holders) || staying < wanted.needed || loses_zone(holders)
-        })
-    }
-
-    /// Counts the blobs that have no copy on another node that is running and not leaving. `apply` is less strict, so that a dead node can
-    /// be removed: it only rejects a removal if a blob has no other copy at all.
-    pub fn contents_only_on(&self, node: NodeId) -> u64 {
-        let wanted = CopyRequirement::of(self);
-        let is_elsewhere = |other: &NodeId| *other != node && wanted.running.contains(other);
-        self.blobs.count(|holders| holders.contains(&node) && !holders.iter().any(is_elsewhere))
-    }
-
-    /// Counts the blobs that no other member holds, running or not.
-    pub(crate) fn contents_held_by_none_but(&self, node: NodeId) -> u64 {
-        let is_other = |holder: &NodeId| *holder != node && self.members.contains(holder);
-        self.blobs.count(|holders| holders.contains(&node) && !holders.iter().any(is_other))
     }
 }

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::ZONES_WANTED;
+use super::Contents;
+use super::placement::ZONES_WANTED;
 use crate::ids::NodeId;
-use crate::member::Member;
+use crate::members::{self, Member, ZoneName};
 use crate::outcome::Rejection;
 use crate::state::State;
-use crate::zone::ZoneName;
 
 /// The members whose copies count for their zone.
 ///
@@ -17,9 +17,9 @@ struct CountedMembers<'a>(Vec<(NodeId, &'a ZoneName)>);
 
 impl<'a> CountedMembers<'a> {
     fn of(state: &'a State) -> Self {
-        let running = state.running_zones();
-        let counted = state.keepers().filter_map(|member| {
-            let zone = state.zone_of(member.id)?;
+        let running = members::running_zones(state);
+        let counted = keepers(state).filter_map(|member| {
+            let zone = state.members.zone_of(member.id)?;
             (member.is_up() || !running.contains(zone)).then_some((member.id, zone))
         });
         Self(counted.collect())
@@ -36,58 +36,55 @@ impl<'a> CountedMembers<'a> {
 }
 
 impl State {
-    /// The full members that are not leaving.
-    pub(super) fn keepers(&self) -> impl Iterator<Item = &Member> {
-        self.members.values().filter(|member| member.is_full() && self.keeps_contents(member.id))
-    }
-
-    pub(super) fn zones_of_keepers(&self, is_meant: impl Fn(&Member) -> bool) -> BTreeSet<&ZoneName> {
-        self.keepers().filter(|member| is_meant(member)).filter_map(|member| self.zone_of(member.id)).collect()
-    }
-
-    /// The zones with a full member that is running, according to the log, and not leaving.
-    pub fn running_zones(&self) -> BTreeSet<&ZoneName> {
-        self.zones_of_keepers(Member::is_up)
-    }
-
     /// Counts the blobs with copies in fewer than two zones, in a cluster that spans zones. The missing zone may be down, so that no copy
     /// can be made yet.
     ///
     /// Copies on leaving members do not count. A copy on a node that is down counts only while its whole zone is down.
     pub fn contents_short_of_zones(&self) -> u64 {
-        if !self.spans_zones() {
+        if !self.members.spans_zones() {
             return 0;
         }
         let counted = CountedMembers::of(self);
-        self.blobs.count(|holders| counted.is_short(holders))
+        self.contents.count(|holders| counted.is_short(holders))
     }
+}
 
+impl Contents {
     /// The stored length of all blobs that list this node as a holder.
     pub fn bytes_held_by(&self, node: NodeId) -> u64 {
-        self.blobs.holding(|holders| holders.contains(&node)).bytes
+        self.holding(|holders| holders.contains(&node)).bytes
     }
+}
 
-    /// Refuses the removal of a running member while contents need its copy for their second zone. A member that is down cannot hand
-    /// anything over, and after the last member of the second zone no node could take over, so both may go.
-    pub fn check_zones_without(&self, node: NodeId) -> Result<(), Rejection> {
-        match self.blobs.count(self.loses_zone_without(node)) {
-            0 => Ok(()),
-            contents => Err(Rejection::OnlyHolderInZone { node, contents }),
-        }
+/// The full members that are not leaving.
+pub(super) fn keepers(state: &State) -> impl Iterator<Item = &Member> {
+    state.members.values().filter(|member| member.is_full() && state.members.keeps_contents(member.id))
+}
+
+pub(crate) fn zones_of_keepers(state: &State, is_meant: impl Fn(&Member) -> bool) -> BTreeSet<&ZoneName> {
+    keepers(state).filter(|member| is_meant(member)).filter_map(|member| state.members.zone_of(member.id)).collect()
+}
+
+/// Refuses the removal of a running member while contents need its copy for their second zone. A member that is down cannot hand
+/// anything over, and after the last member of the second zone no node could take over, so both may go.
+pub fn check_zones_without(state: &State, node: NodeId) -> Result<(), Rejection> {
+    match state.contents.count(loses_zone_without(state, node)) {
+        0 => Ok(()),
+        contents => Err(Rejection::OnlyHolderInZone { node, contents }),
     }
+}
 
-    /// Returns the test of [`State::check_zones_without`] for one set of holders.
-    pub(super) fn loses_zone_without(&self, node: NodeId) -> impl Fn(&[NodeId]) -> bool {
-        let mut others = CountedMembers::of(self);
-        others.0.retain(|(other, _)| *other != node);
-        let is_needed = self.spans_zones()
-            && self.zones_of_keepers(|member| member.id != node).len() >= ZONES_WANTED
-            && self.members.get(&node).is_some_and(Member::is_up);
-        let zone = self.zone_of(node).filter(|_| is_needed);
-        move |holders: &[NodeId]| {
-            zone.is_some_and(|zone| {
-                holders.contains(&node) && others.is_short(holders) && !others.zones(holders).contains(zone)
-            })
-        }
+/// Returns the test of [`check_zones_without`] for one set of holders.
+pub(super) fn loses_zone_without(state: &State, node: NodeId) -> impl Fn(&[NodeId]) -> bool {
+    let mut others = CountedMembers::of(state);
+    others.0.retain(|(other, _)| *other != node);
+    let is_needed = state.members.spans_zones()
+        && zones_of_keepers(state, |member| member.id != node).len() >= ZONES_WANTED
+        && state.members.get(&node).is_some_and(Member::is_up);
+    let zone = state.members.zone_of(node).filter(|_| is_needed);
+    move |holders: &[NodeId]| {
+        zone.is_some_and(|zone| {
+            holders.contains(&node) && others.is_short(holders) && !others.zones(holders).contains(zone)
+        })
     }
 }

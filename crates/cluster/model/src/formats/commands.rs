@@ -1,12 +1,11 @@
 //! The feature that each command needs, so that no command reaches a node that cannot read it.
 
 use super::Feature;
-use crate::account_settings::StoredSetting;
 use crate::command::{ChangeRun, Command, EventAction, PutAccount, PutCondition, PutPartnerGroup, StoreFile};
 use crate::parameter_names;
-use crate::route::Step;
-use crate::route_run::RunChange;
-use crate::shared_route::SharedRouteChange;
+use crate::partners::StoredSetting;
+use crate::routes::{SharedRouteChange, Step};
+use crate::runs::RunChange;
 
 impl Command {
     /// A cluster feature that the command requires. `None` if the previous release can apply the command.

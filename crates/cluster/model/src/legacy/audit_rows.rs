@@ -4,20 +4,17 @@
 use jiff::Timestamp;
 use serde_json::Value;
 
-use crate::account_settings::StoredSetting;
-use crate::acme::AcmeSettings;
 use crate::audit::{AuditRecord, shortened};
 use crate::change::{brief, certificate_fingerprints, of_node};
 use crate::command::{Command, CreateApiToken, ParameterChange, ParameterChanges, PutAccount, PutPartnerGroup};
-use crate::folder_rights::{self, FolderRights};
-use crate::integration::Integration;
+use crate::files::SharedFolder;
+use crate::integrations::Integration;
 use crate::names::{AccountName, GroupName, IntegrationName, KindPattern};
-use crate::route::Step;
-use crate::shared_folder::SharedFolder;
-use crate::shared_route::SharedRouteChange;
-use crate::ssh::{SshAccessChange, SshKey};
+use crate::partners::{FolderRights, SshAccessChange, SshKey, StoredSetting, in_words};
+use crate::routes::{SharedRouteChange, Step};
 use crate::state::State;
-use crate::transfer::Protocol;
+use crate::transfers::Protocol;
+use crate::trust::AcmeSettings;
 
 pub(crate) fn cut_audit_row(row: AuditRecord) -> AuditRecord {
     AuditRecord {
@@ -44,29 +41,31 @@ pub(crate) fn audit_text(state: &State, command: &Command) -> Option<String> {
             Some(format!("{} {}: {}", row.kind, row.urls.join(" "), integration_settings(row)))
         }
         C::ChangeAcmeCertificate { alias, .. } => {
-            let AcmeSettings { directory_url, names, contacts, .. } = &state.acme_certificates.get(alias)?.settings;
+            let AcmeSettings { directory_url, names, contacts, .. } =
+                &state.trust.acme_certificates().get(alias)?.settings;
             Some(format!("{} from {directory_url}, contact {}", names.join(", "), contacts.join(", ")))
         }
         C::PutAdministrator { name, .. }
         | C::RemoveAdministrator { name }
         | C::SetAdministratorEnabled { name, .. } => administrator(state, name),
         C::CreateApiToken(CreateApiToken { name, .. }) | C::RevokeApiToken { name } => {
-            state.api_token(name).map(|token| format!("{:?} of {}", token.role, token.owner))
+            state.administrators.api_token(name).map(|token| format!("{:?} of {}", token.role, token.owner))
         }
         C::PutAccount(PutAccount { name, .. }) | C::RemoveAccount { name } => {
-            let row = state.accounts.get(name)?;
+            let row = state.partners.accounts().get(name)?;
             let limits = limits([row.quota_bytes, row.quota_files], row.version, &row.settings);
             Some(format!("{}, {limits}", if row.enabled { "enabled" } else { "disabled" }))
         }
         C::PutPartnerGroup(PutPartnerGroup { name, .. }) | C::RemovePartnerGroup { name, .. } => state
-            .partner_groups
+            .partners
+            .groups()
             .get(name)
             .map(|row| limits([row.quota_bytes, row.quota_files], row.version, &row.settings)),
         C::ChangeSharedRoutes {
             change: SharedRouteChange::Put { kind, .. } | SharedRouteChange::Remove { kind, .. },
             ..
         } => {
-            let row = state.shared_routes.get(kind)?;
+            let row = state.routes.shared_routes().get(kind)?;
             let groups: Vec<_> = row.groups.keys().map(GroupName::as_str).collect();
             let accounts: Vec<_> = row.accounts.keys().map(AccountName::as_str).collect();
             let (version, steps) = (row.route.version, steps(&row.route.steps));
@@ -80,15 +79,15 @@ pub(crate) fn audit_text(state: &State, command: &Command) -> Option<String> {
             state.expectations.get(key).map(crate::Expectation::json)
         }
         C::PutKindRoute { account, kind, .. } if *kind != KindPattern::of_files() => {
-            state.kind_routes.get(&(account.clone(), kind.clone())).map(|route| steps(&route.steps))
+            state.routes.kind_routes().get(&(account.clone(), kind.clone())).map(|route| steps(&route.steps))
         }
-        C::PutKindRoute { account, .. } => state.routes.get(account).map(|route| steps(&route.steps)),
+        C::PutKindRoute { account, .. } => state.routes.file_routes().get(account).map(|route| steps(&route.steps)),
         C::ChangeSshAccess {
             account,
             change: SshAccessChange::PutKey(SshKey { fingerprint, .. }) | SshAccessChange::RemoveKey { fingerprint },
             ..
         } => {
-            let key = state.ssh_keys.get(&(account.clone(), fingerprint.clone()))?;
+            let key = state.partners.ssh_keys().get(&(account.clone(), fingerprint.clone()))?;
             let networks = if key.networks.is_empty() { "everywhere".to_owned() } else { key.networks.join(" ") };
             let expiry = key.expires_ms.map_or_else(String::new, |expires_ms| format!(", expires at {expires_ms}"));
             Some(format!("{:?} from {networks}{expiry}", key.label))
@@ -115,10 +114,9 @@ fn setting_in_words(setting: &StoredSetting) -> String {
     use StoredSetting as S;
     let protocols = |all: &[Protocol]| all.iter().map(|protocol| protocol.name()).collect::<Vec<_>>().join(" ");
     let name = |name: &Option<IntegrationName>| name.as_ref().map(ToString::to_string).unwrap_or_default();
-    let rule =
-        |FolderRights { folder, rights }: &FolderRights| format!("/{folder}: {}", folder_rights::in_words(rights));
+    let rule = |FolderRights { folder, rights }: &FolderRights| format!("/{folder}: {}", in_words(rights));
     let share = |SharedFolder { name, owner, folder, rights }: &SharedFolder| {
-        format!("/{name} is /{folder} of {owner}: {}", folder_rights::in_words(rights))
+        format!("/{name} is /{folder} of {owner}: {}", in_words(rights))
     };
     match setting {
         S::Contact(text) => format!("contact {text:?}"),
@@ -147,9 +145,9 @@ fn setting_in_words(setting: &StoredSetting) -> String {
 
 fn administrator(state: &State, name: &AccountName) -> Option<String> {
     let row = state.administrators.get(name)?;
-    let tokens = state.api_tokens.values().filter(|token| token.owner == *name).count();
+    let tokens = state.administrators.api_tokens().values().filter(|token| token.owner == *name).count();
     let tokens = if tokens > 0 { format!(", {tokens} API tokens") } else { String::new() };
-    let accounts = state.delegations.get(name).map(|row| {
+    let accounts = state.administrators.delegations().get(name).map(|row| {
         let names: Vec<&str> = row.accounts.iter().map(AccountName::as_str).collect();
         format!(" of {}", names.join(", "))
     });

@@ -5,12 +5,19 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 use super::HasOldForm;
 use super::integrations::OldIntegration;
 use super::routes::OldStep;
-use crate::{
-    AccountName, AdministratorRole, AdmitMember, Authority, Ciphertext, Command, EncodedCommand, EventAction, EventId,
-    FileStored, GroupName, Integration, IntegrationName, KindPattern, LaneName, MemberRole, ParameterChange,
-    ParameterChanges, Password, Payload, Priority, PutAccount, PutPartnerGroup, ResolveAnswer, Sha256, StoreFile,
-    StoredSetting, ZoneName,
+use crate::administrators::AdministratorRole;
+use crate::command::{
+    AdmitMember, Command, EncodedCommand, EventAction, FileStored, ParameterChange, ParameterChanges, PutAccount,
+    PutPartnerGroup, ResolveAnswer, StoreFile,
 };
+use crate::encryption::Ciphertext;
+use crate::ids::{EventId, Sha256};
+use crate::integrations::Integration;
+use crate::members::{Authority, MemberRole, ZoneName};
+use crate::names::{AccountName, GroupName, IntegrationName, KindPattern, LaneName};
+use crate::partners::StoredSetting;
+use crate::password::Password;
+use crate::queue::{Payload, Priority};
 
 /// The changes of a run that only old logs contain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

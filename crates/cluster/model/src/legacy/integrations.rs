@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::HasOldForm;
-use crate::{Integration, Sealed};
+use crate::integrations::Integration;
+use crate::sealed::Sealed;
 
 #[derive(Clone, Hash, Serialize, Deserialize)]
 pub(crate) struct OldIntegration {

@@ -28,13 +28,20 @@ use std::hash::{Hash, Hasher};
 
 use serde::Serialize;
 
-use crate::{Account, Administrator, Integration, PartnerGroup, Route};
+use crate::administrators::Administrator;
+use crate::integrations::Integration;
+use crate::partners::{Account, PartnerGroup};
+use crate::routes::Route;
 
 pub(crate) use audit_rows::{audit_text, cut_audit_row};
 pub use commands::LegacyRunChange;
 pub(crate) use commands::{CommandForm, OldCommand};
 pub use raising::SnapshotHead;
+pub(crate) use raising::unrecorded_formats;
 pub(crate) use request_values::{OldValues, changed_values_in_words};
+pub(crate) use rules::{
+    attempts_since_ms, has_automation, has_folders, has_full_records, has_limits, refuses_similar_accounts,
+};
 
 /// A value that earlier releases store in a positional form.
 pub(crate) trait HasOldForm: PartialEq + Sized {

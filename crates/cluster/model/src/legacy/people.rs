@@ -5,11 +5,11 @@ use std::hash::{Hash, Hasher};
 use serde::{Deserialize, Serialize};
 
 use super::HasOldForm;
-use crate::approval::Sharing;
-use crate::{
-    Account, AccountName, Administrator, AdministratorRole, DirectoryPerson, IntegrationName, PartnerGroup, Password,
-    PasswordRecord, StoredSetting,
-};
+use crate::administrators::{Administrator, AdministratorRole, PasswordRecord};
+use crate::approvals::Sharing;
+use crate::names::{AccountName, IntegrationName};
+use crate::partners::{Account, PartnerGroup, StoredSetting};
+use crate::password::{DirectoryPerson, Password};
 
 /// A well-formed hash that matches no known password.
 const NO_PASSWORD: &str =

@@ -17,12 +17,6 @@ const PREVIOUS_SNAPSHOT_VERSION: u32 = 24;
 pub type SnapshotHead = [u8; 12];
 
 impl State {
-    /// The formats of a cluster that has never recorded any.
-    pub(crate) fn unrecorded_formats(&self) -> Release {
-        // Release 0.2 switched to its formats automatically once all nodes ran it, and left this marker.
-        Release::new(0, if self.parameter(QUOTED_KEYS_FROM, None).is_some() { 2 } else { 1 })
-    }
-
     /// Whether the cluster exists, and must raise its formats before it does anything else.
     pub fn is_outdated(&self) -> bool {
         self.cluster().id != 0 && self.formats() < Release::PREVIOUS
@@ -37,17 +31,23 @@ impl State {
     /// The commands that raise outdated formats; usually none. Propose them as one entry, from a state that has all earlier entries.
     pub fn raising_commands(&self, now_ms: u64) -> Vec<Command> {
         let formats = self.is_outdated().then(|| self.use_formats(Release::PREVIOUS, CLUSTER, now_ms));
-        let is_unmarked = self.cluster().id != 0 && self.parameter(QUOTED_KEYS_FROM, None).is_none();
-        formats.into_iter().chain(is_unmarked.then(|| self.begin_quoting(now_ms))).collect()
+        let is_unmarked = self.cluster().id != 0 && self.parameters.effective(QUOTED_KEYS_FROM, None).is_none();
+        formats.into_iter().chain(is_unmarked.then(|| begin_quoting(self, now_ms))).collect()
     }
+}
 
-    /// The command that records the first event for which webhooks send a quoted idempotency key.
-    fn begin_quoting(&self, now_ms: u64) -> Command {
-        // Finished events are never retried, so only events that are still in the state can have been sent with an unquoted key.
-        let first = self.events.last().map_or(0, |last| last.id.0 + 1);
-        let (name, value) = (QUOTED_KEYS_FROM.to_owned(), Some(first.to_string()));
-        // The parameter must not exist yet, so if two primaries propose this, only one succeeds.
-        let change = ParameterChange { name, node: None, value, expected_version: Some(0) };
-        Command::set_parameter(change, CLUSTER.to_owned(), now_ms)
-    }
+/// The formats of a cluster that has never recorded any.
+pub(crate) fn unrecorded_formats(state: &State) -> Release {
+    // Release 0.2 switched to its formats automatically once all nodes ran it, and left this marker.
+    Release::new(0, if state.parameters.effective(QUOTED_KEYS_FROM, None).is_some() { 2 } else { 1 })
+}
+
+/// The command that records the first event for which webhooks send a quoted idempotency key.
+fn begin_quoting(state: &State, now_ms: u64) -> Command {
+    // Finished events are never retried, so only events that are still in the state can have been sent with an unquoted key.
+    let first = state.queue.events().last().map_or(0, |last| last.id.0 + 1);
+    let (name, value) = (QUOTED_KEYS_FROM.to_owned(), Some(first.to_string()));
+    // The parameter must not exist yet, so if two primaries propose this, only one succeeds.
+    let change = ParameterChange { name, node: None, value, expected_version: Some(0) };
+    Command::set_parameter(change, CLUSTER.to_owned(), now_ms)
 }

@@ -4,18 +4,17 @@
 use serde::Serialize;
 use serde_json::Value;
 
-use super::audit_text;
-use crate::account_settings::StoredSetting;
-use crate::approval::ApprovalChange;
+use super::audit_rows::audit_text;
+use crate::approvals::ApprovalChange;
 use crate::change::of_node;
 use crate::command::{Command, EventAction, ParameterChange, ParameterChanges, PutAccount};
 use crate::names::KindPattern;
+use crate::partners::{SshAccessChange, StoredSetting};
 use crate::password::Password;
-use crate::route::{Route, Step, Webhook};
+use crate::routes::{Route, SharedRouteChange, Step, Webhook};
 use crate::sealed::Sealed;
-use crate::shared_route::SharedRouteChange;
-use crate::ssh::{SshAccessChange, SshHostKeyChange};
 use crate::state::State;
+use crate::trust::SshHostKeyChange;
 
 /// More values than this never fit in a row of the audit log.
 const AUDITED_VALUES_MAX: usize = 200;
@@ -151,7 +150,7 @@ impl OldValues {
         let mut values = Self::default();
         match command {
             C::ChangeApprovals(ApprovalChange::SetPolicy(_)) => {
-                values.add("four eyes", state.approval_policy_in_words())
+                values.add("four eyes", state.approvals.policy_in_words())
             }
             C::RecordOperation { before, .. } => values.add("replaces", before),
             C::SetParameters { changes: ParameterChanges::One(ParameterChange { name, node, .. }), .. } => {
@@ -174,14 +173,14 @@ impl OldValues {
                 }
             }
             C::PutAccount(PutAccount { name, .. }) | C::RemoveAccount { name } => {
-                if let Some(row) = state.accounts.get(name) {
+                if let Some(row) = state.partners.accounts().get(name) {
                     values.add("enabled", row.enabled);
                     values.add_password(&row.password);
                     values.add_limits(row.quota_bytes, row.quota_files, &row.settings);
                 }
             }
             C::PutPartnerGroup(crate::PutPartnerGroup { name, .. }) | C::RemovePartnerGroup { name, .. } => {
-                if let Some(row) = state.partner_groups.get(name) {
+                if let Some(row) = state.partners.groups().get(name) {
                     values.add("group", name);
                     values.add_limits(row.quota_bytes, row.quota_files, &row.settings);
                 }
@@ -194,19 +193,20 @@ impl OldValues {
                     values.add("enabled", row.enabled);
                     values.add("must_change_password", row.must_change_password);
                     values.add_password(&row.password);
-                    values.add("accounts", state.delegations.get(name).map(|row| &row.accounts));
+                    values.add("accounts", state.administrators.delegations().get(name).map(|row| &row.accounts));
                 }
             }
             C::PutKindRoute { account, kind, .. } => {
-                let of_kind = state.kind_routes.get(&(account.clone(), kind.clone()));
-                let route = if *kind == KindPattern::of_files() { state.routes.get(account) } else { of_kind };
+                let of_kind = state.routes.kind_routes().get(&(account.clone(), kind.clone()));
+                let route =
+                    if *kind == KindPattern::of_files() { state.routes.file_routes().get(account) } else { of_kind };
                 route.into_iter().for_each(|route| values.add_route(route));
             }
             C::ChangeSharedRoutes {
                 change: SharedRouteChange::Put { kind, .. } | SharedRouteChange::Remove { kind, .. },
                 ..
             } => {
-                if let Some(row) = state.shared_routes.get(kind) {
+                if let Some(row) = state.routes.shared_routes().get(kind) {
                     values.add("groups", row.groups.keys().collect::<Vec<_>>());
                     values.add("accounts", row.accounts.keys().collect::<Vec<_>>());
                     values.add("suspended", row.is_suspended.then_some(true));
@@ -222,19 +222,19 @@ impl OldValues {
                     SshAccessChange::PutKey(crate::SshKey { fingerprint, .. }) | SshAccessChange::RemoveKey { fingerprint },
                 ..
             } => {
-                let key = state.ssh_keys.get(&(account.clone(), fingerprint.clone()));
+                let key = state.partners.ssh_keys().get(&(account.clone(), fingerprint.clone()));
                 values.add_fields(key, &["public", "added_by", "added_ms", "used_ms"]);
             }
             C::SetMemberZone { node, .. } => {
-                values.add("zone", state.zone_of(*node));
-                values.add("zone rules", if state.spans_zones() { "on" } else { "off" });
+                values.add("zone", state.members.zone_of(*node));
+                values.add("zone rules", if state.members.spans_zones() { "on" } else { "off" });
             }
-            C::ChangeAuditLog { .. } => values.add("key", state.audit_key().map(|key| key.fingerprint().to_string())),
+            C::ChangeAuditLog { .. } => values.add("key", state.audit.key().map(|key| key.fingerprint().to_string())),
             C::ChangeSshHostKeys { change: SshHostKeyChange::Put(_) | SshHostKeyChange::Remove { .. }, .. } => {
-                state.ssh_host_keys.values().for_each(|key| values.add(&key.algorithm, &key.fingerprint));
+                state.trust.ssh_host_keys().values().for_each(|key| values.add(&key.algorithm, &key.fingerprint));
             }
             C::ChangeAcmeCertificate { alias, .. } => {
-                if let Some(row) = state.acme_certificates.get(alias) {
+                if let Some(row) = state.trust.acme_certificates().get(alias) {
                     values.add_fields(&row.settings, &["external_account"]);
                     let external = row.settings.external_account.as_ref();
                     values.add("external account", external.map(|external| &external.key_id));

@@ -3,7 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::HasOldForm;
-use crate::{AccountName, ActionKind, IntegrationName, LaneName, Priority, Route, Sealed, Selector, Step, Webhook};
+use crate::names::{AccountName, IntegrationName, LaneName};
+use crate::queue::Priority;
+use crate::routes::{ActionKind, Route, Selector, Step, Webhook};
+use crate::sealed::Sealed;
 
 #[derive(Clone, Hash, Serialize, Deserialize)]
 pub(crate) struct OldRoute {

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use super::HasOldForm;
 use super::people::{OldAccount, OldAccountRow};
 use super::routes::OldRoute;
-use crate::account::Accounts;
-use crate::event::EventRow;
-use crate::file_tree::FlatRecord;
-use crate::folder::FolderMode;
+use crate::files::{Entry, FileTree, FlatRecord, FolderMode, FolderRecord};
+use crate::ids::EventId;
+use crate::names::{AccountName, FilePath};
+use crate::partners::{Account, Accounts};
+use crate::queue::{EventRecord, EventRow};
+use crate::routes::Route;
 use crate::snapshot::{Reader, SnapshotError, TreeBuilder};
-use crate::{Account, AccountName, Entry, EventId, EventRecord, FilePath, FileTree, FolderRecord, Route};
 
 /// Up to version 18, an account's row has no settings.
 pub(crate) fn account(reader: &mut Reader<'_, '_>) -> Result<Account, SnapshotError> {

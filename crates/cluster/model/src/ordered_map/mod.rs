@@ -4,9 +4,6 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `iteration.rs` | double-ended iteration |
-//! | `set.rs` | a map without values |
-//! | `tests.rs` | comparison with the standard library's maps |
 
 mod iteration;
 mod set;

@@ -1,336 +1,133 @@
-//! Indexes of the event queue: which events are ready, waiting or leased. Derived from the events' rows.
+//! The event queue: events from their publication to their end, and the workers that hold them.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `lines`, `scheduling` | which lane and which events come next |
-//! | `runs` | sets of events |
-//! | `statistics` | counts and listings |
+//! | `event`, `new_event`, `payload` | events and their data |
+//! | `index` | which events are ready, waiting or leased; scheduling; statistics |
+//! | `lane` | lanes |
+//! | `publish`, `deduplication`, `journal` | new events, their idempotency keys, and the journal |
+//! | `work`, `leases`, `timers` | work on events: granting, renewing and ending leases |
+//! | `ends`, `delay` | completed, failed and lost work |
+//! | `operations` | operator actions on events and lanes |
+//! | `event_data` | moving the data of events to another key |
+//! | `snapshot` | the tables in a snapshot, and their digests |
 
-mod lines;
-mod runs;
-mod scheduling;
-mod statistics;
+mod deduplication;
+mod delay;
+mod ends;
+mod event;
+mod event_data;
+mod index;
+mod journal;
+mod lane;
+mod leases;
+mod new_event;
+mod operations;
+mod payload;
+mod publish;
+pub(crate) mod snapshot;
+mod timers;
+mod work;
 
-use crate::event::{EventRecord, EventState, EventsByKey, Run};
-use crate::ids::{EventId, LaneId, NodeId};
-use crate::lane::{Lane, LaneCounts};
-use crate::names::{AccountName, EventKey};
-use crate::ordered_map::{OrderedMap, OrderedSet};
-use crate::state::State;
+use crate::apply::Correction;
+use crate::ids::{EventId, LaneId};
+use crate::names::{AccountName, EventKey, LaneName};
+use crate::ordered_map::OrderedMap;
+use crate::table::Table;
 
-use runs::Runs;
+pub use deduplication::{RememberedKey, remembers_keys_for_ms};
+pub(crate) use deduplication::{forget_keys, forget_keys_of};
+pub(crate) use ends::{bury_event, finish_event, hold_event, return_leases};
+pub(crate) use event::EventRow;
+pub use event::{
+    DataKeySource, EventHeader, EventKind, EventOptions, EventRecord, EventState, EventTable, FileSubject,
+    KeyedByEvent, Lease, ReencryptedData, Subject,
+};
+pub(crate) use event_data::{convert_events, event_key_violation};
+pub(crate) use index::QueueIndex;
+pub use index::{
+    QueueBounds, QueueStatistics, Room, lane_is_named, lane_oldest_ready_age_ms, may_steal, next_deadline_ms,
+    oldest_ready_age_ms, ready_for,
+};
+pub(crate) use journal::drop_journal_entries;
+pub use journal::{EventEnd, Journal, JournalEntry, JournalHeader};
+pub(crate) use lane::lane_or_new;
+pub use lane::{Lane, LaneCounts, LaneTotals, Priority};
+pub(crate) use leases::{
+    MAX_REPORTS, begin_step, came_after, claim, complete, keep_reports, publish_file, record_reports, renew_leases,
+    take_result,
+};
+pub use new_event::NewEvent;
+pub(crate) use operations::{change_events, resubmit_transfer, revive_event, set_lane};
+pub use payload::{Payload, PayloadFile, WeakPayload};
+pub(crate) use publish::{add_event, announce, announce_file, publish_events};
+pub(crate) use timers::run_timers;
+pub use work::{StepReport, StepResult, WorkEnd, WorkItem, WorkResult};
 
-pub(crate) use lines::Lines;
-pub use statistics::{QueueBounds, QueueStatistics, Room};
-
-/// The per-lane data that the indexes need.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct LaneIndex {
-    pub(crate) counts: LaneCounts,
-    stride: u64,
-    is_paused: bool,
-}
-
-/// A ready event's sort key: its lane, the node that it arrived through, and its rank (most urgent first).
-pub(crate) type ReadyKey = (LaneId, NodeId, u8);
-
-/// Consecutive ready events, collected so that they can be indexed together.
-#[derive(Debug, Default)]
-pub(crate) struct Arrivals(Option<(ReadyKey, Run)>);
-
-/// The queue's indexes. Each event is in exactly one of `ready`, `waiting`, `leased`, `blocked`, `dead` and `outcome_unknown`.
-#[derive(Clone, Default, PartialEq)]
-pub(crate) struct Queue {
-    ready: Runs<ReadyKey>,
-    /// The number of ready events per lane and node. Zero counts have no entry.
-    ready_counts: OrderedMap<(LaneId, NodeId), u64>,
-    /// The number of ready events per origin node, excluding paused lanes. Zero counts have no entry.
-    ready_at: OrderedMap<NodeId, u64>,
-    pub(crate) lines: Lines,
-    /// Events that are waiting until a certain time.
-    pub(crate) waiting: OrderedSet<(u64, EventId)>,
-    /// Leased events by node.
-    pub(crate) leased: Runs<NodeId>,
-    /// Events that expire unless a worker claims them, by expiry time.
-    pub(crate) expiries: OrderedSet<(u64, EventId)>,
-    blocked: u64,
-    pub(crate) dead: OrderedSet<EventId>,
-    /// Dead events, by the time they became dead letters.
-    pub(crate) dead_since: OrderedSet<(u64, EventId)>,
-    pub(crate) outcome_unknown: OrderedSet<EventId>,
-    /// Events with an ordering key, in order.
-    pub(crate) ordered: OrderedSet<(AccountName, EventKey, EventId)>,
-    pub(crate) lanes: OrderedMap<LaneId, LaneIndex>,
-    /// The total size of all event data, before encryption.
-    pub(crate) bytes: u64,
-    /// Applications' events, by the key of their data.
-    pub(crate) by_key: EventsByKey,
+/// The events, their lanes and the journal.
+#[derive(Clone, Default)]
+pub struct Queue {
+    events: EventTable<EventRecord>,
+    lanes: Table<LaneId, Lane>,
+    idempotency_keys: Table<(AccountName, EventKey), RememberedKey>,
+    journal: Journal,
+    /// Lane counts accumulated during a command; empty between commands.
+    tally: Vec<(LaneId, LaneTotals)>,
+    // Derived from the tables, and not stored.
+    lane_ids: OrderedMap<LaneName, LaneId>,
+    keys_by_age: OrderedMap<EventId, (AccountName, EventKey)>,
+    index: QueueIndex,
+    /// No lease expires before this time, so leases are only scanned once it is reached.
+    lease_check_ms: u64,
 }
 
 impl Queue {
-    /// Registers a lane that was created or read from a snapshot. Call this before adding its events.
-    pub(crate) fn open_lane(&mut self, id: LaneId, lane: &Lane) {
-        let index = LaneIndex { counts: LaneCounts::default(), stride: lane.stride(), is_paused: lane.is_paused };
-        self.lanes.insert(id, index);
+    pub fn events(&self) -> &EventTable<EventRecord> {
+        &self.events
     }
 
-    pub(crate) fn add(&mut self, event: &EventRecord) {
-        let mut arrivals = Arrivals::default();
-        self.add_arriving(event, &mut arrivals);
-        self.settle(&mut arrivals);
+    pub fn lanes(&self) -> &Table<LaneId, Lane> {
+        &self.lanes
     }
 
-    /// Adds one event of a batch. The collected events are only indexed once they are [settled](Queue::settle).
-    pub(crate) fn add_arriving(&mut self, event: &EventRecord, arrivals: &mut Arrivals) {
-        self.bytes += event.counted_bytes();
-        if let Some(data) = event.published_data() {
-            self.by_key.add(data);
-        }
-        if let Some(key) = event.ordering_key() {
-            self.ordered.insert((event.account.clone(), key.clone(), event.id));
-        }
-        if !matches!(event.state, EventState::Ready { .. }) || event.expires_ms().is_some() {
-            return self.place(event);
-        }
-        let key = ready_key(event);
-        match &mut arrivals.0 {
-            Some((known, run)) if *known == key && run.end() == event.id => run.count += 1,
-            _ => {
-                self.settle(arrivals);
-                arrivals.0 = Some((key, Run::one(event.id)));
+    pub(crate) fn lane_ids(&self) -> &OrderedMap<LaneName, LaneId> {
+        &self.lane_ids
+    }
+
+    pub fn idempotency_keys(&self) -> &Table<(AccountName, EventKey), RememberedKey> {
+        &self.idempotency_keys
+    }
+
+    pub(crate) fn keys_by_age(&self) -> &OrderedMap<EventId, (AccountName, EventKey)> {
+        &self.keys_by_age
+    }
+
+    pub fn journal(&self) -> &Journal {
+        &self.journal
+    }
+
+    pub(crate) fn tally(&self) -> &[(LaneId, LaneTotals)] {
+        &self.tally
+    }
+
+    pub(crate) fn index(&self) -> &QueueIndex {
+        &self.index
+    }
+
+    pub(crate) fn lease_check_ms(&self) -> u64 {
+        self.lease_check_ms
+    }
+
+    pub(crate) fn redate(&mut self, by: Correction) {
+        for event in self.events.clone().values() {
+            let mut changed = event.clone();
+            by.redate_event(&mut changed);
+            if changed != *event {
+                self.set_event_state(event.id, |event| *event = changed);
             }
         }
-    }
-
-    /// Adds the collected events to the indexes.
-    pub(crate) fn settle(&mut self, arrivals: &mut Arrivals) {
-        if let Some((key, run)) = arrivals.0.take() {
-            self.add_ready(key, run);
-        }
-    }
-
-    /// Stops counting the data of an event that leaves the queue.
-    pub(crate) fn release_data(&mut self, event: &EventRecord) {
-        self.bytes -= event.counted_bytes();
-        if let Some(data) = event.published_data() {
-            self.by_key.remove(data);
-        }
-    }
-
-    pub(crate) fn remove(&mut self, event: &EventRecord) {
-        self.release_data(event);
-        if let Some(key) = event.ordering_key() {
-            self.ordered.remove(&(event.account.clone(), key.clone(), event.id));
-        }
-        self.displace(event);
-    }
-
-    /// Adds an event to the index for its state.
-    fn place(&mut self, event: &EventRecord) {
-        if let Some(expires_ms) = expiry(event) {
-            self.expiries.insert((expires_ms, event.id));
-        }
-        let counts = &mut self.lanes.get_or_default(&event.lane).counts;
-        match &event.state {
-            EventState::Ready { .. } => self.add_ready(ready_key(event), Run::one(event.id)),
-            EventState::Waiting { not_before_ms } => {
-                counts.waiting += 1;
-                self.waiting.insert((*not_before_ms, event.id));
-            }
-            EventState::Leased(lease) => {
-                counts.leased += 1;
-                self.leased.insert(lease.node, Run::one(event.id));
-            }
-            EventState::Dead { since_ms, .. } => {
-                counts.dead += 1;
-                self.dead.insert(event.id);
-                self.dead_since.insert((*since_ms, event.id));
-            }
-            EventState::OutcomeUnknown { .. } => {
-                counts.outcome_unknown += 1;
-                self.outcome_unknown.insert(event.id);
-            }
-            EventState::Blocked { .. } => {
-                counts.blocked += 1;
-                self.blocked += 1;
-            }
-        }
-    }
-
-    /// Removes an event from the index for its state.
-    fn displace(&mut self, event: &EventRecord) {
-        if let Some(expires_ms) = expiry(event) {
-            self.expiries.remove(&(expires_ms, event.id));
-        }
-        let counts = &mut self.lanes.get_or_default(&event.lane).counts;
-        match &event.state {
-            EventState::Ready { .. } => self.take_ready(ready_key(event), Run::one(event.id)),
-            EventState::Waiting { not_before_ms } => {
-                counts.waiting -= 1;
-                self.waiting.remove(&(*not_before_ms, event.id));
-            }
-            EventState::Leased(lease) => {
-                counts.leased -= 1;
-                self.leased.remove(lease.node, Run::one(event.id));
-            }
-            EventState::Dead { since_ms, .. } => {
-                counts.dead -= 1;
-                self.dead.remove(&event.id);
-                self.dead_since.remove(&(*since_ms, event.id));
-            }
-            EventState::OutcomeUnknown { .. } => {
-                counts.outcome_unknown -= 1;
-                self.outcome_unknown.remove(&event.id);
-            }
-            EventState::Blocked { .. } => {
-                counts.blocked -= 1;
-                self.blocked -= 1;
-            }
-        }
-    }
-
-    fn add_ready(&mut self, key: ReadyKey, run: Run) {
-        let (lane_id, node, _) = key;
-        let lane = self.lanes.get_or_default(&lane_id);
-        lane.counts.ready += run.count;
-        let count = self.ready_counts.get_or_default(&(lane_id, node));
-        if !lane.is_paused {
-            if *count == 0 {
-                self.lines.join(node, lane_id, lane.stride);
-            }
-            *self.ready_at.get_or_default(&node) += run.count;
-        }
-        *count += run.count;
-        self.ready.insert(key, run);
-    }
-
-    fn take_ready(&mut self, key: ReadyKey, run: Run) {
-        let (lane_id, node, _) = key;
-        let lane = self.lanes.get_or_default(&lane_id);
-        lane.counts.ready -= run.count;
-        let is_paused = lane.is_paused;
-        let was_last = count_down(&mut self.ready_counts, &(lane_id, node), run.count);
-        if !is_paused {
-            count_down(&mut self.ready_at, &node, run.count);
-            if was_last {
-                self.lines.leave(node, lane_id);
-            }
-        }
-        self.ready.remove(key, run);
-    }
-
-    /// Leases ready events to workers on `node`. Each must also be [kept from expiring](Queue::keep_from_expiring).
-    pub(crate) fn lease(&mut self, key: ReadyKey, run: Run, node: NodeId) {
-        self.take_ready(key, run);
-        self.lanes.get_or_default(&key.0).counts.leased += run.count;
-        self.leased.insert(node, run);
-    }
-
-    /// Removes events that were leased to `node`. `lanes` has the count for each lane.
-    pub(crate) fn end_leases(&mut self, node: NodeId, run: Run, lanes: &[(LaneId, u64)]) {
-        self.leased.remove(node, run);
-        for (lane, count) in lanes {
-            self.lanes.get_or_default(lane).counts.leased -= count;
-        }
-    }
-
-    /// Cancels the expiry of an event that a worker has claimed.
-    pub(crate) fn keep_from_expiring(&mut self, event: &EventRecord) {
-        if let Some(expires_ms) = event.expires_ms() {
-            self.expiries.remove(&(expires_ms, event.id));
-        }
-    }
-
-    /// Updates the indexes after a lane was paused, resumed or given a new weight.
-    pub(crate) fn set_lane(&mut self, id: LaneId, lane: &Lane) {
-        let Some(index) = self.lanes.get_mut(&id) else { return };
-        index.stride = lane.stride();
-        if std::mem::replace(&mut index.is_paused, lane.is_paused) == lane.is_paused {
-            return;
-        }
-        let nodes = (id, NodeId(0))..=(id, NodeId(u64::MAX));
-        for ((_, node), count) in self.ready_counts.range(nodes) {
-            if lane.is_paused {
-                self.lines.leave(*node, id);
-                count_down(&mut self.ready_at, node, *count);
-            } else {
-                self.lines.join(*node, id, lane.stride());
-                *self.ready_at.get_or_default(node) += count;
-            }
-        }
-    }
-
-    /// The events with an ordering key, in order.
-    pub(crate) fn of_key(&self, account: &AccountName, key: &EventKey) -> impl Iterator<Item = EventId> {
-        let bound = |id| (account.clone(), key.clone(), EventId(id));
-        self.ordered.range(bound(0)..=bound(u64::MAX)).map(|(_, _, id)| *id)
-    }
-
-    /// Any one of the account's events that has an ordering key.
-    pub(crate) fn ordered_event_of(&self, account: &AccountName) -> Option<EventId> {
-        let first = self.ordered.range((account.clone(), EventKey::lowest(), EventId(0))..).next();
-        first.filter(|(owner, _, _)| owner == account).map(|(_, _, id)| *id)
-    }
-}
-
-fn ready_key(event: &EventRecord) -> ReadyKey {
-    (event.lane, event.origin, event.priority.rank())
-}
-
-/// When the event expires. It cannot expire while it is leased or waiting for an operator.
-fn expiry(event: &EventRecord) -> Option<u64> {
-    match event.state {
-        EventState::Ready { .. } | EventState::Waiting { .. } | EventState::Blocked { .. } => event.expires_ms(),
-        EventState::Leased(_) | EventState::Dead { .. } | EventState::OutcomeUnknown { .. } => None,
-    }
-}
-
-/// Subtracts `less`, and returns whether the count has reached zero.
-fn count_down<K: Ord + Clone>(counts: &mut OrderedMap<K, u64>, key: &K, less: u64) -> bool {
-    match counts.get_mut(key) {
-        Some(count) if *count > less => {
-            *count -= less;
-            false
-        }
-        _ => {
-            counts.remove(key);
-            true
-        }
-    }
-}
-
-impl State {
-    /// Events leased to `node`, in order.
-    pub fn leased_to(&self, node: NodeId) -> impl Iterator<Item = &EventRecord> {
-        let ids = self.queue.leased.range(node..=node).flat_map(|(_, run)| run.ids());
-        ids.filter_map(|id| self.events.get(&id))
-    }
-
-    /// The next time at which a `Tick` would change something.
-    pub fn next_deadline_ms(&self) -> Option<u64> {
-        let waiting = self.queue.waiting.first().map(|(at, _)| *at);
-        let expiry = self.queue.expiries.first().map(|(at, _)| *at);
-        let lease = (!self.queue.leased.is_empty()).then_some(self.lease_check_ms);
-        let upload = self.upload_expiries.first().map(|(at, ..)| *at);
-        let backlog = self.has_backlog().then_some(self.clock_ms());
-        let kept = self.file_expiries.first().map(|((at, ..), _)| *at);
-        [waiting, expiry, lease, upload, kept, backlog].into_iter().flatten().min()
-    }
-
-    /// Changes an event's state and updates the indexes.
-    pub(crate) fn set_event_state(&mut self, id: EventId, change: impl FnOnce(&mut EventRecord)) {
-        let queue = &mut self.queue;
-        self.events.update(&id, |event| {
-            queue.displace(event);
-            change(event);
-            queue.place(event);
-        });
-    }
-
-    /// Removes an event and updates the indexes.
-    pub(crate) fn take_event(&mut self, id: EventId) -> Option<EventRecord> {
-        let event = self.events.remove(&id)?;
-        self.queue.remove(&event);
-        Some(event)
+        self.lease_check_ms = 0;
+        self.idempotency_keys.change_all(|row| by.redate(&mut row.at_ms));
+        self.journal.change_times(|at_ms| by.redate(at_ms));
     }
 }

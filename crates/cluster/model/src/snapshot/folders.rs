@@ -7,9 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::SnapshotError;
 use super::rows::{Reader, Writer};
-use crate::file::{FileRecord, Properties};
-use crate::file_tree::FileTree;
-use crate::folder::{Entry, Folder, FolderRecord, Walk};
+use crate::files::{Entry, FileRecord, FileTree, Folder, FolderRecord, Properties, Walk};
 use crate::legacy;
 use crate::names::{AccountName, FilePath};
 

@@ -9,49 +9,25 @@
 //! | `tables` | the encodings of tables |
 //! | `folders` | the encoding of the trees of files |
 //! | `rows` | the bytes of rows |
-//! | `administrators`, `approvals`, `as2`, `audit`, `backlog`, `configuration`, `contents`, `encryption`, `expectations`, `files`, `integrations` | the parts of these subjects |
-//! | `members`, `parameters`, `partners`, `queue`, `recovery`, `routes`, `runs`, `tracking`, `transfers`, `trust`, `uploads` | the parts of these subjects |
 
-mod administrators;
-mod approvals;
-mod as2;
-mod audit;
-mod backlog;
-mod configuration;
-mod contents;
-mod encryption;
-mod expectations;
-mod files;
 mod folders;
-mod integrations;
-mod members;
 mod order;
-mod parameters;
 mod part;
-mod partners;
-mod queue;
-mod recovery;
-mod routes;
 mod rows;
-mod runs;
 mod tables;
-mod tracking;
-mod transfers;
-mod trust;
-mod uploads;
 
 use std::io::{self, Read, Write};
 
 use crate::formats::Release;
 use crate::named::NamedError;
-use crate::payload::Payload;
+use crate::queue::Payload;
 use crate::state::State;
-use order::PARTS;
-use tables::NAMED_SINCE;
 
 pub(crate) use folders::TreeBuilder;
+use order::PARTS;
 pub(crate) use part::{Part, table_part};
 pub(crate) use rows::{Reader, Writer};
+use tables::NAMED_SINCE;
 
 /// Incremented when the format changes. All formats back to the oldest version stay readable.
 const VERSION: u32 = 27;

@@ -1,6 +1,7 @@
 //! The one declaration of a stored table.
 
-use super::{Reader, SnapshotError, Writer};
+use super::SnapshotError;
+use super::rows::{Reader, Writer};
 use crate::state::State;
 
 /// How a table is written, read, digested and checked. [`table_part`] declares an ordinary one.

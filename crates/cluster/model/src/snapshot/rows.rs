@@ -6,7 +6,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::{OLDEST_VERSION, PlacePayload, SnapshotError, VERSION};
-use crate::payload::Payload;
+use crate::queue::Payload;
 
 const MAGIC: &[u8; 8] = b"FLOTSNAP";
 

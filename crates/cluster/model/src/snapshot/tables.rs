@@ -12,7 +12,8 @@ use std::hash::Hash;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::{Reader, SnapshotError, Writer};
+use super::SnapshotError;
+use super::rows::{Reader, Writer};
 use crate::legacy::HasOldForm;
 use crate::named;
 use crate::table::Table;

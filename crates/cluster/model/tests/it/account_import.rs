@@ -57,7 +57,7 @@ fn accounts_are_only_created_by_the_final_command() {
     for part in &parts {
         assert_eq!(state.apply(&finish), Err(Rejection::ImportIncomplete));
         stage(&mut state, &[part.clone(), part.clone()]);
-        assert_eq!((state.accounts.len(), state.has_backlog()), (2, false));
+        assert_eq!((state.partners.accounts().len(), state.has_backlog()), (2, false));
     }
     // A node that restarts midway gets the parts from its snapshot.
     let mut snapshot = Vec::new();
@@ -65,7 +65,10 @@ fn accounts_are_only_created_by_the_final_command() {
     let mut restarted = State::decode_snapshot(&mut snapshot.as_slice()).unwrap();
     for state in [&mut state, &mut restarted] {
         state.apply(&finish).unwrap();
-        assert_eq!((state.accounts.len(), state.ssh_keys.len(), state.audit.len()), (2002, 2000, 4000));
+        assert_eq!(
+            (state.partners.accounts().len(), state.partners.ssh_keys().len(), state.audit.len()),
+            (2002, 2000, 4000)
+        );
         assert_eq!(state.apply(&finish), Err(Rejection::ImportIncomplete), "the parts are gone");
         state.check_invariants().unwrap();
     }

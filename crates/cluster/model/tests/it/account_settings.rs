@@ -32,7 +32,7 @@ fn an_account_and_its_settings_are_created_atomically() {
 
     let long = with("ann", vec![StoredSetting::Notes("x".repeat(20_000))]);
     assert!(matches!(state.apply(&long), Err(Rejection::AccountSettingsTooLong { .. })));
-    assert!(!state.accounts.contains(&name("ann")));
+    assert!(!state.partners.accounts().contains(&name("ann")));
 
     state.apply(&ann).unwrap();
     state.apply(&with("ann", vec![contact("Bob")])).unwrap();
@@ -86,7 +86,7 @@ fn an_account_inherits_unset_settings_from_its_groups() {
     );
     assert_eq!(settings.without_groups().expires_ms(), None);
     assert_eq!((state.quota_bytes(&name("ann")), state.quota_files(&name("ann"))), (Some(1_000_000), None));
-    assert_eq!(state.accounts_in(&name("all")).collect::<Vec<_>>(), [&name("ann")]);
+    assert_eq!(state.partners.accounts_in(&name("all")).collect::<Vec<_>>(), [&name("ann")]);
     state.apply(&with("ann", vec![StoredSetting::ExpiresMs(Some(7))])).unwrap();
     assert_eq!(state.settings_of(&name("ann")).expires_ms(), Some(7));
 
@@ -114,7 +114,7 @@ fn a_keys_only_account_needs_no_password() {
     for (of, hash) in [("ann", Password::None), ("bob", Password::None), ("a", Password::Hash("$argon2id$".to_owned()))]
     {
         assert!(state.settings_of(&name(of)).is_keys_only(), "{of}");
-        assert_eq!(state.accounts.get(&name(of)).unwrap().password, hash, "{of}");
+        assert_eq!(state.partners.accounts().get(&name(of)).unwrap().password, hash, "{of}");
     }
     let lifted = |of| without_password(of, vec![StoredSetting::KeysOnly(false)]);
     assert_eq!(state.apply(&lifted("carol")), Err(Rejection::PasswordMissing));

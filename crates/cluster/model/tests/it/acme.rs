@@ -39,7 +39,7 @@ fn change(state: &mut State, change: AcmeChange) -> Result<Outcome, Rejection> {
 }
 
 fn row(state: &State) -> AcmeCertificate {
-    state.acme_certificates.get(&"site".to_owned()).unwrap().clone()
+    state.trust.acme_certificates().get(&"site".to_owned()).unwrap().clone()
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn an_order_progresses_from_request_to_certificate() {
     change(&mut state, AcmeChange::Issued { version, issue: Box::new(issue()) }).unwrap();
     assert_eq!((row(&state).issue, row(&state).is_renewal_asked), (Some(issue()), false));
     change(&mut state, AcmeChange::Forget).unwrap();
-    assert!(state.acme_certificates.is_empty());
+    assert!(state.trust.acme_certificates().is_empty());
 }
 
 #[test]

@@ -53,17 +53,17 @@ fn rows_are_limited_by_age_and_by_count() {
     record(&mut state, rows(), CREATED_MS);
     assert_eq!(state.file(&name("b"), &path("x")).unwrap().fetched_ms, Some(CREATED_MS));
     record(&mut state, vec![downloaded("nobody", "x", 1, CREATED_MS)], CREATED_MS);
-    assert_eq!(state.activity.len(), 1, "an account that is gone does nothing");
+    assert_eq!(state.tracking.activity().len(), 1, "an account that is gone does nothing");
 
     state.apply(&set(parameter_names::MAX_ACTIVITY, 3)).unwrap();
     record(&mut state, vec![downloaded("b", "y", 2, CREATED_MS + 5); 5], CREATED_MS + 5);
-    assert_eq!(state.activity.len(), 3);
+    assert_eq!(state.tracking.activity().len(), 3);
     state.apply(&set(parameter_names::ACTIVITY_RETENTION, 3600)).unwrap();
     let later_ms = CREATED_MS + 3_600_006;
     state.apply(&Command::Tick { now_ms: later_ms }).unwrap();
-    assert!(state.activity.is_empty(), "also when nobody does anything");
+    assert!(state.tracking.activity().is_empty(), "also when nobody does anything");
     record(&mut state, vec![downloaded("b", "z", 2, later_ms)], later_ms);
-    assert_eq!(state.activity.len(), 1);
+    assert_eq!(state.tracking.activity().len(), 1);
 }
 
 #[test]
@@ -95,7 +95,8 @@ fn a_step_can_be_set_to_replace_unfetched_files() {
     }
     assert_eq!(claimed(&mut state, 1, 2).len(), 2);
     assert_eq!((publish(&mut state, 1), publish(&mut state, 2)), (Outcome::Done, Outcome::Done));
-    let files: Vec<_> = state.files_after(Some(&name("b")), None).map(|(_, path, file)| (path, file.blob.0)).collect();
+    let files: Vec<_> =
+        state.files.files_after(Some(&name("b")), None).map(|(_, path, file)| (path, file.blob.0)).collect();
     assert_eq!(files, [(path("in/x.csv"), 2)]);
 }
 
@@ -121,8 +122,11 @@ fn a_flooding_account_displaces_only_its_own_rows() {
             record(state, vec![flood.clone(); 500], CREATED_MS);
         }
         assert_eq!(state.digest(), copy.digest());
-        let own = state.activity.values().filter(|row| row.path == "x").count();
-        assert_eq!((own, state.activity.len(), state.activity.last().unwrap().1), (20, rows, &flood));
+        let own = state.tracking.activity().values().filter(|row| row.path == "x").count();
+        assert_eq!(
+            (own, state.tracking.activity().len(), state.tracking.activity().last().unwrap().1),
+            (20, rows, &flood)
+        );
     }
 }
 
@@ -132,8 +136,8 @@ fn long_rows_are_truncated_and_counted_by_size() {
     record(&mut state, vec![downloaded("a", "short", 1, CREATED_MS); 100], CREATED_MS);
     let long = Activity { failure: Some("ä".repeat(9000)), ..downloaded("a", &"x".repeat(9000), 1, CREATED_MS) };
     record(&mut state, vec![long; 30], CREATED_MS);
-    assert_eq!(state.activity.len(), 20);
-    for row in state.activity.values() {
+    assert_eq!(state.tracking.activity().len(), 20);
+    for row in state.tracking.activity().values() {
         assert!(row.path.len() == 4096 && row.path.ends_with('…') && row.failure.as_ref().unwrap().len() <= 512);
     }
 }
@@ -151,10 +155,10 @@ fn a_flood_of_refusals_displaces_only_its_own_rows() {
         record(&mut state, few.to_vec(), CREATED_MS);
         let flood = (0..500).map(|number| refused(ActivityKind::OtherLogin, "unknown", &format!("guess{number}")));
         record(&mut state, flood.collect(), CREATED_MS);
-        let kept = state.activity.values().filter(|row| !row.is_refusal()).count();
-        assert_eq!((kept, state.activity.len()), (downloads, rows));
-        assert!(few.iter().all(|row| state.activity.values().any(|kept| kept == row)));
-        assert_eq!(state.activity.last().unwrap().1.who(), "guess499");
+        let kept = state.tracking.activity().values().filter(|row| !row.is_refusal()).count();
+        assert_eq!((kept, state.tracking.activity().len()), (downloads, rows));
+        assert!(few.iter().all(|row| state.tracking.activity().values().any(|kept| kept == row)));
+        assert_eq!(state.tracking.activity().last().unwrap().1.who(), "guess499");
         assert_eq!(reloaded(&state).digest(), state.digest());
     }
 }

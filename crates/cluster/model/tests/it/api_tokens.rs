@@ -13,7 +13,7 @@ fn with_administrators() -> State {
 }
 
 fn names(state: &State) -> Vec<String> {
-    state.api_tokens.values().map(|token| token.name.to_string()).collect()
+    state.administrators.api_tokens().values().map(|token| token.name.to_string()).collect()
 }
 
 #[test]

@@ -5,6 +5,7 @@ mod kinds;
 mod lock_outs;
 
 use flotilla_model::*;
+use flotilla_model::{approvals, configuration};
 
 use crate::common::{CREATED_MS, account, administrator, api_token, enrol, kind_route, name, passes, set, three_nodes};
 
@@ -135,7 +136,7 @@ fn operation(operation: &str, subject: &str) -> Command {
 }
 
 fn status(state: &State, request: u64) -> ApprovalStatus {
-    state.approvals.requests.get(&request).unwrap().status
+    state.approvals.requests().get(&request).unwrap().status
 }
 
 fn operations(state: &State, count: usize) -> Vec<String> {
@@ -157,7 +158,7 @@ fn a_change_waits_with_its_difference_until_another_administrator_approves() {
     let url = |state: &State| state.integrations.get(&name("core")).unwrap().urls[0].clone();
     assert_eq!(url(&state), "sftp://real");
     assert_eq!(
-        state.difference_of(request).unwrap()[0].change.sentences(),
+        approvals::difference_of(&state, request).unwrap()[0].change.sentences(),
         ["secret is changed.", "urls changes from sftp://real to sftp://other."]
     );
 
@@ -212,7 +213,7 @@ fn the_cluster_partners_and_directories_do_not_wait() {
     made(&mut state, "partner a", &account("a"));
     made(&mut state, "directory corp", &administrator("dora", Operator));
     made(&mut state, "restore", &operation("cluster.restore", ""));
-    assert!(state.approvals.requests.is_empty());
+    assert!(state.approvals.requests().is_empty());
 }
 
 #[test]
@@ -248,7 +249,7 @@ fn a_request_is_stale_once_its_target_its_requester_or_the_secret_has_changed() 
         let mut state = state.clone();
         state.apply(&meanwhile).unwrap();
         assert_eq!(approve(&mut state, "bob", request), refused(ApprovalRefusal::Stale { request }));
-        assert!(state.difference_of(request).is_err());
+        assert!(approvals::difference_of(&state, request).is_err());
     }
     state.apply(&set("Files.maxOpenUploads", 3)).unwrap();
     approve(&mut state, "bob", request).unwrap();
@@ -260,14 +261,14 @@ fn the_approver_of_a_zone_sees_both_zones_and_the_effect_on_the_zone_rules() {
     let mut state = guarded(&[ChangeKind::Cluster]);
     crate::automation::apply(&mut state, [set_zone(1, "east"), set_zone(2, "east"), set_zone(3, "west")]);
     let request = held(&mut state, "ada", &set_zone(3, "east"));
-    let difference = state.difference_of(request).unwrap().remove(0);
+    let difference = approvals::difference_of(&state, request).unwrap().remove(0);
     assert_eq!((&*difference.operation, &*difference.subject), ("member.set-zone", "node 3"));
     assert_eq!(
         difference.change.sentences(),
         ["zone changes from west to east.", "zone rules changes from on to off."]
     );
     approve(&mut state, "bob", request).unwrap();
-    assert!(!state.spans_zones());
+    assert!(!state.members.spans_zones());
 }
 
 #[test]
@@ -296,7 +297,7 @@ fn requests_are_rejected_withdrawn_expire_and_are_bounded() {
         let request = held(&mut state, "ada", &account(&format!("q{number}")));
         made(&mut state, "ada", &Command::ChangeApprovals(ApprovalChange::Withdraw { request }));
     }
-    assert_eq!((state.approvals.requests.len(), state.accounts.len()), (ApprovalRequest::ENDED_MAX, 2));
+    assert_eq!((state.approvals.requests().len(), state.partners.accounts().len()), (ApprovalRequest::ENDED_MAX, 2));
 }
 
 #[test]
@@ -313,10 +314,10 @@ fn an_approved_operation_can_be_carried_out_once_and_only_by_its_requester() {
 
     let request = held(&mut state, "ada", &api_token(1, "ada", Operator, None));
     approve(&mut state, "bob", request).unwrap();
-    assert!(state.api_tokens.is_empty());
+    assert!(state.administrators.api_tokens().is_empty());
     held(&mut state, "ada", &api_token(1, "ada", Admin, None));
     made(&mut state, "ada", &api_token(1, "ada", Operator, None));
-    assert_eq!(state.api_tokens.len(), 1);
+    assert_eq!(state.administrators.api_tokens().len(), 1);
 }
 
 #[test]
@@ -326,10 +327,11 @@ fn batches_and_imports_wait_as_a_whole_and_outlive_their_staged_parts() {
         parts.iter().for_each(|part| assert_eq!(state.apply(part), Ok(Outcome::Done)));
         last
     };
-    let batch = state.batch_of(&[account("c"), kind_route("c", "order.*", None)], 1, CREATED_MS).unwrap();
+    let batch =
+        configuration::batch_of(&state, &[account("c"), kind_route("c", "order.*", None)], 1, CREATED_MS).unwrap();
     let commit = stage(&mut state, batch);
     let of_batch = held(&mut state, "ada", &commit);
-    let batch = state.batch_of(&[account("d")], 2, CREATED_MS).unwrap();
+    let batch = configuration::batch_of(&state, &[account("d")], 2, CREATED_MS).unwrap();
     let commit = stage(&mut state, batch);
     made(&mut state, "ada", &commit);
 
@@ -346,14 +348,14 @@ fn batches_and_imports_wait_as_a_whole_and_outlive_their_staged_parts() {
     let finish = stage(&mut state, NewAccount::commands(&[imported], 3, CREATED_MS).unwrap());
     let of_import = held(&mut state, "ada", &finish);
     passes(&mut state, 30 * 60_000);
-    assert_eq!(state.accounts.len(), 3);
-    assert_eq!(state.difference_of(of_batch).unwrap().len(), 2);
-    let shown = format!("{:?}", state.difference_of(of_import).unwrap());
+    assert_eq!(state.partners.accounts().len(), 3);
+    assert_eq!(approvals::difference_of(&state, of_batch).unwrap().len(), 2);
+    let shown = format!("{:?}", approvals::difference_of(&state, of_import).unwrap());
     assert!(shown.contains("quota_bytes") && !shown.contains("hush"), "{shown}");
     assert!(!state.audit.values().any(|row| format!("{row:?}").contains("hush")));
     approve(&mut state, "bob", of_batch).unwrap();
     approve(&mut state, "bob", of_import).unwrap();
-    assert_eq!((state.accounts.len(), state.kind_routes.len()), (5, 2));
+    assert_eq!((state.partners.accounts().len(), state.routes.kind_routes().len()), (5, 2));
 }
 
 #[test]
@@ -362,13 +364,13 @@ fn a_request_without_a_name_needs_two_approvers_and_an_emergency_is_recorded() {
     let request = held(&mut state, "local", &account("c"));
     approve(&mut state, "ada", request).unwrap();
     assert_eq!(approve(&mut state, "ada", request), refused(ApprovalRefusal::SamePerson { request }));
-    assert_eq!(state.accounts.len(), 2);
+    assert_eq!(state.partners.accounts().len(), 2);
     approve(&mut state, "bob", request).unwrap();
-    assert_eq!(state.accounts.len(), 3);
+    assert_eq!(state.partners.accounts().len(), 3);
 
     let credential = format!("{EMERGENCY_CREDENTIAL} (bob is ill), local token");
     with(&mut state, ("local", &credential), &account("d")).unwrap();
-    assert_eq!((state.accounts.len(), state.approvals.emergencies()), (4, 1));
+    assert_eq!((state.partners.accounts().len(), state.approvals.emergencies()), (4, 1));
     assert_eq!(operations(&state, 1), ["local four-eyes.emergency"]);
     assert_eq!(state.approvals.last_emergency().unwrap().credential, credential);
 }
@@ -383,7 +385,12 @@ fn the_grant_of_a_join_token_is_bound_to_its_lifetime() {
         now_ms: CREATED_MS,
     };
     let request = held(&mut state, "ada", &token(71, 600_000));
-    assert!(state.difference_of(request).unwrap()[0].change.sentences().contains(&"lifetime: 10 min.".to_owned()));
+    assert!(
+        approvals::difference_of(&state, request).unwrap()[0]
+            .change
+            .sentences()
+            .contains(&"lifetime: 10 min.".to_owned())
+    );
     approve(&mut state, "bob", request).unwrap();
     assert_ne!(held(&mut state, "ada", &token(72, 604_800_000)), request);
     made(&mut state, "ada", &token(73, 601_500));

@@ -1,6 +1,7 @@
 //! The stored forms of arrivals, and their absence during an upgrade. The REST crate crosses the ways in with the reactions.
 
 use flotilla_model::*;
+use flotilla_model::{files, transfers};
 
 use crate::account_settings::with;
 use crate::automation::{action, apply, change, cluster, failed, fire, operate, route};
@@ -36,7 +37,7 @@ fn bring_files(state: &mut State) {
     apply(state, [stored("a", "x.txt", 1, 1), stored("a", "x.tmp", 2, 1), as2("x.csv", 3)]);
     place_in_b(state);
     apply(state, [as2("x.csv", 4)]);
-    if state.has_arrivals() {
+    if files::has_arrivals(state) {
         place_in_b(state);
     }
     let append = file("b", "log", 6, PutCondition::Extends(Some(Sha256([5; 32]))));
@@ -86,17 +87,20 @@ fn the_rows_of_arrivals_stay_readable() {
         state.check_invariants().unwrap();
         let row = |id| state.transfer(TransferId(id)).unwrap();
         let kinds = [1, 2, 7].map(|id| row(id).undelivered().unwrap().kind);
-        assert_eq!((kinds, state.waiting_transfers().len()), (UndeliveredKind::ALL, 2));
+        assert_eq!((kinds, transfers::waiting_transfers(&state).len()), (UndeliveredKind::ALL, 2));
         let (numbered, receiver) = (row(4), &row(4).receivers()[0]);
         assert_eq!([numbered.path.as_str(), numbered.sent_as().as_str()], ["x (2).csv", "x.csv"]);
         assert_eq!((receiver.path.as_str(), &receiver.sent_as), ("out/x (2).csv", &Some(path("out/x.csv"))));
         assert_eq!((receiver.length, receiver.at_ms, row(6).brought_bytes()), (14, CREATED_MS, 1));
-        let figures = state.monthly_figures(&name("a"), Month::containing(CREATED_MS));
+        let figures = state.transfers.monthly_figures(&name("a"), Month::containing(CREATED_MS));
         assert_eq!((figures.undelivered.files, figures.unnamed.files), (2, 1));
-        assert!(state.activity.values().map(|row| row.kind).eq([ActivityKind::Receive; 2]));
+        assert!(state.tracking.activity().values().map(|row| row.kind).eq([ActivityKind::Receive; 2]));
         let is_undelivered =
             |entry: &FeedEntry| matches!(entry.fact, FeedFact::Transfer { change: TransferChange::Undelivered, .. });
-        assert!(state.feed.values().any(is_undelivered) && state.deadline_watches.contains(&(name("a"), daily())));
+        assert!(
+            state.tracking.feed().values().any(is_undelivered)
+                && state.expectations.watches().contains(&(name("a"), daily()))
+        );
         assert_eq!(state.settings_of(&name("b")).unrouted_files(), Some(UnroutedFiles::Refuse));
     }
 }
@@ -108,7 +112,7 @@ fn nothing_new_is_recorded_with_the_formats_of_the_previous_release() {
     apply(&mut state, [upgrade, route("a", "file.received", vec![when("x.csv"), action(ActionKind::Send)])]);
     bring_files(&mut state);
     assert!(state.transfers.values().all(|row| row.arrival == Added::default()));
-    assert!(state.events.is_empty() && state.activity.is_empty());
+    assert!(state.queue.events().is_empty() && state.tracking.activity().is_empty());
     assert_eq!(crate::limits::reloaded(&state).digest(), state.digest());
     let refuse = with("a", vec![StoredSetting::UnroutedFiles(Some(UnroutedFiles::Refuse))]);
     assert!(matches!(state.apply(&refuse), Err(Rejection::FeatureNotActive { .. })));
@@ -122,12 +126,13 @@ fn files_from_before_the_upgrade_are_recognised_and_take_their_route_after_a_ren
     bring_files(&mut state);
     let upgrade = state.use_formats(Release::newest(), "test", CREATED_MS + 1);
     apply(&mut state, [upgrade]);
-    let waiting = |state: &State| state.waiting_files().map(|(row, _)| row.path.to_string()).collect::<Vec<_>>();
+    let waiting =
+        |state: &State| transfers::waiting_files(state).map(|(row, _)| row.path.to_string()).collect::<Vec<_>>();
     assert_eq!(waiting(&state), ["x (2).csv", "x.tmp", "x.txt"]);
     let (account, from, to) = (name("a"), path("x.txt"), path("new/x.csv"));
     apply(
         &mut state,
         [Command::MoveEntry(MoveEntry { account, from, to, replaces: Replaces::File, now_ms: CREATED_MS })],
     );
-    assert_eq!((waiting(&state).len(), state.events.len()), (2, 1));
+    assert_eq!((waiting(&state).len(), state.queue.events().len()), (2, 1));
 }

@@ -44,16 +44,16 @@ pub(crate) fn fill(state: &mut State) {
 }
 
 pub(crate) fn is_filled(state: &State) -> bool {
-    transfer_of(state, "ann", "1@x").is_some_and(|transfer| state.as2_arrival(transfer).is_some())
+    transfer_of(state, "ann", "1@x").is_some_and(|transfer| state.as2.arrival(transfer).is_some())
 }
 
 fn transfer_of(state: &State, partner: &str, message_id: &str) -> Option<TransferId> {
-    state.as2_message(&name(partner), message_id).map(|(transfer, _)| transfer)
+    state.as2.message(&name(partner), message_id).map(|(transfer, _)| transfer)
 }
 
 /// The receipts that wait in the queue.
 fn queued(state: &State) -> Vec<As2ReceiptDelivery> {
-    let events = state.events.values().filter(|event| event.route.steps[0].kind() == "as2-receipt");
+    let events = state.queue.events().values().filter(|event| event.route.steps[0].kind() == "as2-receipt");
     events.map(|event| serde_json::from_slice(&event.data().unwrap().read().unwrap()).unwrap()).collect()
 }
 
@@ -70,7 +70,7 @@ fn a_message_id_is_stored_once_for_each_partner() {
     apply(&mut state, [message("bob", "1@x", 72, None), message("ann", "1@X", 73, None)]);
     let blob_at = |file| state.file(&name("b"), &path(file)).map(|file| file.blob.0);
     assert_eq!(["order.edi", "order (2).edi", "order (3).edi"].map(blob_at), [Some(70), Some(72), Some(73)]);
-    let arrival = state.as2_arrival(transfer_of(&state, "bob", "1@x").unwrap()).unwrap();
+    let arrival = state.as2.arrival(transfer_of(&state, "bob", "1@x").unwrap()).unwrap();
     assert_eq!(arrival.receipt.as_ref().unwrap().document, "receipt 72");
     assert_eq!(queued(&state).len(), 1);
 }
@@ -100,7 +100,7 @@ fn a_busy_partner_displaces_only_its_own_rows() {
         ("busy", "5", true, true),
     ] {
         let transfer = transfer_of(&state, partner, message_id);
-        let arrival = transfer.and_then(|transfer| state.as2_arrival(transfer));
+        let arrival = transfer.and_then(|transfer| state.as2.arrival(transfer));
         assert_eq!((transfer.is_some(), arrival.is_some()), (is_known, has_receipt), "{partner} {message_id}");
     }
 }
@@ -112,14 +112,14 @@ fn a_receipt_goes_with_its_transfer_and_a_message_id_with_its_age() {
     let first = transfer_of(&state, "ann", "1").unwrap();
     let transfers = state.transfers.len() as u64;
     apply(&mut state, [set(parameter_names::MAX_TRANSFERS, transfers), message("ann", "2", 71, None)]);
-    assert!(!state.transfers.contains(&first) && state.as2_arrival(first).is_none());
+    assert!(!state.transfers.contains(&first) && state.as2.arrival(first).is_none());
     let second = transfer_of(&state, "ann", "2").unwrap();
     passes(&mut state, 29 * DAY_MS);
     assert_eq!(transfer_of(&state, "ann", "1"), Some(first));
     passes(&mut state, 2 * DAY_MS);
     state.check_invariants().unwrap();
     assert_eq!([transfer_of(&state, "ann", "1"), transfer_of(&state, "ann", "2")], [None, None]);
-    assert!(state.as2_arrival(second).is_some());
+    assert!(state.as2.arrival(second).is_some());
 }
 
 #[test]
@@ -131,6 +131,6 @@ fn a_snapshot_keeps_messages_and_receipts() {
     let mut read = State::decode_snapshot(&mut bytes.as_slice()).unwrap();
     read.check_invariants().unwrap();
     let transfer = transfer_of(&read, "ann", "1@x").unwrap();
-    assert_eq!(read.as2_arrival(transfer), Some(state.as2_arrival(transfer).unwrap()));
+    assert_eq!(read.as2.arrival(transfer), Some(state.as2.arrival(transfer).unwrap()));
     assert_eq!(read.apply(&message("ann", "1@x", 71, None)), Err(Rejection::ConditionFailed));
 }

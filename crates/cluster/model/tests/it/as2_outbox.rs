@@ -57,7 +57,7 @@ pub(crate) fn fill(state: &mut State) {
 }
 
 pub(crate) fn is_filled(state: &State) -> bool {
-    state.as2_dispatch(FIRST).is_some()
+    state.as2.dispatch(FIRST).is_some()
 }
 
 /// A run of one file, whose message is about to be posted.
@@ -77,7 +77,7 @@ fn unknown() -> WorkEnd {
 }
 
 fn state_of(state: &State, event: EventId) -> DeliveryState {
-    reloaded(state).deliveries(event, STEP).state_of(0)
+    reloaded(state).runs.deliveries(event, STEP).state_of(0)
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn a_receipt_continues_the_run_whether_it_arrives_before_or_after_the_attempt_en
         apply(&mut state, [receipt(FIRST, CONFIRMED), receipt(FIRST, CONFIRMED), receipt(FIRST, refused("late"))]);
         assert_eq!((state_name(&state, event), state_of(&state, event)), ("ready", Delivered));
         assert_eq!(story(&state, 1).iter().filter(|(name, _)| *name == "sent").count(), 1);
-        assert!(!state.blobs.contains(&BlobId(FIRST.0)), "the envelope was kept");
+        assert!(!state.contents.contains(&BlobId(FIRST.0)), "the envelope was kept");
     }
     for end in [waiting(), unknown()] {
         let (mut state, event) = posting();
@@ -108,12 +108,12 @@ fn a_failed_message_is_replaced_only_after_its_event_has_failed() {
         let (mut state, event) = posting();
         report(&mut state, event, FIRST, As2Change::Answered(answer(result)));
         let next =
-            |state: &State| As2Next::decide(state_of(state, event), state.open_as2_dispatch(event, STEP, 0), true, 0);
+            |state: &State| As2Next::decide(state_of(state, event), state.as2.open_dispatch(event, STEP, 0), true, 0);
         assert!(matches!(next(&state), As2Next::Fail(_)), "{:?}", next(&state));
         ended(&mut state, event, failed());
         assert_eq!((state_name(&state, event), next(&state)), ("dead", As2Next::Seal));
         apply(&mut state, [operate(event, EventAction::Discard)]);
-        let kept: Vec<_> = reloaded(&state).as2_dispatches(TransferId(1)).map(|(id, _)| id).collect();
+        let kept: Vec<_> = reloaded(&state).as2.dispatches(TransferId(1)).map(|(id, _)| id).collect();
         assert_eq!(kept, [FIRST]);
     }
 }
@@ -155,7 +155,7 @@ fn an_inconclusive_receipt_is_kept_until_a_better_one_arrives() {
         let inconclusive = || receipt(FIRST, As2Result::Inconclusive("no MIC".to_owned()));
         apply(&mut state, [inconclusive()]);
         assert_eq!((state_name(&state, event), state_of(&state, event)), ("ready", InDoubt));
-        let next = |delivery| As2Next::decide(delivery, state.open_as2_dispatch(event, STEP, 0), true, 0);
+        let next = |delivery| As2Next::decide(delivery, state.as2.open_dispatch(event, STEP, 0), true, 0);
         assert!(matches!(next(InDoubt), As2Next::AskOperator(reason) if reason.contains("no MIC")));
         // An operator has asked for the file to be sent again.
         assert_eq!(next(NotDelivered), As2Next::Seal);
@@ -167,7 +167,7 @@ fn an_inconclusive_receipt_is_kept_until_a_better_one_arrives() {
 #[test]
 fn the_next_action_follows_from_the_doubt_and_the_message() {
     let (state, _) = posting();
-    let sealed = state.as2_dispatch(FIRST).unwrap().clone();
+    let sealed = state.as2.dispatch(FIRST).unwrap().clone();
     let awaited = As2Dispatch { wait: Some(As2Wait { until_ms: 10, reason: "late".to_owned() }), ..sealed.clone() };
     let overdue = As2Next::AskOperator(format!("message {}: late", sealed.sealed.message_id));
     for (delivery, row, is_current, now_ms, expected) in [
@@ -198,7 +198,7 @@ fn only_closed_messages_are_removed_to_keep_the_limit() {
     }
     apply(&mut state, [receipt(ids[1], CONFIRMED), receipt(ids[2], CONFIRMED)]);
     passes(&mut state, 1000);
-    assert_eq!(ids.map(|id| state.as2_dispatch(id).is_some()), [true, false, true]);
+    assert_eq!(ids.map(|id| state.as2.dispatch(id).is_some()), [true, false, true]);
     assert_eq!(state.apply(&receipt(ids[1], CONFIRMED)), Err(Rejection::ConditionFailed));
 }
 
@@ -206,7 +206,7 @@ fn only_closed_messages_are_removed_to_keep_the_limit() {
 fn a_run_that_is_given_up_names_the_message_in_doubt() {
     let (mut state, event) = posting();
     ended(&mut state, event, failed());
-    let EventState::OutcomeUnknown { reason, .. } = &state.events.get(&event).unwrap().state else {
+    let EventState::OutcomeUnknown { reason, .. } = &state.queue.events().get(&event).unwrap().state else {
         panic!("not held")
     };
     assert!(reason.starts_with(&format!("order.edi (Message-ID <{}@us>) may have", FIRST.local_part())), "{reason}");

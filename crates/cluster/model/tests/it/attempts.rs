@@ -1,5 +1,6 @@
 //! SFTP and FTPS attempts: which part is visible under a name, and which appends and resumes the log accepts.
 
+use flotilla_model::files;
 use flotilla_model::*;
 use proptest::prelude::*;
 
@@ -69,7 +70,8 @@ fn a_file_that_arrives_in_blocks_is_processed_once() {
     apply(&mut state, begin()).unwrap();
     for (blob, length, is_ready) in [(1, 70_000, false), (2, 140_000, false), (3, 140_000, true)] {
         apply(&mut state, block(blob, length)).unwrap();
-        let events = state.events.values().map(|event| (event.file().unwrap().length, event.state.name() == "ready"));
+        let events =
+            state.queue.events().values().map(|event| (event.file().unwrap().length, event.state.name() == "ready"));
         assert_eq!(events.collect::<Vec<_>>(), [(length, is_ready)]);
     }
     assert_eq!(apply(&mut state, block(9, 150_000)), REFUSED);
@@ -108,7 +110,7 @@ fn a_newer_file_ends_all_attempts_to_upload_the_same_name() {
         for command in [stored("b", "y", 3, 1), mark(1, 5), append("b", 1, 0, 50, 9, 1), newer] {
             apply(&mut state, command).unwrap();
         }
-        assert_eq!((shown(&state), state.partial_bytes(&name("b"))), (None, 0));
+        assert_eq!((shown(&state), state.uploads.partial_bytes(&name("b"))), (None, 0));
         let late = apply(&mut state, append("b", 1, 0, 51, 9, 1));
         assert_eq!(late, Err(Rejection::NoSuchUpload { id: UploadId(1) }));
     }
@@ -172,7 +174,7 @@ fn a_part_from_before_the_upgrade_still_hides_the_old_file() {
     for command in [formats("0.8", 0), stored("b", "x", 1, 1), row(1, "x", PutCondition::Any, 5)] {
         apply(&mut state, command).unwrap();
     }
-    assert!(!state.temporary_names().contain("a.writing"), "nodes of 0.8 start its route");
+    assert!(!files::temporary_names(&state).contain("a.writing"), "nodes of 0.8 start its route");
     apply(&mut state, formats("0.9", 10)).unwrap();
     assert_eq!(shown(&state), Some(0));
 }
@@ -185,7 +187,7 @@ fn an_expired_attempt_frees_its_storage_but_still_prevents_appends() {
     }
     for _ in 0..3 {
         passes(&mut state, 86_400_000);
-        assert_eq!((shown(&state), state.partial_bytes(&name("b"))), (None, 0));
+        assert_eq!((shown(&state), state.uploads.partial_bytes(&name("b"))), (None, 0));
         assert_eq!(apply(&mut state, file(2, PutCondition::Extends(Some(OLD)))), REFUSED);
     }
     apply(&mut state, Command::RemoveFile { account: name("b"), path: path("x"), expected: None }).unwrap();

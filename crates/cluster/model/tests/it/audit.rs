@@ -152,19 +152,19 @@ fn a_request_with_an_idempotency_key_is_applied_once() {
     assert_eq!(state.apply(&once(1, 1, "c")), Err(Rejection::RequestRepeated));
     assert_eq!(state.apply(&once(1, 2, "d")), Err(Rejection::RequestKeyReused));
     assert_eq!(state.digest(), before);
-    assert_eq!(state.requests.get(&Sha256([1; 32])).unwrap().answer, Sealed(vec![1]));
+    assert_eq!(state.administrators.requests().get(&Sha256([1; 32])).unwrap().answer, Sealed(vec![1]));
     // A rejected request is not remembered.
     let missing = EncodedCommand::new(&Command::RemoveAccount { name: name("nobody") });
     let (key, request, answer) = (Sha256([3; 32]), Sha256([3; 32]), Sealed(Vec::new()));
     assert!(state.apply(&attributed("password", &Command::Once { key, request, answer, command: missing })).is_err());
-    assert_eq!(state.requests.len(), 1);
+    assert_eq!(state.administrators.requests().len(), 1);
 
     let mut bytes = Vec::new();
     state.encode_snapshot(&mut bytes).unwrap();
     assert_eq!(State::decode_snapshot(&mut bytes.as_slice()).unwrap().digest(), state.digest());
     // The request is forgotten after a day, and the number of requests is limited.
     state.apply(&Command::Tick { now_ms: CREATED_MS + 86_400_000 }).unwrap();
-    assert_eq!(state.requests.len(), 0);
+    assert_eq!(state.administrators.requests().len(), 0);
     for number in 0..1100_u32 {
         let mut key = Sha256([9; 32]);
         key.0[..4].copy_from_slice(&number.to_be_bytes());
@@ -172,7 +172,7 @@ fn a_request_with_an_idempotency_key_is_applied_once() {
         let once = Command::Once { key, request: key, answer: Sealed(Vec::new()), command };
         state.apply(&attributed("password", &once)).unwrap();
     }
-    assert_eq!(state.requests.len(), 1000);
+    assert_eq!(state.administrators.requests().len(), 1000);
     state.check_invariants().unwrap();
 }
 
@@ -183,7 +183,7 @@ fn changes_to_lanes_and_the_promotion_order_require_the_current_version() {
     let lane = LaneName::of(&name("a"));
     let set = Command::SetLane { lane: lane.clone(), weight: Some(7), is_paused: None, now_ms: CREATED_MS };
     let moved = Command::MoveMember { node: NodeId(3), position: 0 };
-    let seen = [state.lane(&lane).unwrap().1.version(), state.servers_version()];
+    let seen = [state.queue.lane(&lane).unwrap().1.version(), state.servers_version()];
     for (row, expected_version, change) in
         [(VersionedRow::Lane(lane), seen[0], set), (VersionedRow::Servers, seen[1], moved)]
     {

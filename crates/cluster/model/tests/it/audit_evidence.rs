@@ -1,5 +1,6 @@
 //! The audit log's retention, its key and signature, and the record of removed rows.
 
+use flotilla_model::audit;
 use flotilla_model::*;
 
 use crate::audit::{by, reloaded, verified, with_limits, write_rows};
@@ -26,7 +27,7 @@ fn signing(state: &State, key: &AuditKey) -> Command {
     let signature = AuditSignature {
         row: row.id,
         hash: row.hash(),
-        revision: state.audit_shortening().revision(),
+        revision: state.audit.shortening().revision(),
         signed_ms: state.clock_ms(),
         statement: String::new(),
         value: Vec::new(),
@@ -44,7 +45,7 @@ pub(crate) fn fill(state: &mut State) {
 fn pass_days(state: &mut State, days: u64) {
     for _ in 0..days {
         state.apply(&Command::Tick { now_ms: state.clock_ms() + DAY_S * 1000 }).unwrap();
-        while state.is_audit_shortening_due() {
+        while audit::is_shortening_due(state) {
             state.apply(&change(AuditChange::Shorten)).unwrap();
         }
     }
@@ -86,13 +87,13 @@ fn rows_are_kept_for_400_days_and_an_idle_log_does_not_grow() {
     assert_eq!(state.audit.len(), 2501);
     pass_days(&mut state, 1);
     assert_eq!(operations(&state), ["account.put-with-password", "audit.shorten"]);
-    assert_eq!(state.audit_shortening().removed_rows, 2500);
+    assert_eq!(state.audit.shortening().removed_rows, 2500);
     for _ in 0..20 {
         pass_days(&mut state, 100);
         assert!(state.audit.len() <= 2, "{:?}", operations(&state));
         verified(state.audit.values()).unwrap();
     }
-    assert_eq!(state.audit_shortening().early, None);
+    assert_eq!(state.audit.shortening().early, None);
 }
 
 #[test]
@@ -110,11 +111,11 @@ fn a_lowered_row_limit_stays_on_record_after_its_own_row_is_gone() {
     let mut state = with_limits(1000);
     write_rows(&mut state, "ada", 907);
     state.apply(&by("eve", &set(ROWS, 100))).unwrap();
-    assert_eq!(state.audit_shortening().early_rows(), 808);
+    assert_eq!(state.audit.shortening().early_rows(), 808);
     write_rows(&mut state, "ada", 200);
     state.apply(&by("ada", &set(ROWS, 1000))).unwrap();
     assert!(state.audit.values().all(|row| row.origin.who != "eve"));
-    let record = reloaded(&state).audit_shortening();
+    let record = reloaded(&state).audit.shortening();
     let [lowering] = &record.lowerings[..] else { panic!("{record:?}") };
     assert_eq!((lowering.origin.who.as_str(), lowering.from, lowering.to), ("eve", 1000, 100));
     let early = record.early.unwrap();
@@ -129,7 +130,7 @@ fn rows_that_a_lowered_retention_removes_count_as_early() {
     pass_days(&mut state, 1);
     write_rows(&mut state, "ada", 3);
     pass_days(&mut state, 10);
-    let record = state.audit_shortening();
+    let record = state.audit.shortening();
     let early = record.early.unwrap();
     assert!(record.removed_rows >= 9);
     assert_eq!((early.rows, early.due_ms), (6, CREATED_MS + 400 * DAY_S * 1000), "later rows had only a day");
@@ -142,7 +143,7 @@ fn a_full_log_notes_its_early_removals_once() {
     write_rows(&mut state, "partner a", 300);
     pass_days(&mut state, 5);
     assert_eq!(operations(&state).iter().filter(|operation| **operation == "audit.shorten").count(), 1);
-    let early = state.audit_shortening().early.unwrap();
+    let early = state.audit.shortening().early.unwrap();
     let kept = state.audit.values().filter(|row| row.origin.who == "partner a").count() as u64;
     assert_eq!((early.rows, early.administrator_rows), (300 - kept, 0));
 }
@@ -168,7 +169,7 @@ fn further_lowerings_cannot_displace_a_recent_one() {
         now_ms: CREATED_MS,
     };
     state.apply(&by("bob", &import)).unwrap();
-    let record = state.audit_shortening();
+    let record = state.audit.shortening();
     assert_eq!((record.lowerings.len(), record.lowerings_count, record.lowerings[19].to), (20, 21, 100_000));
 }
 
@@ -176,15 +177,15 @@ fn further_lowerings_cannot_displace_a_recent_one() {
 fn a_signature_is_due_after_the_interval_or_a_removal_and_never_for_an_unchanged_log() {
     let mut state = with_limits(100);
     state.apply(&change(AuditChange::CreateKey(key(1)))).unwrap();
-    assert!(!state.is_audit_signature_due(CREATED_MS));
+    assert!(!audit::is_signature_due(&state, CREATED_MS));
     write_rows(&mut state, "ada", 1);
-    assert!(state.is_audit_signature_due(CREATED_MS));
+    assert!(audit::is_signature_due(&state, CREATED_MS));
     state.apply(&signing(&state, &key(1))).unwrap();
-    assert!(!state.is_audit_signature_due(u64::MAX));
+    assert!(!audit::is_signature_due(&state, u64::MAX));
     write_rows(&mut state, "ada", 99);
-    assert_eq!([59_999, 60_000].map(|ms| state.is_audit_signature_due(CREATED_MS + ms)), [false, true]);
+    assert_eq!([59_999, 60_000].map(|ms| audit::is_signature_due(&state, CREATED_MS + ms)), [false, true]);
     write_rows(&mut state, "ada", 1);
-    assert!(state.is_audit_signature_due(CREATED_MS));
+    assert!(audit::is_signature_due(&state, CREATED_MS));
 }
 
 #[test]
@@ -199,18 +200,18 @@ fn only_the_newest_signature_of_the_current_key_is_kept() {
     for command in [signing(&state, &key(1)), older] {
         state.apply(&command).unwrap();
     }
-    assert_eq!(reloaded(&state).audit_signature().unwrap().row, AuditId(2));
+    assert_eq!(reloaded(&state).audit.signature().unwrap().row, AuditId(2));
 
     state.apply(&by("ada", &change(AuditChange::ReplaceKey(key(3))))).unwrap();
     let row = state.audit.last().unwrap().1.clone();
     assert_eq!([row.before, row.after], [1, 3].map(|number| Some(key(number).fingerprint().to_string())));
     state.apply(&signing(&state, &key(1))).unwrap();
-    assert_eq!(state.audit_signature(), None);
+    assert_eq!(state.audit.signature(), None);
     for (former, secret) in [(3, 4), (3, 5)] {
         let (former, secret) = (Sealed(vec![former]), Sealed(vec![secret]));
         state.apply(&change(AuditChange::SealKey { former, secret })).unwrap();
     }
-    assert_eq!(state.audit_key().unwrap().private, Sealed(vec![4]));
+    assert_eq!(state.audit.key().unwrap().private, Sealed(vec![4]));
 }
 
 #[test]
@@ -218,5 +219,5 @@ fn an_old_log_replays_without_a_record_of_removed_rows() {
     let mut state = three_nodes();
     write_rows(&mut state, "ada", 5);
     state.apply(&by("eve", &set(ROWS, 2))).unwrap();
-    assert_eq!((state.audit.len(), state.audit_shortening()), (2, AuditShortening::default()));
+    assert_eq!((state.audit.len(), state.audit.shortening()), (2, AuditShortening::default()));
 }

@@ -62,7 +62,7 @@ pub(crate) fn failed() -> WorkEnd {
 
 /// Builds a change for the event's next step, under its current lease.
 pub(crate) fn change_of(state: &State, event: EventId, change: RunChange) -> Command {
-    let row = state.events.get(&event).unwrap();
+    let row = state.queue.events().get(&event).unwrap();
     let EventState::Leased(Lease { node, session, attempt, .. }) = row.state else { panic!("{row:?}") };
     Command::ChangeRun(ChangeRun { event, attempt, node, session, step: row.next_step, change, now_ms: CREATED_MS })
 }
@@ -115,13 +115,13 @@ pub(crate) fn fill(state: &mut State) {
         state,
         [service("scanner"), service("site"), service("tracking"), account("c"), hold("c"), stored("c", "x", 3000, 1)],
     );
-    let held = state.events.values().last().unwrap().id;
+    let held = state.queue.events().values().last().unwrap().id;
     apply(
         state,
         [operate(held, EventAction::Cancel), route("c", "file.received.n", vec![when, Step::OnFailure, command])],
     );
     apply(state, [route("a", "file.scheduled.s", vec![action(ActionKind::Schedule)]), fire(Firing::Now)]);
-    let run = state.events.values().last().unwrap().id;
+    let run = state.queue.events().values().last().unwrap().id;
     apply(state, [operate(run, EventAction::Cancel), object(1000, ObjectChange::Copied { site: name("site") })]);
     let numbers = RunChange::TakeNumbers { pattern: "{counter}".to_owned(), count: 2 };
     for one in [RunChange::Select { files: Vec::new(), adds: true }, numbers, fetched(1, 3001), result("r", 3002)] {
@@ -148,7 +148,7 @@ fn step_results_become_visible_atomically() {
     change(&mut state, event, result("one", 2));
     let late = change_of(&state, event, RunChange::ReleaseResults { inputs: Inputs::Removed });
     apply(&mut state, [started(1, 9), started(1, 1)]);
-    assert!(!state.blobs.contains(&BlobId(2)));
+    assert!(!state.contents.contains(&BlobId(2)));
     claimed(&mut state, 1, 1);
     assert_eq!(state.apply(&late), Err(Rejection::StaleLease { event }));
     change(&mut state, event, result("one", 3));
@@ -157,7 +157,7 @@ fn step_results_become_visible_atomically() {
     change(&mut state, event, RunChange::ReleaseResults { inputs: Inputs::Removed });
     assert_eq!(names(&state, "a"), ["one", "one (2)"]);
     ended(&mut state, event, WorkEnd::Done);
-    assert_eq!(state.blobs.len(), 2);
+    assert_eq!(state.contents.len(), 2);
 }
 
 #[test]
@@ -188,13 +188,13 @@ fn step_progress_survives_failure_steps_and_unknown_outcomes() {
     change(&mut state, event, RunChange::Progress { done: 3, is_in_doubt: false });
     ended(&mut state, event, failed());
     claimed(&mut state, 1, 1);
-    assert_eq!(state.events.get(&event).unwrap().next_step, 2);
+    assert_eq!(state.queue.events().get(&event).unwrap().next_step, 2);
     change(&mut state, event, RunChange::Progress { done: 1, is_in_doubt: false });
     ended(&mut state, event, WorkEnd::Done);
     assert_eq!(state_name(&state, event), "dead");
     apply(&mut state, [operate(event, EventAction::Retry { steps: None })]);
     claimed(&mut state, 1, 1);
-    assert_eq!(state.step_progress(event, 0).done, 3);
+    assert_eq!(state.runs.step_progress(event, 0).done, 3);
     change(&mut state, event, RunChange::Progress { done: 3, is_in_doubt: true });
     change(&mut state, event, RunChange::Progress { done: 3, is_in_doubt: false });
     apply(&mut state, [operate(event, EventAction::Cancel)]);
@@ -203,8 +203,8 @@ fn step_progress_survives_failure_steps_and_unknown_outcomes() {
     let failure = state.transfers.values().last().unwrap().failure.clone().unwrap();
     assert!(failure.starts_with("outcome of step 1 unknown"), "{failure}");
     apply(&mut state, [operate(event, EventAction::Resolve(ResolveAnswer::Happened))]);
-    assert_eq!(state.events.get(&event).unwrap().next_step, 0);
-    assert_eq!(state.step_progress(event, 0), StepProgress { done: 4, ..StepProgress::default() });
+    assert_eq!(state.queue.events().get(&event).unwrap().next_step, 0);
+    assert_eq!(state.runs.step_progress(event, 0), StepProgress { done: 4, ..StepProgress::default() });
 }
 
 #[test]
@@ -218,7 +218,7 @@ fn a_renamed_file_is_still_quarantined() {
         now_ms: CREATED_MS,
     };
     apply(&mut state, [hold("a"), stored("a", "x.part", 1, 1), rename("x.part", "x"), rename("x", "y")]);
-    assert!(names(&state, "a").is_empty() && state.is_held(BlobId(1)));
+    assert!(names(&state, "a").is_empty() && state.contents.is_held(BlobId(1)));
     for _ in 0..10 {
         let event = claimed(&mut state, 1, 1)[0];
         ended(&mut state, event, WorkEnd::Waiting { reason: "down".to_owned(), delay_ms: 5 });
@@ -227,13 +227,13 @@ fn a_renamed_file_is_still_quarantined() {
     let event = claimed(&mut state, 1, 1)[0];
     change(&mut state, event, refused(1));
     ended(&mut state, event, failed());
-    assert_eq!((state.files.len(), state.quarantine.len()), (0, 1));
+    assert_eq!((state.files.len(), state.files.quarantine().len()), (0, 1));
     let mut later = state.clone();
     passes(&mut later, 31 * 86_400_000);
-    assert_eq!((later.blobs.len(), later.events.len()), (0, 0));
+    assert_eq!((later.contents.len(), later.queue.events().len()), (0, 0));
     apply(&mut state, [Command::EndQuarantine { blob: BlobId(1), releases: true }]);
     assert_eq!(names(&state, "a"), ["x"]);
-    assert_eq!((state_name(&state, event), state.events.get(&event).unwrap().next_step), ("ready", 1));
+    assert_eq!((state_name(&state, event), state.queue.events().get(&event).unwrap().next_step), ("ready", 1));
 }
 
 #[test]
@@ -252,7 +252,7 @@ fn a_schedule_fires_once_and_skips_the_files_of_a_failed_run() {
     apply(&mut state, [due(1)]);
     let second = claimed(&mut state, 1, 9)[0];
     change(&mut state, second, select());
-    assert_eq!([first, second].map(|event| state.run_files.get(&event).unwrap().len()), [1, 0]);
+    assert_eq!([first, second].map(|event| state.runs.files().get(&event).unwrap().len()), [1, 0]);
 }
 
 #[test]
@@ -279,7 +279,7 @@ fn each_version_of_a_remote_file_is_fetched_once() {
     assert_eq!(names(&state, "b").len(), 3, "the partner has put it there again");
     for rows in [1, 0] {
         change(&mut state, later, seen(RemoteFate::Missing, 7));
-        assert_eq!(state.fetched.len(), rows);
+        assert_eq!(state.runs.fetched().len(), rows);
         passes(&mut state, 86_400_000);
     }
 }
@@ -309,7 +309,7 @@ fn only_one_run_processes_a_set_even_if_each_file_starts_the_route() {
             RunChange::Select { files: vec![(path("x"), BlobId(1)), (path("y"), BlobId(2))], adds: true },
         );
     }
-    assert_eq!(events.map(|event| state.run_files.get(&event).unwrap().len()), [2, 0]);
+    assert_eq!(events.map(|event| state.runs.files().get(&event).unwrap().len()), [2, 0]);
 }
 
 #[test]
@@ -327,7 +327,7 @@ fn a_set_waits_for_the_scans_of_all_its_files() {
     assert_eq!(state.apply(&take), Err(Rejection::ConditionFailed));
     let passed = at_wait_for(&state, second, RunChange::Legacy(LegacyRunChange::NotDelivered));
     apply(&mut state, [passed, take]);
-    assert_eq!([first, second].map(|event| state.run_files.get(&event).unwrap().len()), [2, 0]);
+    assert_eq!([first, second].map(|event| state.runs.files().get(&event).unwrap().len()), [2, 0]);
 }
 
 #[test]
@@ -343,7 +343,7 @@ fn rows_of_deleted_files_are_removed_without_another_listing() {
     let RunChange::Fetched { source, .. } = &mut elsewhere else { unreachable!() };
     *source = Sha256([9; 32]);
     change(&mut state, event, elsewhere);
-    assert_eq!(state.fetched.iter().map(|((source, _), _)| source.0[0]).collect::<Vec<_>>(), [9]);
+    assert_eq!(state.runs.fetched().iter().map(|((source, _), _)| source.0[0]).collect::<Vec<_>>(), [9]);
 }
 
 #[test]
@@ -363,9 +363,9 @@ fn a_restore_suspends_schedules_until_they_are_saved_again() {
         now_ms,
     };
     state.settle(&home).unwrap();
-    assert!(state.schedules.first().unwrap().1.is_suspended);
+    assert!(state.routes.schedules().first().unwrap().1.is_suspended);
     apply(&mut state, [route("a", "file.scheduled.s", vec![action(ActionKind::Schedule)])]);
-    assert!(!state.schedules.first().unwrap().1.is_suspended);
+    assert!(!state.routes.schedules().first().unwrap().1.is_suspended);
 }
 
 #[test]
@@ -374,12 +374,12 @@ fn the_feed_keeps_entries_for_a_slow_reader_up_to_its_limit() {
     apply(&mut state, [set("Tracking.keptEntries", 10), set("Tracking.maxEntries", 100), service("tracking")]);
     apply(&mut state, (1..=40).map(|blob| stored("b", "x", blob, 1)));
     passes(&mut state, 86_400_000);
-    assert_eq!(state.feed.len(), 80, "a day without the reader loses nothing");
+    assert_eq!(state.tracking.feed().len(), 80, "a day without the reader loses nothing");
     apply(&mut state, (41..=80).map(|blob| stored("b", "x", blob, 1)));
     passes(&mut state, 1);
-    assert_eq!((state.feed.len(), state.feed_position()), (100, 160));
+    assert_eq!((state.tracking.feed().len(), state.tracking.feed_position()), (100, 160));
     apply(&mut state, [Command::FeedRead { reader: name("tracking"), position: 160 }]);
-    assert_eq!(state.feed.len(), 10);
+    assert_eq!(state.tracking.feed().len(), 10);
 }
 
 #[test]
@@ -402,8 +402,8 @@ fn an_object_that_is_the_only_copy_of_a_file_cannot_be_dropped() {
 /// Generates a command that is usually valid for the state.
 fn drawn_command(state: &State, (kind, pick): (u8, usize), new: u128) -> Option<Command> {
     let file = ["x", "y", "x/z", "x.part"][pick % 4];
-    let event = state.events.values().nth(pick % state.events.len().max(1));
-    let blob = state.blobs.iter().nth(pick % state.blobs.len().max(1)).map_or(0, |(blob, _)| blob.0);
+    let event = state.queue.events().values().nth(pick % state.queue.events().len().max(1));
+    let blob = state.contents.iter().nth(pick % state.contents.len().max(1)).map_or(0, |(blob, _)| blob.0);
     let leased = event.filter(|event| matches!(event.state, EventState::Leased(_)));
     let (node, session, now_ms, even) = (NodeId(1), state.members.get(&NodeId(1))?.session?, CREATED_MS, pick % 8 < 4);
     let change = |change| Some(change_of(state, leased?.id, change));
@@ -414,7 +414,7 @@ fn drawn_command(state: &State, (kind, pick): (u8, usize), new: u128) -> Option<
         4 => change(RunChange::ReleaseResults { inputs: [Inputs::Left, Inputs::Removed, Inputs::Included][pick % 3] }),
         5 => change(RunChange::Place {
             account: None,
-            paths: vec![path(file); state.work_files(leased?).len()],
+            paths: vec![path(file); state.runs.work_files(leased?).len()],
             moves: even,
             replaces: pick % 3 == 0,
         }),

@@ -1,5 +1,6 @@
 //! Work that is proportional to a folder, a run or a table is spread over several commands, and survives a restart in between.
 
+use flotilla_model::queue;
 use flotilla_model::*;
 
 use crate::automation::{action, apply, arrives, change, cluster, fire, hold, operate, refused};
@@ -15,7 +16,7 @@ pub(crate) const SMALL: fn() -> Limits =
 pub(crate) fn work_off(state: &mut State) -> usize {
     let mut ticks = 0;
     while state.has_backlog() {
-        assert_eq!(state.next_deadline_ms().map(|at_ms| at_ms <= state.clock_ms()), Some(true));
+        assert_eq!(queue::next_deadline_ms(state).map(|at_ms| at_ms <= state.clock_ms()), Some(true));
         let mut restarted = reloaded(state);
         restarted.set_limits(SMALL());
         passes(state, 0);
@@ -50,8 +51,8 @@ pub(crate) fn fill(state: &mut State) {
 fn the_contents_of_a_removed_folder_are_freed_gradually() {
     let mut state = with_folder(cluster(Vec::new()), 42);
     apply(&mut state, [remove("d")]);
-    assert_eq!((state.files.len(), state.blobs.len()), (0, 40));
-    assert_eq!((work_off(&mut state), state.blobs.len()), (5, 0));
+    assert_eq!((state.files.len(), state.contents.len()), (0, 40));
+    assert_eq!((work_off(&mut state), state.contents.len()), (5, 0));
 }
 
 #[test]
@@ -59,7 +60,7 @@ fn an_uncounted_copy_keeps_its_contents_if_the_original_is_removed() {
     let mut state = with_folder(cluster(Vec::new()), 42);
     apply(&mut state, [copy("d", "e"), copy("e/0", "f"), remove("d"), remove("e")]);
     work_off(&mut state);
-    assert_eq!((state.files.len(), state.blobs.len()), (14, 14));
+    assert_eq!((state.files.len(), state.contents.len()), (14, 14));
 }
 
 #[test]
@@ -88,14 +89,14 @@ fn a_single_part_upload_keeps_its_contents_during_a_folder_recount() {
             passes(&mut state, 0);
         }
         state.check_invariants().unwrap();
-        assert_eq!(state.blobs.iter().map(|(blob, _)| *blob).collect::<Vec<_>>(), [BlobId(50)]);
+        assert_eq!(state.contents.iter().map(|(blob, _)| *blob).collect::<Vec<_>>(), [BlobId(50)]);
     }
 }
 
 #[test]
 fn a_removed_member_is_dropped_from_the_holder_lists_gradually() {
     let mut state = with_folder(cluster(Vec::new()), 42);
-    let named = |state: &State| state.blobs.values().filter(|row| row.holders.contains(&NodeId(2))).count();
+    let named = |state: &State| state.contents.values().filter(|row| row.holders.contains(&NodeId(2))).count();
     apply(&mut state, [Command::RemoveMember { node: NodeId(2), now_ms: CREATED_MS }]);
     assert_eq!(named(&state), 40);
     // The former member's copy does not count, so the remaining holder is the last one.
@@ -103,7 +104,7 @@ fn a_removed_member_is_dropped_from_the_holder_lists_gradually() {
     assert_eq!(state.apply(&Command::RemoveMember { node: NodeId(1), now_ms: CREATED_MS }), Err(only_holder));
     apply(&mut state, [Command::ReplicaLost { blob: BlobId(42), node: NodeId(1) }]);
     work_off(&mut state);
-    assert!(state.blobs.values().all(|row| row.holders == [NodeId(1)]));
+    assert!(state.contents.values().all(|row| row.holders == [NodeId(1)]));
 }
 
 #[test]
@@ -114,7 +115,7 @@ fn other_names_of_a_refused_file_are_hidden_and_then_removed() {
     change(&mut state, event, refused(500));
     assert_eq!((state.files.len(), state.list_folder(&name("b"), "z", None).count()), (201, 0));
     assert!(work_off(&mut state) > 1);
-    assert_eq!((state.files.len(), state.quarantine.len()), (200, 1));
+    assert_eq!((state.files.len(), state.files.quarantine().len()), (200, 1));
 }
 
 /// A run in account `a` that has selected these files, none of which started it.
@@ -157,7 +158,7 @@ fn one_command_finishes_runs_only_up_to_a_file_limit() {
     let refused = vec![(events[1], Rejection::BacklogFull)];
     assert_eq!(state.apply(&discard), Ok(Outcome::EventsChanged { changed: 1, refused }));
     apply(&mut state, [operate(events[1], EventAction::Discard)]);
-    assert!(state.events.is_empty());
+    assert!(state.queue.events().is_empty());
 }
 
 #[test]
@@ -179,8 +180,8 @@ fn idempotency_keys_of_a_removed_account_are_ignored_until_deleted() {
     let keyed = |number: u8| NewEvent { idempotency_key: key(&number.to_string()), ..new_event("unrouted") };
     published(&mut state, "b", 1, (10..50).map(keyed).collect());
     apply(&mut state, [Command::RemoveAccount { name: name("b") }, account("b")]);
-    assert!(state.idempotency_keys.len() > 30);
+    assert!(state.queue.idempotency_keys().len() > 30);
     let new = published(&mut state, "b", 1, vec![keyed(49)]);
     work_off(&mut state);
-    assert_eq!(state.idempotency_keys.values().map(|row| row.event).collect::<Vec<_>>(), new);
+    assert_eq!(state.queue.idempotency_keys().values().map(|row| row.event).collect::<Vec<_>>(), new);
 }

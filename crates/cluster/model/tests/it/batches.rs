@@ -1,5 +1,6 @@
 //! A batch makes all of its changes or none.
 
+use flotilla_model::configuration;
 use flotilla_model::*;
 
 use crate::common::{CREATED_MS, account, attributed, kind_route, name, stored, three_nodes};
@@ -43,7 +44,7 @@ fn partner(number: usize) -> Command {
 
 /// Stages the commands, and returns the final command as an administrator proposes it.
 pub(crate) fn stage(state: &mut State, commands: &[Command], batch: u128) -> Command {
-    let (parts, commit) = state.batch_of(commands, batch, CREATED_MS).unwrap();
+    let (parts, commit) = configuration::batch_of(state, commands, batch, CREATED_MS).unwrap();
     parts.iter().for_each(|part| assert_eq!(state.apply(part), Ok(Outcome::Done)));
     attributed("password", &commit)
 }
@@ -52,13 +53,13 @@ pub(crate) fn stage(state: &mut State, commands: &[Command], batch: u128) -> Com
 fn only_the_final_command_changes_the_configuration() {
     let mut state = upgraded();
     let commands: Vec<_> = (0..120).map(partner).chain([kind_route("p119", "order.*", None)]).collect();
-    let (parts, commit) = state.batch_of(&commands, 1, CREATED_MS).unwrap();
+    let (parts, commit) = configuration::batch_of(&state, &commands, 1, CREATED_MS).unwrap();
     let commit = attributed("password", &commit);
     assert!(parts.len() > 2 && parts.iter().all(|part| part.encoded_bytes() <= Command::BYTES_MAX));
     for part in &parts {
         assert_eq!(state.apply(&commit), Err(Rejection::BatchIncomplete));
         (0..2).for_each(|_| assert_eq!(state.apply(part), Ok(Outcome::Done)));
-        assert_eq!((state.accounts.len(), state.has_backlog()), (2, false));
+        assert_eq!((state.partners.accounts().len(), state.has_backlog()), (2, false));
     }
     // A node that restarts midway gets the parts from its snapshot.
     let mut snapshot = Vec::new();
@@ -66,7 +67,7 @@ fn only_the_final_command_changes_the_configuration() {
     let mut restarted = State::decode_snapshot(&mut snapshot.as_slice()).unwrap();
     for state in [&mut state, &mut restarted] {
         state.apply(&commit).unwrap();
-        assert_eq!((state.accounts.len(), state.route_versions.len(), state.audit.len()), (122, 1, 122));
+        assert_eq!((state.partners.accounts().len(), state.routes.versions().len(), state.audit.len()), (122, 1, 122));
         assert_eq!(state.apply(&commit), Err(Rejection::BatchIncomplete), "the parts are gone");
         state.check_invariants().unwrap();
     }
@@ -142,5 +143,8 @@ fn abandoned_parts_are_bounded_and_expire() {
 #[test]
 fn a_batch_is_refused_if_it_is_too_large() {
     let removals = vec![Command::RemoveAccount { name: name("a") }; Command::BATCH_REMOVALS_MAX + 1];
-    assert!(matches!(upgraded().batch_of(&removals, 1, CREATED_MS), Err(Rejection::BatchTooLarge { .. })));
+    assert!(matches!(
+        configuration::batch_of(&upgraded(), &removals, 1, CREATED_MS),
+        Err(Rejection::BatchTooLarge { .. })
+    ));
 }

@@ -41,11 +41,11 @@ impl Scene {
     }
 
     fn bytes(&self, blob: u128) -> Option<Vec<u8>> {
-        Some(self.0.blobs.carried().get(&BlobId(blob))?.bytes.read().unwrap().to_vec())
+        Some(self.0.contents.carried().get(&BlobId(blob))?.bytes.read().unwrap().to_vec())
     }
 
     fn holders(&self, blob: u128) -> Vec<NodeId> {
-        self.0.blobs.get(&BlobId(blob)).unwrap().holders.clone()
+        self.0.contents.get(&BlobId(blob)).unwrap().holders.clone()
     }
 }
 
@@ -55,11 +55,11 @@ fn contents_are_carried_until_enough_nodes_have_written_them() {
     scene.apply(small("x", 1, b"abc", &[1, 2])).unwrap();
     scene.apply(small("y", 2, b"", &[2, 3])).unwrap();
     assert_eq!((scene.bytes(1).unwrap(), scene.bytes(2).unwrap()), (b"abc".to_vec(), vec![]));
-    assert_eq!(scene.0.blobs.carried_bytes(), 3);
+    assert_eq!(scene.0.contents.carried_bytes(), 3);
     scene.apply(written(2, &[1, 2, 77])).unwrap();
     assert!(scene.bytes(1).is_some() && scene.bytes(2).is_some(), "one copy is not enough");
     scene.apply(written(1, &[1])).unwrap();
-    assert_eq!((scene.bytes(1), scene.0.blobs.carried_bytes()), (None, 0));
+    assert_eq!((scene.bytes(1), scene.0.contents.carried_bytes()), (None, 0));
     assert_eq!(scene.holders(1), nodes(&[1, 2]));
     assert!(scene.bytes(2).is_some());
 }
@@ -99,9 +99,9 @@ fn carried_contents_are_dropped_when_their_last_name_is_removed() {
     scene.apply(remove("x")).unwrap();
     assert!(scene.bytes(1).is_some());
     scene.apply(remove("y")).unwrap();
-    assert_eq!((scene.bytes(1), scene.0.blobs.carried_bytes()), (None, 0));
+    assert_eq!((scene.bytes(1), scene.0.contents.carried_bytes()), (None, 0));
     scene.apply(written(1, &[1])).unwrap();
-    assert!(scene.0.blobs.is_empty());
+    assert!(scene.0.contents.is_empty());
 }
 
 #[test]

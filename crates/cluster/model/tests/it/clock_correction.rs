@@ -47,7 +47,7 @@ fn only_dates_from_the_time_of_the_error_move_back() {
     assert_eq!((state.clock_ms(), arrived("early"), arrived("in/late")), (RIGHT_MS, CREATED_MS, RIGHT_MS));
     assert_eq!(state.folder(&name("b"), "in").unwrap().record().modified_ms, RIGHT_MS);
     assert_eq!(state.transfers.values().map(|row| row.stored_ms).collect::<Vec<_>>(), [CREATED_MS, RIGHT_MS]);
-    assert_eq!(state.monthly_figures(&name("b"), Month::containing(RIGHT_MS)).received.files, 2);
+    assert_eq!(state.transfers.monthly_figures(&name("b"), Month::containing(RIGHT_MS)).received.files, 2);
 }
 
 #[test]
@@ -60,7 +60,7 @@ fn dates_keep_their_order_if_the_error_has_lasted_longer_than_its_size() {
     }
     let now_ms = state.clock_ms();
     apply(&mut state, [Command::SetClockBack { now_ms, by_ms: DAY_MS }]);
-    let mut dates = vec![state.accounts.get(&name("new")).unwrap().created_ms];
+    let mut dates = vec![state.partners.accounts().get(&name("new")).unwrap().created_ms];
     dates.extend((51..=54).map(|blob| state.file(&name("new"), &path(&format!("f{blob}"))).unwrap().arrived_ms));
     assert!(dates.is_sorted_by(|earlier, later| earlier < later), "{dates:?}");
     assert_eq!((dates[1], dates[4]), (WRONG_MS + 3_600_000, state.clock_ms()));
@@ -70,7 +70,8 @@ fn dates_keep_their_order_if_the_error_has_lasted_longer_than_its_size() {
 fn the_figures_of_a_future_month_join_the_current_one() {
     let (mut state, next_month_ms) = (ahead(vec![Step::CHECKSUM]), WRONG_MS + 2 * DAY_MS);
     apply(&mut state, [Command::Tick { now_ms: next_month_ms }, stored_at("b", "late", 51, next_month_ms)]);
-    let received = |state: &State, at_ms| state.monthly_figures(&name("b"), Month::containing(at_ms)).received.files;
+    let received =
+        |state: &State, at_ms| state.transfers.monthly_figures(&name("b"), Month::containing(at_ms)).received.files;
     assert_eq!((received(&state, RIGHT_MS), received(&state, next_month_ms)), (1, 1));
     apply(&mut state, [Command::SetClockBack { now_ms: next_month_ms, by_ms: next_month_ms - RIGHT_MS }]);
     assert_eq!((received(&state, RIGHT_MS), received(&state, next_month_ms)), (2, 0));
@@ -88,7 +89,7 @@ fn a_kept_file_a_retry_and_a_lease_keep_their_durations() {
     ended(&mut state, retried, WorkEnd::Failed { reason: "later".to_owned(), retryable: true });
     let leased = arrives(&mut state, "leased", 3);
     let left_ms = |state: &State| {
-        [retried, leased].map(|event| match state.events.get(&event).unwrap().state {
+        [retried, leased].map(|event| match state.queue.events().get(&event).unwrap().state {
             EventState::Waiting { not_before_ms } => not_before_ms - state.clock_ms(),
             EventState::Leased(lease) => lease.expires_ms - state.clock_ms(),
             ref other => panic!("{other:?}"),
@@ -107,7 +108,7 @@ fn a_kept_file_a_retry_and_a_lease_keep_their_durations() {
 fn an_account_from_the_time_of_the_error_keeps_its_identity_and_owns_its_new_events() {
     let mut state = ahead(vec![Step::CHECKSUM]);
     apply(&mut state, [account("new"), SET_BACK, account("new"), stored_for("new", "x", 51, WRONG_MS)]);
-    let row = state.accounts.get(&name("new")).unwrap();
+    let row = state.partners.accounts().get(&name("new")).unwrap();
     assert!(row.has_published(RIGHT_MS) && !row.has_published(CREATED_MS));
     assert_eq!(row.incarnation(), WRONG_MS);
     assert!(serde_json::to_string(row).unwrap().contains(&format!(r#""first_created_ms":{WRONG_MS}"#)));

@@ -185,7 +185,7 @@ pub(crate) fn claimed(state: &mut State, node: u64, count: u32) -> Vec<EventId> 
 
 /// Ends the current lease of an event.
 pub(crate) fn ended(state: &mut State, event: EventId, end: WorkEnd) {
-    let row = state.events.get(&event).unwrap();
+    let row = state.queue.events().get(&event).unwrap();
     let EventState::Leased(lease) = row.state else { panic!("{event} is {}", row.state.name()) };
     let result = WorkResult { event, attempt: row.attempt, worker: WorkerId(1), steps: vec![], end };
     let complete =
@@ -200,12 +200,12 @@ pub(crate) fn passes(state: &mut State, after_ms: u64) {
 }
 
 pub(crate) fn state_name(state: &State, event: EventId) -> &'static str {
-    state.events.get(&event).map_or("ended", |event| event.state.name())
+    state.queue.events().get(&event).map_or("ended", |event| event.state.name())
 }
 
 /// How an event ended, according to the journal.
 pub(crate) fn end_of(state: &State, event: EventId) -> Option<EventEnd> {
-    state.journal.get(event).unwrap().ended.map(|(end, _)| end)
+    state.queue.journal().get(event).unwrap().ended.map(|(end, _)| end)
 }
 
 pub(crate) fn authority(name: &str) -> Authority {

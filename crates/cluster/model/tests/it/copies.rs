@@ -1,6 +1,7 @@
 //! Which blobs have too few copies, and which depend on a member that is about to be removed.
 
 use flotilla_model::*;
+use flotilla_model::{contents, queue};
 
 use crate::common::*;
 
@@ -21,7 +22,7 @@ pub(crate) fn cluster(members: u64, replicas: u64, holders: &[&[u64]]) -> State 
             };
             state.apply(&command).unwrap();
         }
-        assert_eq!(state.blobs.get(&blob).unwrap().holders, holders.iter().copied().map(NodeId).collect::<Vec<_>>());
+        assert_eq!(state.contents.get(&blob).unwrap().holders, holders.iter().copied().map(NodeId).collect::<Vec<_>>());
     }
     state.apply(&set("Files.replicas", replicas)).unwrap();
     state
@@ -55,10 +56,10 @@ pub(crate) fn join(state: &mut State, number: u64, role: MemberRole) {
 
 fn fills(state: &mut State, node: u64, is_full: bool) {
     let fault = is_full.then(|| "its disk is full".to_owned());
-    let command = state.record_store_fault(NodeId(node), fault.clone(), CREATED_MS).unwrap();
+    let command = contents::record_store_fault(state, NodeId(node), fault.clone(), CREATED_MS).unwrap();
     state.apply(&command).unwrap();
     state.check_invariants().unwrap();
-    assert_eq!(state.record_store_fault(NodeId(node), fault, CREATED_MS), None);
+    assert_eq!(contents::record_store_fault(state, NodeId(node), fault, CREATED_MS), None);
 }
 
 pub(crate) fn goes(state: &mut State, node: u64) {
@@ -198,8 +199,9 @@ fn a_file_and_its_folder_lack_copies_until_the_repair_has_made_them() {
     let mut state = cluster(3, 1, &[]);
     state.apply(&stored("b", "in/f", 1, 1)).unwrap();
     state.apply(&stored("b", "out/f", 2, 1)).unwrap();
-    let lacking =
-        |state: &State| ["in", "in/f", "out"].map(|path| state.lacks_copies(state.entry(&name("b"), path).unwrap()));
+    let lacking = |state: &State| {
+        ["in", "in/f", "out"].map(|path| contents::lacks_copies(state, state.entry(&name("b"), path).unwrap()))
+    };
     assert_eq!(lacking(&state), [false; 3]);
     state.apply(&set("Files.replicas", 3)).unwrap();
     assert_eq!(lacking(&state), [true; 3]);
@@ -233,7 +235,7 @@ fn a_full_node_gets_events_only_while_no_other_node_can_work() {
     published(&mut state, "a", 3, vec![new_event("order.new")]);
     assert_eq!(claimed(&mut state, 2, 1), events[..1], "without the delay for the events of other nodes");
     passes(&mut state, 1_000);
-    assert_eq!((state.ready_for(NodeId(1)), state.may_steal(NodeId(1), 0, u64::MAX)), (0, false));
+    assert_eq!((queue::ready_for(&state, NodeId(1)), queue::may_steal(&state, NodeId(1), 0, u64::MAX)), (0, false));
     assert_eq!(claimed(&mut state, 1, 9), []);
     fills(&mut state, 2, true);
     fills(&mut state, 3, true);

@@ -14,10 +14,10 @@ fn corrected(kind: ActionKind) -> Step {
 /// Retries the event, and returns the step and the file at which it continues.
 fn retry(state: &mut State, event: EventId, kind: &str, steps: Vec<Step>) -> Result<(u32, u32), Rejection> {
     apply(state, [route("a", kind, steps.clone())]);
-    let before = state.events.get(&event).cloned();
+    let before = state.queue.events().get(&event).cloned();
     let outcome = state.apply(&operate(event, EventAction::RetryWithCurrentRoute)).unwrap();
     state.check_invariants().unwrap();
-    let (Outcome::EventsChanged { mut refused, .. }, row) = (outcome, state.events.get(&event).unwrap()) else {
+    let (Outcome::EventsChanged { mut refused, .. }, row) = (outcome, state.queue.events().get(&event).unwrap()) else {
         panic!()
     };
     if let Some((_, rejection)) = refused.pop() {
@@ -25,7 +25,7 @@ fn retry(state: &mut State, event: EventId, kind: &str, steps: Vec<Step>) -> Res
         return Err(rejection);
     }
     assert_eq!((row.state.name(), &row.route.steps), ("ready", &steps));
-    Ok((row.next_step, state.step_progress(event, row.next_step).done))
+    Ok((row.next_step, state.runs.step_progress(event, row.next_step).done))
 }
 
 #[test]

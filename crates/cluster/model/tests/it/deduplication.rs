@@ -1,6 +1,7 @@
 //! Idempotency keys within their bounded window.
 
 use crate::common::*;
+use flotilla_model::queue;
 use flotilla_model::*;
 use proptest::prelude::*;
 
@@ -25,7 +26,7 @@ fn a_key_identifies_one_event_until_its_window_ends() {
     ended(&mut state, EventId(1), WorkEnd::Done);
     assert_eq!(first_answer(&mut state, "a", with_key("i")), Publication::Again(EventId(1)), "ended, not forgotten");
     (0..30).for_each(|_| passes(&mut state, 10_000));
-    assert!(state.idempotency_keys.is_empty());
+    assert!(state.queue.idempotency_keys().is_empty());
     assert_eq!(first_answer(&mut state, "a", with_key("i")), Publication::New(EventId(3)));
     assert_eq!(state.totals().events_repeated, 2);
 }
@@ -34,7 +35,7 @@ fn a_key_identifies_one_event_until_its_window_ends() {
 fn key_retention_depends_on_the_event_rate() {
     let mut state = three_nodes();
     state.apply(&set(parameter_names::MAX_DEDUPLICATION_KEYS, 3)).unwrap();
-    let reach = |state: &State| [1, 2, 4].map(|count| state.remembers_keys_for_ms(count));
+    let reach = |state: &State| [1, 2, 4].map(|count| queue::remembers_keys_for_ms(state, count));
     assert_eq!(reach(&state), [300_000, 300_000, 0]);
     for key in ["i", "j"] {
         first_answer(&mut state, "a", with_key(key));
@@ -69,7 +70,7 @@ proptest! {
             }
             prop_assert_eq!(expected.is_some(), matches!(answer, Publication::Again(_)));
             prop_assert!(expected.is_none_or(|expected| expected == answer));
-            prop_assert!(state.idempotency_keys.len() as u64 <= limit);
+            prop_assert!(state.queue.idempotency_keys().len() as u64 <= limit);
         }
     }
 }

@@ -64,11 +64,11 @@ fn deeply_nested_folders_need_little_stack_and_produce_a_small_snapshot() {
                 state.apply(&command).unwrap();
             }
         }
-        assert_eq!(state.usage(&name("b")).folders, 40_001);
+        assert_eq!(state.files.usage(&name("b")).folders, 40_001);
         assert!(encoded(&state).len() < 1_000_000);
         for mut state in [reloaded(&state), state] {
             apply(&mut state, [remove("top")]);
-            assert!(state.blobs.is_empty());
+            assert!(state.contents.is_empty());
         }
     };
     std::thread::Builder::new().stack_size(512 << 10).spawn(replay).unwrap().join().unwrap();

@@ -32,7 +32,7 @@ fn four_in_doubt() -> (State, EventId) {
 }
 
 fn states(state: &State, event: EventId) -> [DeliveryState; 4] {
-    let deliveries = reloaded(state).deliveries(event, STEP);
+    let deliveries = reloaded(state).runs.deliveries(event, STEP);
     [0, 1, 2, 3].map(|position| deliveries.state_of(position))
 }
 
@@ -73,7 +73,7 @@ fn an_operator_answers_for_one_file_at_a_time() {
         claimed(&mut state, 1, 1);
     }
     report(&mut state, event, &[(0, Delivered), (3, Delivered)]);
-    assert_eq!((state.step_progress(event, STEP).done, sent(&state)), (4, [1; 4]));
+    assert_eq!((state.runs.step_progress(event, STEP).done, sent(&state)), (4, [1; 4]));
 }
 
 #[test]
@@ -97,7 +97,7 @@ fn a_discarded_run_leaves_no_deliveries() {
     let (mut state, event) = four_in_doubt();
     ended(&mut state, event, failed());
     apply(&mut state, [operate(event, EventAction::Discard)]);
-    assert_eq!((state.deliveries(event, STEP), sent(&state)), (Deliveries::default(), [0; 4]));
+    assert_eq!((state.runs.deliveries(event, STEP), sent(&state)), (Deliveries::default(), [0; 4]));
 }
 
 #[test]
@@ -112,5 +112,5 @@ fn the_upload_generation_only_rises_and_not_while_a_file_is_in_doubt() {
     // A delayed duplicate.
     change(&mut state, event, begin(1));
     let state = reloaded(&state);
-    assert_eq!((state.upload_generation(event), state.step_progress(event, STEP).first_number), (2, Some(1)));
+    assert_eq!((state.runs.upload_generation(event), state.runs.step_progress(event, STEP).first_number), (2, Some(1)));
 }

@@ -28,7 +28,11 @@ fn a_disabled_administrator_loses_all_access() {
     state.apply(&api_token(1, "bob", Operator, None)).unwrap();
     state.apply(&open_session(1, "bob", version, None)).unwrap();
     set_enabled(&mut state, "bob", false).unwrap();
-    assert!(!is_enabled(&state, "bob") && state.login_sessions.is_empty() && state.api_tokens.is_empty());
+    assert!(
+        !is_enabled(&state, "bob")
+            && state.administrators.login_sessions().is_empty()
+            && state.administrators.api_tokens().is_empty()
+    );
     // Neither a login that has just checked the password nor a new password restores access.
     assert!(matches!(state.apply(&open_session(2, "bob", version, None)), Err(Rejection::VersionConflict { .. })));
     state.apply(&administrator("bob", Operator)).unwrap();

@@ -121,7 +121,8 @@ impl Chooser<'_> {
     fn of_upload(&self) -> Option<Command> {
         let open = self
             .state
-            .uploads_of(&name("b"))
+            .uploads
+            .of_account(&name("b"))
             .find(|(_, row)| row.transfer.is_none())
             .map(|(id, row)| (id, row.clone()));
         let Some((id, row)) = open else { return Some(open_upload("b", self.new as u8, &self.new_path()?, 10)) };
@@ -135,10 +136,10 @@ impl Chooser<'_> {
     fn of_run(&self, kind: u8) -> Option<Command> {
         let (node, session, now_ms) = (NodeId(1), SessionId(1), self.state.clock_ms());
         let is_leased = |event: &&EventRecord| matches!(event.state, EventState::Leased(_));
-        let Some(event) = self.state.events.values().find(is_leased) else {
+        let Some(event) = self.state.queue.events().values().find(is_leased) else {
             return Some(Command::Claim { node, session, count: 1, steal_after_ms: 0, now_ms });
         };
-        let (files, is_even) = (self.state.work_files(event), self.picks[2].is_multiple_of(2));
+        let (files, is_even) = (self.state.runs.work_files(event), self.picks[2].is_multiple_of(2));
         let change = match kind {
             0..=2 => RunChange::Select { files: vec![self.file()?], adds: kind > 0 },
             3 => {
@@ -164,12 +165,13 @@ impl Chooser<'_> {
 
     fn of_operator(&self, kind: u8) -> Option<Command> {
         let (state, now_ms) = (self.state, self.state.clock_ms());
-        let event_of_c = || state.events.values().find(|event| event.account == name("c")).map(|event| event.id);
+        let event_of_c =
+            || state.queue.events().values().find(|event| event.account == name("c")).map(|event| event.id);
         Some(match kind {
             0 => Command::Tick { now_ms },
-            1 => operate(self.one_of(0, state.events.values())?.id, EventAction::Cancel),
+            1 => operate(self.one_of(0, state.queue.events().values())?.id, EventAction::Cancel),
             2 => Command::EndQuarantine {
-                blob: *self.one_of(0, state.quarantine.iter())?.0,
+                blob: *self.one_of(0, state.files.quarantine().iter())?.0,
                 releases: self.picks[1].is_multiple_of(2),
             },
             3 if self.picks[0].is_multiple_of(4) => {
@@ -177,7 +179,7 @@ impl Chooser<'_> {
             }
             3 => route("b", &format!("kind.{}", self.picks[1] % 3), vec![Step::CHECKSUM]),
             // Account `c` is repeatedly created and removed, with files that are waiting for a scanner.
-            _ if !state.accounts.contains(&name("c")) => hold("c"),
+            _ if !state.partners.accounts().contains(&name("c")) => hold("c"),
             _ => match self.picks[0] % 5 {
                 0 => stored("c", "x", self.new, 1),
                 1 => Command::RemoveFile { account: name("c"), path: path("x"), expected: None },
@@ -226,7 +228,7 @@ fn play(history: Vec<Draw>) -> BTreeSet<String> {
         }
         // An operator may release a file into a full account.
         for account in [name("a"), name("b")].iter().filter(|_| !matches!(command, Command::EndQuarantine { .. })) {
-            let (old, new) = (before.usage(account), state.usage(account));
+            let (old, new) = (before.files.usage(account), state.files.usage(account));
             assert!(
                 new.files <= old.files.max(FILES_MAX) && new.folders <= old.folders.max(limits().folders),
                 "{command:?}"

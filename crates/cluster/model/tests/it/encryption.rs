@@ -1,5 +1,6 @@
 //! Data keys, encrypted contents, and their conversion to another key.
 
+use flotilla_model::encryption;
 use flotilla_model::*;
 use proptest::prelude::*;
 
@@ -106,7 +107,7 @@ impl Scene {
     }
 
     fn blobs(&self) -> Vec<u128> {
-        self.0.blobs.iter().map(|(id, _)| id.0).collect()
+        self.0.contents.iter().map(|(id, _)| id.0).collect()
     }
 
     fn counts(&self, keys: &[Option<u32>]) -> Vec<u64> {
@@ -142,7 +143,7 @@ fn a_file_has_its_clear_length_and_checksum_and_its_blob_has_the_stored_ones() {
     let scene = Scene::new(&[add_key(1), encrypted(1, &stored("b", "x", 7, 1))]);
     let file = scene.0.file(&name("b"), &path("x")).unwrap();
     assert_eq!((file.length, file.sha256), (10, Sha256([7; 32])));
-    let row = scene.0.blobs.get(&BlobId(7)).unwrap();
+    let row = scene.0.contents.get(&BlobId(7)).unwrap();
     assert_eq!((row.length, row.sha256), (OVERHEAD + 10, Sha256([0xcc; 32])));
     assert_eq!(scene.0.key_usage(Some(1)), KeyUsage { contents: 1, bytes: OVERHEAD + 10, events: 0 });
     assert_eq!(scene.0.key_usage(None), KeyUsage::default());
@@ -155,7 +156,7 @@ fn contents_under_an_unknown_key_or_with_other_carried_bytes_are_refused() {
     assert_eq!(scene.refusal(&carried(1, &file, 10)), Rejection::NestedCommand);
     assert_eq!(scene.refusal(&encrypted(1, &remove("x"))), Rejection::NestedCommand);
     scene.apply_all(&[carried(1, &file, OVERHEAD + 10)]);
-    assert_eq!(scene.0.blobs.carried_bytes(), OVERHEAD + 10);
+    assert_eq!(scene.0.contents.carried_bytes(), OVERHEAD + 10);
 }
 
 #[test]
@@ -163,17 +164,17 @@ fn converted_contents_keep_their_id_and_all_their_names() {
     let (account, replaces) = (name("b"), Replaces::Nothing);
     let copy = CopyEntry { account, from: path("x"), to: path("y"), replaces, is_shallow: false, now_ms: CREATED_MS };
     let mut scene = Scene::new(&[stored("b", "x", 7, 1), add_key(1)]);
-    assert_eq!(scene.0.left_to_convert(), KeyUsage { contents: 1, bytes: 10, events: 0 });
+    assert_eq!(encryption::left_to_convert(&scene.0), KeyUsage { contents: 1, bytes: 10, events: 0 });
     scene.apply_all(&[convert(7, 100, 1), Command::CopyEntry(copy), add_key(2), convert(100, 200, 2)]);
     assert_eq!((scene.blobs(), scene.counts(&[None, Some(1), Some(2)])), (vec![200], vec![0, 0, 1]));
     assert_eq!(scene.0.file(&name("b"), &path("y")).unwrap().blob, BlobId(7));
-    assert_eq!(scene.0.blobs.row_of(BlobId(7)).unwrap().holders, [NodeId(2), NodeId(3)]);
+    assert_eq!(scene.0.contents.row_of(BlobId(7)).unwrap().holders, [NodeId(2), NodeId(3)]);
 
     let mut snapshot = Vec::new();
     scene.0.encode_snapshot(&mut snapshot).unwrap();
     let mut scene = Scene(State::decode_snapshot(&mut snapshot.as_slice()).unwrap());
     scene.apply_all(&[remove("x")]);
-    assert_eq!(scene.0.blobs.clear_digest(BlobId(7)), Some((10, Sha256([7; 32]))));
+    assert_eq!(scene.0.contents.clear_digest(BlobId(7)), Some((10, Sha256([7; 32]))));
     scene.apply_all(&[remove("y")]);
     assert_eq!((scene.blobs(), scene.counts(&[Some(2)])), (vec![], vec![0]));
 }
@@ -197,8 +198,8 @@ fn an_encrypted_or_converted_part_becomes_a_file_without_losing_its_key() {
         let mut scene = Scene::new(&[add_key(1), open_upload("b", 1, "x", 10)]);
         scene.apply_all(&commands);
         scene.apply_all(&[finish_upload("b", 1, "x", 10, 50)]);
-        assert_eq!((scene.blobs(), scene.0.blobs.key_of(BlobId(blob))), (vec![blob], Some(1)));
-        assert_eq!(scene.0.blobs.get(&BlobId(blob)).unwrap().length, OVERHEAD + 10);
+        assert_eq!((scene.blobs(), scene.0.contents.key_of(BlobId(blob))), (vec![blob], Some(1)));
+        assert_eq!(scene.0.contents.get(&BlobId(blob)).unwrap().length, OVERHEAD + 10);
         assert_eq!(scene.0.file(&name("b"), &path("x")).unwrap().sha256, Sha256([50; 32]));
     }
 }
@@ -213,7 +214,7 @@ fn a_key_is_forgotten_only_when_nothing_uses_it_and_all_running_nodes_have_relea
     scene.apply_all(&[encrypted(1, &stored("b", "late", 14, 3)), release(1, 3)]);
     assert_eq!(scene.refusal(&forget(1)), Rejection::ConditionFailed, "an upload has ended meanwhile");
     scene.apply_all(&[convert(14, 101, 2), forget(1)]);
-    assert_eq!((scene.0.data_keys.len(), scene.0.next_data_key()), (1, 3));
+    assert_eq!((scene.0.encryption.data_keys().len(), scene.0.encryption.next_data_key()), (1, 3));
 }
 
 #[test]
@@ -228,11 +229,17 @@ fn only_one_of_two_simultaneous_new_keys_is_added() {
 fn the_end_of_a_conversion_requests_one_erasure() {
     let request = change(EncryptionChange::RequestErasure);
     let [a, b] = ["a", "b"].map(|account| Command::RemoveAccount { name: name(account) });
-    assert!(!Scene::new(&[a, b, add_key(1)]).0.is_erasure_of_converted_due(), "a new cluster has nothing to erase");
-    assert!(Scene::new(&[add_key(1)]).0.is_erasure_of_converted_due(), "an account's first upload may be running");
+    assert!(
+        !encryption::is_erasure_of_converted_due(&Scene::new(&[a, b, add_key(1)]).0),
+        "a new cluster has nothing to erase"
+    );
+    assert!(
+        encryption::is_erasure_of_converted_due(&Scene::new(&[add_key(1)]).0),
+        "an account's first upload may be running"
+    );
     let mut scene = Scene::new(&[stored("b", "x", 7, 1), add_key(1), add_key(2)]);
     assert_eq!(scene.refusal(&request), Rejection::ConditionFailed, "the file is still clear");
     scene.apply_all(&[convert(7, 100, 2), request.clone()]);
-    assert_eq!(scene.0.erasure().number, 1);
+    assert_eq!(scene.0.encryption.erasure().number, 1);
     assert_eq!(scene.refusal(&request), Rejection::ConditionFailed);
 }

@@ -66,8 +66,8 @@ fn counts(state: &State) -> [u64; 3] {
 }
 
 fn all_data(state: &State) -> Vec<Payload> {
-    let queued = state.events.values().filter_map(EventRecord::data);
-    queued.chain(state.journal.iter().map(|entry| &entry.data)).cloned().collect()
+    let queued = state.queue.events().values().filter_map(EventRecord::data);
+    queued.chain(state.queue.journal().iter().map(|entry| &entry.data)).cloned().collect()
 }
 
 fn encoded(command: &Command) -> Vec<u8> {
@@ -118,7 +118,7 @@ fn limits_count_the_clear_length() {
     let [clear, hidden] = [Payload::new(CARD), encrypted(1, CARD)].map(|data| {
         let mut state = with_keys(1);
         in_every_place(&mut state, &data);
-        (state.queue_statistics().data_bytes, state.journal.bytes())
+        (state.queue_statistics().data_bytes, state.queue.journal().bytes())
     });
     assert_eq!(clear, hidden);
 }
@@ -140,7 +140,7 @@ fn a_conversion_replaces_the_data_in_the_queue_and_the_journal() {
     let mut state = with_keys(2);
     let ids = in_every_place(&mut state, &Payload::new(CARD));
     assert_eq!(counts(&state), [4, 0, 0]);
-    assert!(state.published_data_after(ids[0]).map(|(id, _)| id).eq(ids[1..].iter().copied()));
+    assert!(state.queue.published_data_after(ids[0]).map(|(id, _)| id).eq(ids[1..].iter().copied()));
     for wrong in [encrypted(2, b"{}"), Payload::new(CARD)] {
         assert_eq!(state.apply(&convert(&ids, &wrong)), Err(Rejection::ConditionFailed));
     }

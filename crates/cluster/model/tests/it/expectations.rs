@@ -1,5 +1,6 @@
 //! Expected files: which transfers count for a deadline, and that each state is reported once.
 
+use flotilla_model::expectations;
 use flotilla_model::*;
 
 use crate::account_settings::{group, with};
@@ -63,12 +64,12 @@ fn judge_for(state: &mut State, account: &str, owner: &str) -> DeadlineWatch {
     let key = (name(account), daily(owner));
     loop {
         let (now_ms, before) = (state.clock_ms(), state.digest());
-        let after_ms = state.deadline_watches.get(&key).map_or(0, |watch| watch.passed_ms(now_ms));
+        let after_ms = state.expectations.watches().get(&key).map_or(0, |watch| watch.passed_ms(now_ms));
         let versions = (state.expectations.get(&key.1).unwrap().version, 0);
         let command = advance(account, owner, Some(DeadlinePlan { versions, after_ms, times: times(after_ms + DAY) }));
         apply(state, [command.clone(), command]);
         if state.digest() == before {
-            return reloaded(state).deadline_watches.get(&key).unwrap().clone();
+            return reloaded(state).expectations.watches().get(&key).unwrap().clone();
         }
     }
 }
@@ -108,11 +109,12 @@ fn expecting(files: ExpectedFiles) -> State {
 fn reported(state: &State) -> Vec<DeadlineState> {
     let change =
         |entry: &FeedEntry| if let FeedFact::Deadline(change) = &entry.fact { Some(change.state) } else { None };
-    state.feed.values().filter_map(change).collect()
+    state.tracking.feed().values().filter_map(change).collect()
 }
 
 fn counts(state: &State, account: &str) -> [u64; 3] {
-    let DeadlineCounts { met, late, missing } = reloaded(state).deadline_counts(&name(account), 0, u64::MAX);
+    let DeadlineCounts { met, late, missing } =
+        expectations::deadline_counts(&reloaded(state), &name(account), 0, u64::MAX);
     [met, late, missing]
 }
 
@@ -131,8 +133,8 @@ fn each_state_is_reported_and_mailed_once() {
     assert_eq!(shown(&mut state, "b"), (Met, 1));
     at(&mut state, 2 * DAY + 1);
     assert_eq!((shown(&mut state, "b"), counts(&state, "b")), ((Waiting, 0), [1, 1, 0]));
-    assert_eq!((reported(&state), state.events.len()), (vec![AtRisk, Missing, Late, Met], 3));
-    assert_eq!(state.deadline_counts(&name("b"), DAY + 1, 2 * DAY), DeadlineCounts::default());
+    assert_eq!((reported(&state), state.queue.events().len()), (vec![AtRisk, Missing, Late, Met], 3));
+    assert_eq!(expectations::deadline_counts(&state, &name("b"), DAY + 1, 2 * DAY), DeadlineCounts::default());
 }
 
 #[test]
@@ -267,7 +269,7 @@ fn each_member_of_a_group_has_its_own_deadline_until_it_leaves() {
     let leave = with("b", vec![StoredSetting::Groups(Vec::new())]);
     apply(&mut state, [Command::RemoveAccount { name: name("c") }, leave, advance("b", "banks", None), account("c")]);
     apply(&mut state, [Command::RemovePartnerGroup { name: name("banks"), expected_version: None }]);
-    assert!(state.expectations.is_empty() && state.deadline_watches.is_empty());
+    assert!(state.expectations.is_empty() && state.expectations.watches().is_empty());
     assert_eq!([counts(&state, "b"), counts(&state, "c")], [[1, 0, 0], [0, 0, 0]]);
 }
 
@@ -288,7 +290,10 @@ fn dropped_results_are_admitted() {
     for (days, kept, since_ms) in [(2, 2, 0), (3, 2, 2 * DAY)] {
         at(&mut state, days * DAY + 1);
         shown(&mut state, "b");
-        assert_eq!((counts(&state, "b")[2], reloaded(&state).deadlines_known_since_ms()), (kept, since_ms));
+        assert_eq!(
+            (counts(&state, "b")[2], reloaded(&state).expectations.deadlines_known_since_ms()),
+            (kept, since_ms)
+        );
     }
 }
 

@@ -70,7 +70,7 @@ fn quotas_are_enforced() {
     assert_eq!(state.apply(&stored("b", "z", 3, 1)), Err(Rejection::QuotaBytes { limit: 25 }));
     state.apply(&stored("b", "x", 7, 1)).unwrap();
     state.apply(&Command::RemoveFile { account: name("b"), path: path("y"), expected: None }).unwrap();
-    assert_eq!(state.usage(&name("b")), Usage { bytes: 10, files: 1, folders: 0 });
+    assert_eq!(state.files.usage(&name("b")), Usage { bytes: 10, files: 1, folders: 0 });
 }
 
 #[test]
@@ -106,7 +106,7 @@ fn contents_are_dropped_when_no_name_or_event_refers_to_them() {
     let mut state = three_nodes();
     state.apply(&stored("a", "x", 1, 1)).unwrap();
     state.apply(&stored("a", "x", 2, 1)).unwrap();
-    assert_eq!(state.blobs.len(), 2, "the first event still needs its contents");
+    assert_eq!(state.contents.len(), 2, "the first event still needs its contents");
     state
         .apply(&Command::MoveFile { account: name("a"), from: path("x"), to: path("y"), overwrite: false, now_ms: 1 })
         .unwrap();
@@ -124,7 +124,7 @@ fn contents_are_dropped_when_no_name_or_event_refers_to_them() {
     let results = vec![result(1), result(2)];
     let complete = Command::Complete { node: NodeId(1), session: SessionId(1), results, now_ms: CREATED_MS };
     state.apply(&complete).unwrap();
-    assert!(state.blobs.is_empty());
+    assert!(state.contents.is_empty());
     state.check_invariants().unwrap();
 }
 
@@ -134,19 +134,19 @@ fn the_only_holder_of_a_blob_cannot_be_removed() {
     state.apply(&stored("b", "x", 1, 1)).unwrap();
     state.apply(&Command::ReplicaLost { blob: BlobId(1), node: NodeId(2) }).unwrap();
     state.apply(&Command::ReplicaLost { blob: BlobId(1), node: NodeId(1) }).unwrap();
-    assert_eq!(state.blobs.get(&BlobId(1)).unwrap().holders, [NodeId(1)], "something may be left of it");
+    assert_eq!(state.contents.get(&BlobId(1)).unwrap().holders, [NodeId(1)], "something may be left of it");
     let remove = Command::RemoveMember { node: NodeId(1), now_ms: CREATED_MS };
     assert_eq!(state.apply(&remove), Err(Rejection::OnlyHolder { node: NodeId(1), contents: 1 }));
     state.apply(&Command::ReplicaAdded { blob: BlobId(1), node: NodeId(3) }).unwrap();
     state.apply(&remove).unwrap();
-    assert_eq!(state.blobs.get(&BlobId(1)).unwrap().holders, [NodeId(3)]);
+    assert_eq!(state.contents.get(&BlobId(1)).unwrap().holders, [NodeId(3)]);
     state.check_invariants().unwrap();
 }
 
 #[test]
 fn a_recreated_account_does_not_receive_files_sent_to_its_predecessor() {
     let mut state = three_nodes();
-    let made_ms = |state: &State| state.accounts.get(&name("b")).unwrap().created_ms;
+    let made_ms = |state: &State| state.partners.accounts().get(&name("b")).unwrap().created_ms;
     let former_ms = made_ms(&state);
     state.apply(&Command::RemoveAccount { name: name("b") }).unwrap();
     state.apply(&account("b")).unwrap();

@@ -1,6 +1,7 @@
 //! Folders, final names, times and locks.
 
 use crate::common::*;
+use flotilla_model::queue;
 use flotilla_model::*;
 
 /// The command that switches the cluster to the newest formats.
@@ -59,7 +60,7 @@ fn make(folder: &str) -> Command {
 }
 
 fn paths(state: &State) -> Vec<String> {
-    state.files_after(Some(&name("b")), None).map(|(_, path, _)| path.to_string()).collect()
+    state.files.files_after(Some(&name("b")), None).map(|(_, path, _)| path.to_string()).collect()
 }
 
 #[test]
@@ -96,13 +97,13 @@ fn folders_are_moved_copied_and_removed_as_a_whole() {
     apply(&mut state, copy("d", "g/h")).unwrap();
     apply(&mut state, relocate("b", "d", "i")).unwrap();
     assert_eq!(paths(&state), ["f", "g/h/1", "g/h/e/2", "i/1", "i/e/2"]);
-    let usage = state.usage(&name("b"));
+    let usage = state.files.usage(&name("b"));
     assert_eq!((usage.files, usage.folders), (5, 5));
     apply(&mut state, remove("i", true)).unwrap();
     apply(&mut state, remove("g/h/e", true)).unwrap();
     apply(&mut state, Command::Tick { now_ms: CREATED_MS }).unwrap();
     assert_eq!(paths(&state), ["f", "g/h/1"]);
-    assert_eq!(state.blobs.iter().map(|(id, row)| (id.0, row.references)).collect::<Vec<_>>(), [(1, 1), (3, 1)]);
+    assert_eq!(state.contents.iter().map(|(id, row)| (id.0, row.references)).collect::<Vec<_>>(), [(1, 1), (3, 1)]);
 }
 
 #[test]
@@ -115,10 +116,10 @@ fn large_folders_are_copied_and_removed_before_references_are_recounted() {
     apply(&mut state, remove("d", true)).unwrap();
     // The blob's only other name is in a copy that has not been counted yet.
     apply(&mut state, Command::RemoveFile { account: name("b"), path: path("e/7"), expected: None }).unwrap();
-    assert!(state.next_deadline_ms().is_some_and(|due_ms| due_ms <= state.clock_ms()));
+    assert!(queue::next_deadline_ms(&state).is_some_and(|due_ms| due_ms <= state.clock_ms()));
     apply(&mut state, Command::Tick { now_ms: CREATED_MS }).unwrap();
-    assert_eq!((state.blobs.len(), state.usage(&name("b")).files), (999, 999));
-    assert!(state.blobs.values().all(|row| row.references == 1));
+    assert_eq!((state.contents.len(), state.files.usage(&name("b")).files), (999, 999));
+    assert!(state.contents.values().all(|row| row.references == 1));
 }
 
 #[test]
@@ -138,9 +139,9 @@ fn quotas_apply_to_copies() {
 fn a_route_starts_only_when_the_file_has_its_final_name() {
     let mut state = upgraded();
     apply(&mut state, sent("a", "in/pay.csv.filepart", 1, 10)).unwrap();
-    assert!(state.events.is_empty());
+    assert!(state.queue.events().is_empty());
     apply(&mut state, relocate("a", "in/pay.csv.filepart", "in/pay.csv")).unwrap();
-    let event = state.events.values().next().unwrap();
+    let event = state.queue.events().values().next().unwrap();
     let file = event.file().unwrap();
     assert_eq!((file.path.as_str(), file.transfer, event.state.name()), ("in/pay.csv", TransferId(1), "ready"));
     let transfer = state.transfers.get(&TransferId(1)).unwrap();
@@ -149,7 +150,7 @@ fn a_route_starts_only_when_the_file_has_its_final_name() {
         ("in/pay.csv", TransferState::InProgress, Some(event.id))
     );
     apply(&mut state, relocate("a", "in/pay.csv", "in/paid.csv")).unwrap();
-    assert_eq!(state.events.len(), 1, "a further rename brings nothing new");
+    assert_eq!(state.queue.events().len(), 1, "a further rename brings nothing new");
     let by_the_old_command = Command::MoveFile {
         account: name("a"),
         from: path("x.tmp"),
@@ -159,7 +160,7 @@ fn a_route_starts_only_when_the_file_has_its_final_name() {
     };
     apply(&mut state, sent("a", "x.tmp", 2, 10)).unwrap();
     apply(&mut state, by_the_old_command).unwrap();
-    assert_eq!(state.events.len(), 2);
+    assert_eq!(state.queue.events().len(), 2);
 }
 
 #[test]
@@ -235,10 +236,10 @@ fn conflicting_locks_are_refused_until_the_first_one_expires() {
     apply(&mut state, lock(1, "d", true)).unwrap();
     assert_eq!(apply(&mut state, lock(2, "d/e", false)), Err(Rejection::Locked { path: "d".to_owned() }));
     passes(&mut state, 1000);
-    assert!(state.locks.is_empty());
+    assert!(state.files.locks().is_empty());
     apply(&mut state, lock(2, "d/e", false)).unwrap();
     apply(&mut state, remove("d", true)).unwrap();
-    assert!(state.locks.is_empty(), "what is gone is not locked");
+    assert!(state.files.locks().is_empty(), "what is gone is not locked");
     let unlock = Command::Unlock { account: name("b"), token: LockToken(2), now_ms: CREATED_MS };
     assert_eq!(apply(&mut state, unlock), Err(Rejection::NoSuchLock));
 }

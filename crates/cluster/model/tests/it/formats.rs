@@ -92,7 +92,7 @@ fn outdated_formats_are_raised_to_those_of_the_previous_release() {
     assert!(!State::default().is_outdated() && State::default().raising_commands(1).is_empty());
     let mut first = three_nodes();
     first.apply(&stored("a", "in/x", 1, 1)).unwrap();
-    let after_events = (first.events.last().unwrap().id.0 + 1).to_string();
+    let after_events = (first.queue.events().last().unwrap().id.0 + 1).to_string();
     let marked = with_parameter(first.clone(), parameter_names::QUOTED_KEYS_FROM, "0");
     let eighth = with_parameter(marked.clone(), parameter_names::FORMATS, "0.8");
     for (mut state, formats, quoted_from) in
@@ -105,7 +105,7 @@ fn outdated_formats_are_raised_to_those_of_the_previous_release() {
             state.apply(command).unwrap();
         }
         assert_eq!((state.is_outdated(), state.formats()), (false, Release::PREVIOUS));
-        assert_eq!(state.parameter(parameter_names::QUOTED_KEYS_FROM, None).unwrap().value, quoted_from);
+        assert_eq!(state.parameters.effective(parameter_names::QUOTED_KEYS_FROM, None).unwrap().value, quoted_from);
         assert!(state.raising_commands(CREATED_MS + 2).is_empty() && state.folder_exists(&name("a"), "in"));
         state.check_invariants().unwrap();
         // A second primary may propose the same commands after the upgrade is finished.

@@ -45,15 +45,18 @@ fn failed_password_attempts_are_counted_for_15_minutes() {
     let ann = name("ann");
     for count in 1..4 {
         state.apply(&refused("ann")).unwrap();
-        assert_eq!(state.directory_refusals(&ann, CREATED_MS), count);
+        assert_eq!(state.partners.directory_refusals(&ann, CREATED_MS), count);
     }
     let later_ms = CREATED_MS + DirectoryRefusals::WINDOW_MS;
-    assert_eq!((state.directory_refusals(&ann, later_ms - 1), state.directory_refusals(&ann, later_ms)), (3, 0));
+    assert_eq!(
+        (state.partners.directory_refusals(&ann, later_ms - 1), state.partners.directory_refusals(&ann, later_ms)),
+        (3, 0)
+    );
     state.apply(&Command::Tick { now_ms: later_ms + 1 }).unwrap();
     let answered = |was_right| Command::DirectoryAnswered { name: ann.clone(), was_right, now_ms: later_ms + 1 };
     state.apply(&answered(false)).unwrap();
-    assert_eq!(state.directory_refusals(&ann, later_ms + 1), 1);
+    assert_eq!(state.partners.directory_refusals(&ann, later_ms + 1), 1);
     // As in the directory itself, a correct password resets the count.
     state.apply(&answered(true)).unwrap();
-    assert_eq!(state.directory_refusals(&ann, later_ms + 1), 0);
+    assert_eq!(state.partners.directory_refusals(&ann, later_ms + 1), 0);
 }

@@ -7,7 +7,7 @@ use flotilla_model::*;
 fn consumers_resume_from_a_position() {
     let mut state = three_nodes();
     let ids = published(&mut state, "a", 1, vec![new_event("order.a"), new_event("x"), new_event("order.b")]);
-    let after = |position| state.journal.after(EventId(position)).map(|entry| entry.id).collect::<Vec<_>>();
+    let after = |position| state.queue.journal().after(EventId(position)).map(|entry| entry.id).collect::<Vec<_>>();
     assert_eq!(after(0), ids);
     assert_eq!(after(2), ids[2..]);
     assert_eq!(after(3), []);
@@ -19,7 +19,7 @@ fn the_oldest_entries_are_dropped_and_the_loss_is_recorded() {
     let mut state = three_nodes();
     state.apply(&set(parameter_names::MAX_HISTORY, 2)).unwrap();
     let ids = published(&mut state, "a", 1, vec![new_event("order.a"); 5]);
-    let kept: Vec<_> = state.journal.iter().map(|entry| entry.id).collect();
+    let kept: Vec<_> = state.queue.journal().iter().map(|entry| entry.id).collect();
     assert_eq!(kept, ids[3..]);
     assert_eq!(state.journal_lost(), ids[2]);
     // An event whose entry is gone ends like any other.
@@ -33,5 +33,5 @@ fn the_oldest_entries_are_dropped_and_the_loss_is_recorded() {
 fn file_events_are_not_journalled() {
     let mut state = three_nodes();
     state.apply(&stored("a", "x", 1, 1)).unwrap();
-    assert!(state.journal.is_empty());
+    assert!(state.queue.journal().is_empty());
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::common::*;
+use flotilla_model::queue;
 use flotilla_model::*;
 use proptest::prelude::*;
 
@@ -66,7 +67,7 @@ fn a_paused_lane_hands_out_nothing_until_it_is_resumed() {
     flood(&mut state, "a", 2, 1);
     passes(&mut state, 1_000);
     assert_eq!(claimed(&mut state, 3, 8), [], "nor to others");
-    assert_eq!((state.ready_count(), state.queue_statistics().ready), (0, 3));
+    assert_eq!((state.queue.ready_count(), state.queue_statistics().ready), (0, 3));
     ended(&mut state, ids[0], WorkEnd::Done);
     state.apply(&set_lane("a", None, Some(false))).unwrap();
     assert_eq!(claimed(&mut state, 1, 8).len(), 3);
@@ -78,8 +79,8 @@ fn lanes_also_take_turns_when_events_are_stolen() {
     let mut state = two_lanes();
     flood(&mut state, "a", 1, 100);
     let one = flood(&mut state, "b", 1, 1)[0];
-    assert!(!state.may_steal(NodeId(2), 100, state.clock_ms()));
-    assert!(state.may_steal(NodeId(2), 100, state.clock_ms() + 100));
+    assert!(!queue::may_steal(&state, NodeId(2), 100, state.clock_ms()));
+    assert!(queue::may_steal(&state, NodeId(2), 100, state.clock_ms() + 100));
     passes(&mut state, 100);
     assert!(claimed(&mut state, 2, 2).contains(&one));
 }
@@ -143,7 +144,7 @@ fn a_flood_does_not_starve_events_from_a_non_claiming_node() {
         let one = flood(&mut state, "b", 2, 1)[0];
         assert!(!claimed(&mut state, 1, 10).contains(&one), "its own node is there for it");
         state.apply(&away).unwrap();
-        assert_eq!((state.ready_for(NodeId(1)), state.ready_for(NodeId(3))), (991, 1));
+        assert_eq!((queue::ready_for(&state, NodeId(1)), queue::ready_for(&state, NodeId(3))), (991, 1));
         assert!(claimed(&mut state, 1, 10).contains(&one), "{away:?}");
         state.check_invariants().unwrap();
     }
@@ -172,7 +173,7 @@ fn the_primary_of_a_passive_cluster_may_claim_everything_immediately() {
     let mut state = two_lanes();
     flood(&mut state, "a", 1, 10);
     flood(&mut state, "b", 2, 10);
-    assert_eq!(state.ready_for(NodeId(1)), 10);
+    assert_eq!(queue::ready_for(&state, NodeId(1)), 10);
     let passive = Command::set_parameter(
         ParameterChange {
             name: "Cluster.mode".to_owned(),
@@ -184,7 +185,7 @@ fn the_primary_of_a_passive_cluster_may_claim_everything_immediately() {
         CREATED_MS,
     );
     state.apply(&passive).unwrap();
-    assert_eq!((state.ready_for(NodeId(1)), claimed(&mut state, 1, 20).len()), (20, 20));
+    assert_eq!((queue::ready_for(&state, NodeId(1)), claimed(&mut state, 1, 20).len()), (20, 20));
 }
 
 #[test]
@@ -194,7 +195,7 @@ fn new_urgent_events_do_not_prevent_old_events_from_being_stolen() {
     let old = published(&mut state, "a", 1, with(4))[0];
     passes(&mut state, 100);
     published(&mut state, "a", 1, with(9));
-    assert!(state.may_steal(NodeId(2), 100, state.clock_ms()));
+    assert!(queue::may_steal(&state, NodeId(2), 100, state.clock_ms()));
     assert_eq!(claimed(&mut state, 2, 8), [old]);
 }
 
@@ -212,13 +213,16 @@ fn counts_and_ages_are_reported_per_lane() {
     flood(&mut state, "a", 1, 3);
     passes(&mut state, 500);
     flood(&mut state, "a", 2, 1);
-    let id = state.lane(&lane("a")).unwrap().0;
+    let id = state.queue.lane(&lane("a")).unwrap().0;
     claimed(&mut state, 1, 1);
-    let counts = state.lane_counts(id);
+    let counts = state.queue.lane_counts(id);
     assert_eq!((counts.ready, counts.leased, counts.all()), (3, 1, 4));
-    assert_eq!((state.lane_oldest_ready_age_ms(id), state.oldest_ready_age_ms()), (500, 500));
-    assert_eq!((state.ready_at(NodeId(1)), state.ready_at(NodeId(2)), state.ready_count()), (2, 1, 3));
-    assert_eq!(state.lane(&lane("a")).unwrap().1.totals.published, 4);
+    assert_eq!((queue::lane_oldest_ready_age_ms(&state, id), queue::oldest_ready_age_ms(&state)), (500, 500));
+    assert_eq!(
+        (state.queue.ready_at(NodeId(1)), state.queue.ready_at(NodeId(2)), state.queue.ready_count()),
+        (2, 1, 3)
+    );
+    assert_eq!(state.queue.lane(&lane("a")).unwrap().1.totals.published, 4);
 }
 
 #[test]
@@ -226,12 +230,12 @@ fn an_empty_lane_is_removed_with_its_account() {
     let mut state = two_lanes();
     flood(&mut state, "b", 1, 1);
     state.apply(&Command::RemoveAccount { name: name("b") }).unwrap();
-    assert!(state.lane(&lane("b")).is_some());
+    assert!(state.queue.lane(&lane("b")).is_some());
     let id = claimed(&mut state, 1, 1)[0];
     ended(&mut state, id, WorkEnd::Done);
     state.apply(&account("b")).unwrap();
     state.apply(&Command::RemoveAccount { name: name("b") }).unwrap();
-    assert!(state.lane(&lane("b")).is_none());
+    assert!(state.queue.lane(&lane("b")).is_none());
     state.check_invariants().unwrap();
 }
 

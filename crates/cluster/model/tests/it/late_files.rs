@@ -3,6 +3,7 @@
 use flotilla_model::DeliveryState::{Delivered, InDoubt};
 use flotilla_model::LateDeliveryState::{Done, NotBegun, OutcomeUnknown};
 use flotilla_model::*;
+use flotilla_model::{recovery, runs};
 
 use crate::automation::{action, apply, arrives, change, cluster, failed, fetched, hold, operate, refused, route};
 use crate::backlog::run_of;
@@ -74,7 +75,8 @@ fn sends(state: &mut State, event: EventId, files: &[(u32, DeliveryState)]) {
 }
 
 fn begins(state: &mut State, event: EventId, step: u32) {
-    let EventState::Leased(Lease { node, session, attempt, .. }) = state.events.get(&event).unwrap().state else {
+    let EventState::Leased(Lease { node, session, attempt, .. }) = state.queue.events().get(&event).unwrap().state
+    else {
         panic!("no lease")
     };
     apply(state, [Command::BeginStep { event, attempt, node, session, step, now_ms: CREATED_MS }]);
@@ -163,9 +165,9 @@ impl Sites {
 
     /// The event's state, its next step, and the later steps that will wait for an operator.
     fn run(&self, id: EventId) -> (&'static str, u32, Vec<u32>) {
-        let Some(event) = self.new.events.get(&id) else { return ("ended", 0, Vec::new()) };
-        let held =
-            (event.next_step..event.route.steps.len() as u32).filter(|step| self.new.waits_after_restore(event, *step));
+        let Some(event) = self.new.queue.events().get(&id) else { return ("ended", 0, Vec::new()) };
+        let held = (event.next_step..event.route.steps.len() as u32)
+            .filter(|step| recovery::waits_after_restore(&self.new, event, *step));
         (event.state.name(), event.next_step, held.collect())
     }
 
@@ -205,7 +207,7 @@ fn the_rows_of_a_restore_stay_readable() {
     let new = State::decode_snapshot(&mut std::fs::read(file).unwrap().as_slice()).unwrap();
     new.check_invariants().unwrap();
     let sites = Sites { new, ..busy_sites() };
-    assert!(sites.pending().is_empty() && sites.new.blobs.has_contents(BlobId(99)));
+    assert!(sites.pending().is_empty() && sites.new.contents.has_contents(BlobId(99)));
     assert_eq!(sites.run(EventId(2)), ("outcome-unknown", 0, vec![]));
 }
 
@@ -272,7 +274,7 @@ fn an_upload_that_got_its_name_late_runs_its_route_once() {
         assert_eq!(sites.restore(), Report::default());
         assert_eq!((files(&sites.new), sites.run(EventId(1))), (vec!["a/pay=1".to_owned()], ("ready", 0, vec![])));
         assert_eq!(
-            sites.new.former_cluster_of(EventId(1)).map(|former| former.id),
+            recovery::former_cluster_of(&sites.new, EventId(1)).map(|former| former.id),
             Some(7),
             "receivers know the old key"
         );
@@ -318,8 +320,8 @@ fn a_run_continues_after_its_last_certain_delivery() {
                 "{is_inherited}"
             );
             assert_eq!(
-                sites.new.deliveries(event, 0).delivered().count(),
-                sites.old.deliveries(event, 0).delivered().count()
+                sites.new.runs.deliveries(event, 0).delivered().count(),
+                sites.old.runs.deliveries(event, 0).delivered().count()
             );
         }
     }
@@ -347,7 +349,7 @@ fn a_log_that_ends_before_the_reserves_changes_nothing_but_supplies_contents() {
     let wrong = stage_command((BlobId(1), 11, Sha256([9; 32])), vec![RESERVE]);
     assert_eq!(new.apply(&wrong), Err(Rejection::BlobTaken { blob: BlobId(1) }));
     apply(&mut new, [stage_command((BlobId(1), 11, Sha256([1; 32])), vec![RESERVE])]);
-    assert!(!new.lacks_contents(BlobId(1)));
+    assert!(!new.contents.lacks_contents(BlobId(1)));
 }
 
 #[test]
@@ -358,11 +360,12 @@ fn a_file_that_was_sent_again_is_not_doubled_and_its_new_run_waits_if_the_old_si
     upload(&mut sites.old, "a", "waiting", 2, 2);
     upload(&mut sites.new, "a", "delivered", 11, 1);
     upload(&mut sites.new, "a", "waiting", 12, 2);
-    let twins: Vec<_> = sites.new.events.values().map(|event| (event.id, event.file().unwrap().transfer)).collect();
+    let twins: Vec<_> =
+        sites.new.queue.events().values().map(|event| (event.id, event.file().unwrap().transfer)).collect();
     let again = |file: &str, at: usize| (file.to_owned(), LateRemark::SentAgain(twins[at].1));
     assert_eq!(sites.restore().remarks, [again("delivered", 0), again("waiting", 1)]);
     assert_eq!(
-        (files(&sites.new), sites.new.events.len()),
+        (files(&sites.new), sites.new.queue.events().len()),
         (vec!["a/delivered=11".to_owned(), "a/waiting=12".to_owned()], 2)
     );
     assert_eq!([0, 1].map(|at| sites.run(twins[at].0).2), [vec![0, 1], vec![]]);
@@ -375,12 +378,12 @@ fn a_taken_name_is_never_overwritten() {
     let planned = sites.pending();
     upload(&mut sites.new, "a", "pay", 2, 2);
     assert_eq!(sites.make(&planned[0]), Some(Rejection::NameTaken { path: path("pay") }));
-    assert!(!sites.new.blobs.has_contents(BlobId(1)) && !sites.new.transfers.contains(&TransferId(1)));
+    assert!(!sites.new.contents.has_contents(BlobId(1)) && !sites.new.transfers.contains(&TransferId(1)));
     assert_eq!(sites.restore().omitted, ["pay"]);
     sites.keeps_both = true;
     assert_eq!(sites.restore().remarks, [("pay".to_owned(), LateRemark::Numbered)]);
     assert_eq!(files(&sites.new), ["a/pay=2", "a/pay (2)=1"]);
-    assert_eq!(sites.new.events.get(&EventId(1)).unwrap().file().unwrap().path, path("pay (2)"));
+    assert_eq!(sites.new.queue.events().get(&EventId(1)).unwrap().file().unwrap().path, path("pay (2)"));
 }
 
 #[test]
@@ -391,8 +394,11 @@ fn a_message_id_and_a_fetched_version_bring_their_file_once() {
     (message.file.file.blob, message.file.file.holders) = (BlobId(71), vec![RESERVE]);
     let repeated = Command::StoreAs2Message(message);
     assert_eq!(sites.new.apply(&repeated), Err(Rejection::ConditionFailed));
-    assert_eq!(sites.new.fetched_from(Sha256([1; 32])).map(|(_, row)| row.blob).collect::<Vec<_>>(), [BlobId(4)]);
-    assert_eq!(sites.new.events.values().filter(|event| event.route.steps[0].kind() == "as2-receipt").count(), 1);
+    assert_eq!(sites.new.runs.fetched_from(Sha256([1; 32])).map(|(_, row)| row.blob).collect::<Vec<_>>(), [BlobId(4)]);
+    assert_eq!(
+        sites.new.queue.events().values().filter(|event| event.route.steps[0].kind() == "as2-receipt").count(),
+        1
+    );
 
     // The partner repeats the message before the restore.
     let mut sites = busy_sites();
@@ -413,11 +419,11 @@ fn a_scheduled_run_reserves_its_files_before_they_appear_and_keeps_each_files_st
     let planned = sites.pending();
     assert_eq!(sites.make(&planned[1]), Some(Rejection::LateRunMissing { event: run }));
     assert_eq!(sites.make(&planned[0]), None);
-    assert_eq!((sites.run(run).0, sites.new.reserved_files(&name("a")).len()), ("waiting", 3));
+    assert_eq!((sites.run(run).0, runs::reserved_files(&sites.new, &name("a")).len()), ("waiting", 3));
     assert_eq!(sites.restore(), Report::default());
     assert_eq!(sites.run(run), ("outcome-unknown", 1, vec![]));
     apply(&mut sites.new, [operate(run, EventAction::Resolve(ResolveAnswer::Happened))]);
-    assert_eq!(sites.new.deliveries(run, 1).delivered().collect::<Vec<_>>(), [0, 1]);
+    assert_eq!(sites.new.runs.deliveries(run, 1).delivered().collect::<Vec<_>>(), [0, 1]);
 }
 
 #[test]
@@ -430,7 +436,7 @@ fn a_published_file_appears_once_even_if_both_sites_published_it() {
             [(&mut sites.old, 1, is_collected_there), (&mut sites.new, 4, is_collected_here)]
         {
             let event = claimed(state, node, 1)[0];
-            let (attempt, now_ms) = (state.events.get(&event).unwrap().attempt, state.clock_ms());
+            let (attempt, now_ms) = (state.queue.events().get(&event).unwrap().attempt, state.clock_ms());
             let (node, session, target_account, target_path) =
                 (NodeId(node), SessionId(node), name("b"), path("in/pay"));
             let publish = PublishFile { event, attempt, node, session, target_account, target_path, now_ms };
@@ -535,7 +541,7 @@ fn unscanned_files_stay_hidden_and_quarantined_ones_stay_in_the_quarantine() {
     ended(&mut sites.old, clean, WorkEnd::Done);
     upload(&mut sites.old, "a", "unscanned", 3, 3);
     assert_eq!(sites.restore(), Report::default());
-    assert_eq!([1, 2, 3].map(|blob| sites.new.is_held(BlobId(blob))), [true, false, true]);
+    assert_eq!([1, 2, 3].map(|blob| sites.new.contents.is_held(BlobId(blob))), [true, false, true]);
     assert_eq!(files(&sites.new), ["a/clean=2", "a/unscanned=3"]);
     apply(&mut sites.new, [Command::EndQuarantine { blob: BlobId(1), releases: true }]);
     assert_eq!((sites.run(infected), sites.run(EventId(3))), (("ready", 1, vec![]), ("ready", 0, vec![])));
@@ -567,6 +573,6 @@ fn only_the_site_of_the_last_forced_promotion_is_restored_and_unused_contents_ex
     apply(&mut sites.new, [stage_command((BlobId(1), 2, Sha256([3; 32])), vec![RESERVE])]);
     for (after_ms, is_kept) in [(86_000_000, true), (400_000, false)] {
         passes(&mut sites.new, after_ms);
-        assert_eq!(sites.new.blobs.has_contents(BlobId(1)), is_kept);
+        assert_eq!(sites.new.contents.has_contents(BlobId(1)), is_kept);
     }
 }

@@ -135,7 +135,7 @@ fn repeatedly_doubling_a_folder_is_stopped_at_a_million_files() {
         (0..20).find_map(|number| double(number).err()),
         Some(Rejection::TooManyAccountFiles { limit: 1_000_000 })
     );
-    assert_eq!(state.usage(&name("b")).files, 524_288);
+    assert_eq!(state.files.usage(&name("b")).files, 524_288);
 }
 
 #[test]
@@ -179,7 +179,7 @@ fn locks_are_limited_in_number_and_size_but_can_always_be_renewed() {
     apply(&mut state, [lock("d1", 2, 1), lock("d", 1, 4096)]);
     assert_eq!(refusal(&mut state, lock("d", 3, 1)), Rejection::TooManyLocks { limit: 2 });
     apply(&mut state, [remove("d")]);
-    assert_eq!(state.locks.values().map(|lock| lock.path.as_str()).collect::<Vec<_>>(), ["d1"]);
+    assert_eq!(state.files.locks().values().map(|lock| lock.path.as_str()).collect::<Vec<_>>(), ["d1"]);
 }
 
 #[test]

@@ -25,7 +25,7 @@ fn opened(state: &mut State, number: u8, step: Option<u64>) -> Result<Outcome, R
 }
 
 fn sessions(state: &State) -> Vec<u128> {
-    state.login_sessions.iter().map(|(id, _)| id.0).collect()
+    state.administrators.login_sessions().iter().map(|(id, _)| id.0).collect()
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn the_oldest_session_is_evicted_and_long_texts_are_truncated() {
         state.apply(&command).unwrap();
     }
     assert_eq!(sessions(&state), (6..=25).collect::<Vec<u128>>());
-    assert!(state.login_sessions.values().all(|session| session.user_agent.len() <= 200));
+    assert!(state.administrators.login_sessions().values().all(|session| session.user_agent.len() <= 200));
 }
 
 #[test]
@@ -95,16 +95,20 @@ fn repeated_failures_cause_a_temporary_lockout_and_one_audit_row() {
     let mut state = with_administrators();
     state.apply(&failed_logins("ada", 9)).unwrap();
     state.apply(&failed_logins("nobody", 9)).unwrap();
-    assert_eq!(state.locked_until(&name("ada"), CREATED_MS), None);
+    assert_eq!(state.administrators.locked_until(&name("ada"), CREATED_MS), None);
     state.apply(&failed_logins("ada", 1)).unwrap();
     state.apply(&failed_logins("ada", 50)).unwrap();
-    assert_eq!(state.locked_until(&name("ada"), CREATED_MS), Some(CREATED_MS + 900_000), "a lock is not made longer");
-    assert_eq!(state.login_failures.len(), 1, "names that nobody has are not kept");
+    assert_eq!(
+        state.administrators.locked_until(&name("ada"), CREATED_MS),
+        Some(CREATED_MS + 900_000),
+        "a lock is not made longer"
+    );
+    assert_eq!(state.administrators.login_failures().len(), 1, "names that nobody has are not kept");
     let rows: Vec<_> = state.audit.values().map(|row| (row.operation.as_str(), row.origin.remote.as_str())).collect();
     assert_eq!(rows, [("administrator.lock", "192.0.2.9")]);
     assert_eq!(opened(&mut state, 1, None), Err(Rejection::LoginLocked { name: name("ada") }));
     passes(&mut state, 900_000);
-    assert!(state.login_failures.is_empty());
+    assert!(state.administrators.login_failures().is_empty());
     opened(&mut state, 1, None).unwrap();
 }
 
@@ -122,9 +126,9 @@ fn login_failures_are_cleared_after_a_timeout_or_login_or_unlock() {
     state.apply(&late(9)).unwrap();
     opened(&mut state, 1, None).unwrap();
     state.apply(&late(9)).unwrap();
-    assert_eq!(state.locked_until(&name("ada"), state.clock_ms()), None);
+    assert_eq!(state.administrators.locked_until(&name("ada"), state.clock_ms()), None);
     state.apply(&late(9)).unwrap();
-    assert!(state.locked_until(&name("ada"), state.clock_ms()).is_some());
+    assert!(state.administrators.locked_until(&name("ada"), state.clock_ms()).is_some());
     state.apply(&attributed("password", &Command::UnlockAdministrator { name: name("ada") })).unwrap();
     let row = state.audit.last().unwrap().1;
     assert_eq!((row.operation.as_str(), row.before.as_deref()), ("administrator.unlock", Some("18 failures, locked")));
@@ -156,7 +160,7 @@ fn a_confirmed_second_factor_is_required_and_each_code_works_only_once() {
     }
     opened(&mut state, 2, Some(11)).unwrap();
     assert_eq!(opened(&mut state, 3, Some(11)), Err(Rejection::CodeUsed));
-    assert!(state.login_sessions.get(&LoginSessionId(2)).unwrap().has_second_factor);
+    assert!(state.administrators.login_sessions().get(&LoginSessionId(2)).unwrap().has_second_factor);
 }
 
 #[test]

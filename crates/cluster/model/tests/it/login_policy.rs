@@ -1,5 +1,6 @@
 //! The expiry and the history of passwords.
 
+use flotilla_model::administrators;
 use flotilla_model::parameter_names::*;
 use flotilla_model::*;
 
@@ -53,11 +54,11 @@ fn put_ada(state: &mut State, password: Option<Password>, now_ms: u64) -> Admini
 }
 
 fn row(state: &State) -> &Account {
-    state.accounts.get(&name::<AccountName>("a")).unwrap()
+    state.partners.accounts().get(&name::<AccountName>("a")).unwrap()
 }
 
 fn expiry_ms(state: &State) -> Option<u64> {
-    state.account_password_expiry(row(state)).map(|expiry| expiry.at_ms)
+    administrators::account_password_expiry(state, row(state)).map(|expiry| expiry.at_ms)
 }
 
 #[test]
@@ -66,7 +67,7 @@ fn without_a_rule_nothing_is_remembered() {
     change(&mut state, "one", day(1));
     change(&mut state, "two", day(2));
     assert_eq!(row(&state).password_record, PasswordRecord::default());
-    assert_eq!((expiry_ms(&state), state.recent_account_passwords(row(&state)).len()), (None, 0));
+    assert_eq!((expiry_ms(&state), administrators::recent_account_passwords(&state, row(&state)).len()), (None, 0));
 }
 
 #[test]
@@ -92,8 +93,12 @@ fn only_a_new_password_restarts_the_time() {
         .unwrap();
     state.apply(&Command::PutAccount(PutAccount { is_same_password: true, ..put("renewed", day(30)) })).unwrap();
     assert_eq!(expiry_ms(&state), Some(day(100)));
-    assert_eq!(state.recent_account_passwords(row(&state)), ["renewed"], "the current password cannot be chosen");
-    let expiry = state.account_password_expiry(row(&state)).unwrap();
+    assert_eq!(
+        administrators::recent_account_passwords(&state, row(&state)),
+        ["renewed"],
+        "the current password cannot be chosen"
+    );
+    let expiry = administrators::account_password_expiry(&state, row(&state)).unwrap();
     assert_eq!([85, 86, 99, 100].map(|number| expiry.is_near(day(number))), [false, true, true, true]);
     assert_eq!([99, 100].map(|number| expiry.is_over(day(number))), [false, true]);
     assert_eq!(expiry.to_string(), "1970-04-11 00:16 UTC");
@@ -105,11 +110,11 @@ fn administrators_have_their_own_maximum_and_directory_passwords_have_none() {
     set_days(&mut state, ADMINISTRATOR_PASSWORD_AGE, 30, day(0));
     put_ada(&mut state, Some(Password::Hash("one".to_owned())), day(5));
     let ada = put_ada(&mut state, None, day(6));
-    assert_eq!(state.administrator_password_expiry(&ada), Some(PasswordExpiry { at_ms: day(35) }));
+    assert_eq!(administrators::password_expiry(&state, &ada), Some(PasswordExpiry { at_ms: day(35) }));
     assert_eq!(expiry_ms(&state), None);
     let person = DirectoryPerson { directory: name("corp"), id: "1".to_owned(), is_gone: false };
     let ada = put_ada(&mut state, Some(Password::Directory(person)), day(7));
-    assert_eq!(state.administrator_password_expiry(&ada), None);
+    assert_eq!(administrators::password_expiry(&state, &ada), None);
 }
 
 #[test]
@@ -119,10 +124,10 @@ fn the_history_keeps_only_the_hashes_that_the_rule_needs() {
     for hash in ["one", "two", "three", "four"] {
         change(&mut state, hash, day(1));
     }
-    assert_eq!(state.recent_account_passwords(row(&state)), ["four", "three", "two"]);
+    assert_eq!(administrators::recent_account_passwords(&state, row(&state)), ["four", "three", "two"]);
     assert!(!format!("{:?}", row(&state)).contains("three"));
     state.apply(&set(PASSWORD_HISTORY, 0, day(2))).unwrap();
-    assert!(state.recent_account_passwords(row(&state)).is_empty());
+    assert!(administrators::recent_account_passwords(&state, row(&state)).is_empty());
     state.apply(&Command::PutAccount(PutAccount::new(name("a"), day(2)))).unwrap();
     assert_eq!(row(&state).password_record, PasswordRecord::default());
 }

@@ -1,5 +1,6 @@
 //! A file learns which changes by hand it overwrites, and which of them were emergencies.
 
+use flotilla_model::configuration;
 use flotilla_model::*;
 use serde_json::{Value, json};
 
@@ -111,7 +112,7 @@ fn after(state: &State, commands: &[Command]) -> State {
 /// Stages a file that has these commands and describes the account `a`, and returns the command that commits it.
 fn staged_file(state: &mut State, commands: &[Command]) -> Command {
     let items = [(ConfigurationItem::Account(name("a")), Stated { secrets: false, ssh_keys: true })];
-    let settlement = state.settlement(&after(state, commands), commands, items.into());
+    let settlement = configuration::settlement(state, &after(state, commands), commands, items.into());
     stage(state, &[commands, &settlement].concat(), 1)
 }
 
@@ -277,7 +278,7 @@ fn a_file_takes_over_a_lock_out_but_not_a_removed_key_or_a_secret_that_it_lacks(
     assert_eq!(overwritten(&state, &enabled(true)), []);
     assert!(stops(&state, &key("K", &[])) && stops(&state, &password("leaked")));
     let items = [(ConfigurationItem::Account(name("a")), Stated { secrets: false, ssh_keys: true })];
-    assert_eq!(state.settlement(&state, &[], items.into()), [], "a second apply writes nothing");
+    assert_eq!(configuration::settlement(&state, &state, &[], items.into()), [], "a second apply writes nothing");
 }
 
 #[test]
@@ -309,7 +310,10 @@ fn a_partner_cannot_push_a_removal_out_of_the_record() {
         by_partner(&mut state, &no_key(&fingerprint));
     }
     assert!(stops(&state, &key("K", &[])));
-    assert!(state.has_partner_removed(&name("a"), "299") && !state.has_partner_removed(&name("a"), "0"));
+    assert!(
+        state.configuration.has_partner_removed(&name("a"), "299")
+            && !state.configuration.has_partner_removed(&name("a"), "0")
+    );
 }
 
 #[test]

@@ -68,7 +68,8 @@ fn a_field_without_an_old_form_is_in_the_snapshot_and_the_digest() {
     let state = with_route(false);
     assert_ne!(state.digest(), with_route(true).digest());
     let read = State::decode_snapshot(&mut snapshot(&state).as_slice()).unwrap();
-    let routes = [read.routes.get(&name("a")).unwrap(), &read.events.values().next().unwrap().route];
+    let routes =
+        [read.routes.file_routes().get(&name("a")).unwrap(), &read.queue.events().values().next().unwrap().route];
     assert_eq!(routes.map(|route| route.steps.clone()), [(); 2].map(|()| vec![command_step(false, true)]));
 }
 
@@ -81,9 +82,15 @@ fn both_forms_of_a_state_have_the_same_rows_and_digest() {
     };
     let (old, named) = (read(18), read(19));
     assert_eq!(old.digest(), named.digest());
-    assert!(old.accounts.iter().eq(named.accounts.iter()) && old.administrators.iter().eq(named.administrators.iter()));
-    assert!(old.routes.iter().eq(named.routes.iter()) && old.kind_routes.iter().eq(named.kind_routes.iter()));
-    assert!(old.partner_groups.iter().eq(named.partner_groups.iter()));
+    assert!(
+        old.partners.accounts().iter().eq(named.partners.accounts().iter())
+            && old.administrators.iter().eq(named.administrators.iter())
+    );
+    assert!(
+        old.routes.file_routes().iter().eq(named.routes.file_routes().iter())
+            && old.routes.kind_routes().iter().eq(named.routes.kind_routes().iter())
+    );
+    assert!(old.partners.groups().iter().eq(named.partners.groups().iter()));
     assert!(old.integrations.iter().eq(named.integrations.iter()));
 }
 

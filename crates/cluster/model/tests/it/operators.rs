@@ -40,7 +40,7 @@ fn a_retry_with_another_route_starts_from_the_beginning() {
     let mut state = two_dead_letters();
     let steps = vec![Step::CHECKSUM, Step::CHECKSUM];
     assert_eq!(change(&mut state, &[EventId(1)], EventAction::Retry { steps: Some(steps.clone()) }).0, 1);
-    let event = state.events.get(&EventId(1)).unwrap();
+    let event = state.queue.events().get(&EventId(1)).unwrap();
     assert_eq!((event.next_step, event.failures, &event.route.steps), (0, 0, &steps));
     let publish = Step::Publish { account: name("nobody"), folder: String::new(), replaces: false };
     let command = Command::ChangeEvents {
@@ -90,7 +90,7 @@ fn an_event_cannot_be_cancelled_during_a_non_repeatable_step() {
     assert_eq!(change(&mut state, &[id], EventAction::Cancel).0, 0);
     ended(&mut state, id, WorkEnd::OutcomeUnknown { step: 0, reason: "cut".to_owned() });
     assert_eq!(change(&mut state, &[id], EventAction::Resolve(ResolveAnswer::Happened)).0, 1);
-    assert_eq!(state.events.get(&id).unwrap().next_step, 1);
+    assert_eq!(state.queue.events().get(&id).unwrap().next_step, 1);
 }
 
 #[test]

@@ -88,15 +88,15 @@ proptest! {
                 2 => { claimed(&mut state, node, 2); }
                 3 => passes(&mut state, 700),
                 4 => {
-                    let leased: Vec<_> = state.leased_to(NodeId(node)).map(|event| event.id).collect();
+                    let leased: Vec<_> = state.queue.leased_to(NodeId(node)).map(|event| event.id).collect();
                     if let Some(id) = leased.get(which).copied() {
-                        let key = state.events.get(&id).unwrap().ordering_key().unwrap().clone();
+                        let key = state.queue.events().get(&id).unwrap().ordering_key().unwrap().clone();
                         ended(&mut state, id, WorkEnd::Done);
                         finished.entry(key).or_default().push(id);
                     }
                 }
                 _ => {
-                    let leased: Vec<_> = state.leased_to(NodeId(node)).map(|event| event.id).collect();
+                    let leased: Vec<_> = state.queue.leased_to(NodeId(node)).map(|event| event.id).collect();
                     if let Some(id) = leased.get(which).copied() {
                         ended(&mut state, id, WorkEnd::Failed { reason: "no".to_owned(), retryable: true });
                     }
@@ -104,7 +104,7 @@ proptest! {
             }
             prop_assert!(state.check_invariants().is_ok(), "{:?}", state.check_invariants());
             for text in ["k", "l", "m"] {
-                let leased = state.events.values().filter(|event| {
+                let leased = state.queue.events().values().filter(|event| {
                     event.ordering_key() == key(text).as_ref() && matches!(event.state, EventState::Leased(_))
                 });
                 prop_assert!(leased.count() <= 1);

@@ -4,7 +4,7 @@ use crate::common::*;
 use flotilla_model::*;
 
 fn version(state: &State) -> u64 {
-    state.accounts.get(&name("b")).unwrap().version
+    state.partners.accounts().get(&name("b")).unwrap().version
 }
 
 fn logged_in() -> State {
@@ -14,7 +14,7 @@ fn logged_in() -> State {
         state.apply(&partner_session("b", number, version)).unwrap();
     }
     state.check_invariants().unwrap();
-    assert_eq!(state.partner_sessions.len(), 2);
+    assert_eq!(state.partners.sessions().len(), 2);
     state
 }
 
@@ -41,7 +41,7 @@ fn losing_access_in_any_way_ends_every_session() {
         let mut state = logged_in();
         state.apply(&command).unwrap();
         state.check_invariants().unwrap();
-        assert_eq!(state.partner_sessions.len(), left, "{command:?}");
+        assert_eq!(state.partners.sessions().len(), left, "{command:?}");
     }
 }
 
@@ -64,8 +64,9 @@ fn the_oldest_session_is_evicted() {
         let version = version(&state);
         state.apply(&partner_session("b", number, version)).unwrap();
     }
-    assert_eq!(state.partner_sessions.len(), 20);
+    assert_eq!(state.partners.sessions().len(), 20);
     assert!(
-        !state.partner_sessions.contains(&LoginSessionId(5)) && state.partner_sessions.contains(&LoginSessionId(6))
+        !state.partners.sessions().contains(&LoginSessionId(5))
+            && state.partners.sessions().contains(&LoginSessionId(6))
     );
 }

@@ -35,7 +35,7 @@ pub(crate) fn add_certificate(number: u8, who: &str) -> Command {
 }
 
 fn accounts(state: &State, who: &str) -> Vec<String> {
-    state.delegated_accounts(&name(who)).iter().map(ToString::to_string).collect()
+    state.administrators.delegated_accounts(&name(who)).iter().map(ToString::to_string).collect()
 }
 
 #[test]
@@ -60,7 +60,14 @@ fn changing_the_role_or_removing_the_administrator_ends_the_delegation() {
         state.apply(&delegate("dora", &["a"])).unwrap();
         state.apply(&api_token(1, "dora", Delegate, None)).unwrap();
         state.apply(&end).unwrap();
-        assert_eq!((accounts(&state, "dora").len(), state.delegations.len(), state.api_tokens.len()), (0, 0, 0));
+        assert_eq!(
+            (
+                accounts(&state, "dora").len(),
+                state.administrators.delegations().len(),
+                state.administrators.api_tokens().len()
+            ),
+            (0, 0, 0)
+        );
         state.check_invariants().unwrap();
     }
 }
@@ -90,13 +97,13 @@ fn a_certificate_has_one_owner_and_is_removed_with_that_owner() {
     let of_root = Command::RemoveAdministratorCertificate { administrator: name("root"), fingerprint };
     let not_theirs = Err(Rejection::NoSuchAdministratorCertificate { owner: name("root") });
     assert_eq!(state.apply(&of_root), not_theirs);
-    let row = state.administrator_certificates.get(&fingerprint).unwrap();
+    let row = state.administrators.certificates().get(&fingerprint).unwrap();
     assert!(row.is_valid_at(CREATED_MS) && !row.is_valid_at(CREATED_MS + 1001) && !row.is_valid_at(CREATED_MS - 1));
     let audit = state.audit.last().unwrap().1;
     assert_eq!((audit.operation.as_str(), audit.subject.as_str()), ("administrator-certificate.add", "ada"));
     assert!(audit.after.as_ref().unwrap().ends_with("(CN=a program)"), "{audit:?}");
     state.apply(&Command::RemoveAdministrator { name: name("ada") }).unwrap();
-    assert_eq!(state.administrator_certificates.len(), 0);
+    assert_eq!(state.administrators.certificates().len(), 0);
     state.check_invariants().unwrap();
 }
 

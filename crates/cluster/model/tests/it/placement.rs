@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use flotilla_model::contents;
 use flotilla_model::*;
 
 use crate::automation::apply;
@@ -86,7 +87,7 @@ fn a_member_without_a_zone_switches_the_rule_off() {
     let mut state = cluster("aabb");
     apply(&mut state, [refuse(), set_zone(4, "")]);
     assert_eq!(store(&mut state, 1, &[1, 2]), Ok(()));
-    assert_eq!((state.needed_zones(), state.contents_short_of_zones()), (0, 0));
+    assert_eq!((contents::needed_zones(&state), state.contents_short_of_zones()), (0, 0));
 }
 
 #[test]
@@ -125,7 +126,7 @@ fn a_conversion_never_takes_a_zone_away() {
     let ciphertext = Ciphertext { key: 1, length: 300, sha256: Sha256([0xcc; 32]) };
     let moved = |from| Conversion { from: BlobId(from), to: BlobId(from + 10), ciphertext, holders: nodes(&[1, 2]) };
     apply(&mut state, [change(EncryptionChange::Convert(vec![moved(1), moved(2)]))]);
-    assert_eq!([1, 2].map(|blob| state.blobs.blob_of(BlobId(blob))), [BlobId(1), BlobId(12)]);
+    assert_eq!([1, 2].map(|blob| state.contents.blob_of(BlobId(blob))), [BlobId(1), BlobId(12)]);
 }
 
 #[test]
@@ -134,10 +135,10 @@ fn carried_contents_stay_in_the_state_until_two_zones_have_written_them() {
     let written = |node| Command::ContentsWritten { node: NodeId(node), contents: vec![BlobId(1)] };
     assert_eq!(state.apply(&small("x", 1, b"abc", &[1, 2])), Err(ONE_ZONE));
     apply(&mut state, [small("x", 1, b"abc", &[1, 3]), written(1), written(2)]);
-    assert!(state.blobs.carried().contains(&BlobId(1)) && !state.is_written_enough(BlobId(1)));
+    assert!(state.contents.carried().contains(&BlobId(1)) && !contents::is_written_enough(&state, BlobId(1)));
     apply(&mut state, [written(4)]);
-    assert!(state.blobs.carried().is_empty());
-    assert_eq!(state.blobs.get(&BlobId(1)).unwrap().holders, nodes(&[1, 2, 4]));
+    assert!(state.contents.carried().is_empty());
+    assert_eq!(state.contents.get(&BlobId(1)).unwrap().holders, nodes(&[1, 2, 4]));
 }
 
 #[test]
@@ -146,7 +147,7 @@ fn each_candidate_is_in_a_zone_with_the_fewest_copies() {
     {
         let state = cluster(zones);
         let candidates = state.copy_candidates(NodeId(1), BlobId(0));
-        let found: String = candidates.iter().map(|node| state.zone_of(*node).unwrap().as_str()).collect();
+        let found: String = candidates.iter().map(|node| state.members.zone_of(*node).unwrap().as_str()).collect();
         assert_eq!(found, expected, "{zones}");
     }
 }
@@ -178,7 +179,7 @@ fn the_planned_copies_are_accepted_whichever_nodes_run_or_leave() {
             (1..=count).filter(is_down).for_each(|node| goes(&mut state, node));
             for node in (1..=count).filter(|node| !is_down(node)).map(NodeId) {
                 let mut holders = [vec![node], state.copy_candidates(node, BlobId(down.into()))].concat();
-                let wanted = state.needed_replicas() + usize::from(!state.keeps_contents(node));
+                let wanted = state.needed_replicas() + usize::from(!state.members.keeps_contents(node));
                 if holders.len() >= wanted {
                     holders.truncate(wanted);
                     assert_eq!(state.check_copies(&holders), Ok(()), "{zones} {down:b} {replicas} {leaving}");
@@ -193,7 +194,7 @@ fn a_reader_asks_running_holders_of_its_own_zone_first() {
     let mut state = cluster("aabbb");
     goes(&mut state, 3);
     let mut holders = nodes(&[1, 3, 4]);
-    state.sort_for_reading(NodeId(5), &mut holders);
+    contents::sort_for_reading(&state, NodeId(5), &mut holders);
     assert_eq!(holders, nodes(&[4, 1, 3]));
 }
 
@@ -208,9 +209,9 @@ fn contents_and_bytes_are_counted_by_zone() {
     goes(&mut state, 4);
     store(&mut state, 4, &[1, 2]).unwrap();
     assert_eq!(state.contents_short_of_zones(), 1, "two copies return with their zone");
-    assert_eq!([1, 2, 3].map(|node| state.bytes_held_by(NodeId(node))), [700, 400, 100]);
+    assert_eq!([1, 2, 3].map(|node| state.contents.bytes_held_by(NodeId(node))), [700, 400, 100]);
     apply(&mut state, [started(3, 8), started(4, 9), Command::ReplicaAdded { blob: BlobId(4), node: NodeId(3) }]);
-    assert_eq!((state.contents_short_of_zones(), state.bytes_held_by(NodeId(3))), (0, 500));
+    assert_eq!((state.contents_short_of_zones(), state.contents.bytes_held_by(NodeId(3))), (0, 500));
 }
 
 #[test]
@@ -218,7 +219,7 @@ fn a_running_member_stays_until_its_zone_has_another_copy() {
     let mut state = cluster("aabb");
     store(&mut state, 1, &[1, 2, 3]).unwrap();
     assert_eq!(state.apply(&remove(3)), Err(Rejection::OnlyHolderInZone { node: NodeId(3), contents: 1 }));
-    assert_eq!(state.check_zones_without(NodeId(2)), Ok(()), "node 1 has a copy in the same zone");
+    assert_eq!(contents::check_zones_without(&state, NodeId(2)), Ok(()), "node 1 has a copy in the same zone");
     leaves(&mut state, 3);
     assert_eq!((state.contents_short_of_copies(), state.contents_in_need_of(NodeId(3))), (0, 1));
     assert_eq!(store(&mut state, 2, &[1, 2, 3]), Err(ONE_ZONE), "a leaving member does not count for its zone");

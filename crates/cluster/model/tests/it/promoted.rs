@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use crate::common::*;
 use crate::restored::{at_work, home};
 use flotilla_model::*;
+use flotilla_model::{recovery, transfers};
 
 pub(crate) const RESERVE: NodeId = NodeId(4);
 
@@ -62,7 +63,7 @@ fn promoted(former: &State, is_forced: bool, absent: &[u128]) -> State {
 }
 
 fn holders(state: &State, blob: u128) -> Vec<NodeId> {
-    state.blobs.get(&BlobId(blob)).unwrap().holders.clone()
+    state.contents.get(&BlobId(blob)).unwrap().holders.clone()
 }
 
 #[test]
@@ -72,11 +73,14 @@ fn the_reserve_becomes_the_only_member_and_keeps_its_id_and_the_issuers_of_its_c
     let report = Command::ReportCertificates { node: RESERVE, session: SessionId(4), certificates, now_ms: CREATED_MS };
     former.apply(&report).unwrap();
     let state = promoted(&former, false, &[]);
-    assert_eq!((state.servers(), state.cluster().id, state.is_only_successor_since(0)), (&[RESERVE][..], 17, true));
+    assert_eq!(
+        (state.servers(), state.cluster().id, recovery::is_only_successor_since(&state, 0)),
+        (&[RESERVE][..], 17, true)
+    );
     assert!(state.members.values().all(|member| member.is_full() && !member.is_up()));
-    assert_eq!(state.authorities.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(), ["ca1", "ca4"]);
+    assert_eq!(state.trust.authorities().iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(), ["ca1", "ca4"]);
     assert_eq!(state.files.iter().collect::<Vec<_>>(), former.files.iter().collect::<Vec<_>>());
-    assert!(state.blobs.iter().all(|(_, row)| row.holders == [RESERVE]));
+    assert!(state.contents.iter().all(|(_, row)| row.holders == [RESERVE]));
     assert_eq!(state.audit.last().unwrap().1.operation, "reserve.promote");
 }
 
@@ -85,12 +89,12 @@ fn only_a_forced_promotion_doubts_pending_steps_and_leaves_a_gap_in_the_reports(
     let former = with_reserve(at_work());
     for is_forced in [false, true] {
         let state = promoted(&former, is_forced, &[]);
-        let (begun, pending) = (state.events.values().next().unwrap(), state.events.last().unwrap());
+        let (begun, pending) = (state.queue.events().values().next().unwrap(), state.queue.events().last().unwrap());
         assert_eq!(state_name(&state, begun.id), "outcome-unknown");
-        assert_eq!(state.waits_after_restore(pending, 2), is_forced);
-        assert_eq!(state.restore_gaps_ms().len(), usize::from(is_forced));
-        assert_eq!(state.former_cluster_of(pending.id).map(|cluster| cluster.id), Some(7));
-        assert!(state.reason_for_holding(pending.id).contains("old site"));
+        assert_eq!(recovery::waits_after_restore(&state, pending, 2), is_forced);
+        assert_eq!(transfers::restore_gaps_ms(&state).len(), usize::from(is_forced));
+        assert_eq!(recovery::former_cluster_of(&state, pending.id).map(|cluster| cluster.id), Some(7));
+        assert!(recovery::reason_for_holding(&state, pending.id).contains("old site"));
     }
 }
 
@@ -114,14 +118,15 @@ fn objects_keep_the_folder_of_the_cluster_that_wrote_them() {
     change(&mut former, 1, ObjectChange::Evicted { version: "1".to_owned() });
     let mut forced = promoted(&former, true, &[]);
     assert_eq!(holders(&forced, 1), [RESERVE], "the object has to be verified again");
-    assert_eq!(forced.objects_shared_until_ms(), Some(former.clock_ms()));
-    forced.apply(&forced.end_of_notices(|_| true, "test", CREATED_MS).unwrap()).unwrap();
-    assert_eq!(forced.objects_shared_until_ms(), None);
+    assert_eq!(recovery::objects_shared_until_ms(&forced), Some(former.clock_ms()));
+    forced.apply(&recovery::end_of_notices(&forced, |_| true, "test", CREATED_MS).unwrap()).unwrap();
+    assert_eq!(recovery::objects_shared_until_ms(&forced), None);
     let mut state = promoted(&former, false, &[]);
-    assert_eq!((holders(&state, 1), state.objects_shared_until_ms()), (vec![], None));
+    assert_eq!((holders(&state, 1), recovery::objects_shared_until_ms(&state)), (vec![], None));
     change(&mut state, 2, ObjectChange::Copied { site: name("site") });
     let state = promoted(&state, false, &[]);
-    let folders = [1, 2, 3].map(|blob| u128::from_str_radix(&state.cluster_of_object(BlobId(blob)), 16).unwrap());
+    let folders =
+        [1, 2, 3].map(|blob| u128::from_str_radix(&recovery::cluster_of_object(&state, BlobId(blob)), 16).unwrap());
     assert_eq!(folders, [7, 17, 27]);
 }
 
@@ -130,14 +135,15 @@ fn notices_end_one_by_one_and_a_restored_copy_sends_none() {
     let mut state = promoted(&with_reserve(at_work()), true, &[]);
     let mut copy = state.clone();
     copy.settle(&home(false)).unwrap();
-    assert!(copy.old_nodes().is_empty() && !copy.is_only_successor_since(0));
-    let end_of = |state: &State, node| state.end_of_notices(|old| old.node == NodeId(node), "test", CREATED_MS);
+    assert!(recovery::old_nodes(&copy).is_empty() && !recovery::is_only_successor_since(&copy, 0));
+    let end_of =
+        |state: &State, node| recovery::end_of_notices(state, |old| old.node == NodeId(node), "test", CREATED_MS);
     let (first, outdated) = (end_of(&state, 1).unwrap(), end_of(&state, 2).unwrap());
     state.apply(&first).unwrap();
     assert!(state.apply(&outdated).is_err() && end_of(&state, 1).is_none());
-    assert_eq!(state.old_nodes().iter().map(|old| old.node).collect::<Vec<_>>(), [NodeId(2), NodeId(3)]);
-    state.apply(&state.end_of_notices(|_| true, "test", CREATED_MS).unwrap()).unwrap();
-    assert!(state.old_nodes().is_empty());
+    assert_eq!(recovery::old_nodes(&state).iter().map(|old| old.node).collect::<Vec<_>>(), [NodeId(2), NodeId(3)]);
+    state.apply(&recovery::end_of_notices(&state, |_| true, "test", CREATED_MS).unwrap()).unwrap();
+    assert!(recovery::old_nodes(&state).is_empty());
 }
 
 #[test]
@@ -166,6 +172,6 @@ fn the_stored_lists_keep_their_form() {
         );
         state.apply(&set).unwrap();
     }
-    assert_eq!(serde_json::to_string(&state.promotion_notices()).unwrap(), PROMOTIONS);
-    assert_eq!(serde_json::to_string(&state.old_nodes()).unwrap(), OLD_NODES);
+    assert_eq!(serde_json::to_string(&recovery::promotion_notices(&state)).unwrap(), PROMOTIONS);
+    assert_eq!(serde_json::to_string(&recovery::old_nodes(&state)).unwrap(), OLD_NODES);
 }

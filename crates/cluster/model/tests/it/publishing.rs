@@ -31,10 +31,10 @@ fn the_most_specific_route_is_chosen() {
     }
     for (kind, expected) in [("order.created", "exact"), ("order.crash", "longer"), ("order.x", "a"), ("z", "all")] {
         let id = published(&mut state, "a", 1, vec![new_event(kind)])[0];
-        let lane = state.events.get(&id).unwrap().lane;
-        assert_eq!(state.lanes.get(&lane).unwrap().name.as_str(), expected, "{kind}");
+        let lane = state.queue.events().get(&id).unwrap().lane;
+        assert_eq!(state.queue.lanes().get(&lane).unwrap().name.as_str(), expected, "{kind}");
     }
-    assert!(state.kind_route(&name("b"), "order.created").is_none());
+    assert!(state.routes.kind_route(&name("b"), "order.created").is_none());
 }
 
 #[test]

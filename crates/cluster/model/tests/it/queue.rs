@@ -1,6 +1,7 @@
 //! Individual cases for leases and fencing, retries, dead letters and unknown outcomes.
 
 use crate::common::{CREATED_MS, claimed, name, path, stored, three_nodes};
+use flotilla_model::queue;
 use flotilla_model::*;
 
 fn claim(state: &mut State, node: u64, session: u64) -> Result<Vec<(EventId, u32)>, Rejection> {
@@ -95,7 +96,7 @@ fn a_failing_step_is_retried_after_a_delay_and_finally_dead_lettered() {
         assert_eq!(claim(&mut state, 1, 1).unwrap(), vec![(EventId(1), attempt)]);
         complete(&mut state, 1, attempt, failed());
         assert_eq!(claim(&mut state, 1, 1).unwrap(), vec![], "before its time");
-        let deadline_ms = state.next_deadline_ms().unwrap();
+        let deadline_ms = queue::next_deadline_ms(&state).unwrap();
         state.apply(&Command::Tick { now_ms: deadline_ms }).unwrap();
     }
     assert_eq!(claim(&mut state, 1, 1).unwrap(), vec![(EventId(1), 6)]);
@@ -140,7 +141,7 @@ fn an_interrupted_step_that_is_unsafe_to_repeat_waits_for_an_operator() {
         assert_eq!(state.queue_statistics().outcome_unknown, 1);
         assert_eq!(transfer(&state).state, TransferState::Paused);
         state.apply(&changed(EventAction::Resolve(answer))).unwrap();
-        assert_eq!(state.events.get(&EventId(1)).unwrap().next_step, next_step);
+        assert_eq!(state.queue.events().get(&EventId(1)).unwrap().next_step, next_step);
         state.check_invariants().unwrap();
     }
 }
@@ -179,7 +180,7 @@ fn a_lease_that_is_not_renewed_expires() {
     tick(&mut state, 599_000);
     let queue = state.queue_statistics();
     assert_eq!((queue.leased, queue.waiting), (0, 1), "it counts as a failed try");
-    assert_eq!(state.events.get(&EventId(1)).unwrap().failures, 1);
+    assert_eq!(state.queue.events().get(&EventId(1)).unwrap().failures, 1);
 }
 
 #[test]
@@ -250,7 +251,7 @@ fn an_older_file_is_not_published_after_a_newer_one_was_fetched_and_deleted() {
     ended.apply(&complete).unwrap();
     ended.apply(&publish(1, 1)).unwrap();
     assert_eq!(ended.file(&name("b"), &path("in/x")), None, "after all of them");
-    assert_eq!(ended.events.get(&EventId(1)).unwrap().next_step, 2);
+    assert_eq!(ended.queue.events().get(&EventId(1)).unwrap().next_step, 2);
 }
 
 #[test]
@@ -278,7 +279,7 @@ fn a_published_file_is_not_published_again() {
     state.apply(&Command::RemoveFile { account: name("b"), path: path("in/x"), expected: None }).unwrap();
     state.apply(&lost(1)).unwrap();
     assert_eq!(claimed(&mut state, 2, 1), [EventId(1)]);
-    assert_eq!(state.events.get(&EventId(1)).unwrap().next_step, 2, "the webhook's turn has come");
+    assert_eq!(state.queue.events().get(&EventId(1)).unwrap().next_step, 2, "the webhook's turn has come");
     state.check_invariants().unwrap();
 }
 
@@ -290,7 +291,7 @@ fn publishing_is_fenced_and_copies_no_contents() {
     state.apply(&publish(1, 1)).unwrap();
     state.apply(&publish(1, 1)).unwrap();
     assert_eq!(state.file(&name("b"), &path("in/x")).unwrap().blob, BlobId(1));
-    assert_eq!(state.blobs.len(), 1);
+    assert_eq!(state.contents.len(), 1);
     state.check_invariants().unwrap();
 }
 

@@ -67,7 +67,7 @@ fn a_drop_must_leave_enough_verified_copies_in_enough_zones() {
         let mut state = scene(zones, replicas, holders);
         let command = drop_copy(&state, node, verified);
         assert_eq!(outcome(&mut state, &command), expected, "{zones} {holders:?} {command:?}");
-        let is_listed = state.blobs.get(&BLOB).unwrap().holders.contains(&NodeId(node));
+        let is_listed = state.contents.get(&BLOB).unwrap().holders.contains(&NodeId(node));
         assert_eq!(is_listed, matches!(expected, "copies" | "zones"));
     }
 }
@@ -110,7 +110,7 @@ fn members_that_are_down_do_not_lower_the_copies_that_a_drop_leaves() {
 
 #[test]
 fn a_full_member_that_joins_stored_contents_is_filling_until_it_reports() {
-    let filling = |state: &State| state.filling_members().map(|node| node.0).collect::<Vec<_>>();
+    let filling = |state: &State| state.members.filling_members().map(|node| node.0).collect::<Vec<_>>();
     let mut empty = three_nodes();
     apply(&mut empty, [begin()]);
     join(&mut empty, 4, MemberRole::Full);

@@ -1,6 +1,7 @@
 //! An item stays while something names it, and a later account of the same name inherits nothing.
 
 use flotilla_model::*;
+use flotilla_model::{configuration, runs};
 
 use crate::automation::{action, apply, arrives, change, cluster, failed, operate, route, service};
 use crate::common::*;
@@ -77,7 +78,10 @@ fn own_routes_and_similar_names_do_not_keep_an_account() {
 fn a_reference_that_an_earlier_release_left_is_found() {
     let mut state = three_nodes();
     apply(&mut state, [remove_b()]);
-    assert_eq!(state.missing_accounts()[&name::<AccountName>("b")].to_string(), "the route of a puts files into it");
+    assert_eq!(
+        configuration::missing_accounts(&state)[&name::<AccountName>("b")].to_string(),
+        "the route of a puts files into it"
+    );
     let upgrade = state.use_formats(Release::newest(), "test", CREATED_MS);
     apply(&mut state, [upgrade]);
     let password =
@@ -93,16 +97,23 @@ fn a_failed_event_and_an_old_version_do_not_mean_a_later_account() {
     apply(&mut state, [save(vec![publish_to("b")])]);
     let event = arrives(&mut state, "x", 1);
     ended(&mut state, event, failed());
-    let (owner, old) = (name("a"), state.events.get(&event).unwrap().clone());
-    let is_later =
-        |state: &State, route: &Route| state.is_later_account(&name("b"), (Some(&owner), route), old.created_ms);
+    let (owner, old) = (name("a"), state.queue.events().get(&event).unwrap().clone());
+    let is_later = |state: &State, route: &Route| {
+        configuration::is_later_account(state, &name("b"), (Some(&owner), route), old.created_ms)
+    };
     apply(&mut state, [save(vec![Step::CHECKSUM]), account("b")]);
     assert!(!is_later(&state, &old.route), "a change does not make it another account");
-    assert_eq!(state.pending_users("b", true).to_string(), format!("event {event} of a (dead) still needs it"));
+    assert_eq!(
+        configuration::pending_users(&state, "b", true).to_string(),
+        format!("event {event} of a (dead) still needs it")
+    );
     apply(&mut state, [remove_b(), account("b")]);
     assert!(is_later(&state, &old.route));
     apply(&mut state, [save(vec![publish_to("b")]), account("b")]);
-    assert!(!is_later(&state, state.routes.get(&owner).unwrap()), "the route was saved for the new account");
+    assert!(
+        !is_later(&state, state.routes.file_routes().get(&owner).unwrap()),
+        "the route was saved for the new account"
+    );
 }
 
 #[test]
@@ -119,7 +130,7 @@ fn a_waiting_request_is_stale_once_its_receiver_is_another_account() {
     apply(&mut state, [by("ada", &Command::ChangeApprovals(ApprovalChange::SetPolicy(Some(policy))))]);
     let held = state.apply(&by("ada", &route("a", "file.received", vec![publish_to("b")])));
     let Ok(Outcome::AwaitsApproval { request, .. }) = held else { panic!("{held:?}") };
-    assert!(state.pending_users("b", true).to_string().starts_with(&format!("request {request}")));
+    assert!(configuration::pending_users(&state, "b", true).to_string().starts_with(&format!("request {request}")));
     let approval = by("bob", &Command::ChangeApprovals(ApprovalChange::Approve { request }));
     assert!(state.clone().apply(&approval).is_ok());
     apply(&mut state, [remove_b(), account("b")]);
@@ -131,11 +142,11 @@ fn the_fault_of_a_file_lasts_until_the_next_attempt() {
     let mut state = cluster(vec![action(ActionKind::Decrypt), Step::OnFailure, action(ActionKind::Notify)]);
     apply(&mut state, [service("mail")]);
     let event = arrives(&mut state, "x", 1);
-    let told = |state: &State| state.failure_for_partner(state.transfers.last().unwrap().1);
+    let told = |state: &State| runs::failure_for_partner(state, state.transfers.last().unwrap().1);
     change(&mut state, event, RunChange::NoteFault { fault: FileFault::NotEncrypted });
-    assert_eq!(state.file_fault(event), None, "the run has not failed yet");
+    assert_eq!(runs::file_fault(&state, event), None, "the run has not failed yet");
     ended(&mut state, event, failed());
-    assert_eq!(state.file_fault(event), Some(FileFault::NotEncrypted));
+    assert_eq!(runs::file_fault(&state, event), Some(FileFault::NotEncrypted));
     claimed(&mut state, 1, 1);
     ended(&mut state, event, WorkEnd::Done);
     assert_eq!((state_name(&state, event), told(&state)), ("dead", FileFault::NotEncrypted.sentence()));

@@ -1,5 +1,6 @@
 //! Monthly figures count each file once, and agree with the transfer log about failures.
 
+use flotilla_model::transfers;
 use flotilla_model::*;
 
 use crate::automation::{action, apply, arrives, change, cluster, failed, fetched, fire, operate};
@@ -15,7 +16,7 @@ fn month(text: &str) -> Month {
 }
 
 fn figures(state: &State, account: &str) -> MonthlyFigures {
-    reloaded(state).monthly_figures(&name(account), month("1970-01"))
+    reloaded(state).transfers.monthly_figures(&name(account), month("1970-01"))
 }
 
 fn volume(files: u64, bytes: u64) -> Volume {
@@ -98,7 +99,7 @@ fn a_failure_stays_in_the_month_of_its_file_until_a_retry_succeeds() {
     claimed(&mut state, 1, 1);
     ended(&mut state, event, failed());
     assert_eq!(figures(&state, "a").failed, volume(1, 11));
-    assert_eq!(state.monthly_figures(&name("a"), month("1970-02")), MonthlyFigures::default());
+    assert_eq!(state.transfers.monthly_figures(&name("a"), month("1970-02")), MonthlyFigures::default());
     retry(&mut state, event);
     ended(&mut state, event, WorkEnd::OutcomeUnknown { step: 0, reason: "lost".to_owned() });
     assert_eq!(figures(&state, "a").failed, volume(1, 11));
@@ -167,14 +168,14 @@ fn counting_starts_when_the_upgrade_is_finished() {
     let former = state.use_formats(Release::parse("0.8").unwrap(), "test", CREATED_MS);
     apply(&mut state, [former]);
     let event = arrives(&mut state, "x", 1);
-    assert_eq!(state.report_start(), None);
+    assert_eq!(transfers::report_start(&state), None);
     let upgrade = state.use_formats(Release::newest(), "test", CREATED_MS + 5);
     apply(&mut state, [upgrade, stored("a", "y", 2, 1)]);
     ended(&mut state, event, failed());
     assert_eq!(figures(&state, "a"), MonthlyFigures { received: volume(1, 12), ..MonthlyFigures::default() });
     let later = state.use_formats(Release::newest(), "test", CREATED_MS + 9);
     apply(&mut state, [later]);
-    assert_eq!(state.report_start(), Some(ReportStart { since_ms: CREATED_MS + 5, dropped: None }));
+    assert_eq!(transfers::report_start(&state), Some(ReportStart { since_ms: CREATED_MS + 5, dropped: None }));
 }
 
 #[test]
@@ -182,14 +183,14 @@ fn the_oldest_month_is_dropped_first() {
     let mut state = cluster(Vec::new());
     apply(&mut state, [set(parameter_names::MAX_REPORT_ROWS, 2)]);
     let months = ["1970-01", "1970-02", "1970-03"].map(month);
-    let files = |state: &State| months.map(|month| state.monthly_figures(&name("b"), month).received.files);
+    let files = |state: &State| months.map(|month| state.transfers.monthly_figures(&name("b"), month).received.files);
     for (blob, month) in (1..).zip(months) {
         store(&mut state, FileStored { now_ms: month.start_ms(), ..upload("x", blob, 5, Protocol::Sftp) });
     }
-    assert_eq!((files(&state), state.report_start().unwrap().dropped), ([0, 1, 1], Some(months[0])));
+    assert_eq!((files(&state), transfers::report_start(&state).unwrap().dropped), ([0, 1, 1], Some(months[0])));
     apply(&mut state, [set(parameter_names::MAX_REPORT_ROWS, 1)]);
     passes(&mut state, 1);
-    assert_eq!((files(&state), state.report_start().unwrap().dropped), ([0, 0, 1], Some(months[1])));
+    assert_eq!((files(&state), transfers::report_start(&state).unwrap().dropped), ([0, 0, 1], Some(months[1])));
 }
 
 #[test]
@@ -207,8 +208,8 @@ fn a_recreated_account_starts_at_zero() {
 fn a_restore_keeps_the_figures_and_records_its_gap() {
     let mut state = cluster(Vec::new());
     store(&mut state, upload("x", 1, 5, Protocol::Sftp));
-    assert!(state.restore_gaps_ms().is_empty());
+    assert!(transfers::restore_gaps_ms(&state).is_empty());
     state.settle(&crate::restored::home(false)).unwrap();
-    assert_eq!(state.restore_gaps_ms(), [(CREATED_MS, CREATED_MS + DAY_MS)]);
+    assert_eq!(transfers::restore_gaps_ms(&state), [(CREATED_MS, CREATED_MS + DAY_MS)]);
     assert_eq!(figures(&state, "b").received, volume(1, 5));
 }

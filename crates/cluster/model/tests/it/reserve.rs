@@ -1,5 +1,6 @@
 //! Reserves, their reports, and the hand-over to one.
 
+use flotilla_model::members;
 use flotilla_model::*;
 
 use crate::common::*;
@@ -51,7 +52,7 @@ pub(crate) fn fill(state: &mut State) {
 
 /// Ends a hand-over, if there is one, so that the site accepts changes again.
 pub(crate) fn reopen(state: &mut State) {
-    let Some(row) = state.hand_over().cloned() else { return };
+    let Some(row) = state.members.hand_over().cloned() else { return };
     state.apply(&change(ReserveChange::CancelHandOver)).unwrap();
     answer(state, row.reserve, Some(ReserveAnswer::StaysReserve(row.number)));
 }
@@ -67,7 +68,7 @@ fn answer(state: &mut State, node: NodeId, answer: Option<ReserveAnswer>) {
 }
 
 fn phase(state: &State) -> Option<HandOverPhase> {
-    state.hand_over().map(|row| row.phase)
+    state.members.hand_over().map(|row| row.phase)
 }
 
 fn remove(node: NodeId) -> Command {
@@ -99,7 +100,7 @@ fn a_reserve_counts_for_no_copy_no_quorum_and_no_work() {
 fn the_possible_loss_is_zero_only_while_the_reserve_is_in_contact_and_has_everything() {
     let mut state = with_reserve();
     state.apply(&stored("b", "f", 1, 1)).unwrap();
-    let (data_digest, newest_blob) = (state.data_digest(), Some(BlobId(1)));
+    let (data_digest, newest_blob) = (members::data_digest(&state), Some(BlobId(1)));
     let report = ReserveReport { contact_ms: 5000, complete_ms: 5000, data_digest, newest_blob, ..Default::default() };
     answer(&mut state, RESERVE, None);
     passes(&mut state, 1000);
@@ -115,7 +116,7 @@ fn the_possible_loss_is_zero_only_while_the_reserve_is_in_contact_and_has_everyt
 #[test]
 fn a_change_without_an_audit_row_or_a_version_is_a_possible_loss() {
     let mut state = with_reserve();
-    let data_digest = state.data_digest();
+    let data_digest = members::data_digest(&state);
     let report = ReserveReport { contact_ms: 5000, complete_ms: 5000, data_digest, ..Default::default() };
     state.apply(&Command::MoveMember { node: NodeId(3), position: 0 }).unwrap();
     assert_eq!(report.possible_loss_ms(&state, 7000), 2000);
@@ -132,7 +133,11 @@ fn a_conversion_waits_only_for_a_reserve_that_is_in_contact_and_far_behind() {
     ] {
         let report = ReserveReport { contact_ms: 5000, missing_files, missing_bytes, ..Default::default() };
         state.apply(&change(ReserveChange::Report { node: RESERVE, report, answer: None })).unwrap();
-        assert_eq!(state.reserve_delaying_conversion(now_ms), expected, "{missing_files} {missing_bytes} {now_ms}");
+        assert_eq!(
+            members::reserve_delaying_conversion(&state, now_ms),
+            expected,
+            "{missing_files} {missing_bytes} {now_ms}"
+        );
     }
 }
 
@@ -146,7 +151,7 @@ fn a_late_report_and_a_report_of_another_role_are_rejected() {
     state.apply(&report(RESERVE, 9)).unwrap();
     assert_eq!(state.apply(&report(RESERVE, 8)), Err(Rejection::ConditionFailed));
     assert_eq!(state.apply(&report(NodeId(1), 9)), Err(Rejection::NotReserve { node: NodeId(1) }));
-    assert_eq!(reloaded(&state).reserve_report(RESERVE).unwrap().applied_index, 9);
+    assert_eq!(reloaded(&state).members.reserve_report(RESERVE).unwrap().applied_index, 9);
 }
 
 #[test]
@@ -182,13 +187,13 @@ fn the_reserve_is_ready_only_after_the_last_running_event() {
     let events = published(&mut state, "a", 1, vec![new_event("order.created"), new_event("order.paid")]);
     assert_eq!(claimed(&mut state, 1, 1), events[..1]);
     state.apply(&begin()).unwrap();
-    let number = state.hand_over().unwrap().number;
-    assert_eq!((claimed(&mut state, 1, 1), state.is_closed_for(RESERVE)), (vec![], None));
+    let number = state.members.hand_over().unwrap().number;
+    assert_eq!((claimed(&mut state, 1, 1), members::is_closed_for(&state, RESERVE)), (vec![], None));
     answer(&mut state, RESERVE, Some(ReserveAnswer::HasEverything(number)));
     assert_eq!(phase(&state), Some(HandOverPhase::Draining));
 
     ended(&mut state, events[0], WorkEnd::Done);
-    assert_eq!(state.is_closed_for(RESERVE), Some(number));
+    assert_eq!(members::is_closed_for(&state, RESERVE), Some(number));
     answer(&mut state, RESERVE, Some(ReserveAnswer::HasEverything(number)));
     assert_eq!(phase(&state), Some(HandOverPhase::Ready));
 
@@ -203,17 +208,17 @@ fn a_cancellation_opens_the_site_only_when_that_reserve_confirms_it() {
     admit_reserve(&mut state, 5).unwrap();
     assert_eq!(state.apply(&cancel()), Err(Rejection::NoHandOver));
     state.apply(&begin()).unwrap();
-    let first = state.hand_over().unwrap().number;
+    let first = state.members.hand_over().unwrap().number;
     state.apply(&cancel()).unwrap();
     assert_eq!(state.apply(&change(ReserveChange::BeginHandOver { reserve: NodeId(5) })), CLOSED);
     state.apply(&begin()).unwrap();
     state.apply(&cancel()).unwrap();
-    let second = state.hand_over().unwrap().number;
+    let second = state.members.hand_over().unwrap().number;
 
     answer(&mut state, RESERVE, Some(ReserveAnswer::StaysReserve(first)));
     answer(&mut state, RESERVE, Some(ReserveAnswer::HasEverything(second)));
     answer(&mut state, NodeId(5), Some(ReserveAnswer::StaysReserve(second)));
-    assert_eq!((state.apply(&stored("b", "f", 1, 1)), state.is_closed_for(RESERVE)), (CLOSED, None));
+    assert_eq!((state.apply(&stored("b", "f", 1, 1)), members::is_closed_for(&state, RESERVE)), (CLOSED, None));
     answer(&mut state, RESERVE, Some(ReserveAnswer::StaysReserve(second)));
     state.apply(&stored("b", "f", 1, 1)).unwrap();
 }

@@ -1,6 +1,7 @@
 //! Restoring the state from a backup into a new cluster.
 
 use crate::common::*;
+use flotilla_model::recovery;
 use flotilla_model::*;
 
 const WEBHOOK: u32 = 2;
@@ -39,10 +40,13 @@ fn a_restored_state_has_one_new_member_and_keeps_all_user_data() {
     let node = state.settle(&home(false)).unwrap();
     state.check_invariants().unwrap();
     assert_eq!((node, state.servers(), state.cluster().id), (NodeId(4), &[NodeId(4)][..], 8));
-    assert_eq!(state.authorities.iter().map(|(fingerprint, _)| fingerprint.as_str()).collect::<Vec<_>>(), ["new ca"]);
-    assert!(state.blobs.iter().all(|(_, row)| row.holders == [node]));
+    assert_eq!(
+        state.trust.authorities().iter().map(|(fingerprint, _)| fingerprint.as_str()).collect::<Vec<_>>(),
+        ["new ca"]
+    );
+    assert!(state.contents.iter().all(|(_, row)| row.holders == [node]));
     assert_eq!(state.files.iter().collect::<Vec<_>>(), former.files.iter().collect::<Vec<_>>());
-    assert_eq!(state.accounts.digest(), former.accounts.digest());
+    assert_eq!(state.partners.accounts().digest(), former.partners.accounts().digest());
     let noted = state.audit.last().unwrap().1;
     assert_eq!((noted.operation.as_str(), noted.at_ms), ("cluster.restore", home(false).now_ms));
     // The restored state survives a snapshot round trip like any other.
@@ -54,25 +58,26 @@ fn a_restored_state_has_one_new_member_and_keeps_all_user_data() {
 #[test]
 fn ids_that_the_original_cluster_may_have_assigned_are_not_reused() {
     let mut state = at_work();
-    let former = state.events.last().unwrap().id;
+    let former = state.queue.events().last().unwrap().id;
     state.settle(&home(false)).unwrap();
     state.apply(&started(4, 9)).unwrap();
     let Ok(Outcome::FileStored { transfer, event: Some(event), .. }) = state.apply(&stored("a", "new", 9, 4)) else {
         panic!("it is not taken")
     };
     assert_eq!((transfer, event), (TransferId(10_000_000_001), EventId(10_000_000_001)));
-    assert_eq!(state.former_cluster_of(former).map(|cluster| cluster.id), Some(7));
-    assert_eq!(state.former_cluster_of(event), None);
+    assert_eq!(recovery::former_cluster_of(&state, former).map(|cluster| cluster.id), Some(7));
+    assert_eq!(recovery::former_cluster_of(&state, event), None);
     // After a second restore, each event still maps to the cluster that published it.
     state.settle(&NewHome { cluster_id: 9, ..home(true) }).unwrap();
-    let clusters = [former, event, EventId(u64::MAX)].map(|id| state.former_cluster_of(id).map(|cluster| cluster.id));
+    let clusters =
+        [former, event, EventId(u64::MAX)].map(|id| recovery::former_cluster_of(&state, id).map(|cluster| cluster.id));
     assert_eq!(clusters, [Some(7), Some(8), None]);
 }
 
 #[test]
 fn steps_that_may_have_run_since_the_backup_are_identified() {
     let mut state = at_work();
-    let events: Vec<EventId> = state.events.values().map(|event| event.id).collect();
+    let events: Vec<EventId> = state.queue.events().values().map(|event| event.id).collect();
     let mut free = state.clone();
     state.settle(&home(false)).unwrap();
     free.settle(&home(true)).unwrap();
@@ -80,13 +85,14 @@ fn steps_that_may_have_run_since_the_backup_are_identified() {
         events.iter().map(|id| state_name(&state, *id)).collect::<Vec<_>>(),
         ["outcome-unknown", "ready", "ready"]
     );
-    let is_doubtful = |state: &State, id| state.may_have_happened_before(state.events.get(&id).unwrap(), WEBHOOK);
+    let is_doubtful =
+        |state: &State, id| recovery::may_have_happened_before(state, state.queue.events().get(&id).unwrap(), WEBHOOK);
     assert!(is_doubtful(&state, events[2]) && !is_doubtful(&free, events[2]));
     // The worker reports the unknown outcome, and an operator decides.
     state.apply(&started(4, 4)).unwrap();
     passes(&mut state, 1_000);
     let claimed = claimed(&mut state, 4, 1)[0];
-    let row = state.events.get(&claimed).unwrap();
+    let row = state.queue.events().get(&claimed).unwrap();
     let report = StepReport {
         step: WEBHOOK,
         kind: "webhook".to_owned(),
@@ -108,7 +114,7 @@ fn steps_that_may_have_run_since_the_backup_are_identified() {
 #[test]
 fn a_step_awaiting_a_retry_is_listed_immediately_and_only_once() {
     let mut state = at_work();
-    let [begun, waiting] = [0, 1].map(|index| state.events.values().nth(index).unwrap().id);
+    let [begun, waiting] = [0, 1].map(|index| state.queue.events().values().nth(index).unwrap().id);
     let succeeded = StepReport {
         step: WEBHOOK - 1,
         kind: "publish".to_owned(),
@@ -130,21 +136,25 @@ fn a_step_awaiting_a_retry_is_listed_immediately_and_only_once() {
     state.check_invariants().unwrap();
     for event in [begun, waiting] {
         assert_eq!(state_name(&state, event), "outcome-unknown");
-        assert!(!state.waits_after_restore(state.events.get(&event).unwrap(), WEBHOOK));
+        assert!(!recovery::waits_after_restore(&state, state.queue.events().get(&event).unwrap(), WEBHOOK));
     }
 }
 
 #[test]
 fn a_stopped_copy_stays_isolated_until_a_command_or_another_restore() {
     let mut state = at_work();
-    assert_eq!((state.check_contact(), state.end_of_isolation("ada", 1)), (Ok(()), None));
+    assert_eq!((recovery::check_contact(&state), recovery::end_of_isolation(&state, "ada", 1)), (Ok(()), None));
     state.settle(&NewHome { is_stopped: true, ..home(false) }).unwrap();
-    assert_eq!((state.check_contact(), state.isolated_since_ms()), (Err(Isolated), Some(home(false).now_ms)));
+    assert_eq!(
+        (recovery::check_contact(&state), recovery::isolated_since_ms(&state)),
+        (Err(Isolated), Some(home(false).now_ms))
+    );
     let mut again = state.clone();
     again.settle(&NewHome { cluster_id: 9, ..home(false) }).unwrap();
     assert!(!again.is_isolated());
-    state.apply(&state.end_of_isolation("ada", state.clock_ms()).unwrap()).unwrap();
+    state.apply(&recovery::end_of_isolation(&state, "ada", state.clock_ms()).unwrap()).unwrap();
     assert!(!state.is_isolated());
-    let points: Vec<_> = again.restore_points().iter().map(|point| (point.cluster, point.last_transfer.0)).collect();
+    let points: Vec<_> =
+        recovery::restore_points(&again).iter().map(|point| (point.cluster, point.last_transfer.0)).collect();
     assert_eq!(points, [(7, 3), (8, 10_000_000_000)]);
 }

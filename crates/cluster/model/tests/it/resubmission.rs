@@ -29,7 +29,7 @@ fn a_processed_file_gets_a_new_event_with_the_current_route() {
     let route = Command::put_file_route(name("a"), steps.clone());
     state.apply(&route).unwrap();
     assert_eq!(resubmit(&mut state, 1), Ok(EventId(2)));
-    let event = state.events.get(&EventId(2)).unwrap();
+    let event = state.queue.events().get(&EventId(2)).unwrap();
     assert_eq!((&event.route.steps, event.next_step, event.file().unwrap().transfer), (&steps, 0, TransferId(1)));
     let transfer = state.transfers.get(&TransferId(1)).unwrap();
     assert_eq!(

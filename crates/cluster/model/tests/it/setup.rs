@@ -1,6 +1,7 @@
 //! Bulk parameter changes, CAs, revocations, the cluster secret, stopped Transaction Managers and leaving members.
 
 use crate::common::*;
+use flotilla_model::members;
 use flotilla_model::*;
 
 fn change(name: &str, value: Option<&str>, expected_version: Option<u64>) -> ParameterChange {
@@ -24,7 +25,7 @@ fn report(node: u64, certificates: Vec<CertificateRecord>) -> Command {
 fn bulk_parameter_changes_are_atomic() {
     let mut state = three_nodes();
     state.apply(&set_all(vec![change("a", Some("1"), None), change("b", Some("2"), None)])).unwrap();
-    let version = state.parameter("a", None).unwrap().version;
+    let version = state.parameters.effective("a", None).unwrap().version;
     let before = state.digest();
     let one_is_late = set_all(vec![change("b", Some("3"), None), change("a", Some("2"), Some(version + 1))]);
     assert!(matches!(state.apply(&one_is_late), Err(Rejection::VersionConflict { .. })));
@@ -32,9 +33,9 @@ fn bulk_parameter_changes_are_atomic() {
     assert!(matches!(state.apply(&one_is_unknown), Err(Rejection::NoSuchParameter { .. })));
     assert_eq!(state.digest(), before);
     state.apply(&set_all(vec![change("a", None, Some(version)), change("b", Some("3"), None)])).unwrap();
-    assert!(state.parameter("a", None).is_none());
+    assert!(state.parameters.effective("a", None).is_none());
     let history: Vec<_> =
-        state.parameter_history.values().map(|row| (row.name.as_str(), row.value.as_deref())).collect();
+        state.parameters.history().values().map(|row| (row.name.as_str(), row.value.as_deref())).collect();
     assert_eq!(history, [("a", Some("1")), ("b", Some("2")), ("a", None), ("b", Some("3"))]);
 }
 
@@ -65,7 +66,7 @@ fn a_certificate_report_replaces_the_previous_one_and_has_a_size_limit() {
     state.apply(&report(1, vec![certificate("x", "ca1", 1), certificate("y", "ca1", 1)])).unwrap();
     state.apply(&report(2, vec![certificate("x", "ca2", 1)])).unwrap();
     state.apply(&report(1, vec![certificate("y", "ca1", 2)])).unwrap();
-    let kept: Vec<_> = state.certificates.iter().map(|((node, alias), _)| (node.0, alias.as_str())).collect();
+    let kept: Vec<_> = state.trust.certificates().iter().map(|((node, alias), _)| (node.0, alias.as_str())).collect();
     assert_eq!(kept, [(1, "y"), (2, "x")]);
     let mut long = certificate("z", "ca1", 1);
     long.chain_pem = "x".repeat(40_000);
@@ -96,7 +97,7 @@ fn a_revocation_is_kept_until_its_certificate_expires() {
     state.apply(&revoke("b", CREATED_MS + 5 * DAY_MS)).unwrap();
     assert!(matches!(state.apply(&revoke("a", 0)), Err(Rejection::AlreadyRevoked { .. })));
     passes(&mut state, 2 * DAY_MS);
-    assert_eq!(state.revocations.iter().map(|(serial, _)| serial.as_str()).collect::<Vec<_>>(), ["b"]);
+    assert_eq!(state.trust.revocations().iter().map(|(serial, _)| serial.as_str()).collect::<Vec<_>>(), ["b"]);
 }
 
 #[test]
@@ -121,7 +122,7 @@ fn the_old_secret_is_retired_when_every_member_has_the_new_one() {
     forced.apply(&finish(true)).unwrap();
     state.apply(&adopted(2)).unwrap();
     state.apply(&finish(false)).unwrap();
-    let row = state.secret_rotations.get(&"new".to_owned()).unwrap();
+    let row = state.trust.secret_rotations().get(&"new".to_owned()).unwrap();
     assert_eq!((row.adopted.as_slice(), row.sealed.0.len()), (&[NodeId(1), NodeId(2), NodeId(3)][..], 0));
     assert!(matches!(state.apply(&finish(false)), Err(Rejection::NoRotation { .. })));
     state.apply(&rotate("third")).unwrap();
@@ -140,7 +141,7 @@ fn a_stopped_transaction_manager_gets_no_work() {
     state.apply(&set_tm(Some(1), true)).unwrap();
     assert_eq!(claimed(&mut state, 1, 5), []);
     state.apply(&set_tm(None, true)).unwrap();
-    assert_eq!([1, 2, 3].map(|node| state.is_tm_stopped(NodeId(node))), [true; 3]);
+    assert_eq!([1, 2, 3].map(|node| state.members.is_tm_stopped(NodeId(node))), [true; 3]);
     state.apply(&set_tm(None, false)).unwrap();
     assert_eq!(claimed(&mut state, 1, 5), [EventId(1)]);
     assert!(matches!(state.apply(&set_tm(Some(9), true)), Err(Rejection::NoSuchMember { .. })));
@@ -166,7 +167,7 @@ fn a_member_can_only_be_removed_if_a_majority_stays_up() {
     state.apply(&remove(3)).unwrap();
     state.apply(&remove(2)).unwrap();
     assert_eq!(state.apply(&remove(1)), Err(Rejection::LastMember));
-    assert!(state.certificates.is_empty() && state.members.values().all(|row| row.stopped_tm.is_none()));
+    assert!(state.trust.certificates().is_empty() && state.members.values().all(|row| row.stopped_tm.is_none()));
     state.check_invariants().unwrap();
 }
 
@@ -188,7 +189,7 @@ fn a_cluster_in_disabled_mode_is_limited_to_one_node() {
         state.apply(&lost(node)).unwrap();
         state.apply(&Command::RemoveMember { node: NodeId(node), now_ms: CREATED_MS }).unwrap();
     }
-    assert_eq!(state.former_members().collect::<Vec<_>>(), [NodeId(2), NodeId(3)]);
+    assert_eq!(members::former_members(&state).collect::<Vec<_>>(), [NodeId(2), NodeId(3)]);
     state.check_invariants().unwrap();
     state.apply(&disable).unwrap();
     let token = Sha256([9; 32]);

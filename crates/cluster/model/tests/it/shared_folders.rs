@@ -45,7 +45,7 @@ fn a_file_uploaded_by_one_member_is_visible_to_all() {
     assert_eq!(state.file(&name("bob"), &path("prices/today")).unwrap().blob, BlobId(3));
     assert_eq!(state.file(&name("bank"), &path("out/prices/today")).unwrap().blob, BlobId(3));
     // The owner's quota applies, and the log names the account that sent the file.
-    let used = ["bank", "ann", "bob"].map(|account| state.usage(&name(account)).bytes);
+    let used = ["bank", "ann", "bob"].map(|account| state.files.usage(&name(account)).bytes);
     assert_eq!(used, [30, 20, 0]);
     let transfer = state.transfers.last().unwrap().1;
     assert_eq!((transfer.account.as_str(), transfer.path.as_str()), ("ann", "prices/today"));

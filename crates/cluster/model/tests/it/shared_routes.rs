@@ -60,7 +60,7 @@ pub(crate) fn fill(state: &mut State) {
 fn last_step(state: &mut State, account: &str, file: &str, blob: u128) -> Option<Step> {
     apply(state, [stored(account, file, blob, 1)]);
     let event = state.transfers.last()?.1.event?;
-    state.events.get(&event)?.route.steps.last().cloned()
+    state.queue.events().get(&event)?.route.steps.last().cloned()
 }
 
 #[test]
@@ -88,7 +88,7 @@ fn a_used_group_stays_and_a_new_account_inherits_nothing_from_its_name() {
     apply(&mut state, [attributed("password", &route("c", "file.received", vec![log("own")]))]);
     apply(&mut state, [Command::RemoveAccount { name: name("c") }, account("c")]);
     assert_eq!(last_step(&mut state, "c", "x", 1), None);
-    assert!(state.route_versions.is_empty());
+    assert!(state.routes.versions().is_empty());
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn a_shared_schedule_fires_once_for_each_account_from_the_time_it_applies() {
     };
     apply(&mut state, [account("d"), nightly(&[])]);
     let start_ms = state.clock_ms();
-    assert!(state.schedules.is_empty(), "saving does no work for each account");
+    assert!(state.routes.schedules().is_empty(), "saving does no work for each account");
     assert_eq!(state.schedule_keys().count(), 2);
     apply(&mut state, [fire("a", start_ms), fire("b", start_ms)]);
     assert_eq!(state.apply(&fire("a", start_ms)), Err(Rejection::ConditionFailed));
@@ -131,7 +131,7 @@ fn a_shared_schedule_fires_once_for_each_account_from_the_time_it_applies() {
     let forget = changing(SharedRouteChange::Forget { account: name("b"), kind: kind(NIGHTLY) });
     assert_eq!(state.apply(&forget), Err(Rejection::ConditionFailed));
     apply(&mut state, [remove(NIGHTLY), forget]);
-    assert!(!state.schedules.contains(&(name("b"), kind(NIGHTLY))));
+    assert!(!state.routes.schedules().contains(&(name("b"), kind(NIGHTLY))));
 }
 
 #[test]
@@ -140,19 +140,19 @@ fn versions_are_bounded_and_outlive_a_removal() {
     let save =
         |of: &str, number: usize| attributed("password", &share(of, &["banks"], &[], vec![log(&number.to_string())]));
     apply(&mut state, (0..=ROUTE_VERSIONS_MAX).map(|number| save(FILES, number)).chain([remove(FILES)]));
-    let versions = state.versions_of_route(None, &kind(FILES));
+    let versions = state.routes.versions_of(None, &kind(FILES));
     assert_eq!((versions.len(), &versions[0].route.steps[0]), (ROUTE_VERSIONS_MAX, &log("1")));
     assert_eq!(versions[0].saved_by.as_deref(), Some("ada"));
     for number in 0..REMOVED_ROUTES_MAX {
         let of = format!("file.received.{number}");
         apply(&mut state, [save(&of, 0), remove(&of)]);
     }
-    assert!(state.versions_of_route(None, &kind(FILES)).is_empty());
-    assert_eq!(state.route_versions.len(), REMOVED_ROUTES_MAX);
+    assert!(state.routes.versions_of(None, &kind(FILES)).is_empty());
+    assert_eq!(state.routes.versions().len(), REMOVED_ROUTES_MAX);
 
     // A route from before the upgrade becomes the first version.
     apply(&mut state, [attributed("password", &route("a", "file.received", vec![log("new")]))]);
-    let versions = state.versions_of_route(Some(&name("a")), &kind("file.received"));
+    let versions = state.routes.versions_of(Some(&name("a")), &kind("file.received"));
     let shown: Vec<_> = versions.iter().map(|row| (row.route.steps.len(), row.saved_by.is_some())).collect();
     assert_eq!(shown, [(3, false), (1, true)]);
 }
@@ -166,7 +166,7 @@ fn a_key_is_sealed_again_in_the_route_and_its_versions_and_survives_a_snapshot()
         SharedRouteChange::Seal { account: None, kind: kind(FILES), former: Sealed(vec![1]), secret: Sealed(vec![9]) };
     apply(&mut state, [save(1), save(2), save(1), changing(seal)]);
     let state = State::decode_snapshot(&mut crate::snapshots::encoded(&state).as_slice()).unwrap();
-    let steps: Vec<_> = state.route_versions.values().map(|row| row.route.steps.clone()).collect();
+    let steps: Vec<_> = state.routes.versions().values().map(|row| row.route.steps.clone()).collect();
     assert_eq!(steps, [signed(9), signed(2), signed(9)]);
-    assert_eq!(state.shared_routes.get(&kind(FILES)).unwrap().route.steps, signed(9));
+    assert_eq!(state.routes.shared_routes().get(&kind(FILES)).unwrap().route.steps, signed(9));
 }

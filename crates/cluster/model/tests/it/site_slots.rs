@@ -19,7 +19,7 @@ fn with_site() -> State {
 }
 
 fn held(state: &State) -> [u32; 3] {
-    let shares = state.site_slots.get(&name("site")).map_or(&[][..], |row| &row.shares);
+    let shares = state.integrations.site_slots().get(&name("site")).map_or(&[][..], |row| &row.shares);
     [1, 2, 3].map(|node| shares.iter().filter(|share| share.node == NodeId(node)).map(|share| share.held).sum())
 }
 
@@ -59,7 +59,7 @@ fn a_single_slot_goes_to_each_waiting_node_in_turn() {
         (1, [1, 0, 0], [0, 0, 0]),
     ];
     check(&mut state, &cases);
-    assert!(state.site_slots.is_empty());
+    assert!(state.integrations.site_slots().is_empty());
 }
 
 #[test]
@@ -99,5 +99,5 @@ fn slots_end_with_their_process_and_with_their_site() {
     apply(&mut state, [Command::NodeLost { node: NodeId(2), session, reason: String::new(), now_ms: CREATED_MS }]);
     assert_eq!(held(&state), [0, 0, 1]);
     apply(&mut state, [Command::RemoveIntegration { name: name("site"), expected_version: None }]);
-    assert!(state.site_slots.is_empty());
+    assert!(state.integrations.site_slots().is_empty());
 }

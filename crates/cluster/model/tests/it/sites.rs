@@ -12,7 +12,7 @@ fn news(state: &State, news: SiteNews, after_ms: u64) -> Command {
 
 fn tell(state: &mut State, what: SiteNews, after_ms: u64) -> Result<SiteState, Rejection> {
     state.apply(&news(state, what, after_ms))?;
-    Ok(state.site_states.get(&name("site")).cloned().unwrap_or_default())
+    Ok(state.integrations.site_states().get(&name("site")).cloned().unwrap_or_default())
 }
 
 fn rejected() -> SiteNews {
@@ -82,7 +82,10 @@ fn a_rejected_login_pauses_the_site_until_a_login_succeeds_or_settings_change() 
     }
     let late = news(&state, rejected(), 0);
     apply(&mut state, [service("site"), late]);
-    assert!(state.site_states.is_empty(), "a login with the former secret says nothing about the new one");
+    assert!(
+        state.integrations.site_states().is_empty(),
+        "a login with the former secret says nothing about the new one"
+    );
 }
 
 #[test]
@@ -91,12 +94,12 @@ fn a_download_is_tracked_until_its_file_is_stored_or_its_event_ends() {
     let event = arrives(&mut state, "x", 1);
     let begins = || RunChange::Legacy(LegacyRunChange::DownloadingOne { path: Some("a".to_owned()) });
     change(&mut state, event, begins());
-    assert_eq!(state.downloads.get(&event).map(String::as_str), Some("a"));
+    assert_eq!(state.runs.downloads().get(&event).map(String::as_str), Some("a"));
     change(&mut state, event, fetched(1, 2));
-    assert!(state.downloads.is_empty());
+    assert!(state.runs.downloads().is_empty());
     change(&mut state, event, begins());
     crate::common::ended(&mut state, event, WorkEnd::Done);
-    assert!(state.downloads.is_empty());
+    assert!(state.runs.downloads().is_empty());
 }
 
 #[test]
@@ -106,14 +109,14 @@ fn several_downloads_are_tracked_until_their_blobs_are_stored() {
     let files = [("stored", Some(BlobId(2))), ("rejected", Some(BlobId(3))), ("running", None)];
     let note = || RunChange::Downloading { files: files.map(|(path, blob)| (path.to_owned(), blob)).into() };
     change(&mut state, event, note());
-    assert!(state.downloads_of(event).eq(["stored", "rejected", "running"]));
+    assert!(state.runs.downloads_of(event).eq(["stored", "rejected", "running"]));
     change(&mut state, event, fetched(1, 2));
     change(&mut state, event, note());
-    assert!(state.downloads_of(event).eq(["rejected", "running"]));
+    assert!(state.runs.downloads_of(event).eq(["rejected", "running"]));
     change(&mut state, event, RunChange::Downloading { files: vec![("a".to_owned(), None); 1000] });
-    assert_eq!(state.downloads_of(event).count(), DOWNLOADS_MAX);
+    assert_eq!(state.runs.downloads_of(event).count(), DOWNLOADS_MAX);
     change(&mut state, event, RunChange::Downloading { files: Vec::new() });
-    assert!(state.downloads.is_empty());
+    assert!(state.runs.downloads().is_empty());
 }
 
 #[test]
@@ -128,5 +131,5 @@ fn the_command_that_stores_a_small_fetched_file_can_carry_its_contents() {
     assert_eq!(state.apply(&carrying(&state, 2, b"too short")), Err(Rejection::NestedCommand));
     let (first, same_version) = (carrying(&state, 2, b"twelve bytes"), carrying(&state, 9, b"twelve bytes"));
     apply(&mut state, [first.clone(), first, same_version]);
-    assert_eq!(state.blobs.carried_bytes(), 12, "a version is stored once");
+    assert_eq!(state.contents.carried_bytes(), 12, "a version is stored once");
 }

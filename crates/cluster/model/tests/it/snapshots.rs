@@ -7,6 +7,7 @@ use std::sync::Arc;
 use crate::common::*;
 use crate::folders::{begin, sent};
 use crate::people_of_accounts::{add_certificate, delegate};
+use flotilla_model::runs;
 use flotilla_model::*;
 
 pub(crate) fn encoded(state: &State) -> Vec<u8> {
@@ -54,7 +55,7 @@ fn filled() -> State {
 fn further_rows(state: &State) -> Vec<Command> {
     use AdministratorRole::Administrator;
     let ada = state.administrators.get(&name("ada")).unwrap().version;
-    let account_b = state.accounts.get(&name("b")).unwrap().version;
+    let account_b = state.partners.accounts().get(&name("b")).unwrap().version;
     let once = Command::Once {
         key: Sha256([1; 32]),
         request: Sha256([2; 32]),
@@ -173,58 +174,58 @@ fn members_with(state: &State, has: fn(&Member) -> bool) -> usize {
 fn rows(state: &State) -> [(&'static str, usize); 31] {
     [
         ("members", state.members.len()),
-        ("authorities", state.authorities.len()),
-        ("join tokens", state.join_tokens.len()),
+        ("authorities", state.trust.authorities().len()),
+        ("join tokens", state.members.join_tokens().len()),
         ("parameters", state.parameters.len()),
-        ("accounts", state.accounts.len()),
+        ("accounts", state.partners.accounts().len()),
         ("administrators", state.administrators.len()),
-        ("routes", state.routes.len()),
+        ("routes", state.routes.file_routes().len()),
         ("files", state.files.len()),
-        ("blobs", state.blobs.len()),
-        ("events", state.events.len()),
+        ("blobs", state.contents.len()),
+        ("events", state.queue.events().len()),
         ("transfers", state.transfers.len()),
-        ("lanes", state.lanes.len()),
-        ("routes of kinds", state.kind_routes.len()),
-        ("idempotency keys", state.idempotency_keys.len()),
-        ("journal", state.journal.len()),
+        ("lanes", state.queue.lanes().len()),
+        ("routes of kinds", state.routes.kind_routes().len()),
+        ("idempotency keys", state.queue.idempotency_keys().len()),
+        ("journal", state.queue.journal().len()),
         ("audit", state.audit.len()),
-        ("parameter history", state.parameter_history.len()),
-        ("certificates", state.certificates.len()),
-        ("revocations", state.revocations.len()),
+        ("parameter history", state.parameters.history().len()),
+        ("certificates", state.trust.certificates().len()),
+        ("revocations", state.trust.revocations().len()),
         ("stopped Transaction Managers", members_with(state, |row| row.stopped_tm.is_some())),
-        ("secret rotations", state.secret_rotations.len()),
+        ("secret rotations", state.trust.secret_rotations().len()),
         ("leaving members", members_with(state, |row| row.leaving.is_some())),
-        ("API tokens", state.api_tokens.len()),
-        ("login sessions", state.login_sessions.len()),
-        ("login failures", state.login_failures.len()),
-        ("second factors", state.second_factors.len()),
-        ("requests", state.requests.len()),
-        ("administrators' certificates", state.administrator_certificates.len()),
-        ("delegations", state.delegations.len()),
+        ("API tokens", state.administrators.api_tokens().len()),
+        ("login sessions", state.administrators.login_sessions().len()),
+        ("login failures", state.administrators.login_failures().len()),
+        ("second factors", state.administrators.second_factors().len()),
+        ("requests", state.administrators.requests().len()),
+        ("administrators' certificates", state.administrators.certificates().len()),
+        ("delegations", state.administrators.delegations().len()),
         ("uploads", state.uploads.len()),
-        ("partner sessions", state.partner_sessions.len()),
+        ("partner sessions", state.partners.sessions().len()),
     ]
 }
 
 fn has_rows_of_version_20(state: &State) -> [bool; 6] {
     [
-        state.monthly_figures(&name("b"), Month::containing(CREATED_MS)).received.files > 0,
-        state.pending_expiries() == 1,
+        state.transfers.monthly_figures(&name("b"), Month::containing(CREATED_MS)).received.files > 0,
+        runs::pending_expiries(state) == 1,
         state.expectations.len() == 1,
-        state.deadline_watches.len() == 1,
-        state.shared_routes.len() == 1,
-        state.route_versions.len() == 1,
+        state.expectations.watches().len() == 1,
+        state.routes.shared_routes().len() == 1,
+        state.routes.versions().len() == 1,
     ]
 }
 
 fn has_rows_of_version_21(state: &State) -> [bool; 7] {
     [
-        state.data_keys.len() == 2,
-        state.blobs.blob_of(BlobId(1001)) == BlobId(4001),
-        state.erasure().number == 1,
+        state.encryption.data_keys().len() == 2,
+        state.contents.blob_of(BlobId(1001)) == BlobId(4001),
+        state.encryption.erasure().number == 1,
         state.approvals.waiting() == 1,
-        state.audit_key().is_some(),
-        state.audit_signature().is_some(),
+        state.audit.key().is_some(),
+        state.audit.signature().is_some(),
         state.key_usage(Some(2)).events == 1,
     ]
 }
@@ -233,8 +234,8 @@ fn has_rows_of_version_22(state: &State) -> [bool; 4] {
     [
         members_with(state, |row| row.zone.is_some()) == 2,
         members_with(state, |row| row.reserve_report.is_some()) == 1,
-        state.is_handed_over(),
-        state.filling_members().count() == 1,
+        state.members.is_handed_over(),
+        state.members.filling_members().count() == 1,
     ]
 }
 
@@ -287,31 +288,36 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
         for (table, count) in rows(&state) {
             assert!(count > 0, "version {version}: no {table}");
         }
-        assert_eq!(state.acme_certificates.len(), usize::from(version >= 10), "version {version}");
-        assert_eq!(state.locks.len(), usize::from(version >= 11), "version {version}");
-        let of_ssh = [state.ssh_keys.len(), state.partner_factors.len(), state.ssh_host_keys.len()];
+        assert_eq!(state.trust.acme_certificates().len(), usize::from(version >= 10), "version {version}");
+        assert_eq!(state.files.locks().len(), usize::from(version >= 11), "version {version}");
+        let of_ssh =
+            [state.partners.ssh_keys().len(), state.partners.second_factors().len(), state.trust.ssh_host_keys().len()];
         assert_eq!(of_ssh, [usize::from(version >= 12); 3], "version {version}");
-        let carried: Vec<_> = state.blobs.carried().values().map(|content| content.bytes.read().unwrap()).collect();
+        let carried: Vec<_> = state.contents.carried().values().map(|content| content.bytes.read().unwrap()).collect();
         assert_eq!(carried.concat(), if version >= 13 { &b"abc"[..] } else { b"" }, "version {version}");
         assert_eq!(state.integrations.contains(&name("corp")), version >= 14, "version {version}");
         let since_16 = [
-            state.run_files.len(),
-            state.counters.len(),
-            state.schedules.len(),
-            state.quarantine.len(),
-            state.feed_readers.len(),
-            state.objects.len(),
+            state.runs.files().len(),
+            state.runs.counters().len(),
+            state.routes.schedules().len(),
+            state.files.quarantine().len(),
+            state.tracking.feed_readers().len(),
+            state.contents.objects().len(),
         ];
         assert_eq!(since_16, [usize::from(version >= 16); 6], "version {version}");
         assert_eq!(has_rows_of_version_20(&state), [version >= 20; 6], "version {version}");
         assert_eq!(has_rows_of_version_21(&state), [version >= 21; 7], "version {version}");
         assert_eq!(has_rows_of_version_22(&state), [version >= 22; 4], "version {version}");
-        let deliveries = || state.events.values().map(|event| state.deliveries(event.id, event.next_step));
+        let deliveries = || state.queue.events().values().map(|event| state.runs.deliveries(event.id, event.next_step));
         let awaits_operator = deliveries().any(|one| one.state_of(0) == DeliveryState::AwaitsOperator);
-        assert_eq!([!state.site_slots.is_empty(), awaits_operator], [version >= 23; 2], "version {version}");
+        assert_eq!(
+            [!state.integrations.site_slots().is_empty(), awaits_operator],
+            [version >= 23; 2],
+            "version {version}"
+        );
         assert_eq!(crate::as2_inbox::is_filled(&state), version >= 24, "version {version}");
         assert_eq!(crate::as2_outbox::is_filled(&state), version >= 24, "version {version}");
-        let since_18 = [state.site_states.len(), state.downloads.len()];
+        let since_18 = [state.integrations.site_states().len(), state.runs.downloads().len()];
         assert_eq!(since_18, [usize::from(version >= 18); 2], "version {version}");
         assert_eq!(State::check_snapshot(&mut sample.as_slice()).ok(), Some(state.digest()), "version {version}");
         assert!(!state.was_read_with_repairs() && (state.has_backlog() || version < 17));
@@ -325,10 +331,10 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
         );
         assert_eq!(state.entry(&name("b"), "ours").is_some(), version >= 15, "version {version}");
         check_rewriting(&state, &sample);
-        let states: Vec<_> = state.events.values().map(|event| event.state.name()).collect();
+        let states: Vec<_> = state.queue.events().values().map(|event| event.state.name()).collect();
         assert_eq!(states[..5], ["dead", "leased", "ready", "ready", "blocked"], "version {version}");
         assert_eq!(states.len(), if version >= 21 { 6 } else { 5 }, "version {version}");
-        assert_eq!(&*state.events.get(&EventId(4)).unwrap().data().unwrap().read().unwrap(), b"7");
+        assert_eq!(&*state.queue.events().get(&EventId(4)).unwrap().data().unwrap().read().unwrap(), b"7");
         crate::reserve::reopen(&mut state);
         ended(&mut state, EventId(2), WorkEnd::Done);
         state.apply(&stored("b", "new", 60, 1)).unwrap();
@@ -402,9 +408,9 @@ fn event_data_can_stay_in_the_snapshot() {
     let read = State::decode_snapshot_placing(&mut Counted(&bytes, &position), &mut place).unwrap();
     read.check_invariants().unwrap();
     assert_eq!(read.digest(), state.digest());
-    assert_eq!((read.events.len(), read.journal.len()), (9, 10));
-    for (number, entry) in read.journal.iter().enumerate() {
-        let event = ids.get(number).map(|id| read.events.get(id).unwrap().data().unwrap());
+    assert_eq!((read.queue.events().len(), read.queue.journal().len()), (9, 10));
+    for (number, entry) in read.queue.journal().iter().enumerate() {
+        let event = ids.get(number).map(|id| read.queue.events().get(id).unwrap().data().unwrap());
         for data in event.into_iter().chain([&entry.data]) {
             assert!(!data.is_in_memory());
             assert_eq!(*data.read().unwrap(), [number as u8; 50]);

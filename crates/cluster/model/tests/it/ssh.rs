@@ -65,13 +65,17 @@ fn keys_are_scoped_to_their_account() {
     };
     state.apply(&Command::RecordActivity { rows: vec![login], now_ms: CREATED_MS + 5 }).unwrap();
     state.apply(&put_key("a", "one", "new label")).unwrap();
-    let labels =
-        |of: &str| state.ssh_keys_of(&name(of)).map(|key| (key.label.clone(), key.used_ms)).collect::<Vec<_>>();
+    let labels = |of: &str| {
+        state.partners.ssh_keys_of(&name(of)).map(|key| (key.label.clone(), key.used_ms)).collect::<Vec<_>>()
+    };
     let used = Some(CREATED_MS + 5);
     assert_eq!(labels("a"), [("new label".to_owned(), used), ("y".to_owned(), None)], "the time of its use stays");
     assert_eq!(labels("b"), [("z".to_owned(), None)]);
     state.apply(&Command::RemoveAccount { name: name("a") }).unwrap();
-    assert_eq!((state.ssh_keys_of(&name("a")).count(), state.ssh_keys_of(&name("b")).count()), (0, 1));
+    assert_eq!(
+        (state.partners.ssh_keys_of(&name("a")).count(), state.partners.ssh_keys_of(&name("b")).count()),
+        (0, 1)
+    );
     state.check_invariants().unwrap();
     let missing = change("b", SshAccessChange::RemoveKey { fingerprint: "two".to_owned() });
     assert_eq!(state.apply(&missing), Err(Rejection::NoSuchSshKey { fingerprint: "two".to_owned() }));
@@ -87,9 +91,9 @@ fn a_code_works_only_once_and_the_first_one_confirms_the_factor() {
     for command in [account("a"), change("a", SshAccessChange::EnrolFactor { secret: secret.clone() })] {
         state.apply(&command).unwrap();
     }
-    assert!(state.partner_factor(&name("a")).is_none(), "not confirmed");
+    assert!(state.partners.second_factor(&name("a")).is_none(), "not confirmed");
     state.apply(&spend(7)).unwrap();
-    assert!(state.partner_factor(&name("a")).is_some());
+    assert!(state.partners.second_factor(&name("a")).is_some());
     assert_eq!(state.apply(&spend(7)), Err(Rejection::CodeUsed));
     assert_eq!(state.apply(&spend(6)), Err(Rejection::CodeUsed));
     let again = change("a", SshAccessChange::EnrolFactor { secret: Sealed(vec![2]) });
@@ -97,7 +101,7 @@ fn a_code_works_only_once_and_the_first_one_confirms_the_factor() {
     state.apply(&change("a", SshAccessChange::SealFactor { former: secret, secret: Sealed(vec![3]) })).unwrap();
     assert_eq!(state.apply(&spend(8)), Err(Rejection::NoSecondFactor { name: name("a") }), "under the former secret");
     state.apply(&change("a", SshAccessChange::RemoveFactor)).unwrap();
-    assert!(state.partner_factor(&name("a")).is_none());
+    assert!(state.partners.second_factor(&name("a")).is_none());
 }
 
 #[test]
@@ -111,6 +115,7 @@ fn only_the_host_keys_from_the_first_node_are_kept() {
     change(SshHostKeyChange::Put(host_key("ssh-rsa", 3))).unwrap();
     change(SshHostKeyChange::Seal { former: Sealed(vec![3]), secret: Sealed(vec![4]) }).unwrap();
     change(remove("ssh-ed25519")).unwrap();
-    let left: Vec<_> = state.ssh_host_keys.values().map(|key| (key.algorithm.as_str(), key.private.0[0])).collect();
+    let left: Vec<_> =
+        state.trust.ssh_host_keys().values().map(|key| (key.algorithm.as_str(), key.private.0[0])).collect();
     assert_eq!(left, [("ssh-rsa", 4)]);
 }

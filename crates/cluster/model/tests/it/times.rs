@@ -1,6 +1,7 @@
 //! Earliest start times, expiry times and retry delays.
 
 use crate::common::*;
+use flotilla_model::queue;
 use flotilla_model::*;
 
 #[test]
@@ -8,7 +9,7 @@ fn an_event_is_not_handed_out_before_its_start_time() {
     let mut state = three_nodes();
     let later = NewEvent { not_before_ms: Some(CREATED_MS + 5_000), ..new_event("order.a") };
     let id = published(&mut state, "a", 1, vec![later])[0];
-    assert_eq!(state.next_deadline_ms(), Some(CREATED_MS + 5_000));
+    assert_eq!(queue::next_deadline_ms(&state), Some(CREATED_MS + 5_000));
     passes(&mut state, 4_999);
     assert_eq!(claimed(&mut state, 1, 1), []);
     passes(&mut state, 1);
@@ -44,7 +45,7 @@ fn an_event_that_is_not_claimed_in_time_expires() {
 
 /// How long the event waits for its next attempt.
 fn delay_ms(state: &State, event: EventId) -> u64 {
-    match state.events.get(&event).unwrap().state {
+    match state.queue.events().get(&event).unwrap().state {
         EventState::Waiting { not_before_ms } => not_before_ms - state.clock_ms(),
         ref other => panic!("{other:?}"),
     }
@@ -132,7 +133,7 @@ fn idempotency_keys_survive_a_pause_in_the_log_time() {
         assert_eq!(state.apply(&publish_at(text, now_ms)), Ok(again), "{text}");
     }
     (0..30).for_each(|_| passes(&mut state, 10_000));
-    assert!(state.idempotency_keys.is_empty());
+    assert!(state.queue.idempotency_keys().is_empty());
 }
 
 #[test]
@@ -156,7 +157,7 @@ fn a_node_whose_clock_is_ahead_does_not_keep_keys_or_leases_alive() {
             state.apply(&command).unwrap();
         }
     }
-    assert!(state.idempotency_keys.is_empty());
+    assert!(state.queue.idempotency_keys().is_empty());
     assert_eq!(state.queue_statistics().leased, 0);
 }
 
@@ -181,7 +182,7 @@ fn a_postponed_event_waits_for_the_delay_that_its_receiver_requested() {
     ended(&mut state, id, WorkEnd::Postponed { reason: "answered 503".to_owned(), delay_ms: hours_ms });
     let delay_ms = delay_ms(&state, id);
     assert!((hours_ms..=hours_ms / 10 * 11).contains(&delay_ms), "{delay_ms}");
-    assert_eq!(state.events.get(&id).unwrap().failures, 1);
+    assert_eq!(state.queue.events().get(&id).unwrap().failures, 1);
     passes(&mut state, hours_ms - 1);
     assert_eq!(claimed(&mut state, 1, 1), []);
     passes(&mut state, hours_ms / 10 + 1);
@@ -199,7 +200,7 @@ fn dead_letters_can_be_listed_by_time() {
     let first_ms = state.clock_ms();
     passes(&mut state, 5);
     ended(&mut state, ids[0], refused());
-    let since = |since_ms| state.dead_since(since_ms).map(|event| event.id).collect::<Vec<_>>();
+    let since = |since_ms| state.queue.dead_since(since_ms).map(|event| event.id).collect::<Vec<_>>();
     assert_eq!(since(0), [ids[1], ids[0]]);
     assert_eq!(since(first_ms + 1), [ids[0]]);
     assert_eq!(since(first_ms + 6), []);

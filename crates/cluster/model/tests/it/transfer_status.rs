@@ -1,6 +1,7 @@
 //! A file's state reflects every run that works on it, and the feed reports each change.
 
 use flotilla_model::TransferState::{Failed, FailedSubtransmission, InProgress, Paused, Processed};
+use flotilla_model::transfers;
 use flotilla_model::*;
 
 use crate::automation::{action, apply, arrives, change, cluster, failed, fire, hold, operate, refused, result, route};
@@ -36,7 +37,7 @@ pub(crate) fn states(state: &State) -> Vec<TransferState> {
 
 /// The feed entries for one transfer, excluding those for steps.
 pub(crate) fn story(state: &State, id: u64) -> Vec<(&'static str, TransferState)> {
-    let entries = state.feed.values().filter_map(|entry| match &entry.fact {
+    let entries = state.tracking.feed().values().filter_map(|entry| match &entry.fact {
         FeedFact::Transfer { change, row } if row.id.0 == id => Some((change.name(), row.standing().state)),
         _ => None,
     });
@@ -183,7 +184,8 @@ fn the_reason_shows_the_current_wait_or_the_original_failure() {
         let start = if is_scheduled { fire(Firing::Now) } else { stored("a", "x", 1, 1) };
         apply(&mut state, [route("a", "file.scheduled.s", steps.clone()), start]);
         let event = claimed(&mut state, 1, 1)[0];
-        let reason = |state: &State| state.reason_of(state.events.get(&event).unwrap()).map(String::from);
+        let reason =
+            |state: &State| transfers::reason_of(state, state.queue.events().get(&event).unwrap()).map(String::from);
         end(&mut state, event, WorkEnd::Waiting { reason: "waiting for av".to_owned(), delay_ms: 9 });
         assert_eq!(reason(&state).unwrap(), "waiting for av");
         retry(&mut state, event);
@@ -210,7 +212,7 @@ fn a_deletion_is_recorded_even_if_its_attempt_is_lost_or_recalled() {
         }
         claimed(&mut state, 1, 1);
         end(&mut state, event, WorkEnd::Done);
-        let run = state.schedules.first().unwrap().1.last_run.as_ref().unwrap();
+        let run = state.routes.schedules().first().unwrap().1.last_run.as_ref().unwrap();
         for reports in [&run.steps, &row(&state, 1).steps, &row(&state, 2).steps] {
             assert_eq!(reports.iter().map(|report| report.kind.as_str()).collect::<Vec<_>>(), ["select", "delete"]);
             assert!(

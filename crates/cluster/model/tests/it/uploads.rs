@@ -2,10 +2,11 @@
 
 use crate::common::*;
 use crate::folders::begin;
+use flotilla_model::queue;
 use flotilla_model::*;
 
 fn blobs(state: &State) -> Vec<u128> {
-    state.blobs.iter().map(|(id, _)| id.0).collect()
+    state.contents.iter().map(|(id, _)| id.0).collect()
 }
 
 fn apply_all(state: &mut State, commands: &[Command]) {
@@ -16,7 +17,7 @@ fn apply_all(state: &mut State, commands: &[Command]) {
 }
 
 fn offset(state: &State, id: u8) -> Option<u64> {
-    state.upload(&name("b"), UploadId(id.into())).map(PartialUpload::offset)
+    state.uploads.upload(&name("b"), UploadId(id.into())).map(PartialUpload::offset)
 }
 
 #[test]
@@ -32,7 +33,7 @@ fn parts_are_removed_once_they_become_a_file() {
     let outcome = state.apply(&finish).unwrap();
     assert_eq!(outcome, Outcome::FileStored { transfer: TransferId(1), event: None, replaced: false });
     state.check_invariants().unwrap();
-    assert_eq!((blobs(&state), state.partial_bytes(&name("b"))), (vec![60], 0));
+    assert_eq!((blobs(&state), state.uploads.partial_bytes(&name("b"))), (vec![60], 0));
     assert_eq!(state.file(&name("b"), &path("in/x")).unwrap().length, 30);
     assert_eq!(offset(&state, 1), Some(30), "whoever did not hear of the end can ask");
     let digest = state.digest();
@@ -49,7 +50,7 @@ fn a_single_part_upload_reuses_its_part_as_the_file() {
         &[open_upload("b", 1, "x", 10), append("b", 1, 0, 50, 10, 2), finish_upload("b", 1, "x", 10, 50)],
     );
     assert_eq!(blobs(&state), [50]);
-    let row = state.blobs.get(&BlobId(50)).unwrap();
+    let row = state.contents.get(&BlobId(50)).unwrap();
     assert_eq!((row.references, row.holders.as_slice()), (1, &[NodeId(2), NodeId(3)][..]));
     assert_eq!(state.file(&name("b"), &path("x")).unwrap().sha256, Sha256([50; 32]));
 }
@@ -97,7 +98,7 @@ fn parts_count_towards_the_quota_until_they_become_the_file() {
     assert_eq!(state.apply(&stored("b", "y", 1, 1)), Err(Rejection::QuotaBytes { limit: 25 }));
     assert_eq!(state.apply(&open_upload("b", 2, "y", 10)), Err(Rejection::QuotaBytes { limit: 25 }));
     apply_all(&mut state, &[finish_upload("b", 1, "x", 20, 60)]);
-    assert_eq!(state.usage(&name("b")).bytes, 20);
+    assert_eq!(state.files.usage(&name("b")).bytes, 20);
 }
 
 #[test]
@@ -130,9 +131,9 @@ fn an_abandoned_upload_expires() {
         ],
     );
     assert_eq!((offset(&state, 1), offset(&state, 2)), (None, Some(10)), "each part puts the end off");
-    assert_eq!(state.next_deadline_ms(), Some(CREATED_MS + 600_000), "its end is waited for");
+    assert_eq!(queue::next_deadline_ms(&state), Some(CREATED_MS + 600_000), "its end is waited for");
     apply_all(&mut state, &[Command::Tick { now_ms: CREATED_MS + 600_000 }]);
-    assert_eq!((offset(&state, 2), state.blobs.len()), (None, 0));
+    assert_eq!((offset(&state, 2), state.contents.len()), (None, 0));
 }
 
 #[test]
@@ -141,11 +142,11 @@ fn an_upload_can_be_cancelled_and_is_removed_with_its_account() {
     apply_all(&mut state, &[open_upload("b", 1, "x", 20), append("b", 1, 0, 50, 10, 1)]);
     let cancel = Command::CancelUpload { account: name("b"), id: UploadId(1) };
     apply_all(&mut state, std::slice::from_ref(&cancel));
-    assert_eq!(state.blobs.len(), 0);
+    assert_eq!(state.contents.len(), 0);
     assert_eq!(state.apply(&cancel), Err(Rejection::NoSuchUpload { id: UploadId(1) }));
     let remove = Command::RemoveAccount { name: name("b") };
     apply_all(&mut state, &[open_upload("b", 1, "x", 20), append("b", 1, 0, 50, 10, 1), remove]);
-    assert_eq!((state.uploads.len(), state.blobs.len()), (0, 0));
+    assert_eq!((state.uploads.len(), state.contents.len()), (0, 0));
 }
 
 #[test]
@@ -171,7 +172,7 @@ fn open_and_finished_uploads_are_limited_in_number() {
             ],
         );
     }
-    assert_eq!(state.uploads_of(&name("b")).count(), 101, "a hundred that are over, and one that is open");
+    assert_eq!(state.uploads.of_account(&name("b")).count(), 101, "a hundred that are over, and one that is open");
 }
 
 #[test]
@@ -220,12 +221,12 @@ fn pieces_are_joined_into_one_upload_and_never_become_files_themselves() {
         assert!(matches!(state.apply(&join(3, strangers)), Err(Rejection::NoSuchUpload { .. })), "{strangers:?}");
     }
     apply_all(&mut state, &[join(3, &[2, 1]), join(3, &[2, 1])]);
-    let whole = state.upload(&name("b"), UploadId(3)).unwrap();
+    let whole = state.uploads.upload(&name("b"), UploadId(3)).unwrap();
     let parts: Vec<_> = whole.parts.iter().map(|part| part.blob.0).collect();
     assert_eq!((parts, whole.length, whole.is_complete()), (vec![51, 50], 30, true));
-    assert!(state.upload(&name("b"), UploadId(1)).is_none() && state.partial_bytes(&name("b")) == 30);
+    assert!(state.uploads.upload(&name("b"), UploadId(1)).is_none() && state.uploads.partial_bytes(&name("b")) == 30);
     apply_all(&mut state, &[finish_upload("b", 3, "whole", 30, 60)]);
-    assert!(state.file(&name("b"), &path("whole")).is_some() && state.partial_bytes(&name("b")) == 0);
+    assert!(state.file(&name("b"), &path("whole")).is_some() && state.uploads.partial_bytes(&name("b")) == 0);
 }
 
 #[test]

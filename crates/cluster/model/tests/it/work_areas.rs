@@ -1,6 +1,7 @@
 //! Runs with a work area: what partners see, what stays afterwards, and when it expires.
 
 use flotilla_model::*;
+use flotilla_model::{queue, runs};
 
 use crate::automation::{
     action, apply, arrives, change, change_of, cluster, failed, fire, names, operate, refused, result,
@@ -38,13 +39,18 @@ fn blob_at(state: &State, file: &str) -> Option<u128> {
 }
 
 fn run_paths(state: &State, event: EventId) -> Vec<String> {
-    state.work_files(state.events.get(&event).unwrap()).iter().map(|one| one.file.path.to_string()).collect()
+    state
+        .runs
+        .work_files(state.queue.events().get(&event).unwrap())
+        .iter()
+        .map(|one| one.file.path.to_string())
+        .collect()
 }
 
 #[test]
 fn intermediate_files_are_in_no_folder_and_live_as_long_as_their_run() {
     let (mut state, event) = run_of([ActionKind::Decompress, ActionKind::Rename, ActionKind::Send].map(action));
-    let usage = state.usage(&name("a"));
+    let usage = state.files.usage(&name("a"));
     makes(&mut state, event, &[("one", 2), ("one", 3)]);
     assert_eq!(run_paths(&state, event), ["one", "one (2)"]);
     change(&mut state, event, place(&["x", "x"], true));
@@ -55,10 +61,10 @@ fn intermediate_files_are_in_no_folder_and_live_as_long_as_their_run() {
     ended(&mut state, event, failed());
     assert_eq!(state_name(&state, event), "dead");
     assert_eq!((names(&state, "a"), blob_at(&state, "x")), (vec!["x".to_owned()], Some(1)));
-    assert_eq!((state.usage(&name("a")), state.blobs.len()), (usage, 3));
+    assert_eq!((state.files.usage(&name("a")), state.contents.len()), (usage, 3));
 
     apply(&mut state, [operate(event, EventAction::Discard)]);
-    assert_eq!((blob_at(&state, "x"), state.blobs.len()), (Some(1), 1));
+    assert_eq!((blob_at(&state, "x"), state.contents.len()), (Some(1), 1));
 }
 
 #[test]
@@ -112,7 +118,7 @@ fn a_newer_upload_is_not_taken_for_the_original() {
         let (mut state, event) = run_of([]);
         apply(&mut state, [stored("a", "x", 2, 1)]);
         change(&mut state, event, conclude(fate, None, Some(1000)));
-        assert_eq!((names(&state, "a").len(), blob_at(&state, "x"), state.pending_expiries()), (1, Some(2), 0));
+        assert_eq!((names(&state, "a").len(), blob_at(&state, "x"), runs::pending_expiries(&state)), (1, Some(2), 0));
     }
 }
 
@@ -128,7 +134,7 @@ fn selected_originals_are_moved_although_the_run_works_on_a_result() {
     makes(&mut state, event, &[("x.zip", 2)]);
     change(&mut state, event, conclude(OriginalFate::Moved(paths(&["sent"])), None, None));
     ended(&mut state, event, WorkEnd::Done);
-    assert_eq!((names(&state, "a").len(), blob_at(&state, "sent"), state.blobs.len()), (1, Some(1), 1));
+    assert_eq!((names(&state, "a").len(), blob_at(&state, "sent"), state.contents.len()), (1, Some(1), 1));
 }
 
 #[test]
@@ -147,14 +153,14 @@ fn only_the_kept_version_expires_and_its_deletion_is_recorded() {
     makes(&mut state, event, &[("one", 2), ("two", 3)]);
     change(&mut state, event, conclude(OriginalFate::Kept, Some(&["one", "two"]), Some(DAY_MS)));
     ended(&mut state, event, WorkEnd::Done);
-    assert!(state.next_deadline_ms().is_some_and(|at_ms| at_ms <= state.clock_ms() + DAY_MS));
+    assert!(queue::next_deadline_ms(&state).is_some_and(|at_ms| at_ms <= state.clock_ms() + DAY_MS));
     apply(&mut state, [stored("a", "two", 4, 1)]);
     passes(&mut state, DAY_MS - 1);
     assert_eq!(names(&state, "a"), ["one", "two", "x"]);
     passes(&mut state, 1);
     state.check_invariants().unwrap();
-    assert_eq!((names(&state, "a").len(), blob_at(&state, "two"), state.pending_expiries()), (1, Some(4), 0));
-    let deleted = state.activity.values().filter(|row| row.kind == ActivityKind::Delete);
+    assert_eq!((names(&state, "a").len(), blob_at(&state, "two"), runs::pending_expiries(&state)), (1, Some(4), 0));
+    let deleted = state.tracking.activity().values().filter(|row| row.kind == ActivityKind::Delete);
     assert_eq!(deleted.map(|row| row.path.as_str()).collect::<Vec<_>>(), ["x", "one"]);
 }
 
@@ -183,7 +189,7 @@ fn expiries_of_replaced_files_do_not_pile_up() {
         change(&mut state, event, conclude(OriginalFate::Kept, None, Some(DAY_MS)));
         ended(&mut state, event, WorkEnd::Done);
     }
-    assert_eq!(state.pending_expiries(), 1);
+    assert_eq!(runs::pending_expiries(&state), 1);
 }
 
 #[test]
@@ -191,18 +197,18 @@ fn a_result_is_held_for_its_scan_and_returns_from_the_quarantine_to_the_work_are
     let steps = || [action(ActionKind::Decrypt), Step::Scan { scanner: name("scanner") }];
     let (mut state, event) = run_of(steps());
     makes(&mut state, event, &[("plain", 2)]);
-    assert!(state.is_held(BlobId(2)));
+    assert!(state.contents.is_held(BlobId(2)));
     change(&mut state, event, refused(2));
     ended(&mut state, event, failed());
-    assert!(state.is_held(BlobId(2)));
+    assert!(state.contents.is_held(BlobId(2)));
     apply(&mut state, [Command::EndQuarantine { blob: BlobId(2), releases: true }]);
     assert_eq!((names(&state, "a"), run_paths(&state, event)), (vec!["x".to_owned()], vec!["plain".to_owned()]));
-    assert!(!state.is_held(BlobId(2)));
+    assert!(!state.contents.is_held(BlobId(2)));
 
     let (mut state, event) = run_of(steps());
     makes(&mut state, event, &[("plain", 2)]);
     apply(&mut state, [operate(event, EventAction::Cancel)]);
-    assert_eq!((state.quarantine.len(), state.blobs.len()), (0, 1));
+    assert_eq!((state.files.quarantine().len(), state.contents.len()), (0, 1));
 }
 
 #[test]
@@ -221,7 +227,10 @@ fn a_run_whose_file_another_run_has_taken_over_has_no_originals() {
     let (mut state, first) = run_of([action(ActionKind::WaitFor)]);
     let second = arrives(&mut state, "y", 2);
     change(&mut state, first, RunChange::Select { files: vec![(path("y"), BlobId(2))], adds: true });
-    assert_eq!([first, second].map(|event| state.originals(state.events.get(&event).unwrap()).len()), [2, 0]);
+    assert_eq!(
+        [first, second].map(|event| state.runs.originals(state.queue.events().get(&event).unwrap()).len()),
+        [2, 0]
+    );
 }
 
 #[test]
@@ -230,7 +239,7 @@ fn an_awaited_file_is_an_original_but_a_result_is_not() {
     makes(&mut state, event, &[("plain", 2)]);
     apply(&mut state, [stored("a", "y", 3, 1)]);
     change(&mut state, event, RunChange::Select { files: vec![(path("y"), BlobId(3))], adds: true });
-    let originals = state.originals(state.events.get(&event).unwrap());
+    let originals = state.runs.originals(state.queue.events().get(&event).unwrap());
     assert_eq!(originals.into_iter().map(|one| one.path).collect::<Vec<_>>(), paths(&["x", "y"]));
 }
 
@@ -242,12 +251,12 @@ fn a_retry_with_a_route_that_has_no_work_area_starts_again() {
     ended(&mut state, event, failed());
     let route = crate::automation::route("a", "file.received", steps.to_vec());
     apply(&mut state, [route, operate(event, EventAction::RetryWithCurrentRoute)]);
-    assert_eq!((state.events.get(&event).unwrap().next_step, state.blobs.len()), (0, 1));
+    assert_eq!((state.queue.events().get(&event).unwrap().next_step, state.contents.len()), (0, 1));
 }
 
 /// Adds rows to the tables of work areas. Event 2 is leased, and `automation::fill` has left it a result.
 pub(crate) fn fill(state: &mut State) {
-    let files = state.work_files(state.events.get(&EventId(2)).unwrap());
+    let files = state.runs.work_files(state.queue.events().get(&EventId(2)).unwrap());
     let own: Vec<&str> = files.iter().map(|one| one.file.path.as_str()).collect();
     change(state, EventId(2), place(&own, false));
     change(state, EventId(2), conclude(OriginalFate::Kept, Some(&own), Some(DAY_MS)));

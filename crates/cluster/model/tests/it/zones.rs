@@ -58,7 +58,7 @@ fn the_zone_rules_need_two_zones_and_a_zone_for_every_full_member() {
     ];
     for (names, count, spans) in cases {
         let state = in_zones(names);
-        assert_eq!((state.data_zones().len(), state.spans_zones()), (count, spans), "{names:?}");
+        assert_eq!((state.members.data_zones().len(), state.members.spans_zones()), (count, spans), "{names:?}");
     }
 }
 
@@ -68,7 +68,7 @@ fn a_leaving_member_does_not_count_and_its_zone_is_removed_with_it() {
     for (names, spans) in [(["a", "b", ""], true), (["a", "a", "b"], false)] {
         let mut state = in_zones(names);
         apply(&mut state, [leave()]);
-        assert_eq!(state.spans_zones(), spans, "{names:?}");
+        assert_eq!(state.members.spans_zones(), spans, "{names:?}");
         apply(&mut state, [Command::RemoveMember { node: NodeId(3), now_ms: CREATED_MS }]);
         assert_eq!(state.members.values().filter(|row| row.zone.is_some()).count(), 2);
         assert_eq!(state.apply(&set_zone(3, "a")), Err(Rejection::NoSuchMember { node: NodeId(3) }));
@@ -82,10 +82,10 @@ fn a_member_gets_its_zone_with_its_admission() {
     apply(&mut state, [Command::CreateJoinToken { secret_hash: token, expires_ms, created_by, now_ms: CREATED_MS }]);
     let admitted = |again| Ok(Outcome::MemberAdmitted { node: NodeId(4), again });
     assert_eq!(state.apply(&admit_in_zone(4, Some(token), "b")), admitted(false));
-    assert_eq!((state.zone_of(NodeId(4)), state.spans_zones()), (Some(&zone("b")), true));
+    assert_eq!((state.members.zone_of(NodeId(4)), state.members.spans_zones()), (Some(&zone("b")), true));
     // A used token gives no right to change the zone.
     assert_eq!(state.apply(&admit_in_zone(4, Some(token), "c")), admitted(true));
-    assert_eq!(state.zone_of(NodeId(4)), Some(&zone("b")));
+    assert_eq!(state.members.zone_of(NodeId(4)), Some(&zone("b")));
 }
 
 #[test]
@@ -100,5 +100,5 @@ fn a_change_of_zone_is_audited_and_survives_a_snapshot() {
         (&*row.operation, row.before.as_deref(), row.after.as_deref()),
         ("member.set-zone", Some("c"), Some("b"))
     );
-    assert_eq!(crate::limits::reloaded(&state).zone_of(NodeId(2)), Some(&zone("b")));
+    assert_eq!(crate::limits::reloaded(&state).members.zone_of(NodeId(2)), Some(&zone("b")));
 }

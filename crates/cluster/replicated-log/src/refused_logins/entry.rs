@@ -58,7 +58,7 @@ impl RefusalKey {
             Some((text, Err(_))) => Name::Unknown(format!("\"{}\"", printable(text, AccountName::MAX_LENGTH))),
             Some((text, Ok(name))) => {
                 let known = match kind {
-                    RefusalKind::PartnerLogin => state.account_named(&name).map(|row| &row.name),
+                    RefusalKind::PartnerLogin => state.partners.account_named(&name).map(|row| &row.name),
                     _ => state.administrators.get(&name).map(|row| &row.name),
                 };
                 known.cloned().map_or_else(|| Name::Unknown(text.to_owned()), Name::Known)

@@ -148,7 +148,7 @@ mod tests {
     }
 
     fn names(log: &MemoryLog) -> Vec<String> {
-        log.state().activity.values().map(|row| row.who().to_owned()).collect()
+        log.state().tracking.activity().values().map(|row| row.who().to_owned()).collect()
     }
 
     #[tokio::test(start_paused = true)]
@@ -160,7 +160,7 @@ mod tests {
         assert!(names(&log).is_empty());
         log.trouble_always(None);
         refusals.flush().await;
-        assert_eq!(log.state().activity.values().map(Activity::attempts).sum::<u64>(), 5000);
+        assert_eq!(log.state().tracking.activity().values().map(Activity::attempts).sum::<u64>(), 5000);
     }
 
     #[tokio::test(start_paused = true)]
@@ -168,7 +168,7 @@ mod tests {
         let (log, refusals) = cluster();
         refusals.record_unless_code_follows(attempt("finished"), |_| true);
         refusals.record_unless_code_follows(attempt("abandoned"), |_| false);
-        log.wait_for(|view| !view.state.activity.is_empty()).await;
+        log.wait_for(|view| !view.state.tracking.activity().is_empty()).await;
         assert_eq!(names(&log), ["abandoned"]);
     }
 }

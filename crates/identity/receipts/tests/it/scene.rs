@@ -130,11 +130,11 @@ impl Scene {
 
     pub(crate) fn record(&mut self, row: Activity) -> Record {
         self.apply(Command::RecordActivity { rows: vec![row], now_ms: NOW_MS });
-        Record::Activity(*self.state.activity.last().unwrap().0)
+        Record::Activity(*self.state.tracking.activity().last().unwrap().0)
     }
 
     fn attempt(&self) -> u32 {
-        self.state.events.get(&EventId(1)).unwrap().attempt
+        self.state.queue.events().get(&EventId(1)).unwrap().attempt
     }
 
     pub(crate) fn change(&mut self, change: RunChange) {

@@ -45,11 +45,11 @@ impl ContentSource for Contents {
 
     async fn restore(&self, content: &NewContent, bytes: ContentStream) -> Result<u64, ApiError> {
         let (&NewContent { id, sha256, length }, state) = (content, self.log.latest().await?.state);
-        if state.blobs.clear_digest(id).is_some_and(|known| known != (length, sha256)) {
+        if state.contents.clear_digest(id).is_some_and(|known| known != (length, sha256)) {
             return Err(flotilla_model::Rejection::BlobTaken { blob: id }.into());
         }
         // An id must never stand for two ciphertexts.
-        let blob = if state.current_data_key().is_some() { BlobId(new_id()) } else { id };
+        let blob = if state.encryption.current_data_key().is_some() { BlobId(new_id()) } else { id };
         let ReplicaPlan { replicas, candidates } = ReplicaPlan::plan(&state, self.node, blob).map_err(not_stored)?;
         let request = UploadRequest {
             blob,

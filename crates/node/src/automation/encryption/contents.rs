@@ -12,7 +12,9 @@ use flotilla_clock::now_ms;
 use flotilla_file_space::admission::ReplicaPlan;
 use flotilla_file_space::new_id;
 use flotilla_files::{ByteRange, Location, StoredBlob, UploadRequest};
-use flotilla_model::{BlobId, BlobRecord, CONVERSIONS_MAX, Conversion, EncryptionChange, NodeId, State};
+use flotilla_model::{
+    BlobId, BlobRecord, CONVERSIONS_MAX, Conversion, EncryptionChange, NodeId, State, contents, encryption, members,
+};
 use futures::{StreamExt, stream};
 
 use super::super::{Automation, LOOK_EVERY};
@@ -40,9 +42,10 @@ fn converter(state: &State, blob: BlobId, row: &BlobRecord) -> Option<NodeId> {
 
 /// This node's next blobs after `after`: several small ones, or one large one.
 fn next_batch(state: &State, node: NodeId, after: Option<BlobId>) -> Vec<BlobId> {
-    let rows = state.blobs.range((after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded));
+    let rows = state.contents.range((after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded));
     let is_due = |(blob, row): &(&BlobId, &BlobRecord)| {
-        state.is_to_be_converted(state.blobs.key_of(**blob)) && converter(state, **blob, row) == Some(node)
+        state.encryption.is_to_be_converted(state.contents.key_of(**blob))
+            && converter(state, **blob, row) == Some(node)
     };
     let mut due = rows.filter(is_due).peekable();
     if let Some((blob, _)) = due.next_if(|(_, row)| row.length > SMALL_BYTES) {
@@ -80,10 +83,10 @@ impl Automation {
         let (mut after, mut failures, mut pause) = (None, Failures::default(), LOOK_EVERY);
         loop {
             let (state, node, started) = (self.log.view().state, self.node, Instant::now());
-            if state.left_to_convert().contents == 0 || state.is_handed_over() {
+            if encryption::left_to_convert(&state).contents == 0 || state.members.is_handed_over() {
                 break;
             }
-            if state.reserve_delaying_conversion(now_ms()).is_some() {
+            if members::reserve_delaying_conversion(&state, now_ms()).is_some() {
                 drop(state);
                 tokio::time::sleep(LOOK_EVERY).await;
                 continue;
@@ -146,7 +149,7 @@ impl Automation {
     async fn remove_if_needless(&self, Conversion { from, to, holders, .. }: &Conversion) {
         let state = self.log.view().state;
         // Without the old blob, the command has no effect even if it is applied later.
-        let is_needless = !state.blobs.contains(from) && !state.blobs.contains(to);
+        let is_needless = !state.contents.contains(from) && !state.contents.contains(to);
         drop(state);
         if is_needless && let Err(error) = self.files.remove(*to, holders).await {
             tracing::debug!(blob = %to, %error, "leaving an unreferenced blob to the sweep");
@@ -170,9 +173,9 @@ impl Automation {
 
     fn plan_conversion(&self, from: BlobId) -> Result<Option<(Location, UploadRequest)>> {
         let state = self.log.view().state;
-        let contents = state.blobs.contents_of(from);
+        let contents = state.contents.contents_of(from);
         let (Some(row), Some(location), Some((length, sha256))) =
-            (state.blobs.get(&from), Location::of(&state, contents), state.blobs.clear_digest(contents))
+            (state.contents.get(&from), Location::of(&state, contents), state.contents.clear_digest(contents))
         else {
             return Ok(None);
         };
@@ -182,11 +185,13 @@ impl Automation {
         let ReplicaPlan { replicas, mut candidates } = ReplicaPlan::plan(&state, self.node, blob)?;
         candidates.retain(|node| !state.steps_aside(*node));
         ensure!(
-            !state.would_lose_zone(from, &[&[self.node], candidates.as_slice()].concat()),
+            !contents::would_lose_zone(&state, from, &[&[self.node], candidates.as_slice()].concat()),
             "only one zone is running, so the conversion waits for a second one"
         );
         // The new blob stays on the old holders, but one in this node's zone must not displace another zone.
-        let is_near = |node: NodeId| state.spans_zones() && state.zone_of(node) == state.zone_of(self.node);
+        let is_near = |node: NodeId| {
+            state.members.spans_zones() && state.members.zone_of(node) == state.members.zone_of(self.node)
+        };
         candidates.sort_by_key(|node| !row.holders.contains(node) || is_near(*node));
         // The upload verifies the checksum, so damaged bytes never replace the contents.
         let sha256 = Some(sha256);

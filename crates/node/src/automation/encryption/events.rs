@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use flotilla_clock::now_ms;
 use flotilla_files::Keyring;
-use flotilla_model::{EncryptionChange, EventId, Payload, REENCRYPTED_EVENTS_MAX, ReencryptedData, State};
+use flotilla_model::{EncryptionChange, EventId, Payload, REENCRYPTED_EVENTS_MAX, ReencryptedData, State, encryption};
 
 use super::super::{Automation, LOOK_EVERY};
 
@@ -33,9 +33,9 @@ struct Batch {
 /// Encrypts the next events after `after`. May block on disk I/O.
 fn next_batch(state: &State, keyring: &Keyring, after: EventId) -> Batch {
     let mut batch = Batch::default();
-    for (event, data) in state.published_data_after(after).take(EXAMINED_MAX) {
+    for (event, data) in state.queue.published_data_after(after).take(EXAMINED_MAX) {
         batch.last = Some(event);
-        let Some(data) = data.filter(|data| state.is_to_be_converted(data.data_key())) else { continue };
+        let Some(data) = data.filter(|data| state.encryption.is_to_be_converted(data.data_key())) else { continue };
         match reencrypt(data, keyring) {
             Ok(data) => {
                 batch.bytes += data.len();
@@ -70,7 +70,7 @@ impl Automation {
         let (mut after, mut count, mut first_failure) = (EventId(0), 0, None);
         while self.is_primary() {
             let (state, keyring, started) = (self.log.view().state, self.files.keyring().clone(), Instant::now());
-            if state.left_to_convert().events == 0 {
+            if encryption::left_to_convert(&state).events == 0 {
                 break;
             }
             let batch = tokio::task::spawn_blocking(move || next_batch(&state, &keyring, after)).await;
@@ -145,8 +145,8 @@ mod tests {
         let data: Vec<_> = lengths.map(|length| Payload::new(&vec![b'1'; length])).collect();
         let (mut state, keyring) = switched_on(&data);
         assert_eq!(pass(&mut state, &keyring), (5, vec![]));
-        assert_eq!((state.left_to_convert().events, state.key_usage(Some(1)).events), (0, 1112));
-        for (entry, clear) in state.journal.iter().zip(&data) {
+        assert_eq!((encryption::left_to_convert(&state).events, state.key_usage(Some(1)).events), (0, 1112));
+        for (entry, clear) in state.queue.journal().iter().zip(&data) {
             assert_eq!(entry.data.open(&keyring).unwrap(), clear.read().unwrap());
         }
         assert_eq!(pass(&mut state, &keyring), (0, vec![]));
@@ -171,6 +171,6 @@ mod tests {
         let file: Arc<dyn flotilla_model::PayloadFile> = Arc::new(LostFile);
         data[1].move_to(&file, 0);
         assert_eq!(pass(&mut state, &keyring), (1, vec![EventId(2)]));
-        assert_eq!((state.left_to_convert().events, state.journal.len()), (1, 3));
+        assert_eq!((encryption::left_to_convert(&state).events, state.queue.journal().len()), (1, 3));
     }
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use flotilla_actors::ports::ProposalError;
 use flotilla_clock::now_ms;
-use flotilla_model::{Command, EncryptionChange, Member, State};
+use flotilla_model::{Command, EncryptionChange, Member, State, encryption};
 use parking_lot::Mutex;
 
 use super::{Automation, LOOK_EVERY};
@@ -45,16 +45,16 @@ impl Automation {
     fn key_changes(&self, state: &State) -> Vec<EncryptionChange> {
         let (node, mut changes) = (self.node, Vec::new());
         let stores_data = state.members.get(&node).is_some_and(Member::is_full);
-        for (&number, row) in state.data_keys.iter() {
+        for (&number, row) in state.encryption.data_keys().iter() {
             let Some(retirement) = &row.retirement else { continue };
             if stores_data && !retirement.released_by.contains(&node) && !self.files.keyring().is_in_use(number) {
                 changes.push(EncryptionChange::ReleaseKey { number, node });
             }
-            if self.is_primary() && state.is_key_unused(number) {
+            if self.is_primary() && encryption::is_key_unused(state, number) {
                 changes.push(EncryptionChange::ForgetKey { number });
             }
         }
-        if self.is_primary() && state.is_erasure_of_converted_due() {
+        if self.is_primary() && encryption::is_erasure_of_converted_due(state) {
             changes.push(EncryptionChange::RequestErasure);
         }
         changes

@@ -17,7 +17,7 @@ pub(super) fn judge(credentials: &Credentials, state: &State, own: NodeId, now: 
     for node in state.members.values().map(|member| member.id).filter(|node| *node != own) {
         let alias = alias_in_force(state, node, TlsPort::Cluster);
         // A member that has not started yet has reported no certificate.
-        let Some(record) = state.certificates.get(&(node, alias.clone())) else { continue };
+        let Some(record) = state.trust.certificates().get(&(node, alias.clone())) else { continue };
         let refusal = match parse_chain_pem(record.chain_pem.as_bytes()) {
             Ok(chain) => refusal(credentials, &chain, now),
             Err(error) => Some(error.to_string()),

@@ -31,17 +31,18 @@ pub(super) async fn look_at(node: NodeId, consensus: Consensus, store: BlobStore
 
 /// Whether the node should have the content on its disk by now.
 fn is_held_by(state: &State, blob: BlobId, node: NodeId) -> bool {
-    state.blobs.get(&blob).is_some_and(|row| row.holders.contains(&node)) && !state.blobs.carried().contains(&blob)
+    state.contents.get(&blob).is_some_and(|row| row.holders.contains(&node))
+        && !state.contents.carried().contains(&blob)
 }
 
 fn find(node: NodeId, consensus: &Consensus, store: &BlobStore) -> ContentFacts {
     let state = &consensus.view().state;
     let (mut only_copies, mut copies) = (BTreeSet::new(), BTreeSet::new());
-    for (blob, row) in state.blobs.iter().filter(|(_, row)| row.holders.contains(&node)) {
+    for (blob, row) in state.contents.iter().filter(|(_, row)| row.holders.contains(&node)) {
         let is_lacking = !store.contains(*blob) || store.is_damaged(*blob);
         // Check the latest state too, because a file may have been deleted and swept during the scan.
         if is_lacking && is_held_by(state, *blob, node) && is_held_by(&consensus.view().state, *blob, node) {
-            let is_only = row.holders.len() == 1 && !state.objects.contains(blob);
+            let is_only = row.holders.len() == 1 && !state.contents.objects().contains(blob);
             let group = if is_only { &mut only_copies } else { &mut copies };
             group.insert(*blob);
         }

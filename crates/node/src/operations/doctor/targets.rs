@@ -47,9 +47,10 @@ pub(super) fn of(state: &State) -> Vec<Target> {
     }
     let routes = state
         .routes
+        .file_routes()
         .values()
-        .chain(state.kind_routes.values())
-        .chain(state.shared_routes.values().map(|row| &row.route));
+        .chain(state.routes.kind_routes().values())
+        .chain(state.routes.shared_routes().values().map(|row| &row.route));
     let integrations: BTreeSet<_> =
         routes.flat_map(|route| &route.steps).filter_map(Step::webhook).filter_map(integration).collect();
     targets.extend(integrations.into_iter().take(INTEGRATIONS_MAX));

@@ -86,7 +86,7 @@ impl Replication {
             // A view from before this node's start or its last batch would repeat work that is done.
             is_current = is_current || self.consensus.linearizable_view().await.is_ok();
             // A closed site would reject the drop that ends each move.
-            if !is_current || self.consensus.view().state.is_handed_over() {
+            if !is_current || self.consensus.view().state.members.is_handed_over() {
                 sleep(ROUND_INTERVAL).await;
                 continue;
             }
@@ -182,7 +182,7 @@ impl Replication {
             BatchKind::Move => CopyPurpose::Move,
         };
         let state = Arc::clone(&self.consensus.view().state);
-        let is_small = |blob: &BlobId| state.blobs.get(blob).is_none_or(|row| row.length <= SMALL_BYTES);
+        let is_small = |blob: &BlobId| state.contents.get(blob).is_none_or(|row| row.length <= SMALL_BYTES);
         let (small, large): (Vec<BlobId>, Vec<BlobId>) = blobs.iter().copied().partition(is_small);
         let groups: Vec<&[BlobId]> = small.chunks(SMALL_AT_ONCE).chain(large.chunks(1)).collect();
         let mut result = BatchResult::default();

@@ -51,8 +51,9 @@ pub(super) enum Planned {
 
 /// Whether the cluster drops and moves copies at all, unless `Files.rebalance` is `off`. A site that has handed over accepts no drops.
 pub(super) fn is_called_for(state: &State, mode: RebalanceMode) -> bool {
-    let has_reason = mode == RebalanceMode::Always || state.spans_zones() || state.filling_members().count() > 0;
-    has_reason && !state.is_handed_over()
+    let has_reason =
+        mode == RebalanceMode::Always || state.members.spans_zones() || state.members.filling_members().count() > 0;
+    has_reason && !state.members.is_handed_over()
 }
 
 pub(super) struct Planner {
@@ -145,7 +146,7 @@ impl Planner {
         let (state, layout, node) = (inputs.state, inputs.layout, self.node);
         let mut sets: BTreeSet<&[NodeId]> = BTreeSet::new();
         let (mut repairs, mut awaited, mut missing) = (0, 0, 0);
-        for (holders, held) in state.blobs.by_holders().filter(|(holders, _)| layout.has_source(holders)) {
+        for (holders, held) in state.contents.by_holders().filter(|(holders, _)| layout.has_source(holders)) {
             let needs = layout.needs(holders);
             repairs += if needs.is_empty() { 0 } else { held.contents };
             awaited += if layout.awaits_zone(holders) { held.contents } else { 0 };
@@ -195,8 +196,8 @@ impl Planner {
 
     fn count_work(&self, inputs: &PlanInputs<'_>, shares: &Shares<'_>, status: &mut RebalancingStatus) {
         let state = inputs.state;
-        status.contents_with_surplus = state.blobs.holding(|holders| shares.leaver(holders).is_some()).contents;
-        let mut receivers: BTreeSet<NodeId> = state.filling_members().collect();
+        status.contents_with_surplus = state.contents.holding(|holders| shares.leaver(holders).is_some()).contents;
+        let mut receivers: BTreeSet<NodeId> = state.members.filling_members().collect();
         receivers.extend(self.is_taking.then_some(self.node));
         status.bytes_to_move =
             receivers.into_iter().map(|node| shares.bytes_to_level(node, &shares.donors(node, Gap::END))).sum();
@@ -207,7 +208,7 @@ impl Planner {
 
     fn plan_drops(&mut self, inputs: &PlanInputs<'_>, shares: &Shares<'_>) -> Option<Planned> {
         let node = self.node;
-        let sets = inputs.state.blobs.by_holders().map(|(holders, _)| holders);
+        let sets = inputs.state.contents.by_holders().map(|(holders, _)| holders);
         let sets: BTreeSet<&[NodeId]> = sets.filter(|holders| shares.leaver(holders).is_some()).collect();
         if !sets.iter().any(|holders| holders.contains(&node) && shares.suffice_without(node, holders)) {
             self.drops.end();
@@ -232,12 +233,12 @@ impl Planner {
         status: &mut RebalancingStatus,
     ) -> Option<Planned> {
         let (state, node) = (inputs.state, self.node);
-        let is_new = state.filling_members().any(|member| member == node);
-        let unfinished = state.blobs.holding(|holders| holders.contains(&node) && shares.leaver(holders).is_some());
+        let is_new = state.members.filling_members().any(|member| member == node);
+        let unfinished = state.contents.holding(|holders| holders.contains(&node) && shares.leaver(holders).is_some());
         if unfinished.bytes > UNFINISHED_BYTES_MAX {
             return None;
         }
-        let may_take = is_new || state.spans_zones() || inputs.mode == RebalanceMode::Always;
+        let may_take = is_new || state.members.spans_zones() || inputs.mode == RebalanceMode::Always;
         let awaits_repair = self.repairs.go_first(inputs.now);
         if !may_take || shares.donors(node, if self.is_taking { Gap::END } else { Gap::BEGIN }).is_empty() {
             self.moves.end();
@@ -252,14 +253,15 @@ impl Planner {
         }
         self.is_taking = false;
         // A member that is down may be the one that has too much.
-        let mut members = state.members.values().filter(|member| member.is_full() && state.keeps_contents(member.id));
+        let mut members =
+            state.members.values().filter(|member| member.is_full() && state.members.keeps_contents(member.id));
         let is_complete = members.all(|member| member.is_up() || !member.has_run());
         (is_new && is_complete && unfinished.contents == 0 && !awaits_repair).then_some(Planned::ReportFilled)
     }
 
     fn search_moves(&mut self, inputs: &PlanInputs<'_>, mut shares: Shares<'_>) -> Option<Vec<BlobId>> {
         let (node, mut room_bytes) = (self.node, inputs.room_bytes);
-        let sets = inputs.state.blobs.by_holders().map(|(holders, _)| holders);
+        let sets = inputs.state.contents.by_holders().map(|(holders, _)| holders);
         let sets: BTreeSet<&[NodeId]> =
             sets.filter(|holders| shares.donor(node, holders, Gap::END).is_some()).collect();
         let pick = |_: BlobId, record: &BlobRecord| {

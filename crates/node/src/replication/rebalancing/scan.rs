@@ -59,19 +59,19 @@ impl BlobScan {
         (now, batch_bytes): (Duration, u64),
         mut pick: impl FnMut(BlobId, &BlobRecord) -> Pick,
     ) -> Option<Vec<BlobId>> {
-        if self.idle_rows >= state.blobs.len() {
-            self.end_pass(now, state.blobs.len());
+        if self.idle_rows >= state.contents.len() {
+            self.end_pass(now, state.contents.len());
         }
         if now < self.rests_until {
             return None;
         }
         let after = self.after.unwrap_or_else(|| starting_point(state, node));
-        let rows = state.blobs.range((Excluded(after), Unbounded)).chain(state.blobs.range(..=after));
+        let rows = state.contents.range((Excluded(after), Unbounded)).chain(state.contents.range(..=after));
         let (mut batch, mut bytes) = (Vec::new(), 0_u64);
         for (blob, record) in rows.take(PAGE_ROWS) {
             (self.after, self.idle_rows) = (Some(*blob), self.idle_rows + 1);
             // The loop `carried-contents` handles the contents that the state carries. Blobs without holders are in an object store.
-            if record.holders.is_empty() || state.blobs.carried().contains(blob) {
+            if record.holders.is_empty() || state.contents.carried().contains(blob) {
                 continue;
             }
             match pick(*blob, record) {
@@ -103,7 +103,7 @@ impl BlobScan {
 
 /// Each node begins somewhere else in the table, so that two new nodes rarely take the same blobs.
 fn starting_point(state: &State, node: NodeId) -> BlobId {
-    let Some(((first, _), (last, _))) = state.blobs.first().zip(state.blobs.last()) else { return BlobId(0) };
+    let Some(((first, _), (last, _))) = state.contents.first().zip(state.contents.last()) else { return BlobId(0) };
     let part = rank(BlobId(0), node) as f64 / u64::MAX as f64;
     BlobId(first.0.saturating_add(((last.0 - first.0) as f64 * part) as u128))
 }

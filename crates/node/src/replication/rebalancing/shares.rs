@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use flotilla_model::{Member, NodeId, State, ZONES_WANTED};
+use flotilla_model::{Member, NodeId, State, ZONES_WANTED, contents};
 
 /// How much emptier than a donor a node must be to take copies from it.
 #[derive(Clone, Copy)]
@@ -45,7 +45,10 @@ pub(super) struct Shares<'a> {
 
 /// The full members that are running and not leaving.
 pub(super) fn running_keepers(state: &State) -> impl Iterator<Item = &Member> {
-    state.members.values().filter(|member| member.is_full() && member.is_up() && state.keeps_contents(member.id))
+    state
+        .members
+        .values()
+        .filter(|member| member.is_full() && member.is_up() && state.members.keeps_contents(member.id))
 }
 
 impl<'a> Shares<'a> {
@@ -54,9 +57,14 @@ impl<'a> Shares<'a> {
         let mut loads = BTreeMap::new();
         for node in running_keepers(state).map(|member| member.id) {
             let size_bytes = disk_sizes.get(&node).copied().filter(|size| *size > 0).ok_or(node)? as f64;
-            loads.insert(node, DiskLoad { held_bytes: state.bytes_held_by(node) as f64, size_bytes });
+            loads.insert(node, DiskLoad { held_bytes: state.contents.bytes_held_by(node) as f64, size_bytes });
         }
-        Ok(Self { state, loads, lasting_replicas: state.lasting_replicas(), spans_zones: state.spans_zones() })
+        Ok(Self {
+            state,
+            loads,
+            lasting_replicas: contents::lasting_replicas(state),
+            spans_zones: state.members.spans_zones(),
+        })
     }
 
     pub(super) fn contains(&self, node: NodeId) -> bool {
@@ -84,7 +92,7 @@ impl<'a> Shares<'a> {
     }
 
     fn zones<'b>(&self, nodes: impl Iterator<Item = &'b NodeId>) -> usize {
-        nodes.filter_map(|node| self.state.zone_of(*node)).collect::<BTreeSet<_>>().len()
+        nodes.filter_map(|node| self.state.members.zone_of(*node)).collect::<BTreeSet<_>>().len()
     }
 
     /// The holder that drops its copy, if there is a surplus: the fullest one that can be spared.
@@ -116,7 +124,7 @@ impl<'a> Shares<'a> {
     /// The nodes from which `receiver` could take copies.
     pub(super) fn donors(&self, receiver: NodeId, gap: Gap) -> BTreeSet<NodeId> {
         let mut donors: BTreeSet<NodeId> = BTreeSet::new();
-        for (holders, _) in self.state.blobs.by_holders() {
+        for (holders, _) in self.state.contents.by_holders() {
             if self.donor(receiver, holders, gap).is_some() {
                 let after = [holders, &[receiver]].concat();
                 let gives =

@@ -8,6 +8,7 @@ use flotilla_config::parameters::RebalanceMode;
 use flotilla_files::BlobDigest;
 use flotilla_model::{
     AccountName, BlobId, Command, NodeId, Password, PutAccount, Release, SessionId, Sha256, State, StoreFile, ZoneName,
+    contents,
 };
 
 use super::planner::{BatchKind, PlanInputs, Planned, Planner};
@@ -100,7 +101,7 @@ impl SimulatedCluster {
     pub(super) fn store(&mut self, count: usize, length: u64, holders: &[u64]) {
         let all: Vec<NodeId> = self.state.members.values().map(|member| member.id).collect();
         for _ in 0..count {
-            let blob = BlobId(self.state.blobs.len() as u128 + 1);
+            let blob = BlobId(self.state.contents.len() as u128 + 1);
             let mut command = stored(blob, BlobDigest { sha256: Sha256([0; 32]), length });
             if let Command::StoreFile(StoreFile { file, .. }) = &mut command {
                 file.holders.clone_from(&all);
@@ -117,7 +118,7 @@ impl SimulatedCluster {
     }
 
     pub(super) fn held_mib(&self) -> Vec<u64> {
-        self.state.members.values().map(|member| self.state.bytes_held_by(member.id) / MIB).collect()
+        self.state.members.values().map(|member| self.state.contents.bytes_held_by(member.id) / MIB).collect()
     }
 
     /// Runs one second, and returns whether any node proposed a command.
@@ -141,7 +142,7 @@ impl SimulatedCluster {
         nodes.rotate_left(first);
         let mut has_proposed = false;
         for node in nodes {
-            for (blob, row) in state.blobs.iter() {
+            for (blob, row) in state.contents.iter() {
                 if self.repairs && layout.need_of(node, *blob, &row.holders) == Some(Need::Missing) {
                     has_proposed |= self.carry_out(&state, node, BatchKind::Copy, *blob);
                 }
@@ -163,7 +164,7 @@ impl SimulatedCluster {
     }
 
     fn carry_out(&mut self, view: &State, node: NodeId, kind: BatchKind, blob: BlobId) -> bool {
-        let row = view.blobs.get(&blob).unwrap();
+        let row = view.contents.get(&blob).unwrap();
         let others = running_keepers(view).filter(|member| member.id != node && row.holders.contains(&member.id));
         let verified: Vec<_> = others.map(|member| (member.id, member.session.unwrap())).collect();
         if verified.is_empty() {
@@ -182,10 +183,10 @@ impl SimulatedCluster {
 
     /// The running copies of a blob and their zones, each counted up to the number that is required.
     fn safety(&self, blob: BlobId) -> (usize, usize) {
-        let holders = &self.state.blobs.get(&blob).unwrap().holders;
+        let holders = &self.state.contents.get(&blob).unwrap().holders;
         let running: Vec<NodeId> = holders.iter().copied().filter(|node| self.planners.contains_key(node)).collect();
-        let zones: BTreeSet<_> = running.iter().filter_map(|node| self.state.zone_of(*node)).collect();
-        (running.len().min(self.state.lasting_replicas()), zones.len().min(2))
+        let zones: BTreeSet<_> = running.iter().filter_map(|node| self.state.members.zone_of(*node)).collect();
+        (running.len().min(contents::lasting_replicas(&self.state)), zones.len().min(2))
     }
 
     /// Runs until no node has had work for a while.

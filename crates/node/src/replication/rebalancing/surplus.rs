@@ -69,7 +69,7 @@ impl Replication {
         for (blob, holders) in verified.into_iter().filter(|(blob, _)| is_stray(state, self.node, *blob)) {
             let still_holds = |(node, session): &(NodeId, SessionId)| {
                 state.members.get(node).is_some_and(|member| member.session == Some(*session))
-                    && state.blobs.get(&blob).is_some_and(|row| row.holders.contains(node))
+                    && state.contents.get(&blob).is_some_and(|row| row.holders.contains(node))
             };
             let holders = holders.into_iter().filter(still_holds).map(|(node, _)| node);
             let holders: Vec<NodeId> = holders.chain([self.node]).collect();
@@ -98,7 +98,7 @@ impl Replication {
         let rate = parameters(state).files_repair_rate().max(1);
         let mut requests = Vec::new();
         for member in running_keepers(state).filter(|member| member.id != self.node) {
-            let rows = blobs.iter().filter_map(|one| Some((one.blob, state.blobs.get(&one.blob)?)));
+            let rows = blobs.iter().filter_map(|one| Some((one.blob, state.contents.get(&one.blob)?)));
             let copies: Vec<(BlobId, BlobDigest)> = rows
                 .filter(|(_, row)| row.holders.contains(&member.id))
                 .map(|(blob, row)| (blob, BlobDigest { sha256: row.sha256, length: row.length }))
@@ -132,6 +132,6 @@ impl Replication {
 /// Whether other nodes hold a blob, but the state does not list this one. Carried contents are listed only after they are written.
 pub(in crate::replication) fn is_stray(state: &State, node: NodeId, blob: BlobId) -> bool {
     let is_elsewhere =
-        state.blobs.get(&blob).is_some_and(|row| !row.holders.is_empty() && !row.holders.contains(&node));
-    is_elsewhere && !state.blobs.carried().contains(&blob)
+        state.contents.get(&blob).is_some_and(|row| !row.holders.is_empty() && !row.holders.contains(&node));
+    is_elsewhere && !state.contents.carried().contains(&blob)
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use flotilla_api::RebalancingStatus;
 use flotilla_config::parameters::RebalanceMode;
-use flotilla_model::{BlobId, NodeId};
+use flotilla_model::{BlobId, NodeId, contents};
 
 use super::planner::REPAIR_PATIENCE;
 use super::scan::{BlobScan, PAGE_ROWS, Pick};
@@ -152,7 +152,7 @@ fn a_new_node_takes_a_share_in_proportion_to_its_disk() {
         assert_near(&cluster.held_mib(), &expected);
         assert_near(&[cluster.copied_bytes / MIB], &expected[3..]);
         assert_eq!(cluster.held_mib().iter().sum::<u64>(), 960);
-        assert_eq!(cluster.state.filling_members().count(), 0);
+        assert_eq!(cluster.state.members.filling_members().count(), 0);
     }
 }
 
@@ -188,7 +188,7 @@ fn moves_wait_while_they_are_switched_off_and_while_repair_advances() {
     cluster.mode = RebalanceMode::Auto;
     cluster.settle();
     assert_eq!(status(&cluster, 4).waits, ["files move once all contents have their copies"]);
-    assert_eq!((cluster.copied_bytes, cluster.state.filling_members().count()), (0, 1));
+    assert_eq!((cluster.copied_bytes, cluster.state.members.filling_members().count()), (0, 1));
     cluster.now += REPAIR_PATIENCE;
     cluster.settle();
     assert_near(&cluster.held_mib(), &[240; 4]);
@@ -257,8 +257,8 @@ fn random_clusters_settle_with_the_right_copies_after_random_faults() {
         cluster.join(zones[0], 100);
         cluster.settle();
         let state = &cluster.state;
-        assert!(state.blobs.values().all(|row| row.holders.len() == state.lasting_replicas()));
-        assert_eq!((state.contents_short_of_zones(), state.filling_members().count()), (0, 0));
+        assert!(state.contents.values().all(|row| row.holders.len() == contents::lasting_replicas(state)));
+        assert_eq!((state.contents_short_of_zones(), state.members.filling_members().count()), (0, 0));
         // A restart forgets all progress, and must not begin the moves again.
         (1..=count + 1).for_each(|node| cluster.start(node));
         assert!((0..10).all(|_| !cluster.round()), "{:?}", cluster.held_mib());

@@ -4,7 +4,7 @@ use flotilla_actors::certificates::alias_in_force;
 use flotilla_api::from_ms;
 use flotilla_clock::now_ms;
 use flotilla_config::parameters::TlsPort;
-use flotilla_model::{EventRecord, EventState, State};
+use flotilla_model::{EventRecord, EventState, State, recovery};
 use serde::Serialize;
 
 use super::reserve_data::{PromotedState, ReserveData, ReserveFolder};
@@ -56,7 +56,7 @@ impl PromotionFindings {
         let is_closure_unchecked =
             !is_forced && !old_nodes.is_empty() && old_nodes.iter().all(|old| old.state != OldNodeState::Closed);
         if is_forced {
-            let other_reserves = old_nodes.iter().filter(|old| former.is_reserve(old.node));
+            let other_reserves = old_nodes.iter().filter(|old| former.members.is_reserve(old.node));
             warnings.extend(other_reserves.map(|old| other_reserve(old, complete_ms)));
         }
         if is_closure_unchecked {
@@ -76,8 +76,8 @@ impl PromotionFindings {
             files: former.files.len() as u64,
             missing,
             only_in_object_stores: data.inventory.totals(former).from_object_stores,
-            held_events: state.events.values().filter(|event| needs_operator(&state, event)).count() as u64,
-            suspended_schedules: state.schedules.values().filter(|row| row.is_suspended).count() as u64,
+            held_events: state.queue.events().values().filter(|event| needs_operator(&state, event)).count() as u64,
+            suspended_schedules: state.routes.schedules().values().filter(|row| row.is_suspended).count() as u64,
             counters,
             edges: edges.map(|(name, _)| name.to_string()).collect(),
             old_nodes,
@@ -100,7 +100,8 @@ fn other_reserve(old: &OldNodeStatus, own_ms: Option<u64>) -> String {
 
 fn needs_operator(state: &State, event: &EventRecord) -> bool {
     matches!(event.state, EventState::OutcomeUnknown { .. })
-        || (event.next_step..event.route.steps.len() as u32).any(|step| state.waits_after_restore(event, step))
+        || (event.next_step..event.route.steps.len() as u32)
+            .any(|step| recovery::waits_after_restore(state, event, step))
 }
 
 /// `state` is the new site's.
@@ -125,7 +126,7 @@ fn warnings(data: &ReserveData, state: &State) -> Vec<String> {
             ));
         }
     }
-    if state.is_tm_stopped(identity.node) {
+    if state.members.is_tm_stopped(identity.node) {
         warnings.push("the Transaction Manager is stopped: start it with 'flotilla tm start --all'".to_owned());
     } else if former.members.values().filter(|one| one.is_full()).all(|one| one.stopped_tm.is_some()) {
         let text =

@@ -3,7 +3,7 @@
 use flotilla_clock::now_ms;
 use flotilla_consensus::Replayed;
 use flotilla_files::BlobDigest;
-use flotilla_model::{BlobId, NewMainSite, Promotion, State};
+use flotilla_model::{BlobId, NewMainSite, Promotion, State, members};
 use flotilla_pki::{SecretSet, Store};
 
 use super::{PromoteError, PromoteOptions};
@@ -44,7 +44,7 @@ impl ReserveFolder {
     }
 
     pub(super) fn check_role(&self, state: &State) -> Result<(), PromoteError> {
-        let is_reserve = state.is_reserve(self.identity.node);
+        let is_reserve = state.members.is_reserve(self.identity.node);
         if is_reserve { Ok(()) } else { Err(PromoteError::NotReserve { folder: self.dir.root().to_owned() }) }
     }
 }
@@ -73,7 +73,7 @@ impl ReserveData {
 
     /// Whether the reserve has confirmed a hand-over that still holds in its state.
     pub(super) fn is_handed_over(&self) -> bool {
-        let closed = self.replayed.state.is_closed_for(self.folder.identity.node);
+        let closed = members::is_closed_for(&self.replayed.state, self.folder.identity.node);
         self.folder.progress.as_ref().is_some_and(|progress| {
             closed.is_some() && progress.hand_over == closed && progress.applied_index <= self.replayed.index
         })
@@ -83,10 +83,10 @@ impl ReserveData {
     pub(super) fn promoted(&self, is_forced: bool, missing: &[MissingFile]) -> Result<PromotedState, PromoteError> {
         let ReserveFolder { options, identity, secrets, .. } = &self.folder;
         let former = &self.replayed.state;
-        let is_lost = |blob: BlobId| self.inventory.loss(former.blobs.blob_of(blob)).is_some();
+        let is_lost = |blob: BlobId| self.inventory.loss(former.contents.blob_of(blob)).is_some();
         let of_files = former.files.iter().filter(|(.., file)| is_lost(file.blob)).map(|(.., file)| file.arrived_ms);
         let of_transfers =
-            former.transfers.values().filter(|row| former.blobs.has_contents(row.blob) && is_lost(row.blob));
+            former.transfers.values().filter(|row| former.contents.has_contents(row.blob) && is_lost(row.blob));
         let promotion = Promotion {
             former_cluster: identity.cluster_id.clone(),
             cluster: format!("{:032x}", random_number().ok_or(RestoreError::Random)?),

@@ -70,7 +70,7 @@ fn count(meter: &Meter, row: &BlobRecord) {
 }
 
 fn carried(state: &State, blob: BlobId) -> io::Result<impl Read> {
-    Ok(Cursor::new(state.blobs.carried().get(&blob).ok_or(io::ErrorKind::NotFound)?.bytes.read()?))
+    Ok(Cursor::new(state.contents.carried().get(&blob).ok_or(io::ErrorKind::NotFound)?.bytes.read()?))
 }
 
 fn is_carried(state: &State, blob: BlobId, row: &BlobRecord) -> bool {
@@ -81,7 +81,7 @@ fn is_carried(state: &State, blob: BlobId, row: &BlobRecord) -> bool {
 /// Small files leave the state as soon as their holders have written them, but their entries stay in the log much longer.
 fn supply_from_entries(replayed: &Replayed, supplies: &mut BTreeMap<BlobId, Supply>) {
     let mut lacking: HashMap<&[u8], Vec<BlobId>> = HashMap::new();
-    for (blob, row) in replayed.state.blobs.iter() {
+    for (blob, row) in replayed.state.contents.iter() {
         if matches!(supplies.get(blob), Some(Supply::None(_))) {
             lacking.entry(&row.sha256.0).or_default().push(*blob);
         }
@@ -110,14 +110,14 @@ impl Inventory {
     ) -> Result<Self, RecoverError> {
         let state = &replayed.state;
         let mut supplies: BTreeMap<_, _> =
-            state.blobs.iter().map(|(blob, _)| (*blob, Supply::None(Loss::Absent))).collect();
+            state.contents.iter().map(|(blob, _)| (*blob, Supply::None(Loss::Absent))).collect();
         for folder in folders {
             let unreadable = |error: StoreError| RecoverError::Files {
                 folder: folder.dir.blobs(),
                 reason: format!("{:#}", anyhow::Error::from(error)),
             };
             let store = ReadOnlyStore::open(&folder.dir.blobs()).map_err(unreadable)?;
-            for (blob, row) in state.blobs.iter() {
+            for (blob, row) in state.contents.iter() {
                 let Some(supply @ Supply::None(_)) = supplies.get_mut(blob) else { continue };
                 match store.find(*blob, digest_of(row)).map_err(unreadable)? {
                     FoundCopy::Sound(copy) => {
@@ -131,11 +131,11 @@ impl Inventory {
         }
         supply_from_entries(replayed, &mut supplies);
         let mut wanted = Vec::new();
-        for (blob, row) in state.blobs.iter() {
+        for (blob, row) in state.contents.iter() {
             let Some(supply @ Supply::None(_)) = supplies.get_mut(blob) else { continue };
             if is_carried(state, *blob, row) {
                 *supply = Supply::Log;
-            } else if state.objects.contains(blob) {
+            } else if state.contents.objects().contains(blob) {
                 *supply = Supply::None(Loss::ObjectNotRead);
                 wanted.push(*blob);
             }
@@ -158,7 +158,7 @@ impl Inventory {
 
     pub(in crate::setup) fn totals(&self, state: &State) -> ContentTotals {
         let mut totals = ContentTotals::default();
-        for (blob, row) in state.blobs.iter() {
+        for (blob, row) in state.contents.iter() {
             match self.0.get(blob) {
                 Some(Supply::Folder(_) | Supply::OwnStore) => totals.from_folders += 1,
                 Some(Supply::Log | Supply::Entry(_)) => totals.from_log += 1,
@@ -180,7 +180,7 @@ impl Inventory {
         meter: &Meter,
     ) -> Result<(), RecoverError> {
         let mut writer = ContentWriter::open(new, runtime)?;
-        for (blob, row) in state.blobs.iter() {
+        for (blob, row) in state.contents.iter() {
             let Some(supply) = self.0.get_mut(blob) else { continue };
             let mut put =
                 |bytes: &mut dyn Read| writer.take(&ContentName { id: *blob, sha256: row.sha256 }, row.length, bytes);
@@ -218,7 +218,7 @@ impl Inventory {
                 Supply::OwnStore
             } else if is_carried(state, blob, row) {
                 Supply::Log
-            } else if state.objects.contains(&blob) {
+            } else if state.contents.objects().contains(&blob) {
                 Supply::Object
             } else if is_nowhere(state, blob) {
                 Supply::LostEarlier
@@ -226,7 +226,8 @@ impl Inventory {
                 Supply::None(Loss::Absent)
             }
         };
-        let mut supplies: BTreeMap<_, _> = state.blobs.iter().map(|(blob, row)| (*blob, supply(*blob, row))).collect();
+        let mut supplies: BTreeMap<_, _> =
+            state.contents.iter().map(|(blob, row)| (*blob, supply(*blob, row))).collect();
         supply_from_entries(replayed, &mut supplies);
         Self(supplies)
     }
@@ -247,15 +248,15 @@ impl Inventory {
 
     /// The blobs in the store.
     pub(in crate::setup) fn stored(&self, state: &State) -> Vec<(BlobId, BlobDigest)> {
-        let stored = state.blobs.iter().filter(|(blob, _)| matches!(self.0.get(blob), Some(Supply::OwnStore)));
+        let stored = state.contents.iter().filter(|(blob, _)| matches!(self.0.get(blob), Some(Supply::OwnStore)));
         stored.map(|(blob, row)| (*blob, digest_of(row))).collect()
     }
 
     /// The small blobs that only the log has, with their bytes.
     pub(in crate::setup) fn bytes_from_log(&self, state: &State) -> io::Result<Vec<(BlobId, BlobDigest, Bytes)>> {
         let mut found = Vec::new();
-        for (blob, row) in state.blobs.iter() {
-            let bytes = match (self.0.get(blob), state.blobs.carried().get(blob)) {
+        for (blob, row) in state.contents.iter() {
+            let bytes = match (self.0.get(blob), state.contents.carried().get(blob)) {
                 (Some(Supply::Entry(bytes)), _) => bytes.clone(),
                 (Some(Supply::Log), Some(content)) => content.bytes.read()?,
                 _ => continue,

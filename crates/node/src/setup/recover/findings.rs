@@ -72,9 +72,9 @@ impl Findings {
             log_time: from_ms(state.clock_ms()).to_string(),
             unconfirmed_entries: listed(replayed, replayed.unconfirmed.clone()),
             left_out_entries: listed(replayed, replayed.left_out.clone()),
-            accounts: state.accounts.len() as u64,
+            accounts: state.partners.accounts().len() as u64,
             files: state.files.len() as u64,
-            events: state.events.len() as u64,
+            events: state.queue.events().len() as u64,
             unfinished_uploads: state.uploads.values().filter(|upload| upload.transfer.is_none()).count() as u64,
             contents: ContentTotals::default(),
             missing: Vec::new(),
@@ -120,7 +120,7 @@ fn doubt_about(survivor: &OldFolder, state: &State) -> Option<&'static str> {
 pub(in crate::setup) fn missing_files(state: &State, inventory: &Inventory) -> Vec<MissingFile> {
     let (mut missing, mut named) = (Vec::new(), BTreeSet::new());
     let mut note = |kind, account: &AccountName, path: &FilePath, contents: BlobId, size_bytes| {
-        let blob = state.blobs.blob_of(contents);
+        let blob = state.contents.blob_of(contents);
         let Some(reason) = inventory.loss(blob) else { return };
         let (account, path) = (account.to_string(), path.to_string());
         // A file and its arrival event share one row.
@@ -132,14 +132,15 @@ pub(in crate::setup) fn missing_files(state: &State, inventory: &Inventory) -> V
         note("file", account, &path, file.blob, file.length);
     }
     for ((account, _), upload) in state.uploads.iter() {
-        if let Some(part) = upload.parts.iter().find(|part| inventory.loss(state.blobs.blob_of(part.blob)).is_some()) {
+        if let Some(part) = upload.parts.iter().find(|part| inventory.loss(state.contents.blob_of(part.blob)).is_some())
+        {
             note("unfinished-upload", account, &upload.path, part.blob, upload.parts_bytes());
         }
     }
-    for one in state.quarantine.values().map(|row| &row.original) {
+    for one in state.files.quarantine().values().map(|row| &row.original) {
         note("quarantine", &one.account, &one.file.path, one.file.blob, one.file.length);
     }
-    for one in state.events.values().flat_map(|event| state.work_files(event)) {
+    for one in state.queue.events().values().flat_map(|event| state.runs.work_files(event)) {
         note("event", &one.account, &one.file.path, one.file.blob, one.file.length);
     }
     missing.sort_by(|left, right| (&left.account, &left.path).cmp(&(&right.account, &right.path)));

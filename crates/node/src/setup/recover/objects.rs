@@ -36,7 +36,7 @@ impl ObjectStores {
         place: &NodeLocation,
         runtime: Handle,
     ) -> Result<Self, RecoverError> {
-        let authorities: Vec<_> = state.authorities.values().map(|row| row.certificate_pem.as_str()).collect();
+        let authorities: Vec<_> = state.trust.authorities().values().map(|row| row.certificate_pem.as_str()).collect();
         let trust = receiver_trust(place, &authorities);
         let trust = trust.map_err(|error| RecoverError::Failed { reason: format!("{error:#}") })?;
         let state = Arc::new(state.clone());
@@ -69,12 +69,12 @@ impl ObjectStores {
     async fn find(&self, blob: BlobId) -> anyhow::Result<Option<(Session, RemoteFile)>> {
         let session = self.services.site(self.site(blob))?.connect().await?;
         let object = session.stat(&object_path(&self.state, blob)).await?;
-        let length = self.state.blobs.get(&blob).map(|row| row.length);
+        let length = self.state.contents.get(&blob).map(|row| row.length);
         Ok(object.filter(|object| Some(object.length) == length).map(|object| (session, object)))
     }
 
     fn site(&self, blob: BlobId) -> &str {
-        self.state.objects.get(&blob).map_or("", |object| object.site.as_str())
+        self.state.contents.objects().get(&blob).map_or("", |object| object.site.as_str())
     }
 
     fn failed(&self, blob: BlobId, error: &anyhow::Error) -> RecoverError {

@@ -43,8 +43,9 @@ impl FollowUp {
             is_isolated: options.is_stopped,
             counters,
             edges: edges.map(|(name, _)| name.to_string()).collect(),
-            former_object_prefix: (!state.objects.is_empty()).then(|| format!("{:032x}/", state.cluster().id)),
-            former_zones: state.data_zones().into_iter().map(ToString::to_string).collect(),
+            former_object_prefix: (!state.contents.objects().is_empty())
+                .then(|| format!("{:032x}/", state.cluster().id)),
+            former_zones: state.members.data_zones().into_iter().map(ToString::to_string).collect(),
             zone: options.place.zone.as_ref().map(ToString::to_string),
         }
     }
@@ -59,7 +60,7 @@ pub(in crate::setup) fn skip_counters(
     let mut counters = Vec::new();
     for gap in counter_gaps(state, now_ms, chosen_gap) {
         let CounterGap { account, pattern, last, skipped_until, exceeds_width } = gap;
-        state.continue_counter(&account, &pattern, skipped_until);
+        state.runs.continue_counter(&account, &pattern, skipped_until);
         let (account, next) = (account.to_string(), skipped_until.saturating_add(1));
         counters.push(ContinuedCounter { account, pattern, last_known: last, next, exceeds_width });
     }

@@ -15,20 +15,20 @@ pub(in crate::setup) fn unopened(state: &State, secrets: &[ClusterSecret]) -> Ve
         sealed.all(|key| opens(WEBHOOK_KEY_CONTEXT, key))
     };
     let mut found = Vec::new();
-    let of_files = state.routes.iter();
-    let of_kinds = state.kind_routes.iter().map(|((account, _), route)| (account, route));
+    let of_files = state.routes.file_routes().iter();
+    let of_kinds = state.routes.kind_routes().iter().map(|((account, _), route)| (account, route));
     for (account, _) in of_files.chain(of_kinds).filter(|(_, route)| !has_keys(route)) {
         found.push(format!("the key of a webhook of {account}"));
     }
-    for (kind, _) in state.shared_routes.iter().filter(|(_, row)| !has_keys(&row.route)) {
+    for (kind, _) in state.routes.shared_routes().iter().filter(|(_, row)| !has_keys(&row.route)) {
         found.push(format!("the key of a webhook of the {}", kind.shared_in_words()));
     }
-    for (name, factor) in state.second_factors.iter() {
+    for (name, factor) in state.administrators.second_factors().iter() {
         if !opens(&second_factor_context(name), &factor.secret) {
             found.push(format!("the second factor of {name}"));
         }
     }
-    for (alias, row) in state.acme_certificates.iter() {
+    for (alias, row) in state.trust.acme_certificates().iter() {
         if !row.sealed().all(|sealed| opens(&acme_context(alias), sealed)) {
             found.push(format!("a key of the certificate {alias}"));
         }
@@ -38,7 +38,7 @@ pub(in crate::setup) fn unopened(state: &State, secrets: &[ClusterSecret]) -> Ve
             found.push(format!("the password of the integration {name}"));
         }
     }
-    if state.audit_key().is_some_and(|key| !opens(AUDIT_KEY_CONTEXT, &key.private)) {
+    if state.audit.key().is_some_and(|key| !opens(AUDIT_KEY_CONTEXT, &key.private)) {
         found.push("the key that signs the audit log".to_owned());
     }
     found
@@ -50,7 +50,7 @@ pub fn unopened_data_keys(state: &State, secrets: &[ClusterSecret]) -> Vec<u32> 
     let is_unopened = |(number, row): &(&u32, &DataKeyRow)| {
         keys.iter().all(|key| key.open(&DataKeyRow::context(**number), &row.sealed.0).is_err())
     };
-    state.data_keys.iter().filter(is_unopened).map(|(number, _)| *number).collect()
+    state.encryption.data_keys().iter().filter(is_unopened).map(|(number, _)| *number).collect()
 }
 
 /// The warning for a key that [`unopened_data_keys`] has found.

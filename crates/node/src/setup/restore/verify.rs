@@ -52,7 +52,7 @@ impl Verified {
             started_at: beginning.started_at.clone(),
             finished_at: end.finished_at.clone(),
             log_index: end.log_index,
-            accounts: state.accounts.len() as u64,
+            accounts: state.partners.accounts().len() as u64,
             files: state.files.len() as u64,
             contents: meter.contents.load(Ordering::Relaxed),
             content_bytes: meter.bytes.load(Ordering::Relaxed),

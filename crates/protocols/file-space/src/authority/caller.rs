@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use flotilla_model::{AccountName, FilePath, IntegrationName, LockToken, Password, SshKey, State};
+use flotilla_model::{AccountName, FilePath, IntegrationName, LockToken, Password, SshKey, State, partners};
 use futures::Stream;
 
 use super::access::{is_from, shut_out};
@@ -36,7 +36,7 @@ pub enum Proof {
 impl Proof {
     /// The proof for a login with the password that the account has in `state`.
     pub fn password(state: &State, account: &AccountName) -> Self {
-        Self::Password(state.accounts.get(account).map(|row| Arc::new(row.password.clone())))
+        Self::Password(state.partners.accounts().get(account).map(|row| Arc::new(row.password.clone())))
     }
 
     pub fn fingerprint(&self) -> Option<&str> {
@@ -65,11 +65,11 @@ impl Proof {
         };
         match self {
             Self::Password(password) => {
-                state.accounts.get(account).is_some_and(|row| password.as_deref() == Some(&row.password))
+                state.partners.accounts().get(account).is_some_and(|row| password.as_deref() == Some(&row.password))
                     && !state.settings_of(account).is_keys_only()
             }
             Self::Key(fingerprint) => {
-                state.ssh_keys.get(&(account.clone(), fingerprint.clone())).is_some_and(is_usable)
+                state.partners.ssh_keys().get(&(account.clone(), fingerprint.clone())).is_some_and(is_usable)
             }
             Self::Certificate { expires_s, .. } => now_ms() / 1000 < *expires_s,
             Self::As2Partner { name, version } => {
@@ -98,8 +98,8 @@ impl Caller {
     pub fn new(partners: &Arc<Partners>, state: &State, account: AccountName, client: Client, proof: Proof) -> Self {
         Self {
             partners: Arc::clone(partners),
-            created_ms: state.accounts.get(&account).map_or(0, |row| row.incarnation()),
-            had_code: state.asks_for_code(&account, client.protocol),
+            created_ms: state.partners.accounts().get(&account).map_or(0, |row| row.incarnation()),
+            had_code: partners::asks_for_code(state, &account, client.protocol),
             account,
             client,
             proof,
@@ -114,13 +114,13 @@ impl Caller {
 
     /// Fails if the partner could no longer log in with the same credentials.
     pub fn check(&self, state: &State) -> Result<(), Problem> {
-        let account = state.accounts.get(&self.account).filter(|row| row.incarnation() == self.created_ms);
+        let account = state.partners.accounts().get(&self.account).filter(|row| row.incarnation() == self.created_ms);
         let account = account.ok_or_else(|| Problem::new(&codes::ACCOUNT_DISABLED, "the account was removed"))?;
         if let Some(reason) = shut_out(state, account, self.client) {
             Err(Problem::new(&codes::ACCOUNT_DISABLED, reason))
         } else if !self.proof.is_valid(state, &self.account, self.client) {
             Err(self.proof.lapsed(|name| state.integrations.contains(name)))
-        } else if !self.had_code && state.asks_for_code(&self.account, self.client.protocol) {
+        } else if !self.had_code && partners::asks_for_code(state, &self.account, self.client.protocol) {
             Err(Problem::new(&codes::ACCOUNT_CHANGED, "the account now needs a one-time code: log in again"))
         } else {
             Ok(())

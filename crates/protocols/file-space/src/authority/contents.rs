@@ -1,6 +1,6 @@
 //! Rules that depend on the files themselves: scanner holds, name conflicts, and the quota of a folder's owner.
 
-use flotilla_model::{AccountName, Entry, FilePath, FileRecord, Protocol, Rejection, State};
+use flotilla_model::{AccountName, Entry, FilePath, FileRecord, Protocol, Rejection, State, routes};
 
 use super::operation::Operation;
 use crate::codes;
@@ -14,7 +14,7 @@ pub(super) fn check(state: &State, account: &AccountName, operation: &Operation)
     let entry = state.entry(account, operation.path());
     match operation {
         Operation::Read(path) => match entry.and_then(Entry::file) {
-            Some(file) if state.is_held(file.blob) => Err(held(path)),
+            Some(file) if state.contents.is_held(file.blob) => Err(held(path)),
             _ => Ok(()),
         },
         // The log checks the quota again when the file appears, and also for moves and copies.
@@ -52,7 +52,7 @@ pub(super) fn check_routable(
 ) -> Result<(), Problem> {
     match operation {
         Operation::Write { path, length } if protocol != Protocol::As2 => {
-            Ok(state.check_routable(account, path, *length)?)
+            Ok(routes::check_routable(state, account, path, *length)?)
         }
         _ => Ok(()),
     }
@@ -87,5 +87,5 @@ fn check_scanned(state: &State, account: &AccountName, from: &FilePath, to: &Fil
 
 fn is_scanned(state: &State, file: &FileRecord) -> bool {
     let transfer = state.transfers.get(&file.transfer).filter(|transfer| transfer.blob == file.blob);
-    file.length == 0 || state.is_held(file.blob) || transfer.is_some_and(|transfer| transfer.is_scanned())
+    file.length == 0 || state.contents.is_held(file.blob) || transfer.is_some_and(|transfer| transfer.is_scanned())
 }

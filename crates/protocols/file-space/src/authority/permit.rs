@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use flotilla_model::{AccountName, Command, Entry, FilePath, Replaces, State};
+use flotilla_model::{AccountName, Command, Entry, FilePath, Replaces, State, files};
 use futures::{Stream, StreamExt, stream};
 use tokio::time::sleep;
 
@@ -64,7 +64,8 @@ impl Permit {
     pub fn check(&self) -> Result<(), Problem> {
         let state = self.caller.partners.state();
         self.caller.check(&state)?;
-        if let Some(path) = self.operation.paths().find(|path| !state.has_same_place(&self.state, self.account(), path))
+        if let Some(path) =
+            self.operation.paths().find(|path| !files::has_same_place(&state, &self.state, self.account(), path))
         {
             return Err(Problem::new(&codes::NO_RIGHT, format!("the share of /{path} has changed in the meantime")));
         }
@@ -144,5 +145,5 @@ impl Permit {
 
 /// A digest that changes whenever a setting of any account or group changes.
 pub fn settings_digest(state: &State) -> u64 {
-    state.accounts.digest().wrapping_add(state.partner_groups.digest())
+    state.partners.accounts().digest().wrapping_add(state.partners.groups().digest())
 }

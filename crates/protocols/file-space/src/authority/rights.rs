@@ -1,6 +1,6 @@
 //! The folder rights that each operation needs. They cover everything that the operation reads, changes, replaces or reveals.
 
-use flotilla_model::{AccountName, FilePath, Replaces, Right, State};
+use flotilla_model::{AccountName, FilePath, Replaces, Right, State, files};
 
 use super::operation::{Operation, folder_of};
 use crate::codes;
@@ -85,7 +85,7 @@ impl Rights<'_> {
     fn move_from(self, from: &FilePath, to: &FilePath) -> Result<(), Problem> {
         let (source, is_file) = (from.as_str(), self.state.file(self.account, from).is_some());
         // Many clients upload under a temporary name, so the rename counts as part of the upload.
-        if is_file && stays(from, to) && self.state.temporary_names().contain(from.file_name()) {
+        if is_file && stays(from, to) && files::temporary_names(&self.state).contain(from.file_name()) {
             self.within(Right::Write, source).or_else(|_| self.take_away(Right::Rename, from))?;
         } else {
             self.take_away(Right::Rename, from)?;
@@ -141,7 +141,7 @@ impl Rights<'_> {
 
 /// Whether the account may learn the SHA-256 of a file. A listing shows it, and so does a download.
 pub fn may_see_digest(state: &State, account: &AccountName, path: &str) -> bool {
-    state.shows_digest(account, path)
+    files::shows_digest(state, account, path)
 }
 
 fn stays(from: &FilePath, to: &FilePath) -> bool {

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use flotilla_model::{
     AccountName, BlobId, Command, LENGTH_UNKNOWN, PartialUpload, PutCondition, Rejection, State, TransferId, UploadId,
+    uploads,
 };
 use parking_lot::Mutex;
 
@@ -62,11 +63,11 @@ impl UploadAttempt {
                 let mut later = state.transfers.range(TransferId(self.after.0 + 1)..);
                 !later.any(|(_, transfer)| transfer.account == *account && transfer.path.as_str() == path)
             }
-            rows => state.attempt_rows(account).any(|(id, _)| rows.contains(&id)),
+            rows => uploads::attempt_rows(state, account).any(|(id, _)| rows.contains(&id)),
         };
         !self.is_overtaken.load(Ordering::Relaxed)
-            && state.is_free_or_has(account, path, self.replaced)
-            && !state.attempt_rows(account).any(|(_, row)| is_newer(row))
+            && uploads::is_free_or_has(state, account, path, self.replaced)
+            && !uploads::attempt_rows(state, account).any(|(_, row)| is_newer(row))
             && is_untouched()
     }
 
@@ -99,7 +100,7 @@ impl UploadAttempt {
 
 /// The rows of all attempts at the permit's path.
 pub(super) fn rows_of<'a>(state: &'a State, permit: &'a Permit) -> impl Iterator<Item = (UploadId, &'a PartialUpload)> {
-    state.attempt_rows(permit.account()).filter(|(_, row)| row.path.as_str() == permit.path())
+    uploads::attempt_rows(state, permit.account()).filter(|(_, row)| row.path.as_str() == permit.path())
 }
 
 pub(super) fn row_ids(state: &State, permit: &Permit) -> Vec<UploadId> {
@@ -110,7 +111,7 @@ pub(super) fn row_ids(state: &State, permit: &Permit) -> Vec<UploadId> {
 pub(super) async fn drop_rows(permit: &Permit, rows: impl IntoIterator<Item = UploadId>) -> Result<(), Problem> {
     let (partners, account) = (&permit.caller().partners, permit.account());
     for id in rows {
-        if partners.state().upload(account, id).is_none() {
+        if partners.state().uploads.upload(account, id).is_none() {
             continue;
         }
         match commit(partners, Command::CancelUpload { account: account.clone(), id }, Repeat::Harmless).await {

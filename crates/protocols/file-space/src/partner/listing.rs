@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_model::{Entry, PartialUpload, Protocol};
+use flotilla_model::{Entry, PartialUpload, Protocol, uploads};
 
 use super::visible_entry::not_found;
 use super::{Attributes, Partner, VisibleEntry};
@@ -44,7 +44,7 @@ impl Partner {
 impl Listing {
     fn new(partner: &Partner, permit: Permit) -> Self {
         let (state, account, mut parts) = (permit.state(), permit.account(), BTreeMap::new());
-        for (_, row) in state.attempt_rows(account) {
+        for (_, row) in uploads::attempt_rows(&state, account) {
             let (folder, name) = row.path.as_str().rsplit_once('/').unwrap_or(("", row.path.as_str()));
             if folder != permit.path() || parts.contains_key(name) {
                 continue;

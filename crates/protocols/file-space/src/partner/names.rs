@@ -1,6 +1,6 @@
 //! Client paths and namespace changes.
 
-use flotilla_model::{ActivityKind, FilePath, Replaces};
+use flotilla_model::{ActivityKind, FilePath, Replaces, files};
 
 use super::attempt::{drop_rows, row_ids};
 use super::visible_entry::not_found;
@@ -114,7 +114,7 @@ impl Partner {
             sent != path
                 && sent.folders().last() == path.folders().last()
                 && sent.file_name().contains(path.file_name())
-                && state.temporary_names().contain(sent.file_name())
+                && files::temporary_names(&state).contain(sent.file_name())
                 && state.file(&self.account, sent).is_some()
         };
         if memory.last_stored.as_ref().is_some_and(is_successor) { Ok(()) } else { Err(refusal) }
@@ -134,7 +134,7 @@ impl Partner {
     pub async fn rename(&self, from: &str, to: &str, replaces: Replaces) -> Result<(), Problem> {
         let (from, to) = (below_the_top(from)?, below_the_top(to)?);
         let state = self.partners.latest_in_time().await?;
-        let is_upload = state.temporary_names().contain(from.file_name());
+        let is_upload = files::temporary_names(&state).contain(from.file_name());
         let to_replace = self.memory.lock().to_replace.take();
         let was_not_removed =
             to_replace.is_some_and(|kept| kept.as_str() == spelled(&state, &self.account, to.as_str()));

@@ -99,7 +99,8 @@ impl Partner {
     fn may_see(&self, state: &State, file: &RecentUpload) -> bool {
         let is_own = file.address == self.client.address && self.connection <= file.last_connection;
         // A refused file must not look stored.
-        let is_refused = || state.transfers.get(&file.transfer).is_none_or(|row| state.quarantine.contains(&row.blob));
+        let is_refused =
+            || state.transfers.get(&file.transfer).is_none_or(|row| state.files.quarantine().contains(&row.blob));
         is_own && file.at.elapsed() < LASTS && !is_refused()
     }
 }

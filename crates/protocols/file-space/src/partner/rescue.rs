@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use flotilla_files::{PartialCopy, StoredBlob, UploadRequest};
-use flotilla_model::{BlobId, LENGTH_UNKNOWN, Member, UploadId};
+use flotilla_model::{BlobId, LENGTH_UNKNOWN, Member, UploadId, uploads};
 
 use super::attempt::rows_of;
 use crate::admission::ReplicaPlan;
@@ -33,7 +33,7 @@ pub async fn rescue(partners: &Partners, remains: PartialCopy) {
     let id = UploadId(remains.blob.0);
     let state = partners.state();
     let row = state.uploads.iter().find(|((_, of), row)| *of == id && row.length == LENGTH_UNKNOWN);
-    let is_waiting = |account| state.attempt_rows(account).any(|(of, row)| of == id && row.parts.is_empty());
+    let is_waiting = |account| uploads::attempt_rows(&state, account).any(|(of, row)| of == id && row.parts.is_empty());
     let Some(((account, _), row)) = row.filter(|((account, _), _)| is_waiting(account)) else { return };
     let (account, path) = (account.clone(), row.path.clone());
     let (length, chunks) = match partners.files.open_partial_copy(remains).await {

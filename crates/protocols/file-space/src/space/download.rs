@@ -23,7 +23,7 @@ impl Permit {
             return Err(self.misused("read"));
         }
         let partners = &self.caller().partners;
-        if self.state().is_held(record.blob) || partners.state().is_held(record.blob) {
+        if self.state().contents.is_held(record.blob) || partners.state().contents.is_held(record.blob) {
             return Err(ReadError::Held.into());
         }
         Ok(open_even_if_held(partners, self.state(), record, range).await?)

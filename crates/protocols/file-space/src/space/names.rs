@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use flotilla_model::{
     ActivityKind, ChangeProperties, Command, CopyEntry, Lock, LockToken, MoveEntry, Outcome, Rejection, Sha256,
+    contents,
 };
 use tokio::time::{Instant, sleep};
 
@@ -87,7 +88,7 @@ impl Permit {
         let lacks_copies = || {
             let state = self.caller().partners.state();
             let entry = state.entry(self.account(), original).filter(|entry| !is_shallow || entry.file().is_some());
-            entry.is_some_and(|entry| state.lacks_copies(entry))
+            entry.is_some_and(|entry| contents::lacks_copies(&state, entry))
         };
         let deadline = Instant::now() + REPAIR_PATIENCE;
         while lacks_copies() {

@@ -3,7 +3,7 @@
 use actix_web::http::header;
 use flotilla_credentials::{BasicCredentials, parse_basic};
 use flotilla_file_space::{Caller, Problem, Proof, check_password, check_password_age, codes, refused};
-use flotilla_model::Protocol;
+use flotilla_model::{Protocol, partners};
 use flotilla_sessions::CSRF_HEADER;
 
 use crate::access::session::Session;
@@ -26,7 +26,7 @@ pub(crate) async fn authenticate(context: &Context, head: RequestHead<'_>) -> Re
     })?;
     let (account, state) = check_password(context, &credentials, head.client()).await?;
     // API requests cannot carry a one-time code.
-    if state.asks_for_code(&account, Protocol::Https) {
+    if partners::asks_for_code(&state, &account, Protocol::Https) {
         context.activity.refused(&account, head.client(), "a one-time code is needed");
         return Err(Problem::new(&codes::CODE_NEEDED, "name and password alone are not enough for this account"));
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actix_web::http::header::{self, HeaderValue};
-use flotilla_model::{AccountName, Protocol, State};
+use flotilla_model::{AccountName, Protocol, State, partners};
 use flotilla_sessions::{CSRF_HEADER, CookieKind, Opened, SessionCookie};
 
 use crate::context::{Context, now_ms};
@@ -18,7 +18,7 @@ const COOKIE_AFTER_CODE: CookieKind =
 
 /// The kind of cookie that a login to this account gets.
 pub(crate) fn cookie_kind(state: &State, account: &AccountName) -> CookieKind {
-    if state.asks_for_code(account, Protocol::Https) { COOKIE_AFTER_CODE } else { COOKIE }
+    if partners::asks_for_code(state, account, Protocol::Https) { COOKIE_AFTER_CODE } else { COOKIE }
 }
 
 /// A partner who is logged in, and the state in which the account was found.
@@ -34,20 +34,20 @@ impl Session {
     pub(crate) async fn of(context: &Context, head: RequestHead<'_>) -> Option<Self> {
         let (Opened { cookie, .. }, had_code) = opened(context, head)?;
         let (now_ms, mut state) = (now_ms(), context.state());
-        if !state.partner_sessions.contains(&cookie.id)
+        if !state.partners.sessions().contains(&cookie.id)
             && cookie.is_fresh(now_ms)
             && let Some(latest) = context.latest().await
         {
             state = latest;
         }
-        let session = state.partner_sessions.get(&cookie.id).filter(|session| session.expires_ms > now_ms)?;
+        let session = state.partners.sessions().get(&cookie.id).filter(|session| session.expires_ms > now_ms)?;
         if cookie.is_idle(now_ms, idle_timeout(context, &state)) {
             return None;
         }
         let account = session.account.clone();
         let proof = Proof::password(&state, &account);
         let caller = Caller::new(&context.partners, &state, account.clone(), head.client(), proof);
-        if caller.check(&state).is_err() || (!had_code && state.asks_for_code(&account, Protocol::Https)) {
+        if caller.check(&state).is_err() || (!had_code && partners::asks_for_code(&state, &account, Protocol::Https)) {
             return None;
         }
         head.note_login();
@@ -87,7 +87,7 @@ fn idle_timeout(context: &Context, state: &State) -> Duration {
 pub(crate) fn renewed(context: &Context, head: RequestHead<'_>) -> Option<HeaderValue> {
     let (opened, had_code) = opened(context, head)?;
     let (state, now_ms) = (context.state(), now_ms());
-    state.partner_sessions.get(&opened.cookie.id).filter(|session| session.expires_ms > now_ms)?;
+    state.partners.sessions().get(&opened.cookie.id).filter(|session| session.expires_ms > now_ms)?;
     let cookie = opened.renewed(now_ms, idle_timeout(context, &state))?;
     let kind = if had_code { COOKIE_AFTER_CODE } else { COOKIE };
     HeaderValue::from_str(&kind.set(&cookie, &context.secrets.current()).ok()?).ok()

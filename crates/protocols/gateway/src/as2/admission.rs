@@ -88,7 +88,7 @@ impl Claim<'_> {
             return Err(denial(format!("no AS2 partner has the names {:?} and {ours:?}", self.theirs.as_str()), false));
         };
         let account = relationship.account.clone();
-        let row = state.accounts.get(&account);
+        let row = state.partners.accounts().get(&account);
         if let Some(reason) = row.map_or(Some("no account has this name"), |row| shut_out(state, row, self.client)) {
             return Err(Denial { name: account.to_string(), reason: reason.to_owned(), is_ours: false });
         }

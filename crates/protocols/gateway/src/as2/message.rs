@@ -9,7 +9,7 @@ use bytes::Bytes;
 use flotilla_as2::{Cause, Heading, Verdict};
 use flotilla_file_space::storage::{self, As2Addition, IncomingFile, NewFile};
 use flotilla_file_space::{BoxError, Caller, LoginAttempt, Operation, Permit, Problem, add, codes, spelled};
-use flotilla_model::{As2Arrival, As2Receipt, FilePath, PutCondition, Sha256, TemporaryNames};
+use flotilla_model::{As2Arrival, As2Receipt, FilePath, PutCondition, Sha256, TemporaryNames, files};
 use futures::Stream;
 
 use super::admission::busy;
@@ -58,7 +58,7 @@ fn explained(cause: &Cause, outdated_serials: &[String]) -> String {
 impl IncomingMessage<'_> {
     pub(super) fn path_of(&self, file_name: &str) -> Result<FilePath, Problem> {
         let state = self.context.state();
-        let name = final_name(file_name, state.temporary_names());
+        let name = final_name(file_name, files::temporary_names(&state));
         let path = FilePath::parse(&name).and_then(|name| name.inside(&self.relationship.folder));
         let path = path.and_then(|path| FilePath::parse(&spelled(&state, &self.caller.account, path.as_str())));
         path.map_err(|error| Problem::new(&codes::BAD_PATH, error))
@@ -151,10 +151,10 @@ impl IncomingMessage<'_> {
         let path = if self.relationship.replaces_files {
             wanted.clone()
         } else {
-            self.context.state().free_name(&self.caller.account, &wanted)?
+            files::free_name(&self.context.state(), &self.caller.account, &wanted)?
         };
         let permit = self.caller.permit(Operation::Write { path, length: 0 }).await?;
-        if permit.state().as2_message(&self.relationship.name, self.heading.message_id.as_str()).is_some() {
+        if permit.state().as2.message(&self.relationship.name, self.heading.message_id.as_str()).is_some() {
             return Err(changed_meanwhile());
         }
         Ok(Placement { file: new_file(&permit, None)?, permit, wanted })
@@ -171,12 +171,12 @@ impl IncomingMessage<'_> {
         let (partner, message_id) = (&self.relationship.name, self.heading.message_id.as_str());
         let record = |problem: &Problem| self.record_refusal(Some(&verdict.file_name), problem.detail());
         let mut state = self.context.state();
-        if state.as2_message(partner, message_id).is_none() {
+        if state.as2.message(partner, message_id).is_none() {
             state = self.context.latest_or_refuse().await.inspect_err(record)?;
         }
-        let problem = match (state.as2_message(partner, message_id), sha256) {
+        let problem = match (state.as2.message(partner, message_id), sha256) {
             (Some((transfer, earlier)), Some(sha256)) if earlier.sha256 == sha256 => {
-                let kept = state.as2_arrival(transfer).and_then(|arrival| arrival.receipt.as_ref());
+                let kept = state.as2.arrival(transfer).and_then(|arrival| arrival.receipt.as_ref());
                 add(&self.context.metrics.as2_repeated, 1);
                 return self.confirm_again(&verdict.mic, kept, earlier.received_ms).await;
             }

@@ -77,15 +77,15 @@ fn view(
 
 /// Finds an application's event. File events are reported in the transfer log instead.
 fn queued<'a>(state: &'a State, account: &AccountName, id: EventId) -> Option<&'a EventRecord> {
-    let account = state.accounts.get(account)?;
+    let account = state.partners.accounts().get(account)?;
     let is_own = |event: &&EventRecord| event.account == account.name && account.has_published(event.created_ms);
-    state.events.get(&id).filter(is_own).filter(|event| matches!(event.kind, EventKind::Own(_)))
+    state.queue.events().get(&id).filter(is_own).filter(|event| matches!(event.kind, EventKind::Own(_)))
 }
 
 fn ended<'a>(state: &'a State, account: &AccountName, id: EventId) -> Option<&'a JournalEntry> {
-    let account = state.accounts.get(account)?;
+    let account = state.partners.accounts().get(account)?;
     let is_own = |entry: &&JournalEntry| entry.account == account.name && account.has_published(entry.published_ms);
-    state.journal.get(id).filter(is_own)
+    state.queue.journal().get(id).filter(is_own)
 }
 
 fn of_queued<'a>(event: &'a EventRecord, data: &'a RawValue) -> View<'a> {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use flotilla_model::{AccountName, Command, KindName, NewEvent, Outcome, Payload, Publication, State};
+use flotilla_model::{AccountName, Command, KindName, NewEvent, Outcome, Payload, Publication, State, queue};
 use flotilla_telemetry::{Publish, Trace};
 use tokio::time::sleep;
 
@@ -116,7 +116,7 @@ impl Traces {
 
 /// Whether the idempotency keys of `count` events would be retained for the whole retry period of a command with an unknown outcome.
 fn remembers_keys(context: &Context, state: &State, count: usize) -> bool {
-    u128::from(state.remembers_keys_for_ms(count)) > context.partners.config.commit_timeout.as_millis()
+    u128::from(queue::remembers_keys_for_ms(state, count)) > context.partners.config.commit_timeout.as_millis()
 }
 
 /// Tracks which of an account's event kinds have a route.
@@ -135,7 +135,7 @@ impl<'a> Routed<'a> {
         match &self.last {
             Some((last, is_routed)) if last == kind => *is_routed,
             _ => {
-                let is_routed = self.state.kind_route(self.account, kind.as_str()).is_some();
+                let is_routed = self.state.routes.kind_route(self.account, kind.as_str()).is_some();
                 self.last = Some((kind.clone(), is_routed));
                 is_routed
             }

@@ -19,7 +19,7 @@ impl StreamGuard {
     pub(crate) fn new(context: &Context, state: &State, caller: Caller) -> Self {
         let mut accounts = context.observed.accounts.clone();
         accounts.mark_changed();
-        let version = state.accounts.get(&caller.account).map_or(0, |row| row.version);
+        let version = state.partners.accounts().get(&caller.account).map_or(0, |row| row.version);
         let mut standby = context.observed.standby.clone();
         standby.mark_changed();
         Self { caller, version, accounts, standby }
@@ -46,7 +46,7 @@ impl StreamGuard {
 
     fn check(&self, state: &State) -> Result<(), Problem> {
         self.caller.check(state)?;
-        match state.accounts.get(&self.caller.account) {
+        match state.partners.accounts().get(&self.caller.account) {
             Some(row) if row.version == self.version => Ok(()),
             _ => Err(Problem::new(&codes::ACCOUNT_CHANGED, "the account has changed in the meantime")),
         }

@@ -37,7 +37,7 @@ impl Subscription {
     /// The next piece of the journal.
     pub(super) async fn next(&self, state: Arc<State>, keys: &Keyring) -> JournalChunk {
         // Data is evicted from memory in event order.
-        if state.journal.after(self.after).next().is_none_or(|entry| entry.data.is_in_memory()) {
+        if state.queue.journal().after(self.after).next().is_none_or(|entry| entry.data.is_in_memory()) {
             return self.collect(&state, keys);
         }
         let (subscription, keys) = (self.clone(), keys.clone());
@@ -57,11 +57,11 @@ impl Subscription {
             frames::lost(piece.after, lost, &mut piece.frames);
             piece.after = lost;
         }
-        let account = state.accounts.get(&self.account);
+        let account = state.partners.accounts().get(&self.account);
         let is_own = |entry: &JournalEntry| {
             account.is_some_and(|own| entry.account == own.name && own.has_published(entry.published_ms))
         };
-        for (index, entry) in state.journal.after(piece.after).enumerate() {
+        for (index, entry) in state.queue.journal().after(piece.after).enumerate() {
             if piece.frames.len() >= PIECE_BYTES || index >= ENTRIES_AT_ONCE {
                 return piece;
             }

@@ -221,7 +221,8 @@ pub(crate) fn in_pieces(body: BoxBody, slot: Slot) -> BoxBody {
 
 fn room(session: &Session) -> Option<String> {
     let quota = session.state.quota_bytes(&session.account)?;
-    let used = session.state.usage(&session.account).bytes + session.state.partial_bytes(&session.account);
+    let used =
+        session.state.files.usage(&session.account).bytes + session.state.uploads.partial_bytes(&session.account);
     Some(format!("{} of {} left", size(quota.saturating_sub(used)), size(quota)))
 }
 

@@ -4,6 +4,7 @@ use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::http::header::{self, HeaderValue};
 use askama::Template;
+use flotilla_model::administrators;
 
 use crate::access::Session;
 use crate::context::{Context, now_ms};
@@ -48,7 +49,7 @@ impl Frame {
 
 fn password_warning(session: &Session) -> Option<String> {
     let (state, now_ms) = (&session.state, now_ms());
-    let expiry = state.account_password_expiry(state.accounts.get(&session.account)?)?;
+    let expiry = administrators::account_password_expiry(&state, state.partners.accounts().get(&session.account)?)?;
     if expiry.is_over(now_ms) {
         return Some(format!("Your password expired on {expiry}. Choose a new one to continue."));
     }

@@ -52,7 +52,7 @@ struct KeysForm {
 }
 
 fn keys_of(state: &State, session: &Session) -> Vec<SshKey> {
-    state.ssh_keys_of(&session.account).cloned().collect()
+    state.partners.ssh_keys_of(&session.account).cloned().collect()
 }
 
 pub(super) fn show(head: RequestHead<'_>, session: &Session) -> HttpResponse {
@@ -100,7 +100,7 @@ async fn carry_out(
         let keys: BTreeMap<_, _> = keys.into_iter().map(|key| (key.fingerprint.clone(), key)).collect();
         let mut changes = Vec::new();
         for key in keys.into_values() {
-            let old = state.ssh_keys.get(&(account.clone(), key.fingerprint.clone()));
+            let old = state.partners.ssh_keys().get(&(account.clone(), key.fingerprint.clone()));
             let key = within_limits_of(old, key)?;
             if !old.is_some_and(|old| has_same_settings(old, &key)) {
                 changes.push(SshAccessChange::PutKey(key));

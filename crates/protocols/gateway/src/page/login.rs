@@ -6,7 +6,7 @@ use actix_web::http::header;
 use actix_web::web::{Payload, Query};
 use askama::Template;
 use flotilla_credentials::{BasicCredentials, random_bytes};
-use flotilla_model::{AccountName, Command, IntegrationName, OpenPartnerSession, Protocol, Rejection, State};
+use flotilla_model::{AccountName, Command, IntegrationName, OpenPartnerSession, Protocol, Rejection, State, partners};
 use flotilla_oidc::Side;
 use flotilla_sessions::{SITE_HEADER, SessionCookie, draw_id, is_from_other_site};
 use serde::Deserialize;
@@ -130,7 +130,7 @@ async fn open(
     next: &str,
 ) -> Result<HttpResponse, Problem> {
     let (account, state) = check_password_of_any_age(context, credentials, head.client()).await?;
-    if state.asks_for_code(&account, Protocol::Https) {
+    if partners::asks_for_code(&state, &account, Protocol::Https) {
         context.activity.code_expected(&state, &account, head.client());
         return second_factor::ask(context, head, &state, account, next).await;
     }
@@ -170,7 +170,7 @@ async fn store_session(
     let user_agent = head.headers.get(header::USER_AGENT).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let command = Command::OpenPartnerSession(OpenPartnerSession {
         id,
-        account_version: state.accounts.get(&account).map_or(0, |row| row.version),
+        account_version: state.partners.accounts().get(&account).map_or(0, |row| row.version),
         account,
         expires_ms: now_ms.saturating_add(lifetime_ms),
         remote: head.peer.map(|peer| peer.to_string()).unwrap_or_default(),
@@ -202,7 +202,8 @@ pub(super) async fn log_out(
         Err(error) => return Err(error.into()),
     }
     // Also log out at the provider, or the next click on its button would log the partner in again.
-    let person = session.state.accounts.get(&session.account).and_then(|row| row.password.directory_person());
+    let person =
+        session.state.partners.accounts().get(&session.account).and_then(|row| row.password.directory_person());
     let cookies: Vec<_> = head.headers.get_all(header::COOKIE).filter_map(|value| value.to_str().ok()).collect();
     let provider = match (&context.sign_ons, person) {
         (Some(sign_ons), Some(person)) => sign_ons.logout(Side::Partners, person, &cookies).await,

@@ -37,12 +37,12 @@ impl Members {
             let path = below(folder, name);
             let missing = || Problem::new(&codes::NOT_FOUND, format!("{path:?} no longer exists"));
             let entry = state.entry(account, &path).ok_or_else(missing)?;
-            if entry.file().is_some_and(|file| state.is_held(file.blob)) {
+            if entry.file().is_some_and(|file| state.contents.is_held(file.blob)) {
                 return Err(Problem::new(&codes::FILE_HELD, format!("{path:?} has not been scanned yet")).retryable());
             }
             members.add_tree(name.clone(), entry)?;
         }
-        members.list.retain(|member| member.file.as_ref().is_none_or(|file| !state.is_held(file.blob)));
+        members.list.retain(|member| member.file.as_ref().is_none_or(|file| !state.contents.is_held(file.blob)));
         if members.list.is_empty() { Err(bad("nothing is selected")) } else { Ok(members) }
     }
 

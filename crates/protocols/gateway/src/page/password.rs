@@ -5,7 +5,7 @@ use actix_web::http::StatusCode;
 use actix_web::web::Payload;
 use askama::Template;
 use flotilla_credentials::{BasicCredentials, CredentialError, PasswordRules};
-use flotilla_model::{Command, EncodedCommand, Origin, Password, PutAccount, Rejection};
+use flotilla_model::{Command, EncodedCommand, Origin, Password, PutAccount, Rejection, administrators};
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
@@ -81,7 +81,7 @@ async fn set(context: &Context, head: RequestHead<'_>, session: &Session, fields
     }
     let credentials = BasicCredentials { name: session.account.to_string(), password: Zeroizing::new(fields.old) };
     let (name, state) = check_password_of_any_age(context, &credentials, head.client()).await?;
-    if state.accounts.get(&name).is_some_and(|row| row.password.directory_person().is_some()) {
+    if state.partners.accounts().get(&name).is_some_and(|row| row.password.directory_person().is_some()) {
         let reason = "your password is managed by your company's directory: change it there";
         return Err(Problem::new(&codes::PASSWORD_UNFIT, reason));
     }
@@ -91,12 +91,17 @@ async fn set(context: &Context, head: RequestHead<'_>, session: &Session, fields
         kinds_min: parameters.password_kinds_min(),
     };
     rules.check(&fields.password).map_err(|error| Problem::new(&codes::PASSWORD_UNFIT, error))?;
-    let recent = state.accounts.get(&name).map(|row| state.recent_account_passwords(row)).unwrap_or_default();
+    let recent = state
+        .partners
+        .accounts()
+        .get(&name)
+        .map(|row| administrators::recent_account_passwords(&state, row))
+        .unwrap_or_default();
     context.passwords.check_unused(recent, &fields.password).await.map_err(not_hashed)?;
     let hash = context.passwords.hash(&fields.password).await.map_err(not_hashed)?;
     let now_ms = now_ms();
     let change = Command::PutAccount(PutAccount {
-        expected_version: state.accounts.get(&name).map(|row| row.version),
+        expected_version: state.partners.accounts().get(&name).map(|row| row.version),
         password: Some(Password::Hash(hash)),
         ..PutAccount::new(name.clone(), now_ms)
     });

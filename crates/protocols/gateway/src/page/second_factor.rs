@@ -68,7 +68,7 @@ pub(super) async fn ask(
     account: AccountName,
     next: &str,
 ) -> Result<HttpResponse, Problem> {
-    let version = state.accounts.get(&account).map_or(0, |row| row.version);
+    let version = state.partners.accounts().get(&account).map_or(0, |row| row.version);
     let half = PendingLogin { account, version, next: local(next).to_owned(), begun_ms: now_ms() };
     show(context, head, state, &half, None).await
 }
@@ -81,7 +81,7 @@ async fn show(
     problem: Option<(StatusCode, String)>,
 ) -> Result<HttpResponse, Problem> {
     let internal = || Problem::new(&codes::INTERNAL, "the login cannot be sealed");
-    let authenticator = match state.partner_factor(&half.account) {
+    let authenticator = match state.partners.second_factor(&half.account) {
         Some(_) => None,
         None => {
             let made = enrol(context, state, &half.account, head.client()).await?;
@@ -106,13 +106,13 @@ pub(super) async fn check(context: &Context, head: RequestHead<'_>, payload: Pay
     let again = || see_other(&format!("{LOGIN}?notice=over"));
     let Some(half) = PendingLogin::open(context, &fields.half) else { return Ok(again()) };
     let state = context.latest_or_refuse().await?;
-    let row = state.accounts.get(&half.account).filter(|row| row.version == half.version);
+    let row = state.partners.accounts().get(&half.account).filter(|row| row.version == half.version);
     let changed = "the account changed before the one-time code was entered";
     if let Some(reason) = row.map_or(Some(changed), |row| shut_out(&state, row, head.client())) {
         context.activity.refused(&half.account, head.client(), reason);
         return Ok(again());
     }
-    let factor = state.partner_factors.get(&half.account);
+    let factor = state.partners.second_factors().get(&half.account);
     match check_code(context, (&half.account, head.client()), factor, &fields.code).await {
         Ok(true) => {}
         Ok(false) => {

@@ -66,7 +66,7 @@ impl CompleteUpload<'_> {
     /// Returns `false` if there are several parts, or if too few nodes or zones still hold the only part.
     async fn of_one_part(&self) -> Result<bool, Problem> {
         let [part] = self.upload.parts.as_slice() else { return Ok(false) };
-        let blobs = &self.permit.state().blobs;
+        let blobs = &self.permit.state().contents;
         let Some((row, (length, sha256))) = blobs.row_of(part.blob).zip(blobs.clear_digest(part.blob)) else {
             return Ok(false);
         };

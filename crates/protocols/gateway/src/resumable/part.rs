@@ -167,7 +167,7 @@ impl Part {
         let mut uploads = self.context.observed.uploads.clone();
         uploads.mark_changed();
         while uploads.changed().await.is_ok() {
-            match self.context.state().upload(self.permit.account(), self.id).map(PartialUpload::offset) {
+            match self.context.state().uploads.upload(self.permit.account(), self.id).map(PartialUpload::offset) {
                 Some(offset) if offset == self.upload.offset() => {}
                 Some(offset) => return Rejection::UploadOffset { offset }.into(),
                 None => return Rejection::NoSuchUpload { id: self.id }.into(),

@@ -54,7 +54,7 @@ async fn begin(context: &Context, head: RequestHead<'_>, caller: &Caller) -> Res
     let purpose = ConcatenationRole::parse(head)?;
     let length = match &purpose {
         ConcatenationRole::Whole(pieces) => {
-            pieces.iter().filter_map(|id| Some(state.upload(account, *id)?.parts_bytes())).sum()
+            pieces.iter().filter_map(|id| Some(state.uploads.upload(account, *id)?.parts_bytes())).sum()
         }
         _ => announced_length(head)?,
     };
@@ -188,7 +188,8 @@ pub(super) async fn cancel(context: &Context, head: RequestHead<'_>, id: UploadI
 pub(super) async fn find(caller: &Caller, id: UploadId) -> Result<(PartialUpload, Permit), Problem> {
     let state = caller.partners.latest_or_refuse().await?;
     let is_of_tus = |row: &&PartialUpload| !matches!(row.condition, PutCondition::Attempt(_) | PutCondition::Lapsed(_));
-    let upload = state.upload(&caller.account, id).filter(is_of_tus).cloned().ok_or(Rejection::NoSuchUpload { id })?;
+    let upload =
+        state.uploads.upload(&caller.account, id).filter(is_of_tus).cloned().ok_or(Rejection::NoSuchUpload { id })?;
     let path = upload.path.clone();
     let operation = match upload.transfer {
         Some(_) => Operation::Inspect(path.to_string()),

@@ -123,7 +123,7 @@ impl PropertyScope {
 }
 
 fn quota(state: &State, account: &AccountName) -> Quota {
-    let used_bytes = state.usage(account).bytes + state.partial_bytes(account);
+    let used_bytes = state.files.usage(account).bytes + state.uploads.partial_bytes(account);
     let quota = state.quota_bytes(account);
     Quota { used_bytes, available_bytes: quota.map_or(NO_QUOTA_BYTES, |quota| quota.saturating_sub(used_bytes)) }
 }

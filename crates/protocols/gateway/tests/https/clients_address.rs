@@ -13,7 +13,7 @@ use tokio_rustls::TlsConnector;
 use crate::rig::{PASSWORD, Rig, header, rig, rig_with, wait_until};
 
 fn activity(rig: &Rig) -> Vec<Activity> {
-    rig.log.state().activity.values().cloned().collect()
+    rig.log.state().tracking.activity().values().cloned().collect()
 }
 
 /// Sends `first`, then a request. Returns `None` if the connection was closed before TLS.

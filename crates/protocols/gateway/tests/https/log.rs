@@ -42,7 +42,7 @@ impl TestLog {
             self.apply(Command::from(FileStored {
                 account: name("ann"),
                 path: FilePath::parse(&path).unwrap(),
-                blob: BlobId(self.state().usage(&name("ann")).files.into()),
+                blob: BlobId(self.state().files.usage(&name("ann")).files.into()),
                 length: 0,
                 sha256: Sha256([1; 32]),
                 holders: vec![NodeId(1), NodeId(2)],

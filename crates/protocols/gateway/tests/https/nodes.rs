@@ -64,7 +64,7 @@ impl Nodes {
     /// Removes blobs that the state does not reference.
     pub(crate) async fn sweep(self: &Arc<Self>, log: &TestLog, node: u64) {
         let state = log.state();
-        self.files(node).sweep(|blob| state.blobs.contains(&blob), 0, u64::MAX).await.unwrap();
+        self.files(node).sweep(|blob| state.contents.contains(&blob), 0, u64::MAX).await.unwrap();
     }
 
     pub(crate) fn cut(&self, number: u64) {

@@ -263,7 +263,7 @@ async fn a_password_change_ends_every_session_and_is_audited() {
     let too_short = change(PASSWORD, new, new).await.text().await.unwrap();
     assert!(too_short.contains("The password is shorter than 20 characters"), "{too_short}");
     rig.log.set("Passwords.minLength", "19");
-    assert_eq!(rig.log.state().partner_sessions.len(), 2);
+    assert_eq!(rig.log.state().partners.sessions().len(), 2);
     let changed = change(PASSWORD, new, new).await;
     assert_eq!(header(&changed, "location"), "/web/login?notice=password");
     for visit in [&visit, &other] {
@@ -318,7 +318,13 @@ async fn selected_files_download_as_one_archive_and_are_recorded_as_fetched() {
     assert_eq!(names, ["ä b.csv 5", "d/e/large 300000", "d/none/ 0", "empty 0"], "{errors}");
     let fetched = || {
         let state = rig.log.state();
-        state.activity.values().filter(|row| row.fetched.is_some()).map(|row| row.path.clone()).collect::<Vec<_>>()
+        state
+            .tracking
+            .activity()
+            .values()
+            .filter(|row| row.fetched.is_some())
+            .map(|row| row.path.clone())
+            .collect::<Vec<_>>()
     };
     wait_until("the downloads are recorded", || fetched().len() == 3).await;
     assert_eq!(fetched(), ["in/ä b.csv", "in/d/e/large", "in/empty"]);
@@ -333,7 +339,7 @@ async fn a_file_counts_as_fetched_only_when_fully_sent() {
     rig.put("/files/a", "hello").await;
     rig.put("/files/b", bytes_of(8 << 20, 1)).await;
     let downloads = || {
-        let rows = rig.log.state().activity.values().cloned().collect::<Vec<_>>();
+        let rows = rig.log.state().tracking.activity().values().cloned().collect::<Vec<_>>();
         rows.into_iter().filter(|row| row.kind == ActivityKind::Download).collect::<Vec<_>>()
     };
     let end = rig.ask("GET", "/files/a").header("range", "bytes=-1").send().await.unwrap();
@@ -403,7 +409,7 @@ async fn a_key_form_is_applied_once_and_atomically() {
         let answer = visit.form(&rig, "/web/keys", &form).await;
         let state = rig.log.state();
         let rows = state.audit.values().filter(|row| row.origin.who == "partner ann").count();
-        assert_eq!((answer.status(), state.ssh_keys.len(), rows), (status, keys, keys));
+        assert_eq!((answer.status(), state.partners.ssh_keys().len(), rows), (status, keys, keys));
     }
 }
 
@@ -433,7 +439,7 @@ async fn pasting_a_key_again_keeps_the_limits_set_by_an_administrator() {
             visit.form(&rig, "/web/keys", &[("public_keys", &format!("{options}{text}")), ("label", label)]).await;
         assert_eq!(answer.status(), status, "{options}");
         assert_eq!(answer.text().await.unwrap().contains("only an administrator"), !options.is_empty());
-        let kept: Vec<_> = rig.log.state().ssh_keys.values().cloned().collect();
+        let kept: Vec<_> = rig.log.state().partners.ssh_keys().values().cloned().collect();
         assert_eq!(kept, [flotilla_model::SshKey { label: kept_label.to_owned(), ..key.clone() }]);
     }
 }

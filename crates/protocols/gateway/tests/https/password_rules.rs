@@ -92,5 +92,5 @@ async fn replacing_an_imported_hash_does_not_extend_the_password() {
     expire_after(&rig, 20);
     assert_eq!(status(&rig, "ann", PASSWORD).await, 403);
     let state = rig.log.state();
-    assert!(state.accounts.get(&name("ann")).unwrap().password.hash().unwrap().starts_with("$argon2id$"));
+    assert!(state.partners.accounts().get(&name("ann")).unwrap().password.hash().unwrap().starts_with("$argon2id$"));
 }

@@ -74,7 +74,10 @@ async fn the_receipt_of_a_download_has_the_hash_of_a_deleted_file() {
     rig.put("/files/order.csv", "hello").await;
     assert_eq!(rig.get("/files/order.csv").await, "hello");
     assert_eq!(rig.ask("DELETE", "/files/order.csv").send().await.unwrap().status(), 204);
-    wait_until("the download is recorded", || rig.log.state().activity.values().any(|row| row.fetched.is_some())).await;
+    wait_until("the download is recorded", || {
+        rig.log.state().tracking.activity().values().any(|row| row.fetched.is_some())
+    })
+    .await;
     let listing: Value = serde_json::from_slice(&rig.get("/receipts/activity").await).unwrap();
     let receipt = rig.get(&format!("/receipts/activity/{}", listing["receipts"][0]["id"])).await;
     assert!(String::from_utf8_lossy(&receipt).contains(&flotilla_model::Sha256(sha256(b"hello")).to_string()));
@@ -83,7 +86,7 @@ async fn the_receipt_of_a_download_has_the_hash_of_a_deleted_file() {
 #[tokio::test(flavor = "multi_thread")]
 async fn refused_and_interrupted_uploads_have_receipts() {
     let rig = rig().await;
-    let failed = || rig.log.state().activity.values().filter(|row| row.kind == ActivityKind::Upload).count();
+    let failed = || rig.log.state().tracking.activity().values().filter(|row| row.kind == ActivityKind::Upload).count();
     let wrong = rig.ask("PUT", "/files/altered").header("repr-digest", digest_header(b"other")).body("hello");
     problem(wrong.send().await.unwrap(), 400, "digest-mismatch").await;
     rig.put("/files/whole", "hello").await;

@@ -11,8 +11,13 @@ use crate::rig::{PASSWORD, Rig, rig, rig_with};
 pub(crate) async fn recorded(rig: Rig) -> Vec<(String, String)> {
     rig.gateway.stop(Duration::from_secs(5)).await;
     let state = rig.log.state();
-    assert!(state.activity.values().all(|row| row.remote == "127.0.0.1" && row.kind.name() == "login"));
-    state.activity.values().map(|row| (row.who().to_owned(), row.failure.clone().unwrap_or_default())).collect()
+    assert!(state.tracking.activity().values().all(|row| row.remote == "127.0.0.1" && row.kind.name() == "login"));
+    state
+        .tracking
+        .activity()
+        .values()
+        .map(|row| (row.who().to_owned(), row.failure.clone().unwrap_or_default()))
+        .collect()
 }
 
 pub(crate) async fn status(rig: &Rig, name: &str, password: &str) -> u16 {

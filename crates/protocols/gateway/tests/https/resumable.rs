@@ -332,11 +332,11 @@ async fn a_late_response_does_not_remove_a_file_that_another_node_assembled() {
     rig.log.trouble_next(&[ProposalFault::AnswerLost]);
     rig.log.trouble_always(Some(ProposalFault::Refused));
     let appended = tokio::spawn(part(&rig, &at, 0).body(bytes.clone()).send());
-    let upload = || rig.log.state().upload(&name("ann"), id).cloned().unwrap();
+    let upload = || rig.log.state().uploads.upload(&name("ann"), id).cloned().unwrap();
     wait_until("the part is in the log", || upload().offset() == 1000).await;
     // In the meantime, the client has contacted another node.
     let blob = upload().parts[0].blob;
-    let row = rig.log.state().blobs.get(&blob).cloned().unwrap();
+    let row = rig.log.state().contents.get(&blob).cloned().unwrap();
     let file = Command::from(FileStored {
         account: name("ann"),
         path: upload().path,

@@ -250,7 +250,7 @@ async fn an_upload_fails_if_its_account_is_disabled_midway() {
     raw.write("hello").await;
     assert_eq!(raw.status().await, 403);
     rig.nodes.settle(&rig.log, 0).await;
-    assert!(rig.log.state().usage(&name("ann")).files == 0);
+    assert!(rig.log.state().files.usage(&name("ann")).files == 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]

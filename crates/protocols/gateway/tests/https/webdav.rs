@@ -200,7 +200,7 @@ async fn windows_explorer_stores_a_file() {
     assert_eq!(send(&rig, "PROPPATCH", path, &holds, times).await.status(), 207);
     assert_eq!(send(&rig, "UNLOCK", path, &[("lock-token", &token)], "").await.status(), 204);
     let state = rig.log.state();
-    let events: Vec<_> = state.events.values().map(|event| event.file().unwrap().length).collect();
+    let events: Vec<_> = state.queue.events().values().map(|event| event.file().unwrap().length).collect();
     assert_eq!(events, [8], "what follows on an upload sees the contents alone");
     let modified = rig.ask("HEAD", path).send().await.unwrap();
     assert_eq!(header(&modified, "last-modified"), "Sun, 13 Sep 2020 12:26:40 GMT");

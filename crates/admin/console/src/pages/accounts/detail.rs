@@ -68,7 +68,8 @@ impl Addresses {
             }
         }
         let parts = visitor.admin.parts();
-        let host_keys = visitor.admin.view().state.ssh_host_keys.values().map(|key| key.fingerprint.clone()).collect();
+        let host_keys =
+            visitor.admin.view().state.trust.ssh_host_keys().values().map(|key| key.fingerprint.clone()).collect();
         Self { urls, hosts, sftp_port: parts.sftp_port, ftps_port: parts.ftps_port, host_keys }
     }
 }

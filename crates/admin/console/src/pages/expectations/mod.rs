@@ -77,8 +77,8 @@ async fn choose_owner(visitor: Visitor, list: ListRequest, filter: web::Query<Ow
     visitor.read()?;
     let (state, text) = (visitor.admin.view().state, filter.into_inner().text);
     let wanted = text.trim().to_lowercase();
-    let groups = state.partner_groups.iter().map(|(name, _)| ("group", name.as_str()));
-    let accounts = state.accounts.iter().map(|(name, _)| ("account", name.as_str()));
+    let groups = state.partners.groups().iter().map(|(name, _)| ("group", name.as_str()));
+    let accounts = state.partners.accounts().iter().map(|(name, _)| ("account", name.as_str()));
     let matching = groups.chain(accounts).filter(|(_, name)| name.to_lowercase().contains(&wanted));
     let found = select(matching, &list.part(), |(_, name), _| SortKey::Text(name));
     Ok(page(&OwnerChoicePage {

@@ -66,7 +66,12 @@ impl Choices {
                 choices.add(OUR_KEY, name.as_str());
             }
         }
-        state.accounts.iter().take(OPTIONS_MAX + 1).for_each(|(name, _)| choices.add(ACCOUNT, name.as_str()));
+        state
+            .partners
+            .accounts()
+            .iter()
+            .take(OPTIONS_MAX + 1)
+            .for_each(|(name, _)| choices.add(ACCOUNT, name.as_str()));
         choices
     }
 
@@ -121,8 +126,8 @@ pub(super) fn groups(visitor: &Visitor) -> BTreeMap<String, usize> {
         return BTreeMap::new();
     }
     let state = visitor.admin.view().state;
-    let mut groups: BTreeMap<_, _> = state.partner_groups.iter().map(|(name, _)| (name.to_string(), 0)).collect();
-    for (account, _) in state.accounts.iter() {
+    let mut groups: BTreeMap<_, _> = state.partners.groups().iter().map(|(name, _)| (name.to_string(), 0)).collect();
+    for (account, _) in state.partners.accounts().iter() {
         for group in state.settings_of(account).groups() {
             groups.entry(group.to_string()).and_modify(|count| *count += 1);
         }

@@ -83,7 +83,7 @@ impl Trial {
         let is_member = |name: &&AccountName| {
             state.settings_of(name).groups().iter().any(|group| draft.groups.contains(group.as_str()))
         };
-        let accounts = state.accounts.iter().map(|(name, _)| name).take_while(|_| !draft.groups.is_empty());
+        let accounts = state.partners.accounts().iter().map(|(name, _)| name).take_while(|_| !draft.groups.is_empty());
         let members = accounts.filter(is_member).map(ToString::to_string);
         draft.accounts.iter().chain(editing.long_list()).cloned().chain(members).take(LISTED_MAX).collect()
     }

@@ -265,5 +265,7 @@ pub(super) async fn show(editing: Editing, mut shown: Shown) -> Answer {
 fn was_removed(Editing { visitor, draft, .. }: &Editing) -> bool {
     let account = draft.owner().map(flotilla_model::AccountName::parse).transpose().ok();
     let key = account.zip(flotilla_model::KindPattern::parse(&draft.kind()).ok());
-    key.is_some_and(|(account, kind)| !visitor.admin.view().state.versions_of_route(account.as_ref(), &kind).is_empty())
+    key.is_some_and(|(account, kind)| {
+        !visitor.admin.view().state.routes.versions_of(account.as_ref(), &kind).is_empty()
+    })
 }

@@ -75,7 +75,8 @@ impl Planner<'_> {
                 continue;
             }
             let key = item.route_key().ok();
-            let Some(row) = key.and_then(|(account, kind)| self.state.route_in_use(account.as_ref(), &kind)) else {
+            let Some(row) = key.and_then(|(account, kind)| self.state.routes.route_in_use(account.as_ref(), &kind))
+            else {
                 continue;
             };
             let mut accounts: Vec<String> = row.accounts.iter().map(ToString::to_string).collect();

@@ -65,7 +65,7 @@ impl StepList<'_> {
 impl Planner<'_> {
     pub(super) fn route(&mut self, entry: &Entry) -> Option<()> {
         let (account, kind) = self.check(entry, entry.item.route_key())?;
-        let former = self.state.route_in_use(account.as_ref(), &kind).unwrap_or_default();
+        let former = self.state.routes.route_in_use(account.as_ref(), &kind).unwrap_or_default();
         let mut fields = entry.fields.clone();
         let given = fields.remove("steps").and_then(|steps| serde_json::from_value::<Vec<Value>>(steps).ok());
         let wanted = self.typed(entry, "", fields, route_of);

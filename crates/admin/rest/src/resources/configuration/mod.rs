@@ -35,6 +35,7 @@ mod writer;
 use actix_web::web;
 use flotilla_api::{ConfigurationExport, ConfigurationReport, ConfigurationRequest, ExportQuery};
 use flotilla_credentials::random_bytes;
+use flotilla_model::{audit, configuration};
 
 use crate::Admin;
 use crate::error::ApiError;
@@ -75,11 +76,12 @@ async fn apply(
     let planning = web::block(move || {
         let (commands, report) = plan::plan(&handle, &state, &author, &request)?;
         super::settings_check::check_new_accounts_in(&state, &commands)?;
-        state.check_audit_holds(&commands)?;
+        audit::check_holds(&state, &commands)?;
         if !dry_run {
             manual::refuse_emergencies(&report.manual_changes)?;
         }
-        let batch = (!commands.is_empty()).then(|| state.batch_of(&commands, batch, now_ms())).transpose()?;
+        let batch =
+            (!commands.is_empty()).then(|| configuration::batch_of(&state, &commands, batch, now_ms())).transpose()?;
         // This thread holds the turn, because it continues if the client leaves.
         Ok::<_, ApiError>((batch, report, turn))
     });

@@ -5,7 +5,7 @@ use flotilla_api::{AccountChange, GroupChange, to_ms};
 use flotilla_credentials::{check_hash, is_of_other_kind};
 use flotilla_model::{
     AccountName, Command, GroupName, Integration, Password, PutAccount, PutPartnerGroup, SshAccessChange, SshKey,
-    StoredSetting,
+    StoredSetting, administrators,
 };
 use flotilla_ssh_keys::NewKeys;
 use serde::Deserialize;
@@ -83,10 +83,10 @@ impl Planner<'_> {
             Ok((change.stored_settings().map_err(ApiError::from)?, change))
         });
         let (hash, (settings, change)) = hash.zip(read).filter(|_| entry.unread.is_empty())?;
-        let had_password = self.state.accounts.get(&name).is_some_and(|row| row.password.hash().is_some());
+        let had_password = self.state.partners.accounts().get(&name).is_some_and(|row| row.password.hash().is_some());
         let secrets = hash.iter().map(|_| new_secret("password", had_password)).collect();
         let unknown = change.groups.iter().flatten().find(|group| {
-            group.trim().parse().is_ok_and(|group: GroupName| !self.state.partner_groups.contains(&group))
+            group.trim().parse().is_ok_and(|group: GroupName| !self.state.partners.groups().contains(&group))
         });
         if let Some(group) = unknown {
             return self.fail(entry, "groups", format!("there is no group {group}"));
@@ -104,7 +104,7 @@ impl Planner<'_> {
             Some(keys) => self.replace_keys(entry, &name, keys?),
             None if self.request.prune => self.replace_keys(entry, &name, Vec::new()),
             None => {
-                let has_keys = self.state.ssh_keys_of(&name).any(|key| !self.is_left_alone(key));
+                let has_keys = self.state.partners.ssh_keys_of(&name).any(|key| !self.is_left_alone(key));
                 self.report.kept.extend(has_keys.then(|| format!("{}.ssh_keys", entry.item)));
                 Some(())
             }
@@ -113,7 +113,7 @@ impl Planner<'_> {
 
     /// Takes the password out of `fields`. Returns a hash only if the password changes.
     fn password(&mut self, entry: &Entry, name: &AccountName, fields: &mut Fields) -> Option<Option<String>> {
-        let stored = self.state.accounts.get(name).and_then(|row| row.password.hash()).map(str::to_owned);
+        let stored = self.state.partners.accounts().get(name).and_then(|row| row.password.hash()).map(str::to_owned);
         let (key, value) = match (fields.remove("password"), fields.remove("password_hash")) {
             (Some(_), Some(_)) => return self.fail(entry, "password_hash", "give a password or its hash, not both"),
             (None, Some(hash)) => ("password_hash", Some(hash)),
@@ -124,8 +124,13 @@ impl Planner<'_> {
             Secret::Removed => return self.fail(entry, key, "a password cannot be removed: set is_keys_only = true"),
             Secret::Given(text) => text,
         };
-        let recent =
-            self.state.accounts.get(name).map(|row| self.state.recent_account_passwords(row)).unwrap_or_default();
+        let recent = self
+            .state
+            .partners
+            .accounts()
+            .get(name)
+            .map(|row| administrators::recent_account_passwords(&self.state, row))
+            .unwrap_or_default();
         if key == "password_hash" {
             self.check(entry, check_hash(&text))?;
             self.check(entry, new_password::check_hash_unused(&recent, stored.as_deref(), &text))?;
@@ -191,12 +196,12 @@ impl Planner<'_> {
 
     fn replace_keys(&mut self, entry: &Entry, name: &AccountName, mut keys: Vec<SshKey>) -> Option<()> {
         if self.keeps_partner_keys {
-            for key in keys.extract_if(.., |key| self.state.has_partner_removed(name, &key.fingerprint)) {
+            for key in keys.extract_if(.., |key| self.state.configuration.has_partner_removed(name, &key.fingerprint)) {
                 let remark = format!("the partner has removed {}, so it stays out", key.fingerprint);
                 self.report.warnings.push(format!("{}.ssh_keys: {remark}", entry.item));
             }
         }
-        let stored = self.state.ssh_keys_of(name).filter(|key| !self.is_left_alone(key));
+        let stored = self.state.partners.ssh_keys_of(name).filter(|key| !self.is_left_alone(key));
         let stored = stored.map(|key| key.fingerprint.clone());
         let gone = stored.filter(|fingerprint| keys.iter().all(|key| key.fingerprint != *fingerprint));
         let mut changes: Vec<_> = gone.map(|fingerprint| SshAccessChange::RemoveKey { fingerprint }).collect();

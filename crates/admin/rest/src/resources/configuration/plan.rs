@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use flotilla_api::{ConfigurationReport, ConfigurationRequest, KeyChange};
-use flotilla_model::{ChangeDescriber, Command, Integration, State};
+use flotilla_model::{ChangeDescriber, Command, Integration, State, configuration};
 
 use super::errors::{ERRORS_MAX, FileError, refusal};
 use super::item::{Fields, Item, Section};
@@ -71,7 +71,7 @@ pub(super) fn plan(
     report.manual_changes = manual::overwritten(state, &after, changed, &request.allow_undo);
     report.warnings.extend(given::mismatches(&entries, &request.values));
     report.warnings.extend(manual::needless_permissions(&report.manual_changes, &request.allow_undo));
-    let mut settlement = state.settlement(&after, &commands, manual::stated_items(&entries, request));
+    let mut settlement = configuration::settlement(&state, &after, &commands, manual::stated_items(&entries, request));
     manual::note_undone(&mut settlement, &after, &report.manual_changes);
     commands.extend(settlement);
     Ok((commands, report))

@@ -1,7 +1,9 @@
 //! Describes a plan: the old and new values of each changed item, and what the routes mean for their partners.
 
 use flotilla_api::{ItemAction, ItemChange, KeyChange};
-use flotilla_model::{AccountName, Integration, IntegrationName, KindPattern, SshKey, State, Step, compare_fields};
+use flotilla_model::{
+    AccountName, Integration, IntegrationName, KindPattern, SshKey, State, Step, compare_fields, routes,
+};
 use serde_json::Value;
 
 use super::item::{Fields, Item, Section};
@@ -77,14 +79,14 @@ impl Planner<'_> {
             let owner = Item::new(Section::Accounts, item.owner.as_deref().unwrap_or_default());
             if (self.changed.contains_key(&item) || self.changed.contains_key(&owner))
                 && let Ok((Some(account), kind)) = item.route_key()
-                && let Some(row) = self.state.route_in_use(Some(&account), &kind)
+                && let Some(row) = self.state.routes.route_in_use(Some(&account), &kind)
             {
                 warnings.extend(self.route_warnings(&item, None, &row.route.steps, &[account]));
             }
         }
         // A new account can lack a value for a shared route that stays as it is.
-        for (kind, row) in self.state.shared_routes.iter() {
-            let accounts: Vec<_> = self.state.accounts_of_route(row).cloned().collect();
+        for (kind, row) in self.state.routes.shared_routes().iter() {
+            let accounts: Vec<_> = routes::accounts_of_route(&self.state, row).cloned().collect();
             warnings.extend(self.route_warnings(&Item::of_route(None, kind), Some(kind), &row.route.steps, &accounts));
         }
         self.report.changes = changes;
@@ -96,7 +98,7 @@ impl Planner<'_> {
         for Entry { item, fields, .. } in entries.iter().filter(|entry| entry.item.section == Section::Accounts) {
             let (Ok(name), listed) = (item.name.parse::<AccountName>(), fields.get("ssh_keys")) else { continue };
             let text = listed.map(Value::to_string).unwrap_or_default();
-            let own = self.state.ssh_keys_of(&name).filter(|key| key.is_partners_own());
+            let own = self.state.partners.ssh_keys_of(&name).filter(|key| key.is_partners_own());
             let (in_file, others): (Vec<&SshKey>, Vec<&SshKey>) = own.partition(|key| text.contains(&key.public));
             self.report.warnings.extend(in_file.iter().map(|SshKey { fingerprint, .. }| {
                 format!("{item}.ssh_keys: {fingerprint} is the partner's own key, so deleting it from the file does not remove it")

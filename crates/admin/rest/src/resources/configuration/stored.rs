@@ -21,15 +21,16 @@ fn section_of(row: &Integration) -> Option<Section> {
 
 /// Everything that the export contains and that `prune` may remove, in the order of the file.
 pub(super) fn items(state: &State) -> Vec<Item> {
-    let set =
-        CATALOGUE.iter().filter(|one| state.parameter(one.name, None).is_some_and(|row| row.value != one.default));
+    let set = CATALOGUE
+        .iter()
+        .filter(|one| state.parameters.effective(one.name, None).is_some_and(|row| row.value != one.default));
     let mut items: Vec<_> = set.map(|one| Item::new(Section::Parameters, one.name)).collect();
     items.extend(state.integrations.iter().filter_map(|(name, row)| Some(Item::new(section_of(row)?, name.as_str()))));
-    items.extend(state.partner_groups.iter().map(|(name, _)| Item::new(Section::Groups, name.as_str())));
-    let local = state.accounts.values().filter(|row| row.password.directory_person().is_none());
+    items.extend(state.partners.groups().iter().map(|(name, _)| Item::new(Section::Groups, name.as_str())));
+    let local = state.partners.accounts().values().filter(|row| row.password.directory_person().is_none());
     items.extend(local.map(|row| Item::new(Section::Accounts, row.name.as_str())));
     items.extend(own_routes(state));
-    items.extend(state.shared_routes.iter().map(|(kind, _)| Item::of_route(None, kind)));
+    items.extend(state.routes.shared_routes().iter().map(|(kind, _)| Item::of_route(None, kind)));
     items.extend(state.expectations.iter().map(|(key, _)| Item::of_expectation(key)));
     items.sort();
     items
@@ -38,8 +39,14 @@ pub(super) fn items(state: &State) -> Vec<Item> {
 /// The routes and schedules that belong to single accounts.
 pub(super) fn own_routes(state: &State) -> Vec<Item> {
     let of_files = Item::new(Section::Routes, EventKind::FILE_RECEIVED);
-    let unnamed = state.routes.iter().map(|(account, _)| Item { owner: Some(account.to_string()), ..of_files.clone() });
-    unnamed.chain(state.kind_routes.iter().map(|((account, kind), _)| Item::of_route(Some(account), kind))).collect()
+    let unnamed = state
+        .routes
+        .file_routes()
+        .iter()
+        .map(|(account, _)| Item { owner: Some(account.to_string()), ..of_files.clone() });
+    unnamed
+        .chain(state.routes.kind_routes().iter().map(|((account, kind), _)| Item::of_route(Some(account), kind)))
+        .collect()
 }
 
 /// Names the configuration that [`items`] omits.
@@ -51,7 +58,7 @@ pub(super) fn left_out(state: &State) -> Vec<String> {
         let kind = if row.kind == Integration::PGP_KEY { "private OpenPGP key" } else { row.kind.as_str() };
         names.push(format!("the {kind} {name}"));
     }
-    for account in state.accounts.values() {
+    for account in state.partners.accounts().values() {
         let person = account.password.directory_person();
         names.extend(
             person.map(|person| format!("the account {}, which comes from {}", account.name, person.directory)),
@@ -70,13 +77,13 @@ pub(super) fn fields(state: &State, secrets: &SecretHandle, item: &Item) -> Opti
         Section::Parameters => {
             let default = parameters::find(&item.name)?.default;
             Some(set_keys(
-                json!({"value": state.parameter(&item.name, None).map_or(default, |row| row.value.as_str())}),
+                json!({"value": state.parameters.effective(&item.name, None).map_or(default, |row| row.value.as_str())}),
             ))
         }
         Section::Services(kind) => service(state, secrets, kind, &item.name.parse().ok()?),
         Section::As2Partners => service(state, secrets, Integration::AS2_PARTNER, &item.name.parse().ok()?),
         Section::Groups => {
-            let row = state.partner_groups.get(&item.name.parse().ok()?)?;
+            let row = state.partners.groups().get(&item.name.parse().ok()?)?;
             let view = GroupView::of_settings(state.settings_of_group(row));
             Some(with_settings(&view, json!({"quota_bytes": row.quota_bytes, "quota_files": row.quota_files})))
         }
@@ -118,8 +125,8 @@ fn service(state: &State, secrets: &SecretHandle, kind: &str, name: &Integration
 }
 
 pub(super) fn account(state: &State, name: &AccountName, omits_partner_keys: bool) -> Option<Fields> {
-    let row = state.accounts.get(name)?;
-    let keys = state.ssh_keys_of(name).filter(|key| !(omits_partner_keys && key.is_partners_own())).map(|key| {
+    let row = state.partners.accounts().get(name)?;
+    let keys = state.partners.ssh_keys_of(name).filter(|key| !(omits_partner_keys && key.is_partners_own())).map(|key| {
         let expires_at = key.expires_ms.map(from_ms);
         set_keys(
             json!({"public_key": key.public, "label": key.label, "networks": key.networks, "expires_at": expires_at}),
@@ -138,7 +145,7 @@ pub(super) fn account(state: &State, name: &AccountName, omits_partner_keys: boo
 
 fn route(state: &State, item: &Item) -> Option<Fields> {
     let (account, kind) = item.route_key().ok()?;
-    let row = state.route_in_use(account.as_ref(), &kind)?;
+    let row = state.routes.route_in_use(account.as_ref(), &kind)?;
     let (mut described, mut keys) = (Vec::new(), 0);
     for step in &row.route.steps {
         let mut fields = set_keys(json!(steps::describe(step).as_change()));

@@ -188,11 +188,14 @@ impl Caller {
             return false;
         }
         match &self.credential {
-            Credential::ApiToken(name) => {
-                state.api_token(name).is_some_and(|token| token.owner == row.name && !token.has_expired(now_ms))
-            }
+            Credential::ApiToken(name) => state
+                .administrators
+                .api_token(name)
+                .is_some_and(|token| token.owner == row.name && !token.has_expired(now_ms)),
             Credential::Certificate(fingerprint) => certificate::is_of(state, fingerprint, &row.name),
-            Credential::Session(id) => state.login_sessions.get(id).is_some_and(|session| session.expires_ms > now_ms),
+            Credential::Session(id) => {
+                state.administrators.login_sessions().get(id).is_some_and(|session| session.expires_ms > now_ms)
+            }
             // Any change to the row revokes access. A caller whose credentials are still valid simply reconnects.
             _ => Some(row.version) == self.row_version,
         }

@@ -17,7 +17,7 @@ pub(super) fn by_certificate(admin: &Admin, request: &HttpRequest) -> Option<Res
         return None;
     }
     let state = admin.view().state;
-    let row = state.administrator_certificates.get(fingerprint);
+    let row = state.administrators.certificates().get(fingerprint);
     let owner = row.and_then(|row| Some((row, state.administrators.get(&row.owner)?)));
     let refuse = |detail: &str| {
         let (name, shown) = (row.map(|row| row.owner.as_str()), format!("certificate {fingerprint}"));
@@ -72,6 +72,6 @@ pub(super) fn short(fingerprint: &Sha256) -> String {
 
 /// Whether the certificate is still registered to `owner` and valid.
 pub(super) fn is_of(state: &State, fingerprint: &Sha256, owner: &AccountName) -> bool {
-    let row = state.administrator_certificates.get(fingerprint);
+    let row = state.administrators.certificates().get(fingerprint);
     row.is_some_and(|row| row.owner == *owner && row.is_valid_at(now_ms()))
 }

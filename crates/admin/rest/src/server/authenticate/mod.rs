@@ -121,14 +121,14 @@ fn bearer(admin: &Admin, token: &str, user: Option<&str>, remote: String) -> Res
         return Ok(Caller::local(FolderReader::new(Some(node), user), remote));
     };
     let hash = secret.hash();
-    let row = state.api_tokens.get(&hash).ok_or_else(unknown)?;
+    let row = state.administrators.api_tokens().get(&hash).ok_or_else(unknown)?;
     if row.has_expired(now_ms) {
         return Err(refuse(Some(row), "the token has expired"));
     }
     if !state.administrators.get(&row.owner).is_some_and(|owner| owner.enabled) {
         return Err(refuse(Some(row), DISABLED));
     }
-    admin.api_token_use().note(hash, now_ms, &state.api_tokens);
+    admin.api_token_use().note(hash, now_ms, state.administrators.api_tokens());
     Ok(Caller {
         name: row.owner.to_string(),
         remote,

@@ -6,7 +6,7 @@
 use actix_web::HttpRequest;
 use actix_web::http::Method;
 use flotilla_api::BASE_PATH;
-use flotilla_model::{AccountName, Administrator, State};
+use flotilla_model::{AccountName, Administrator, State, administrators};
 use percent_encoding::percent_decode_str;
 
 use super::{Caller, Credential};
@@ -27,30 +27,32 @@ enum Obligation {
 }
 
 pub(crate) fn has_password_expired(state: &State, row: &Administrator, now_ms: u64) -> bool {
-    state.administrator_password_expiry(row).is_some_and(|expiry| expiry.is_over(now_ms))
+    administrators::password_expiry(state, row).is_some_and(|expiry| expiry.is_over(now_ms))
 }
 
 /// With single sign-on, the provider decides which factors a login needs.
 fn needs_second_factor(state: &State, row: &Administrator) -> bool {
     let source = row.password.directory_person().and_then(|person| state.integrations.get(&person.directory));
-    state.requires_second_factor() && source.is_none_or(|source| source.kind != flotilla_oidc::KIND)
+    state.parameters.requires_second_factor() && source.is_none_or(|source| source.kind != flotilla_oidc::KIND)
 }
 
 /// Whether the administrator lacks a second factor that the cluster requires.
 pub fn must_enrol(state: &State, row: &Administrator) -> bool {
-    needs_second_factor(state, row) && state.second_factor(&row.name).is_none()
+    needs_second_factor(state, row) && state.administrators.second_factor(&row.name).is_none()
 }
 
 fn obligation(state: &State, caller: &Caller, row: &Administrator, now_ms: u64) -> Option<Obligation> {
     let had_code = match &caller.credential {
         Credential::Password | Credential::SignOn => false,
         Credential::PasswordAndCode | Credential::PasswordAndRecoveryCode => true,
-        Credential::Session(id) => state.login_sessions.get(id).is_some_and(|session| session.has_second_factor),
+        Credential::Session(id) => {
+            state.administrators.login_sessions().get(id).is_some_and(|session| session.has_second_factor)
+        }
         Credential::LocalToken(_) | Credential::ApiToken(_) | Credential::Certificate(_) | Credential::JoinToken(_) => {
             return None;
         }
     };
-    if !had_code && needs_second_factor(state, row) && state.second_factor(&row.name).is_some() {
+    if !had_code && needs_second_factor(state, row) && state.administrators.second_factor(&row.name).is_some() {
         Some(Obligation::LoginWithCode)
     } else if caller.must_change_password || has_password_expired(state, row, now_ms) {
         // The password comes first, because another person may know a temporary one.
@@ -93,7 +95,7 @@ pub(super) fn enforce(state: &State, request: &HttpRequest, mut caller: Caller) 
 }
 
 pub(crate) fn new_password_first(state: &State, name: &str) -> ApiError {
-    let expiry = row_named(state, name).and_then(|row| state.administrator_password_expiry(row));
+    let expiry = row_named(state, name).and_then(|row| administrators::password_expiry(state, row));
     let detail = match expiry.filter(|expiry| expiry.is_over(now_ms())) {
         Some(expiry) => format!("the password of {name} expired on {expiry}"),
         None => format!("the password of {name} is temporary"),

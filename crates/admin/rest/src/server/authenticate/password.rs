@@ -27,7 +27,7 @@ pub(crate) async fn check_password(
     }
     let state = admin.view().state;
     let row = AccountName::parse(name).ok().and_then(|name| state.administrators.get(&name));
-    let open = row.filter(|row| row.enabled && state.locked_until(&row.name, now_ms()).is_none());
+    let open = row.filter(|row| row.enabled && state.administrators.locked_until(&row.name, now_ms()).is_none());
     let stored = open.and_then(|row| row.password.hash());
     let verified = admin.parts().passwords.verify(name, stored, password).await;
     let verified = verified.inspect_err(|error| guard.record(Some(name), remote, &error.to_string(), None))?;
@@ -92,7 +92,7 @@ async fn by_directory(
 pub(super) async fn basic(admin: &Admin, header: &str, remote: String) -> Result<Caller, ApiError> {
     let credentials = parse_basic(header).ok_or_else(|| unreadable(admin, &remote))?;
     let row = check_password(admin, &credentials.name, &credentials.password, &remote).await?;
-    if admin.view().state.second_factor(&row.name).is_some() {
+    if admin.view().state.administrators.second_factor(&row.name).is_some() {
         admin.login_guard().record(Some(row.name.as_str()), &remote, "a one-time code is needed", None);
         let detail = format!("{} has a second factor, and HTTP Basic cannot carry its code", row.name);
         let error = ApiError::new(Code::SecondFactorRequired, detail);

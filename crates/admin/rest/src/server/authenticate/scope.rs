@@ -22,7 +22,7 @@ impl Scope {
         if caller.role != AdministratorRole::Delegate {
             return Self::All;
         }
-        let accounts = AccountName::parse(&caller.name).map(|name| state.delegated_accounts(&name));
+        let accounts = AccountName::parse(&caller.name).map(|name| state.administrators.delegated_accounts(&name));
         Self::Accounts(accounts.unwrap_or_default())
     }
 

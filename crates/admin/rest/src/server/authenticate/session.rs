@@ -29,7 +29,7 @@ fn cookie_of(request: &HttpRequest) -> Option<&str> {
 }
 
 pub(crate) fn idle_timeout(state: &State) -> Duration {
-    Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone())).session_idle_timeout()
+    Parameters(|name: &str| state.parameters.effective(name, None).map(|row| row.value.clone())).session_idle_timeout()
 }
 
 /// Returns `None` if the request has no session cookie.
@@ -46,7 +46,7 @@ pub(super) async fn by_cookie(
 async fn identify(admin: &Admin, request: &HttpRequest, opened: Opened, csrf_token: &[u8]) -> Result<Caller, ApiError> {
     let (cookie, now_ms) = (opened.cookie, now_ms());
     let mut state = admin.view().state;
-    if !state.login_sessions.contains(&cookie.id) && cookie.is_fresh(now_ms) {
+    if !state.administrators.login_sessions().contains(&cookie.id) && cookie.is_fresh(now_ms) {
         state = admin.fresh_view().await?.state;
     }
     let idle_timeout = idle_timeout(&state);
@@ -76,7 +76,8 @@ fn refreshes_itself(request: &HttpRequest) -> bool {
 }
 
 fn in_force<'a>(state: &'a State, cookie: &SessionCookie, now_ms: u64) -> Option<&'a Administrator> {
-    let session = state.login_sessions.get(&cookie.id).filter(|session| session.expires_ms > now_ms)?;
+    let session =
+        state.administrators.login_sessions().get(&cookie.id).filter(|session| session.expires_ms > now_ms)?;
     state.administrators.get(&session.administrator)
 }
 

@@ -73,6 +73,7 @@ fn read_of(request: &HttpRequest, data: PartnerData, state: &State) -> DataRead 
     let query = web::Query::<Vec<(String, String)>>::from_query(request.query_string()).map(web::Query::into_inner);
     let of_query = query.unwrap_or_default().into_iter().find(|(name, _)| name == "account").map(|(_, value)| value);
     let of_path = ["account", "name"].into_iter().find_map(|name| request.match_info().get(name)).map(str::to_owned);
-    let named = || AccountName::parse(&of_path.or(of_query)?).ok().filter(|name| state.accounts.contains(name));
+    let named =
+        || AccountName::parse(&of_path.or(of_query)?).ok().filter(|name| state.partners.accounts().contains(name));
     DataRead { data, id, account: id.map_or_else(named, |id| data.account_of(state, id)) }
 }

@@ -107,10 +107,10 @@ impl PartnerData {
     pub(super) fn account_of(self, state: &State, id: u64) -> Option<AccountName> {
         match self {
             Self::Event => {
-                let ended = || state.journal.get(EventId(id)).map(|entry| entry.account.clone());
-                state.events.get(&EventId(id)).map(|event| event.account.clone()).or_else(ended)
+                let ended = || state.queue.journal().get(EventId(id)).map(|entry| entry.account.clone());
+                state.queue.events().get(&EventId(id)).map(|event| event.account.clone()).or_else(ended)
             }
-            Self::ActivityReceipt => state.activity.get(&id)?.owner().cloned(),
+            Self::ActivityReceipt => state.tracking.activity().get(&id)?.owner().cloned(),
             _ => state.transfers.get(&TransferId(id)).map(|row| row.account.clone()),
         }
     }

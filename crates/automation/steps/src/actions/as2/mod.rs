@@ -35,10 +35,10 @@ impl StepRun<'_> {
     /// Also true while an earlier attempt's message is in doubt, even if the step now names an ordinary site.
     pub(super) fn sends_as2(&self, step: &SendStep) -> bool {
         let (state, event) = (self.state(), self.work.event.id);
-        let deliveries = state.deliveries(event, self.index);
+        let deliveries = state.runs.deliveries(event, self.index);
         let mut in_doubt = deliveries.in_doubt();
         flotilla_routes::is_as2_partner(&state, &step.site)
-            || in_doubt.any(|position| state.open_as2_dispatch(event, self.index, position).is_some())
+            || in_doubt.any(|position| state.as2.open_dispatch(event, self.index, position).is_some())
     }
 
     pub(super) async fn send_as2(&self, step: &SendStep, names: Vec<FilePath>) -> Report {
@@ -124,7 +124,7 @@ impl As2Sending<'_> {
             return poster.post(id, position, false).await;
         };
         let state = self.run.state();
-        if let Some(row) = state.as2_dispatch(id).filter(|row| row.sealed.partner != poster.partner.name) {
+        if let Some(row) = state.as2.dispatch(id).filter(|row| row.sealed.partner != poster.partner.name) {
             let cause = format!("message {} was sent to {} instead", row.sealed.message_id, row.sealed.partner);
             return Err(self.unknown(position, &cause));
         }
@@ -143,13 +143,13 @@ impl As2Sending<'_> {
 
     fn next(&self, position: u32) -> As2Next {
         let (state, event, step) = (self.run.state(), self.run.work.event.id, self.run.index);
-        let message = state.open_as2_dispatch(event, step, position);
+        let message = state.as2.open_dispatch(event, step, position);
         let is_current = message.is_some_and(|(_, As2Dispatch { sealed, .. })| {
             sealed.partner.as_str() == self.site
                 && sealed.name == self.names[position as usize]
                 && sealed.settings_version == settings_version(&state, self.site)
         });
-        As2Next::decide(state.deliveries(event, step).state_of(position), message, is_current, now_ms())
+        As2Next::decide(state.runs.deliveries(event, step).state_of(position), message, is_current, now_ms())
     }
 
     fn unknown(&self, position: u32, cause: &str) -> StepFailure {
@@ -193,7 +193,7 @@ impl As2Sending<'_> {
     fn proof(&self) -> String {
         let (state, own) = (self.run.state(), (self.run.work.event.id, self.run.index));
         let transfers: BTreeSet<_> = self.run.files.iter().map(|one| one.file.transfer).collect();
-        let rows = transfers.into_iter().flat_map(|transfer| state.as2_dispatches(transfer)).map(|(_, row)| row);
+        let rows = transfers.into_iter().flat_map(|transfer| state.as2.dispatches(transfer)).map(|(_, row)| row);
         let rows = rows.filter(|row| (row.delivery.event(), row.delivery.step()) == own);
         let mut delivered: Vec<_> =
             rows.filter(|row| row.answer.as_ref().is_some_and(|answer| answer.result.is_delivered())).collect();

@@ -79,7 +79,7 @@ impl<'a> Poster<'a> {
 
     /// `was_in_doubt` tells whether an earlier request may have delivered the message.
     pub(super) async fn post(&self, id: As2DispatchId, position: u32, was_in_doubt: bool) -> Result<(), StepFailure> {
-        let row = self.run.state().as2_dispatch(id).filter(|row| row.answer.is_none()).cloned();
+        let row = self.run.state().as2.dispatch(id).filter(|row| row.answer.is_none()).cloned();
         // A receipt for an earlier request has arrived in the meantime.
         let Some((envelope, sealed)) = row.and_then(|row| Some((row.envelope?, row.sealed))) else { return Ok(()) };
         let headers = Headers::parse(envelope.headers.as_bytes()).map_err(StepFailure::permanent)?;

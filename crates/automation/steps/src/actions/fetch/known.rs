@@ -34,7 +34,7 @@ pub(super) struct FetchedFiles {
 
 impl FetchedFiles {
     pub(super) fn read(state: &State, source: Sha256) -> Self {
-        Self { source, rows: state.fetched_from(source).collect() }
+        Self { source, rows: state.runs.fetched_from(source).collect() }
     }
 
     pub(super) fn row(&self, path: &str) -> Option<FetchedFile> {

@@ -49,7 +49,7 @@ impl Fetching<'_> {
     }
 
     fn latest_row(&self, path: &str) -> Option<FetchedFile> {
-        self.run.state().fetched.get(&(self.known.source, hash(path))).copied()
+        self.run.state().runs.fetched().get(&(self.known.source, hash(path))).copied()
     }
 
     /// Whether the cluster has stored this version, and has not deleted it at the site. Without a time, a version proves nothing.
@@ -96,7 +96,7 @@ impl Fetching<'_> {
         tally: &mut Tally,
     ) -> Result<(), StepFailure> {
         let event = &self.run.work.event;
-        let mut unlisted: Vec<_> = self.run.state().downloads_of(event.id).map(OpenDownload::parse).collect();
+        let mut unlisted: Vec<_> = self.run.state().runs.downloads_of(event.id).map(OpenDownload::parse).collect();
         unlisted.retain(|download| listing.find(&download.path).is_none());
         if !unlisted.is_empty() {
             self.run.steps.log.latest().await?;

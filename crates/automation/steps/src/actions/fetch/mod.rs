@@ -28,7 +28,7 @@ use std::time::{Duration, Instant};
 
 use flotilla_clock::now_ms;
 use flotilla_integrations::LoginPurpose;
-use flotilla_model::{EventId, EventKind, EventRecord, EventState};
+use flotilla_model::{EventId, EventKind, EventRecord, EventState, files};
 use flotilla_routes::{FetchStep, Naming, Times, archive_of};
 use flotilla_sites::{Listing, Session, readable};
 use parking_lot::Mutex;
@@ -64,11 +64,11 @@ impl StepRun<'_> {
         let folder = at_site(step.folder.as_deref().unwrap_or_default())?;
         let move_to = step.move_to.as_deref().map(at_site).transpose()?;
         let event = &self.work.event;
-        let created_ms = self.state().accounts.get(&event.account).map_or(0, |row| row.incarnation());
+        let created_ms = self.state().partners.accounts().get(&event.account).map_or(0, |row| row.incarnation());
         let source = hash(&format!("{} {created_ms} {} {} {folder}", event.account, step.site, step.recursive));
         let site = step.site.clone();
         let reading = self.computed(move |state, _| {
-            let is_store = state.objects.values().any(|object| object.site.as_str() == site);
+            let is_store = state.contents.objects().values().any(|object| object.site.as_str() == site);
             Ok((!is_store).then(|| Arc::new(FetchedFiles::read(state, source))))
         });
         let known = reading.await?.ok_or_else(|| {
@@ -187,7 +187,8 @@ impl Fetching<'_> {
         let choosing = self.run.computed(move |state, values| {
             let chosen = values.patterns(&step.names).map(|names| {
                 let archive = step.move_to.as_deref().map(archive_of).filter(|_| step.recursive);
-                let choice = Choice { step: &step, names, temporary: state.temporary_names(), known: &known, archive };
+                let choice =
+                    Choice { step: &step, names, temporary: files::temporary_names(&state), known: &known, archive };
                 choice.among(&listing, &mut counted)
             });
             Ok((known.news(&listing), chosen, counted))
@@ -257,6 +258,8 @@ impl Fetching<'_> {
             ) => own.account == other.account && kind == other_kind && reason.contains(&format!("{failure}; fetched")),
             _ => false,
         };
-        self.run.computed(move |state, _| Ok(state.dead_events(EventId(0)).find(is_same).map(|event| event.id))).await
+        self.run
+            .computed(move |state, _| Ok(state.queue.dead_events(EventId(0)).find(is_same).map(|event| event.id)))
+            .await
     }
 }

@@ -168,7 +168,7 @@ impl Fetching<'_> {
 
     /// The current row of a file that is not known to be deleted.
     fn row(&self, file: &RemoteFile) -> Option<FetchedFile> {
-        let row = self.run.state().fetched.get(&(self.known.source, hash(&file.path))).copied();
+        let row = self.run.state().runs.fetched().get(&(self.known.source, hash(&file.path))).copied();
         row.filter(|row| row.fate != RemoteFate::Deleted)
     }
 
@@ -176,7 +176,7 @@ impl Fetching<'_> {
     async fn checksum_of(&self, blob: BlobId) -> Result<Option<Sha256>, StepFailure> {
         let searching = self.run.computed(move |state, _| {
             let logged = || state.transfers.values().rev().find(|row| row.blob == blob).map(|row| row.sha256);
-            Ok(state.blobs.clear_digest(blob).map(|(_, sha256)| sha256).or_else(logged))
+            Ok(state.contents.clear_digest(blob).map(|(_, sha256)| sha256).or_else(logged))
         });
         searching.await
     }
@@ -191,7 +191,7 @@ impl Fetching<'_> {
     /// Lets the next attempt name the files that are lost, or that the site drops during their download.
     pub(super) async fn note_downloads(&self, tally: &Tally) -> Result<(), StepFailure> {
         let lines: Vec<_> = tally.unfinished().map(OpenDownload::line).collect();
-        let is_noted = self.run.state().downloads_of(self.run.work.event.id).eq(&lines);
+        let is_noted = self.run.state().runs.downloads_of(self.run.work.event.id).eq(&lines);
         if is_noted { Ok(()) } else { self.run.change(self.downloading(tally, &[])).await }
     }
 

@@ -65,7 +65,8 @@ impl StepRun<'_> {
         Box::pin(self.steps.services.connect(site, purpose)).await.map_err(|error| match error {
             // A node that gets its turn must have events that are due, or it has logged in for a single file.
             busy @ ConnectError::Busy(_) => {
-                let waiting = self.state().waiting_events().take((WAITING_MS_MAX / BUSY_MS_PER_EVENT) as usize).count();
+                let waiting =
+                    self.state().queue.waiting_events().take((WAITING_MS_MAX / BUSY_MS_PER_EVENT) as usize).count();
                 self.waiting_at_most(busy.to_string(), waiting as u64 * BUSY_MS_PER_EVENT)
             }
             ConnectError::HeldBack(reason) if !has_waited_enough => self.waiting(reason),
@@ -123,7 +124,7 @@ impl StepRun<'_> {
     }
 
     pub(super) fn deliveries(&self) -> Deliveries {
-        self.state().deliveries(self.work.event.id, self.index)
+        self.state().runs.deliveries(self.work.event.id, self.index)
     }
 
     /// The positions and lengths of the files that are not known to be delivered.
@@ -161,7 +162,7 @@ impl StepRun<'_> {
             paths,
             replaces: step.replaces,
             key: self.steps.idempotency_key(&self.work.event, self.index),
-            generation: self.state().upload_generation(self.work.event.id),
+            generation: self.state().runs.upload_generation(self.work.event.id),
         }
     }
 }

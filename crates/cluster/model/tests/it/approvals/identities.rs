@@ -1,5 +1,7 @@
 //! No password, token or certificate lets one person both request and approve.
 
+use flotilla_model::approvals;
+
 use super::*;
 use crate::people_of_accounts::add_certificate;
 
@@ -37,7 +39,7 @@ fn is_second_identity(state: &State, holder: &str, second: (&str, &str)) -> bool
         for login in [approver, requester] {
             let _ = approve_with(&mut state, login, request);
         }
-        state.accounts.contains(&name("c"))
+        state.partners.accounts().contains(&name("c"))
     })
 }
 
@@ -80,11 +82,11 @@ fn no_credential_that_one_administrator_has_seen_is_a_second_identity() {
     ] {
         let state = guarded_after(&earlier);
         assert!(!is_second_identity(&state, "ada", second), "{case}");
-        assert!(state.shared_credentials().iter().any(|sentence| sentence.contains("of bob")), "{case}");
+        assert!(approvals::shared_credentials(&state).iter().any(|sentence| sentence.contains("of bob")), "{case}");
     }
     let state = guarded_after(&[(ada, given), (bob, own), (bob, token(1, "bob", "bob"))]);
     assert!(is_second_identity(&state, "ada", bob) && is_second_identity(&state, "ada", by_token), "bob's own logins");
-    assert_eq!(state.shared_credentials(), [""; 0]);
+    assert_eq!(approvals::shared_credentials(&state), [""; 0]);
 }
 
 #[test]
@@ -176,7 +178,7 @@ fn during_an_upgrade_only_the_admin_server_compares_keyholders() {
     let (ada, approval) =
         (Origin { who: "ada".to_owned(), remote: String::new() }, ApprovalChange::Approve { request });
     let refusal = Rejection::Approval(ApprovalRefusal::UnknownRequester { request });
-    assert_eq!(state.check_decision(&ada, "password", &approval), Err(refusal));
+    assert_eq!(approvals::check_decision(&state, &ada, "password", &approval), Err(refusal));
     assert_eq!(state.administrators.get(&name("bob")).unwrap().given_password(), None);
 
     let export = operation("secret.export", "");
@@ -190,7 +192,7 @@ fn during_an_upgrade_only_the_admin_server_compares_keyholders() {
     approve(&mut finished, "ada", request).unwrap();
     assert_eq!(status(&finished, request), ApprovalStatus::Waiting);
     approve(&mut finished, "bob", request).unwrap();
-    assert!(finished.accounts.contains(&name("c")));
+    assert!(finished.partners.accounts().contains(&name("c")));
     assert_ne!(held_with(&mut finished, ("bob", "token token1"), &export), granted);
     made(&mut finished, "bob", &export);
 }
@@ -207,7 +209,7 @@ fn keyholders_keep_their_encoding() {
         })
     );
     let request = held(&mut state, "cy", &role("olga", AdministratorRole::Auditor));
-    let bytes = postcard::to_stdvec(state.approvals.requests.get(&request).unwrap()).unwrap();
+    let bytes = postcard::to_stdvec(state.approvals.requests().get(&request).unwrap()).unwrap();
     // No note; the keyholder cy; no approvers; a lock-out; one untouched flag. Two hashes follow.
     assert!(bytes[..bytes.len() - 64].ends_with(b"\x02\x00\x01\x01\x02cy\x00\x00\x01\x01\x00\x01"), "{bytes:?}");
 }

@@ -1,5 +1,7 @@
 //! Every change that gives access to an account waits, even if `accounts` is the only chosen kind.
 
+use flotilla_model::{approvals, configuration};
+
 use super::*;
 use crate::common::authority;
 use crate::people_of_accounts::delegate;
@@ -72,7 +74,7 @@ const PASSING: [(&str, &[&str]); 6] = [
 
 fn waits(state: &State, command: &Command) -> bool {
     let policy = state.approvals.policy().unwrap();
-    state.kinds_of_change(command, Some("root")).into_iter().any(|kind| policy.holds(kind))
+    approvals::kinds_of_change(state, command, Some("root")).into_iter().any(|kind| policy.holds(kind))
 }
 
 /// The golden samples have one line for each command, or their own test fails.
@@ -131,7 +133,8 @@ fn every_way_into_an_account_waits_as_a_change_of_accounts() {
     for kind in ["directory", "sign-on", "as2-partner", "edge", "of-a-later-release"] {
         assert!(waits(&state, &integration(kind, "https://mine", 1)), "{kind}");
     }
-    let (parts, commit) = state.batch_of(&[set("Sftp.certificateAuthorities", 1)], 1, CREATED_MS).unwrap();
+    let (parts, commit) =
+        configuration::batch_of(&state, &[set("Sftp.certificateAuthorities", 1)], 1, CREATED_MS).unwrap();
     parts.iter().for_each(|part| assert_eq!(state.apply(part), Ok(Outcome::Done)));
     held(&mut state, "ada", &commit);
     for command in [set("Sftp.nistCurves", 1), integration("site", "sftp://x", 1), kind_route("a", "x", None)] {

@@ -1,5 +1,7 @@
 //! The subject of a lock-out cannot obstruct it, and the approval keeps what the subject has changed.
 
+use flotilla_model::{approvals, configuration};
+
 use super::*;
 use crate::common::stored;
 use crate::ssh::{change, key, put_key};
@@ -28,17 +30,17 @@ fn with_partner() -> State {
 }
 
 fn held_batch(state: &mut State, commands: &[Command]) -> u64 {
-    let (parts, commit) = state.batch_of(commands, 1, CREATED_MS).unwrap();
+    let (parts, commit) = configuration::batch_of(state, commands, 1, CREATED_MS).unwrap();
     parts.iter().for_each(|part| assert_eq!(state.apply(part), Ok(Outcome::Done)));
     held(state, "ada", &commit)
 }
 
 fn note(state: &State, request: u64) -> &str {
-    state.approvals.requests.get(&request).unwrap().note().unwrap_or_default()
+    state.approvals.requests().get(&request).unwrap().note().unwrap_or_default()
 }
 
 fn keys(state: &State) -> Vec<(String, String)> {
-    state.ssh_keys_of(&name("c")).map(|key| (key.fingerprint.clone(), key.label.clone())).collect()
+    state.partners.ssh_keys_of(&name("c")).map(|key| (key.fingerprint.clone(), key.label.clone())).collect()
 }
 
 #[test]
@@ -53,14 +55,14 @@ fn nothing_that_a_partner_can_do_prevents_the_partners_lock_out() {
         vec![stored("c", "anchor", 9, 1)],
     ];
     type Check = fn(&State) -> bool;
-    let is_shut: Check = |state| state.accounts.get(&name("c")).is_none_or(|row| !row.enabled);
-    let version = with_partner().accounts.get(&name("c")).map(|row| row.version);
+    let is_shut: Check = |state| state.partners.accounts().get(&name("c")).is_none_or(|row| !row.enabled);
+    let version = with_partner().partners.accounts().get(&name("c")).map(|row| row.version);
     let lock_outs: [(Command, Check); 4] = [
         (put(|put| (put.enabled, put.expected_version) = (Some(false), version)), is_shut),
         (Command::RemoveAccount { name: name("c") }, is_shut),
         (remove_key("one"), |state| keys(state).iter().all(|(fingerprint, _)| fingerprint != "one")),
         (put(|put| put.password = Some(Password::Hash("reset".to_owned()))), |state| {
-            state.accounts.get(&name("c")).unwrap().password.hash() == Some("reset")
+            state.partners.accounts().get(&name("c")).unwrap().password.hash() == Some("reset")
         }),
     ];
     for (lock_out, holds) in &lock_outs {
@@ -74,12 +76,12 @@ fn nothing_that_a_partner_can_do_prevents_the_partners_lock_out() {
             let mut state = restarted(&state);
             let case = format!("{lock_out:?} after {:?}, in a batch: {is_in_batch}", obstruction[0]);
             assert!(!holds(&state) || obstruction[0] == *lock_out, "{case}");
-            assert!(state.difference_of(request).is_ok(), "{case}");
+            assert!(approvals::difference_of(&state, request).is_ok(), "{case}");
             assert_eq!(approve(&mut state, "bob", request), Ok(Outcome::Done), "{case}");
             assert!(holds(&state), "{case}");
             let is_reduced = note(&state, request).contains("only the lock-outs");
             assert_eq!(is_reduced, is_in_batch && obstruction.len() > 1, "{case}");
-            assert_eq!(state.accounts.contains(&name("d")), is_in_batch && !is_reduced, "{case}");
+            assert_eq!(state.partners.accounts().contains(&name("d")), is_in_batch && !is_reduced, "{case}");
         }
     }
 }
@@ -94,17 +96,17 @@ fn an_approval_keeps_the_partners_newer_password_files_and_removals() {
     for command in [own, remove_key("one"), change("c", SshAccessChange::PutKey(narrower))] {
         made(&mut state, "partner c", &command);
     }
-    assert_eq!(state.remarks_on_request(request), ["the key one of c has been removed, and stays so"]);
+    assert_eq!(approvals::remarks_on_request(&state, request), ["the key one of c has been removed, and stays so"]);
     approve(&mut state, "bob", request).unwrap();
     assert_eq!(keys(&state), [("two".to_owned(), "new".to_owned())]);
-    assert_eq!(state.ssh_keys_of(&name("c")).next().unwrap().networks, ["10.0.0.7"]);
-    assert_eq!(state.accounts.get(&name("c")).unwrap().password.hash(), Some("own"));
+    assert_eq!(state.partners.ssh_keys_of(&name("c")).next().unwrap().networks, ["10.0.0.7"]);
+    assert_eq!(state.partners.accounts().get(&name("c")).unwrap().password.hash(), Some("own"));
 
     state.apply(&put(|put| put.enabled = Some(true))).unwrap();
     let request = held(&mut state, "ada", &Command::RemoveAccount { name: name("c") });
     state.apply(&stored("c", "late", 9, 1)).unwrap();
     approve(&mut state, "bob", request).unwrap();
-    assert!(note(&state, request).contains("disabled instead of removed") && state.usage(&name("c")).files == 1);
+    assert!(note(&state, request).contains("disabled instead of removed") && state.files.usage(&name("c")).files == 1);
 }
 
 #[test]
@@ -136,7 +138,7 @@ fn a_partner_cannot_void_a_file_by_withdrawing_a_key_that_it_adds() {
     let mut commands = vec![remove_key("one"), put_key("c", "three", "new")];
     let mut after = state.clone();
     commands.iter().for_each(|command| drop(after.apply(command).unwrap()));
-    let settlement = state.settlement(&after, &commands, Default::default());
+    let settlement = configuration::settlement(&state, &after, &commands, Default::default());
     commands.extend(settlement);
     let request = held_batch(&mut state, &commands);
     for command in [put_key("c", "three", "own"), remove_key("three")] {
@@ -203,9 +205,15 @@ fn a_password_reset_ends_the_credentials_that_are_newer_than_its_request_and_nam
     let request = held(&mut state, "ada", &password("cy", "reset"));
     let Command::CreateApiToken(token) = api_token(2, "cy", Admin, None) else { unreachable!() };
     made(&mut state, "cy", &Command::CreateApiToken(CreateApiToken { now_ms: CREATED_MS + 2000, ..token }));
-    assert_eq!(state.remarks_on_request(request)[1], "of the credentials of cy, these stay valid: token token1");
+    assert_eq!(
+        approvals::remarks_on_request(&state, request)[1],
+        "of the credentials of cy, these stay valid: token token1"
+    );
     approve(&mut state, "bob", request).unwrap();
-    assert_eq!(state.api_tokens.values().map(|token| token.name.as_str()).collect::<Vec<_>>(), ["token1"]);
+    assert_eq!(
+        state.administrators.api_tokens().values().map(|token| token.name.as_str()).collect::<Vec<_>>(),
+        ["token1"]
+    );
 }
 
 #[test]
@@ -227,7 +235,7 @@ fn a_lock_out_from_before_the_end_of_an_upgrade_survives_a_new_password() {
     for request in [of_partner, of_cy] {
         approve(&mut state, "bob", request).unwrap();
     }
-    assert!(!state.accounts.get(&name("c")).unwrap().enabled && state.approvers().count() == 2);
+    assert!(!state.partners.accounts().get(&name("c")).unwrap().enabled && approvals::approvers(&state).count() == 2);
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! The rows of particular changes.
 
 use flotilla_model::*;
+use flotilla_model::{approvals, audit, configuration};
 
 use super::{cluster, put_integration, put_route, row_of, share};
 use crate::account_settings::{group, with};
@@ -38,7 +39,7 @@ fn switch_four_eyes_on(state: &mut State) {
 }
 
 fn staged(state: &mut State, commands: &[Command]) -> Command {
-    let (parts, commit) = state.batch_of(commands, 1, CREATED_MS).unwrap();
+    let (parts, commit) = configuration::batch_of(state, commands, 1, CREATED_MS).unwrap();
     apply(state, parts);
     commit
 }
@@ -150,7 +151,8 @@ fn a_request_and_its_batch_lose_nothing() {
         requested.len() == 40
             && requested.iter().all(|change| change.sentences().concat().contains(&"n".repeat(16_000)))
     );
-    let shown: Vec<_> = state.difference_of(1).unwrap().into_iter().map(|difference| difference.change).collect();
+    let shown: Vec<_> =
+        approvals::difference_of(&state, 1).unwrap().into_iter().map(|difference| difference.change).collect();
     assert_eq!(shown, requested);
 
     let origin = Origin { who: "root".to_owned(), remote: String::new() };
@@ -160,7 +162,7 @@ fn a_request_and_its_batch_lose_nothing() {
         .unwrap();
     assert_eq!(described(&state, "account.put-with-password"), requested);
     let read = State::decode_snapshot(&mut crate::snapshots::encoded(&state).as_slice()).unwrap();
-    assert_eq!((read.digest(), read.counted_audit_rows()), (state.digest(), state.counted_audit_rows()));
+    assert_eq!((read.digest(), read.audit.counted_rows()), (state.digest(), state.audit.counted_rows()));
     crate::audit::verified(read.audit.values()).unwrap();
 }
 
@@ -181,7 +183,7 @@ fn a_batch_or_an_import_whose_rows_would_not_fit_is_refused() {
     let (parts, import) = NewAccount::commands(&names().map(new_account).collect::<Vec<_>>(), 2, CREATED_MS).unwrap();
     apply(&mut state, parts);
     let commands: Vec<_> = names().map(|called| account(&called)).collect();
-    assert!(state.check_audit_holds(&commands[..10]).is_err() && state.check_audit_holds(&commands[..9]).is_ok());
+    assert!(audit::check_holds(&state, &commands[..10]).is_err() && audit::check_holds(&state, &commands[..9]).is_ok());
     let batch = staged(&mut state, &commands);
     for command in [&batch, &import] {
         let rejection = state.apply(&attributed("password", command)).unwrap_err();
@@ -198,7 +200,7 @@ fn long_rows_count_as_several_so_the_log_stays_bounded() {
     for letter in ["a", "b"].repeat(20) {
         row_of(&mut state, &noted("b", letter));
     }
-    assert!(state.counted_audit_rows() <= 100 && state.audit.len() == 12, "{} rows", state.audit.len());
+    assert!(state.audit.counted_rows() <= 100 && state.audit.len() == 12, "{} rows", state.audit.len());
 }
 
 #[test]
@@ -247,7 +249,7 @@ fn rows_keep_the_form_of_the_previous_release_until_the_upgrade_is_finished() {
     assert_eq!((row.before, row.after.as_deref(), row.changes.len()), (None, Some(r#"value: "1""#), 0));
     state.apply(&state.use_formats(Release::newest(), "", CREATED_MS)).unwrap();
     assert_eq!(
-        state.difference_of(1).unwrap()[0].change.sentences(),
+        approvals::difference_of(&state, 1).unwrap()[0].change.sentences(),
         ["value is set to 1."],
         "the request is not stale"
     );

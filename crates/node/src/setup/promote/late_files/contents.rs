@@ -51,7 +51,7 @@ impl OldContents {
     pub(super) fn export(&self, item: &LateFile, target: &Path) -> anyhow::Result<PathBuf> {
         // The same path may have been used by several transfers.
         let top = if item.is_in_account { "files".to_owned() } else { format!("transfers/{}", item.transfer) };
-        let top = if self.state.is_held(item.contents) { format!("unscanned/{top}") } else { top };
+        let top = if self.state.contents.is_held(item.contents) { format!("unscanned/{top}") } else { top };
         let relative = PathBuf::from(format!("{top}/{}/{}", item.account, item.path));
         ensure!(relative.components().all(|part| matches!(part, Component::Normal(_))), "the path cannot be used here");
         let path = target.join(relative);
@@ -65,18 +65,18 @@ impl OldContents {
     }
 
     fn stored(&self, contents: BlobId) -> anyhow::Result<Box<dyn Read>> {
-        let blob = self.state.blobs.blob_of(contents);
-        let row = self.state.blobs.get(&blob).context("the old site has no contents for this file")?;
+        let blob = self.state.contents.blob_of(contents);
+        let row = self.state.contents.get(&blob).context("the old site has no contents for this file")?;
         let digest = BlobDigest { sha256: row.sha256, length: row.length };
         for store in &self.stores {
             if let FoundCopy::Sound(copy) = store.find(blob, digest)? {
                 return Ok(Box::new(copy.open(digest)?));
             }
         }
-        if let Some(carried) = self.state.blobs.carried().get(&blob) {
+        if let Some(carried) = self.state.contents.carried().get(&blob) {
             return Ok(Box::new(VerifyingReader::new(Cursor::new(carried.bytes.read()?), digest)));
         }
-        if row.holders.is_empty() && self.state.objects.contains(&blob) {
+        if row.holders.is_empty() && self.state.contents.objects().contains(&blob) {
             bail!("only the object store has the contents: use 'flotilla recover --stopped' to read them");
         }
         let holders: Vec<String> = row.holders.iter().map(ToString::to_string).collect();

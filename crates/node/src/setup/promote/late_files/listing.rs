@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use flotilla_api::from_ms;
-use flotilla_model::{BlobId, LateDelivery, OldSiteState, Promotion, Transfer, TransferId, TransferState};
+use flotilla_model::{BlobId, LateDelivery, OldSiteState, Promotion, Transfer, TransferId, TransferState, files};
 use serde::Serialize;
 
 use super::contents::{OldContents, prepare_export};
@@ -149,7 +149,7 @@ fn listed(old: &OldSiteState, options: &LateFilesOptions) -> Vec<LateFile> {
             is_in_account: true,
             has_contents: true,
             is_quarantined: false,
-            has_temporary_name: state.temporary_names().contain(path.file_name()),
+            has_temporary_name: files::temporary_names(&state).contain(path.file_name()),
             deliveries: old.deliveries_of(file.transfer),
             exported_to: None,
             export_failure: None,
@@ -158,8 +158,10 @@ fn listed(old: &OldSiteState, options: &LateFilesOptions) -> Vec<LateFile> {
     }
     let has_file = |row: &Transfer| row.state != TransferState::Failed && !row.is_run();
     for row in state.transfers.values().filter(|row| has_file(row) && !in_accounts.contains(&row.blob)) {
-        let (late, has_contents) =
-            (lateness(promotion, row.id, row.stored_ms, old.has_late_record(row)), state.blobs.has_contents(row.blob));
+        let (late, has_contents) = (
+            lateness(promotion, row.id, row.stored_ms, old.has_late_record(row)),
+            state.contents.has_contents(row.blob),
+        );
         let Some(reason) = options.reason(late, format_args!("{}/{}", row.account, row.path), has_contents) else {
             continue;
         };
@@ -174,7 +176,7 @@ fn listed(old: &OldSiteState, options: &LateFilesOptions) -> Vec<LateFile> {
             state: state_of(row.id),
             is_in_account: false,
             has_contents,
-            is_quarantined: state.quarantine.contains(&row.blob),
+            is_quarantined: state.files.quarantine().contains(&row.blob),
             has_temporary_name: false,
             deliveries: old.deliveries_of(row.id),
             exported_to: None,

@@ -123,7 +123,7 @@ fn summary(key: LateKey, record: &LateRecord, is_quarantined: bool) -> &'static 
 /// Whether the file only starts work on other files, which the old site had not done. Triggers of different batches look alike.
 fn may_be_a_trigger(old: &OldSiteState, transfer: TransferId) -> bool {
     let Some(row) = old.state.transfers.get(&transfer) else { return false };
-    match row.event.and_then(|id| old.state.events.get(&id)) {
+    match row.event.and_then(|id| old.state.queue.events().get(&id)) {
         Some(event) => event.route.steps.iter().any(|step| ["select", "wait-for"].contains(&step.kind())),
         None => row.length == 0 && row.event.is_none() && old.state.file(&row.account, &row.path).is_some(),
     }
@@ -161,7 +161,7 @@ impl RestoredItem {
             account: item.account.clone(),
             path: item.path.clone(),
             transfer,
-            event: event.filter(|id| transfer.is_none() || new.events.contains(id)),
+            event: event.filter(|id| transfer.is_none() || new.queue.events().contains(id)),
             result: if is_made { RestoreResult::Restored } else { RestoreResult::AlreadyRestored },
             detail: String::new(),
             deliveries: transfer.map(|id| old.deliveries_of(id)).unwrap_or_default(),
@@ -198,9 +198,10 @@ impl RestoredItem {
     }
 
     fn with_record(mut self, key: LateKey, record: &LateRecord, (old, new): (&OldSiteState, &State)) -> Self {
-        let is_quarantined = new.quarantine.values().any(|row| Some(row.original.file.transfer) == self.transfer);
+        let is_quarantined =
+            new.files.quarantine().values().any(|row| Some(row.original.file.transfer) == self.transfer);
         let mut details = vec![summary(key, record, is_quarantined).to_owned()];
-        if let Some(event) = self.event.and_then(|id| new.events.get(&id))
+        if let Some(event) = self.event.and_then(|id| new.queue.events().get(&id))
             && let EventState::OutcomeUnknown { step, .. } = event.state
         {
             self.result = RestoreResult::Held;

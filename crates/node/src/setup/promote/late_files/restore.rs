@@ -14,7 +14,7 @@ use flotilla_api::{LateContents, from_ms};
 use flotilla_client::{Client, ClientError};
 use flotilla_model::{
     BlobId, LATE_CHANGES_MAX, LateChange, LateChanges, LateKey, LatePlan, LateVerdict, OldSiteState, Promotion,
-    ROUND_IDS, Sha256, State, TransferId,
+    ROUND_IDS, Sha256, State, TransferId, recovery,
 };
 use futures::{StreamExt, TryStreamExt, stream};
 use tokio::sync::mpsc;
@@ -62,7 +62,7 @@ pub async fn restore_late_files(
         refused: BTreeMap::new(),
     };
     let mut new = restore.new_state().await?;
-    let promotion = new.promotion_from(folders.state.cluster().id).ok_or(PromoteError::NoPromotion)?;
+    let promotion = recovery::promotion_from(&new, folders.state.cluster().id).ok_or(PromoteError::NoPromotion)?;
     let mut old = blocking({
         let folders = Arc::clone(&folders);
         move |_| folders.old_site(promotion)
@@ -131,7 +131,7 @@ fn has_dropped(site: &State, after: u64, promotion: &Promotion) -> bool {
 
 /// The files whose contents neither site can supply.
 fn still_unavailable(new: &State, unreadable: &BTreeMap<BlobId, String>) -> Vec<RestoredItem> {
-    let files = new.files.iter().filter(|(.., file)| new.lacks_contents(file.blob));
+    let files = new.files.iter().filter(|(.., file)| new.contents.lacks_contents(file.blob));
     let reason = |blob| unreadable.get(&blob).map_or("the old site no longer has its contents", String::as_str);
     files.map(|one| RestoredItem::of_contents(&one, RestoreResult::NotRestored, reason(one.2.blob))).collect()
 }
@@ -188,7 +188,8 @@ impl Restore<'_> {
         old: &OldSiteState,
         new: &State,
     ) -> Result<Vec<RestoredItem>, ClientError> {
-        let described = |id: &BlobId| old.state.blobs.clear_digest(*id).map(|(length, sha256)| (*id, length, sha256));
+        let described =
+            |id: &BlobId| old.state.contents.clear_digest(*id).map(|(length, sha256)| (*id, length, sha256));
         self.supply(unavailable.iter().filter_map(described).collect()).await?;
         let supplied: BTreeSet<_> = unavailable.iter().filter(|id| !self.unreadable.contains_key(id)).collect();
         let files = new.files.iter().filter(|(.., file)| supplied.contains(&file.blob));
@@ -200,11 +201,11 @@ impl Restore<'_> {
         let mut supplied = BTreeSet::new();
         for batch in batches(changes) {
             let needed = batch.iter().flat_map(|change| change.contents());
-            let needed = needed.filter(|(id, ..)| !new.blobs.has_contents(*id) && supplied.insert(*id));
+            let needed = needed.filter(|(id, ..)| !new.contents.has_contents(*id) && supplied.insert(*id));
             self.supply(needed.collect()).await?;
             let mut sent = LateChanges(Vec::new());
             for change in batch {
-                let is_needed = |id: &BlobId| !new.blobs.has_contents(*id);
+                let is_needed = |id: &BlobId| !new.contents.has_contents(*id);
                 match change
                     .contents()
                     .iter()

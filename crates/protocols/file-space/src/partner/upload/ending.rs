@@ -1,6 +1,6 @@
 //! The ways an upload ends: the file is created, the received bytes are kept, or the upload fails.
 
-use flotilla_model::{BlobId, FilePath, LENGTH_UNKNOWN, Outcome, PutCondition, Rejection, Replaces, UploadId};
+use flotilla_model::{BlobId, FilePath, LENGTH_UNKNOWN, Outcome, PutCondition, Rejection, Replaces, UploadId, uploads};
 
 use super::{Received, Upload};
 use crate::authority::Operation;
@@ -56,7 +56,7 @@ impl Upload {
     /// Whether another client has begun to replace the file, and could later resume on top of an edit.
     fn is_being_replaced(&self) -> Result<bool, Problem> {
         let (state, account, path) = (self.partner.partners.state(), self.permit.account(), self.permit.target()?);
-        Ok(state.shown_part(account, path.as_str()).is_some() || state.is_being_replaced(account, path))
+        Ok(state.shown_part(account, path.as_str()).is_some() || uploads::is_being_replaced(&state, account, path))
     }
 
     /// Creates the file as a copy of another one, sharing its contents.
@@ -105,7 +105,7 @@ impl Upload {
         let (partners, account) = (&permit.caller().partners, permit.account());
         // A node that lost its link to this one may already have filled this blob's row.
         let is_filled =
-            partners.state().upload(account, UploadId(self.blob.0)).is_some_and(|row| !row.parts.is_empty());
+            partners.state().uploads.upload(account, UploadId(self.blob.0)).is_some_and(|row| !row.parts.is_empty());
         let mut id = UploadId(if is_filled { new_id() } else { self.blob.0 });
         let is_shown = match &self.attempt {
             Some(attempt) if length > 0 => {
@@ -129,7 +129,7 @@ impl Upload {
             tidy_rows(&permit, Vec::from_iter((!is_shown).then_some(id))).await;
             return Err(problem);
         }
-        let part = partners.state().upload(account, id).cloned().ok_or_else(changed)?;
+        let part = partners.state().uploads.upload(account, id).cloned().ok_or_else(changed)?;
         tidy_rows(&permit, self.rows_besides(id)).await;
         (self.paused, self.blob) = (Some((id, part)), BlobId(new_id()));
         Ok(is_shown.then_some(length))
@@ -180,7 +180,7 @@ impl Upload {
         let (state, account) = (self.partner.partners.state(), self.permit.account());
         let hides_file = state.entry(account, self.permit.path()).is_some();
         let is_useless =
-            |id: &UploadId| !hides_file && state.upload(account, *id).is_some_and(|row| row.parts.is_empty());
+            |id: &UploadId| !hides_file && state.uploads.upload(account, *id).is_some_and(|row| row.parts.is_empty());
         let rows = self.attempt.iter().flat_map(|attempt| attempt.rows());
         let rows = rows.filter(|id| removes_all || is_useless(id)).chain(self.scratch_row());
         tidy_rows(&self.permit, rows.collect()).await;

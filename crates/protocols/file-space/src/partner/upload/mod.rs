@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_files::StoredBlob;
-use flotilla_model::{BlobId, FileRecord, PartialUpload, UploadId};
+use flotilla_model::{BlobId, FileRecord, PartialUpload, UploadId, uploads};
 use tokio_util::sync::CancellationToken;
 
 use super::active_uploads::UploadRegistration;
@@ -166,7 +166,7 @@ impl Upload {
         let attempt = match &start {
             Start::Replace => Some(UploadAttempt::new(permit)),
             Start::Resume(part, _) => Some(UploadAttempt::resumed(permit, part)),
-            Start::Append(_) if permit.state().is_being_replaced(permit.account(), permit.target()?) => {
+            Start::Append(_) if uploads::is_being_replaced(&permit.state(), permit.account(), permit.target()?) => {
                 let detail = "an earlier upload to replace this file has not finished: send the whole file";
                 return Err(Problem::new(&codes::PARTIAL_PUT, detail));
             }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use flotilla_files::ChunkStream;
-use flotilla_model::{BlobId, PartialUpload, PutCondition, Rejection, UploadId};
+use flotilla_model::{BlobId, PartialUpload, PutCondition, Rejection, UploadId, files, partners, uploads};
 use futures::{Stream, StreamExt, TryStreamExt, stream};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -69,14 +69,15 @@ impl Upload {
         let (partners, account, path) = (&self.partner.partners, self.permit.account(), self.permit.target()?);
         let state = partners.state();
         let rows = row_ids(&state, &self.permit).into_iter().chain(self.scratch_row());
-        let parts_bytes: u64 = rows.filter_map(|id| state.upload(account, id)).map(PartialUpload::parts_bytes).sum();
+        let parts_bytes: u64 =
+            rows.filter_map(|id| state.uploads.upload(account, id)).map(PartialUpload::parts_bytes).sum();
         let replaced_bytes = parts_bytes + state.file(account, path).map_or(0, |file| file.length);
         SizeLimit::check(partners, &state, (account, path), length, replaced_bytes)
     }
 
     /// The condition under which the log accepts the file.
     fn condition(&self) -> PutCondition {
-        let is_block = self.mode.is_block && self.permit.state().has_arrivals();
+        let is_block = self.mode.is_block && files::has_arrivals(&self.permit.state());
         match &self.start {
             _ if self.mode.is_exclusive => PutCondition::MustNotExist,
             Some(Start::Replace) if is_block => PutCondition::Block(None),
@@ -93,7 +94,7 @@ impl Upload {
     pub(super) async fn beginning(&self) -> Result<ChunkStream, Problem> {
         let (permit, partners) = (&self.permit, &self.partner.partners);
         match (&self.paused, &self.start) {
-            (Some((id, _)), _) if partners.state().upload(permit.account(), *id).is_none() => {
+            (Some((id, _)), _) if partners.state().uploads.upload(permit.account(), *id).is_none() => {
                 let detail = "the upload expired while paused, or another upload has taken the name: send it again";
                 Err(Problem::new(&codes::UPLOAD_BUSY, detail))
             }
@@ -102,7 +103,7 @@ impl Upload {
             (_, Some(Start::Append(Some((file, length))))) if *length > 0 => {
                 let state = partners.state();
                 // With a scanner, the extended file will be held too.
-                if state.is_held(file.blob) && state.scanner_of(permit.account()).is_none() {
+                if state.contents.is_held(file.blob) && partners::scanner_of(&state, permit.account()).is_none() {
                     return Err(Rejection::FileHeld { path: permit.target()?.clone() }.into());
                 }
                 Ok(open_even_if_held(partners, permit.state(), file, 0..*length).await?.chunks)
@@ -119,7 +120,7 @@ impl Upload {
         while ended.run_until_cancelled(sleep(wait)).await.is_some() {
             let (state, rows) = (partners.state(), attempt.rows());
             let is_fresh = wait == NOTED_AFTER && rows.contains(&own);
-            let has_room = rows.contains(&own) || state.has_spare_uploads(self.permit.account());
+            let has_room = rows.contains(&own) || uploads::has_spare_uploads(&state, self.permit.account());
             wait = (partners.parameters(&state).files_upload_lifetime() / 2).max(2 * NOTED_AFTER);
             if let Some(id) = if has_room { Some(own) } else { rows.last().copied() }.filter(|_| !is_fresh)
                 && let Err(problem) = attempt.note(&self.permit, id).await

@@ -105,7 +105,7 @@ impl Upload {
     async fn drop_parts(&mut self) -> Result<(), Problem> {
         let (state, own) = (self.partner.partners.state(), UploadId(self.blob.0));
         let mut rows = self.rows_besides(own);
-        rows.retain(|id| state.upload(self.permit.account(), *id).is_some_and(|row| !row.parts.is_empty()));
+        rows.retain(|id| state.uploads.upload(self.permit.account(), *id).is_some_and(|row| !row.parts.is_empty()));
         if let Some(attempt) = &self.attempt
             && !rows.is_empty()
         {

@@ -100,13 +100,13 @@ async fn file_events_and_events_of_other_accounts_are_not_found() {
     let (queued, ended) = (rig.log.publish("bob", "a", 1), rig.log.publish("bob", "b", 1));
     rig.log.apply(Command::put_file_route(name("ann"), vec![Step::CHECKSUM]));
     assert_eq!(rig.put("/files/a", "hello").await.status(), 201);
-    let file = rig.log.state().events.last().unwrap().id;
+    let file = rig.log.state().queue.events().last().unwrap().id;
     for id in [queued, ended, file.0] {
         let path = format!("/events/{id}");
         problem(rig.ask("GET", &path).send().await.unwrap(), 404, "no-such-event").await;
         problem(delete(&rig, id).await, 404, "no-such-event").await;
     }
-    assert_eq!(rig.log.state().events.len(), 2);
+    assert_eq!(rig.log.state().queue.events().len(), 2);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -58,7 +58,7 @@ async fn a_proposal_with_an_unknown_outcome_is_retried_if_every_event_has_a_key(
     }
     publisher.send(keyed("d")).await;
     assert_eq!(publisher.answer().await, Some(json!({"id": 4, "duplicate": true})), "it had happened");
-    assert_eq!(rig.log.state().journal.len(), 5);
+    assert_eq!(rig.log.state().queue.journal().len(), 5);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -77,7 +77,7 @@ async fn a_retry_is_unsafe_if_keys_are_not_retained() {
     rig.log.trouble_next(&[ProposalFault::AnswerLost]);
     publisher.send(keyed("c")).await;
     assert_eq!(code(&publisher.answer().await.unwrap()), "outcome-unknown");
-    assert_eq!(rig.log.state().journal.len(), 3);
+    assert_eq!(rig.log.state().queue.journal().len(), 3);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -101,7 +101,7 @@ async fn disabling_an_account_ends_its_streams() {
     assert_eq!(code(&busy.answer().await.unwrap()), "account-disabled", "the log refused its event");
     assert_eq!(code(&busy.answer().await.unwrap()), "account-disabled", "and this is why the stream ends");
     assert_eq!(busy.answer().await, None);
-    assert!(rig.log.state().journal.is_empty());
+    assert!(rig.log.state().queue.journal().is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -28,7 +28,7 @@ async fn a_follower_receives_past_events_and_then_live_ones() {
     let frame = all.next().await.unwrap();
     let event = frame.json();
     assert_eq!((event["id"].clone(), event["kind"].clone()), (json!(4), json!("order.created")));
-    let published_ms = rig.log.state().journal.get(EventId(4)).unwrap().published_ms;
+    let published_ms = rig.log.state().queue.journal().get(EventId(4)).unwrap().published_ms;
     let published_at = jiff::Timestamp::from_millisecond(published_ms as i64).unwrap().to_string();
     assert_eq!((&event["data"], &event["published_at"]), (&json!({"by": "test"}), &json!(published_at)));
     assert_eq!((later.id().await, new.id().await), (4, 4));
@@ -66,7 +66,7 @@ async fn a_recreated_account_does_not_see_events_of_its_predecessor() {
     rig.log.publish("ann", "order.created", 2);
     rig.log.route("ann", "queued");
     rig.log.publish("ann", "queued", 1);
-    let hash = rig.log.state().accounts.get(&name("ann")).unwrap().password.hash().unwrap().to_owned();
+    let hash = rig.log.state().partners.accounts().get(&name("ann")).unwrap().password.hash().unwrap().to_owned();
     rig.log.apply(Command::RemoveAccount { name: name("ann") });
     rig.log.put_account("ann", Some(&hash), true, (None, None));
     rig.log.publish("ann", "order.created", 1);
@@ -215,7 +215,7 @@ async fn a_stream_reads_event_data_from_files_and_ends_if_a_file_is_lost() {
     for _ in 0..3 {
         rig.log.publish("ann", "order.created", 1);
     }
-    for (number, entry) in rig.log.state().journal.iter().enumerate() {
+    for (number, entry) in rig.log.state().queue.journal().iter().enumerate() {
         let stored = if number < 2 { entry.data.read().unwrap() } else { Bytes::new() };
         let file: Arc<dyn PayloadFile> = Arc::new(Shelf(stored));
         entry.data.move_to(&file, 0);

@@ -32,7 +32,7 @@ async fn an_event_is_published_with_all_its_fields() {
     assert_eq!(header(&response, "location"), "/events/1");
     assert_eq!(answer(response, 201).await, json!({"id": 1, "duplicate": false}));
     let state = rig.log.state();
-    let event = state.events.get(&EventId(1)).unwrap();
+    let event = state.queue.events().get(&EventId(1)).unwrap();
     assert_eq!((event.kind.name(), event.account.as_str(), event.origin.0), ("order.created", "ann", 1));
     assert_eq!(*event.data().unwrap().read().unwrap(), *br#"{"n":1}"#);
     assert_eq!(event.ordering_key().unwrap().as_str(), "k");
@@ -62,7 +62,7 @@ async fn an_idempotency_key_deduplicates_events() {
     assert_eq!(refused["field"], "idempotency-key");
     problem(keyed("third", json!([bare])).await.unwrap(), 400, "bad-header").await;
     assert_eq!(rig.metrics.events_repeated.load(Ordering::Relaxed), 4);
-    assert_eq!(rig.log.state().journal.len(), 2);
+    assert_eq!(rig.log.state().queue.journal().len(), 2);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -94,7 +94,7 @@ async fn a_refused_event_changes_nothing() {
     problem(post(&rig, &expired).await, 422, "event-expired").await;
     let unknown = rig.client.post(rig.url("/events")).basic_auth("eve", Some("x")).json(&1).send().await.unwrap();
     problem(unknown, 401, "unauthorized").await;
-    assert_eq!((rig.log.state().journal.len(), rig.metrics.events_published.load(Ordering::Relaxed)), (0, 0));
+    assert_eq!((rig.log.state().queue.journal().len(), rig.metrics.events_published.load(Ordering::Relaxed)), (0, 0));
 
     let largest = json!({"kind": "a", "data": "x".repeat((64 << 10) - 2)});
     answer(post(&rig, &largest).await, 201).await;

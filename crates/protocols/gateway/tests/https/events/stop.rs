@@ -39,7 +39,7 @@ async fn streams_send_their_acknowledgements_before_ending() {
     drop(busy);
     assert!(stop.await.unwrap(), "all could finish");
     assert_eq!((metrics.event_streams.load(Ordering::Relaxed), metrics.followers.load(Ordering::Relaxed)), (0, 0));
-    assert_eq!(log.state().journal.len(), 1);
+    assert_eq!(log.state().queue.journal().len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -63,7 +63,7 @@ async fn thousands_of_events_in_flight_are_answered_in_order() {
             assert_eq!(answer["error"]["code"], "bad-event");
             continue;
         }
-        let Some(entry) = state.journal.get(EventId(answer["id"].as_u64().unwrap())) else {
+        let Some(entry) = state.queue.journal().get(EventId(answer["id"].as_u64().unwrap())) else {
             assert!(number < 10_000, "only the oldest have left the journal");
             continue;
         };
@@ -92,7 +92,7 @@ async fn events_that_arrive_during_proposals_are_batched() {
     for number in 0..300 {
         let id = publisher.answer().await.unwrap()["id"].as_u64().unwrap();
         let state = rig.log.state();
-        let data = state.journal.get(EventId(id)).unwrap().data.clone();
+        let data = state.queue.journal().get(EventId(id)).unwrap().data.clone();
         assert_eq!(*data.read().unwrap(), *number.to_string().into_bytes(), "the answer is that of its event");
     }
     assert_eq!(publisher.answer().await.unwrap()["error"]["field"], "kind");
@@ -119,7 +119,7 @@ async fn ordered_events_are_proposed_one_batch_at_a_time() {
         assert!(publisher.answer().await.unwrap()["id"].is_u64());
     }
     assert_eq!(rig.log.published(), [1, 1, 3]);
-    let datas: Vec<_> = rig.log.state().journal.iter().map(|entry| entry.data.read().unwrap()).collect();
+    let datas: Vec<_> = rig.log.state().queue.journal().iter().map(|entry| entry.data.read().unwrap()).collect();
     let own: Vec<_> = datas.iter().filter(|data| data[..] != *b"5").map(|data| data[0] - b'0').collect();
     assert_eq!(own, [1, 2, 3, 4]);
 }

@@ -6,6 +6,7 @@ mod undelivered;
 mod ways;
 
 use flotilla_api::{ActivityQuery, TransferQuery, TransferView};
+use flotilla_model::transfers;
 use flotilla_model::*;
 use flotilla_receipts::{FileNotice, ListedState, Listing, ListingQuery, Reader, Record, Statement};
 use serde_json::{Value, json};
@@ -32,7 +33,7 @@ fn receipt(state: &State, record: Record, reader: &Reader) -> Value {
 /// The types of the feed's events for a transfer, and the data of the last one.
 fn feed(state: &State, id: TransferId) -> (Vec<&'static str>, Value) {
     let (mut types, mut last) = (Vec::new(), Value::Null);
-    for (position, entry) in state.feed.iter() {
+    for (position, entry) in state.tracking.feed().iter() {
         if let FeedFact::Transfer { change, row } = &entry.fact
             && row.id == id
         {
@@ -67,7 +68,10 @@ impl Cell<'_> {
         );
         assert_eq!(view.shown_state(), self.row.undelivered.map_or("Processed", UndeliveredKind::title));
         assert_eq!(self.found(Scope::All, json!({"state": "undelivered"})).is_some(), self.row.undelivered.is_some());
-        assert_eq!(self.state.waiting_files().any(|(row, _)| row.id == self.id), self.row.undelivered.is_some());
+        assert_eq!(
+            transfers::waiting_files(&self.state).any(|(row, _)| row.id == self.id),
+            self.row.undelivered.is_some()
+        );
     }
 
     fn check_search_by_sender(&self) {
@@ -91,7 +95,7 @@ impl Cell<'_> {
         let filter = ActivityFilter::new(filter, delegate("bob")).unwrap();
         let is_of_file =
             |row: &Activity| filter.fits(row) && row.received_file().is_some_and(|file| file.transfer == self.id);
-        let rows: Vec<_> = self.state.activity.iter().filter(|(_, row)| is_of_file(row)).collect();
+        let rows: Vec<_> = self.state.tracking.activity().iter().filter(|(_, row)| is_of_file(row)).collect();
         assert_eq!(rows.iter().map(|(_, row)| row.path.as_str()).collect::<Vec<_>>(), Vec::from_iter(expected));
         let of_bob = |id: &u64| receipt(self.state, Record::Activity(*id), &Reader::Partner(name("bob")));
         let receipts: Vec<_> = rows.iter().map(|(id, _)| of_bob(id)).collect();
@@ -135,7 +139,7 @@ impl Cell<'_> {
 
     fn check_report(&self) {
         let month = Month::containing(self.state.clock_ms());
-        let [ann, bob] = ["ann", "bob"].map(|account| self.state.monthly_figures(&name(account), month));
+        let [ann, bob] = ["ann", "bob"].map(|account| self.state.transfers.monthly_figures(&name(account), month));
         assert_eq!((ann.received.files, ann.received.bytes, bob.provided.files), self.row.report);
         let count = |kind| u64::from(self.row.undelivered == Some(kind));
         let waiting = (count(UndeliveredKind::NoRoute), count(UndeliveredKind::TemporaryName));
@@ -152,7 +156,7 @@ impl Cell<'_> {
         assert_eq!(types.ends_with(&["undelivered", "processed"]), is_unrouted, "{types:?}");
         assert_eq!((last["path"].as_str(), last["undelivered"].as_str()), (Some(self.row.path), self.undelivered()));
         let is_received = |entry: &FeedEntry| matches!(&entry.fact, FeedFact::Activity { row, .. } if row.kind == ActivityKind::Receive);
-        assert_eq!(self.state.feed.values().any(is_received), self.row.received_as.is_some());
+        assert_eq!(self.state.tracking.feed().values().any(is_received), self.row.received_as.is_some());
     }
 }
 

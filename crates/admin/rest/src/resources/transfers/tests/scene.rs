@@ -222,7 +222,7 @@ impl Scene {
     }
 
     fn lease(&self, event: EventId) -> (u32, NodeId, SessionId) {
-        (self.state.events.get(&event).unwrap().attempt, self.node, SessionId(self.node.0))
+        (self.state.queue.events().get(&event).unwrap().attempt, self.node, SessionId(self.node.0))
     }
 
     pub(super) fn change(&mut self, event: EventId, step: u32, change: RunChange) {
@@ -254,7 +254,7 @@ impl Scene {
             let (kind, result) = (done.kind().to_owned(), StepResult::Succeeded { detail: String::new() });
             StepReport { step, kind, attempt, node, worker, started_ms: now_ms, duration_us: 1, result }
         };
-        let done = self.state.events.get(&event).unwrap().route.steps.iter().filter(|_| end == WorkEnd::Done);
+        let done = self.state.queue.events().get(&event).unwrap().route.steps.iter().filter(|_| end == WorkEnd::Done);
         let steps = (0..).zip(done).map(report).collect();
         let results = vec![WorkResult { event, attempt, worker, steps, end }];
         self.apply(Command::Complete { node, session, results, now_ms });
@@ -340,7 +340,7 @@ impl Scene {
             node: self.node,
             now_ms,
         });
-        let next = self.state.deadline_watches.get(&(name(account), key)).unwrap().next.as_ref().unwrap();
+        let next = self.state.expectations.watches().get(&(name(account), key)).unwrap().next.as_ref().unwrap();
         next.files.iter().filter_map(|file| file.transfer).collect()
     }
 }

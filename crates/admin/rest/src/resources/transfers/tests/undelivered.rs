@@ -1,6 +1,7 @@
 //! Files that nothing delivers: which files are among them, what an account can do with them, and how they stop waiting.
 
 use flotilla_model::*;
+use flotilla_model::{routes, transfers};
 use flotilla_receipts::{Reader, Record};
 use serde_json::json;
 
@@ -55,7 +56,7 @@ fn a_file_needs_no_route_in_a_mailbox_or_where_another_run_collects_it() {
 fn an_account_can_refuse_a_file_at_its_start_at_its_end_and_at_its_rename() {
     let mut scene = with_fate(UnroutedFiles::Refuse);
     let refusal = Rejection::NotRouted { path: path("a.txt"), reason: REASON.to_owned() };
-    let early = |text: &str| scene.state.check_routable(&name("ann"), &path(text), 0);
+    let early = |text: &str| routes::check_routable(&scene.state, &name("ann"), &path(text), 0);
     assert_eq!(["a.txt", "a.tmp", "pay.csv"].map(early), [Err(refusal.clone()), Ok(()), Ok(())]);
     scene.upload("a.tmp");
     let (whole, empty) = (scene.file("a.txt"), FileStored { length: 0, ..scene.file("a.txt") });
@@ -73,7 +74,7 @@ fn a_failed_file_without_a_route_recovers_when_it_is_resubmitted() {
     let mut scene = with_fate(UnroutedFiles::Fail);
     let id = scene.upload("a.txt");
     let counts = |scene: &Scene| {
-        let figures = scene.state.monthly_figures(&name("ann"), Month::containing(scene.now_ms()));
+        let figures = scene.state.transfers.monthly_figures(&name("ann"), Month::containing(scene.now_ms()));
         let listed = |state: &str| search(&scene.state, Scope::All, json!({"state": state})).len() as u64;
         [figures.failed.files, figures.undelivered.files, listed("failed"), listed("no-route")]
     };
@@ -95,7 +96,7 @@ fn a_waiting_file_is_listed_after_its_row_has_left_the_log_until_it_is_deleted()
     let listed = |scene: &Scene| search(&scene.state, Scope::All, json!({"state": "undelivered"}));
     assert_eq!(listed(&scene).iter().rev().map(|view| view.id).collect::<Vec<_>>(), ids);
     scene.apply(Command::RemoveFile { account: name("ann"), path: path("a.txt"), expected: None });
-    assert_eq!((listed(&scene).len(), scene.state.waiting_files().count()), (2, 2));
+    assert_eq!((listed(&scene).len(), transfers::waiting_files(&scene.state).count()), (2, 2));
 }
 
 #[test]
@@ -119,8 +120,8 @@ fn a_file_that_is_renamed_during_its_scan_takes_its_route_once() {
     scene.claim().unwrap();
     scene.rename("a.txt", "pay.csv");
     let kinds = |event: &EventRecord| event.route.steps.iter().map(Step::kind).collect::<Vec<_>>();
-    assert_eq!(scene.state.events.values().map(kinds).collect::<Vec<_>>(), [["scan", "when", "checksum"]]);
-    assert_eq!((why(&scene, id), scene.state.quarantine.len()), (None, 0));
+    assert_eq!(scene.state.queue.events().values().map(kinds).collect::<Vec<_>>(), [["scan", "when", "checksum"]]);
+    assert_eq!((why(&scene, id), scene.state.files.quarantine().len()), (None, 0));
 }
 
 #[test]
@@ -182,7 +183,7 @@ fn a_published_file_counts_as_delivered_unless_the_account_also_sends() {
         scene.apply(Command::PutExpectation { key: key.clone(), expectation, expected_version: None, now_ms });
         scene.upload("pay.csv");
         scene.publish_next();
-        assert_eq!(scene.state.deadline_watches.contains(&(name("ann"), key)), !sends);
+        assert_eq!(scene.state.expectations.watches().contains(&(name("ann"), key)), !sends);
     }
 }
 

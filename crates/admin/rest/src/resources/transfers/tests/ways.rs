@@ -281,7 +281,9 @@ fn sample(scene: &mut Scene) -> TransferId {
     let FileStored { path, blob, length, sha256, node, now_ms, .. } = scene.file("test/pay.csv");
     let (mut copy, file) = (scene.state.clone(), FileSubject { path, blob, length, sha256, transfer });
     copy.begin_test_run(&name("ann"), TestSubject::Sample(file), Default::default(), (node, now_ms)).unwrap();
-    let logs = |state: &State| [state.transfers.digest(), state.feed.digest(), state.deadline_watches.digest()];
+    let logs = |state: &State| {
+        [state.transfers.digest(), state.tracking.feed().digest(), state.expectations.watches().digest()]
+    };
     assert_eq!(logs(&copy), logs(&scene.state));
     transfer
 }

@@ -1,0 +1,250 @@
+//! Access for programs and delegates. Programs use API tokens and client certificates, which never have more rights than their owner.
+//! Delegates manage the accounts that are assigned to them.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::Administrators;
+use super::administrator::{AdministratorRole, put_administrator};
+use crate::audit::shortened;
+use crate::command::{AddAdministratorCertificate, CreateApiToken};
+use crate::ids::Sha256;
+use crate::names::AccountName;
+use crate::outcome::{Outcome, Rejection};
+use crate::password::Password;
+use crate::state::State;
+
+/// The maximum number of tokens in a cluster. More would indicate a program that creates tokens and never revokes them.
+pub(crate) const API_TOKENS_MAX: usize = 1000;
+
+/// The maximum number of certificates per administrator. More would indicate a program that adds certificates and never removes them.
+pub(crate) const CERTIFICATES_MAX: usize = 20;
+
+/// The maximum number of accounts per delegate. Anyone who manages more should have access to all accounts.
+pub(crate) const DELEGATED_ACCOUNTS_MAX: usize = 1000;
+
+/// An API token that an administrator has issued to a program, stored under the hash of its secret. The secret is 256 random bits, so the
+/// hash needs no protection against guessing.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ApiToken {
+    /// Unique within the cluster.
+    pub name: AccountName,
+    /// The token is revoked when this administrator is removed, or when their role no longer includes the token's role.
+    pub owner: AccountName,
+    pub role: AdministratorRole,
+    /// The token's purpose, as free text.
+    pub description: String,
+    /// The owner, or `local`.
+    pub created_by: String,
+    pub created_ms: u64,
+    /// `None` if the token is valid until it is revoked.
+    pub expires_ms: Option<u64>,
+}
+
+impl ApiToken {
+    pub fn has_expired(&self, now_ms: u64) -> bool {
+        self.expires_ms.is_some_and(|end_ms| end_ms <= now_ms)
+    }
+}
+
+/// An administrator's client certificate, stored under its SHA-256. A client that presents it and proves possession of its key is
+/// authenticated as its owner, regardless of the issuer.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AdministratorCertificate {
+    /// The certificate is removed together with this administrator.
+    pub owner: AccountName,
+    /// The certificate's subject, for display only.
+    pub subject: String,
+    /// The certificate's purpose, as free text.
+    pub description: String,
+    pub not_before_ms: u64,
+    pub not_after_ms: u64,
+    /// The owner, or the administrator who assigned the certificate.
+    pub created_by: String,
+    pub created_ms: u64,
+}
+
+impl AdministratorCertificate {
+    pub fn is_valid_at(&self, now_ms: u64) -> bool {
+        (self.not_before_ms..=self.not_after_ms).contains(&now_ms)
+    }
+}
+
+/// The accounts of a delegate.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Delegation {
+    /// Only existing accounts. A removed account is dropped, so that a new account with the same name is not delegated by accident.
+    pub accounts: BTreeSet<AccountName>,
+}
+
+impl Administrators {
+    pub(crate) fn revoke_api_token(&mut self, name: &AccountName) -> Result<Outcome, Rejection> {
+        let hash = self.api_token_hash(name).ok_or_else(|| Rejection::NoSuchApiToken { name: name.clone() })?;
+        self.api_tokens.remove(&hash);
+        Ok(Outcome::Done)
+    }
+
+    /// Revokes the tokens whose role exceeds their owner's new role, or all tokens if the owner was removed (`None`). A token never has
+    /// more rights than its owner.
+    pub(super) fn end_api_tokens(&mut self, owner: &AccountName, role: Option<AdministratorRole>) {
+        let ends = |token: &ApiToken| token.owner == *owner && !role.is_some_and(|role| role.includes(token.role));
+        self.remove_api_tokens(ends);
+    }
+
+    pub(crate) fn forget_api_tokens(&mut self, clock_ms: u64) {
+        self.remove_api_tokens(|token| token.has_expired(clock_ms));
+    }
+
+    fn remove_api_tokens(&mut self, is_meant: impl Fn(&ApiToken) -> bool) {
+        let gone: Vec<_> = self.api_tokens.iter().filter(|(_, token)| is_meant(token)).map(|(hash, _)| *hash).collect();
+        for hash in gone {
+            self.api_tokens.remove(&hash);
+        }
+    }
+
+    fn api_token_hash(&self, name: &AccountName) -> Option<Sha256> {
+        self.api_tokens.iter().find(|(_, token)| token.name == *name).map(|(hash, _)| *hash)
+    }
+
+    /// Looks up a token by name.
+    pub fn api_token(&self, name: &AccountName) -> Option<&ApiToken> {
+        self.api_tokens.values().find(|token| token.name == *name)
+    }
+
+    pub(crate) fn remove_certificate(
+        &mut self,
+        administrator: &AccountName,
+        fingerprint: &Sha256,
+    ) -> Result<Outcome, Rejection> {
+        let is_there = self.certificates.get(fingerprint).is_some_and(|row| row.owner == *administrator);
+        if !is_there {
+            return Err(Rejection::NoSuchAdministratorCertificate { owner: administrator.clone() });
+        }
+        self.certificates.remove(fingerprint);
+        Ok(Outcome::Done)
+    }
+
+    pub(super) fn forget_certificates_of(&mut self, owner: &AccountName) {
+        let gone = self.certificates.iter().filter(|(_, row)| row.owner == *owner);
+        let gone: Vec<_> = gone.map(|(fingerprint, _)| *fingerprint).collect();
+        for fingerprint in gone {
+            self.certificates.remove(&fingerprint);
+        }
+    }
+
+    /// Ends the delegation if the administrator now has a different role.
+    pub(super) fn keep_delegation_of(&mut self, name: &AccountName, role: Option<AdministratorRole>) {
+        if role != Some(AdministratorRole::Delegate) {
+            self.delegations.remove(name);
+        }
+    }
+
+    pub(crate) fn take_from_delegates(&mut self, account: &AccountName) {
+        let had = self.delegations.iter().filter(|(_, row)| row.accounts.contains(account));
+        let had: Vec<_> = had.map(|(name, _)| name.clone()).collect();
+        for name in had {
+            self.delegations.update(&name, |row| {
+                row.accounts.remove(account);
+            });
+        }
+    }
+
+    /// The accounts of a delegate.
+    pub fn delegated_accounts(&self, name: &AccountName) -> BTreeSet<AccountName> {
+        self.delegations.get(name).map(|row| row.accounts.clone()).unwrap_or_default()
+    }
+}
+
+pub(crate) fn create_api_token(state: &mut State, command: &CreateApiToken) -> Result<Outcome, Rejection> {
+    let CreateApiToken { secret_hash, name, owner, role, description, created_by, expires_ms, now_ms } = command;
+    let row = state.administrators.get(owner).ok_or_else(|| Rejection::NoSuchAdministrator { name: owner.clone() })?;
+    if !row.role.includes(*role) {
+        return Err(Rejection::ApiTokenRole { owner: owner.clone() });
+    }
+    if state.administrators.api_tokens.contains(secret_hash) || state.administrators.api_token_hash(name).is_some() {
+        return Err(Rejection::ApiTokenNameTaken { name: name.clone() });
+    }
+    if state.administrators.api_tokens.len() >= API_TOKENS_MAX {
+        return Err(Rejection::TooManyApiTokens { limit: API_TOKENS_MAX as u64 });
+    }
+    state.advance_clock(*now_ms);
+    let token = ApiToken {
+        name: name.clone(),
+        owner: owner.clone(),
+        role: *role,
+        description: shortened(description.clone()),
+        created_by: shortened(created_by.clone()),
+        created_ms: *now_ms,
+        expires_ms: *expires_ms,
+    };
+    state.administrators.api_tokens.insert(*secret_hash, token);
+    Ok(Outcome::Done)
+}
+
+pub(crate) fn add_administrator_certificate(
+    state: &mut State,
+    command: &AddAdministratorCertificate,
+) -> Result<Outcome, Rejection> {
+    let AddAdministratorCertificate {
+        administrator,
+        fingerprint,
+        subject,
+        description,
+        not_before_ms,
+        not_after_ms,
+        created_by,
+        now_ms,
+    } = command;
+    if !state.administrators.contains(administrator) {
+        return Err(Rejection::NoSuchAdministrator { name: administrator.clone() });
+    }
+    if let Some(row) = state.administrators.certificates.get(fingerprint) {
+        return Err(Rejection::CertificateRegistered { owner: row.owner.clone() });
+    }
+    let own = state.administrators.certificates.values().filter(|row| row.owner == *administrator).count();
+    if own >= CERTIFICATES_MAX {
+        return Err(Rejection::TooManyAdministratorCertificates { limit: CERTIFICATES_MAX as u64 });
+    }
+    state.advance_clock(*now_ms);
+    let row = AdministratorCertificate {
+        owner: administrator.clone(),
+        subject: shortened(subject.clone()),
+        description: shortened(description.clone()),
+        not_before_ms: *not_before_ms,
+        not_after_ms: *not_after_ms,
+        created_by: shortened(created_by.clone()),
+        created_ms: *now_ms,
+    };
+    state.administrators.certificates.insert(*fingerprint, row);
+    Ok(Outcome::Done)
+}
+
+/// Creates or updates a delegate. The delegate loses all accounts that are not listed.
+pub(crate) fn put_delegate(
+    state: &mut State,
+    name: &AccountName,
+    password: Option<&Password>,
+    must_change_password: bool,
+    accounts: &[AccountName],
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    if accounts.len() > DELEGATED_ACCOUNTS_MAX {
+        return Err(Rejection::TooManyDelegatedAccounts { limit: DELEGATED_ACCOUNTS_MAX as u64 });
+    }
+    if let Some(unknown) = accounts.iter().find(|account| !state.partners.accounts().contains(account)) {
+        return Err(Rejection::NoSuchAccount { name: unknown.clone() });
+    }
+    let row = state.administrators.get(name);
+    if row.is_some_and(|row| state.administrators.is_last_administrator(row)) {
+        return Err(Rejection::LastAdministrator);
+    }
+    let role = Some(AdministratorRole::Delegate);
+    let outcome = put_administrator(state, name, password, role, must_change_password, now_ms)?;
+    let accounts: BTreeSet<AccountName> = accounts.iter().cloned().collect();
+    state.administrators.delegations.insert(name.clone(), Delegation { accounts });
+    Ok(outcome)
+}

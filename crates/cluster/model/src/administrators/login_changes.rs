@@ -1,0 +1,238 @@
+//! Opens and ends the sessions of administrators, counts failed logins, and enrols second factors.
+
+use super::Administrators;
+use super::login::{
+    FactorProof, FailedLogins, LoginFailures, LoginSession, LoginSessionId, RECOVERY_CODES_MAX, SESSIONS_MAX,
+    SecondFactor, USER_AGENT_MAX_BYTES,
+};
+use crate::audit::{self, Origin, audit_action, shortened, shortened_to};
+use crate::command::OpenLoginSession;
+use crate::ids::Sha256;
+use crate::names::AccountName;
+use crate::outcome::{Outcome, Rejection};
+use crate::parameter_names;
+use crate::partners::check_version;
+use crate::sealed::Sealed;
+use crate::state::State;
+
+/// The actor recorded in the audit log for changes that no user requested.
+const SYSTEM: &str = "system";
+
+impl Administrators {
+    pub(crate) fn end_login_session(&mut self, id: LoginSessionId) -> Result<Outcome, Rejection> {
+        self.login_sessions.remove(&id).map(|_| Outcome::Done).ok_or(Rejection::NoSuchLoginSession { id })
+    }
+
+    pub(super) fn end_login_sessions(&mut self, administrator: &AccountName) {
+        self.remove_login_sessions(|session| session.administrator == *administrator);
+    }
+
+    fn remove_login_sessions(&mut self, is_meant: impl Fn(&LoginSession) -> bool) {
+        let gone: Vec<_> = self.login_sessions.iter().filter(|(_, row)| is_meant(row)).map(|(id, _)| *id).collect();
+        for id in gone {
+            self.login_sessions.remove(&id);
+        }
+    }
+
+    /// Checks that the proof, if one is required, belongs to the second factor and has not been used before.
+    fn check_proof(&self, administrator: &AccountName, proof: Option<FactorProof>) -> Result<bool, Rejection> {
+        let Some(factor) = self.second_factor(administrator) else { return Ok(false) };
+        match proof {
+            None => Err(Rejection::SecondFactorMissing { name: administrator.clone() }),
+            Some(FactorProof::Code { step }) if step <= factor.last_step => Err(Rejection::CodeUsed),
+            Some(FactorProof::RecoveryCode { hash }) if !factor.recovery_codes.contains(&hash) => {
+                Err(Rejection::CodeUsed)
+            }
+            Some(_) => Ok(true),
+        }
+    }
+
+    fn spend_proof(&mut self, administrator: &AccountName, proof: Option<FactorProof>) {
+        self.second_factors.update(administrator, |factor| match proof {
+            Some(FactorProof::Code { step }) => factor.last_step = factor.last_step.max(step),
+            Some(FactorProof::RecoveryCode { hash }) => factor.recovery_codes.retain(|code| *code != hash),
+            None => {}
+        });
+    }
+
+    pub(crate) fn unlock_administrator(&mut self, name: &AccountName) -> Result<Outcome, Rejection> {
+        if !self.rows.contains(name) {
+            return Err(Rejection::NoSuchAdministrator { name: name.clone() });
+        }
+        self.login_failures.remove(name);
+        Ok(Outcome::Done)
+    }
+
+    /// When the lockout for this name ends, if it is locked at `now_ms`.
+    pub fn locked_until(&self, name: &AccountName, now_ms: u64) -> Option<u64> {
+        self.login_failures.get(name).and_then(|row| row.locked_until_ms).filter(|end_ms| *end_ms > now_ms)
+    }
+
+    pub(crate) fn remove_second_factor(&mut self, name: &AccountName) -> Result<Outcome, Rejection> {
+        let removed = self.second_factors.remove(name);
+        removed.map(|_| Outcome::Done).ok_or_else(|| Rejection::NoSecondFactor { name: name.clone() })
+    }
+
+    /// Reseals the secret under a new key, unless it has changed in the meantime.
+    pub(crate) fn seal_second_factor(
+        &mut self,
+        name: &AccountName,
+        former: &Sealed,
+        secret: &Sealed,
+    ) -> Result<Outcome, Rejection> {
+        let factor = self.second_factors.get(name).filter(|factor| factor.secret == *former);
+        factor.ok_or_else(|| Rejection::NoSecondFactor { name: name.clone() })?;
+        self.second_factors.update(name, |factor| factor.secret = secret.clone());
+        Ok(Outcome::Done)
+    }
+
+    /// The second factor that an administrator must present.
+    pub fn second_factor(&self, name: &AccountName) -> Option<&SecondFactor> {
+        self.second_factors.get(name).filter(|factor| factor.confirmed_ms.is_some())
+    }
+}
+
+pub(crate) fn open_login_session(state: &mut State, command: &OpenLoginSession) -> Result<Outcome, Rejection> {
+    let OpenLoginSession { id, administrator, administrator_version, expires_ms, remote, user_agent, proof, now_ms } =
+        command;
+    let no_such = || Rejection::NoSuchAdministrator { name: administrator.clone() };
+    let row = state.administrators.get(administrator).ok_or_else(no_such)?;
+    // Reject the login if the row has changed since the password was checked.
+    check_version(Some(*administrator_version), row.version)?;
+    if state.administrators.locked_until(administrator, (*now_ms).max(state.header.clock_ms)).is_some() {
+        return Err(Rejection::LoginLocked { name: administrator.clone() });
+    }
+    let has_second_factor = state.administrators.check_proof(administrator, *proof)?;
+    state.advance_clock(*now_ms);
+    state.administrators.spend_proof(administrator, *proof);
+    state.administrators.login_failures.remove(administrator);
+    let own = state.administrators.login_sessions.iter().filter(|(_, session)| session.administrator == *administrator);
+    let own: Vec<LoginSessionId> = own.map(|(id, _)| *id).collect();
+    // Ids start with their creation time.
+    for oldest in own.iter().take((own.len() + 1).saturating_sub(SESSIONS_MAX)) {
+        state.administrators.login_sessions.remove(oldest);
+    }
+    let session = LoginSession {
+        administrator: administrator.clone(),
+        created_ms: *now_ms,
+        expires_ms: *expires_ms,
+        remote: shortened(remote.clone()),
+        user_agent: shortened_to(user_agent.clone(), USER_AGENT_MAX_BYTES),
+        has_second_factor,
+    };
+    state.administrators.login_sessions.insert(*id, session);
+    Ok(Outcome::Done)
+}
+
+/// Records the failed logins that one node has seen. Unknown names are not counted, because their number is unbounded.
+pub(crate) fn record_failed_logins(
+    state: &mut State,
+    failed: &[FailedLogins],
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    state.advance_clock(now_ms);
+    for failures in failed {
+        if state.administrators.contains(&failures.name) {
+            count_failed_logins(state, failures);
+        }
+    }
+    Ok(Outcome::Done)
+}
+
+fn count_failed_logins(state: &mut State, failures: &FailedLogins) {
+    let clock_ms = state.header.clock_ms;
+    let limit = state.parameters.number(parameter_names::MAX_LOGIN_FAILURES, 10);
+    let lock_ms = state.parameters.number(parameter_names::LOCKOUT_DURATION, 900).saturating_mul(1000);
+    let old = state.administrators.login_failures.get(&failures.name).copied().filter(|row| !is_over(state, row));
+    let mut row = old.unwrap_or(LoginFailures { count: 0, first_ms: clock_ms, locked_until_ms: None });
+    row.count = row.count.saturating_add(failures.count);
+    let locks = limit > 0 && row.locked_until_ms.is_none() && u64::from(row.count) >= limit;
+    if locks {
+        row.locked_until_ms = Some(clock_ms.saturating_add(lock_ms));
+    }
+    state.administrators.login_failures.insert(failures.name.clone(), row);
+    if locks {
+        let origin = Origin { who: SYSTEM.to_owned(), remote: failures.remote.clone() };
+        let after = format!("{} failures, locked for {} s", row.count, lock_ms / 1000);
+        if let Some(audit_action) = audit_action("administrator.lock", &failures.name) {
+            audit::write_audit(state, (&origin, "none"), audit_action, [None, Some(after)]);
+        }
+    }
+}
+
+/// Whether both the row's lockout and its counting window have ended.
+fn is_over(state: &State, row: &LoginFailures) -> bool {
+    let window_ms = state.parameters.number(parameter_names::LOCKOUT_WINDOW, 600).saturating_mul(1000);
+    let end_ms = row.locked_until_ms.unwrap_or_else(|| row.first_ms.saturating_add(window_ms));
+    end_ms <= state.header.clock_ms
+}
+
+pub(crate) fn forget_logins(state: &mut State) {
+    let clock_ms = state.header.clock_ms;
+    state.administrators.remove_login_sessions(|session| session.expires_ms <= clock_ms);
+    let over: Vec<_> = state
+        .administrators
+        .login_failures
+        .iter()
+        .filter(|(_, row)| is_over(state, row))
+        .map(|(name, _)| name.clone())
+        .collect();
+    for name in over {
+        state.administrators.login_failures.remove(&name);
+    }
+}
+
+/// Enrols a second factor. Until it is confirmed, it is not required at login and can be enrolled again.
+pub(crate) fn enrol_second_factor(
+    state: &mut State,
+    name: &AccountName,
+    secret: &Sealed,
+    recovery_codes: &[Sha256],
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    if !state.administrators.contains(name) {
+        return Err(Rejection::NoSuchAdministrator { name: name.clone() });
+    }
+    if state.administrators.second_factor(name).is_some() {
+        return Err(Rejection::SecondFactorExists { name: name.clone() });
+    }
+    if recovery_codes.len() > RECOVERY_CODES_MAX {
+        return Err(Rejection::TooManyRecoveryCodes { limit: RECOVERY_CODES_MAX as u64 });
+    }
+    state.advance_clock(now_ms);
+    let factor = SecondFactor {
+        secret: secret.clone(),
+        created_ms: now_ms,
+        confirmed_ms: None,
+        last_step: 0,
+        recovery_codes: recovery_codes.to_vec(),
+    };
+    state.administrators.second_factors.insert(name.clone(), factor);
+    Ok(Outcome::Done)
+}
+
+/// `secret` is the secret that the code was checked against; another may have been enrolled in the meantime.
+pub(crate) fn confirm_second_factor(
+    state: &mut State,
+    name: &AccountName,
+    secret: &Sealed,
+    step: u64,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    let no_factor = || Rejection::NoSecondFactor { name: name.clone() };
+    let factor = state
+        .administrators
+        .second_factors
+        .get(name)
+        .filter(|factor| factor.secret == *secret)
+        .ok_or_else(no_factor)?;
+    if factor.confirmed_ms.is_some() {
+        return Err(Rejection::SecondFactorExists { name: name.clone() });
+    }
+    state.advance_clock(now_ms);
+    state.administrators.second_factors.update(name, |factor| {
+        factor.confirmed_ms = Some(now_ms);
+        factor.last_step = step;
+    });
+    Ok(Outcome::Done)
+}

@@ -1,0 +1,103 @@
+//! Administrators, and the credentials with which people and programs act as one.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `administrator` | administrators and their roles |
+//! | `access` | API tokens, client certificates and delegates |
+//! | `login`, `login_changes` | sessions, lockouts and the second factor |
+//! | `login_policy` | expiry and history of passwords; the mandatory second factor |
+//! | `request` | requests with an idempotency key |
+//! | `snapshot` | the tables in a snapshot, and their digests |
+
+mod access;
+mod administrator;
+mod login;
+mod login_changes;
+mod login_policy;
+mod request;
+pub(crate) mod snapshot;
+
+use std::ops::Deref;
+
+use crate::apply::Correction;
+use crate::ids::Sha256;
+use crate::names::AccountName;
+use crate::table::Table;
+
+pub use access::{AdministratorCertificate, ApiToken, Delegation};
+pub(crate) use access::{add_administrator_certificate, create_api_token, put_delegate};
+pub use administrator::{Administrator, AdministratorRole};
+pub(crate) use administrator::{put_administrator, remove_administrator, set_administrator_enabled};
+pub use login::{FactorProof, FailedLogins, LoginFailures, LoginSession, LoginSessionId, SecondFactor};
+pub(crate) use login::{SESSIONS_MAX, USER_AGENT_MAX_BYTES};
+pub(crate) use login_changes::{
+    confirm_second_factor, enrol_second_factor, forget_logins, open_login_session, record_failed_logins,
+};
+pub use login_policy::{
+    PasswordExpiry, PasswordRecord, account_password_expiry, password_expiry, recent_account_passwords,
+    recent_administrator_passwords, remembers_passwords,
+};
+pub(crate) use login_policy::{partner_password_policy, start_parameter_of};
+pub use request::RememberedRequest;
+
+/// The administrators, readable as a table, and their credentials.
+#[derive(Clone, Default)]
+pub struct Administrators {
+    rows: Table<AccountName, Administrator>,
+    api_tokens: Table<Sha256, ApiToken>,
+    login_sessions: Table<LoginSessionId, LoginSession>,
+    login_failures: Table<AccountName, LoginFailures>,
+    second_factors: Table<AccountName, SecondFactor>,
+    requests: Table<Sha256, RememberedRequest>,
+    certificates: Table<Sha256, AdministratorCertificate>,
+    delegations: Table<AccountName, Delegation>,
+}
+
+impl Administrators {
+    /// Keyed by the hash of the token's secret.
+    pub fn api_tokens(&self) -> &Table<Sha256, ApiToken> {
+        &self.api_tokens
+    }
+
+    pub fn login_sessions(&self) -> &Table<LoginSessionId, LoginSession> {
+        &self.login_sessions
+    }
+
+    pub fn login_failures(&self) -> &Table<AccountName, LoginFailures> {
+        &self.login_failures
+    }
+
+    pub fn second_factors(&self) -> &Table<AccountName, SecondFactor> {
+        &self.second_factors
+    }
+
+    /// Administrators' requests that were carried out under an idempotency key.
+    pub fn requests(&self) -> &Table<Sha256, RememberedRequest> {
+        &self.requests
+    }
+
+    /// Keyed by the certificate's SHA-256.
+    pub fn certificates(&self) -> &Table<Sha256, AdministratorCertificate> {
+        &self.certificates
+    }
+
+    /// The delegation of each administrator who has the delegate role.
+    pub fn delegations(&self) -> &Table<AccountName, Delegation> {
+        &self.delegations
+    }
+
+    pub(crate) fn redate(&mut self, by: Correction) {
+        self.api_tokens.change_all(|row| by.redate_with(&mut row.created_ms, row.expires_ms.as_mut()));
+        self.login_sessions.change_all(|row| by.redate_with(&mut row.created_ms, Some(&mut row.expires_ms)));
+        self.login_failures.change_all(|row| by.redate_with(&mut row.first_ms, row.locked_until_ms.as_mut()));
+        self.requests.change_all(|row| by.redate(&mut row.at_ms));
+    }
+}
+
+impl Deref for Administrators {
+    type Target = Table<AccountName, Administrator>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.rows
+    }
+}

@@ -1,0 +1,60 @@
+//! The changes that let somebody into an account, although their subject is a parameter, an Edge or a CA.
+
+use super::kinds::ChangeKind;
+use crate::command::Command;
+use crate::integrations::Integration;
+use crate::state::State;
+
+/// The groups of parameters that have no part in a partner's login.
+const GROUPS_WITHOUT_LOGINS: [&str; 15] = [
+    "Activity",
+    "Admin",
+    "Cluster",
+    "EventQueue",
+    "Files",
+    "Http",
+    "Quarantine",
+    "Reports",
+    "Tracking",
+    "TransactionManager",
+    "TransferLog",
+    "Webhooks",
+    // These three always wait.
+    "Access",
+    "Audit",
+    "Passwords",
+];
+/// The parameters of the other groups that let nobody into an account. A parameter that neither list covers waits as a change of accounts.
+const PARAMETERS_WITHOUT_LOGINS: [&str; 9] = [
+    "As2.maxMessageIds",
+    "As2.maxReceipts",
+    "As2.messageIdRetention",
+    "Ftps.acceptUnclearEnd",
+    "Gateway.Crypto.Alias",
+    "Gateway.idleTimeout",
+    "Gateway.maxEventStreams",
+    "Gateway.maxUploads",
+    "Sftp.nistCurves",
+];
+
+fn affects_logins(parameter: &str) -> bool {
+    let group = parameter.split('.').next().unwrap_or_default();
+    !GROUPS_WITHOUT_LOGINS.contains(&group) && !PARAMETERS_WITHOUT_LOGINS.contains(&parameter)
+}
+
+/// Whether a change of something other than an account can let somebody into one.
+pub(super) fn opens_accounts(state: &State, command: &Command) -> bool {
+    match command {
+        Command::SetParameters { changes, .. } => changes.iter().any(|change| affects_logins(&change.name)),
+        // An Edge states the partner's address, on which the networks of accounts and keys depend.
+        Command::PutIntegration { name, integration, .. } if integration.kind == Integration::EDGE => state
+            .integrations
+            .get(name)
+            .is_none_or(|old| old.urls != integration.urls || old.secret != integration.secret),
+        // The cluster's CAs also vouch for the servers that check passwords.
+        Command::TrustAuthority { .. } | Command::ReplaceAuthority { .. } => {
+            state.integrations.values().any(|row| ChangeKind::of_integration(&row.kind) == ChangeKind::Access)
+        }
+        _ => false,
+    }
+}

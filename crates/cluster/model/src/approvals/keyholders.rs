@@ -1,0 +1,206 @@
+//! The people who may hold a credential. A login proves a name, but the person who created a token, registered a certificate or set a
+//! password for that name has it too. Four eyes counts two logins as two people only if they have no keyholder in common.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::{EMERGENCY_CREDENTIAL, LOCAL_CREDENTIAL};
+use crate::administrators::{Administrator, AdministratorRole};
+use crate::audit::Origin;
+use crate::command::Command;
+use crate::formats::Feature;
+use crate::ids::Sha256;
+use crate::names::AccountName;
+use crate::password::Password;
+use crate::state::State;
+
+/// The creator of a credential that was made with a node's folder.
+const LOCAL_CREATOR: &str = "local";
+const TOKEN: &str = "token ";
+pub(crate) const CERTIFICATE: &str = "certificate ";
+/// The audit log names a certificate by this many digits of its fingerprint.
+const FINGERPRINT_DIGITS: usize = 32;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Keyholders {
+    pub(crate) names: BTreeSet<String>,
+    /// One holder has no name, and so could be any administrator.
+    pub(crate) has_unknown: bool,
+}
+
+impl Keyholders {
+    fn named(name: &str) -> Self {
+        Self { names: BTreeSet::from([name.to_owned()]), has_unknown: false }
+    }
+
+    fn unknown() -> Self {
+        Self { names: BTreeSet::new(), has_unknown: true }
+    }
+
+    fn with(mut self, others: Self) -> Self {
+        self.names.extend(others.names);
+        self.has_unknown |= others.has_unknown;
+        self
+    }
+
+    fn is_shared(&self) -> bool {
+        self.has_unknown || self.names.len() > 1
+    }
+}
+
+/// The credentials of one administrator that other people have seen.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Sharing {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    password: Option<GivenPassword>,
+    /// The tokens and certificates that were created with a shared credential, by their names in the audit log.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    credentials: BTreeMap<String, Keyholders>,
+}
+
+/// The last password that somebody else has set. It stays after the owner has replaced it, so that nobody can return to it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct GivenPassword {
+    password: Password,
+    /// Empty if it was set on a node's host. The first administrators have no other source, so such a password counts as its owner's.
+    by: Keyholders,
+    set_ms: u64,
+}
+
+impl Administrator {
+    /// The hash of the last password that somebody else has set for this administrator.
+    pub fn given_password(&self) -> Option<&str> {
+        self.sharing.password.as_ref()?.password.hash()
+    }
+
+    fn given_password_in_force(&self) -> Option<&GivenPassword> {
+        self.sharing.password.as_ref().filter(|given| given.password == self.password)
+    }
+}
+
+/// The administrator's name; `None` for a caller with a node's folder.
+pub(crate) fn name_of<'a>((origin, credential): (&'a Origin, &str)) -> Option<&'a str> {
+    let is_local = credential.starts_with(LOCAL_CREDENTIAL) || credential.starts_with(EMERGENCY_CREDENTIAL);
+    (!is_local).then_some(origin.who.as_str())
+}
+
+fn certificate_name(fingerprint: &Sha256) -> String {
+    format!("{CERTIFICATE}{}", &fingerprint.to_string()[..FINGERPRINT_DIGITS])
+}
+
+pub(super) fn administrator_named<'a>(state: &'a State, name: &str) -> Option<&'a Administrator> {
+    state.administrators.get(&AccountName::parse(name).ok()?)
+}
+
+/// The people who may hold the credential of this caller.
+pub(super) fn keyholders(state: &State, by: (&Origin, &str)) -> Keyholders {
+    name_of(by).map_or_else(Keyholders::unknown, |owner| keyholders_of(state, owner, by.1))
+}
+
+fn keyholders_of(state: &State, owner: &str, credential: &str) -> Keyholders {
+    let (own, row) = (Keyholders::named(owner), administrator_named(state, owner));
+    if !credential.starts_with(TOKEN) && !credential.starts_with(CERTIFICATE) {
+        // A new password ends all sessions, so a session has the holders of the current one.
+        let given = row.and_then(Administrator::given_password_in_force);
+        return own.with(given.map(|given| traced(state, given.by.clone(), owner, given.set_ms)).unwrap_or_default());
+    }
+    match creation_of(state, owner, credential) {
+        None | Some((LOCAL_CREATOR, _)) => own.with(Keyholders::unknown()),
+        Some((creator, created_ms)) => {
+            let others = row.and_then(|row| row.sharing.credentials.get(credential)).cloned().unwrap_or_default();
+            own.with(traced(state, others.with(Keyholders::named(creator)), owner, created_ms))
+        }
+    }
+}
+
+/// The creator of a token or certificate, and the time. `None` if the owner has no such credential.
+pub(super) fn creation_of<'a>(state: &'a State, owner: &str, credential: &str) -> Option<(&'a str, u64)> {
+    if let Some(name) = credential.strip_prefix(TOKEN) {
+        let token = state
+            .administrators
+            .api_tokens()
+            .values()
+            .find(|row| (row.name.as_str(), row.owner.as_str()) == (name, owner))?;
+        return Some((token.created_by.as_str(), token.created_ms));
+    }
+    let mut own = state.administrators.certificates().iter().filter(|(_, row)| row.owner.as_str() == owner);
+    let (_, row) = own.find(|(fingerprint, _)| certificate_name(fingerprint) == credential)?;
+    Some((row.created_by.as_str(), row.created_ms))
+}
+
+/// Treats a holder as unknown whose login of `since_ms` is disabled or removed, because that person may now have another name.
+pub(super) fn traced(state: &State, mut holders: Keyholders, owner: &str, since_ms: u64) -> Keyholders {
+    let is_there =
+        |name: &str| administrator_named(state, name).is_some_and(|row| row.enabled && row.created_ms <= since_ms);
+    holders.has_unknown |= holders.names.iter().any(|name| name != owner && !is_there(name));
+    holders
+}
+
+/// Records who has seen the password, token or certificate that a command has just stored. `recorded` has the keyholders of an approved
+/// request.
+pub(super) fn note_sharing(state: &mut State, by: (&Origin, &str), recorded: Option<Keyholders>, command: &Command) {
+    use Command as C;
+    let (owner, credential) = match command {
+        C::PutAdministrator { name, password: Some(Password::Hash(_)), .. } if name_of(by) != Some(name.as_str()) => {
+            (name, None)
+        }
+        C::CreateApiToken(token) => (&token.owner, Some(format!("{TOKEN}{}", token.name))),
+        C::AddAdministratorCertificate(add) => (&add.administrator, Some(certificate_name(&add.fingerprint))),
+        _ => return,
+    };
+    let Some(row) = state.administrators.get(owner).filter(|_| state.formats().has(Feature::TwoPeople)) else {
+        return;
+    };
+    let holders = name_of(by).map(|_| recorded.unwrap_or_else(|| keyholders(state, by))).unwrap_or_default();
+    let mut sharing = row.sharing.clone();
+    match credential {
+        None => {
+            let (password, set_ms) = (row.password.clone(), state.header.clock_ms);
+            sharing.password = Some(GivenPassword { password, by: holders, set_ms });
+        }
+        Some(credential) => {
+            let stays = |other: &str| other != credential && creation_of(state, owner.as_str(), other).is_some();
+            sharing.credentials.retain(|other, _| stays(other));
+            if holders.is_shared() {
+                sharing.credentials.insert(credential, holders);
+            }
+        }
+    }
+    state.administrators.set_sharing(owner, sharing);
+}
+
+/// One sentence for each password, token and certificate that can make changes, and that somebody besides its owner may hold.
+pub fn shared_credentials(state: &State) -> Vec<String> {
+    let can_change = |row: &&Administrator| row.enabled && row.role != AdministratorRole::Auditor;
+    let mut sentences = Vec::new();
+    for row in state.administrators.values().filter(can_change) {
+        let owner = row.name.as_str();
+        if row.given_password_in_force().is_some() {
+            let risk = risk_of(state, owner, "password");
+            let risk = risk.unwrap_or_else(|| "was set on a node's host, and its author may still know it".to_owned());
+            sentences.push(format!("the password of {owner} {risk}: {owner} should change it"));
+        }
+        let tokens = state.administrators.api_tokens().values().filter(|token| token.owner == row.name);
+        let tokens = tokens.filter(|token| token.role != AdministratorRole::Auditor);
+        let certificates = state.administrators.certificates().iter().filter(|(_, one)| one.owner == row.name);
+        let certificates = certificates.map(|(fingerprint, _)| certificate_name(fingerprint));
+        for credential in tokens.map(|token| format!("{TOKEN}{}", token.name)).chain(certificates) {
+            let risk = risk_of(state, owner, &credential);
+            sentences.extend(risk.map(|risk| format!("the {credential} of {owner} {risk}: {owner} should replace it")));
+        }
+    }
+    sentences
+}
+
+fn risk_of(state: &State, owner: &str, credential: &str) -> Option<String> {
+    let holders = keyholders_of(state, owner, credential);
+    if holders.has_unknown {
+        return Some("may be held by anybody, so it cannot approve, and its requests need two approvers".to_owned());
+    }
+    let others: Vec<&str> = holders.names.iter().map(String::as_str).filter(|name| *name != owner).collect();
+    (!others.is_empty()).then(|| format!("may be held by {}, so they count as one person", others.join(" and ")))
+}

@@ -1,0 +1,73 @@
+//! The facts that a request records when it is made, because its requester or its subject could change them before the approval.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::ApprovalRequest;
+use super::keyholders::Keyholders;
+use crate::added::{Added, OptionWith};
+
+/// Empty in a request that was made before [`crate::Feature::TwoPeople`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct Safeguards {
+    /// The people who may have made the request.
+    pub(crate) requester: Option<Keyholders>,
+    /// The people who may have given each approval, by the approver's name.
+    pub(crate) approvers: BTreeMap<String, BTreeSet<String>>,
+    /// At least one command takes access away.
+    pub(crate) is_lock_out: bool,
+    /// By the position of the command.
+    pub(crate) untouched: BTreeMap<u32, Untouched>,
+}
+
+/// The values that a command only repeats from the stored row. Persisted: variants are only added, at the end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) enum Untouched {
+    /// The command edits an SSH key that the account already has.
+    OfKey {
+        label: bool,
+        expiry: bool,
+        networks: bool,
+    },
+    MustChangePassword,
+}
+
+/// The last optional field of a request, and the fields that were added to it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) struct RequestNotes {
+    pub(crate) ending: Option<String>,
+    pub(crate) safeguards: Added<Safeguards>,
+}
+
+impl Serialize for RequestNotes {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.safeguards.stored_with(&self.ending).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for RequestNotes {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let (ending, safeguards) = OptionWith::<String, Safeguards>::deserialize(deserializer)?.split();
+        Ok(Self { ending, safeguards })
+    }
+}
+
+impl ApprovalRequest {
+    /// The user who ended the request and the reason, or the parts of an approved change that were left out.
+    pub fn note(&self) -> Option<&str> {
+        self.notes.ending.as_deref()
+    }
+
+    pub(crate) fn safeguards(&self) -> Option<&Safeguards> {
+        self.notes.safeguards.get()
+    }
+
+    pub(crate) fn recorded_keyholders(&self) -> Option<&Keyholders> {
+        self.safeguards()?.requester.as_ref()
+    }
+
+    pub(crate) fn is_lock_out(&self) -> bool {
+        self.safeguards().is_some_and(|safeguards| safeguards.is_lock_out)
+    }
+}

@@ -1,0 +1,50 @@
+//! AS2 messages and their receipts.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `inbox`, `receiving` | received messages, and our receipts |
+//! | `outbox`, `sending` | sent messages, and the partners' receipts |
+//! | `snapshot` | the tables in a snapshot, and their digests |
+
+mod inbox;
+mod outbox;
+mod receiving;
+mod sending;
+pub(crate) mod snapshot;
+
+use crate::apply::Correction;
+
+use inbox::As2Inbox;
+pub(crate) use inbox::as2_inbox_violation;
+pub use inbox::{As2Arrival, As2Message, As2Receipt, As2ReceiptDelivery, StoreAs2Message};
+use outbox::As2Outbox;
+pub(crate) use outbox::as2_outbox_violation;
+pub use outbox::{
+    As2Answer, As2Change, As2Dispatch, As2DispatchId, As2Envelope, As2Next, As2Result, As2Sealed, As2Wait,
+};
+pub(crate) use receiving::{REMOVED_PER_TICK, queue_as2_receipt, store_as2_message, trim_inbox};
+pub(crate) use sending::{
+    change_as2_dispatch, close_as2_dispatches, forget_as2_dispatches, name_delivery_in_doubt, record_as2_receipt,
+    rerun_for_as2_receipt,
+};
+
+/// The AS2 messages that were received and sent.
+#[derive(Clone, Default)]
+pub struct As2 {
+    inbox: As2Inbox,
+    outbox: As2Outbox,
+}
+
+impl As2 {
+    pub(crate) fn inbox(&self) -> &As2Inbox {
+        &self.inbox
+    }
+
+    pub(crate) fn outbox(&self) -> &As2Outbox {
+        &self.outbox
+    }
+
+    pub(crate) fn redate(&mut self, by: Correction) {
+        self.outbox.messages.change_all(|row| row.wait.iter_mut().for_each(|wait| by.shift(&mut wait.until_ms)));
+    }
+}

@@ -1,0 +1,66 @@
+//! The audit log: who changed or read what, and the evidence that no row was altered.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `record` | the rows and their index |
+//! | `attributed`, `operations` | applying and recording the commands of users |
+//! | `retention` | adding and removing rows |
+//! | `chain` | the hash chain |
+//! | `evidence`, `evidence_changes` | the key, the signature and early removals |
+//! | `snapshot` | the tables in a snapshot, and their digests |
+
+mod attributed;
+mod chain;
+mod evidence;
+mod evidence_changes;
+mod operations;
+mod record;
+mod retention;
+pub(crate) mod snapshot;
+
+use std::ops::Deref;
+
+use crate::table::Table;
+
+pub(crate) use attributed::{
+    AuditAction, Author, attributed, audit_action, carried_out, carried_out_with, describes_changes, effect_since,
+    repeats_key, write_audit, write_described,
+};
+pub use chain::{ChainCheck, ChainError};
+pub use evidence::{
+    AuditChange, AuditKey, AuditLowering, AuditShortening, AuditSignature, EarlyRemovals, is_signature_due,
+};
+pub(crate) use evidence_changes::change_audit_log;
+pub use evidence_changes::is_shortening_due;
+pub(crate) use operations::action_of;
+use record::AuditIndex;
+pub use record::{AuditId, AuditRecord, Origin};
+pub(crate) use record::{SYSTEM, shortened, shortened_to};
+pub(crate) use retention::check_audit_keeps_rows_since;
+pub use retention::check_holds;
+
+/// The audit log, readable as a table, and its key and signature.
+#[derive(Clone, Default)]
+pub struct Audit {
+    rows: Table<AuditId, AuditRecord>,
+    /// This table and the next two have at most one row each.
+    keys: Table<(), AuditKey>,
+    signatures: Table<(), AuditSignature>,
+    shortenings: Table<(), AuditShortening>,
+    // Derived from the tables, and not stored.
+    index: AuditIndex,
+}
+
+impl Audit {
+    pub fn rows(&self) -> &Table<AuditId, AuditRecord> {
+        &self.rows
+    }
+}
+
+impl Deref for Audit {
+    type Target = Table<AuditId, AuditRecord>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.rows
+    }
+}

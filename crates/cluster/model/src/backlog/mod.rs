@@ -1,0 +1,29 @@
+//! Work that is spread over several commands.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `jobs` | the jobs, and the share of them that each command does |
+//! | `staging` | changes that do not fit in one log entry |
+//! | `snapshot` | the tables in a snapshot, and their digests |
+
+mod jobs;
+pub(crate) mod snapshot;
+mod staging;
+
+use crate::table::Table;
+
+pub(crate) use jobs::{Job, drop_former_holders, queue_job, queue_names_of, work_off_backlog};
+pub(crate) use staging::{PART_BYTES_MAX, Stageable, StagedPart, in_parts, stage_part};
+
+/// The work that later commands finish.
+#[derive(Clone, Default)]
+pub(crate) struct Backlog {
+    /// Other work that later commands finish.
+    jobs: Table<u64, Job>,
+}
+
+impl Backlog {
+    pub(crate) fn jobs(&self) -> &Table<u64, Job> {
+        &self.jobs
+    }
+}

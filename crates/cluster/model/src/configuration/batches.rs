@@ -1,0 +1,199 @@
+//! Batches: many changes of the configuration that take effect together or not at all.
+
+use super::manual::{FileItem, digest_of_item, noting_manual_changes, settle_item};
+use crate::audit::{self, Author, audit_action};
+use crate::backlog::{Job, PART_BYTES_MAX, Stageable, StagedPart, in_parts};
+use crate::command::{Command, EncodedCommand};
+use crate::formats::Feature;
+use crate::outcome::{Outcome, Rejection};
+use crate::partners::{Account, SshAccessChange, SshKey};
+use crate::routes::SharedRouteChange;
+use crate::state::State;
+use crate::table::row_digest;
+
+/// These limits bound the work of the final command, and the rows that it adds to the audit log.
+const COMMANDS_MAX: usize = 60_000;
+/// The limit for accounts, groups and integrations together. Removing one searches other tables.
+const REMOVALS_MAX: usize = 1000;
+/// The bytes of the length that precedes each command in a part.
+const LENGTH_BYTES: usize = 3;
+
+impl Stageable for EncodedCommand {
+    const BYTES_MAX: usize = 32 << 20;
+    /// Two neighbouring parts are together larger than one full part, so the largest batch always fits.
+    const PARTS_MAX: usize = 2 * Self::BYTES_MAX.div_ceil(PART_BYTES_MAX);
+
+    fn staged_bytes(&self) -> usize {
+        self.bytes() + LENGTH_BYTES
+    }
+
+    fn too_long(&self) -> Rejection {
+        Rejection::BatchRefused { reason: format!("one of its changes is longer than {PART_BYTES_MAX} bytes") }
+    }
+
+    fn too_large() -> Rejection {
+        let (commands, removals) = (COMMANDS_MAX as u64, REMOVALS_MAX as u64);
+        Rejection::BatchTooLarge { commands, removals, bytes: Self::BYTES_MAX as u64 }
+    }
+
+    fn staging_command(batch: u128, part: u32, commands: Vec<Self>, now_ms: u64) -> Command {
+        Command::StageBatch { batch, part, commands, now_ms }
+    }
+
+    fn job_of(part: StagedPart<Self>) -> Job {
+        Job::BatchPart(part)
+    }
+
+    fn part_in(job: &Job) -> Option<&StagedPart<Self>> {
+        if let Job::BatchPart(part) = job { Some(part) } else { None }
+    }
+}
+
+fn check_counts(commands: &[Command]) -> Result<(), Rejection> {
+    let is_removal = |command: &&Command| {
+        matches!(
+            command,
+            Command::RemoveAccount { .. } | Command::RemovePartnerGroup { .. } | Command::RemoveIntegration { .. }
+        )
+    };
+    let changes = commands.iter().filter(|command| command.is_of_configuration()).count();
+    let fits = changes <= COMMANDS_MAX && commands.iter().filter(is_removal).count() <= REMOVALS_MAX;
+    if fits { Ok(()) } else { Err(EncodedCommand::too_large()) }
+}
+
+impl Command {
+    /// The maximum number of accounts, groups and integrations that one batch removes.
+    pub const BATCH_REMOVALS_MAX: usize = REMOVALS_MAX;
+
+    /// Fails if a batch of this many changes and bytes is too large, so that its planning can end early.
+    pub fn check_batch_size(changes: usize, bytes: usize) -> Result<(), Rejection> {
+        let fits = changes <= COMMANDS_MAX && bytes <= EncodedCommand::BYTES_MAX;
+        if fits { Ok(()) } else { Err(EncodedCommand::too_large()) }
+    }
+
+    /// Whether the command changes the configuration, and so may be part of a batch.
+    pub(crate) fn is_of_configuration(&self) -> bool {
+        matches!(
+            self,
+            Self::SetParameters { .. }
+                | Self::PutIntegration { .. }
+                | Self::RemoveIntegration { .. }
+                | Self::PutPartnerGroup(_)
+                | Self::RemovePartnerGroup { .. }
+                | Self::PutAccount(_)
+                | Self::RemoveAccount { .. }
+                | Self::ChangeSshAccess { change: SshAccessChange::PutKey(_) | SshAccessChange::RemoveKey { .. }, .. }
+                | Self::PutKindRoute { .. }
+                | Self::ChangeSharedRoutes {
+                    change: SharedRouteChange::Put { .. } | SharedRouteChange::Remove { .. },
+                    ..
+                }
+                | Self::PutExpectation { .. }
+                | Self::RemoveExpectation { .. }
+        )
+    }
+}
+
+/// Returns the commands that stage a batch, and the final one that applies it if its items are still as they are in this state.
+/// `batch` is a random number.
+pub fn batch_of(
+    state: &State,
+    commands: &[Command],
+    batch: u128,
+    now_ms: u64,
+) -> Result<(Vec<Command>, Command), Rejection> {
+    check_counts(commands)?;
+    let parts = in_parts(commands.iter().map(EncodedCommand::new), batch, now_ms)?;
+    let configuration = digest_of_items(state, commands).unwrap_or_else(|| configuration_digest(state));
+    let commit = Command::CommitBatch { batch, parts: parts.len() as u32, configuration };
+    Ok((parts, commit))
+}
+
+/// Covers the items that the commands change, the existence of those that they name, and the secret that seals their values. `None`
+/// during an upgrade, because the previous release compares the whole configuration.
+fn digest_of_items(state: &State, commands: &[Command]) -> Option<u64> {
+    let digests = commands.iter().flat_map(Command::configuration_items).map(|item| digest_of_item(state, &item));
+    let named = commands.iter().flat_map(Command::references).map(|found| {
+        let identity = match found.kind {
+            None => {
+                found.name.parse().ok().and_then(|name| state.partners.accounts().get(&name)).map(Account::incarnation)
+            }
+            Some(_) => found.name.parse().ok().and_then(|name| state.integrations.contains(&name).then_some(0)),
+        };
+        row_digest(&found.name, &identity)
+    });
+    let is_known = state.formats().has(Feature::GuardedApply);
+    is_known.then(|| digests.chain(named).fold(state.trust.secret_rotations().digest(), u64::wrapping_add))
+}
+
+/// Separates the changes of a batch from the items of its file. A batch without such items is made by hand.
+fn read_batch(state: &State, staged: &[&EncodedCommand]) -> Option<(Vec<Command>, Vec<FileItem>)> {
+    let (mut commands, mut settled) = (Vec::new(), Vec::new());
+    for command in staged {
+        match command.decode()? {
+            Command::SettleItems { items } if state.formats().has(Feature::GuardedApply) => settled.extend(items),
+            command if command.is_of_configuration() => commands.push(command),
+            _ => return None,
+        }
+    }
+    Some((commands, settled))
+}
+
+/// Covers the rows that a batch can change, and the secret that seals their values. Logins and transfers leave it unchanged.
+pub(crate) fn configuration_digest(state: &State) -> u64 {
+    let key_digest = |(id, key): (_, &SshKey)| row_digest(&id, &(&key.label, key.expires_ms, &key.networks));
+    let digests = [
+        state.parameters.digest(),
+        state.integrations.digest(),
+        state.partners.groups().digest(),
+        state.partners.accounts().digest(),
+        state.partners.accounts().settings_digest(),
+        state.partners.ssh_keys().iter().map(key_digest).fold(0, u64::wrapping_add),
+        state.routes.file_routes().digest(),
+        state.routes.kind_routes().digest(),
+        state.routes.shared_routes().digest(),
+        state.expectations.digest(),
+        state.trust.secret_rotations().digest(),
+    ];
+    row_digest(&(), &digests)
+}
+
+pub(crate) fn commit_batch(
+    state: &mut State,
+    by: Author<'_>,
+    (batch, parts): (u128, u32),
+    configuration: u64,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    let staged = state.backlog.staged_items::<EncodedCommand>(batch, parts).ok_or(Rejection::BatchIncomplete)?;
+    let (commands, settled) = read_batch(state, &staged).ok_or(Rejection::NestedCommand)?;
+    if digest_of_items(state, &commands) != Some(configuration) && configuration_digest(state) != configuration {
+        return Err(Rejection::ConfigurationChanged);
+    }
+    check_counts(&commands)?;
+    let mut next = state.clone();
+    next.advance_clock(now_ms);
+    next.backlog.unstage_change::<EncodedCommand>(batch);
+    let mut describer = crate::ChangeDescriber::default();
+    for command in &commands {
+        let mut apply = |copy: &mut State| audit::carried_out_with(copy, &mut describer, by, command, now_ms);
+        let result = if settled.is_empty() {
+            noting_manual_changes(&mut next, &by.0.who, command, apply)
+        } else {
+            apply(&mut next)
+        };
+        result.map_err(|rejection| Rejection::BatchRefused { reason: rejection.to_string() })?;
+    }
+    settled.iter().try_for_each(|item| settle_item(&mut next, state, item))?;
+    if let Some(action) = audit_action("configuration.apply", format!("{} changes", commands.len())) {
+        audit::write_audit(&mut next, by, action, [None, None]);
+    }
+    for FileItem { item, undoes, .. } in settled.into_iter().filter(|item| item.undoes.is_some()) {
+        if let Some(action) = audit_action("configuration.undo", item) {
+            audit::write_audit(&mut next, by, action, [undoes, None]);
+        }
+    }
+    audit::check_audit_keeps_rows_since(&next, state)?;
+    *state = next;
+    Ok(Outcome::Done)
+}

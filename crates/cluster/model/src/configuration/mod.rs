@@ -1,0 +1,39 @@
+//! The configuration as a whole: changes of many items in one step, references between items, and changes by hand.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `batches` | many changes that take effect together |
+//! | `references` | the settings that name an account, a group or an integration |
+//! | `manual` | changes by hand, which a configuration file must not undo |
+//! | `snapshot` | the tables in a snapshot, and their digests |
+
+mod batches;
+mod manual;
+mod references;
+pub(crate) mod snapshot;
+
+use crate::apply::Correction;
+use crate::table::Table;
+
+pub use batches::batch_of;
+pub(crate) use batches::{commit_batch, configuration_digest};
+use manual::ManualChanges;
+pub use manual::{ConfigurationItem, FileItem, ManualReview, OverwrittenChange, Stated, settlement, undone_by_request};
+pub(crate) use manual::{note_manual_account, noting_manual_changes};
+pub use references::{
+    Reference, RouteInUse, Users, is_later_account, later_accounts_of, missing_accounts, pending_users, routes_in_use,
+    users_of_account, users_of_group, users_of_integration,
+};
+pub(crate) use references::{has_lost_references, senders_to};
+
+/// The record of the changes that were made by hand.
+#[derive(Clone, Default)]
+pub struct Configuration {
+    manual_changes: Table<ConfigurationItem, ManualChanges>,
+}
+
+impl Configuration {
+    pub(crate) fn redate(&mut self, by: Correction) {
+        self.manual_changes.change_all(|row| row.times_mut().for_each(|at_ms| by.redate(at_ms)));
+    }
+}

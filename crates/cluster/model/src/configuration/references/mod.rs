@@ -1,0 +1,187 @@
+//! References by name to accounts, groups and integrations.
+//!
+//! A name can be given to another partner after a removal. A reference that outlived its item would then hand files to that partner, so an
+//! item stays while anything names it.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `users` | the settings, events and requests that name an item |
+//! | `later_accounts` | accounts that are newer than a route or request that names them |
+
+mod later_accounts;
+mod users;
+
+use serde_json::Value;
+
+use crate::command::{Command, EncodedCommand, EventAction};
+use crate::expectations::{Expectation, ExpectationOwner};
+use crate::integrations::Integration;
+use crate::partners::{AccountSettings, StoredSetting};
+use crate::routes::{ActionKind, NamingFields, SharedRouteChange, Step};
+
+pub(crate) use later_accounts::has_lost_references;
+pub use later_accounts::{is_later_account, later_accounts_of};
+pub(crate) use users::senders_to;
+pub use users::{
+    RouteInUse, Users, missing_accounts, pending_users, routes_in_use, users_of_account, users_of_group,
+    users_of_integration,
+};
+
+/// The start of every placeholder for a partner's value.
+const PARTNER: &str = "{partner.";
+
+/// An account or an integration that a setting names.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Reference {
+    pub field: &'static str,
+    pub name: String,
+    /// The kind of the integration; `None` for an account.
+    pub kind: Option<&'static str>,
+}
+
+/// The settings of a kind of step or integration that name another item. `apply` reads this, so a new row needs a feature.
+fn naming_fields(kind: &str) -> NamingFields {
+    const EDGE: Option<&str> = Some(Integration::EDGE);
+    match kind {
+        "publish" => &[("account", None)],
+        "scan" => &[("scanner", Some(Integration::SCANNER))],
+        Integration::STORE => &[("site", Some(Integration::SITE))],
+        Integration::SITE => &[("edges", EDGE)],
+        Integration::AS2_PARTNER => {
+            &[("account", None), ("identities", Some(Integration::AS2_IDENTITY)), ("edges", EDGE)]
+        }
+        _ => ActionKind::named(kind).map(|kind| kind.facts().names).unwrap_or_default(),
+    }
+}
+
+impl Reference {
+    /// The references in the JSON settings of a kind of step or integration, including those that each partner supplies.
+    pub fn all_in(kind: &str, settings: &Value) -> Vec<Self> {
+        let of_field = |&(field, kind): &(&'static str, Option<&'static str>)| {
+            let value = &settings[field];
+            let names = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
+            names.iter().filter_map(Value::as_str).map(move |name| Self { field, name: name.to_owned(), kind })
+        };
+        naming_fields(kind).iter().flat_map(of_field).collect()
+    }
+
+    /// The `NAME` of a reference that is written as `{partner.NAME}`.
+    pub fn partner_value(&self) -> Option<&str> {
+        self.name.strip_prefix(PARTNER)?.strip_suffix('}')
+    }
+
+    fn to_account(field: &'static str, name: &impl ToString) -> Self {
+        Self { field, name: name.to_string(), kind: None }
+    }
+
+    fn to_integration(field: &'static str, kind: &'static str, name: &impl ToString) -> Self {
+        Self { field, name: name.to_string(), kind: Some(kind) }
+    }
+}
+
+impl Step {
+    pub fn references(&self) -> Vec<Reference> {
+        match self {
+            Self::Publish { account, .. } => vec![Reference::to_account("account", account)],
+            Self::Scan { scanner } => vec![Reference::to_integration("scanner", Integration::SCANNER, scanner)],
+            Self::Action { kind, settings } if !kind.facts().names.is_empty() => {
+                Reference::all_in(kind.name(), &serde_json::from_str(settings).unwrap_or_default())
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// A test that is much faster than parsing the settings. If it is false, no reference of the step contains `text`.
+    fn may_name(&self, text: &str) -> bool {
+        match self {
+            Self::Publish { account, .. } => account.as_str().contains(text),
+            Self::Scan { scanner } => scanner.as_str().contains(text),
+            Self::Action { settings, .. } => settings.contains(text),
+            _ => false,
+        }
+    }
+
+    /// The account into which the step puts files, if it names one.
+    pub fn target_account(&self) -> Option<crate::AccountName> {
+        match self {
+            Self::Publish { account, .. } => Some(account.clone()),
+            Self::Action { kind, settings }
+                if kind.facts().names.contains(&("account", None)) && settings.contains("\"account\"") =>
+            {
+                self.references().into_iter().find(|one| one.kind.is_none())?.name.parse().ok()
+            }
+            _ => None,
+        }
+    }
+}
+
+impl Integration {
+    pub fn references(&self) -> Vec<Reference> {
+        let settings: Value = serde_json::from_str(&self.settings).unwrap_or_default();
+        Reference::all_in(&self.kind, &settings[self.kind.as_str()])
+    }
+
+    /// Whether a directory or a provider puts partners into the group.
+    fn maps_to(&self, group: &str) -> bool {
+        let names_it = |settings: Value| {
+            settings["partners"].as_array().is_some_and(|all| all.iter().any(|mapping| mapping["group"] == group))
+        };
+        self.settings.contains(group) && serde_json::from_str::<Value>(&self.settings).is_ok_and(names_it)
+    }
+}
+
+fn of_expectation(row: &Expectation) -> impl Iterator<Item = Reference> {
+    let calendar =
+        row.rule.calendar.iter().map(|name| Reference::to_integration("calendar", Integration::CALENDAR, name));
+    calendar.chain(row.mail.iter().map(|mail| Reference::to_integration("mail", Integration::MAIL, &mail.server)))
+}
+
+fn of_settings(settings: &[StoredSetting]) -> Vec<Reference> {
+    let own = AccountSettings::own(settings);
+    let integrations = [
+        ("site", Integration::SITE, own.site()),
+        ("pgp_key", Integration::PGP_KEY, own.pgp_key()),
+        ("hold_until_scanned", Integration::SCANNER, own.hold_until_scanned()),
+    ];
+    let integrations =
+        integrations.into_iter().filter_map(|(field, kind, name)| Some(Reference::to_integration(field, kind, name?)));
+    let owners = own.own_shared_folders().iter().map(|folder| Reference::to_account("shared_folders", &folder.owner));
+    integrations.chain(owners).collect()
+}
+
+impl Command {
+    /// The items that a change of settings names, including the account that it changes.
+    pub(crate) fn references(&self) -> Vec<Reference> {
+        let of_steps = |steps: &[Step]| steps.iter().flat_map(Step::references).collect::<Vec<_>>();
+        let (accounts, mut all) = match self {
+            Self::PutKindRoute { account, steps, .. } => (vec![account], of_steps(steps)),
+            Self::ChangeSharedRoutes { change: SharedRouteChange::Put { route, accounts, .. }, .. } => {
+                (accounts.iter().collect(), of_steps(&route.steps))
+            }
+            Self::ChangeEvents { action: EventAction::Retry { steps: Some(steps) }, .. } => {
+                (Vec::new(), of_steps(steps))
+            }
+            Self::PutAccount(put) => (vec![&put.name], of_settings(&put.settings)),
+            Self::PutPartnerGroup(put) => (Vec::new(), of_settings(&put.settings)),
+            Self::PutIntegration { integration, .. } => (Vec::new(), integration.references()),
+            Self::PutAdministrator { accounts: Some(accounts), .. } => (accounts.iter().collect(), Vec::new()),
+            Self::ChangeSshAccess { account, .. } | Self::RemoveAccount { name: account } => {
+                (vec![account], Vec::new())
+            }
+            Self::PutExpectation { key, expectation, .. } => match &key.owner {
+                ExpectationOwner::Account(account) => (vec![account], of_expectation(expectation).collect()),
+                ExpectationOwner::Group(_) => (Vec::new(), of_expectation(expectation).collect()),
+            },
+            Self::StageBatch { commands, .. } => (
+                Vec::new(),
+                commands.iter().filter_map(EncodedCommand::decode).flat_map(|one| one.references()).collect(),
+            ),
+            Self::IfVersion { command, .. } => {
+                (Vec::new(), command.decode().map(|one| one.references()).unwrap_or_default())
+            }
+            _ => (Vec::new(), Vec::new()),
+        };
+        all.extend(accounts.into_iter().map(|account| Reference::to_account("name", account)));
+        all
+    }
+}

@@ -1,0 +1,223 @@
+//! Finds everything that would break, or reach another partner, if an item were removed.
+//!
+//! An account's own routes and expectations are removed with it, and it leaves the lists of shared routes and delegates. These do not count.
+
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::fmt;
+use std::sync::Arc;
+
+use super::{PARTNER, Reference, of_expectation, of_settings};
+use crate::names::{AccountName, GroupName, IntegrationName, KindPattern};
+use crate::queue::EventKind;
+use crate::routes::{self, Route, Step};
+use crate::state::State;
+
+/// The number of users that a message names.
+const NAMED_MAX: usize = 10;
+
+/// The users of an item, each as a clause such as `the route pay of ann uses it`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Users {
+    named: Vec<String>,
+    others: usize,
+}
+
+impl Users {
+    fn add(&mut self, clause: impl FnOnce() -> String) {
+        if self.named.len() < NAMED_MAX {
+            self.named.push(clause());
+        } else {
+            self.others += 1;
+        }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.named.is_empty()
+    }
+}
+
+impl fmt::Display for Users {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.named.join("; "))?;
+        if self.others > 0 { write!(formatter, "; and {} more", self.others) } else { Ok(()) }
+    }
+}
+
+/// A route in use, with its account and its kind. A shared route has no account, and an account's main route no kind.
+pub type RouteInUse<'a> = (Option<&'a AccountName>, Option<&'a KindPattern>, &'a Arc<Route>);
+
+fn names(steps: &[Step], name: &str, is_account: bool) -> bool {
+    let is_meant = |found: &Reference| found.name == name && found.kind.is_none() == is_account;
+    steps.iter().any(|step| step.may_name(name) && step.references().iter().any(is_meant))
+}
+
+impl Route {
+    /// Names a route in a message, such as `the schedule nightly of ann`.
+    pub fn title(account: Option<&AccountName>, kind: Option<&KindPattern>) -> String {
+        let Some(account) = account else {
+            return format!("the {}", kind.map(KindPattern::shared_in_words).unwrap_or_default());
+        };
+        let kind = kind.filter(|kind| kind.as_str() != EventKind::FILE_RECEIVED);
+        match kind.map(|kind| (kind.schedule_name(), kind.route_name().unwrap_or(kind.as_str()))) {
+            Some((Some(name), _)) => format!("the schedule {name} of {account}"),
+            Some((None, name)) => format!("the route {name} of {account}"),
+            None => format!("the route of {account}"),
+        }
+    }
+}
+
+/// All routes and schedules, including the shared ones.
+pub fn routes_in_use(state: &State) -> impl Iterator<Item = RouteInUse<'_>> {
+    let main = state.routes.file_routes().iter().map(|(account, route)| (Some(account), None, route));
+    let own = state.routes.kind_routes().iter().map(|((account, kind), route)| (Some(account), Some(kind), route));
+    main.chain(own).chain(state.routes.shared_routes().iter().map(|(kind, row)| (None, Some(kind), &row.route)))
+}
+
+/// The routes and AS2 partners that put files into an account of this name, whether or not it exists.
+pub(crate) fn senders_to(state: &State, name: &AccountName) -> Users {
+    let mut users = Users::default();
+    for (owner, kind, route) in routes_in_use(state).filter(|(owner, ..)| *owner != Some(name)) {
+        if names(&route.steps, name.as_str(), true) {
+            users.add(|| format!("{} puts files into it", Route::title(owner, kind)));
+        }
+    }
+    for (partner, row) in state.integrations.iter().filter(|(_, row)| row.settings.contains(name.as_str())) {
+        if row.references().iter().any(|found| found.kind.is_none() && found.name == name.as_str()) {
+            users.add(|| format!("it receives the files of the AS2 partner {partner}"));
+        }
+    }
+    users
+}
+
+pub fn users_of_account(state: &State, name: &AccountName) -> Users {
+    let mut users = senders_to(state, name);
+    for (owner, kind, route) in routes_in_use(state).filter(|(owner, ..)| *owner != Some(name)) {
+        if route.lane.as_ref().is_some_and(|lane| lane.as_str() == name.as_str()) {
+            users.add(|| format!("{} runs in its lane", Route::title(owner, kind)));
+        }
+    }
+    for (group, row) in state.partners.groups().iter() {
+        for shared in state.settings_of_group(row).own_shared_folders().iter().filter(|one| one.owner == *name) {
+            users.add(|| format!("the group {group} shares the folder {}", shared.folder));
+        }
+    }
+    users
+}
+
+/// The group's own expectations are removed with it.
+pub fn users_of_group(state: &State, name: &GroupName) -> Users {
+    let mut users = Users::default();
+    for (kind, _) in state.routes.shared_routes().iter().filter(|(_, row)| row.groups.contains_key(name)) {
+        users.add(|| format!("the {} applies to the group {name}", kind.shared_in_words()));
+    }
+    for (integration, _) in state.integrations.iter().filter(|(_, row)| row.maps_to(name.as_str())) {
+        users.add(|| format!("the integration {integration} puts partners into it"));
+    }
+    for account in state.partners.accounts_in(name) {
+        users.add(|| format!("the account {account} is in it"));
+    }
+    users
+}
+
+pub fn users_of_integration(state: &State, name: &IntegrationName) -> Users {
+    let (mut users, text) = (Users::default(), name.as_str());
+    let is_meant = |found: &Reference| found.kind.is_some() && found.name == text;
+    for (owner, kind, _) in routes_in_use(state).filter(|(.., route)| names(&route.steps, text, false)) {
+        users.add(|| format!("{} uses it", Route::title(owner, kind)));
+    }
+    for (group, row) in state.partners.groups().iter() {
+        if of_settings(&row.settings).iter().any(is_meant) {
+            users.add(|| format!("uploads of the group {group} are held until it has scanned them"));
+        }
+    }
+    for account in state.partners.accounts().values() {
+        let (own, owner) = (crate::AccountSettings::own(&account.settings), &account.name);
+        if [own.site(), own.pgp_key()].contains(&Some(name)) {
+            users.add(|| format!("it is the site or key of the account {owner}"));
+        } else if own.hold_until_scanned() == Some(name) {
+            users.add(|| format!("uploads of {owner} are held until it has scanned them"));
+        } else if names_through_value(state, account, text) {
+            users.add(|| format!("a route uses it through a variable of the account {owner}"));
+        }
+    }
+    for (key, _) in state.expectations.iter().filter(|(_, row)| of_expectation(row).any(|one| is_meant(&one))) {
+        users.add(|| format!("the expectation {key} uses it"));
+    }
+    for (other, row) in state.integrations.iter().filter(|(_, row)| row.settings.contains(text)) {
+        match row.references().into_iter().find(is_meant).map(|found| found.field) {
+            Some("identities") => users.add(|| format!("it is an identity of the AS2 partner {other}")),
+            Some("edges") => users.add(|| format!("{other} is reached through it")),
+            Some(_) => users.add(|| format!("the {} {other} uses it", row.kind)),
+            None => {}
+        }
+    }
+    users
+}
+
+/// Whether a step of the account's routes has `{partner.NAME}` in place of an integration, and the account's value is this name.
+fn names_through_value(state: &State, account: &crate::Account, integration: &str) -> bool {
+    let own = crate::AccountSettings::own(&account.settings);
+    let values = own.variables().iter().filter_map(|entry| entry.split_once('='));
+    let values = values.chain(own.contact().map(|contact| ("contact", contact)));
+    let mut placeholders =
+        values.filter(|(_, value)| *value == integration).map(|(name, _)| format!("{PARTNER}{name}}}"));
+    placeholders.any(|placeholder| {
+        let of_kinds = state.routes.kind_routes().range((account.name.clone(), KindPattern::lowest())..);
+        let of_kinds = of_kinds.take_while(|((owner, _), _)| *owner == account.name).map(|(_, route)| route);
+        let shared = routes::shared_routes_of(state, &account.name).map(|(_, row)| &row.route);
+        of_kinds
+            .chain(state.routes.file_routes().get(&account.name))
+            .chain(shared)
+            .any(|route| names(&route.steps, &placeholder, false))
+    })
+}
+
+/// The events whose remaining steps name an account or an integration, and the open requests for approval that would use it. This reads the
+/// whole queue, so `apply` must not call it.
+pub fn pending_users(state: &State, name: &str, is_account: bool) -> Users {
+    let (mut users, mut unrelated) = (Users::default(), HashSet::new());
+    for event in state.queue.events().values() {
+        let route = Arc::as_ptr(&event.route);
+        if unrelated.contains(&route) || (is_account && event.account.as_str() == name) {
+            continue;
+        }
+        let first = state.runs.run_failure(event.id).map_or(event.next_step, |failure| failure.progress.step);
+        if !names(&event.route.steps, name, is_account) {
+            unrelated.insert(route);
+        } else if names(event.route.steps.get(first as usize..).unwrap_or_default(), name, is_account) {
+            users.add(|| format!("event {} of {} ({}) still needs it", event.id, event.account, event.state.name()));
+        }
+    }
+    let is_meant =
+        |found: &Reference| found.field != "name" && found.name == name && found.kind.is_none() == is_account;
+    let requests = state
+        .approvals
+        .commands()
+        .iter()
+        .filter(|(_, command)| command.decode().is_some_and(|command| command.references().iter().any(is_meant)));
+    for request in requests.map(|((request, _), _)| *request).collect::<BTreeSet<_>>() {
+        users.add(|| format!("request {request}, which waits for approval, names it"));
+    }
+    users
+}
+
+/// The accounts that routes and AS2 partners name, but that do not exist. Earlier releases allowed their removal.
+pub fn missing_accounts(state: &State) -> BTreeMap<AccountName, Users> {
+    let mut missing = BTreeMap::<AccountName, Users>::new();
+    for (owner, kind, route) in routes_in_use(state) {
+        for name in
+            route.steps.iter().filter_map(Step::target_account).filter(|name| !state.partners.accounts().contains(name))
+        {
+            missing.entry(name).or_default().add(|| format!("{} puts files into it", Route::title(owner, kind)));
+        }
+    }
+    for (partner, row) in state.integrations.iter().filter(|(_, row)| row.kind == crate::Integration::AS2_PARTNER) {
+        let named = row.references().into_iter().filter(|found| found.kind.is_none());
+        for name in named.filter_map(|found| AccountName::parse(&found.name).ok()) {
+            if !state.partners.accounts().contains(&name) {
+                missing.entry(name).or_default().add(|| format!("it receives the files of the AS2 partner {partner}"));
+            }
+        }
+    }
+    missing
+}

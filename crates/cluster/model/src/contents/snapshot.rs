@@ -1,0 +1,58 @@
+//! The stored tables of the stored contents.
+
+use super::CarriedContent;
+use super::recount::{Bulk, Recount};
+use crate::ids::BlobId;
+use crate::snapshot::{Part, Reader, SnapshotError, Writer, table_part};
+use crate::state::State;
+use crate::transfers::WaitingTransfers;
+
+pub(crate) const CARRIED: Part =
+    Part { write: write_carried, ..table_part!(positional, |state| state.contents.carried(), read: read_carried) };
+pub(crate) const ENCRYPTED: Part = table_part!(positional, |state| state.contents.encrypted(), read: |state, reader| {
+    reader.positional().map(|rows| state.contents.set_encrypted(rows))
+});
+pub(crate) const WAITING_TRANSFERS: Part = table_part!(positional, |state| state.contents.waiting.rows(), read: |state, reader| {
+    reader.positional().map(|rows| state.contents.waiting = WaitingTransfers::from(rows))
+});
+pub(crate) const RECOUNTS: Part = Part {
+    index: |state| state.contents.uncounted = state.contents.recounts.values().map(Recount::len).sum(),
+    is_kept: true,
+    ..table_part!(positional, |state| state.contents.recounts)
+};
+/// The blobs that the rows of [`RECOUNTS`] do not list themselves.
+pub(crate) const BULKS: Part = Part { write: write_bulks, read: read_bulks, ..Part::EMPTY };
+pub(crate) const BLOBS: Part = table_part!(positional, |state| state.contents);
+pub(crate) const OBJECTS: Part = table_part!(positional, |state| state.contents.objects);
+pub(crate) const HELD: Part = table_part!(positional, |state| state.contents.held);
+
+fn write_carried(state: &State, writer: &mut Writer<'_, '_>) -> Result<(), SnapshotError> {
+    writer.count(state.contents.carried().len() as u64)?;
+    state.contents.carried().iter().try_for_each(|(id, content)| {
+        writer.row_with(&content.bytes, |bytes| (*id, CarriedContent { bytes, awaited: content.awaited.clone() }))
+    })
+}
+
+fn read_carried(state: &mut State, reader: &mut Reader<'_, '_>) -> Result<(), SnapshotError> {
+    for _ in 0..reader.count()? {
+        let (id, content): (BlobId, CarriedContent) = reader.row()?;
+        reader.place(&content.bytes)?;
+        state.contents.put_carried(id, content);
+    }
+    Ok(())
+}
+
+fn write_bulks(state: &State, writer: &mut Writer<'_, '_>) -> Result<(), SnapshotError> {
+    let bulks = || state.contents.recounts.iter().filter_map(|(number, row)| Some((number, row.bulk.as_ref()?)));
+    writer.count(bulks().count() as u64)?;
+    bulks().try_for_each(|(number, bulk)| writer.row(&(number, bulk.folders, bulk.clone().collect::<Vec<_>>())))
+}
+
+fn read_bulks(state: &mut State, reader: &mut Reader<'_, '_>) -> Result<(), SnapshotError> {
+    for _ in 0..reader.count()? {
+        let (number, folders, blobs): (u64, u64, Vec<BlobId>) = reader.row()?;
+        let attached = state.contents.recounts.update(&number, |row| row.bulk = Some(Bulk::listed(blobs, folders)));
+        attached.ok_or(SnapshotError::Reference("a recount"))?;
+    }
+    Ok(())
+}

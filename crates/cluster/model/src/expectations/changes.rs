@@ -1,0 +1,188 @@
+//! Edits expectations, and reports each change of a deadline's state.
+
+use std::sync::Arc;
+
+use super::Expectations;
+use super::expectation::{Expectation, ExpectationKey, ExpectationOwner, ExpectedFiles, WatchKey, watched_expectation};
+use super::results::record_deadline_result;
+use super::watch::{Deadline, DeadlineChange, DeadlinePlan, DeadlineState, DeadlineWatch};
+use crate::failure_text::FailureText;
+use crate::ids::{EventId, NodeId};
+use crate::names::{AccountName, KindPattern, LaneName};
+use crate::outcome::{Outcome, Rejection};
+use crate::partners::check_version;
+use crate::queue::{self, EventKind, Subject};
+use crate::routes::Route;
+use crate::state::State;
+use crate::table::Table;
+use crate::tracking::{self, FeedFact};
+
+/// The kind of the events that send mail.
+const MAIL_KIND: &str = "file.expected";
+/// Mail has its own lane, because the account's lane may be the reason why files are late.
+const MAIL_LANE: &str = "expected-files";
+
+impl Expectations {
+    /// The primary removes the deadlines afterwards, because a group can have thousands.
+    pub(crate) fn remove_expectation(
+        &mut self,
+        key: &ExpectationKey,
+        expected_version: Option<u64>,
+    ) -> Result<Outcome, Rejection> {
+        let row = self.rows.get(key).ok_or_else(|| Rejection::NoSuchExpectation { name: key.to_string() })?;
+        check_version(expected_version, row.version)?;
+        self.rows.remove(key);
+        Ok(Outcome::Done)
+    }
+
+    pub(crate) fn remove_expectations_of(&mut self, owner: ExpectationOwner) {
+        if let ExpectationOwner::Account(account) = &owner {
+            for key in self.watch_keys_of(account) {
+                self.watches.remove(&key);
+            }
+        }
+        let keys: Vec<_> = self.expectations_of(owner).map(|(key, _)| key.clone()).collect();
+        for key in keys {
+            self.rows.remove(&key);
+        }
+    }
+
+    pub(super) fn watch_or_new(&self, key: &WatchKey, expectation: &Expectation) -> DeadlineWatch {
+        self.deadline_watch(key, expectation).cloned().unwrap_or_else(|| DeadlineWatch::new(expectation))
+    }
+
+    pub(crate) fn forget_all_watches(&mut self) {
+        self.watches = Table::default();
+    }
+}
+
+pub(super) fn check_expectation_owner(state: &State, owner: &ExpectationOwner) -> Result<(), Rejection> {
+    match owner {
+        ExpectationOwner::Account(name) if !state.partners.accounts().contains(name) => {
+            Err(Rejection::NoSuchAccount { name: name.clone() })
+        }
+        ExpectationOwner::Group(name) if !state.partners.groups().contains(name) => {
+            Err(Rejection::NoSuchGroup { name: name.clone() })
+        }
+        _ => Ok(()),
+    }
+}
+
+pub(crate) fn put_expectation(
+    state: &mut State,
+    key: &ExpectationKey,
+    expectation: &Expectation,
+    expected_version: Option<u64>,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    check_expectation_owner(state, &key.owner)?;
+    let former = state.expectations.rows.get(key);
+    check_version(expected_version, former.map_or(0, |row| row.version))?;
+    let (files, bytes) = (ExpectedFiles::COUNT_MAX, Expectation::BYTES_MAX);
+    if !(1..=files).contains(&expectation.files.count) || expectation.json().len() > bytes {
+        return Err(Rejection::ExpectationTooLarge { files: files.into(), bytes: bytes as u64 });
+    }
+    let (of_owner, all) = (Expectation::OF_OWNER_MAX, Expectation::ALL_MAX);
+    let is_full = state.expectations.rows.len() >= all
+        || state.expectations.expectations_of(key.owner.clone()).count() >= of_owner;
+    if former.is_none() && is_full {
+        return Err(Rejection::TooManyExpectations { of_owner: of_owner as u64, all: all as u64 });
+    }
+    let first_version = former.filter(|row| !row.is_paused).map(|row| row.first_version);
+    state.advance_clock(now_ms);
+    let (version, changed_ms) = (state.next_version(), state.header.clock_ms);
+    let first_version = first_version.unwrap_or(version);
+    state
+        .expectations
+        .rows
+        .insert(key.clone(), Expectation { version, first_version, changed_ms, ..expectation.clone() });
+    Ok(Outcome::Version(version))
+}
+
+/// Repeating the command changes nothing, so two primaries cannot both report a state.
+pub(crate) fn advance_deadlines(
+    state: &mut State,
+    key: WatchKey,
+    plan: Option<&DeadlinePlan>,
+    node: NodeId,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    if state.predates_correction(now_ms) {
+        return Err(Rejection::ConditionFailed);
+    }
+    let Some(expectation) = watched_expectation(state, &key).cloned() else {
+        state.expectations.watches.remove(&key);
+        return Ok(Outcome::Done);
+    };
+    state.advance_clock(now_ms);
+    // Only a tick, for which the primary has compared the nodes' clocks, can make deadlines pass that are far ahead.
+    let now_ms = state.header.clock_ms;
+    let mut watch = state.expectations.watch_or_new(&key, &expectation);
+    let mut report = |deadline: &mut Deadline, former: DeadlineState, had_result: Option<bool>| {
+        if let Some(had_result) = had_result {
+            let at = (&key.0, deadline.times.due_ms);
+            record_deadline_result(state, at, had_result.then_some(former), deadline.state);
+        }
+        if deadline.state != former {
+            report_deadline(state, &key, &expectation, deadline, node);
+        }
+    };
+    // A deadline that is not over is judged only under its new plan.
+    if plan.is_none() || watch.passed_ms(now_ms) != watch.passed_ms(0) {
+        watch.judge(now_ms, &mut report);
+    }
+    if let Some(plan) = plan {
+        watch.plan(plan, &expectation);
+        watch.judge(now_ms, &mut report);
+    }
+    state.expectations.watches.insert(key, watch);
+    Ok(Outcome::Done)
+}
+
+fn report_deadline(
+    state: &mut State,
+    key: &WatchKey,
+    expectation: &Expectation,
+    deadline: &mut Deadline,
+    node: NodeId,
+) {
+    let due_ms = deadline.times.due_ms;
+    let has_partner_text = state.formats().has(crate::Feature::PartnerOptions);
+    let mail = expectation.mail_route(key, deadline, has_partner_text).map(|route| {
+        let data = serde_json::json!({ "expectation": key.1.name, "state": deadline.state.name(), "due_ms": due_ms });
+        queue_mail(state, (&key.0, due_ms), data.to_string(), route, node)
+    });
+    deadline.mail = mail.clone().or(deadline.mail.take());
+    tracking::add_to_feed(
+        state,
+        FeedFact::Deadline(Arc::new(DeadlineChange {
+            account: key.0.clone(),
+            expectation: key.1.clone(),
+            kind: expectation.files.kind,
+            state: deadline.state,
+            due_ms,
+            counted: deadline.files.len() as u32,
+            needed: deadline.needed,
+            mail,
+        })),
+    );
+}
+
+/// A full queue does not hold back the state, which is needed most at such a time. The deadline then records why there is no mail.
+fn queue_mail(
+    state: &mut State,
+    (account, due_ms): (&AccountName, u64),
+    data: String,
+    route: Route,
+    node: NodeId,
+) -> Result<EventId, FailureText> {
+    let kind = KindPattern::parse(MAIL_KIND).map_err(FailureText::of)?;
+    let lane = LaneName::parse(MAIL_LANE).map_err(FailureText::of)?;
+    let room = state
+        .queue
+        .check_room(state.parameters.queue_bounds(), 0, data.len() as u64)
+        .and_then(|()| state.queue.check_lane(&lane));
+    room.map_err(FailureText::of)?;
+    let subject = (EventKind::Scheduled { kind, due_ms }, Subject::Data(bytes::Bytes::from(data).into()));
+    Ok(queue::announce(state, account, subject, (node, None), Arc::new(route), &lane))
+}

@@ -1,0 +1,68 @@
+//! Expected files: which files must arrive or leave by when. See `docs/design/expected-files.md`.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `expectation`, `changes` | the rows; editing them, and advancing their deadlines |
+//! | `watch`, `counting` | the deadlines of one account, and the files that count for them |
+//! | `results` | the totals of past deadlines |
+//! | `mail` | the mail about a deadline |
+//! | `snapshot` | the tables in a snapshot, and their digests |
+
+mod changes;
+mod counting;
+mod expectation;
+mod mail;
+mod results;
+pub(crate) mod snapshot;
+mod watch;
+
+use std::ops::Deref;
+
+use crate::apply::Correction;
+use crate::table::Table;
+
+pub(crate) use changes::{advance_deadlines, put_expectation};
+pub(crate) use counting::{
+    count_expected_arrival, count_expected_deliveries, count_expected_download, count_expected_placement,
+    count_expected_receipt, withdraw_arrival,
+};
+pub(crate) use expectation::expectation_violation;
+pub use expectation::{
+    DeadlineMail, DeadlineRule, Expectation, ExpectationKey, ExpectationKind, ExpectationOwner, ExpectedFiles,
+    WatchKey, expectations_for, watched_expectation,
+};
+use results::DeadlineResults;
+pub use results::{DeadlineCounts, deadline_counts};
+pub use watch::{CountedFile, Deadline, DeadlineChange, DeadlinePlan, DeadlineState, DeadlineTimes, DeadlineWatch};
+
+/// The expectations, readable as a table, and their deadlines.
+#[derive(Clone, Default)]
+pub struct Expectations {
+    rows: Table<ExpectationKey, Expectation>,
+    watches: Table<WatchKey, DeadlineWatch>,
+    results: DeadlineResults,
+}
+
+impl Expectations {
+    /// May have rows whose expectation no longer applies, until the primary removes them.
+    pub fn watches(&self) -> &Table<WatchKey, DeadlineWatch> {
+        &self.watches
+    }
+
+    pub(crate) fn redate(&mut self, by: Correction) {
+        self.rows.change_all(|row| by.redate(&mut row.changed_ms));
+        self.watches = Table::default();
+        // These deadlines are judged again when their day comes.
+        for (key, _) in self.results.counts.clone().iter().filter(|(key, _)| key.2 > by.to_ms) {
+            self.results.counts.remove(key);
+        }
+    }
+}
+
+impl Deref for Expectations {
+    type Target = Table<ExpectationKey, Expectation>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.rows
+    }
+}

@@ -1,0 +1,332 @@
+//! The deadlines of one expectation for one account. Transfers only add files; states change in [`DeadlineWatch::judge`].
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::expectation::{Expectation, ExpectationKey, ExpectationKind, ExpectedFiles};
+use crate::added::{Added, OptionWith};
+use crate::failure_text::FailureText;
+use crate::ids::{EventId, TransferId};
+use crate::names::{AccountName, FilePath};
+
+const FILES_MAX: usize = ExpectedFiles::COUNT_MAX as usize;
+/// The number of earlier results that a watch keeps for display.
+const EARLIER_MAX: usize = 10;
+
+/// Persisted: variants are only added, at the end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum DeadlineState {
+    Waiting,
+    /// The deadline is near, and files are lacking.
+    AtRisk,
+    Met,
+    /// The files came after the deadline.
+    Late,
+    /// The deadline has passed, and files are lacking.
+    Missing,
+}
+
+impl DeadlineState {
+    /// The most urgent first.
+    pub const ALL: [Self; 5] = [Self::Missing, Self::AtRisk, Self::Late, Self::Waiting, Self::Met];
+
+    /// The name in JSON, metrics and the feed.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Waiting => "waiting",
+            Self::AtRisk => "at-risk",
+            Self::Met => "met",
+            Self::Late => "late",
+            Self::Missing => "missing",
+        }
+    }
+
+    pub fn in_words(self) -> &'static str {
+        if self == Self::AtRisk { "at risk" } else { self.name() }
+    }
+}
+
+/// The instants of one deadline.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct DeadlineTimes {
+    /// Earlier files do not count.
+    pub opens_ms: u64,
+    pub at_risk_ms: Option<u64>,
+    pub due_ms: u64,
+    /// Until then, files count as late.
+    pub closes_ms: u64,
+}
+
+/// The next deadline, as computed by the primary. It is ignored unless the versions and `after_ms` are still current.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeadlinePlan {
+    /// The versions of the expectation and of its calendar; 0 without a calendar.
+    pub versions: (u64, u64),
+    /// The latest deadline that has passed; 0 if there is none.
+    pub after_ms: u64,
+    /// `None` if the rule has no further deadline.
+    pub times: Option<DeadlineTimes>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct CountedFile {
+    pub kind: ExpectationKind,
+    pub path: FilePath,
+    pub length: u64,
+    /// Equal for files with the same contents.
+    pub(crate) contents: u128,
+    /// The upload, for files that arrived.
+    pub transfer: Option<TransferId>,
+    /// When the file was transferred. Earlier than `at_ms` if it was then renamed or scanned.
+    pub(crate) transferred_ms: u64,
+    pub at_ms: u64,
+    /// The name as sent, if `path` has got a number.
+    pub(crate) sent_as: Added<Option<FilePath>>,
+}
+
+/// The field order defines the format.
+impl Serialize for CountedFile {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self { kind, path, length, contents, transfer, transferred_ms, at_ms, sent_as } = self;
+        (kind, path, length, contents, sent_as.stored_with(transfer), transferred_ms, at_ms).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for CountedFile {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let (kind, path, length, contents, transfer, transferred_ms, at_ms) = Deserialize::deserialize(deserializer)?;
+        let (transfer, sent_as) = OptionWith::split(transfer);
+        Ok(Self { kind, path, length, contents, transfer, transferred_ms, at_ms, sent_as })
+    }
+}
+
+impl CountedFile {
+    /// Whether an expectation asks for this file, under its stored name or under the name as sent.
+    pub(crate) fn is_among(&self, files: &ExpectedFiles) -> bool {
+        let mut names = std::iter::once(&self.path).chain(self.sent_as.get().into_iter().flatten());
+        names.any(|path| files.include(self.kind, path, self.length))
+    }
+
+    fn has_contents_of(&self, other: &Self) -> bool {
+        self.length > 0 && self.contents == other.contents
+    }
+}
+
+/// Adds a file unless the list has it under the same name or with the same contents. Returns whether the list has changed.
+fn add_once(files: &mut Vec<CountedFile>, file: &CountedFile) -> bool {
+    if files.iter().any(|known| known.has_contents_of(file)) {
+        return false;
+    }
+    if let Some(known) = files.iter_mut().find(|known| known.path == file.path) {
+        // The file was replaced or appended to. It keeps the time at which it first counted.
+        *known = CountedFile { at_ms: known.at_ms, ..file.clone() };
+        return true;
+    }
+    let has_room = files.len() < FILES_MAX;
+    files.extend(has_room.then(|| file.clone()));
+    has_room
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Deadline {
+    pub times: DeadlineTimes,
+    pub state: DeadlineState,
+    /// The number of files that meet the deadline.
+    pub needed: u32,
+    pub files: Vec<CountedFile>,
+    /// The event that sends the latest mail, or why it could not be queued.
+    pub mail: Option<Result<EventId, FailureText>>,
+}
+
+impl Deadline {
+    fn is_complete(&self) -> bool {
+        self.files.len() >= self.needed as usize
+    }
+
+    fn state_at(&self, now_ms: u64) -> DeadlineState {
+        let in_time = self.files.iter().filter(|file| file.at_ms <= self.times.due_ms).count();
+        if in_time >= self.needed as usize {
+            DeadlineState::Met
+        } else if self.is_complete() {
+            DeadlineState::Late
+        } else if now_ms > self.times.due_ms {
+            DeadlineState::Missing
+        } else if self.state == DeadlineState::AtRisk || self.times.at_risk_ms.is_some_and(|at_ms| at_ms <= now_ms) {
+            // A primary with a slower clock must not take the warning back, because it would then be sent twice.
+            DeadlineState::AtRisk
+        } else {
+            DeadlineState::Waiting
+        }
+    }
+}
+
+/// An entry of the tracking feed: a deadline has a new state.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct DeadlineChange {
+    pub account: AccountName,
+    pub expectation: ExpectationKey,
+    pub kind: ExpectationKind,
+    pub state: DeadlineState,
+    pub due_ms: u64,
+    pub counted: u32,
+    pub needed: u32,
+    /// The event that sends the mail, or why it could not be queued.
+    pub mail: Option<Result<EventId, FailureText>>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct DeadlineWatch {
+    /// See [`Expectation::first_version`].
+    pub(crate) first_version: u64,
+    /// No deadline opens before this time.
+    since_ms: u64,
+    /// Those of the latest [`DeadlinePlan`].
+    pub versions: (u64, u64),
+    /// The results before `passed`, by deadline, oldest first.
+    pub earlier: Vec<(u64, DeadlineState)>,
+    /// The latest deadline that has passed.
+    pub passed: Option<Deadline>,
+    pub next: Option<Deadline>,
+    /// Files whose deadline has not been planned yet, such as the first uploads after an outage.
+    unassigned: Vec<CountedFile>,
+}
+
+impl DeadlineWatch {
+    pub(crate) fn new(expectation: &Expectation) -> Self {
+        Self {
+            first_version: expectation.first_version,
+            since_ms: expectation.changed_ms,
+            versions: (0, 0),
+            earlier: Vec::new(),
+            passed: None,
+            next: None,
+            unassigned: Vec::new(),
+        }
+    }
+
+    /// The time of the latest deadline that is over at `now_ms`, judged or not; 0 if there is none.
+    pub fn passed_ms(&self, now_ms: u64) -> u64 {
+        let over = self.next.as_ref().filter(|next| next.times.due_ms < now_ms);
+        over.or(self.passed.as_ref()).map_or(0, |deadline| deadline.times.due_ms)
+    }
+
+    /// Whether a state is out of date.
+    pub fn needs_judging(&self, now_ms: u64) -> bool {
+        self.passed.as_ref().is_some_and(|passed| passed.state != passed.state_at(u64::MAX))
+            || self.next.as_ref().is_some_and(|next| next.times.due_ms < now_ms || next.state != next.state_at(now_ms))
+    }
+
+    /// The deadline that an operator should see. A missed one stays in view until files come again, and a late one until it closes.
+    pub fn shown(&self, now_ms: u64) -> Option<&Deadline> {
+        let next_state = self.next.as_ref().map(|next| next.state);
+        let stands_out = |passed: &&Deadline| match passed.state {
+            DeadlineState::Missing => next_state != Some(DeadlineState::Met),
+            DeadlineState::Late => next_state == Some(DeadlineState::Waiting) && now_ms <= passed.times.closes_ms,
+            _ => false,
+        };
+        self.passed.as_ref().filter(stands_out).or(self.next.as_ref()).or(self.passed.as_ref())
+    }
+
+    /// Counts the file for at most one deadline. Returns whether the watch has changed.
+    pub(crate) fn count(&mut self, file: &CountedFile) -> bool {
+        if let Some(passed) = self.passed.as_mut().filter(|passed| file.at_ms <= passed.times.closes_ms) {
+            if passed.files.iter().any(|known| known.has_contents_of(file)) {
+                return false;
+            }
+            if !passed.is_complete() && file.transferred_ms >= passed.times.opens_ms {
+                return add_once(&mut passed.files, file);
+            }
+        }
+        match self.next.as_mut().filter(|next| file.at_ms <= next.times.due_ms) {
+            Some(next) => file.transferred_ms >= next.times.opens_ms && add_once(&mut next.files, file),
+            None => add_once(&mut self.unassigned, file),
+        }
+    }
+
+    /// Stops counting the files of an upload. Returns whether there were any.
+    pub(crate) fn withdraw(&mut self, transfer: TransferId) -> bool {
+        let deadlines = self.passed.iter_mut().chain(&mut self.next).map(|deadline| &mut deadline.files);
+        let mut has_changed = false;
+        for files in deadlines.chain([&mut self.unassigned]) {
+            has_changed |= files.iter().any(|file| file.transfer == Some(transfer));
+            files.retain(|file| file.transfer != Some(transfer));
+        }
+        has_changed
+    }
+
+    /// Returns the watch without this file, or `None` if no deadline that is still ahead counts it. Results stay as they are.
+    pub(crate) fn without(&self, path: &FilePath) -> Option<Self> {
+        self.next.iter().flat_map(|next| &next.files).chain(&self.unassigned).find(|file| file.path == *path)?;
+        let mut watch = self.clone();
+        for files in watch.next.iter_mut().map(|next| &mut next.files).chain([&mut watch.unassigned]) {
+            files.retain(|file| file.path != *path);
+        }
+        Some(watch)
+    }
+
+    /// Sets the next deadline. If that replaces one, the files that still match are kept.
+    pub(crate) fn plan(&mut self, plan: &DeadlinePlan, expectation: &Expectation) {
+        let after_ms = self.passed_ms(0);
+        let is_planned = self.versions == plan.versions && self.next.is_some();
+        let is_early = plan.times.is_some_and(|times| times.due_ms <= after_ms);
+        if is_planned || is_early || plan.after_ms != after_ms || plan.versions.0 != expectation.version {
+            return;
+        }
+        self.versions = plan.versions;
+        let former = self.next.take();
+        self.next = plan.times.map(|times| {
+            // A state that has been reported for this deadline is not reported again.
+            let same = former.as_ref().filter(|former| former.times.due_ms == times.due_ms);
+            Deadline {
+                times: DeadlineTimes { opens_ms: times.opens_ms.max(after_ms).max(self.since_ms), ..times },
+                state: same.map_or(DeadlineState::Waiting, |former| former.state),
+                needed: expectation.files.count,
+                files: Vec::new(),
+                mail: same.and_then(|former| former.mail.clone()),
+            }
+        });
+        let mut files = former.map(|former| former.files).unwrap_or_default();
+        files.append(&mut self.unassigned);
+        for file in files.iter().filter(|file| file.is_among(&expectation.files)) {
+            self.count(file);
+        }
+    }
+
+    /// Updates the states. `report` gets each deadline whose state or result has changed, and its former state. The last argument is
+    /// `None` before the deadline, and afterwards tells whether the former state was already a result.
+    pub(crate) fn judge(&mut self, now_ms: u64, mut report: impl FnMut(&mut Deadline, DeadlineState, Option<bool>)) {
+        let mut update = |deadline: &mut Deadline, at_ms: u64, had_result: Option<bool>| {
+            let former = deadline.state;
+            deadline.state = deadline.state_at(at_ms);
+            if deadline.state != former || had_result == Some(false) {
+                report(deadline, former, had_result);
+            }
+        };
+        if let Some(passed) = &mut self.passed {
+            update(passed, u64::MAX, Some(true));
+        }
+        if let Some(over) = self.next.take_if(|next| next.times.due_ms < now_ms) {
+            self.earlier.extend(self.passed.replace(over).map(|former| (former.times.due_ms, former.state)));
+            if self.earlier.len() > EARLIER_MAX {
+                self.earlier.remove(0);
+            }
+            for file in std::mem::take(&mut self.unassigned) {
+                self.count(&file);
+            }
+            if let Some(passed) = &mut self.passed {
+                update(passed, u64::MAX, Some(false));
+            }
+        }
+        if let Some(next) = &mut self.next {
+            update(next, now_ms, None);
+        }
+    }
+
+    pub(super) fn is_consistent(&self) -> bool {
+        let is_open = |state| matches!(state, DeadlineState::Waiting | DeadlineState::AtRisk);
+        self.passed.iter().chain(&self.next).all(|deadline| deadline.files.len() <= FILES_MAX)
+            && self.unassigned.len() <= FILES_MAX
+            && self.passed.as_ref().is_none_or(|passed| !is_open(passed.state))
+            && self.next.as_ref().is_none_or(|next| next.times.due_ms > self.passed_ms(0))
+    }
+}

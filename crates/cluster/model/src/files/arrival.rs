@@ -1,0 +1,185 @@
+//! The ways in which a file gets a name, and what its transfer records about them. `files/arrivals.rs` has the reactions.
+
+use serde::{Deserialize, Serialize};
+
+use crate::added::Added;
+use crate::formats::Feature;
+use crate::ids::{Sha256, TransferId};
+use crate::names::{AccountName, FilePath};
+use crate::runs::FileFault;
+use crate::state::State;
+use crate::transfers::{KnownName, NameBound, NameScope, Protocol, Transfer, TransferState, Undelivered};
+
+/// The number of receivers that a transfer records. Each needs a step or a shared folder of its own.
+const RECEIVERS_MAX: usize = 256;
+
+macro_rules! ways_in {
+    ($($(#[$comment:meta])* $way:ident,)*) => {
+        /// How a file gets a name. The test `everything_reacts_to_all_arrivals` of the REST crate does not compile without rows for each way.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum WayIn {
+            $($(#[$comment])* $way,)*
+        }
+
+        impl WayIn {
+            /// For tests.
+            pub const ALL: &[Self] = &[$(Self::$way,)*];
+        }
+    };
+}
+
+ways_in! {
+    /// A whole file in one request, over any protocol except AS2.
+    Upload,
+    /// A multipart upload has all its parts.
+    Resumable,
+    /// A partner adds bytes to a stored file.
+    Append,
+    /// A partner completes an interrupted upload.
+    Resume,
+    As2,
+    /// A `fetch` step has read the file from a site.
+    Fetch,
+    /// A partner renames or copies an upload that has a temporary name, or one that no route took under its former name.
+    FinalName,
+    /// Any other rename or move by a partner.
+    Rename,
+    /// Any other copy by a partner.
+    Copy,
+    /// A `publish` step, or a `copy` or `move` step that names another account.
+    Publish,
+    /// Any other name that a step gives to a file or to a result.
+    Step,
+    /// A scanner or an administrator releases held contents.
+    Release,
+    /// A restore of late files.
+    Restore,
+    /// The sample file of a route's test, in a private copy of the state.
+    Sample,
+}
+
+/// The transfer fields introduced with [`Feature::Arrivals`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct ArrivalNotes {
+    /// The name that the sender used, if it was taken and the file got a number.
+    pub(crate) sent_as: Option<FilePath>,
+    /// The bytes at the start of the file that earlier transfers brought.
+    pub(crate) kept_bytes: u64,
+    pub(crate) undelivered: Option<Undelivered>,
+    pub(crate) receivers: Vec<Receiver>,
+    /// The fault of the file with which its run had failed when an operator ended it.
+    pub(crate) fault: Option<FileFault>,
+}
+
+/// The first file of a transfer that came into the folders of another account. Steps may have changed its contents.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Receiver {
+    pub account: AccountName,
+    /// The path as this account sees it.
+    pub path: FilePath,
+    /// The path without a number, if the file has got one here or at its upload.
+    pub sent_as: Option<FilePath>,
+    pub length: u64,
+    pub sha256: Sha256,
+    pub at_ms: u64,
+}
+
+impl Transfer {
+    /// The name that the sender used. Routes and expectations match this name.
+    pub fn sent_as(&self) -> &FilePath {
+        self.arrival.get().and_then(|notes| notes.sent_as.as_ref()).unwrap_or(&self.path)
+    }
+
+    /// The bytes that this transfer brought: fewer than `length` after an append. Rows from before release 0.10 report the whole length.
+    pub fn brought_bytes(&self) -> u64 {
+        self.length.saturating_sub(self.arrival.get().map_or(0, |notes| notes.kept_bytes))
+    }
+
+    /// The other accounts that have received the file, oldest first.
+    pub fn receivers(&self) -> &[Receiver] {
+        self.arrival.get().map_or(&[], |notes| &notes.receivers)
+    }
+
+    /// The fault that the partner was told of, after the failed run has been discarded.
+    pub fn last_fault(&self) -> Option<FileFault> {
+        self.arrival.get()?.fault.filter(|_| self.state == TransferState::FailedSubtransmission)
+    }
+
+    /// Whether the list is full, so that a receiver may have been dropped.
+    pub fn may_lack_receivers(&self) -> bool {
+        self.receivers().len() >= RECEIVERS_MAX
+    }
+
+    /// The transfer as far as a receiver may know it: the file that the receiver has got, without the sender and the route.
+    pub fn as_seen_by(&self, receiver: &Receiver) -> Self {
+        let Receiver { account, path, length, sha256, at_ms, .. } = receiver.clone();
+        let mut row = Self {
+            id: self.id,
+            account,
+            path,
+            protocol: Protocol::Fetch,
+            remote: String::new(),
+            length,
+            sha256,
+            blob: self.blob,
+            node: self.node,
+            replicas: Vec::new(),
+            started_ms: at_ms,
+            stored_ms: at_ms,
+            ended_ms: Some(at_ms),
+            state: TransferState::Processed,
+            event: None,
+            worker: None,
+            steps: Vec::new(),
+            failure: None,
+            notes: Added::default(),
+            arrival: Added::default(),
+        };
+        let is_own = |name: &&KnownName| matches!(&name.place, NameScope::Account(owner) if *owner == receiver.account);
+        row.add_names(&self.names().iter().filter(is_own).cloned().collect::<Vec<_>>(), NameBound::OF_STEPS);
+        row
+    }
+
+    pub(crate) fn is_new_receiver(&self, account: &AccountName) -> bool {
+        let is_known = *account == self.account || self.receivers().iter().any(|known| known.account == *account);
+        !is_known && !self.may_lack_receivers()
+    }
+
+    pub(crate) fn add_receiver(&mut self, receiver: &Receiver) {
+        if self.is_new_receiver(&receiver.account) {
+            self.arrival.change(|notes| {
+                notes.receivers.reserve_exact(1);
+                notes.receivers.push(receiver.clone());
+            });
+        }
+    }
+}
+
+/// Whether transfers record their receivers, and files that nothing delivers. Release 0.9 nodes do not record them.
+pub fn has_arrivals(state: &State) -> bool {
+    state.formats().has(Feature::Arrivals)
+}
+
+/// The name that a file of this transfer would have if neither its upload nor its placement had got a number. `None` if it has none.
+pub fn name_before_numbering(state: &State, transfer: TransferId, file_name: &str) -> Option<String> {
+    // Most names have no number, and a search of a large folder asks for each of them.
+    let row = file_name.contains(" (").then(|| state.transfer(transfer))??;
+    let placed = row.receivers().iter().find(|receiver| receiver.path.file_name() == file_name);
+    if let Some(sent_as) = placed.and_then(|receiver| receiver.sent_as.as_ref()) {
+        return Some(sent_as.file_name().to_owned());
+    }
+    let (stored, sent) = (row.path.file_name(), row.sent_as().file_name());
+    if file_name == stored {
+        return (stored != sent).then(|| sent.to_owned());
+    }
+    // Steps keep the number when they change an extension.
+    let start = stored.rfind(" (").filter(|_| stored != sent)?;
+    let (before, after) = file_name.rsplit_once(&stored[start..=start + stored[start..].find(')')?])?;
+    Some(format!("{before}{after}"))
+}
+
+/// Like [`name_before_numbering`], with the file's folder.
+pub(crate) fn path_before_numbering(state: &State, transfer: TransferId, path: &FilePath) -> Option<FilePath> {
+    let name = FilePath::parse(&name_before_numbering(state, transfer, path.file_name())?).ok()?;
+    name.inside(path.folders().last().unwrap_or_default()).ok()
+}

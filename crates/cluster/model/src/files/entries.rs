@@ -1,0 +1,368 @@
+//! Renames, moves, copies and annotates files and folders, and creates and removes folders. Each operation is a single command, regardless
+//! of a folder's size.
+
+use std::sync::Arc;
+
+use super::Files;
+use super::arrival::{WayIn, has_arrivals};
+use super::arrivals::{Arrival, arrive_moved};
+use super::budget::{Footprint, check_budget, check_extent, check_growth, check_time};
+use super::file::{FileRecord, Properties, property_bytes};
+use super::folder::{Entry, Folder, FolderMode, Walk};
+use super::shared_folder::{OwnedPath, check_unshared};
+use crate::command::{ChangeProperties, CopyEntry, MoveEntry, Replaces};
+use crate::contents::{self, Change};
+use crate::ids::BlobId;
+use crate::names::{AccountName, FilePath};
+use crate::outcome::{Outcome, Rejection};
+use crate::routes::{self, Routing};
+use crate::state::State;
+use crate::transfers::{self, NameBound};
+use crate::{legacy, uploads};
+
+/// The files of a moved or copied folder with more entries start no route, and record no receiver.
+const ARRIVING_ENTRIES_MAX: u64 = 1000;
+
+impl Files {
+    /// Removes the folders of an account that has no files.
+    pub(crate) fn drop_folders_of(&mut self, name: &AccountName) {
+        self.tree.put_top(name, Folder::default());
+    }
+}
+
+/// The folder storage mode that currently applies to changes.
+pub(crate) fn keeping(state: &State) -> FolderMode {
+    if legacy::has_folders(state) { FolderMode::Since(state.header.clock_ms) } else { FolderMode::ByFiles }
+}
+
+/// Checks that a new entry can be created at this path: no file is in the way, and the account has room for the parent folders.
+pub(super) fn check_place(state: &State, account: &AccountName, path: &FilePath) -> Result<(), Rejection> {
+    let at = state.place(account, path.as_str());
+    let missing = state.files.missing_folders(&at).map_err(|names_behind| {
+        let folder = path.as_str().rsplitn(names_behind + 1, '/').last().unwrap_or_default();
+        Rejection::ParentIsFile { folder: folder.to_owned() }
+    })?;
+    check_folders(state, &at.owner, missing)
+}
+
+fn check_folders(state: &State, account: &AccountName, new: u64) -> Result<(), Rejection> {
+    let limit = state.limits.folders;
+    let is_over = new > 0 && state.files.usage(account).folders + new > limit && legacy::has_folders(state);
+    if is_over { Err(Rejection::TooManyFolders { limit }) } else { Ok(()) }
+}
+
+/// Checks that the account may create an empty folder at this unused path.
+pub(crate) fn check_new_folder(state: &State, account: &AccountName, path: &FilePath) -> Result<(), Rejection> {
+    check_place(state, account, path)?;
+    check_extent(state, account, path, None, None)?;
+    check_budget(state, &state.place(account, path.as_str()), Footprint { folders: 1, ..Footprint::default() })
+}
+
+pub(crate) fn make_folder(
+    state: &mut State,
+    account: &AccountName,
+    path: &FilePath,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    state.partners.check_open(account)?;
+    if state.entry(account, path.as_str()).is_some() {
+        return Err(Rejection::NameTaken { path: path.clone() });
+    }
+    check_new_folder(state, account, path)?;
+    let at = state.place(account, path.as_str());
+    check_folders(state, &at.owner, 1)?;
+    state.advance_clock(now_ms);
+    let folder = Entry::Folder(Arc::new(Folder::new(keeping(state))));
+    replace(state, &at, Some(folder));
+    Ok(Outcome::Done)
+}
+
+pub(crate) fn remove_folder(
+    state: &mut State,
+    account: &AccountName,
+    path: &FilePath,
+    with_contents: bool,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    let missing = || Rejection::NoSuchFolder { folder: path.as_str().to_owned() };
+    let folder = state.folder(account, path.as_str()).ok_or_else(missing)?;
+    if !with_contents && !folder.is_empty() {
+        return Err(Rejection::FolderNotEmpty { folder: path.clone() });
+    }
+    let at = state.place(account, path.as_str());
+    check_unshared(state, &at)?;
+    state.advance_clock(now_ms);
+    if let Some(entry) = replace(state, &at, None) {
+        let_go_of(state, &entry);
+    }
+    state.files.drop_locks_within(&at);
+    Ok(Outcome::Done)
+}
+
+/// Inserts a folder, or removes an entry with everything below it. Returns the previous entry. Files come in by `arrive`.
+pub(crate) fn replace(state: &mut State, at: &OwnedPath<'_>, entry: Option<Entry>) -> Option<Entry> {
+    let keeping = keeping(state);
+    debug_assert!(entry.as_ref().and_then(Entry::file).is_none(), "a file needs an arrival");
+    state.files.tree.replace(&at.owner, &at.path, entry, keeping)
+}
+
+/// If a file replaces another one with the same timestamp in whole seconds, it is dated to the next second. Otherwise a client that
+/// asks for changes since that second would never see it. The time is at most one second ahead of the clock.
+pub(super) fn dated_after_former(state: &State, at: &OwnedPath<'_>, entry: Entry) -> Entry {
+    let (Some(new), Some(old)) = (entry.file(), state.files.entry_at(at).and_then(Entry::file)) else { return entry };
+    let (new_s, old_s) = (new.modified_ms() / 1000, old.modified_ms() / 1000);
+    let is_mistakable = (new_s..=new_s + 1).contains(&old_s) && new.client_modified_ms.is_none();
+    if !is_mistakable || new.sha256 == old.sha256 || !legacy::has_full_records(state) {
+        return entry;
+    }
+    let arrived_ms = (old_s.min(state.header.clock_ms / 1000) + 1) * 1000;
+    Entry::File(Arc::new(FileRecord { arrived_ms, ..new.clone() }))
+}
+
+/// Releases the contents of a removed entry.
+pub(super) fn let_go_of(state: &mut State, entry: &Entry) {
+    match entry {
+        Entry::File(file) => contents::release_content(state, file.blob),
+        Entry::Folder(folder) => contents::count_folder(state, Change::Removed, folder),
+    }
+}
+
+pub(crate) fn move_entry(state: &mut State, command: &MoveEntry) -> Result<Outcome, Rejection> {
+    let MoveEntry { account, from, to, replaces, now_ms } = command;
+    let entry = state.entry(account, from.as_str()).cloned();
+    let entry = entry.ok_or_else(|| Rejection::NoSuchFile { path: from.clone() })?;
+    let (old, new) = (state.place(account, from.as_str()), state.place(account, to.as_str()));
+    if old == new {
+        return Ok(Outcome::Placed { replaced: false });
+    }
+    let replaced = check_new_place(state, account, to, (&old, &new), &entry, *replaces)?;
+    check_unshared(state, &old)?;
+    check_extent(state, account, to, entry.folder(), Some(&old))?;
+    if old.owner != new.owner {
+        check_room_of(state, &new, &entry)?;
+    }
+    let routing = entry
+        .file()
+        .map(|file| routes::plan_new_name(state, (WayIn::Rename, account), (from, to), file, *now_ms))
+        .transpose()?;
+    state.advance_clock(*now_ms);
+    replace(state, &old, None);
+    state.files.drop_locks_within(&old);
+    match entry.file().cloned().zip(routing) {
+        Some((file, routing)) => {
+            arrive_renamed(state, WayIn::Rename, (account, &old.owner, to), file, routing, *now_ms)
+        }
+        None => put_folder(state, (WayIn::Rename, account), (from, to), (&old, &new), entry),
+    }
+    state.files.drop_locks_within(&new);
+    Ok(Outcome::Placed { replaced })
+}
+
+pub(crate) fn copy_entry(state: &mut State, command: &CopyEntry) -> Result<Outcome, Rejection> {
+    let CopyEntry { account, from, to, replaces, is_shallow, now_ms } = command;
+    state.partners.check_open(account)?;
+    let entry = state.entry(account, from.as_str()).cloned();
+    let entry = entry.ok_or_else(|| Rejection::NoSuchFile { path: from.clone() })?;
+    let entry = match entry {
+        Entry::File(file) if state.contents.is_held(file.blob) => {
+            return Err(Rejection::FileHeld { path: from.clone() });
+        }
+        Entry::File(file) => Entry::File(Arc::new(FileRecord {
+            arrived_ms: state.header.clock_ms.max(*now_ms),
+            fetched_ms: None,
+            ..(*file).clone()
+        })),
+        Entry::Folder(folder) if *is_shallow => Entry::Folder(Arc::new(folder.without_entries())),
+        whole => whole,
+    };
+    let (old, new) = (state.place(account, from.as_str()), state.place(account, to.as_str()));
+    let replaced = check_new_place(state, account, to, (&old, &new), &entry, *replaces)?;
+    check_extent(state, account, to, entry.folder(), None)?;
+    check_room_of(state, &new, &entry)?;
+    entry.folder().map_or(Ok(()), |folder| contents::check_backlog(state, folder))?;
+    let routing = match entry.file() {
+        Some(file) if has_arrivals(state) => {
+            routes::plan_new_name(state, (WayIn::Copy, account), (from, to), file, *now_ms)?
+        }
+        _ => Routing::None,
+    };
+    state.advance_clock(*now_ms);
+    // The contents must not lose their last reference between the two updates.
+    match &entry {
+        Entry::File(file) => {
+            state.contents.refer_to(file.blob);
+            arrive_renamed(state, WayIn::Copy, (account, &old.owner, to), FileRecord::clone(file), routing, *now_ms);
+        }
+        Entry::Folder(folder) => {
+            contents::count_folder(state, Change::Added, folder);
+            put_folder(state, (WayIn::Copy, account), (from, to), (&old, &new), entry.clone());
+        }
+    }
+    state.files.drop_locks_within(&new);
+    Ok(Outcome::Placed { replaced })
+}
+
+/// Inserts a folder that a partner has moved or copied. A command cannot do work for each file of a large folder, so only the
+/// files of a small one arrive one by one.
+fn put_folder(
+    state: &mut State,
+    (way, account): (WayIn, &AccountName),
+    (from, to): (&FilePath, &FilePath),
+    (old, new): (&OwnedPath<'_>, &OwnedPath<'_>),
+    entry: Entry,
+) {
+    if let Some(former) = replace(state, new, Some(entry.clone())) {
+        let_go_of(state, &former);
+    }
+    uploads::end_attempts(state, account, to);
+    let is_small = |folder: &&Folder| folder.usage().files + folder.usage().folders <= ARRIVING_ENTRIES_MAX;
+    let Some(folder) = entry.folder().filter(is_small).filter(|_| has_arrivals(state)) else { return };
+    let now_ms = state.header.clock_ms;
+    for (rest, file) in Walk::of(folder).files() {
+        let (Ok(from), Ok(to)) = (FilePath::parse(&format!("{from}/{rest}")), FilePath::parse(&format!("{to}/{rest}")))
+        else {
+            continue;
+        };
+        // If the queue is full, the file keeps waiting.
+        let routing = routes::plan_new_name(state, (way, account), (&from, &to), file, now_ms).unwrap_or(Routing::None);
+        if old.owner != new.owner || !matches!(routing, Routing::None) {
+            state.contents.refer_to(file.blob);
+            arrive_renamed(state, way, (account, &old.owner, &to), file.clone(), routing, now_ms);
+        }
+    }
+}
+
+/// Gives a file the name `to`, which a partner has chosen for it. The caller provides the reference to the contents.
+pub(super) fn arrive_renamed(
+    state: &mut State,
+    way: WayIn,
+    (account, former_owner, to): (&AccountName, &AccountName, &FilePath),
+    file: FileRecord,
+    routing: Routing,
+    now_ms: u64,
+) {
+    let (id, is_final) = (file.transfer, matches!(routing, Routing::FinalName { .. }));
+    let sender = match state.transfer(id) {
+        Some(row) if is_final => row.account.clone(),
+        // A file that stays with its owner is not received again.
+        _ if state.owner_of(account, to.as_str()) == *former_owner => former_owner.clone(),
+        _ => account.clone(),
+    };
+    let way = if is_final { WayIn::FinalName } else { way };
+    arrive_moved(state, &Arrival { sender: &sender, ..Arrival::new(way, account, to, file, now_ms) }, routing);
+    if !is_final {
+        transfers::note_name(state, id, account, to, NameBound::OF_PARTNERS);
+    }
+}
+
+/// Checks that an entry may be moved from `old` to `new` under the name `to`. Returns whether it replaces something.
+fn check_new_place(
+    state: &State,
+    account: &AccountName,
+    to: &FilePath,
+    (old, new): (&OwnedPath<'_>, &OwnedPath<'_>),
+    entry: &Entry,
+    replaces: Replaces,
+) -> Result<bool, Rejection> {
+    if old == new || (entry.folder().is_some() && new.is_within(old)) {
+        return Err(Rejection::IntoItself);
+    }
+    match (state.entry(account, to.as_str()), replaces) {
+        (None, _) => check_place(state, account, to).map(|()| false),
+        (Some(_), Replaces::Nothing) => Err(Rejection::ConditionFailed),
+        (Some(Entry::Folder(_)), Replaces::File) => Err(Rejection::PathIsFolder { path: to.clone() }),
+        // Replacing the target would delete the folder that contains the entry.
+        (Some(_), _) if old.is_within(new) => Err(Rejection::IntoItself),
+        (Some(_), Replaces::File | Replaces::FileOrFolder) => check_unshared(state, new).map(|()| true),
+    }
+}
+
+/// Checks that the account that receives the entry has room for it.
+pub(crate) fn check_room_of(state: &State, at: &OwnedPath<'_>, entry: &Entry) -> Result<(), Rejection> {
+    let (account, new) = (&at.owner, entry.usage());
+    let former = state.files.entry_at(at).map(Entry::usage).unwrap_or_default();
+    let usage = state.files.usage(account).plus(new).minus(former);
+    if let Some(limit) = state.quota_bytes(account)
+        && usage.bytes + state.uploads.partial_bytes(account) > limit
+        && new.bytes > former.bytes
+    {
+        return Err(Rejection::QuotaBytes { limit });
+    }
+    if let Some(limit) = state.quota_files(account)
+        && usage.files > limit
+        && new.files > former.files
+    {
+        return Err(Rejection::QuotaFiles { limit });
+    }
+    check_folders(state, account, new.folders)?;
+    check_budget(state, at, Footprint::of(entry))
+}
+
+pub(crate) fn change_properties(state: &mut State, command: &ChangeProperties) -> Result<Outcome, Rejection> {
+    let ChangeProperties { account, path, client_modified_ms, properties, now_ms } = command;
+    state.partners.check_open(account)?;
+    let former = match state.entry(account, path) {
+        Some(Entry::File(file)) => &file.properties,
+        Some(Entry::Folder(folder)) => &folder.record().properties,
+        None if path.is_empty() => &state.files.tree.top(account).and_then(|top| top.record().properties.clone()),
+        None => return Err(Rejection::NoSuchFolder { folder: path.clone() }),
+    };
+    check_time(state, *client_modified_ms)?;
+    let changed = changed(former, properties);
+    let at = state.place(account, path);
+    check_properties(state, &at.owner, former, &changed)?;
+    state.advance_clock(*now_ms);
+    let change = |entry: &mut Entry| match entry {
+        Entry::File(file) => {
+            let file = Arc::make_mut(file);
+            file.properties = changed.clone();
+            file.client_modified_ms = client_modified_ms.or(file.client_modified_ms);
+        }
+        Entry::Folder(folder) => Arc::make_mut(folder).note(*client_modified_ms, changed.clone()),
+    };
+    state.files.tree.change(&at.owner, |top| {
+        if at.path.is_empty() {
+            top.note(*client_modified_ms, changed.clone());
+        } else {
+            top.change(&at.path, change);
+        }
+    });
+    Ok(Outcome::Done)
+}
+
+fn check_properties(
+    state: &State,
+    owner: &AccountName,
+    former: &Properties,
+    changed: &Properties,
+) -> Result<(), Rejection> {
+    let limit = state.limits.entry_property_bytes;
+    if property_bytes(changed) > limit {
+        return Err(Rejection::PropertiesTooLong { limit });
+    }
+    let old = state.files.footprint(owner);
+    let property_bytes = old.property_bytes - property_bytes(former) + property_bytes(changed);
+    check_growth(state, owner, old, Footprint { property_bytes, ..old })
+}
+
+/// Records when a file was fetched, if it still has these contents.
+pub(crate) fn note_download(state: &mut State, account: &AccountName, path: &str, blob: BlobId, at_ms: u64) {
+    let at = state.place(account, path);
+    state.files.tree.change(&at.owner, |top| {
+        top.change(&at.path, |entry| match entry {
+            Entry::File(file) if file.blob == blob => Arc::make_mut(file).fetched_ms = Some(at_ms),
+            _ => {}
+        });
+    });
+}
+
+fn changed(former: &Properties, changes: &[(String, Option<String>)]) -> Properties {
+    let mut properties = former.as_deref().cloned().unwrap_or_default();
+    for (name, value) in changes {
+        match value {
+            Some(value) => drop(properties.insert(name.clone(), value.clone())),
+            None => drop(properties.remove(name)),
+        }
+    }
+    (!properties.is_empty()).then(|| Arc::new(properties))
+}

@@ -1,0 +1,77 @@
+//! Deletes the files that an `afterwards` step has kept for a limited time.
+
+use std::ops::Bound;
+
+use super::storing::drop_file;
+use crate::ids::EventId;
+use crate::outcome::{Outcome, Rejection};
+use crate::runs::{self, ExpiryKey, FileExpiry, WorkFile};
+use crate::state::State;
+use crate::tracking::{self, Activity, ActivityKind};
+use crate::transfers::Protocol;
+
+/// The maximum number of rows that one tick ends.
+const EXPIRED_MAX: usize = 256;
+/// The number of rows examined for each new one. Rows of files that were deleted early are thus removed faster than they can be added.
+const EXAMINED_ROWS: usize = 3;
+
+pub(crate) fn expire_after(state: &mut State, event: EventId, one: &WorkFile, keep_ms: u64) {
+    let Some(arrived_ms) = runs::record_of(state, one).map(|row| row.arrived_ms) else { return };
+    forget_stale_expiries(state);
+    let due_ms = state.header.clock_ms.saturating_add(keep_ms);
+    let key = (due_ms, one.file.blob, one.account.clone(), one.file.path.clone());
+    state.files.expiries.insert(key, FileExpiry { arrived_ms, event });
+}
+
+/// Whether the name still has the very file that was kept.
+fn is_still_kept(state: &State, (_, blob, account, path): &ExpiryKey, expiry: &FileExpiry) -> bool {
+    state.file(account, path).is_some_and(|row| row.blob == *blob && row.arrived_ms == expiry.arrived_ms)
+}
+
+fn forget_stale_expiries(state: &mut State) {
+    let after = state.files.expiry_sweep.remove(&()).map_or(Bound::Unbounded, |key| Bound::Excluded((*key).clone()));
+    let rows = state.files.expiries.range((after, Bound::Unbounded)).take(EXAMINED_ROWS);
+    let examined: Vec<_> = rows.map(|(key, row)| (key.clone(), is_still_kept(state, key, row))).collect();
+    if let Some((last, _)) = examined.get(EXAMINED_ROWS - 1) {
+        state.files.expiry_sweep.insert((), last.clone());
+    }
+    for (key, _) in examined.iter().filter(|(_, is_kept)| !is_kept) {
+        state.files.expiries.remove(key);
+    }
+}
+
+/// Each deletion is recorded as activity of the account, because the file's transfer may have left the log long ago.
+pub(crate) fn expire_files(state: &mut State) -> Result<Outcome, Rejection> {
+    let now_ms = state.header.clock_ms;
+    let due = state.files.expiries.iter().take_while(|(key, _)| key.0 <= now_ms).take(EXPIRED_MAX);
+    let due: Vec<_> = due.map(|(key, row)| (key.clone(), *row)).collect();
+    let mut deletions = Vec::new();
+    for (key, expiry) in due {
+        state.files.expiries.remove(&key);
+        if is_still_kept(state, &key, &expiry) {
+            let (_, _, account, path) = key;
+            drop_file(state, &account, &path);
+            deletions.push(Activity {
+                account,
+                kind: ActivityKind::Delete,
+                // The only protocol that stands for the cluster itself.
+                protocol: Protocol::Fetch,
+                remote: format!("expiry set by event {}", expiry.event),
+                path: path.to_string(),
+                target: None,
+                bytes: 0,
+                fetched: None,
+                failure: None,
+                at_ms: now_ms,
+            });
+        }
+    }
+    if deletions.is_empty() { Ok(Outcome::Done) } else { tracking::record_activity(state, &deletions, now_ms) }
+}
+
+/// Gives a restored file the expiry that it had at the old site.
+pub(crate) fn restore_expiry(state: &mut State, key: ExpiryKey, event: EventId) {
+    if let Some(arrived_ms) = state.file(&key.2, &key.3).map(|stored| stored.arrived_ms) {
+        state.files.expiries.insert(key, FileExpiry { arrived_ms, event });
+    }
+}

@@ -1,0 +1,135 @@
+//! The namespace: each account's files and folders. The bytes that they name are in `contents`.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `file`, `folder`, `tree`, `shared_folder` | files, folders and their trees |
+//! | `storing`, `entries` | storing, renaming, copying and removing |
+//! | `arrival`, `arrivals` | the one way in for files, and its record |
+//! | `temporary_names`, `numbering` | names during an upload; unused names |
+//! | `budget` | limits on an account's share of the state |
+//! | `lock` | WebDAV locks |
+//! | `expiries` | files that are kept for a limited time |
+//! | `quarantine` | files that wait for a scanner, or that it has rejected |
+//! | `snapshot` | the tables in a snapshot, and their digests |
+
+mod arrival;
+mod arrivals;
+mod budget;
+mod entries;
+mod expiries;
+mod file;
+mod folder;
+mod lock;
+mod numbering;
+mod quarantine;
+mod shared_folder;
+pub(crate) mod snapshot;
+mod storing;
+mod temporary_names;
+mod tree;
+
+use std::ops::Deref;
+use std::sync::Arc;
+
+use crate::apply::Correction;
+use crate::ids::BlobId;
+use crate::runs::{ExpiryKey, FileExpiry};
+use crate::table::Table;
+
+pub(crate) use arrival::path_before_numbering;
+pub use arrival::{ArrivalNotes, Receiver, WayIn, has_arrivals, name_before_numbering};
+pub(crate) use arrivals::{Arrival, arrive};
+pub(crate) use budget::{check_growth, check_time};
+pub(crate) use entries::{
+    change_properties, check_new_folder, check_room_of, copy_entry, keeping, make_folder, move_entry, note_download,
+    remove_folder, replace,
+};
+pub(crate) use expiries::{expire_after, expire_files, restore_expiry};
+pub use file::{BlobRecord, FileRecord, Properties, TIME_MAX_MS, Usage};
+pub use folder::{Entry, Folder, FolderRecord};
+pub(crate) use folder::{Extent, FolderMode, OwnedBlobWalk, Walk};
+pub use lock::{Lock, LockToken, Locks};
+pub(crate) use lock::{forget_locks, lock_entry, unlock};
+pub use numbering::free_name;
+pub(crate) use numbering::{NUMBERED_MAX, Numbering, free_number, unused_name};
+pub use quarantine::QuarantinedFile;
+pub(crate) use quarantine::{end_quarantine, expire_quarantine, quarantine_late_file, quarantine_unscanned, scanned};
+pub(crate) use shared_folder::{OwnedPath, check_unshared};
+pub use shared_folder::{SharedFolder, has_same_place, shows_digest};
+pub(crate) use storing::{
+    EMPTY_FILE_DELAY_MS, check_file, check_target_besides, drop_file, drop_file_at, move_file, record_file,
+    remove_file, store_file,
+};
+pub use temporary_names::{TemporaryNames, temporary_names};
+pub use tree::FileTree;
+pub(crate) use tree::FlatRecord;
+
+/// The accounts' files, readable as a tree, with their locks and expiries, and the quarantine.
+#[derive(Clone, Default)]
+pub struct Files {
+    tree: FileTree,
+    locks: Locks,
+    /// Files that are kept for a limited time, the earliest first. A row may outlive its file.
+    expiries: Table<ExpiryKey, FileExpiry>,
+    /// Where the search for expiries without a file continues. At most one row.
+    expiry_sweep: Table<(), ExpiryKey>,
+    quarantine: Table<BlobId, QuarantinedFile>,
+}
+
+impl Files {
+    pub fn locks(&self) -> &Locks {
+        &self.locks
+    }
+
+    pub(crate) fn expiries(&self) -> &Table<ExpiryKey, FileExpiry> {
+        &self.expiries
+    }
+
+    pub fn quarantine(&self) -> &Table<BlobId, QuarantinedFile> {
+        &self.quarantine
+    }
+
+    pub(crate) fn redate(&mut self, by: Correction) {
+        let is_affected = |entry: &Entry| match entry {
+            Entry::File(file) => by.covers(file.arrived_ms) || file.fetched_ms.is_some_and(|at_ms| by.covers(at_ms)),
+            Entry::Folder(folder) => by.covers(folder.record.modified_ms),
+        };
+        let redate = |entry: &mut Entry| match entry {
+            Entry::File(file) => {
+                let file = Arc::make_mut(file);
+                [&mut file.arrived_ms].into_iter().chain(&mut file.fetched_ms).for_each(|at_ms| by.redate(at_ms));
+            }
+            Entry::Folder(folder) => by.redate(&mut Arc::make_mut(folder).record.modified_ms),
+        };
+        for (account, former) in self.tree.clone().tops() {
+            self.tree.change(account, |top| {
+                by.redate(&mut top.record.modified_ms);
+                let mut walk = Walk::of(former);
+                while walk.any(is_affected) {
+                    top.change(walk.path(), redate);
+                }
+            });
+        }
+        // An expiry moves only as far as its file's date, so it is rather late than early.
+        for (key, expiry) in self.expiries.clone().iter().filter(|(_, row)| by.covers(row.arrived_ms)) {
+            self.expiries.remove(key);
+            let (mut key, mut expiry) = (key.clone(), *expiry);
+            let due_after_ms = key.0.saturating_sub(expiry.arrived_ms);
+            by.redate(&mut expiry.arrived_ms);
+            key.0 = expiry.arrived_ms + due_after_ms;
+            self.expiries.insert(key, expiry);
+        }
+        let mut locks = Table::clone(&self.locks);
+        locks.change_all(|row| by.shift(&mut row.expires_ms));
+        self.locks = locks.into();
+        self.quarantine.change_all(|row| by.redate(&mut row.since_ms));
+    }
+}
+
+impl Deref for Files {
+    type Target = FileTree;
+
+    fn deref(&self) -> &Self::Target {
+        &self.tree
+    }
+}

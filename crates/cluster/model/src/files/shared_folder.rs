@@ -1,0 +1,159 @@
+//! Folders of one account that the members of a group see among their own files.
+//!
+//! A shared folder appears in each member's top folder under the share's name. Callers use the paths that the member sees, and
+//! [`State::place`] translates them. If a member already has an entry with that name, the member's own entry wins, so that no file
+//! disappears.
+
+use std::borrow::Cow;
+
+use serde::{Deserialize, Serialize};
+
+use super::Files;
+use super::folder::Entry;
+use super::lock::{Lock, LockToken, is_within};
+use crate::names::{AccountName, FilePath};
+use crate::outcome::Rejection;
+use crate::partners::Right;
+use crate::state::State;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SharedFolder {
+    /// The share's name in each member's top folder.
+    pub name: FilePath,
+    /// The account that owns the folder, and whose quota applies.
+    pub owner: AccountName,
+    pub folder: FilePath,
+    /// The members' rights. An account's own folder rights can restrict them further.
+    pub rights: Vec<Right>,
+}
+
+/// The real location of an entry: the owning account and the path in it. The path is empty for the top folder.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct OwnedPath<'a> {
+    pub(crate) owner: AccountName,
+    pub(crate) path: Cow<'a, str>,
+}
+
+impl OwnedPath<'_> {
+    /// Whether this place is `other` or is below it.
+    pub(crate) fn is_within(&self, other: &Self) -> bool {
+        self.owner == other.owner && is_within(&self.path, &other.path)
+    }
+}
+
+impl SharedFolder {
+    fn place_of(&self, rest: &str) -> String {
+        if rest.is_empty() { self.folder.to_string() } else { format!("{}/{rest}", self.folder) }
+    }
+
+    /// A lock on the owner's files as a member sees it; `None` if it does not affect the share.
+    fn lock_as_seen(&self, lock: &Lock) -> Option<Lock> {
+        let path = match lock.path.strip_prefix(self.folder.as_str()) {
+            Some("") => self.name.to_string(),
+            Some(rest) if rest.starts_with('/') => format!("{}{rest}", self.name),
+            _ if lock.covers(self.folder.as_str()) => self.name.to_string(),
+            _ => return None,
+        };
+        Some(Lock { path, ..lock.clone() })
+    }
+}
+
+impl Files {
+    fn has_own(&self, account: &AccountName, name: &str) -> bool {
+        self.tree.top(account).is_some_and(|top| top.entry(name).is_some())
+    }
+
+    pub(crate) fn entry_at(&self, at: &OwnedPath<'_>) -> Option<&Entry> {
+        self.tree.top(&at.owner)?.entry(&at.path)
+    }
+}
+
+impl State {
+    pub(crate) fn place<'p>(&self, account: &AccountName, path: &'p str) -> OwnedPath<'p> {
+        match shared_at(self, account, path) {
+            None => OwnedPath { owner: account.clone(), path: Cow::Borrowed(path) },
+            Some((folder, rest)) => OwnedPath { owner: folder.owner.clone(), path: Cow::Owned(folder.place_of(rest)) },
+        }
+    }
+
+    /// The account whose quota applies to the entry that `account` sees at this path.
+    pub fn owner_of(&self, account: &AccountName, path: &str) -> AccountName {
+        self.place(account, path).owner
+    }
+
+    /// Whether the partner has the right on the entry, under both the account's settings and those of any shared folder.
+    pub fn allows(&self, account: &AccountName, right: Right, path: &str) -> bool {
+        self.settings_of(account).allows(right, path) && is_shared_for(self, account, right, path)
+    }
+
+    /// Whether the partner has the right on the entry and on everything that could be below it.
+    pub fn allows_within(&self, account: &AccountName, right: Right, path: &str) -> bool {
+        self.settings_of(account).allows_within(right, path) && is_shared_for(self, account, right, path)
+    }
+}
+
+/// The shared folder that contains the path, and the rest of the path within it.
+fn shared_at<'a, 'p>(state: &'a State, account: &'a AccountName, path: &'p str) -> Option<(&'a SharedFolder, &'p str)> {
+    if state.partners.groups().is_empty() || path.is_empty() {
+        return None;
+    }
+    let (name, rest) = path.split_once('/').unwrap_or((path, ""));
+    let folder = state.settings_of(account).shared_folders().find(|folder| folder.name.as_str() == name)?;
+    (!state.files.has_own(account, name)).then_some((folder, rest))
+}
+
+/// Whether a path resolves to the same place in another state. False if the share that contains the path has changed.
+pub fn has_same_place(state: &State, other: &State, account: &AccountName, path: &str) -> bool {
+    state.place(account, path) == other.place(account, path)
+}
+
+/// The folders shared with the account, sorted by name.
+pub(super) fn shared_entries<'a>(state: &'a State, account: &'a AccountName) -> Vec<(&'a str, &'a Entry)> {
+    if state.partners.groups().is_empty() {
+        return Vec::new();
+    }
+    let folders =
+        state.settings_of(account).shared_folders().filter(|row| !state.files.has_own(account, row.name.as_str()));
+    let entry =
+        |row: &'a SharedFolder| Some((row.name.as_str(), state.files.top(&row.owner)?.entry(row.folder.as_str())?));
+    let mut entries: Vec<_> = folders.filter_map(entry).collect();
+    // If several folders have the same name, the folder from the first group wins.
+    entries.sort_by_key(|(name, _)| *name);
+    entries.dedup_by_key(|(name, _)| *name);
+    entries
+}
+
+/// Whether the partner may learn the SHA-256 of a file. A listing shows it, and so does a download.
+pub fn shows_digest(state: &State, account: &AccountName, path: &str) -> bool {
+    let folder = path.rsplit_once('/').map_or("", |(folder, _)| folder);
+    state.allows(account, Right::List, folder) || state.allows(account, Right::Read, path)
+}
+
+fn is_shared_for(state: &State, account: &AccountName, right: Right, path: &str) -> bool {
+    shared_at(state, account, path).is_none_or(|(folder, _)| folder.rights.contains(&right))
+}
+
+/// Prevents moving or removing a folder that a group shares.
+pub(crate) fn check_unshared(state: &State, at: &OwnedPath<'_>) -> Result<(), Rejection> {
+    for (group, row) in state.partners.groups().iter() {
+        let is_meant = |folder: &&SharedFolder| folder.owner == at.owner && is_within(folder.folder.as_str(), &at.path);
+        if let Some(folder) = state.settings_of_group(row).own_shared_folders().iter().find(is_meant) {
+            return Err(Rejection::FolderShared { folder: folder.folder.clone(), group: group.clone() });
+        }
+    }
+    Ok(())
+}
+
+/// The locks on other accounts' files that this account can see, with the files' owners.
+pub(super) fn shared_locks<'a>(
+    state: &'a State,
+    account: &'a AccountName,
+) -> impl Iterator<Item = (&'a AccountName, LockToken, Lock)> {
+    let folders = if state.files.locks.is_empty() { None } else { Some(state.settings_of(account).shared_folders()) };
+    let folders = folders.into_iter().flatten().filter(|row| !state.files.has_own(account, row.name.as_str()));
+    folders.flat_map(|folder| {
+        let locks = state.files.own_locks_of(&folder.owner, state.header.clock_ms);
+        locks.filter_map(|(token, lock)| Some((&folder.owner, token, folder.lock_as_seen(lock)?)))
+    })
+}

@@ -1,0 +1,60 @@
+//! The company's systems and the partners' sites that the cluster connects to.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `integration` | the rows; saving and removing them |
+//! | `site_state` | the outcome of logins to a site |
+//! | `site_slots` | a site's connection limit, divided among the nodes |
+//! | `snapshot` | the tables in a snapshot, and their digests |
+
+mod integration;
+mod site_slots;
+mod site_state;
+pub(crate) mod snapshot;
+
+use std::ops::Deref;
+
+use crate::apply::Correction;
+use crate::names::IntegrationName;
+use crate::table::Table;
+
+pub use integration::Integration;
+pub(crate) use integration::{note_site, put_integration, remove_integration};
+pub(crate) use site_slots::request_site_slots;
+pub use site_slots::{SiteSlots, SlotRequest, SlotShare};
+pub use site_state::{LoginTurn, SiteFailure, SiteNews, SiteState};
+
+/// The integrations, readable as a table, and the state of the sites among them.
+#[derive(Clone, Default)]
+pub struct Integrations {
+    rows: Table<IntegrationName, Integration>,
+    site_states: Table<IntegrationName, SiteState>,
+    login_turns: Table<IntegrationName, LoginTurn>,
+    site_slots: Table<IntegrationName, SiteSlots>,
+}
+
+impl Integrations {
+    pub fn site_states(&self) -> &Table<IntegrationName, SiteState> {
+        &self.site_states
+    }
+
+    pub fn site_slots(&self) -> &Table<IntegrationName, SiteSlots> {
+        &self.site_slots
+    }
+
+    pub(crate) fn redate(&mut self, by: Correction) {
+        self.site_states.change_all(|row| {
+            by.shift(&mut row.turn_until_ms);
+            let failed = row.failure.as_mut().map(|failure| &mut failure.at_ms);
+            [&mut row.answered_ms, &mut row.rejected_ms].into_iter().chain(failed).for_each(|at_ms| by.redate(at_ms));
+        });
+    }
+}
+
+impl Deref for Integrations {
+    type Target = Table<IntegrationName, Integration>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.rows
+    }
+}

@@ -1,0 +1,168 @@
+//! The planned switch to a reserve: the main site closes, and stays closed unless it is certain that the reserve has not taken over.
+//!
+//! A closed site rejects every change by partners and administrators and grants no lease. Events that are already leased finish. After the
+//! last one, no new contents can appear, so a reserve that holds all contents of such a state has everything.
+
+use serde::{Deserialize, Serialize};
+
+use super::Members;
+use super::reserve::ReserveChange;
+use crate::approvals::ApprovalChange;
+use crate::command::Command;
+use crate::encryption::ErasureChange;
+use crate::ids::NodeId;
+use crate::outcome::{Outcome, Rejection};
+use crate::state::State;
+
+/// The hand-over that has closed this site.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct HandOver {
+    pub reserve: NodeId,
+    /// Distinguishes this hand-over from cancelled ones. Never 0.
+    pub number: u64,
+    pub started_ms: u64,
+    pub phase: HandOverPhase,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum HandOverPhase {
+    /// Events are still running, or the reserve is still fetching.
+    Draining,
+    /// The reserve has everything and may be promoted.
+    Ready,
+    /// The site stays closed until the reserve confirms that it has not been promoted.
+    Cancelling,
+}
+
+/// A reserve's statement about the hand-over with this number. The reserve has recorded it on its own disk first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ReserveAnswer {
+    HasEverything(u64),
+    /// The reserve will refuse a planned promotion.
+    StaysReserve(u64),
+}
+
+impl Members {
+    pub fn hand_over(&self) -> Option<&HandOver> {
+        self.hand_overs.get(&())
+    }
+
+    /// Whether a hand-over has closed this site.
+    pub fn is_handed_over(&self) -> bool {
+        !self.hand_overs.is_empty()
+    }
+
+    pub(super) fn cancel_hand_over(&mut self) -> Result<Outcome, Rejection> {
+        let cancelled = self.hand_overs.update(&(), |row| row.phase = HandOverPhase::Cancelling);
+        cancelled.map(|()| Outcome::Done).ok_or(Rejection::NoHandOver)
+    }
+
+    /// Rejects a command that a closed site may not apply. The command inside an `Attributed` is checked when it is unwrapped.
+    pub(crate) fn check_site_open(&self, command: &Command) -> Result<(), Rejection> {
+        match self.hand_over() {
+            Some(row) if !row.allows(command) => Err(Rejection::HandedOver { reserve: row.reserve }),
+            _ => Ok(()),
+        }
+    }
+}
+
+/// The number of the hand-over to this reserve, if it is not being cancelled and no event is running. No contents can be added to such
+/// a state.
+pub fn is_closed_for(state: &State, reserve: NodeId) -> Option<u64> {
+    let row =
+        state.members.hand_over().filter(|row| row.reserve == reserve && row.phase != HandOverPhase::Cancelling)?;
+    state.queue.index().leased.is_empty().then_some(row.number)
+}
+
+pub(super) fn begin_hand_over(state: &mut State, reserve: NodeId, now_ms: u64) -> Result<Outcome, Rejection> {
+    state.members.check_reserve(reserve)?;
+    match state.members.hand_over() {
+        Some(row) if row.reserve != reserve => return Err(Rejection::HandedOver { reserve: row.reserve }),
+        Some(row) if row.phase != HandOverPhase::Cancelling => return Ok(Outcome::Done),
+        _ => {}
+    }
+    // A closed site could not seal its values under the new secret.
+    if let Some(row) = state.trust.secret_rotations().values().find(|row| row.finished_ms.is_none()) {
+        return Err(Rejection::RotationUnderWay { started_ms: row.started_ms });
+    }
+    state.advance_clock(now_ms);
+    let (number, started_ms) = (state.next_version(), state.header.clock_ms);
+    state.members.hand_overs.insert((), HandOver { reserve, number, started_ms, phase: HandOverPhase::Draining });
+    Ok(Outcome::Done)
+}
+
+pub(super) fn take_hand_over_answer(state: &mut State, node: NodeId, answer: Option<ReserveAnswer>) {
+    let Some(row) = state.members.hand_over().filter(|row| row.reserve == node).cloned() else { return };
+    if row.phase == HandOverPhase::Cancelling {
+        if answer == Some(ReserveAnswer::StaysReserve(row.number)) {
+            state.members.hand_overs.remove(&());
+        }
+        return;
+    }
+    let is_ready = answer == Some(ReserveAnswer::HasEverything(row.number)) && state.queue.index().leased.is_empty();
+    let phase = if is_ready { HandOverPhase::Ready } else { HandOverPhase::Draining };
+    state.members.hand_overs.insert((), HandOver { phase, ..row });
+}
+
+impl HandOver {
+    /// Lists what is allowed, so that a new command is rejected until somebody decides otherwise.
+    fn allows(&self, command: &Command) -> bool {
+        use Command as C;
+        let is_cancelling = self.phase == HandOverPhase::Cancelling;
+        match command {
+            C::ChangeReserve { .. } | C::Attributed { .. } => true,
+            // The nodes keep running, and may restart.
+            C::Tick { .. }
+            | C::NodeStarted(_)
+            | C::NodeLost { .. }
+            | C::ReportCertificates { .. }
+            | C::SecretAdopted { .. }
+            | C::ReplicaAdded { .. }
+            | C::ReplicaLost { .. }
+            | C::ContentsWritten { .. }
+            | C::ChangeErasure { change: ErasureChange::Report { .. }, .. } => true,
+            // These need a lease, and `Claim` grants none.
+            C::Claim { .. }
+            | C::BeginStep { .. }
+            | C::ChangeRun(_)
+            | C::PublishFile(_)
+            | C::RenewLeases { .. }
+            | C::Complete { .. } => true,
+            // Running steps and tests of sites need connections.
+            C::RequestSiteSlots { .. } => true,
+            // Records of what has already happened.
+            C::NoteSite { .. } | C::RecordActivity { .. } | C::FeedRead { .. } => true,
+            // Administrators must be able to log in, to watch the hand-over or to cancel it.
+            C::OpenLoginSession(_)
+            | C::EndLoginSession { .. }
+            | C::RecordFailedLogins { .. }
+            | C::DirectoryAnswered { .. } => true,
+            C::RecordOperation { operation, .. } => ["cluster.backup", "primary.hand-over"].contains(&&**operation),
+            // A reserve that is gone for good cannot confirm a cancellation. Its removal, which may need an approval, opens the site.
+            C::SetMemberLeaving { node, .. } | C::RemoveMember { node, .. } => is_cancelling && *node == self.reserve,
+            C::ChangeApprovals(ApprovalChange::Approve { .. }) => is_cancelling,
+            C::WithContents { command, .. } => {
+                matches!(command.decode(), Some(C::ChangeRun(_)))
+            }
+            _ => false,
+        }
+    }
+
+    /// For the audit log.
+    pub(crate) fn in_words(&self) -> String {
+        let verb = if self.phase == HandOverPhase::Cancelling { "cancelling the hand-over" } else { "handing over" };
+        format!("{verb} to node {}", self.reserve)
+    }
+}
+
+impl ReserveChange {
+    /// The operation and subject in the audit log. `None` for a report, which no administrator sends.
+    pub(crate) fn audited_as(&self) -> Option<(&'static str, String)> {
+        match self {
+            Self::BeginHandOver { reserve } => Some(("reserve.hand-over", format!("node {reserve}"))),
+            Self::CancelHandOver => Some(("reserve.cancel-hand-over", String::new())),
+            Self::Report { .. } => None,
+        }
+    }
+}

@@ -1,0 +1,231 @@
+//! The cluster, its members, their CAs and the join tokens.
+//!
+//! A member that is about to be removed claims no events, and its copies no longer count. Its work therefore drains and its files are
+//! copied to other nodes. In the meantime it still votes, serves partners and supplies its copies.
+
+use super::Members;
+use super::member::{Cluster, Leaving, Member};
+use super::roles::note_new_member;
+use super::zone::ZoneName;
+use crate::backlog::{self, Job};
+use crate::command::{AdmitMember, NodeStarted};
+use crate::ids::{NodeId, SessionId};
+use crate::outcome::{Outcome, Rejection};
+use crate::state::State;
+use crate::{contents, legacy, parameters, queue, trust};
+
+/// The maximum number of members. There are far fewer voters; this limit just keeps lists short.
+const MAX_MEMBERS: usize = 100;
+
+impl Members {
+    /// A cluster cannot consist of witnesses alone.
+    fn check_others_serve(&self, node: NodeId) -> Result<(), Rejection> {
+        let serves = |other: &Member| other.id != node && other.is_full() && self.keeps_contents(other.id);
+        if self.rows.values().any(serves) { Ok(()) } else { Err(Rejection::LastMember) }
+    }
+
+    /// Checks that the quorum survives the member's removal. Removing a member that is already down cannot break the quorum, and
+    /// reserves are no part of it.
+    fn check_quorum_without(&self, member: &Member) -> Result<(), Rejection> {
+        let others = || self.rows.values().filter(|other| other.id != member.id && !other.is_reserve());
+        let (members, up) = (others().count(), others().filter(|other| other.is_up()).count());
+        if member.is_up() && !member.is_reserve() && up * 2 <= members {
+            return Err(Rejection::WouldLoseQuorum { node: member.id, up: up as u64, members: members as u64 });
+        }
+        Ok(())
+    }
+
+    /// Checks that this is the node's current session.
+    pub(crate) fn check_session(&self, node: NodeId, session: SessionId) -> Result<(), Rejection> {
+        let member = self.rows.get(&node).ok_or(Rejection::NoSuchMember { node })?;
+        #[cfg(feature = "planted-bugs")]
+        if crate::PlantedBug::IgnoreSession.is_planted() {
+            return Ok(());
+        }
+        if member.session == Some(session) { Ok(()) } else { Err(Rejection::StaleSession { node }) }
+    }
+}
+
+pub(crate) fn create_cluster(
+    state: &mut State,
+    id: u128,
+    name: &str,
+    parameters: &[(String, String)],
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    if state.header.cluster.id != 0 || id == 0 {
+        return Err(Rejection::ClusterExists);
+    }
+    state.header.clock_ms = state.header.clock_ms.max(now_ms);
+    state.header.cluster = Cluster { id, name: name.to_owned(), created_ms: now_ms };
+    for (parameter, value) in parameters {
+        parameters::set_without_history(state, parameter, value.clone(), "init", now_ms);
+    }
+    Ok(Outcome::Done)
+}
+
+pub(crate) fn admit_member(state: &mut State, command: &AdmitMember) -> Result<Outcome, Rejection> {
+    let AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, zone, now_ms } = command;
+    // Only the first member joins without a token: `init` proposes it as the cluster's second command.
+    if token.is_none() && !state.members.rows.is_empty() {
+        return Err(Rejection::TokenUnknown);
+    }
+    if let Some(secret_hash) = token {
+        let row = state.members.join_tokens.get(secret_hash).ok_or(Rejection::TokenUnknown)?;
+        if let Some(node) = row.used_by {
+            let member = state.members.rows.get(&node).ok_or(Rejection::TokenUsed)?;
+            let same = member.name == *name && member.authority == authority.fingerprint;
+            return if same { Ok(Outcome::MemberAdmitted { node, again: true }) } else { Err(Rejection::TokenUsed) };
+        }
+        if row.expires_ms <= state.header.clock_ms.max(*now_ms) {
+            return Err(Rejection::TokenExpired);
+        }
+    }
+    if state.members.rows.values().any(|member| member.name == *name && member.mesh_address == *mesh_address) {
+        return Err(Rejection::MemberNameTaken { name: name.clone() });
+    }
+    if state.parameters.is_disabled() && !state.members.rows.is_empty() {
+        return Err(Rejection::ClusterDisabled);
+    }
+    if state.members.rows.len() >= MAX_MEMBERS {
+        return Err(Rejection::TooManyMembers { limit: MAX_MEMBERS as u64 });
+    }
+    state.advance_clock(*now_ms);
+    state.header.last_node += 1;
+    let node = NodeId(state.header.last_node);
+    let member = Member {
+        id: node,
+        name: name.clone(),
+        role: *role,
+        mesh_address: mesh_address.clone(),
+        admin_url: admin_url.clone(),
+        transfer_url: transfer_url.clone(),
+        session: None,
+        version: String::new(),
+        joined_ms: *now_ms,
+        changed_ms: *now_ms,
+        authority: authority.fingerprint.clone(),
+        zone: None,
+        filling_since_ms: None,
+        leaving: None,
+        stopped_tm: None,
+        reserve_report: None,
+    };
+    state.members.rows.insert(node, member);
+    state.header.servers.push(node);
+    note_new_member(state, node);
+    state.trust.trust_authority_of(node, authority);
+    if let Some(secret_hash) = token {
+        state.members.join_tokens.update(secret_hash, |row| row.used_by = Some(node));
+    }
+    set_member_zone(state, node, zone.as_ref(), *now_ms)?;
+    Ok(Outcome::MemberAdmitted { node, again: false })
+}
+
+pub(crate) fn set_member_zone(
+    state: &mut State,
+    node: NodeId,
+    zone: Option<&ZoneName>,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    if !state.members.is_member(node) {
+        return Err(Rejection::NoSuchMember { node });
+    }
+    state.advance_clock(now_ms);
+    state.members.rows.update(&node, |member| member.zone = zone.cloned());
+    Ok(Outcome::Done)
+}
+
+pub(crate) fn remove_member(state: &mut State, node: NodeId, now_ms: u64) -> Result<Outcome, Rejection> {
+    let member = state.members.rows.get(&node).cloned().ok_or(Rejection::NoSuchMember { node })?;
+    state.members.check_others_serve(node)?;
+    state.members.check_quorum_without(&member)?;
+    let alone = contents::contents_held_by_none_but(state, node);
+    if alone > 0 {
+        return Err(Rejection::OnlyHolder { node, contents: alone });
+    }
+    contents::check_zones_without(state, node)?;
+    state.advance_clock(now_ms);
+    queue::return_leases(state, node);
+    state.integrations.release_sites_of(node);
+    state.members.rows.remove(&node);
+    state.header.servers.retain(|other| *other != node);
+    trust::forget_trust_of(state, &member);
+    state.parameters.forget_values_of(node);
+    state.members.forget_reserve(node);
+    if legacy::has_limits(state) {
+        backlog::queue_job(state, Job::DropHolders { after: None });
+    } else {
+        let held: Vec<_> =
+            state.contents.iter().filter(|(_, blob)| blob.holders.contains(&node)).map(|(id, _)| *id).collect();
+        held.into_iter().for_each(|blob| backlog::drop_former_holders(state, blob));
+    }
+    Ok(Outcome::Done)
+}
+
+pub(crate) fn move_member(state: &mut State, node: NodeId, position: u32) -> Result<Outcome, Rejection> {
+    let servers = &mut state.header.servers;
+    let from = servers.iter().position(|other| *other == node).ok_or(Rejection::NoSuchMember { node })?;
+    servers.remove(from);
+    servers.insert((position as usize).min(servers.len()), node);
+    Ok(Outcome::Done)
+}
+
+pub(crate) fn node_started(state: &mut State, command: &NodeStarted) -> Result<Outcome, Rejection> {
+    let NodeStarted { node, session, version, mesh_address, admin_url, transfer_url, now_ms } = command;
+    let member = state.members.rows.get(node).ok_or(Rejection::NoSuchMember { node: *node })?;
+    let same = member.session == Some(*session);
+    state.advance_clock(*now_ms);
+    if !same {
+        queue::return_leases(state, *node);
+        state.integrations.release_sites_of(*node);
+    }
+    let changed_ms = state.header.clock_ms;
+    state.members.rows.update(node, |member| {
+        if !same {
+            member.changed_ms = changed_ms;
+        }
+        member.session = Some(*session);
+        member.version.clone_from(version);
+        member.mesh_address.clone_from(mesh_address);
+        member.admin_url.clone_from(admin_url);
+        member.transfer_url.clone_from(transfer_url);
+    });
+    Ok(Outcome::Done)
+}
+
+pub(crate) fn node_lost(
+    state: &mut State,
+    node: NodeId,
+    session: SessionId,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    state.members.check_session(node, session)?;
+    state.advance_clock(now_ms);
+    queue::return_leases(state, node);
+    state.integrations.release_sites_of(node);
+    let changed_ms = state.header.clock_ms;
+    state.members.rows.update(&node, |member| {
+        member.session = None;
+        member.changed_ms = changed_ms;
+    });
+    Ok(Outcome::Done)
+}
+
+pub(crate) fn set_member_leaving(
+    state: &mut State,
+    node: NodeId,
+    is_leaving: bool,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    let member = state.members.rows.get(&node).cloned().ok_or(Rejection::NoSuchMember { node })?;
+    if is_leaving {
+        // Refuse now if the eventual removal would be refused.
+        state.members.check_others_serve(node)?;
+        state.members.check_quorum_without(&member)?;
+    }
+    state.advance_clock(now_ms);
+    let leaving = member.leaving.unwrap_or(Leaving { since_ms: state.header.clock_ms });
+    state.members.rows.update(&node, |member| member.leaving = is_leaving.then_some(leaving));
+    Ok(Outcome::Done)
+}

@@ -1,0 +1,117 @@
+//! The accounts of partners.
+
+use std::ops::Deref;
+
+use serde::{Deserialize, Serialize};
+
+use super::Partners;
+use super::account_settings::StoredSetting;
+use crate::administrators::PasswordRecord;
+use crate::named::is_default;
+use crate::names::AccountName;
+use crate::ordered_map::OrderedSet;
+use crate::password::Password;
+use crate::table::{Table, row_digest};
+
+/// A partner who sends and fetches files.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Account {
+    pub name: AccountName,
+    pub password: Password,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub password_record: PasswordRecord,
+    pub enabled: bool,
+    /// The limit on the total size of the account's files.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub quota_bytes: Option<u64>,
+    /// The limit on the number of the account's files.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub quota_files: Option<u64>,
+    /// In the order in which they were set. [`State::settings_of`] also finds those of the account's groups.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub settings: Vec<StoredSetting>,
+    /// In the log's time.
+    pub created_ms: u64,
+    /// The original `created_ms`, if a correction of the log's time has changed it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub first_created_ms: Option<u64>,
+    /// Incremented by every change, which invalidates logins cached for older versions.
+    pub version: u64,
+}
+
+impl Account {
+    /// Whether an event that was published under this name at `published_ms` belongs to this account rather than to an earlier account with
+    /// the same name.
+    pub fn has_published(&self, published_ms: u64) -> bool {
+        self.created_ms <= published_ms
+    }
+
+    /// A number that never changes, and that earlier accounts with this name did not have.
+    pub fn incarnation(&self) -> u64 {
+        self.first_created_ms.unwrap_or(self.created_ms)
+    }
+
+    fn settings_digest(&self) -> u64 {
+        if self.settings.is_empty() { 0 } else { row_digest(&self.name, &self.settings) }
+    }
+}
+
+/// The table of accounts. It keeps a second digest for their settings, because earlier releases hold those in a table of their own.
+#[derive(Clone, Default)]
+pub struct Accounts {
+    rows: Table<AccountName, Account>,
+    settings_digest: u64,
+    /// Each name after its lower-case form.
+    by_folded_name: OrderedSet<(String, AccountName)>,
+}
+
+fn folded(name: &AccountName) -> String {
+    name.as_str().to_ascii_lowercase()
+}
+
+impl Accounts {
+    /// Inserts an account, replacing any account with the same name.
+    pub(crate) fn insert(&mut self, account: Account) {
+        let former = self.rows.get(&account.name).map_or(0, Account::settings_digest);
+        self.settings_digest = self.settings_digest.wrapping_sub(former).wrapping_add(account.settings_digest());
+        self.by_folded_name.insert((folded(&account.name), account.name.clone()));
+        self.rows.insert(account.name.clone(), account);
+    }
+
+    pub(crate) fn remove(&mut self, name: &AccountName) {
+        self.by_folded_name.remove(&(folded(name), name.clone()));
+        let former = self.rows.remove(name).map_or(0, |account| account.settings_digest());
+        self.settings_digest = self.settings_digest.wrapping_sub(former);
+    }
+
+    pub(crate) fn settings_digest(&self) -> u64 {
+        self.settings_digest
+    }
+
+    /// Computes from scratch the value that [`Accounts::settings_digest`] must have.
+    pub(crate) fn recomputed_settings_digest(&self) -> u64 {
+        self.rows.values().map(Account::settings_digest).fold(0, u64::wrapping_add)
+    }
+}
+
+impl Deref for Accounts {
+    type Target = Table<AccountName, Account>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.rows
+    }
+}
+
+impl Partners {
+    /// Looks up an account by a user-supplied name. Case is ignored unless several accounts match.
+    pub fn account_named(&self, name: &AccountName) -> Option<&Account> {
+        self.accounts.get(name).or_else(|| {
+            let wanted = folded(name);
+            let names = self.accounts.by_folded_name.range((wanted.clone(), AccountName::lowest())..);
+            let mut similar = names.take_while(|(other, _)| *other == wanted);
+            let (_, only) = similar.next().filter(|_| similar.next().is_none())?;
+            self.accounts.get(only)
+        })
+    }
+}

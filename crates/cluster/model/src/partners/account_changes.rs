@@ -1,0 +1,165 @@
+//! Adding, changing and removing accounts.
+
+use super::Partners;
+use super::account::Account;
+use super::account_settings::{AccountSettings, StoredSetting};
+use super::group::changed_settings;
+use crate::command::PutAccount;
+use crate::files::{self, OwnedPath};
+use crate::formats::Feature;
+use crate::names::AccountName;
+use crate::outcome::{Outcome, Rejection};
+use crate::password::Password;
+use crate::state::State;
+use crate::{administrators, configuration, legacy, queue, routes, uploads};
+
+impl Partners {
+    pub(crate) fn check_open(&self, account: &AccountName) -> Result<(), Rejection> {
+        match self.accounts.get(account) {
+            None => Err(Rejection::NoSuchAccount { name: account.clone() }),
+            Some(row) if !row.enabled => Err(Rejection::AccountDisabled { name: account.clone() }),
+            Some(_) => Ok(()),
+        }
+    }
+}
+
+pub(crate) fn put_account(state: &mut State, command: &PutAccount) -> Result<Outcome, Rejection> {
+    let PutAccount { name, password, enabled, quota_bytes, quota_files, settings, expected_version, now_ms, .. } =
+        command;
+    let old = state.partners.accounts.get(name).cloned();
+    let settings = changed_account_settings(state, old.as_ref().map_or(&[], |old| &old.settings), settings)?;
+    check_version(*expected_version, old.as_ref().map_or(0, |account| account.version))?;
+    let password = password.clone().or_else(|| Some(old.as_ref()?.password.clone()));
+    let password = password_unless_keys_only(state, password, &settings)?;
+    // Earlier releases allowed two accounts with similar names.
+    if old.is_none()
+        && legacy::refuses_similar_accounts(state)
+        && let Some(similar) = state.partners.account_named(name)
+    {
+        return Err(Rejection::SimilarAccount { name: similar.name.clone() });
+    }
+    // The admin server checks its own new accounts, all of a request together. A directory creates one at a login.
+    if old.is_none()
+        && matches!(password, Password::Directory(_))
+        && state.formats().has(Feature::CheckedReferences)
+        && let Some(users) = Some(configuration::senders_to(state, name)).filter(|users| !users.is_empty())
+    {
+        return Err(Rejection::AccountNamed { name: name.clone(), by: users.to_string() });
+    }
+    state.advance_clock(*now_ms);
+    let old = old.as_ref();
+    let former =
+        old.map(|old| (if command.is_same_password { &password } else { &old.password }, &old.password_record));
+    let password_record = administrators::partner_password_policy(state).record(former, &password, *now_ms);
+    let account = Account {
+        name: name.clone(),
+        password_record,
+        password,
+        enabled: enabled.unwrap_or(old.is_none_or(|old| old.enabled)),
+        quota_bytes: quota_bytes.unwrap_or(old.and_then(|old| old.quota_bytes)),
+        quota_files: quota_files.unwrap_or(old.and_then(|old| old.quota_files)),
+        settings,
+        created_ms: old.map_or(state.header.clock_ms, |old| old.created_ms),
+        first_created_ms: old.and_then(|old| old.first_created_ms),
+        version: state.next_version(),
+    };
+    if !account.enabled || old.is_none_or(|old| old.password != account.password) {
+        state.partners.end_sessions(name);
+    }
+    let version = account.version;
+    insert_account(state, account);
+    Ok(Outcome::Version(version))
+}
+
+pub(super) fn changed_account_settings(
+    state: &State,
+    settings: &[StoredSetting],
+    changes: &[StoredSetting],
+) -> Result<Vec<StoredSetting>, Rejection> {
+    // Only groups share folders.
+    if changes.iter().any(|setting| matches!(setting, StoredSetting::SharedFolders(_))) {
+        return Err(Rejection::NestedCommand);
+    }
+    changed_settings(state, settings, changes)
+}
+
+/// Requires a password, unless these settings limit the account to keys.
+pub(super) fn password_unless_keys_only(
+    state: &State,
+    password: Option<Password>,
+    settings: &[StoredSetting],
+) -> Result<Password, Rejection> {
+    let none = || AccountSettings::of(settings, state).is_keys_only().then_some(Password::None);
+    password.or_else(none).ok_or(Rejection::PasswordMissing)
+}
+
+pub(crate) fn remove_account(state: &mut State, name: &AccountName) -> Result<Outcome, Rejection> {
+    if !state.partners.accounts.contains(name) {
+        return Err(Rejection::NoSuchAccount { name: name.clone() });
+    }
+    if state.files.usage(name).files > 0 {
+        return Err(Rejection::AccountNotEmpty { name: name.clone() });
+    }
+    let top = OwnedPath { owner: name.clone(), path: "".into() };
+    files::check_unshared(state, &top)?;
+    // Leftover ordered events would block those of a later account with this name, which cannot see them.
+    if let Some(event) = state.queue.index().ordered_event_of(name) {
+        return Err(Rejection::AccountHasEvents { name: name.clone(), event });
+    }
+    if legacy::has_limits(state) && state.files.quarantine().values().any(|row| row.original.account == *name) {
+        return Err(Rejection::AccountHasQuarantine { name: name.clone() });
+    }
+    if state.formats().has(Feature::CheckedReferences) {
+        let users = configuration::users_of_account(state, name);
+        if !users.is_empty() {
+            return Err(Rejection::AccountNamed { name: name.clone(), by: users.to_string() });
+        }
+    }
+    state.partners.accounts.remove(name);
+    uploads::drop_uploads_of(state, name);
+    state.files.drop_locks_within(&top);
+    state.files.drop_folders_of(name);
+    state.partners.end_sessions(name);
+    state.partners.forget_ssh_access_of(name);
+    state.administrators.take_from_delegates(name);
+    state.routes.remove_routes_of(name);
+    state.runs.forget_counters_of(name);
+    state.expectations.remove_expectations_of(crate::ExpectationOwner::Account(name.clone()));
+    state.routes.leave_shared_routes(name);
+    state.queue.drop_lane_of(name);
+    queue::forget_keys_of(state, name);
+    state.transfers.drop_figures_of(name);
+    // Advance the clock, so that a new account with this name is newer than everything the removed account published.
+    state.header.clock_ms += 1;
+    Ok(Outcome::Done)
+}
+
+/// Rejects an account that was created after `since_ms`, so that older data is not handed to a new account with the same name.
+pub(crate) fn check_same_account(state: &State, name: &AccountName, since_ms: u64) -> Result<(), Rejection> {
+    let is_younger =
+        state.partners.accounts.get(name).is_some_and(|row| row.created_ms > since_ms) && legacy::has_limits(state);
+    if is_younger { Err(Rejection::FormerAccount { name: name.clone() }) } else { Ok(()) }
+}
+
+/// Stores an account. If it joins a group, the group's schedules apply from now on, and their earlier firings do not count as missed.
+fn insert_account(state: &mut State, account: Account) {
+    let name = account.name.clone();
+    let groups = crate::AccountSettings::own(&account.settings).groups();
+    if !state.partners.accounts.contains(&name) || state.settings_of(&name).groups() == groups {
+        return state.partners.accounts.insert(account);
+    }
+    let kinds = state.routes.shared_routes().iter().map(|(kind, _)| kind).filter(|kind| kind.schedule_name().is_some());
+    let keys = kinds.map(|kind| (name.clone(), kind.clone())).filter(|key| !state.routes.kind_routes().contains(key));
+    let before: Vec<_> = keys.map(|key| (state.schedule(&key).map(|(row, _)| row.settled_ms), key)).collect();
+    state.partners.accounts.insert(account);
+    for (settled_ms, key) in before {
+        routes::settle_shared_schedule(state, key, settled_ms.unwrap_or(state.header.clock_ms));
+    }
+}
+
+pub(crate) fn check_version(expected: Option<u64>, actual: u64) -> Result<(), Rejection> {
+    match expected {
+        Some(expected) if expected != actual => Err(Rejection::VersionConflict { expected, actual }),
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,155 @@
+//! Atomic account imports: either all accounts are created or none.
+
+use std::collections::BTreeMap;
+
+use super::account::Account;
+use super::account_changes::{changed_account_settings, password_unless_keys_only};
+use super::ssh::{SshAccessChange, change_ssh_access};
+use crate::audit::{self, Author, action_of};
+use crate::backlog::{Job, PART_BYTES_MAX, Stageable, StagedPart, in_parts};
+use crate::change::ChangeDescriber;
+use crate::command::{Command, NewAccount, PutAccount};
+use crate::names::AccountName;
+use crate::outcome::{Outcome, Rejection};
+use crate::password::Password;
+use crate::state::State;
+use crate::{administrators, configuration};
+
+/// The limits on accounts and keys bound the work of the final command and the rows that it adds to the audit log.
+const ACCOUNTS_MAX: usize = 10_000;
+const KEYS_MAX: usize = 20_000;
+
+impl Stageable for NewAccount {
+    const BYTES_MAX: usize = 16 << 20;
+    /// Twice as many as the largest import needs.
+    const PARTS_MAX: usize = 4 * Self::BYTES_MAX.div_ceil(PART_BYTES_MAX);
+
+    fn staged_bytes(&self) -> usize {
+        postcard::to_stdvec(self).map_or(usize::MAX, |encoded| encoded.len())
+    }
+
+    fn too_long(&self) -> Rejection {
+        let reason = format!("its keys and settings are longer than {PART_BYTES_MAX} bytes together");
+        Rejection::ImportRefused { name: self.name.clone(), reason }
+    }
+
+    fn too_large() -> Rejection {
+        Rejection::ImportTooLarge {
+            accounts: ACCOUNTS_MAX as u64,
+            keys: KEYS_MAX as u64,
+            bytes: Self::BYTES_MAX as u64,
+        }
+    }
+
+    fn staging_command(import: u128, part: u32, accounts: Vec<Self>, now_ms: u64) -> Command {
+        Command::StageAccounts { import, part, accounts, now_ms }
+    }
+
+    fn job_of(part: StagedPart<Self>) -> Job {
+        Job::ImportPart(part)
+    }
+
+    fn part_in(job: &Job) -> Option<&StagedPart<Self>> {
+        if let Job::ImportPart(part) = job { Some(part) } else { None }
+    }
+}
+
+fn check_counts(accounts: &[NewAccount]) -> Result<(), Rejection> {
+    let keys: usize = accounts.iter().map(|account| account.keys.len()).sum();
+    if accounts.len() > ACCOUNTS_MAX || keys > KEYS_MAX { Err(NewAccount::too_large()) } else { Ok(()) }
+}
+
+impl NewAccount {
+    /// Returns the commands that stage the accounts, and the final one that creates them. `import` is a random number.
+    pub fn commands(accounts: &[Self], import: u128, now_ms: u64) -> Result<(Vec<Command>, Command), Rejection> {
+        check_counts(accounts)?;
+        let parts = in_parts(accounts.iter().cloned(), import, now_ms)?;
+        let finish = Command::ImportAccounts { import, parts: parts.len() as u32 };
+        Ok((parts, finish))
+    }
+
+    /// The commands that name the same subjects: the account, and each of its keys.
+    pub(crate) fn as_commands(&self, password: Option<Password>) -> impl Iterator<Item = Command> + '_ {
+        let put = Command::PutAccount(PutAccount { password, ..PutAccount::new(self.name.clone(), 0) });
+        let keys = self.keys.iter().cloned().map(SshAccessChange::PutKey);
+        std::iter::once(put).chain(keys.map(|change| Command::ChangeSshAccess {
+            account: self.name.clone(),
+            change,
+            now_ms: 0,
+        }))
+    }
+}
+
+pub(crate) fn import_accounts(
+    state: &mut State,
+    by: Author<'_>,
+    import: u128,
+    parts: u32,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    let staged = state.backlog.staged_items::<NewAccount>(import, parts).ok_or(Rejection::ImportIncomplete)?;
+    let accounts: Vec<NewAccount> = staged.into_iter().cloned().collect();
+    check_counts(&accounts)?;
+    let (mut imported, refusals) = with_accounts(state, &accounts, now_ms);
+    if let Some((index, rejection)) = refusals.first() {
+        return Err(Rejection::ImportRefused { name: accounts[*index].name.clone(), reason: rejection.to_string() });
+    }
+    imported.backlog.unstage_change::<NewAccount>(import);
+    accounts.iter().for_each(|account| audit_new_account(&mut imported, by, state, account));
+    audit::check_audit_keeps_rows_since(&imported, state)?;
+    *state = imported;
+    accounts.iter().for_each(|account| configuration::note_manual_account(state, &account.name, &by.0.who));
+    Ok(Outcome::Done)
+}
+
+/// Returns a copy of the state with these accounts added, and the rejected accounts by index. Both the import and its dry run use this.
+pub fn with_accounts(state: &State, accounts: &[NewAccount], now_ms: u64) -> (State, Vec<(usize, Rejection)>) {
+    let mut copy = state.clone();
+    copy.advance_clock(now_ms);
+    let folded = |name: &AccountName| name.as_str().to_ascii_lowercase();
+    let mut names: BTreeMap<_, _> =
+        state.partners.accounts.values().map(|row| (folded(&row.name), &row.name)).collect();
+    let mut refusals = Vec::new();
+    for (index, account) in accounts.iter().enumerate() {
+        let created = match names.insert(folded(&account.name), &account.name) {
+            Some(name) => Err(Rejection::SimilarAccount { name: name.clone() }),
+            None => create_account(&mut copy, account, now_ms),
+        };
+        refusals.extend(created.err().map(|rejection| (index, rejection)));
+    }
+    (copy, refusals)
+}
+
+fn create_account(state: &mut State, account: &NewAccount, now_ms: u64) -> Result<(), Rejection> {
+    let NewAccount { name, password_hash, enabled, quota_bytes, quota_files, settings, keys } = account.clone();
+    let settings = changed_account_settings(state, &[], &settings)?;
+    let password = password_unless_keys_only(state, password_hash.map(Password::Hash), &settings)?;
+    let (created_ms, version) = (state.header.clock_ms, state.next_version());
+    let password_record = administrators::partner_password_policy(state).record(None, &password, now_ms);
+    let row = Account {
+        name: name.clone(),
+        password,
+        password_record,
+        enabled,
+        quota_bytes,
+        quota_files,
+        settings,
+        created_ms,
+        first_created_ms: None,
+        version,
+    };
+    state.partners.accounts.insert(row);
+    for key in keys {
+        change_ssh_access(state, &name, &SshAccessChange::PutKey(key), now_ms)?;
+    }
+    Ok(())
+}
+
+/// Writes the audit rows that separate commands for the account and its keys would have written.
+fn audit_new_account(state: &mut State, by: Author<'_>, former: &State, account: &NewAccount) {
+    for command in account.as_commands(account.password_hash.clone().map(Password::Hash)) {
+        let Some(action) = action_of(&command) else { continue };
+        let (values, changes) = audit::effect_since(state, former, &command, &mut ChangeDescriber::default());
+        audit::write_described(state, by, action, values, changes);
+    }
+}

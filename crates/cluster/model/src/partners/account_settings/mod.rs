@@ -1,0 +1,133 @@
+//! A partner's settings other than password and quotas, and how an account inherits them from its groups.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `table` | the declaration of each setting |
+//! | `value` | the types that a setting can have |
+
+mod table;
+mod value;
+
+use super::folder_rights::Right;
+use super::group::PartnerGroup;
+use crate::files::SharedFolder;
+use crate::names::{AccountName, GroupName, IntegrationName};
+use crate::state::State;
+use crate::table::Table;
+use crate::transfers::Protocol;
+
+pub use table::StoredSetting;
+
+/// The maximum total size of all texts in one account's settings.
+pub(crate) const SETTINGS_MAX_BYTES: usize = 16 << 10;
+
+/// Applies the changes; each replaces the setting of the same kind. Empty values are not stored.
+pub(crate) fn changed(settings: &[StoredSetting], changes: &[StoredSetting]) -> Vec<StoredSetting> {
+    let is_kind =
+        |one: &StoredSetting, other: &StoredSetting| std::mem::discriminant(one) == std::mem::discriminant(other);
+    let kept = settings.iter().filter(|setting| !changes.iter().any(|change| is_kind(setting, change)));
+    kept.chain(changes.iter().filter(|change| !change.is_empty())).cloned().collect()
+}
+
+/// A view for looking up an account's effective settings. The table of settings adds a method for each one.
+#[derive(Clone, Copy, Default)]
+pub struct AccountSettings<'a> {
+    own: &'a [StoredSetting],
+    /// `None` to use only the account's own settings.
+    groups: Option<&'a Table<GroupName, PartnerGroup>>,
+}
+
+impl<'a> AccountSettings<'a> {
+    pub(crate) fn of(own: &'a [StoredSetting], state: &'a State) -> Self {
+        Self { own, groups: Some(&state.partners.groups) }
+    }
+
+    pub(crate) fn own(own: &'a [StoredSetting]) -> Self {
+        Self { own, groups: None }
+    }
+
+    /// Ignores the settings inherited from groups.
+    pub fn without_groups(self) -> Self {
+        Self::own(self.own)
+    }
+
+    fn find_own<T>(self, pick: impl Fn(&'a StoredSetting) -> Option<T>) -> Option<T> {
+        self.own.iter().find_map(pick)
+    }
+
+    fn find_inherited<T>(self, pick: impl Fn(&'a StoredSetting) -> Option<T>) -> Option<T> {
+        let of_groups = || self.rows().find_map(|group| group.settings.iter().find_map(&pick));
+        self.find_own(&pick).or_else(of_groups)
+    }
+
+    /// The account's groups, in order of precedence.
+    fn rows(self) -> impl Iterator<Item = &'a PartnerGroup> {
+        self.groups.into_iter().flat_map(move |table| self.groups().iter().filter_map(|name| table.get(name)))
+    }
+
+    /// Folders that the account's groups share with it.
+    pub fn shared_folders(self) -> impl Iterator<Item = &'a SharedFolder> {
+        self.rows().flat_map(|group| Self::own(&group.settings).own_shared_folders())
+    }
+}
+
+impl State {
+    pub fn settings_of(&self, account: &AccountName) -> AccountSettings<'_> {
+        let own = self.partners.accounts.get(account).map_or(&[][..], |row| &row.settings);
+        AccountSettings::of(own, self)
+    }
+
+    /// The settings that a group passes on to its accounts.
+    pub fn settings_of_group<'a>(&'a self, group: &'a PartnerGroup) -> AccountSettings<'a> {
+        AccountSettings::own(&group.settings)
+    }
+
+    /// The limit on the total size of the account's files, from its own quota or a group's.
+    pub fn quota_bytes(&self, account: &AccountName) -> Option<u64> {
+        let own = self.partners.accounts.get(account)?.quota_bytes;
+        own.or_else(|| self.settings_of(account).rows().find_map(|group| group.quota_bytes))
+    }
+
+    /// The limit on the number of the account's files.
+    pub fn quota_files(&self, account: &AccountName) -> Option<u64> {
+        let own = self.partners.accounts.get(account)?.quota_files;
+        own.or_else(|| self.settings_of(account).rows().find_map(|group| group.quota_files))
+    }
+}
+
+/// The scanner that must check the account's uploads: its own, or that of an account whose shared folder it can write to. The upload's
+/// path does not matter, since the file can be moved into that folder afterwards.
+pub fn scanner_of<'a>(state: &'a State, account: &AccountName) -> Option<&'a IntegrationName> {
+    let settings = state.settings_of(account);
+    let mut writable = settings.shared_folders().filter(|folder| folder.rights.contains(&Right::Write));
+    let of_owner = || writable.find_map(|folder| state.settings_of(&folder.owner).hold_until_scanned());
+    settings.hold_until_scanned().or_else(of_owner)
+}
+
+/// Whether a login needs a one-time code in addition to the key or password. Over HTTPS, an account without a second factor has to
+/// enrol one. SFTP cannot display the enrolment, so it admits such an account.
+pub fn asks_for_code(state: &State, account: &AccountName, protocol: Protocol) -> bool {
+    let protocols = state.settings_of(account).code_protocols();
+    match protocol {
+        Protocol::Sftp => {
+            state.partners.second_factor(account).is_some()
+                && (protocols.is_empty() || protocols.contains(&Protocol::Sftp))
+        }
+        Protocol::As2 => false,
+        _ => protocols.contains(&Protocol::Https),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_change_replaces_the_setting_of_the_same_kind() {
+        let contact = |text: &str| StoredSetting::Contact(text.to_owned());
+        let before = [contact("Ann"), StoredSetting::ExpiresMs(Some(1))];
+        assert_eq!(changed(&before, &[contact("Bob")]), [StoredSetting::ExpiresMs(Some(1)), contact("Bob")]);
+        assert_eq!(changed(&before, &[contact("")]), [StoredSetting::ExpiresMs(Some(1))]);
+        assert_eq!(changed(&[], &[StoredSetting::Networks(vec![])]), []);
+    }
+}

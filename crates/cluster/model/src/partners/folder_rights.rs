@@ -1,0 +1,125 @@
+//! A partner's rights on folders.
+
+use std::borrow::Cow;
+
+use icu_normalizer::ComposingNormalizerBorrowed;
+use serde::{Deserialize, Serialize};
+
+use super::account_settings::AccountSettings;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct FolderRights {
+    /// The path without leading or trailing slashes; empty for the top folder.
+    pub folder: String,
+    pub rights: Vec<Right>,
+}
+
+/// An action that a partner may take in a folder.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Right {
+    /// List names.
+    List,
+    /// Download.
+    Read,
+    /// Upload and overwrite files, and create folders.
+    Write,
+    Delete,
+    /// Rename, and move to other folders.
+    Rename,
+}
+
+impl Right {
+    pub const ALL: [Self; 5] = [Self::List, Self::Read, Self::Write, Self::Delete, Self::Rename];
+
+    /// The user-facing name.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::List => "list",
+            Self::Read => "read",
+            Self::Write => "write",
+            Self::Delete => "delete",
+            Self::Rename => "rename",
+        }
+    }
+}
+
+impl<'a> AccountSettings<'a> {
+    /// Whether the partner has the right on the entry. The nearest folder with rights decides; if there is none, everything is allowed.
+    pub fn allows(self, right: Right, path: &str) -> bool {
+        if self.rights().is_empty() {
+            return true;
+        }
+        let path = composed(path);
+        let holders = || self.rights().iter().filter(|row| is_within(&path, &composed(&row.folder)));
+        let depth = |row: &FolderRights| row.folder.split_terminator('/').count();
+        let nearest = holders().map(depth).max();
+        // Two rules may name the same folder in different Unicode normalization forms.
+        holders().filter(|row| Some(depth(row)) == nearest).all(|row| row.rights.contains(&right))
+    }
+
+    /// Whether the partner has the right on the entry and on everything that could be below it.
+    pub fn allows_within(self, right: Right, path: &str) -> bool {
+        self.allows(right, path) && self.rules_within(path).all(|row| row.rights.contains(&right))
+    }
+
+    /// The rules for the entry itself and for folders below it.
+    pub fn rules_within(self, path: &str) -> impl Iterator<Item = &'a FolderRights> {
+        let path = composed(path);
+        self.rights().iter().filter(move |row| is_within(&composed(&row.folder), &path))
+    }
+}
+
+pub(crate) fn in_words(rights: &[Right]) -> String {
+    let names: Vec<_> = rights.iter().map(|right| right.name()).collect();
+    if names.is_empty() { "nothing".to_owned() } else { names.join(" ") }
+}
+
+/// Rules apply to all canonically equivalent Unicode spellings. `apply` never reads rules, so a new Unicode version cannot make nodes
+/// diverge.
+fn composed(path: &str) -> Cow<'_, str> {
+    if path.is_ascii() { Cow::Borrowed(path) } else { ComposingNormalizerBorrowed::new_nfc().normalize(path) }
+}
+
+fn is_within(path: &str, folder: &str) -> bool {
+    folder.is_empty() || path.strip_prefix(folder).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::partners::account_settings::StoredSetting;
+
+    #[test]
+    fn the_nearest_folder_with_rights_determines_access() {
+        let folder =
+            |folder: &str, rights: &[Right]| FolderRights { folder: folder.to_owned(), rights: rights.to_vec() };
+        let rights = StoredSetting::Rights(vec![
+            folder("", &[Right::List]),
+            folder("in", &Right::ALL),
+            folder("in/sealed", &[]),
+            folder("out", &[Right::List, Right::Read]),
+            folder("out/Vertra\u{308}ge", &[]),
+        ]);
+        let settings = [rights];
+        let settings = AccountSettings::own(&settings);
+        for (right, path, is_allowed, is_allowed_within) in [
+            (Right::List, "", true, false),
+            (Right::Write, "a.txt", false, false),
+            (Right::Write, "in/a.txt", true, true),
+            (Right::Write, "in", true, false),
+            (Right::Write, "inbox/a.txt", false, false),
+            (Right::List, "in/sealed", false, false),
+            (Right::Read, "out/2026/a.txt", true, true),
+            (Right::Read, "out/Vertr\u{e4}ge/a.txt", false, false),
+            (Right::Read, "out/Vertra\u{308}ge/a.txt", false, false),
+            (Right::Read, "out", true, false),
+            (Right::Delete, "out/2026/a.txt", false, false),
+        ] {
+            assert_eq!(settings.allows(right, path), is_allowed, "{right:?} {path}");
+            assert_eq!(settings.allows_within(right, path), is_allowed_within, "{right:?} within {path}");
+        }
+        assert!(AccountSettings::default().allows_within(Right::Delete, "a"));
+    }
+}

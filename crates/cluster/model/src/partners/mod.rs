@@ -1,0 +1,91 @@
+//! Partners: their accounts, groups and ways to log in.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `account`, `account_changes` | accounts; adding, changing and removing them |
+//! | `account_import` | many new accounts in one step |
+//! | `account_settings`, `folder_rights` | settings, and how an account inherits them |
+//! | `group` | groups |
+//! | `session` | logins with a browser |
+//! | `ssh` | keys and second factors |
+//! | `directory_refusals` | wrong passwords of directory users |
+//! | `snapshot` | the tables in a snapshot, and their digests |
+
+mod account;
+mod account_changes;
+mod account_import;
+mod account_settings;
+mod directory_refusals;
+mod folder_rights;
+mod group;
+mod session;
+pub(crate) mod snapshot;
+mod ssh;
+
+use crate::apply::Correction;
+use crate::names::{AccountName, GroupName};
+use crate::table::Table;
+
+pub use account::{Account, Accounts};
+pub(crate) use account_changes::{check_same_account, check_version, put_account, remove_account};
+pub(crate) use account_import::import_accounts;
+pub use account_import::with_accounts;
+pub use account_settings::{AccountSettings, StoredSetting, asks_for_code, scanner_of};
+pub use directory_refusals::DirectoryRefusals;
+pub(crate) use directory_refusals::directory_answered;
+pub(crate) use folder_rights::in_words;
+pub use folder_rights::{FolderRights, Right};
+pub use group::PartnerGroup;
+pub(crate) use group::{put_partner_group, remove_partner_group};
+pub(crate) use session::open_partner_session;
+pub use session::{PartnerSession, PartnerSessions};
+pub use ssh::{PartnerFactor, SshAccessChange, SshKey};
+pub(crate) use ssh::{action_for_access, change_ssh_access};
+
+/// The partners' accounts, groups, keys and sessions.
+#[derive(Clone, Default)]
+pub struct Partners {
+    accounts: Accounts,
+    groups: Table<GroupName, PartnerGroup>,
+    sessions: PartnerSessions,
+    ssh_keys: Table<(AccountName, String), SshKey>,
+    second_factors: Table<AccountName, PartnerFactor>,
+    directory_refusals: Table<AccountName, DirectoryRefusals>,
+}
+
+impl Partners {
+    pub fn accounts(&self) -> &Accounts {
+        &self.accounts
+    }
+
+    pub fn groups(&self) -> &Table<GroupName, PartnerGroup> {
+        &self.groups
+    }
+
+    /// Partners who are logged in with a browser.
+    pub fn sessions(&self) -> &PartnerSessions {
+        &self.sessions
+    }
+
+    /// Partners' keys, by account and fingerprint.
+    pub fn ssh_keys(&self) -> &Table<(AccountName, String), SshKey> {
+        &self.ssh_keys
+    }
+
+    pub fn second_factors(&self) -> &Table<AccountName, PartnerFactor> {
+        &self.second_factors
+    }
+
+    pub(crate) fn redate(&mut self, by: Correction) {
+        for row in self.accounts.clone().values().filter(|row| by.covers(row.created_ms)) {
+            let mut row = row.clone();
+            row.first_created_ms.get_or_insert(row.created_ms);
+            by.redate(&mut row.created_ms);
+            self.accounts.insert(row);
+        }
+        let mut sessions = Table::clone(&self.sessions);
+        sessions.change_all(|row| by.redate_with(&mut row.created_ms, Some(&mut row.expires_ms)));
+        self.sessions = sessions.into();
+        self.directory_refusals.change_all(|row| by.redate(&mut row.first_ms));
+    }
+}

@@ -1,0 +1,179 @@
+//! Partners' SSH keys and second factors.
+
+use serde::{Deserialize, Serialize};
+
+use super::Partners;
+use crate::audit::{AuditAction, audit_action};
+use crate::names::AccountName;
+use crate::outcome::{Outcome, Rejection};
+use crate::sealed::Sealed;
+use crate::state::State;
+
+/// The maximum number of public keys per account.
+pub(crate) const SSH_KEYS_MAX: usize = 100;
+/// The maximum size of a public key with its label and networks. A 16,384-bit RSA key has 2,800 characters.
+pub(crate) const SSH_KEY_MAX_BYTES: usize = 8 << 10;
+
+/// A public key that a partner logs in with.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SshKey {
+    /// In OpenSSH's format: `SHA256:` followed by Base64.
+    pub fingerprint: String,
+    /// Algorithm and Base64, as in `authorized_keys`.
+    pub public: String,
+    pub label: String,
+    pub expires_ms: Option<u64>,
+    /// Addresses and networks from which the key is accepted; empty allows all.
+    pub networks: Vec<String>,
+    pub added_by: String,
+    pub added_ms: u64,
+    pub used_ms: Option<u64>,
+}
+
+impl SshKey {
+    pub(crate) fn text_bytes(&self) -> usize {
+        let networks: usize = self.networks.iter().map(String::len).sum();
+        self.fingerprint.len() + self.public.len() + self.label.len() + self.added_by.len() + networks
+    }
+}
+
+/// The secret for generating a partner's one-time codes (RFC 6238).
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PartnerFactor {
+    /// Encrypted under a key derived from the cluster secret.
+    pub secret: Sealed,
+    pub created_ms: u64,
+    /// The time step of the last accepted code. 0 if no code has been entered yet, in which case none is required.
+    pub last_step: u64,
+}
+
+impl PartnerFactor {
+    pub fn is_confirmed(&self) -> bool {
+        self.last_step > 0
+    }
+}
+
+/// The effect of [`crate::Command::ChangeSshAccess`]. Persisted: variants are only added, at the end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SshAccessChange {
+    /// Adds a key, or replaces the one with the same fingerprint.
+    PutKey(SshKey),
+    RemoveKey {
+        fingerprint: String,
+    },
+    /// Enrols a second factor, replacing any unconfirmed one.
+    EnrolFactor {
+        secret: Sealed,
+    },
+    /// Records that a correct code was entered. The first one confirms the factor.
+    SpendCode {
+        secret: Sealed,
+        step: u64,
+    },
+    RemoveFactor,
+    /// During a rotation of the cluster secret: the same value, sealed under the new key.
+    SealFactor {
+        former: Sealed,
+        secret: Sealed,
+    },
+}
+
+impl Partners {
+    /// An account's keys, sorted by fingerprint.
+    pub fn ssh_keys_of<'a>(&'a self, account: &'a AccountName) -> impl Iterator<Item = &'a SshKey> + 'a {
+        let first = (account.clone(), String::new());
+        self.ssh_keys.range(first..).take_while(move |((owner, _), _)| owner == account).map(|(_, key)| key)
+    }
+
+    /// The second factor that a partner must present.
+    pub fn second_factor(&self, account: &AccountName) -> Option<&PartnerFactor> {
+        self.second_factors.get(account).filter(|factor| factor.is_confirmed())
+    }
+
+    pub(super) fn forget_ssh_access_of(&mut self, account: &AccountName) {
+        let own: Vec<_> = self.ssh_keys_of(account).map(|key| key.fingerprint.clone()).collect();
+        for fingerprint in own {
+            self.ssh_keys.remove(&(account.clone(), fingerprint));
+        }
+        self.second_factors.remove(account);
+    }
+
+    pub(crate) fn note_key_use(&mut self, account: &AccountName, fingerprint: &str, at_ms: u64) {
+        self.ssh_keys.update(&(account.clone(), fingerprint.to_owned()), |key| key.used_ms = Some(at_ms));
+    }
+}
+
+pub(crate) fn change_ssh_access(
+    state: &mut State,
+    account: &AccountName,
+    change: &SshAccessChange,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    if !state.partners.accounts.contains(account) {
+        return Err(Rejection::NoSuchAccount { name: account.clone() });
+    }
+    let no_factor = || Rejection::NoSecondFactor { name: account.clone() };
+    match change {
+        SshAccessChange::PutKey(key) => return put_ssh_key(state, account, key, now_ms),
+        SshAccessChange::RemoveKey { fingerprint } => {
+            let removed = state.partners.ssh_keys.remove(&(account.clone(), fingerprint.clone()));
+            removed.ok_or_else(|| Rejection::NoSuchSshKey { fingerprint: fingerprint.clone() })?;
+        }
+        SshAccessChange::EnrolFactor { secret } => {
+            if state.partners.second_factor(account).is_some() {
+                return Err(Rejection::SecondFactorExists { name: account.clone() });
+            }
+            state.advance_clock(now_ms);
+            let factor = PartnerFactor { secret: secret.clone(), created_ms: now_ms, last_step: 0 };
+            state.partners.second_factors.insert(account.clone(), factor);
+        }
+        SshAccessChange::SpendCode { secret, step } => {
+            let factor = state.partners.second_factors.get(account).filter(|factor| factor.secret == *secret);
+            if factor.ok_or_else(no_factor)?.last_step >= *step {
+                return Err(Rejection::CodeUsed);
+            }
+            state.advance_clock(now_ms);
+            state.partners.second_factors.update(account, |factor| factor.last_step = *step);
+        }
+        SshAccessChange::RemoveFactor => {
+            state.partners.second_factors.remove(account).ok_or_else(no_factor)?;
+        }
+        SshAccessChange::SealFactor { former, secret } => {
+            let factor = state.partners.second_factors.get(account).filter(|factor| factor.secret == *former);
+            factor.ok_or_else(no_factor)?;
+            state.partners.second_factors.update(account, |factor| factor.secret = secret.clone());
+        }
+    }
+    Ok(Outcome::Done)
+}
+
+fn put_ssh_key(state: &mut State, account: &AccountName, key: &SshKey, now_ms: u64) -> Result<Outcome, Rejection> {
+    if key.text_bytes() > SSH_KEY_MAX_BYTES {
+        return Err(Rejection::SshKeyTooLong { limit: SSH_KEY_MAX_BYTES as u64 });
+    }
+    let id = (account.clone(), key.fingerprint.clone());
+    let former = state.partners.ssh_keys.get(&id);
+    if former.is_none() && state.partners.ssh_keys_of(account).count() >= SSH_KEYS_MAX {
+        return Err(Rejection::TooManySshKeys { limit: SSH_KEYS_MAX as u64 });
+    }
+    let used_ms = former.and_then(|former| former.used_ms);
+    state.advance_clock(now_ms);
+    state.partners.ssh_keys.insert(id, SshKey { used_ms, ..key.clone() });
+    Ok(Outcome::Done)
+}
+
+/// Describes a user's change for the audit log.
+pub(crate) fn action_for_access(account: &AccountName, change: &SshAccessChange) -> Option<AuditAction> {
+    match change {
+        SshAccessChange::PutKey(key) => audit_action("ssh-key.put", format!("{} of {account}", key.fingerprint)),
+        SshAccessChange::RemoveKey { fingerprint } => {
+            audit_action("ssh-key.remove", format!("{fingerprint} of {account}"))
+        }
+        SshAccessChange::EnrolFactor { .. } => audit_action("partner-factor.enrol", account),
+        SshAccessChange::SpendCode { .. } => audit_action("partner-factor.confirm", account),
+        SshAccessChange::RemoveFactor => audit_action("partner-factor.remove", account),
+        SshAccessChange::SealFactor { .. } => None,
+    }
+}

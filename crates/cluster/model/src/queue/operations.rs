@@ -1,0 +1,228 @@
+//! Operator actions on events and lanes, and resubmission of a file.
+
+use std::sync::Arc;
+
+use super::ends::finish_event;
+use super::event::{EventKind, EventRecord, EventState, FileSubject};
+use super::journal::EventEnd;
+use super::lane::{Lane, lane_or_new};
+use super::publish::announce_file;
+use crate::command::{EventAction, ResolveAnswer};
+use crate::ids::{EventId, NodeId, TransferId};
+use crate::names::LaneName;
+use crate::outcome::{Outcome, Rejection};
+use crate::routes::{self, Route, RouteInput, Step};
+use crate::state::State;
+use crate::tracking::{self, TransferChange};
+use crate::transfers::{self, TransferNote, TransferState};
+use crate::{files, legacy, partners, runs};
+
+/// The maximum number of events that one command changes.
+pub(crate) const MAX_CHANGED: usize = 1024;
+
+pub(crate) fn change_events(
+    state: &mut State,
+    events: &[EventId],
+    action: &EventAction,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    if events.len() > MAX_CHANGED {
+        return Err(Rejection::TooManyEvents { limit: MAX_CHANGED as u64 });
+    }
+    if let EventAction::Retry { steps: Some(steps) } = action {
+        routes::check_steps(state, steps)?;
+    }
+    state.advance_clock(now_ms);
+    // Build the route once, so that a thousand events can share it.
+    let route = match action {
+        EventAction::Retry { steps: Some(steps) } => Some(only_for_these(steps)),
+        _ => None,
+    };
+    let (mut changed, mut refused) = (0, Vec::new());
+    let mut ended_files = 0;
+    for id in events {
+        let files = state.runs.files().get(id).map_or(0, Vec::len);
+        let files = files.max(state.runs.run_notes(*id).map_or(0, |notes| notes.transfers.len()));
+        if files > 0 && ended_files >= state.limits.ended_run_files && legacy::has_limits(state) {
+            refused.push((*id, Rejection::BacklogFull));
+            continue;
+        }
+        match change_event(state, *id, action, route.as_ref()) {
+            Ok(()) => {
+                changed += 1;
+                // With transfer notes, every change to a run also updates the transfers of its files.
+                ended_files +=
+                    if state.runs.files().contains(id) && !legacy::has_full_records(state) { 0 } else { files };
+            }
+            Err(rejection) => refused.push((*id, rejection)),
+        }
+    }
+    Ok(Outcome::EventsChanged { changed, refused })
+}
+
+fn change_event(
+    state: &mut State,
+    id: EventId,
+    action: &EventAction,
+    route: Option<&Arc<Route>>,
+) -> Result<(), Rejection> {
+    use EventState as S;
+    let event = state.queue.events.get(&id).cloned().ok_or(Rejection::NoSuchEvent { event: id })?;
+    // Only another attempt, or an operator who has been shown the unknown outcome, may end the event.
+    let is_told = matches!(event.state, S::OutcomeUnknown { .. });
+    if state.runs.is_delivery_in_doubt(&event) && !is_told && *action != (EventAction::Retry { steps: None }) {
+        return Err(Rejection::WrongEventState { event: id, state: "in the middle of a delivery".to_owned() });
+    }
+    match (action, &event.state) {
+        (EventAction::Retry { .. }, S::Dead { .. } | S::Waiting { .. }) => {
+            revive_event(state, &event, if route.is_some() { 0 } else { event.next_step }, route);
+        }
+        (EventAction::RetryWithCurrentRoute, S::Dead { .. } | S::Waiting { .. }) => {
+            runs::retry_with_current_route(state, &event)?;
+        }
+        (EventAction::Discard, S::Dead { reason, .. } | S::OutcomeUnknown { reason, .. }) => {
+            finish_event(state, id, EventEnd::Discarded, Some(&format!("discarded: {reason}")));
+        }
+        (EventAction::Discard, S::Waiting { .. }) => {
+            finish_event(state, id, EventEnd::Discarded, Some("discarded"));
+        }
+        (EventAction::Cancel, S::Ready { .. } | S::Waiting { .. } | S::Blocked { .. } | S::Dead { .. }) => {
+            finish_event(state, id, EventEnd::Cancelled, Some("cancelled"));
+        }
+        // The worker is stopped and its report is rejected. Cancelling is not allowed during a step that may already have had an
+        // effect.
+        (EventAction::Cancel, S::Leased(_)) if event.doubtful_step().is_none() => {
+            state.header.totals.leases_lost += 1;
+            runs::record_spare_reports(state, &event);
+            finish_event(state, id, EventEnd::Cancelled, Some("cancelled"));
+        }
+        (EventAction::Resolve(answer), S::OutcomeUnknown { step, .. }) => {
+            let next_step = runs::resolve_deliveries(state, &event, *step, *answer == ResolveAnswer::Happened);
+            revive_event(state, &event, next_step, None);
+        }
+        (_, event_state) => return Err(Rejection::WrongEventState { event: id, state: event_state.name().to_owned() }),
+    }
+    Ok(())
+}
+
+pub(crate) fn revive_event(state: &mut State, event: &EventRecord, next_step: u32, route: Option<&Arc<Route>>) {
+    state.runs.set_file_fault(event.id, None);
+    if let Some(route) = route {
+        transfers::note_replaced_steps(state, event, &route.steps);
+        if state.runs.files().contains(&event.id) {
+            files::quarantine_unscanned(state, event);
+        }
+        transfers::restart_run(state, event);
+    }
+    let since_ms = state.header.clock_ms;
+    state.queue.set_event_state(event.id, |row| {
+        if let Some(route) = route {
+            row.set_route(route);
+        }
+        row.next_step = next_step;
+        row.failures = 0;
+        row.lost_leases = 0;
+        row.state = EventState::Ready { since_ms };
+    });
+    transfers::spread_state(state, event.id, (TransferState::InProgress, TransferChange::Resumed), None);
+    let Some(file) = event.file() else { return };
+    state.transfers.change(file.transfer, |row| {
+        row.state = TransferState::InProgress;
+        row.ended_ms = None;
+        row.failure = None;
+    });
+    state.transfers.prevent_eviction(file.transfer);
+    tracking::track(state, file.transfer, TransferChange::Resumed);
+}
+
+fn only_for_these(steps: &[Step]) -> Arc<Route> {
+    Arc::new(Route { steps: steps.to_vec(), ..Route::default() })
+}
+
+pub(crate) fn set_lane(
+    state: &mut State,
+    name: &LaneName,
+    weight: Option<u32>,
+    is_paused: Option<bool>,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    if weight.is_some_and(|weight| !(1..=Lane::MAX_WEIGHT).contains(&weight)) {
+        return Err(Rejection::LaneWeight { limit: u64::from(Lane::MAX_WEIGHT) });
+    }
+    state.queue.check_lane(name)?;
+    state.advance_clock(now_ms);
+    let id = lane_or_new(state, name);
+    let queue = &mut state.queue.index;
+    state.queue.lanes.update(&id, |lane| {
+        lane.weight = weight.unwrap_or(lane.weight);
+        lane.is_paused = is_paused.unwrap_or(lane.is_paused);
+        queue.set_lane(id, lane);
+    });
+    Ok(Outcome::Done)
+}
+
+/// Creates a new event if the contents still exist, so that webhook receivers do not mistake it for a retry of the old one. An existing
+/// dead letter is discarded.
+pub(crate) fn resubmit_transfer(
+    state: &mut State,
+    id: TransferId,
+    node: NodeId,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    let row = state.transfer(id).cloned().ok_or(Rejection::NoSuchTransfer { transfer: id })?;
+    partners::check_same_account(state, &row.account, row.stored_ms)?;
+    let properties = state.file(&row.account, &row.path).map_or(&None, |file| &file.properties);
+    let arrival = RouteInput { properties, ..row.route_input() };
+    let no_route = || match routes::why_unrouted(state, &row.account, &arrival).filter(|_| files::has_arrivals(state)) {
+        Some(reason) => Rejection::NotRouted { path: row.path.clone(), reason },
+        None => Rejection::NoRoute { account: row.account.clone() },
+    };
+    let route = state.route_for(&row.account, &arrival, state.contents.held().get(&row.blob)).ok_or_else(no_route)?;
+    let former = row.event.and_then(|event| state.queue.events.get(&event));
+    let former = match former.map(|event| (event.id, &event.state)) {
+        None => None,
+        Some((event, EventState::Dead { .. })) => Some(event),
+        Some((event, event_state)) => {
+            return Err(Rejection::WrongEventState { event, state: event_state.name().to_owned() });
+        }
+    };
+    if !state.contents.has_contents(row.blob) {
+        return Err(Rejection::ContentsGone { transfer: id });
+    }
+    if !state.members.contains(&node) {
+        return Err(Rejection::NoSuchMember { node });
+    }
+    let lane = route.lane.clone().unwrap_or_else(|| LaneName::of(&row.account));
+    if former.is_none() {
+        state.queue.check_room(state.parameters.queue_bounds(), 0, 0)?;
+    }
+    state.queue.check_lane(&lane)?;
+
+    state.advance_clock(now_ms);
+    transfers::return_to_log(state, id);
+    if files::has_arrivals(state) {
+        let owed = former
+            .and_then(|former| state.queue.events.get(&former))
+            .map(|former| transfers::owed_steps(state, former));
+        state.transfers.note_new_steps(id, owed.unwrap_or_default(), &route.steps);
+    }
+    let file = FileSubject { path: row.path, blob: row.blob, length: row.length, sha256: row.sha256, transfer: id };
+    let event = announce_file(state, &row.account, file, (node, None), route, &lane);
+    state.transfers.change(id, |row| {
+        row.state = TransferState::InProgress;
+        row.event = Some(event);
+        row.ended_ms = None;
+        row.worker = None;
+        row.failure = None;
+    });
+    if let Some(former) = former {
+        finish_event(state, former, EventEnd::Discarded, None);
+    }
+    state.transfers.prevent_eviction(id);
+    // The new event also replaces a discarded run that was started by another file of the same set.
+    let route = (row.account, EventKind::FILE_RECEIVED.to_owned());
+    transfers::take_note(state, id, &TransferNote::Completed { event, route });
+    state.files.hand_quarantine_to(row.blob, event);
+    tracking::track(state, id, TransferChange::Resumed);
+    Ok(Outcome::Resubmitted { event })
+}

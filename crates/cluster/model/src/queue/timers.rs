@@ -1,0 +1,64 @@
+//! The effects of time on events: expiry, the end of a wait, and the end of a lease.
+
+use super::Queue;
+use super::ends::{LeaseLoss, finish_event, lose_lease};
+use super::event::EventState;
+use super::journal::EventEnd;
+use crate::ids::EventId;
+use crate::ordered_map::OrderedSet;
+use crate::state::State;
+
+/// The maximum number of events of one kind that a command wakes or ends. A long queue is processed over several ticks.
+const DUE_MAX: usize = 4096;
+
+impl Queue {
+    /// Extends leases after the log's time has stalled or followed a slow clock, because workers had no way to tell that their leases were
+    /// expiring.
+    pub(crate) fn prolong_leases(&mut self, by_ms: u64) {
+        let leased: Vec<EventId> = self.index.leased.ids().collect();
+        for id in leased {
+            self.events.update(&id, |event| {
+                if let EventState::Leased(lease) = &mut event.state {
+                    lease.expires_ms = lease.expires_ms.saturating_add(by_ms);
+                }
+            });
+        }
+        self.lease_check_ms = self.lease_check_ms.saturating_add(by_ms);
+    }
+}
+
+/// Ends the leases that were not renewed. The scan only runs when a lease may have expired, which is far less often than leases change.
+fn end_old_leases(state: &mut State) {
+    if state.queue.index.leased.is_empty() || state.queue.lease_check_ms > state.header.clock_ms {
+        return;
+    }
+    let clock_ms = state.header.clock_ms;
+    let (mut ended, mut next_check_ms) = (Vec::new(), u64::MAX);
+    for id in state.queue.index.leased.ids() {
+        let Some(EventState::Leased(lease)) = state.queue.events.get(&id).map(|event| &event.state) else { continue };
+        if lease.expires_ms <= clock_ms && ended.len() < DUE_MAX {
+            ended.push(id);
+        } else {
+            next_check_ms = next_check_ms.min(lease.expires_ms);
+        }
+    }
+    state.queue.lease_check_ms = next_check_ms;
+    for id in ended {
+        lose_lease(state, id, LeaseLoss::NotRenewed);
+    }
+}
+
+/// Ends expired events, wakes waiting ones, and ends the leases that were not renewed.
+pub(crate) fn run_timers(state: &mut State) {
+    let clock_ms = state.header.clock_ms;
+    let due = |index: &OrderedSet<(u64, EventId)>| -> Vec<EventId> {
+        index.iter().take_while(|(at, _)| *at <= clock_ms).take(DUE_MAX).map(|(_, id)| *id).collect()
+    };
+    for id in due(&state.queue.index.expiries) {
+        finish_event(state, id, EventEnd::Expired, Some("expired before a worker took it"));
+    }
+    for id in due(&state.queue.index.waiting) {
+        state.queue.set_event_state(id, |event| event.state = EventState::Ready { since_ms: clock_ms });
+    }
+    end_old_leases(state);
+}

@@ -1,0 +1,107 @@
+//! The clusters from whose backups this cluster's state was restored.
+//!
+//! For events from before a restore, steps keep using the idempotency keys that the original cluster sent to other systems. The original
+//! clusters are recorded as text in a parameter outside the catalogue, so that the state's format does not change.
+
+use std::fmt;
+use std::str::FromStr;
+
+use crate::ids::EventId;
+use crate::queue::{EventRecord, StepReport};
+use crate::routes::{ActionKind, Step};
+use crate::state::State;
+use crate::{parameter_names, parameters};
+
+/// After a restore, ids continue from a multiple of this, so that users can distinguish them from earlier ids.
+pub const ROUND_IDS: u64 = 10_000_000_000;
+
+/// A restored cluster assigns no id from `last` up to this one, so these ids stay those of the original cluster.
+pub(crate) fn end_of_skipped_ids(last: u64) -> u64 {
+    last.saturating_add(1).next_multiple_of(ROUND_IDS)
+}
+
+/// A cluster that was the source of a backup.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FormerCluster {
+    pub id: u128,
+    /// The newest event in the backup.
+    pub last_event: EventId,
+    /// The cluster's time when the backup was taken.
+    pub left_ms: u64,
+    /// Whether an operator must approve steps that are unsafe to repeat and were pending at the time of the backup. The original cluster
+    /// may have run them since.
+    pub holds_steps: bool,
+}
+
+impl fmt::Display for FormerCluster {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let steps = if self.holds_steps { "held" } else { "free" };
+        write!(formatter, "{:032x}/{}/{}/{steps}", self.id, self.last_event, self.left_ms)
+    }
+}
+
+impl FormerCluster {
+    /// The reason given when a step waits for an operator after a restore.
+    pub const DOUBT: &str =
+        "the cluster was restored from a backup: the step may have been carried out after the backup was taken";
+}
+
+impl FromStr for FormerCluster {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        let parts: Vec<&str> = text.split('/').collect();
+        let [id, last_event, left_ms, steps] = parts[..] else { return Err(()) };
+        Ok(Self {
+            id: u128::from_str_radix(id, 16).map_err(drop)?,
+            last_event: EventId(last_event.parse().map_err(drop)?),
+            left_ms: left_ms.parse().map_err(drop)?,
+            holds_steps: steps == "held",
+        })
+    }
+}
+
+/// The cluster that published an event, if it was not this one.
+pub fn former_cluster_of(state: &State, event: EventId) -> Option<FormerCluster> {
+    let is_late = |one: &FormerCluster| {
+        state.recovery.late.doubts.contains(&event) && event.0 <= end_of_skipped_ids(one.last_event.0)
+    };
+    former_clusters(state).find(|one| event <= one.last_event || is_late(one))
+}
+
+/// Oldest first; ids only increase.
+pub(super) fn former_clusters(state: &State) -> impl Iterator<Item = FormerCluster> {
+    let text = state.parameters.effective(parameter_names::FORMER_CLUSTERS, None).map_or("", |row| row.value.as_str());
+    text.split_whitespace().filter_map(|one| one.parse().ok())
+}
+
+/// Whether the original cluster may have run this step after the backup was taken, and the step is unsafe to repeat. This no longer
+/// applies once the step has a report from this cluster, because an operator has then been asked.
+pub fn may_have_happened_before(state: &State, event: &EventRecord, step: u32) -> bool {
+    let Some(former) = former_cluster_of(state, event.id).filter(|former| former.holds_steps) else { return false };
+    let transfer = event.file().and_then(|file| state.transfers.get(&file.transfer));
+    let reports = transfer.map_or_else(|| event.steps(), |transfer| &transfer.steps);
+    let is_from_here = |report: &StepReport| report.step == step && report.started_ms > former.left_ms;
+    !reports.iter().any(is_from_here)
+}
+
+/// Whether an operator must make a decision before this step of the event runs.
+pub fn waits_after_restore(state: &State, event: &EventRecord, index: u32) -> bool {
+    if let Some(steps) = state.recovery.late.doubts.get(&event.id) {
+        return steps.contains(&index);
+    }
+    // The delivery records are only as recent as the backup.
+    let is_unsafe = |step: &Step| !step.is_idempotent() || matches!(step, Step::Action { kind: ActionKind::Send, .. });
+    event.route.steps.get(index as usize).is_some_and(is_unsafe) && may_have_happened_before(state, event, index)
+}
+
+pub(super) fn note_former_cluster(state: &mut State, former: &FormerCluster) {
+    append_restore_note(state, parameter_names::FORMER_CLUSTERS, &former.to_string());
+}
+
+/// Appends a word to a parameter outside the catalogue.
+pub(super) fn append_restore_note(state: &mut State, name: &str, note: &str) {
+    let earlier = state.parameters.effective(name, None).map(|row| row.value.clone()).unwrap_or_default();
+    let value = format!("{earlier} {note}").trim_start().to_owned();
+    parameters::set_without_history(state, name, value, "restore", state.header.clock_ms);
+}

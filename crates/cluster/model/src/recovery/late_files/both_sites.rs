@@ -1,0 +1,101 @@
+//! Runs that the reserve had. The new site continues them before the restore, so their steps may have run at both sites, or at neither.
+
+use super::new_site::Sites;
+use super::old_site::own_file;
+use super::progress::LateDeliveryState;
+use crate::files::FileRecord;
+use crate::ids::TransferId;
+use crate::names::{AccountName, FilePath};
+use crate::queue::{EventRecord, EventState};
+use crate::runs;
+use crate::state::State;
+use crate::transfers::{NameScope, Transfer};
+
+/// The additional names that a transfer's files have had in accounts.
+fn places(row: &Transfer) -> impl Iterator<Item = (&AccountName, &FilePath)> {
+    row.names().iter().filter_map(|name| match &name.place {
+        NameScope::Account(account) => Some((account, &name.path)),
+        NameScope::Site { .. } => None,
+    })
+}
+
+impl Sites<'_> {
+    /// The transfer's rows at the old site and at the new site.
+    fn rows(&self, transfer: TransferId) -> Option<(&Transfer, &Transfer)> {
+        self.old.state.transfers.get(&transfer).zip(self.new.transfers.get(&transfer))
+    }
+
+    /// Whether the old site has made this file of the new site too, and has since moved or deleted it.
+    pub(super) fn is_used_up_at_old(&self, owner: &AccountName, path: &FilePath, file: &FileRecord) -> bool {
+        let Some(row) = self.old.state.transfers.get(&file.transfer) else { return false };
+        let is_late = match self.old.base.as_ref().and_then(|base| base.transfers.get(&row.id)) {
+            Some(former) => !self.has_had_name(former, owner, path),
+            None => {
+                self.old.has_late_record(row)
+                    && !runs::is_same_place(self.new, (&row.account, &row.path), (owner, path))
+            }
+        };
+        let is_gone = own_file(&self.old.state, owner, path).is_none_or(|other| other.transfer != row.id);
+        is_late && is_gone && self.has_had_name(row, owner, path)
+    }
+
+    /// Whether the old site has released a file that the reserve had in the quarantine, and that is still there.
+    pub(super) fn is_released_late(&self, old_row: &Transfer) -> bool {
+        let (old, blob) = (&self.old.state, old_row.blob);
+        self.new.files.quarantine().get(&blob).is_some_and(|row| row.since_ms < self.promoted_ms())
+            && !old.contents.is_held(blob)
+            && (old.contents.has_contents(blob) || self.old.may_have_delivered(old_row.id))
+    }
+
+    /// Whether another account has downloaded or removed the same file at both sites.
+    pub(super) fn is_collected_twice(&self, transfer: TransferId) -> bool {
+        let Some((old_row, new_row)) = self.rows(transfer) else { return false };
+        let is_collected = |state: &State, account: &AccountName, path: &FilePath| {
+            state.file(account, path).is_none_or(|file| file.transfer != transfer || file.fetched_ms.is_some())
+        };
+        places(new_row).any(|(account, path)| {
+            *account != new_row.account
+                && self.has_had_name(old_row, account, path)
+                && is_collected(&self.old.state, account, path)
+                && is_collected(self.new, account, path)
+        })
+    }
+
+    /// Whether the new site has run steps on the file, and each site has a name that the other never had, as with a counter.
+    pub(super) fn has_different_results(&self, transfer: TransferId) -> bool {
+        let Some((old_row, new_row)) = self.rows(transfer) else { return false };
+        let exceeds = |row: &Transfer, other: &Transfer| {
+            places(row).any(|(account, path)| !self.has_had_name(other, account, path))
+        };
+        let mut times = new_row.steps.iter().map(|report| report.started_ms).chain(new_row.ended_ms);
+        times.any(|at_ms| at_ms >= self.promoted_ms()) && exceeds(old_row, new_row) && exceeds(new_row, old_row)
+    }
+
+    /// Whether the new site has left out a held delivery of the file that the old site had not begun.
+    pub(super) fn has_skipped_delivery(&self, transfer: TransferId) -> bool {
+        let Some(row) = self.new.transfers.get(&transfer) else { return false };
+        let events = self.old.runs.get(transfer).iter().filter_map(|id| self.old.state.queue.events().get(id));
+        let is_inherited_and_alive =
+            |event: &&EventRecord| !self.is_late_event(event.id) && !matches!(event.state, EventState::Dead { .. });
+        events.filter(is_inherited_and_alive).any(|event| {
+            let deliveries = self.old.deliveries_in_run(event, transfer);
+            let mut not_begun = deliveries.iter().filter(|one| one.state == LateDeliveryState::NotBegun);
+            // Only a `send` is sure to leave a trace in the rows of files that a run has selected.
+            not_begun
+                .any(|one| (event.file().is_some() || one.kind == "send") && self.is_skipped(event, row, one.step - 1))
+        })
+    }
+
+    fn is_skipped(&self, old: &EventRecord, new_row: &Transfer, step: u32) -> bool {
+        let reports = new_row.steps.iter().filter(|one| one.step == step && one.started_ms >= self.promoted_ms());
+        let (holdings, attempts): (Vec<_>, Vec<_>) = reports.partition(|report| self.is_holding(report, old.id));
+        let is_sent = new_row.names().iter().any(|name| {
+            matches!(name.place, NameScope::Site { delivery, sent_ms: Some(ms), .. }
+                if (delivery.event, delivery.step) == (old.id, step) && ms >= self.promoted_ms())
+        });
+        // Otherwise an earlier step may have ended the run.
+        let is_reached = step == self.old.progress_of(old).step || !holdings.is_empty();
+        let is_past = self.new.queue.events().get(&old.id).is_none_or(|new| new.next_step > step);
+        is_reached && is_past && attempts.is_empty() && !is_sent
+    }
+}

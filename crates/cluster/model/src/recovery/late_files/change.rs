@@ -1,0 +1,223 @@
+//! The commands of a restore. Their fields are persisted: variants are only added, at the end.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::tables::{LateKey, LateRemark};
+use crate::as2::{As2Arrival, As2Dispatch, As2DispatchId, As2Message};
+use crate::encryption::Ciphertext;
+use crate::files::{FileRecord, QuarantinedFile};
+use crate::ids::{BlobId, EventId, NodeId, Sha256};
+use crate::names::{AccountName, FilePath, IntegrationName, LaneName};
+use crate::queue::{EventEnd, EventKind, FileSubject};
+use crate::runs::{DeliveryState, FetchedFile, RouteRun, RunPlacements, WorkFile};
+use crate::state::State;
+use crate::table::row_digest;
+use crate::transfers::Transfer;
+
+/// The maximum number of changes in one command.
+pub const LATE_CHANGES_MAX: usize = 64;
+
+/// Records contents under the id that the old site gave them. Contents that are listed without a copy become available again. Others are
+/// kept until their change, or for a day. Repeating the command changes nothing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StageLateContents {
+    pub contents: BlobId,
+    /// The length and the checksum in clear.
+    pub length: u64,
+    pub sha256: Sha256,
+    /// The new blob that stores encrypted contents. Clear contents are stored under their own id.
+    pub encrypted: Option<(BlobId, Ciphertext)>,
+    pub holders: Vec<NodeId>,
+    pub now_ms: u64,
+}
+
+/// Changes that are accepted or rejected individually.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LateChanges(pub Vec<LateChange>);
+
+/// Everything that the restore does about one subject. Repeating it changes nothing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LateChange {
+    pub key: LateKey,
+    /// [`LateRecord::source`](crate::recovery::LateRecord::source).
+    pub(crate) source: u64,
+    /// [`digest_of_targets`] in the state for which the change was planned.
+    pub(crate) targets: u64,
+    pub(crate) remarks: Vec<LateRemark>,
+    pub(crate) effects: Vec<LateEffect>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum LateEffect {
+    /// Requires that this run is restored. Otherwise a schedule could select a file that the run has delivered.
+    AfterRun(EventId),
+    Log(Box<LateTransfer>),
+    /// Remembers a remote file, so that it is not fetched again.
+    Fetched {
+        key: (Sha256, Sha256),
+        row: FetchedFile,
+    },
+    /// Holds contents for a scanner, or releases them.
+    Hold {
+        contents: BlobId,
+        scanner: Option<IntegrationName>,
+    },
+    Quarantine(QuarantinedFile),
+    /// Removes a name if it still has these contents.
+    Remove {
+        account: AccountName,
+        path: FilePath,
+        contents: BlobId,
+    },
+    /// Removes a folder if no file is left below it.
+    RemoveFolder {
+        account: AccountName,
+        path: FilePath,
+    },
+    MakeFolder {
+        account: AccountName,
+        path: FilePath,
+    },
+    Place(PlacedFile),
+    /// Adds an event or replaces its progress. The event then waits for `StartRun`.
+    PutRun(Box<LateRun>),
+    /// Sets the steps that wait for an operator.
+    Doubt {
+        event: EventId,
+        steps: BTreeSet<u32>,
+    },
+    StartRun {
+        event: EventId,
+        start: RunStart,
+    },
+    EndRun {
+        event: EventId,
+        end: EventEnd,
+        failure: Option<String>,
+    },
+    SuspendSchedules(AccountName),
+}
+
+/// A row of the transfer log, with the AS2 messages that belong to it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LateTransfer {
+    pub(crate) row: Transfer,
+    pub(crate) received: Option<(As2Message, Option<As2Arrival>)>,
+    pub(crate) sent: Vec<(As2DispatchId, As2Dispatch)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct PlacedFile {
+    pub(crate) account: AccountName,
+    pub(crate) path: FilePath,
+    pub(crate) file: FileRecord,
+    /// The contents that the old site has overwritten. Any other file under the name rejects the change.
+    pub(crate) replaces: Option<BlobId>,
+    /// When a file that an `afterwards` step has kept is deleted, and the event of that step.
+    pub(crate) expiry: Option<(u64, EventId)>,
+}
+
+/// An event, with the rows of its run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LateRun {
+    pub(crate) event: EventId,
+    pub(crate) kind: EventKind,
+    pub(crate) account: AccountName,
+    pub(crate) lane: LaneName,
+    /// In the [named encoding](crate::named).
+    pub(crate) route: String,
+    pub(crate) file: Option<FileSubject>,
+    /// The data of an event without a file.
+    pub(crate) data: Vec<u8>,
+    pub(crate) created_ms: u64,
+    pub(crate) next_step: u32,
+    pub(crate) attempt: u32,
+    pub(crate) run: Option<RouteRun>,
+    pub(crate) files: Option<Vec<WorkFile>>,
+    pub(crate) placements: Option<RunPlacements>,
+    pub(crate) deliveries: Vec<(u32, BTreeMap<u32, DeliveryState>)>,
+}
+
+/// The state in which a restored run continues.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum RunStart {
+    Ready,
+    Waiting { not_before_ms: u64 },
+    OutcomeUnknown { reason: String },
+    Dead { reason: String },
+}
+
+impl LateChanges {
+    pub fn to_bytes(&self) -> Vec<u8> {
+        // Encoding cannot fail: the changes are part of a command.
+        postcard::to_stdvec(self).unwrap_or_default()
+    }
+
+    /// For the audit log.
+    pub(crate) fn in_words(&self) -> String {
+        let in_words = |change: &LateChange| match change.key {
+            LateKey::Transfer(id) => format!("transfer {id}"),
+            LateKey::Run(id) | LateKey::Start(id) => format!("event {id}"),
+            LateKey::Folder(_) => "a folder".to_owned(),
+        };
+        self.0.iter().map(in_words).collect::<Vec<_>>().join(", ")
+    }
+
+    /// The files and folders that the changes add or remove, each with a verb and its account.
+    pub(crate) fn file_changes(&self) -> impl Iterator<Item = (&'static str, &AccountName, &FilePath)> {
+        self.0.iter().flat_map(|change| &change.effects).filter_map(|effect| match effect {
+            LateEffect::Place(PlacedFile { account, path, .. }) => Some(("store", account, path)),
+            LateEffect::Remove { account, path, .. } => Some(("remove", account, path)),
+            LateEffect::MakeFolder { account, path } => Some(("make the folder", account, path)),
+            LateEffect::RemoveFolder { account, path } => Some(("remove the folder", account, path)),
+            LateEffect::Quarantine(row) => Some(("quarantine", &row.original.account, &row.original.file.path)),
+            _ => None,
+        })
+    }
+
+    pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        postcard::take_from_bytes(bytes).ok().filter(|(_, rest)| rest.is_empty()).map(|(changes, _)| changes)
+    }
+}
+
+impl LateChange {
+    /// The maximum size of the changes in one command. The rest of a log entry is left for their author.
+    pub const BYTES_MAX: usize = crate::Command::BYTES_MAX - (8 << 10);
+
+    pub fn encoded_bytes(&self) -> usize {
+        postcard::to_stdvec(self).map_or(usize::MAX, |bytes| bytes.len())
+    }
+
+    /// The contents that the new site must have, each with its length and checksum.
+    pub fn contents(&self) -> BTreeSet<(BlobId, u64, Sha256)> {
+        let of_file = |file: &FileSubject| (file.blob, file.length, file.sha256);
+        let mut contents = BTreeSet::new();
+        for effect in &self.effects {
+            match effect {
+                LateEffect::Place(PlacedFile { file, .. }) => contents.extend([(file.blob, file.length, file.sha256)]),
+                LateEffect::Quarantine(row) => contents.extend([of_file(&row.original.file)]),
+                LateEffect::PutRun(run) => {
+                    contents.extend(run.files.iter().flatten().map(|one| &one.file).chain(&run.file).map(of_file));
+                }
+                _ => {}
+            }
+        }
+        contents
+    }
+}
+
+/// A digest of the rows that these effects overwrite.
+pub(crate) fn digest_of_targets(state: &State, effects: &[LateEffect]) -> u64 {
+    let of_event = |id: &EventId| {
+        row_digest(id, &(state.queue.events().get(id), state.runs.rows().get(id), state.runs.files().get(id)))
+    };
+    let of_effect = |effect: &LateEffect| match effect {
+        LateEffect::Log(transfer) => row_digest(&(), &state.transfers.get(&transfer.row.id)),
+        LateEffect::PutRun(run) => of_event(&run.event),
+        LateEffect::StartRun { event, .. } | LateEffect::EndRun { event, .. } => of_event(event),
+        _ => 0,
+    };
+    effects.iter().map(of_effect).fold(0, u64::wrapping_add)
+}

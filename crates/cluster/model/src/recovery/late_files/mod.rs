@@ -1,0 +1,33 @@
+//! The changes that an old site made after its reserve's last log entry, and their restore at the promoted reserve.
+//!
+//! The restore is a merge of two states. [`LatePlan`] compares them outside the log, and `apply` makes each resulting change atomically,
+//! if the rows that it was planned for are unchanged. See `docs/design/late-files.md`.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `old_site` | the old site's last state, and which of its files are late |
+//! | `progress` | how far the old site's runs had come: the deliveries that are done or in doubt |
+//! | `new_site` | what the new site has done since the promotion |
+//! | `both_sites` | steps that have run at both sites, or at neither |
+//! | `plan` | the comparison, and the change for each transfer |
+//! | `names`, `runs` | its parts: files and folders, and events |
+//! | `omission` | the reasons why an item is left out |
+//! | `change`, `tables` | the commands, and the rows that they leave |
+
+mod both_sites;
+mod change;
+mod names;
+mod new_site;
+mod old_site;
+mod omission;
+mod plan;
+mod progress;
+mod runs;
+mod tables;
+
+pub use change::{LATE_CHANGES_MAX, LateChange, LateChanges, StageLateContents};
+pub(crate) use change::{LateEffect, LateRun, LateTransfer, PlacedFile, RunStart, digest_of_targets};
+pub use old_site::OldSiteState;
+pub use plan::{LateItem, LatePlan, LateVerdict};
+pub use progress::{LateDelivery, LateDeliveryState};
+pub use tables::{LateKey, LateRecord, LateRemark, LateTables};

@@ -1,0 +1,185 @@
+//! How far the old site's runs had come.
+//!
+//! A worker reports its steps when its attempt ends, so the log of a lost site lacks the last ones. But `send` and the steps that are unsafe
+//! to repeat write to the log before they act, and the steps that change files do so when they end. The log therefore limits the steps that
+//! a worker can have reached.
+
+use std::collections::BTreeSet;
+
+use serde::Serialize;
+
+use super::old_site::OldSiteState;
+use crate::ids::TransferId;
+use crate::queue::{EventRecord, EventState, StepReport, StepResult};
+use crate::routes::{ActionKind, Step};
+use crate::runs::DeliveryState;
+use crate::transfers::NameScope;
+
+/// One step that passes a file, or news of it, to somebody else.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct LateDelivery {
+    /// Counted from 1.
+    pub step: u32,
+    /// `send`, `webhook`, `command`, `notify` or `publish`.
+    pub kind: String,
+    /// The site or AS2 partner, account, address or program, or else the step's report.
+    pub target: String,
+    pub state: LateDeliveryState,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum LateDeliveryState {
+    Done,
+    OutcomeUnknown,
+    NotBegun,
+}
+
+/// The position of a run at the old site.
+pub(super) struct OldProgress {
+    /// The first step that is not known to have succeeded.
+    pub(super) step: u32,
+    /// The deliveries from that step onwards that may have happened.
+    pub(super) doubts: BTreeSet<u32>,
+}
+
+impl StepReport {
+    pub(super) fn is_of_delivery(&self) -> bool {
+        ["send", "webhook", "command", "notify", "publish"].contains(&self.kind.as_str())
+    }
+}
+
+/// The indexes of the event's deliveries from this step onwards.
+pub(super) fn deliveries_from(event: &EventRecord, first: u32) -> BTreeSet<u32> {
+    let steps = (0..).zip(&event.route.steps).skip(first as usize);
+    steps.filter(|(_, step)| step.is_delivery()).map(|(index, _)| index).collect()
+}
+
+fn target_of(step: &Step) -> String {
+    match step {
+        Step::Publish { account, .. } => account.to_string(),
+        // The rest of an address may be a credential.
+        Step::Webhook(webhook) => {
+            let host = webhook.url.split('/').nth(2).unwrap_or_default();
+            host.rsplit('@').next().unwrap_or_default().to_owned()
+        }
+        Step::Command { program, .. } => program.clone(),
+        Step::Action { settings, .. } => {
+            let settings: serde_json::Value = serde_json::from_str(settings).unwrap_or_default();
+            settings["site"].as_str().or(settings["mail"].as_str()).unwrap_or_default().to_owned()
+        }
+        _ => String::new(),
+    }
+}
+
+impl OldSiteState {
+    pub(super) fn progress_of(&self, event: &EventRecord) -> OldProgress {
+        let begun = match &event.state {
+            EventState::Leased(lease) => lease.begun_step,
+            EventState::OutcomeUnknown { step, .. } => Some(*step),
+            _ => None,
+        };
+        let step = event.next_step.max(begun.unwrap_or(0));
+        if !self.is_complete {
+            return OldProgress { step, doubts: deliveries_from(event, step) };
+        }
+        let has_doubt =
+            |index| begun == Some(index) || self.state.runs.deliveries(event.id, index).in_doubt().next().is_some();
+        let mut doubts: BTreeSet<u32> = Some(step).filter(|step| has_doubt(*step)).into_iter().collect();
+        if !matches!(event.state, EventState::Leased(_)) {
+            return OldProgress { step, doubts };
+        }
+        let files = self.state.runs.work_files(event).len();
+        for (index, one) in (0..).zip(&event.route.steps).skip(step as usize) {
+            let may_have_passed = match one {
+                Step::OnFailure | Step::Publish { .. } | Step::Command { returns_files: true, .. } => false,
+                Step::Action { kind: ActionKind::Send, .. } => {
+                    self.state.runs.deliveries(event.id, index).delivered().count() == files
+                }
+                Step::Action { kind: ActionKind::Notify, .. } | Step::Webhook(_) | Step::Command { .. } => {
+                    let may_have_run = one.is_idempotent() || begun == Some(index);
+                    doubts.extend(may_have_run.then_some(index));
+                    may_have_run
+                }
+                _ => !["select", "copy", "move", "rename", "delete", "afterwards"].contains(&one.kind()),
+            };
+            if !may_have_passed {
+                break;
+            }
+        }
+        OldProgress { step, doubts }
+    }
+
+    /// The deliveries of a transfer's files, by its own route and by schedules.
+    pub fn deliveries_of(&self, transfer: TransferId) -> Vec<LateDelivery> {
+        let mut found: Vec<LateDelivery> = Vec::new();
+        let done = |step: u32, kind: &str, target: String| LateDelivery {
+            step: step + 1,
+            kind: kind.to_owned(),
+            target,
+            state: LateDeliveryState::Done,
+        };
+        let row = self.state.transfers.get(&transfer);
+        for name in row.into_iter().flat_map(|row| row.names()) {
+            if let NameScope::Site { site, delivery, sent_ms: Some(_) } = &name.place {
+                found.push(done(delivery.step, "send", format!("{site} as {}", name.path)));
+            }
+        }
+        let is_listed = |found: &[LateDelivery], one: &LateDelivery| {
+            found.iter().any(|other| (other.step, &other.kind, other.state) == (one.step, &one.kind, one.state))
+        };
+        let of_runs = self.runs.get(transfer).iter().filter_map(|id| self.state.queue.events().get(id));
+        let of_runs = of_runs.flat_map(|event| self.deliveries_in_run(event, transfer));
+        let reports = row.into_iter().flat_map(|row| &row.steps).filter(|report| report.is_of_delivery());
+        let of_reports = reports.filter_map(|report| match &report.result {
+            StepResult::Succeeded { detail } => Some(done(report.step, &report.kind, detail.clone())),
+            StepResult::Failed { .. } => None,
+        });
+        for one in of_runs.chain(of_reports) {
+            if !is_listed(&found, &one) {
+                found.push(one);
+            }
+        }
+        found.sort_by_key(|one| one.step);
+        found
+    }
+
+    /// Whether the old site has passed on one of the transfer's files, or may have.
+    pub(super) fn may_have_delivered(&self, transfer: TransferId) -> bool {
+        self.deliveries_of(transfer).iter().any(|one| one.state != LateDeliveryState::NotBegun)
+    }
+
+    pub(super) fn deliveries_in_run(&self, event: &EventRecord, transfer: TransferId) -> Vec<LateDelivery> {
+        let progress = self.progress_of(event);
+        let files = self.state.runs.files().get(&event.id);
+        if files.is_some_and(Vec::is_empty) {
+            return Vec::new();
+        }
+        let position = files.map_or(Some(0), |files| files.iter().position(|one| one.file.transfer == transfer));
+        // The normal steps from the failed one onwards have not succeeded, although the run is past them.
+        let failed = self.state.runs.run_failure(event.id).map(|failure| failure.progress.step);
+        let marker = event.route.steps.iter().position(|step| *step == Step::OnFailure).unwrap_or(usize::MAX);
+        let state_of = |index: u32| {
+            let known = self.state.runs.deliveries(event.id, index);
+            let of_file = position.map(|position| known.state_of(position as u32));
+            let is_about_others =
+                self.is_complete && of_file == Some(DeliveryState::NotDelivered) && known.in_doubt().next().is_some();
+            let is_skipped = failed.is_some_and(|failed| index >= failed && (index as usize) < marker);
+            if of_file == Some(DeliveryState::Delivered) || (index < progress.step && !is_skipped) {
+                LateDeliveryState::Done
+            } else if progress.doubts.contains(&index) && !is_about_others {
+                LateDeliveryState::OutcomeUnknown
+            } else {
+                LateDeliveryState::NotBegun
+            }
+        };
+        let steps = (0..).zip(&event.route.steps).take(if failed.is_some() { usize::MAX } else { marker });
+        let delivery = |(index, step): (u32, &Step)| LateDelivery {
+            step: index + 1,
+            kind: step.kind().to_owned(),
+            target: target_of(step),
+            state: state_of(index),
+        };
+        steps.filter(|(_, step)| step.is_delivery()).map(delivery).collect()
+    }
+}

@@ -1,0 +1,211 @@
+//! Merges the events of both sites. The site that has come further decides where a run continues.
+
+use std::collections::BTreeSet;
+
+use super::change::{LateEffect, LateRun, RunStart};
+use super::new_site::Sites;
+use super::old_site::transfers_of_run;
+use super::omission::Omission;
+use super::progress::{OldProgress, deliveries_from};
+use crate::ids::{EventId, TransferId};
+use crate::named::encode;
+use crate::names::{AccountName, FilePath, LaneName};
+use crate::queue::{EventEnd, EventKind, EventRecord, EventState};
+use crate::routes::{ActionKind, Step};
+use crate::runs::DeliveryState;
+use crate::transfers::TransferState;
+
+/// The fate of an event in the merge.
+pub(super) enum RunMerge<'a> {
+    /// The old site's run is added, or replaces that of the new site.
+    Take(&'a EventRecord),
+    /// The old site has finished the event.
+    End(&'a EventRecord),
+    /// The new site's run continues.
+    Keep { old: &'a EventRecord, new: &'a EventRecord },
+}
+
+impl<'a> Sites<'a> {
+    /// `None` if the event needs no change.
+    pub(super) fn merge_of(&self, id: EventId) -> Option<RunMerge<'a>> {
+        let (old, new) = match (self.old.state.queue.events().get(&id), self.new.queue.events().get(&id)) {
+            _ if self.is_own_event(id) => return None,
+            (None, Some(new)) => return (!self.is_late_event(id)).then_some(RunMerge::End(new)),
+            (Some(old), _) if matches!(old.kind, EventKind::Own(_)) => return None,
+            (Some(old), None) => return (self.is_late_event(id) && self.has_work(old)).then_some(RunMerge::Take(old)),
+            (Some(old), Some(new)) => (old, new),
+            (None, None) => return None,
+        };
+        let step = self.old.progress_of(old).step;
+        let is_dead = matches!(new.state, EventState::Dead { .. });
+        let is_refused_here =
+            self.new.runs.work_files(new).iter().any(|one| self.new.files.quarantine().contains(&one.file.blob));
+        let keeps = old.route.steps != new.route.steps
+            || new.next_step > step
+            || (is_dead && new.next_step == step)
+            || is_refused_here
+            || self.has_tried_delivery(new, step);
+        Some(if keeps { RunMerge::Keep { old, new } } else { RunMerge::Take(old) })
+    }
+
+    /// A run of a schedule that has no files yet has nothing to continue.
+    fn has_work(&self, event: &EventRecord) -> bool {
+        let is_receipt = |step: &Step| matches!(step, Step::Action { kind: ActionKind::As2Receipt, .. });
+        !transfers_of_run(&self.old.state, event).is_empty() || event.route.steps.iter().any(is_receipt)
+    }
+
+    /// The names of the files that a run of the new site works on, if the old site's run takes its place.
+    pub(super) fn names_of_replaced_run(&self, id: EventId) -> Vec<(AccountName, FilePath)> {
+        let is_replaced = matches!(self.merge_of(id), Some(RunMerge::Take(_) | RunMerge::End(_)));
+        let files = self.new.runs.files().get(&id).filter(|_| is_replaced).into_iter().flatten();
+        let place = |account: &AccountName, path: &FilePath| {
+            let at = self.new.place(account, path.as_str());
+            (at.owner, FilePath::unchecked(at.path.into_owned()))
+        };
+        files.map(|one| place(&one.account, &one.file.path)).collect()
+    }
+
+    /// The effects on an event. A run with files of several transfers is not started, because it has to wait for them.
+    pub(super) fn run_effects(&self, merge: &RunMerge<'_>) -> Result<Vec<LateEffect>, Omission> {
+        Ok(match *merge {
+            RunMerge::End(new) => vec![self.end_of(new)],
+            RunMerge::Keep { old, new } => self.doubts_of_kept(old, new),
+            RunMerge::Take(old) => {
+                self.check_account(&old.account)?;
+                let progress = self.progress_with_new_site(old);
+                let put = LateEffect::PutRun(Box::new(self.run_of(old, &progress)?));
+                let doubt = LateEffect::Doubt { event: old.id, steps: progress.doubts };
+                let own = old.file().map(|file| file.transfer);
+                let is_alone = transfers_of_run(&self.old.state, old).iter().all(|id| Some(*id) == own);
+                [put, doubt].into_iter().chain(is_alone.then(|| self.start_of(old))).collect()
+            }
+        })
+    }
+
+    /// Adds the doubt about files that the new site has received again, or has worked on in a run of its own.
+    fn progress_with_new_site(&self, old: &EventRecord) -> OldProgress {
+        let mut progress = self.old.progress_of(old);
+        let is_contested = |id: TransferId| {
+            self.repetitions.contains_key(&id)
+                || self.has_same_bytes(id)
+                || self.own_runs_of(id).next().is_some()
+                || (self.is_late_event(old.id) && self.is_delivered_at_new(id))
+        };
+        if transfers_of_run(&self.old.state, old).into_iter().any(is_contested) {
+            progress.doubts = deliveries_from(old, progress.step);
+        }
+        progress
+    }
+
+    /// The unfinished runs that the new site has started for a transfer's files.
+    pub(super) fn own_runs_of(&self, transfer: TransferId) -> impl Iterator<Item = &'a EventRecord> {
+        let own = self.new_runs.get(transfer).iter().filter(|id| self.is_own_event(**id));
+        own.filter_map(|id| self.new.queue.events().get(id))
+    }
+
+    pub(super) fn start_of(&self, old: &EventRecord) -> LateEffect {
+        let progress = self.progress_with_new_site(old);
+        let has_files = !self.old.state.runs.files().get(&old.id).is_some_and(Vec::is_empty);
+        let unknown = |reason: &str| RunStart::OutcomeUnknown { reason: reason.to_owned() };
+        let start = match &old.state {
+            EventState::Dead { reason, .. } => RunStart::Dead { reason: reason.clone() },
+            EventState::OutcomeUnknown { reason, .. } => unknown(&format!("at the old site: {reason}")),
+            _ if has_files && progress.doubts.contains(&progress.step) => {
+                unknown(&self.reason_for_doubt(old, progress.step))
+            }
+            EventState::Waiting { not_before_ms } => RunStart::Waiting { not_before_ms: *not_before_ms },
+            _ => RunStart::Ready,
+        };
+        LateEffect::StartRun { event: old.id, start }
+    }
+
+    fn reason_for_doubt(&self, old: &EventRecord, step: u32) -> String {
+        if !self.old.is_complete {
+            return "the old site may have carried out the step: the logs of some of its nodes were not read"
+                .to_owned();
+        }
+        if !self.old.progress_of(old).doubts.contains(&step) {
+            return "the new site has also received or selected a file of this run, and may have delivered it"
+                .to_owned();
+        }
+        let (known, files) = (self.old.state.runs.deliveries(old.id, step), self.old.state.runs.work_files(old));
+        let first = known.in_doubt().next().and_then(|position| files.get(position as usize));
+        let about = first.map(|one| format!("; in doubt: {}", one.file.path)).unwrap_or_default();
+        format!("the old site was lost while it carried out the step{about}")
+    }
+
+    fn end_of(&self, new: &EventRecord) -> LateEffect {
+        let row = new.file().and_then(|file| self.old.state.transfers.get(&file.transfer));
+        let failure =
+            row.filter(|row| row.state != TransferState::Processed).map(|row| row.failure.clone().unwrap_or_default());
+        let noted = self.old.state.queue.journal().get(new.id).and_then(|entry| entry.ended).map(|(end, _)| end);
+        let end = noted.unwrap_or(if failure.is_some() { EventEnd::Discarded } else { EventEnd::Completed });
+        LateEffect::EndRun { event: new.id, end, failure }
+    }
+
+    /// The steps that the old site has reached wait for an operator. The promotion's doubt about the others ends.
+    fn doubts_of_kept(&self, old: &EventRecord, new: &EventRecord) -> Vec<LateEffect> {
+        let progress = self.old.progress_of(old);
+        let has_delivered = |step: u32| self.old.state.runs.deliveries(old.id, step).delivered().next().is_some();
+        let mut steps = deliveries_from(new, new.next_step);
+        if old.route.steps == new.route.steps {
+            steps.retain(|step| *step < progress.step || progress.doubts.contains(step) || has_delivered(*step));
+        }
+        let is_free = |step: &u32| !steps.contains(step) && *step == new.next_step && self.is_held_by_promotion(new);
+        let is_released = matches!(&new.state, EventState::OutcomeUnknown { step, .. } if is_free(step));
+        let start = is_released.then_some(LateEffect::StartRun { event: new.id, start: RunStart::Ready });
+        [LateEffect::Doubt { event: new.id, steps }].into_iter().chain(start).collect()
+    }
+
+    fn run_of(&self, old: &EventRecord, progress: &OldProgress) -> Result<LateRun, Omission> {
+        let state = &self.old.state;
+        let mut run = state.runs.rows().get(&old.id).cloned();
+        let rows = state.runs.delivery_states().range((old.id, 0)..=(old.id, u32::MAX));
+        let mut deliveries: Vec<_> = rows
+            .map(|((_, step), _)| *step)
+            .chain([progress.step])
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .map(|step| {
+                let rest = if step == progress.step {
+                    state.runs.deliveries(old.id, step).rest
+                } else {
+                    state.runs.delivery_states().get(&(old.id, step)).cloned().unwrap_or_default()
+                };
+                (step, rest)
+            })
+            .collect();
+        // If only some files are in doubt, an operator answers for each. Otherwise one answer covers all that remain.
+        let is_by_file = self.old.is_complete && progress.doubts == self.old.progress_of(old).doubts;
+        let is_send =
+            matches!(old.route.steps.get(progress.step as usize), Some(Step::Action { kind: ActionKind::Send, .. }));
+        for (_, files) in deliveries.iter_mut().filter(|(step, _)| *step == progress.step) {
+            files.retain(|_, state| *state == DeliveryState::Delivered || (is_by_file && is_send));
+            // The site's answer proves nothing, because the partner has had time to collect the file.
+            files.values_mut().for_each(|state| *state = DeliveryState::AwaitsOperator.max(*state));
+        }
+        deliveries.retain(|(_, files)| !files.is_empty());
+        if let Some(run) = &mut run {
+            run.progress.is_in_doubt &= is_by_file;
+        }
+        let data = old.data().map(|data| data.read()).transpose();
+        let lane =
+            state.queue.lanes().get(&old.lane).map_or_else(|| LaneName::of(&old.account), |lane| lane.name.clone());
+        Ok(LateRun {
+            event: old.id,
+            kind: old.kind.clone(),
+            account: old.account.clone(),
+            lane,
+            route: encode(&*old.route)?,
+            file: old.file().cloned(),
+            data: data.map_err(Omission::UnreadableData)?.unwrap_or_default().to_vec(),
+            created_ms: self.since_creation_of(&old.account, old.created_ms),
+            next_step: progress.step,
+            attempt: old.attempt,
+            run,
+            files: state.runs.files().get(&old.id).cloned(),
+            placements: state.runs.placements().get(&old.id).cloned(),
+            deliveries,
+        })
+    }
+}

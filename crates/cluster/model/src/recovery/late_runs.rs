@@ -1,0 +1,171 @@
+//! Adds, continues and ends events for a restore of late files.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::Recovery;
+use super::former_cluster::end_of_skipped_ids;
+use super::late_changes::LateOrigin;
+use super::late_files::{LateRun, RunStart};
+use crate::files::{self, TIME_MAX_MS};
+use crate::ids::EventId;
+use crate::interned::Shared;
+use crate::named::decode;
+use crate::outcome::Rejection;
+use crate::queue::{self, EventEnd, EventHeader, EventKind, EventRecord, EventState, Subject};
+use crate::routes::{self, Route};
+use crate::runs;
+use crate::state::State;
+
+/// The state of a restored run until all its files are in place.
+const AWAITS_FILES: EventState = EventState::Waiting { not_before_ms: TIME_MAX_MS };
+/// Far below that state's time, which a correction of the log's time moves.
+const LATEST_RETRY_MS: u64 = TIME_MAX_MS / 2;
+
+impl EventRecord {
+    pub(crate) fn awaits_late_files(&self) -> bool {
+        matches!(self.state, EventState::Waiting { not_before_ms } if not_before_ms > LATEST_RETRY_MS)
+    }
+}
+
+impl Recovery {
+    pub(crate) fn forget_late_doubts(&mut self, id: EventId) {
+        self.late.doubts.remove(&id);
+    }
+
+    /// An operator is asked about this step now, and need not be asked again.
+    pub(crate) fn forget_late_doubt(&mut self, id: EventId, step: u32) {
+        self.late.doubts.update(&id, |steps| steps.remove(&step));
+    }
+}
+
+/// An event that no worker has.
+fn idle_event(state: &State, id: EventId) -> Result<EventRecord, Rejection> {
+    let event = state.queue.events().get(&id).ok_or(Rejection::NoSuchEvent { event: id })?;
+    if matches!(event.state, EventState::Leased(_)) {
+        return Err(Rejection::WrongEventState { event: id, state: event.state.name().to_owned() });
+    }
+    Ok(event.clone())
+}
+
+pub(super) fn put_late_run(state: &mut State, origin: &LateOrigin, late: &LateRun) -> Result<(), Rejection> {
+    let id = late.event;
+    let is_of_files = late.kind == EventKind::FileReceived;
+    if id.0 > end_of_skipped_ids(origin.former.last_event.0)
+        || matches!(late.kind, EventKind::Own(_))
+        || is_of_files != late.file.is_some()
+    {
+        return Err(Rejection::NoSuchEvent { event: id });
+    }
+    if state.queue.events().contains(&id) {
+        let own = idle_event(state, id)?;
+        if own.kind != late.kind {
+            return Err(Rejection::ConditionFailed);
+        }
+    } else {
+        add_late_event(state, origin, late)?;
+    }
+    // The transfers that the run has marked still have to learn of its end.
+    let marked = state.runs.run_notes(id).map(|notes| (notes.transfers.clone(), notes.row));
+    runs::forget_run(state, id);
+    if let Some(run) = &late.run {
+        runs::check_run_paths(state, run.selected.iter().map(|(path, _)| path))?;
+        if run.selected.iter().collect::<BTreeSet<_>>().len() < run.selected.len() {
+            return Err(Rejection::ConditionFailed);
+        }
+        state.runs.update_run(id, |row| row.clone_from(run));
+    }
+    if let Some((transfers, row)) = marked {
+        state.runs.change_run_notes(id, |notes| notes.transfers.extend(transfers.into_iter().chain(row)));
+    }
+    if let Some(files) = &late.files {
+        runs::set_work_files(state, id, files.clone())?;
+    }
+    state.runs.restore_run_progress(late);
+    state.queue.set_event_state(id, |event| {
+        (event.next_step, event.state) = (late.next_step, AWAITS_FILES);
+        event.attempt = event.attempt.max(late.attempt.min(u32::MAX / 2));
+    });
+    reopen_transfer_of(state, id);
+    Ok(())
+}
+
+fn reopen_transfer_of(state: &mut State, id: EventId) {
+    let Some(transfer) = state.queue.events().get(&id).and_then(EventRecord::file).map(|file| file.transfer) else {
+        return;
+    };
+    state.transfers.change(transfer, |row| row.ended_ms = row.ended_ms.filter(|_| row.event != Some(id)));
+    state.transfers.index_transfer(transfer);
+}
+
+fn add_late_event(state: &mut State, origin: &LateOrigin, late: &LateRun) -> Result<(), Rejection> {
+    let route: Route = decode(&late.route).map_err(|_| Rejection::Unreadable)?;
+    state.partners.check_open(&late.account)?;
+    routes::check_steps(state, &route.steps)?;
+    files::check_time(state, Some(late.created_ms))?;
+    state.queue.check_room(state.parameters.queue_bounds(), 0, late.data.len() as u64)?;
+    state.queue.check_lane(&late.lane)?;
+    let subject = match &late.file {
+        Some(file) => {
+            if state.transfers.get(&file.transfer).is_some_and(|row| row.event != Some(late.event)) {
+                return Err(Rejection::ConditionFailed);
+            }
+            state.contents.refer_to(file.blob);
+            Subject::File(Box::new(file.clone()))
+        }
+        None => Subject::Data(bytes::Bytes::from(late.data.clone()).into()),
+    };
+    let header = Shared::new(EventHeader {
+        kind: late.kind.clone(),
+        account: late.account.clone(),
+        lane: queue::lane_or_new(state, &late.lane),
+        priority: route.priority.unwrap_or_default(),
+        origin: origin.node,
+        route: Arc::new(route),
+    });
+    queue::add_event(state, EventRecord::new(late.event, header, subject, AWAITS_FILES, late.created_ms));
+    Ok(())
+}
+
+/// An operator has already been asked about the step at which the event is held.
+pub(super) fn doubt_steps(state: &mut State, id: EventId, steps: &BTreeSet<u32>) {
+    let Some(event) = state.queue.events().get(&id).filter(|event| !matches!(event.kind, EventKind::Own(_))) else {
+        return;
+    };
+    let is_asked = |index: u32| matches!(event.state, EventState::OutcomeUnknown { step, .. } if step == index);
+    let is_open = |step: &u32| (*step as usize) < event.route.steps.len() && !is_asked(*step);
+    let steps = steps.iter().copied().filter(is_open).collect();
+    state.recovery.late.doubts.insert(id, steps);
+}
+
+pub(super) fn start_late_run(state: &mut State, id: EventId, start: &RunStart) -> Result<(), Rejection> {
+    let event = idle_event(state, id)?;
+    if matches!(event.kind, EventKind::Own(_)) {
+        return Err(Rejection::NoSuchEvent { event: id });
+    }
+    match start {
+        RunStart::Ready => queue::revive_event(state, &event, event.next_step, None),
+        RunStart::Waiting { not_before_ms } => {
+            queue::revive_event(state, &event, event.next_step, None);
+            let not_before_ms = (*not_before_ms).min(LATEST_RETRY_MS);
+            state.queue.set_event_state(id, |event| event.state = EventState::Waiting { not_before_ms });
+        }
+        RunStart::OutcomeUnknown { reason } => {
+            queue::hold_event(state, id, event.next_step, reason);
+            reopen_transfer_of(state, id);
+        }
+        RunStart::Dead { reason } => queue::bury_event(state, id, reason),
+    }
+    Ok(())
+}
+
+pub(super) fn end_late_run(
+    state: &mut State,
+    id: EventId,
+    end: EventEnd,
+    failure: Option<&str>,
+) -> Result<(), Rejection> {
+    idle_event(state, id)?;
+    queue::finish_event(state, id, end, failure);
+    Ok(())
+}

@@ -1,0 +1,69 @@
+//! The positions in the logs at which a restored cluster took over from the former one.
+//!
+//! Both clusters continue numbering from there. Records up to that point belong to the original cluster, which may already have exported
+//! them. The points are stored as text in a parameter outside the catalogue, so that the state's format does not change.
+
+use std::fmt;
+
+use super::former_cluster::append_restore_note;
+use crate::audit::AuditId;
+use crate::ids::TransferId;
+use crate::parameter_names;
+use crate::state::State;
+
+/// The positions of a cluster's newest records in the backup that was restored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RestorePoint {
+    /// The id of the original cluster.
+    pub cluster: u128,
+    pub feed_position: u64,
+    pub last_transfer: TransferId,
+    pub last_activity: u64,
+    pub last_audit: AuditId,
+    /// The time of the restore; never earlier than any record in the backup.
+    pub restored_ms: u64,
+}
+
+impl fmt::Display for RestorePoint {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { cluster, feed_position, last_transfer, last_activity, last_audit, restored_ms } = self;
+        let (transfer, audit) = (last_transfer.0, last_audit.0);
+        write!(formatter, "{cluster:032x}/{feed_position}/{transfer}/{last_activity}/{audit}/{restored_ms}")
+    }
+}
+
+impl RestorePoint {
+    /// Ignores extra parts, which a later release may add.
+    fn parse(text: &str) -> Option<Self> {
+        let mut parts = text.split('/');
+        let cluster = u128::from_str_radix(parts.next()?, 16).ok()?;
+        let mut number = || parts.next()?.parse::<u64>().ok();
+        Some(Self {
+            cluster,
+            feed_position: number()?,
+            last_transfer: TransferId(number()?),
+            last_activity: number()?,
+            last_audit: AuditId(number()?),
+            restored_ms: number()?,
+        })
+    }
+}
+
+/// All restore points, oldest first. Releases before 0.9 did not record any.
+pub fn restore_points(state: &State) -> Vec<RestorePoint> {
+    let text = state.parameters.effective(parameter_names::RESTORE_POINTS, None).map_or("", |row| row.value.as_str());
+    text.split_whitespace().filter_map(RestorePoint::parse).collect()
+}
+
+/// Call this before a restore writes its first record.
+pub(super) fn note_restore_point(state: &mut State, now_ms: u64) {
+    let point = RestorePoint {
+        cluster: state.header.cluster.id,
+        feed_position: state.tracking.feed_position(),
+        last_transfer: TransferId(state.header.last_transfer),
+        last_activity: state.tracking.activity().last().map_or(0, |(number, _)| *number),
+        last_audit: state.audit.last().map_or(AuditId(0), |(id, _)| *id),
+        restored_ms: now_ms.max(state.header.clock_ms),
+    };
+    append_restore_note(state, parameter_names::RESTORE_POINTS, &point.to_string());
+}

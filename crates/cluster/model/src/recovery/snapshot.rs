@@ -1,0 +1,7 @@
+//! The stored tables of the restores of late files.
+
+use crate::snapshot::{Part, table_part};
+
+pub(crate) const RESTORED: Part = table_part!(positional, |state| state.recovery.late.restored);
+pub(crate) const STAGED: Part = table_part!(positional, |state| state.recovery.late.staged);
+pub(crate) const DOUBTS: Part = table_part!(positional, |state| state.recovery.late.doubts);

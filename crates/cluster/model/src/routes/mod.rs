@@ -1,0 +1,87 @@
+//! Routes and schedules: what happens to a file or an event, and what starts it.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `route`, `action`, `selector` | routes, their steps, and the files that they take |
+//! | `changes` | saving and removing the routes of an account |
+//! | `shared_route` | routes for many accounts |
+//! | `version` | saved versions |
+//! | `routing`, `unrouted` | the route of an arriving file, or why it has none |
+//! | `schedules` | firing schedules |
+//! | `snapshot` | the tables in a snapshot, and their digests |
+
+mod action;
+mod changes;
+mod route;
+mod routing;
+mod schedules;
+mod selector;
+mod shared_route;
+pub(crate) mod snapshot;
+mod unrouted;
+mod version;
+
+use crate::apply::Correction;
+use crate::names::{AccountName, KindPattern};
+use crate::table::Table;
+
+pub use action::ActionKind;
+pub(crate) use action::NamingFields;
+pub(crate) use changes::{check_steps, put_kind_route};
+pub use route::{Route, Step, Webhook};
+pub(crate) use routing::{
+    RoutePlan, Routing, check_plan, hand_over_mark, plan_new_name, plan_route, plan_to_wait, start_route,
+};
+pub(crate) use schedules::fire_schedule;
+pub use schedules::{Firing, Schedule, ScheduleRun, active_run};
+pub use selector::{RouteInput, Selector, TimeWindow, file_routes, matches_pattern, matching_route};
+pub use shared_route::{
+    SHARED_ROUTE_NAMES_MAX, SHARED_ROUTES_MAX, SharedRoute, SharedRouteChange, accounts_of_route, shared_routes_of,
+};
+pub(crate) use shared_route::{change_shared_routes, settle_shared_schedule};
+pub use unrouted::{UnroutedFiles, check_routable};
+pub(crate) use unrouted::{all_routes_of, passing_steps, why_never_routed, why_unrouted};
+pub(crate) use version::changed_route;
+pub use version::{REMOVED_ROUTES_MAX, ROUTE_VERSIONS_MAX, RouteVersion, RouteVersionKey};
+
+/// All routes and schedules, and their saved versions.
+#[derive(Clone, Default)]
+pub struct Routes {
+    file_routes: Table<AccountName, std::sync::Arc<Route>>,
+    kind_routes: Table<(AccountName, KindPattern), std::sync::Arc<Route>>,
+    shared_routes: Table<KindPattern, SharedRoute>,
+    versions: Table<RouteVersionKey, RouteVersion>,
+    schedules: Table<(AccountName, KindPattern), Schedule>,
+}
+
+impl Routes {
+    pub fn file_routes(&self) -> &Table<AccountName, std::sync::Arc<Route>> {
+        &self.file_routes
+    }
+
+    /// Routes for application events, by account and kind pattern.
+    pub fn kind_routes(&self) -> &Table<(AccountName, KindPattern), std::sync::Arc<Route>> {
+        &self.kind_routes
+    }
+
+    /// Routes and schedules for many accounts, by kind.
+    pub fn shared_routes(&self) -> &Table<KindPattern, SharedRoute> {
+        &self.shared_routes
+    }
+
+    pub fn versions(&self) -> &Table<RouteVersionKey, RouteVersion> {
+        &self.versions
+    }
+
+    /// The progress of each account in its own and in shared schedules. Read it through [`State::schedule`].
+    pub fn schedules(&self) -> &Table<(AccountName, KindPattern), Schedule> {
+        &self.schedules
+    }
+
+    pub(crate) fn redate(&mut self, by: Correction) {
+        // The firings between the two times are still to come, although runs were started for some of them.
+        self.schedules.change_all(|row| row.settled_ms = row.settled_ms.min(by.to_ms));
+        self.shared_routes.change_all(|row| row.times_set_ms = row.times_set_ms.min(by.to_ms));
+        self.versions.change_all(|row| row.saved_ms.iter_mut().for_each(|at_ms| by.redate(at_ms)));
+    }
+}

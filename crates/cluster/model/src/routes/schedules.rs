@@ -1,0 +1,117 @@
+//! Fires schedules. Each firing is one command that names the previous firing, so two primaries cannot both start a run.
+
+use serde::{Deserialize, Serialize};
+
+use super::Routes;
+use crate::ids::{EventId, NodeId};
+use crate::names::{AccountName, KindPattern, LaneName};
+use crate::outcome::{Outcome, Rejection};
+use crate::queue::{self, EventEnd, EventKind, EventRecord, EventState, StepReport, Subject};
+use crate::state::State;
+
+/// The state of a scheduled route and its runs.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Schedule {
+    /// Every firing up to this time has started a run or was skipped.
+    pub settled_ms: u64,
+    pub runs_total: u64,
+    /// Set after a restore until the schedule is saved again, because the original cluster may already have delivered the files that the
+    /// schedule would select.
+    pub is_suspended: bool,
+    pub last_run: Option<ScheduleRun>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct ScheduleRun {
+    pub event: EventId,
+    pub due_ms: u64,
+    pub end: Option<EventEnd>,
+    pub steps: Vec<StepReport>,
+}
+
+/// The reason for a [`crate::Command::FireSchedule`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Firing {
+    /// Rejected unless the schedule is settled up to exactly `after_ms`.
+    Due { after_ms: u64, due_ms: u64 },
+    /// Like `Due`, but starts no run.
+    Skipped { after_ms: u64, due_ms: u64 },
+    /// An operator starts an extra run.
+    Now,
+}
+
+impl Routes {
+    /// Updates the row of the event's schedule, if the event is its last run.
+    pub(crate) fn note_scheduled_run(&mut self, event: &EventRecord, change: impl FnOnce(&mut ScheduleRun)) {
+        let EventKind::Scheduled { kind, .. } = &event.kind else { return };
+        self.schedules.update(&(event.account.clone(), kind.clone()), |row| {
+            row.last_run.as_mut().filter(|run| run.event == event.id).map(change)
+        });
+    }
+
+    pub(crate) fn suspend_schedules_of(&mut self, account: &AccountName) {
+        let rows = self.schedules.range((account.clone(), KindPattern::lowest())..);
+        let keys: Vec<_> = rows.map(|(key, _)| key.clone()).take_while(|(owner, _)| owner == account).collect();
+        for key in keys {
+            self.schedules.update(&key, |row| row.is_suspended = true);
+        }
+    }
+
+    pub(crate) fn suspend_all_schedules(&mut self) {
+        self.suspend_shared_schedules();
+        for key in self.schedules.iter().map(|(key, _)| key.clone()).collect::<Vec<_>>() {
+            self.schedules.update(&key, |row| row.is_suspended = true);
+        }
+    }
+}
+
+/// A schedule's last run, if it is in progress or queued. Runs of the same schedule do not overlap.
+pub fn active_run<'a>(state: &'a State, schedule: &Schedule) -> Option<&'a EventRecord> {
+    let event = state.queue.events().get(&schedule.last_run.as_ref()?.event)?;
+    (!matches!(event.state, EventState::Dead { .. } | EventState::OutcomeUnknown { .. })).then_some(event)
+}
+
+pub(crate) fn fire_schedule(
+    state: &mut State,
+    key: (AccountName, KindPattern),
+    firing: Firing,
+    node: NodeId,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    if state.predates_correction(now_ms) {
+        return Err(Rejection::ConditionFailed);
+    }
+    let (account, kind) = &key;
+    let found = state.schedule(&key).map(|(row, route)| (row, std::sync::Arc::clone(route)));
+    let (mut row, route) = found.ok_or_else(|| Rejection::NoRoute { account: account.clone() })?;
+    let due_ms = match firing {
+        Firing::Now => now_ms,
+        Firing::Due { after_ms, due_ms } | Firing::Skipped { after_ms, due_ms } => {
+            if after_ms != row.settled_ms || due_ms <= after_ms {
+                return Err(Rejection::ConditionFailed);
+            }
+            row.settled_ms = due_ms;
+            due_ms
+        }
+    };
+    if matches!(firing, Firing::Skipped { .. }) {
+        state.routes.schedules.insert(key, row);
+        return Ok(Outcome::Done);
+    }
+    if let Some(event) = active_run(state, &row) {
+        return Err(Rejection::WrongEventState { event: event.id, state: event.state.name().to_owned() });
+    }
+    let lane = route.lane.clone().unwrap_or_else(|| LaneName::of(account));
+    let data = format!(r#"{{"schedule":"{}","due_ms":{due_ms}}}"#, kind.schedule_name().unwrap_or_default());
+    state.partners.check_open(account)?;
+    state.queue.check_room(state.parameters.queue_bounds(), 0, data.len() as u64)?;
+    state.queue.check_lane(&lane)?;
+    state.advance_clock(now_ms);
+    let subject = (EventKind::Scheduled { kind: kind.clone(), due_ms }, Subject::Data(bytes::Bytes::from(data).into()));
+    let event = queue::announce(state, account, subject, (node, None), route, &lane);
+    row.runs_total += 1;
+    row.last_run = Some(ScheduleRun { event, due_ms, end: None, steps: Vec::new() });
+    state.routes.schedules.insert(key, row);
+    Ok(Outcome::Resubmitted { event })
+}

@@ -1,0 +1,238 @@
+//! Decides whether any of an account's routes takes a file, and explains why none does.
+
+use serde::{Deserialize, Serialize};
+
+use super::action::ActionKind;
+use super::route::{Route, Step};
+use super::selector::{RouteInput, Selector, file_routes, matches_pattern};
+use super::shared_route::shared_routes_of;
+use crate::audit::shortened_to;
+use crate::files;
+use crate::names::{AccountName, FilePath, KindPattern};
+use crate::outcome::Rejection;
+use crate::state::State;
+use crate::transfers::{KnownName, NameScope, Transfer, Undelivered};
+
+/// The reason is stored with each such file.
+const REASON_BYTES_MAX: usize = 300;
+const ROUTES_DESCRIBED_MAX: usize = 5;
+
+/// The fate of a file that none of its account's routes takes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum UnroutedFiles {
+    /// The file is stored and reported. This is the default.
+    Keep,
+    /// The file is stored, and its transfer fails.
+    Fail,
+    /// The upload or the rename is refused. A fetched file fails instead, because no sender could be told.
+    Refuse,
+}
+
+impl UnroutedFiles {
+    pub const ALL: [Self; 3] = [Self::Keep, Self::Fail, Self::Refuse];
+
+    /// The user-facing name.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Keep => "keep",
+            Self::Fail => "fail",
+            Self::Refuse => "refuse",
+        }
+    }
+}
+
+/// How a run reaches a file without a route of its own, the weakest way first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Reached {
+    /// The run only waits for the file to exist.
+    AsTrigger,
+    AfterTrigger,
+    BySchedule,
+}
+
+/// The settings of `select`, `wait-for`, `copy` and `move` that tell which files a route reaches, and where they go.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Reach {
+    account: Option<String>,
+    folder: Option<String>,
+    names: Vec<String>,
+    recursive: bool,
+    include: bool,
+    fetched_before: Option<serde_json::Value>,
+}
+
+impl Reach {
+    fn of(settings: &str) -> Self {
+        serde_json::from_str(settings).unwrap_or_default()
+    }
+
+    fn covers(&self, path: &FilePath, default_folder: &str) -> bool {
+        let wanted = with_wildcards(self.folder.as_deref().unwrap_or(default_folder).trim_matches('/'));
+        let is_in_folder = if self.recursive {
+            std::iter::once("").chain(path.folders()).any(|folder| matches_pattern(&wanted, folder))
+        } else {
+            matches_pattern(&wanted, path.folders().last().unwrap_or_default())
+        };
+        let has_name = |pattern: &String| matches_pattern(&with_wildcards(pattern), path.file_name());
+        is_in_folder && (self.names.is_empty() || self.names.iter().any(has_name))
+    }
+}
+
+/// Replaces each placeholder with `*`, because its value is known only during a run.
+fn with_wildcards(template: &str) -> String {
+    let mut parts = template.split('{');
+    let mut pattern = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        pattern.push('*');
+        pattern += part.split_once('}').map_or("", |(_, rest)| rest);
+    }
+    pattern
+}
+
+impl Step {
+    /// Whether the step gives the file to a site, another account, a program or a webhook. A mail only tells of the file.
+    pub(crate) fn passes_file_on(&self) -> bool {
+        match self {
+            Self::Action { kind: ActionKind::Copy | ActionKind::Move, settings } => {
+                Reach::of(settings).account.is_some()
+            }
+            Self::Action { kind: ActionKind::Notify, .. } => false,
+            _ => self.is_delivery(),
+        }
+    }
+}
+
+/// The steps before `on-failure` that pass files on.
+pub(crate) fn passing_steps(steps: &[Step]) -> impl Iterator<Item = &Step> {
+    steps.iter().take_while(|step| **step != Step::OnFailure).filter(|step| step.passes_file_on())
+}
+
+impl Route {
+    fn selector(&self) -> Option<&Selector> {
+        if let Some(Step::When { selector, .. }) = self.steps.first() { Some(selector) } else { None }
+    }
+
+    /// How a run of this route reaches a file that has not started it. A schedule that only cleans up does not take a file.
+    fn reach_of(&self, path: &FilePath) -> Option<Reached> {
+        let of_step = |(index, step): (usize, &Step)| match step {
+            Step::Action { kind: ActionKind::WaitFor, settings } => {
+                let reach = Reach::of(settings);
+                // By default, the step looks only beside the files that start the route.
+                let is_beside = reach.folder.as_deref().is_none_or(|folder| folder == "{folder}");
+                let can_look = !is_beside || self.selector().is_none_or(|selector| selector.matches_folder(path));
+                let reached = if reach.include { Reached::AfterTrigger } else { Reached::AsTrigger };
+                (can_look && reach.covers(path, "*")).then_some(reached)
+            }
+            Step::Action { kind: ActionKind::Select, settings } => {
+                let reach = Reach::of(settings);
+                let takes = reach.fetched_before.is_none() && reach.covers(path, "") && self.delivers_after(index);
+                takes.then_some(if self.selector().is_some() { Reached::AfterTrigger } else { Reached::BySchedule })
+            }
+            _ => None,
+        };
+        self.steps.iter().enumerate().filter_map(of_step).max()
+    }
+
+    /// Whether a step passes on the files that the step at `index` has selected.
+    pub(crate) fn delivers_after(&self, index: usize) -> bool {
+        let later = self.steps.get(index + 1..).unwrap_or_default();
+        let end = later.iter().position(|step| step.kind() == "select").unwrap_or(later.len());
+        passing_steps(&later[..end]).next().is_some()
+    }
+}
+
+impl Selector {
+    /// Such as `*.pgp in /in`. The values of `metadata` are left out, because they can be addresses of other partners.
+    fn in_words(&self) -> String {
+        let parts = [
+            Some(if self.names.is_empty() { "files".to_owned() } else { self.names.join(" or ") }),
+            (!self.folder.is_empty()).then(|| format!("in /{}", self.folder)),
+            self.min_bytes.map(|least| format!("of at least {least} bytes")),
+            self.max_bytes.map(|most| format!("of at most {most} bytes")),
+            self.metadata.first().map(|(key, _)| format!("with a certain {key}")),
+            self.window.as_ref().map(|_| "at certain times".to_owned()),
+        ];
+        parts.into_iter().flatten().collect::<Vec<_>>().join(" ")
+    }
+}
+
+/// The account's own and shared routes of all kinds, including schedules.
+pub(crate) fn all_routes_of<'a>(state: &'a State, account: &'a AccountName) -> impl Iterator<Item = &'a Route> {
+    let own = state.routes.kind_routes.range((account.clone(), KindPattern::lowest())..);
+    let own = own.take_while(move |((owner, _), _)| owner == account).map(|(_, route)| route);
+    let shared = shared_routes_of(state, account).map(|(_, row)| &row.route);
+    own.chain(state.routes.file_routes.get(account)).chain(shared).map(|route| &**route)
+}
+
+/// Why no route takes the file; `None` if one does, or if the file needs none.
+pub(crate) fn why_unrouted(state: &State, account: &AccountName, file: &RouteInput<'_>) -> Option<String> {
+    explain_unrouted(state, account, file.path, |selector| selector.matches(file))
+}
+
+/// The mark of a file that starts no route, if a run of its account is set up to select it.
+pub(super) fn wait_for_run(state: &State, account: &AccountName, path: &FilePath) -> Option<Undelivered> {
+    let reached = all_routes_of(state, account).filter_map(|route| route.reach_of(path)).max()?;
+    let waits = reached != Reached::AsTrigger && state.owner_of(account, path.as_str()) == *account;
+    waits.then_some(Undelivered::AwaitsRun { needs_trigger: reached == Reached::AfterTrigger })
+}
+
+/// Like [`why_unrouted`], for a row without an event from a release that did not record the reason.
+pub(crate) fn why_never_routed(state: &State, row: &Transfer) -> Option<String> {
+    let is_elsewhere = |name: &KnownName| !matches!(&name.place, NameScope::Account(owner) if *owner == row.account);
+    // An empty file may only have reserved a name.
+    if row.length == 0 || !row.receivers().is_empty() || row.names().iter().any(is_elsewhere) {
+        return None;
+    }
+    explain_unrouted(state, &row.account, &row.path, |_| false)?;
+    let today = why_unrouted(state, &row.account, &row.route_input());
+    Some(today.unwrap_or_else(|| "no route took the file when it arrived".to_owned()))
+}
+
+/// Refuses an upload before its contents arrive, if the account refuses files without a route and no route can take this one. The
+/// file is going to have at least `least_bytes`.
+pub fn check_routable(
+    state: &State,
+    account: &AccountName,
+    path: &FilePath,
+    least_bytes: u64,
+) -> Result<(), Rejection> {
+    let refuses = state.settings_of(account).unrouted_files() == Some(UnroutedFiles::Refuse);
+    if !refuses || files::temporary_names(state).contain(path.file_name()) {
+        return Ok(());
+    }
+    let may_match =
+        |selector: &Selector| selector.matches_path(path) && selector.max_bytes.is_none_or(|most| least_bytes <= most);
+    match explain_unrouted(state, account, path, may_match) {
+        Some(reason) => Err(Rejection::NotRouted { path: path.clone(), reason }),
+        None => Ok(()),
+    }
+}
+
+/// A file needs no route in a mailbox, in a folder that another account shares, or where another run collects it.
+fn explain_unrouted(
+    state: &State,
+    account: &AccountName,
+    path: &FilePath,
+    takes: impl Fn(&Selector) -> bool,
+) -> Option<String> {
+    let mut others = Vec::new();
+    for (_, route) in file_routes(state, account) {
+        others.push(route.selector().filter(|selector| !takes(selector))?);
+    }
+    if others.is_empty()
+        || state.owner_of(account, path.as_str()) != *account
+        || all_routes_of(state, account).any(|route| route.reach_of(path).is_some())
+    {
+        return None;
+    }
+    let described: Vec<_> = others.iter().take(ROUTES_DESCRIBED_MAX).map(|selector| selector.in_words()).collect();
+    let taken = described.join(", or ");
+    let reason = match others.len() {
+        1 => format!("the route takes only {taken}"),
+        count if count == described.len() => format!("the routes take only {taken}"),
+        count => format!("none of the {count} routes takes the file; the first ones take {taken}"),
+    };
+    Some(shortened_to(reason, REASON_BYTES_MAX))
+}

@@ -1,0 +1,480 @@
+//! File changes made by steps. All of a step's changes are applied atomically, by the command that ends the step.
+
+use std::collections::{BTreeSet, HashSet};
+
+use rustc_hash::FxBuildHasher;
+
+use super::Runs;
+use super::deliveries::report_deliveries;
+use super::fetched::{note_downloads, store_fetched};
+use super::lost_reports::keep_spare_report;
+use super::run::{Inputs, RouteRun, RunChange, RunFailure, StepProgress, WorkFile, reservations};
+use super::work_area::Placement;
+use super::work_area_changes::{
+    conclude, remember_placements, remove_unless_copy, rename_in_work_area, with_distinct_names,
+};
+use crate::command::ChangeRun;
+use crate::files::{self, Arrival, BlobRecord, Extent, FileRecord, Numbering, WayIn};
+use crate::ids::{BlobId, EventId, NodeId};
+use crate::legacy::{self, LegacyRunChange};
+use crate::limits::Limits;
+use crate::names::{AccountName, FilePath};
+use crate::outcome::{Outcome, Rejection};
+use crate::queue::{self, EventRecord, EventState, FileSubject};
+use crate::recovery::LateRun;
+use crate::routes::{Routing, Step};
+use crate::state::State;
+use crate::{as2, contents, partners, transfers};
+
+/// Tracks the names that one command assigns to files.
+#[derive(Default)]
+pub(crate) struct Naming {
+    numbering: Numbering,
+    /// The receiving accounts. Their budgets are checked at the end, because a step that moves files does not increase the total.
+    owners: BTreeSet<AccountName>,
+}
+
+impl Runs {
+    fn begin_uploads(&mut self, event: EventId, step: u32, generation: u32) -> Result<(), Rejection> {
+        if generation <= self.upload_generation(event) {
+            return Ok(());
+        }
+        // The temporary name of a file in doubt is the evidence of its outcome.
+        if self.deliveries(event, step).in_doubt().next().is_some() {
+            return Err(Rejection::ConditionFailed);
+        }
+        self.update_run(event, |run| run.upload_generation.change(|stored| *stored = generation));
+        Ok(())
+    }
+
+    pub(super) fn set_progress(&mut self, event: EventId, progress: StepProgress) {
+        self.update_run(event, |run| run.progress = progress);
+    }
+
+    pub(crate) fn update_run(&mut self, event: EventId, change: impl FnOnce(&mut RouteRun)) {
+        let mut run = self.rows.get(&event).cloned().unwrap_or_default();
+        change(&mut run);
+        self.rows.insert(event, run);
+    }
+
+    pub(crate) fn forget_counters_of(&mut self, account: &AccountName) {
+        let counters = self.counters.range((account.clone(), String::new())..).map(|(key, _)| key.clone());
+        for key in counters.take_while(|(owner, _)| owner == account).collect::<Vec<_>>() {
+            self.counters.remove(&key);
+        }
+    }
+
+    /// Takes over the placements and deliveries of a run at the old site.
+    pub(crate) fn restore_run_progress(&mut self, late: &LateRun) {
+        let id = late.event;
+        if let Some(placements) = &late.placements {
+            self.update_run(id, |_| ());
+            self.placements.insert(id, placements.clone());
+        }
+        for (step, files) in late.deliveries.iter().filter(|(_, files)| !files.is_empty()) {
+            self.update_run(id, |_| ());
+            self.delivery_states.insert((id, *step), files.clone());
+        }
+    }
+}
+
+pub(crate) fn change_run(state: &mut State, command: &ChangeRun) -> Result<Outcome, Rejection> {
+    let ChangeRun { event, attempt, node, session, step, change, now_ms } = command;
+    let event = state.queue.check_lease(*event, *attempt, *node, *session)?.0.clone();
+    if event.next_step > *step {
+        return Ok(Outcome::Done);
+    }
+    // Whether a file fits depends on the files before it, so not all checks can be done up front.
+    let before = state.clone();
+    state.advance_clock(*now_ms);
+    let mut naming = Naming::default();
+    let changed = apply_run_change(state, &event, *step, change, &mut naming);
+    let fits = |owner| files::check_growth(state, owner, before.files.footprint(owner), state.files.footprint(owner));
+    if let Err(rejection) = changed.and_then(|()| naming.owners.iter().try_for_each(fits)) {
+        *state = before;
+        return Err(rejection);
+    }
+    let ends_step = matches!(
+        change,
+        RunChange::ReleaseResults { .. }
+            | RunChange::Place { .. }
+            | RunChange::Delete
+            | RunChange::Select { .. }
+            | RunChange::Conclude(_)
+    );
+    if ends_step {
+        keep_spare_report(state, &event, command);
+    }
+    let next_step = step.saturating_add(u32::from(ends_step));
+    state.queue.continue_at_step(event.id, next_step);
+    Ok(Outcome::Done)
+}
+
+fn apply_run_change(
+    state: &mut State,
+    event: &EventRecord,
+    step: u32,
+    change: &RunChange,
+    naming: &mut Naming,
+) -> Result<(), Rejection> {
+    if uses_own_files(event, change) {
+        partners::check_same_account(state, &event.account, event.created_ms)?;
+    }
+    let mut progress = state.runs.step_progress(event.id, step);
+    match change {
+        RunChange::HoldResult { result, holders } => hold_result(state, event.id, result, holders)?,
+        RunChange::ReleaseResults { inputs } => release_results(state, event, step, *inputs, naming)?,
+        RunChange::Place { paths, .. } if renames_in_work_area(event, step) => {
+            rename_in_work_area(state, event, paths)?
+        }
+        RunChange::Place { account, paths, moves, replaces } => {
+            let publishes = matches!(event.route.steps.get(step as usize), Some(Step::Publish { .. }))
+                || account.as_ref().is_some_and(|target| *target != event.account);
+            let way = if publishes { WayIn::Publish } else { WayIn::Step };
+            place_files(state, (way, event), account.as_ref(), paths, (*moves, *replaces), naming)?;
+        }
+        RunChange::Delete => {
+            state.runs.work_files(event).iter().for_each(|one| remove_unless_copy(state, event.id, one))
+        }
+        RunChange::Conclude(conclusion) => conclude(state, event, conclusion, naming)?,
+        RunChange::Select { files, adds } => select_files(state, (event, step), files, *adds)?,
+        RunChange::Deliveries { files } => return report_deliveries(state, event, step, files),
+        RunChange::As2 { id, change } => return as2::change_as2_dispatch(state, event, step, *id, change),
+        RunChange::BeginUploads { generation } => state.runs.begin_uploads(event.id, step, *generation)?,
+        RunChange::NoteFault { fault } => state.runs.set_file_fault(event.id, Some(*fault)),
+        RunChange::Progress { done, is_in_doubt } if (*done, *is_in_doubt) > (progress.done, progress.is_in_doubt) => {
+            transfers::note_sent(state, event, step, progress.done..*done);
+            (progress.done, progress.is_in_doubt) = (*done, *is_in_doubt);
+        }
+        RunChange::TakeNumbers { pattern, count } if progress.first_number.is_none() => {
+            let key = (event.account.clone(), pattern.clone());
+            let last = state.runs.counters.get(&key).copied().unwrap_or(0);
+            state.runs.counters.insert(key, last + u64::from(*count));
+            progress.first_number = Some(last + 1);
+        }
+        RunChange::Progress { .. } | RunChange::TakeNumbers { .. } => {}
+        RunChange::Scanned { refused } => files::scanned(state, event, refused, naming)?,
+        RunChange::Fetched { source, name, version, modified_ms, file } => {
+            store_fetched(state, event, (*source, *name), *version, *modified_ms, file)?;
+            progress.done = 1;
+            state.runs.downloads.remove(&event.id);
+            // An earlier step found no files, but this one did.
+            if state.runs.files.get(&event.id).is_some_and(Vec::is_empty) {
+                drop_work_files(state, event.id);
+            }
+        }
+        RunChange::SeenAtSite { source, files, fate } => {
+            state.runs.seen_at_site(*source, files, *fate, state.header.clock_ms)
+        }
+        RunChange::Downloading { files } => {
+            note_downloads(state, event.id, files.iter().map(|(path, blob)| (path, *blob)));
+        }
+        RunChange::NameAtSite { site, first, paths } => {
+            transfers::name_at_site(state, event, step, (site, *first, paths))?
+        }
+        RunChange::Legacy(LegacyRunChange::NotDelivered) => progress.is_in_doubt = false,
+        RunChange::Legacy(LegacyRunChange::DownloadingOne { path }) => {
+            note_downloads(state, event.id, path.iter().map(|path| (path, None)));
+        }
+    }
+    state.runs.set_progress(event.id, progress);
+    Ok(())
+}
+
+fn hold_result(state: &mut State, event: EventId, result: &WorkFile, holders: &[NodeId]) -> Result<(), Rejection> {
+    let FileSubject { blob, length, sha256, .. } = result.file;
+    let last = state.runs.results.range((event, 0)..=(event, u32::MAX)).next_back();
+    if state.contents.has_contents(blob) {
+        let is_repeated = last.is_some_and(|(_, last)| last == result);
+        return if is_repeated { Ok(()) } else { Err(Rejection::BlobTaken { blob }) };
+    }
+    let index = last.map_or(0, |((_, index), _)| index + 1);
+    check_run_files(state, index as usize + 1)?;
+    let holders = contents::check_holders(state, holders)?;
+    state.contents.insert(blob, BlobRecord { length, sha256, holders, references: 1 });
+    state.runs.results.insert((event, index), result.clone());
+    Ok(())
+}
+
+fn release_results(
+    state: &mut State,
+    event: &EventRecord,
+    step: u32,
+    inputs: Inputs,
+    naming: &mut Naming,
+) -> Result<(), Rejection> {
+    let (mut files, has_work_area) = (state.runs.work_files(event), event.route.has_work_area());
+    let had_files = !files.is_empty();
+    if inputs == Inputs::Removed && !has_work_area {
+        files.iter().for_each(|one| remove_name(state, one));
+    }
+    if inputs != Inputs::Included {
+        files.clear();
+    }
+    let results = state.runs.results.range((event.id, 0)..=(event.id, u32::MAX));
+    let results: Vec<_> = results.map(|(_, result)| result.clone()).collect();
+    check_run_paths(state, files.iter().chain(&results).map(|one| &one.file.path))?;
+    let kept = files.len();
+    for result in results {
+        if let Some(Step::Scan { scanner }) = event.route.steps.get(step as usize + 1) {
+            state.contents.hold(result.file.blob, scanner.clone());
+        }
+        files.push(if has_work_area {
+            result
+        } else {
+            give_name(state, (WayIn::Step, Some(event)), result, None, false, naming)?
+        });
+    }
+    if has_work_area {
+        files = with_distinct_names(files);
+    }
+    if had_files && files.is_empty() {
+        transfers::note_nothing_left(state, event, step);
+    }
+    transfers::note_results(state, event, &files[kept..], inputs != Inputs::Included);
+    set_work_files(state, event.id, files)?;
+    drop_results(state, event.id);
+    Ok(())
+}
+
+fn place_files(
+    state: &mut State,
+    (way, event): (WayIn, &EventRecord),
+    account: Option<&AccountName>,
+    paths: &[FilePath],
+    (moves, replaces): (bool, bool),
+    naming: &mut Naming,
+) -> Result<(), Rejection> {
+    let files = state.runs.work_files(event);
+    if files.len() != paths.len() {
+        return Err(Rejection::ConditionFailed);
+    }
+    check_run_paths(state, paths.iter())?;
+    let originals: Vec<_> = files.iter().map(|one| record_of(state, one).cloned()).collect();
+    if moves && event.route.has_work_area() {
+        files.iter().for_each(|one| remove_unless_copy(state, event.id, one));
+    } else if moves {
+        files.iter().for_each(|one| remove_name(state, one));
+    }
+    let (mut placed, mut taken) = (Vec::new(), BTreeSet::new());
+    for ((mut one, path), original) in files.into_iter().zip(paths).zip(originals) {
+        one.account = account.cloned().unwrap_or(one.account);
+        one.file.path = path.clone();
+        // Files from the same step never replace each other, and a run that was overtaken does not replace a newer file.
+        let is_overtaken =
+            || state.file(&one.account, path).is_some_and(|there| queue::came_after(state, event, &one.file, there));
+        let may_replace = replaces && !is_overtaken() && !taken.contains(path);
+        let one = give_name(state, (way, Some(event)), one, original, may_replace, naming)?;
+        taken.extend(replaces.then(|| one.file.path.clone()));
+        placed.push(one);
+    }
+    transfers::note_placed(state, event.id, &placed);
+    remember_placements(state, event, &placed, if moves { Placement::Moved } else { Placement::Copied });
+    if moves { set_work_files(state, event.id, placed) } else { Ok(()) }
+}
+
+fn select_files(
+    state: &mut State,
+    (event, step): (&EventRecord, u32),
+    wanted: &[(FilePath, BlobId)],
+    adds: bool,
+) -> Result<(), Rejection> {
+    if adds && state.runs.files.get(&event.id).is_some_and(Vec::is_empty) {
+        return Ok(());
+    }
+    let mut files = if adds { state.runs.work_files(event) } else { Vec::new() };
+    let blobs: HashSet<_, FxBuildHasher> = wanted.iter().map(|(_, blob)| *blob).collect();
+    let reserved: HashSet<_> = reservations(state, &event.account)
+        .filter(|(_, blob)| blobs.contains(blob))
+        .map(|(path, blob)| (path.clone(), blob))
+        .collect();
+    let mut own: BTreeSet<_> = files.iter().map(|one| (one.file.path.clone(), one.file.blob)).collect();
+    for key @ (path, blob) in wanted.iter().filter(|one| own.insert((*one).clone())) {
+        let row = state.file(&event.account, path).filter(|row| row.blob == *blob && !reserved.contains(key));
+        let file = row.map(|row| row.subject(path.clone()));
+        if adds {
+            take_over(state, event, file.as_ref().ok_or(Rejection::ConditionFailed)?)?;
+        }
+        files.extend(file.map(|file| WorkFile { account: event.account.clone(), file }));
+    }
+    // Files in the work area, or in another account, are not originals.
+    let is_found = |one: &&WorkFile| one.account == event.account && record_of(state, one).is_some();
+    let found: Vec<_> = files.iter().filter(|one| !event.route.has_work_area() || is_found(one)).cloned().collect();
+    reserve(state, event.id, &found)?;
+    transfers::note_selection(state, event.id, &files, adds);
+    transfers::note_selecting_step(state, event, step, &files);
+    transfers::clear_marks_of_selected(state, event, step, &found);
+    set_work_files(state, event.id, files)
+}
+
+/// Adds the files to those that the run has selected.
+fn reserve(state: &mut State, event: EventId, files: &[WorkFile]) -> Result<(), Rejection> {
+    let mut selected = state.runs.rows.get(&event).map(|run| Vec::clone(&run.selected)).unwrap_or_default();
+    selected.extend(files.iter().map(|one| (one.file.path.clone(), one.file.blob)));
+    if legacy::has_limits(state) {
+        let mut seen = HashSet::new();
+        selected.retain(|one| seen.insert(one.clone()));
+        check_run_paths(state, selected.iter().map(|(path, _)| path))?;
+    }
+    state.runs.update_run(event, |run| run.selected = selected.into());
+    Ok(())
+}
+
+fn check_run_files(state: &State, files: usize) -> Result<(), Rejection> {
+    let limit = state.limits.run_files;
+    if files > limit { Err(Rejection::TooManyFiles { limit: limit as u64 }) } else { Ok(()) }
+}
+
+pub(crate) fn check_run_paths<'a>(state: &State, paths: impl Iterator<Item = &'a FilePath>) -> Result<(), Rejection> {
+    let extents = paths.map(|path| Extent::of(path.as_str()));
+    let (names, bytes) = extents.fold((0, 0), |sum, one| (sum.0 + one.names as usize, sum.1 + one.bytes as usize));
+    let Limits { run_path_names, run_path_bytes, .. } = state.limits;
+    if (names > run_path_names || bytes > run_path_bytes) && legacy::has_limits(state) {
+        return Err(Rejection::RunPathsTooLong { names: run_path_names as u64, bytes: run_path_bytes as u64 });
+    }
+    Ok(())
+}
+
+/// Each file of a set may have started its own run of the same waiting route. One run takes over the set, and the others end without
+/// files.
+fn take_over(state: &mut State, event: &EventRecord, file: &FileSubject) -> Result<(), Rejection> {
+    let other = state.transfers.get(&file.transfer).and_then(|row| state.queue.events().get(&row.event?));
+    if other.is_some_and(|other| other.id != event.id && awaits_its_scan(other)) {
+        return Err(Rejection::ConditionFailed);
+    }
+    let waits_first = event.route.waits_first();
+    let is_twin = |other: &&EventRecord| {
+        // A shared route has the same version in all of its accounts.
+        let is_same_route =
+            other.route.version == event.route.version && (other.account == event.account || event.route.version == 0);
+        other.id != event.id && is_same_route && !state.runs.files.contains(&other.id)
+    };
+    match other.filter(is_twin).map(|other| other.id) {
+        Some(other) if waits_first => set_work_files(state, other, Vec::new()),
+        _ => Ok(()),
+    }
+}
+
+pub(crate) fn record_of<'a>(state: &'a State, one: &WorkFile) -> Option<&'a FileRecord> {
+    state.file(&one.account, &one.file.path).filter(|row| row.blob == one.file.blob)
+}
+
+/// Removes a file's name, unless a newer file now has it.
+pub(crate) fn remove_name(state: &mut State, one: &WorkFile) {
+    if record_of(state, one).is_some() {
+        files::drop_file(state, &one.account, &one.file.path);
+    }
+}
+
+/// Makes a file visible under a name. If the name is taken and the existing file may not be replaced, a number is added to the name.
+pub(crate) fn give_name(
+    state: &mut State,
+    (way, run): (WayIn, Option<&EventRecord>),
+    mut one: WorkFile,
+    original: Option<FileRecord>,
+    replaces: bool,
+    naming: &mut Naming,
+) -> Result<WorkFile, Rejection> {
+    let FileSubject { blob, length, sha256, transfer, .. } = one.file;
+    let sent_as = one.file.path.clone();
+    if !replaces {
+        one.file.path = files::unused_name(state, &mut naming.numbering, (&one.account, &one.file.path), blob)?;
+    }
+    files::check_target_besides(state, &one.account, &one.file.path, length, 0)?;
+    naming.owners.insert(state.owner_of(&one.account, one.file.path.as_str()));
+    let (client_modified_ms, properties) =
+        original.map(|row| (row.client_modified_ms, row.properties)).unwrap_or_default();
+    let arrived_ms = state.header.clock_ms;
+    let record =
+        FileRecord { blob, length, sha256, arrived_ms, transfer, client_modified_ms, fetched_ms: None, properties };
+    let sender = run.map_or(&one.account, |run| &run.account);
+    let arrival = Arrival::new(way, &one.account, &one.file.path, record, arrived_ms);
+    files::arrive(state, &Arrival { sender, run, sent_as: &sent_as, ..arrival }, Routing::None);
+    Ok(one)
+}
+
+pub(crate) fn set_work_files(state: &mut State, event: EventId, files: Vec<WorkFile>) -> Result<(), Rejection> {
+    check_run_files(state, files.len())?;
+    let blob = |one: &WorkFile| one.file.blob;
+    let is_same = |former: &Vec<WorkFile>| former.iter().map(blob).eq(files.iter().map(blob));
+    if !(state.runs.files.get(&event).is_some_and(is_same) && legacy::has_limits(state)) {
+        files.iter().for_each(|one| state.contents.refer_to(one.file.blob));
+        drop_work_files(state, event);
+    }
+    state.runs.update_run(event, |_| ());
+    state.runs.files.insert(event, files);
+    Ok(())
+}
+
+fn drop_work_files(state: &mut State, event: EventId) {
+    if let Some(files) = state.runs.files.remove(&event) {
+        contents::release_contents(state, files.iter().map(|one| one.file.blob).collect());
+    }
+}
+
+/// Drops the results, which belong to the attempt that produced them.
+pub(crate) fn drop_results(state: &mut State, event: EventId) {
+    let results = state.runs.results.range((event, 0)..=(event, u32::MAX));
+    let (keys, blobs): (Vec<_>, Vec<_>) = results.map(|(key, one)| (*key, one.file.blob)).unzip();
+    keys.iter().for_each(|key| drop(state.runs.results.remove(key)));
+    contents::release_contents(state, blobs);
+}
+
+pub(crate) fn forget_run(state: &mut State, event: EventId) {
+    if state.runs.rows.remove(&event).is_some() {
+        drop_results(state, event);
+        drop_work_files(state, event);
+        state.runs.placements.remove(&event);
+        state.runs.forget_deliveries(event, 0);
+        as2::close_as2_dispatches(state, event);
+        state.runs.downloads.remove(&event);
+    }
+}
+
+/// Continues with the route's failure steps. Returns `false` if it has none.
+pub(crate) fn begin_failure_branch(state: &mut State, id: EventId, reason: &str) -> bool {
+    let Some(event) = state.queue.events().get(&id) else { return false };
+    let Some(marker) = event.route.steps.iter().position(|step| *step == Step::OnFailure) else { return false };
+    let failure = RunFailure {
+        progress: state.runs.step_progress(id, event.next_step),
+        reason: reason.to_owned(),
+        attempt: event.attempt,
+    };
+    state.runs.update_run(id, |run| (run.progress, run.failure) = (StepProgress::default(), Some(failure)));
+    let since_ms = state.header.clock_ms;
+    state.queue.set_event_state(id, |event| {
+        (event.next_step, event.failures, event.lost_leases) = (marker as u32 + 1, 0, 0);
+        event.state = EventState::Ready { since_ms };
+    });
+    true
+}
+
+/// Goes back to the failed step and returns its reason; `None` if the failure steps were not running.
+pub(crate) fn end_failure_branch(state: &mut State, id: EventId) -> Option<String> {
+    let RunFailure { progress, reason, .. } = state.runs.run_failure(id)?.clone();
+    state.runs.update_run(id, |run| (run.progress, run.failure) = (progress, None));
+    state.runs.forget_deliveries(id, progress.step + 1);
+    state.queue.return_to_step(id, progress.step);
+    Some(reason)
+}
+
+fn uses_own_files(event: &EventRecord, change: &RunChange) -> bool {
+    match change {
+        RunChange::Place { account, .. } => account.as_ref().is_none_or(|account| *account == event.account),
+        RunChange::ReleaseResults { .. }
+        | RunChange::Select { .. }
+        | RunChange::Fetched { .. }
+        | RunChange::Conclude(_) => true,
+        _ => false,
+    }
+}
+
+fn renames_in_work_area(event: &EventRecord, step: u32) -> bool {
+    event.route.has_work_area() && event.route.steps.get(step as usize).is_some_and(|step| step.kind() == "rename")
+}
+
+/// Whether the event has a scan ahead of it that it can reach without waiting for other files.
+fn awaits_its_scan(event: &EventRecord) -> bool {
+    let before_waiting = event.route.steps.iter().take_while(|step| step.kind() != "wait-for");
+    before_waiting.skip(event.next_step as usize).any(|step| step.scanner().is_some())
+}

@@ -1,0 +1,107 @@
+//! Retries a failed event with the current version of its route, without repeating a delivery.
+
+use std::sync::Arc;
+
+use super::changes::end_failure_branch;
+use super::run::StepProgress;
+use crate::ids::TransferId;
+use crate::names::AccountName;
+use crate::outcome::Rejection;
+use crate::queue::{self, EventKind, EventRecord};
+use crate::routes::{Route, RouteInput, Step};
+use crate::state::State;
+use crate::{partners, transfers};
+
+/// Whether `current` can be skipped because `former` has already run.
+fn is_same_work(former: &Step, current: &Step) -> bool {
+    match (former.webhook(), current.webhook()) {
+        // The sealed form of a key changes each time the key is re-entered, so compare only the URL.
+        (Some(former), Some(current)) => former.url == current.url,
+        _ => former == current || (former.kind() == current.kind() && matches!(former.kind(), "when" | "schedule")),
+    }
+}
+
+/// Whether running the step again would deliver a file or make a call twice.
+fn delivers(step: &Step) -> bool {
+    !step.is_idempotent() || matches!(step.kind(), "send" | "publish" | "copy" | "webhook")
+}
+
+/// The event continues at its failed step if the steps before it are unchanged. Otherwise it starts from the beginning.
+pub(crate) fn retry_with_current_route(state: &mut State, event: &EventRecord) -> Result<(), Rejection> {
+    partners::check_same_account(state, &event.account, event.created_ms)?;
+    let route = current_route(state, event)?;
+    let failed = state.runs.run_failure(event.id).map(|failure| failure.progress);
+    let progress = failed.unwrap_or_else(|| state.runs.step_progress(event.id, event.next_step));
+    let (at, steps) = (progress.step as usize, &event.route.steps);
+    let is_kept =
+        |(index, former): (usize, &Step)| route.steps.get(index).is_some_and(|step| is_same_work(former, step));
+    let (former, current) = (steps.get(at), route.steps.get(at));
+    // A new step of the same kind may have been inserted before the failed one.
+    let is_moved = former != current && route.steps.iter().skip(at + 1).any(|later| Some(later) == former);
+    let is_same_step = former.map(Step::kind) == current.map(Step::kind) && !is_moved;
+    let has_finished_a_file = progress.done > 0 || state.runs.delivery_states.contains(&(event.id, progress.step));
+    let has_begun_to_deliver = has_finished_a_file && former.is_some_and(delivers);
+    // The run's files are either in a work area or in folders, and the new route would look for them in the other place.
+    let are_files_elsewhere =
+        route.has_work_area() != event.route.has_work_area() && state.runs.files.contains(&event.id);
+    if are_files_elsewhere || !steps.iter().take(at).enumerate().all(is_kept) || (has_begun_to_deliver && !is_same_step)
+    {
+        if let Some(step) = steps.iter().take(at + usize::from(has_begun_to_deliver)).position(delivers) {
+            return Err(Rejection::WouldDeliverAgain { event: event.id, number: step as u64 + 1 });
+        }
+        queue::revive_event(state, event, 0, Some(&route));
+        return Ok(());
+    }
+    transfers::note_replaced_steps(state, event, route.steps.get(at..).unwrap_or_default());
+    end_failure_branch(state, event.id);
+    if former != current && state.runs.rows.contains(&event.id) {
+        // A different name pattern uses a different counter.
+        let done = if is_same_step { progress.done } else { 0 };
+        state.runs.set_progress(event.id, StepProgress { step: progress.step, done, ..StepProgress::default() });
+    }
+    state.queue.set_event_state(event.id, |row| row.set_route(&route));
+    queue::revive_event(state, event, progress.step, None);
+    Ok(())
+}
+
+/// Whether a retry with the current route would run the steps of `saved`, which is a route of this state.
+pub fn is_current_route_of(state: &State, event: &EventRecord, saved: &Arc<Route>) -> bool {
+    let current = match (&event.kind, event.file()) {
+        (EventKind::Scheduled { .. }, _) | (_, None) => current_route(state, event).ok(),
+        // Leaves out the scan that holding the file would add.
+        (_, Some(file)) => arrival_now(state, &event.account, file.transfer)
+            .and_then(|file| state.route_for(&event.account, &file, None)),
+    };
+    current.is_some_and(|current| Arc::ptr_eq(&current, saved))
+}
+
+/// The transfer's file, with its current properties.
+fn arrival_now<'a>(state: &'a State, account: &AccountName, transfer: TransferId) -> Option<RouteInput<'a>> {
+    let row = state.transfers.get(&transfer)?;
+    let properties = state.file(account, &row.path).map_or(&None, |file| &file.properties);
+    Some(RouteInput { properties, ..row.route_input() })
+}
+
+fn current_route(state: &State, event: &EventRecord) -> Result<Arc<Route>, Rejection> {
+    let account = &event.account;
+    let route = match (&event.kind, event.file()) {
+        (EventKind::Scheduled { kind, .. }, _) => {
+            state.schedule(&(account.clone(), kind.clone())).map(|(_, route)| Arc::clone(route))
+        }
+        (kind, None) => state.routes.kind_route(account, kind.name()).cloned(),
+        (_, Some(file)) => {
+            let transfer = file.transfer;
+            let arrival = arrival_now(state, account, transfer).ok_or(Rejection::NoSuchTransfer { transfer })?;
+            // The account's hold-until-scanned option added a scan before the route's steps. That step stays even if the scan has
+            // since released the file.
+            let was_scanned_first = event.route.steps.first().and_then(Step::scanner).is_some();
+            let scanner = state
+                .contents
+                .held()
+                .get(&file.blob)
+                .or(partners::scanner_of(state, account).filter(|_| was_scanned_first));
+            state.route_for(account, &arrival, scanner)
+        }
+    };
+    route.ok_or(Rejection::NoCurrentRoute { event: event.id })
+}

@@ -1,0 +1,180 @@
+//! The progress of a step that has several files in flight.
+//!
+//! [`StepProgress`](crate::StepProgress) counts the leading files that are finished, and marks the next one as in doubt. Anything beyond
+//! that is stored in a row of its own, which exists only while it is needed.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::Runs;
+use super::run::StepProgress;
+use crate::ids::EventId;
+use crate::outcome::Rejection;
+use crate::queue::EventRecord;
+use crate::routes::{ActionKind, Step};
+use crate::state::State;
+use crate::transfers;
+
+/// The maximum number of files in one report, and therefore of the files that a crash can leave in doubt.
+pub const DELIVERIES_MAX: usize = 64;
+
+/// The state of one file of a step. A report only moves a file down this list, so that a delayed duplicate of an earlier command cannot undo
+/// a later one. The exception is `NotDelivered`, which ends `InDoubt`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum DeliveryState {
+    /// An attempt that reports this for a file does not try the file again.
+    NotDelivered,
+    /// The partner may have the file. The next attempt asks the site.
+    InDoubt,
+    /// The partner may have the file, or a part of it, and the site's answer would prove nothing.
+    AwaitsOperator,
+    Delivered,
+}
+
+/// The states of a step's files, by position.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Deliveries {
+    /// All files before this position are delivered, and the file at it is not.
+    pub(crate) done: u32,
+    /// The states of later files, except `NotDelivered`.
+    pub(crate) rest: BTreeMap<u32, DeliveryState>,
+}
+
+impl Deliveries {
+    pub fn state_of(&self, position: u32) -> DeliveryState {
+        let usual = if position < self.done { DeliveryState::Delivered } else { DeliveryState::NotDelivered };
+        self.rest.get(&position).copied().unwrap_or(usual)
+    }
+
+    /// The positions of the files that may have been delivered, in order. An operator's answer is about the first one.
+    pub fn in_doubt(&self) -> impl Iterator<Item = u32> {
+        self.rest.iter().filter(|(_, state)| **state != DeliveryState::Delivered).map(|(position, _)| *position)
+    }
+
+    /// The positions of the delivered files, in order.
+    pub fn delivered(&self) -> impl Iterator<Item = u32> {
+        let ahead = self.rest.iter().filter(|(_, state)| **state == DeliveryState::Delivered);
+        (0..self.done).chain(ahead.map(|(position, _)| *position))
+    }
+
+    /// Sets the state of a file that is not delivered yet.
+    pub(crate) fn set(&mut self, position: u32, state: DeliveryState) {
+        match state {
+            DeliveryState::NotDelivered => self.rest.remove(&position),
+            _ => self.rest.insert(position, state),
+        };
+        while self.rest.get(&self.done) == Some(&DeliveryState::Delivered) {
+            self.rest.remove(&self.done);
+            self.done += 1;
+        }
+    }
+}
+
+impl Runs {
+    pub fn deliveries(&self, event: EventId, step: u32) -> Deliveries {
+        let progress = self.step_progress(event, step);
+        let mut rest = self.delivery_states.get(&(event, step)).cloned().unwrap_or_default();
+        if progress.is_in_doubt {
+            rest.entry(progress.done).or_insert(DeliveryState::InDoubt);
+        }
+        Deliveries { done: progress.done, rest }
+    }
+
+    fn store_deliveries(&mut self, event: EventId, step: u32, Deliveries { done, mut rest }: Deliveries) {
+        let is_in_doubt = rest.contains_key(&done);
+        self.set_progress(event, StepProgress { done, is_in_doubt, ..self.step_progress(event, step) });
+        if rest.get(&done) == Some(&DeliveryState::InDoubt) {
+            rest.remove(&done);
+        }
+        if rest.is_empty() {
+            self.delivery_states.remove(&(event, step));
+        } else {
+            self.delivery_states.insert((event, step), rest);
+        }
+    }
+
+    /// Whether a file of the event's `send` step may have reached its site.
+    pub(crate) fn is_delivery_in_doubt(&self, event: &EventRecord) -> bool {
+        let step = event.route.steps.get(event.next_step as usize);
+        matches!(step, Some(Step::Action { kind: ActionKind::Send, .. }))
+            && self.deliveries(event.id, event.next_step).in_doubt().next().is_some()
+    }
+
+    /// Drops the rows of the run's steps from `first_step` onwards.
+    pub(super) fn forget_deliveries(&mut self, event: EventId, first_step: u32) {
+        let rows = self.delivery_states.range((event, first_step)..=(event, u32::MAX));
+        for key in rows.map(|(key, _)| *key).collect::<Vec<_>>() {
+            self.delivery_states.remove(&key);
+        }
+    }
+
+    /// Keeps only the deliveries that are certain.
+    pub(crate) fn forget_doubts(&mut self) {
+        for event in self.rows.iter().map(|(event, _)| *event).collect::<Vec<_>>() {
+            self.rows.update(&event, |run| run.progress.is_in_doubt = false);
+        }
+        for (key, mut row) in self.delivery_states.iter().map(|(key, row)| (*key, row.clone())).collect::<Vec<_>>() {
+            row.retain(|_, state| *state == DeliveryState::Delivered);
+            if row.is_empty() {
+                self.delivery_states.remove(&key);
+            } else {
+                self.delivery_states.insert(key, row);
+            }
+        }
+    }
+}
+
+pub(crate) fn report_deliveries(
+    state: &mut State,
+    event: &EventRecord,
+    step: u32,
+    files: &[(u32, DeliveryState)],
+) -> Result<(), Rejection> {
+    if files.len() > DELIVERIES_MAX {
+        return Err(Rejection::TooManyFiles { limit: DELIVERIES_MAX as u64 });
+    }
+    let mut deliveries = state.runs.deliveries(event.id, step);
+    for &(position, delivery_state) in files {
+        transfers::transfer_at(state, event, position).ok_or(Rejection::ConditionFailed)?;
+        let former = deliveries.state_of(position);
+        if delivery_state > former || (former, delivery_state) == (DeliveryState::InDoubt, DeliveryState::NotDelivered)
+        {
+            deliveries.set(position, delivery_state);
+            if delivery_state == DeliveryState::Delivered {
+                transfers::note_sent(state, event, step, position..position + 1);
+            }
+        }
+    }
+    state.runs.store_deliveries(event.id, step, deliveries);
+    Ok(())
+}
+
+/// Applies an operator's answer, and returns the step at which the run continues.
+///
+/// The answer concerns only the first file in doubt, and the step continues with its other files. If no file is in doubt, as after a
+/// restore, the answer concerns all remaining files.
+pub(crate) fn resolve_deliveries(state: &mut State, event: &EventRecord, step: u32, has_happened: bool) -> u32 {
+    let mut deliveries = state.runs.deliveries(event.id, step);
+    let first_in_doubt = deliveries.in_doubt().next();
+    match first_in_doubt {
+        Some(position) if has_happened => {
+            transfers::note_sent(state, event, step, position..position + 1);
+            deliveries.set(position, DeliveryState::Delivered);
+        }
+        Some(position) => deliveries.set(position, DeliveryState::NotDelivered),
+        None if has_happened => {
+            let mut first = deliveries.done;
+            for delivered in deliveries.rest.into_keys() {
+                transfers::note_sent(state, event, step, first..delivered);
+                first = delivered + 1;
+            }
+            transfers::note_sent(state, event, step, first..u32::MAX);
+            state.runs.delivery_states.remove(&(event.id, step));
+            return step + 1;
+        }
+        None => return step,
+    }
+    state.runs.store_deliveries(event.id, step, deliveries);
+    step
+}

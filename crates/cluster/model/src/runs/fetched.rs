@@ -1,0 +1,108 @@
+//! Files fetched from sites. Each version is stored only once.
+
+use super::Runs;
+use super::run::{DOWNLOADS_MAX, FetchedFile, RemoteFate};
+use crate::audit::shortened_to;
+use crate::command::{EncodedCommand, FileStored};
+use crate::encryption;
+use crate::files::{self, Numbering, WayIn};
+use crate::ids::{BlobId, EventId, Sha256};
+use crate::outcome::Rejection;
+use crate::queue::{EventRecord, EventState};
+use crate::state::State;
+use crate::table::Table;
+
+/// The number of rows examined for each fetched file. Old rows are thus removed faster than new ones are added.
+const EXAMINED_ROWS: usize = 8;
+/// Longer than any path on a site.
+const DOWNLOAD_PATH_BYTES_MAX: usize = 2048;
+
+impl Runs {
+    /// A folder that is named after a date is never listed again, so listings cannot remove its rows. Keys are hashes, so any hash is a
+    /// random starting point for this search.
+    fn forget_deleted_files(&mut self, place: Sha256, now_ms: u64) {
+        let rows = self.fetched.range((place, place)..).chain(self.fetched.range(..(place, place))).take(EXAMINED_ROWS);
+        let old = rows.filter(|(_, row)| row.fate == RemoteFate::Deleted && row.is_long_gone(now_ms));
+        for key in old.map(|(key, _)| *key).collect::<Vec<_>>() {
+            self.fetched.remove(&key);
+        }
+    }
+
+    pub(super) fn seen_at_site(&mut self, source: Sha256, files: &[(Sha256, BlobId)], fate: RemoteFate, since_ms: u64) {
+        for (name, blob) in files {
+            let key = (source, *name);
+            let Some(row) = self.fetched.get(&key).copied().filter(|row| row.blob == *blob) else { continue };
+            if fate == RemoteFate::Missing && row.is_long_gone(since_ms) {
+                self.fetched.remove(&key);
+            } else if row.fate != fate && row.fate != RemoteFate::Deleted {
+                self.fetched.insert(key, FetchedFile { fate, since_ms, ..row });
+            }
+        }
+    }
+
+    pub(crate) fn note_late_fetch(&mut self, key: (Sha256, Sha256), row: FetchedFile) -> Result<(), Rejection> {
+        match self.fetched.get(&key) {
+            Some(own) if own.version == row.version && own.blob != row.blob => return Err(Rejection::ConditionFailed),
+            // The new site has fetched a later version.
+            Some(own) if own.since_ms > row.since_ms => {}
+            _ => self.fetched.insert(key, row),
+        }
+        Ok(())
+    }
+
+    pub(crate) fn forget_all_downloads(&mut self) {
+        self.downloads = Table::default();
+    }
+}
+
+pub(super) fn store_fetched(
+    state: &mut State,
+    event: &EventRecord,
+    key: (Sha256, Sha256),
+    version: Sha256,
+    modified_ms: Option<u64>,
+    file: &EncodedCommand,
+) -> Result<(), Rejection> {
+    let Some(mut command) = file.decode_file() else { return Err(Rejection::NestedCommand) };
+    let FileStored { account, path, blob, .. } = &mut command;
+    // The file is only certain to be new if the attempt that saw it started after the deletion.
+    let is_sent_again = |row: &FetchedFile| {
+        row.fate == RemoteFate::Deleted
+            && matches!(event.state, EventState::Leased(lease) if lease.granted_ms > row.since_ms)
+    };
+    if state.runs.fetched.get(&key).is_some_and(|row| row.version == version && !is_sent_again(row)) {
+        return Ok(());
+    }
+    state.runs.forget_deleted_files(version, state.header.clock_ms);
+    state
+        .runs
+        .fetched
+        .insert(key, FetchedFile { version, blob: *blob, fate: RemoteFate::Present, since_ms: state.header.clock_ms });
+    // The route is chosen by the name that the file has at its source.
+    let (account, wanted) = (account.clone(), path.clone());
+    *path = if files::has_arrivals(state) {
+        files::free_name(state, &account, &wanted)?
+    } else {
+        files::unused_name(state, &mut Numbering::default(), (&account, &wanted), *blob)?
+    };
+    let target = files::check_file(state, &command, (WayIn::Fetch, &wanted), 0, false)?;
+    let modified_ms = modified_ms.filter(|time_ms| files::check_time(state, Some(*time_ms)).is_ok());
+    files::record_file(state, &command, target.modified_at(modified_ms));
+    Ok(())
+}
+
+/// The row has one path on each line. Paths on a site contain no control characters.
+pub(super) fn note_downloads<'a>(
+    state: &mut State,
+    event: EventId,
+    files: impl Iterator<Item = (&'a String, Option<BlobId>)>,
+) {
+    let is_stored = |blob| state.contents.has_contents(blob) || encryption::was_committed(state, blob);
+    let open = files.filter(|(_, blob)| !blob.is_some_and(is_stored)).take(DOWNLOADS_MAX);
+    let paths: Vec<_> = open.map(|(path, _)| shortened_to(path.clone(), DOWNLOAD_PATH_BYTES_MAX)).collect();
+    if paths.is_empty() {
+        state.runs.downloads.remove(&event);
+    } else {
+        state.runs.downloads.insert(event, paths.join("\n"));
+    }
+}

@@ -1,0 +1,105 @@
+//! Runs of routes: the files and the progress of an event between its steps.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `run`, `changes` | the state of a run, and the changes that its steps make |
+//! | `deliveries` | steps that have several files in flight |
+//! | `work_area`, `work_area_changes` | files that exist only in a run |
+//! | `fetched` | files fetched from sites |
+//! | `file_fault`, `lost_reports` | failures that a partner may learn of; steps that were never reported |
+//! | `current_route` | retries with the current route |
+//! | `test_runs` | runs in a private copy of the state, for tests of routes |
+//! | `snapshot` | the tables in a snapshot, and their digests |
+
+mod changes;
+mod current_route;
+mod deliveries;
+mod fetched;
+mod file_fault;
+mod lost_reports;
+mod run;
+pub(crate) mod snapshot;
+mod test_runs;
+mod work_area;
+mod work_area_changes;
+
+use crate::apply::Correction;
+use crate::ids::{EventId, Sha256};
+use crate::names::AccountName;
+use crate::table::Table;
+
+pub(crate) use changes::{
+    Naming, begin_failure_branch, change_run, check_run_paths, drop_results, end_failure_branch, forget_run, give_name,
+    record_of, remove_name, set_work_files,
+};
+pub use current_route::is_current_route_of;
+pub(crate) use current_route::retry_with_current_route;
+pub use deliveries::{DELIVERIES_MAX, Deliveries, DeliveryState};
+pub(crate) use deliveries::{report_deliveries, resolve_deliveries};
+pub use file_fault::{FileFault, failure_for_partner, file_fault};
+pub(crate) use lost_reports::record_spare_reports;
+pub(crate) use run::RouteRun;
+pub use run::{
+    DOWNLOADS_MAX, FetchedFile, Inputs, RUN_FILES_MAX, RemoteFate, RunChange, RunFailure, StepProgress, WorkFile,
+    reserved_files,
+};
+pub use test_runs::TestSubject;
+pub use work_area::{Conclusion, Original, OriginalFate, is_in_folder, is_placed, is_same_place, pending_expiries};
+pub(crate) use work_area::{ExpiryKey, FileExpiry, RunPlacements};
+pub(crate) use work_area_changes::files_for_quarantine;
+
+/// The state of each run between its steps, and the counters and fetched files that outlast a run.
+#[derive(Clone, Default)]
+pub struct Runs {
+    rows: Table<EventId, RouteRun>,
+    files: Table<EventId, Vec<WorkFile>>,
+    /// The results of unfinished steps, in order.
+    results: Table<(EventId, u32), WorkFile>,
+    /// By event and step: the part of [`crate::Deliveries`] that the step's progress cannot express.
+    delivery_states: Table<(EventId, u32), std::collections::BTreeMap<u32, DeliveryState>>,
+    placements: Table<EventId, RunPlacements>,
+    counters: Table<(AccountName, String), u64>,
+    fetched: Table<(Sha256, Sha256), FetchedFile>,
+    downloads: Table<EventId, String>,
+}
+
+impl Runs {
+    pub(crate) fn rows(&self) -> &Table<EventId, RouteRun> {
+        &self.rows
+    }
+
+    /// The files of runs that work on something other than the received file.
+    pub fn files(&self) -> &Table<EventId, Vec<WorkFile>> {
+        &self.files
+    }
+
+    pub(crate) fn results(&self) -> &Table<(EventId, u32), WorkFile> {
+        &self.results
+    }
+
+    pub(crate) fn delivery_states(&self) -> &Table<(EventId, u32), std::collections::BTreeMap<u32, DeliveryState>> {
+        &self.delivery_states
+    }
+
+    pub(crate) fn placements(&self) -> &Table<EventId, RunPlacements> {
+        &self.placements
+    }
+
+    /// The last value of `{counter}`, by account and name pattern.
+    pub fn counters(&self) -> &Table<(AccountName, String), u64> {
+        &self.counters
+    }
+
+    pub fn fetched(&self) -> &Table<(Sha256, Sha256), FetchedFile> {
+        &self.fetched
+    }
+
+    /// The remote paths of the files that a `fetch` step is reading, one on each line.
+    pub fn downloads(&self) -> &Table<EventId, String> {
+        &self.downloads
+    }
+
+    pub(crate) fn redate(&mut self, by: Correction) {
+        self.fetched.change_all(|row| by.redate(&mut row.since_ms));
+    }
+}

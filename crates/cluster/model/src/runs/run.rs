@@ -1,0 +1,271 @@
+//! The state of a route run between steps: the files that it works on, and the current step's progress through them.
+//!
+//! Most events have none of these rows, because their steps work on the received file.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::Runs;
+use crate::added::{Added, OptionWith};
+use crate::command::EncodedCommand;
+use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId};
+use crate::legacy::LegacyRunChange;
+use crate::names::{AccountName, FilePath};
+use crate::numbered::{numbered, serde_by_number};
+use crate::queue::{EventRecord, FileSubject, StepReport};
+use crate::state::State;
+
+/// The maximum number of files per run. A single command has to list them all.
+pub const RUN_FILES_MAX: usize = 10_000;
+/// The maximum number of unfinished downloads that the state remembers for one run.
+pub const DOWNLOADS_MAX: usize = 128;
+
+/// A file that steps work on. Its contents are kept until the event ends, even if its name is removed.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct WorkFile {
+    pub account: AccountName,
+    pub file: FileSubject,
+}
+
+/// The progress of a step that handles files one at a time.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct StepProgress {
+    pub step: u32,
+    /// The number of finished files.
+    pub done: u32,
+    /// The next file may have been delivered.
+    pub is_in_doubt: bool,
+    /// The value of `{counter}` for the first file.
+    pub first_number: Option<u64>,
+}
+
+/// The failure that triggered the steps after [`crate::Step::OnFailure`].
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct RunFailure {
+    /// The progress of the failed step: a retry continues there.
+    pub progress: StepProgress,
+    pub reason: String,
+    pub attempt: u32,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) struct RouteRun {
+    pub(crate) progress: StepProgress,
+    pub(crate) failure: Option<RunFailure>,
+    /// Selected files stay reserved even after results have replaced them in the run.
+    pub(crate) selected: std::sync::Arc<Vec<(FilePath, BlobId)>>,
+    pub(crate) notes: Added<RunNotes>,
+    /// See [`Runs::upload_generation`](crate::Runs::upload_generation).
+    pub(crate) upload_generation: Added<u32>,
+}
+
+/// The run fields introduced with release 0.9.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) struct RunNotes {
+    /// The transfers of all selected files, including those that results have replaced.
+    pub(crate) transfers: BTreeSet<TransferId>,
+    /// The transfer of a combined result, such as an archive, and the other transfers whose files it contains.
+    pub(crate) merged: Option<(TransferId, BTreeSet<TransferId>)>,
+    /// The row that represents the run in the transfer log, if the run has failed without a file.
+    pub(crate) row: Option<TransferId>,
+    /// Why the last attempt failed, or what it is waiting for.
+    pub(crate) reason: Option<String>,
+    /// Spare reports for the steps that the current attempt has completed.
+    pub(crate) unreported: Vec<StepReport>,
+    /// See [`file_fault`](crate::runs::file_fault).
+    pub(crate) fault: Added<Option<crate::FileFault>>,
+    /// The transfers that each step has selected, if the route works on several sets of files.
+    pub(crate) selections: Added<Vec<(u32, BTreeSet<TransferId>)>>,
+}
+
+impl Serialize for RunNotes {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self { transfers, merged, row, reason, unreported, fault, selections } = self;
+        (transfers, merged, fault.stored_with(row), selections.stored_with(reason), unreported).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for RunNotes {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let (transfers, merged, row, reason, unreported) = Deserialize::deserialize(deserializer)?;
+        let (row, fault) = OptionWith::split(row);
+        let (reason, selections) = OptionWith::split(reason);
+        Ok(Self { transfers, merged, row, reason, unreported, fault, selections })
+    }
+}
+
+impl Serialize for RouteRun {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let StepProgress { step, done, is_in_doubt, first_number } = &self.progress;
+        let progress = (step, done, is_in_doubt, self.upload_generation.stored_with(first_number));
+        (progress, self.notes.stored_with(&self.failure), &self.selected).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for RouteRun {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let ((step, done, is_in_doubt, first_number), failure, selected) = Deserialize::deserialize(deserializer)?;
+        let (first_number, upload_generation) = OptionWith::split(first_number);
+        let progress = StepProgress { step, done, is_in_doubt, first_number };
+        let (failure, notes) = OptionWith::split(failure);
+        Ok(Self { progress, failure, selected, notes, upload_generation })
+    }
+}
+
+/// How a step's input files are treated once it has produced its results.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Inputs {
+    /// The files stay in their folders; later steps work on the results.
+    Left,
+    Removed,
+    /// Later steps work on both the inputs and the results.
+    Included,
+}
+
+/// A change that a worker makes to its run. Each is idempotent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
+pub enum RunChange {
+    /// Records a result that is synced on `holders`. It is not visible yet, and is dropped if this attempt ends without `ReleaseResults`.
+    HoldResult { result: WorkFile, holders: Vec<NodeId> },
+    /// Makes all results visible together. Ends the step.
+    ReleaseResults { inputs: Inputs },
+    /// Gives each file an additional name, or a new name if `moves` is set. An `account` of `None` means the file's own account. Ends the
+    /// step.
+    Place { account: Option<AccountName>, paths: Vec<FilePath>, moves: bool, replaces: bool },
+    /// Deletes the run's files. Ends the step.
+    Delete,
+    /// Selects the listed files for later steps, if they are unchanged and belong to no other run. With `adds`, all of them must qualify.
+    /// Ends the step.
+    Select { files: Vec<(FilePath, BlobId)>, adds: bool },
+    /// Records the progress of a step that handles one file or recipient at a time. It only moves forward, so that a delayed duplicate of
+    /// an earlier command cannot clear `is_in_doubt`.
+    Progress { done: u32, is_in_doubt: bool },
+    /// Reserves values from the account's counter for a name pattern.
+    TakeNumbers { pattern: String, count: u32 },
+    /// Quarantines these blobs, each with its reason, and releases the run's other files.
+    Scanned { refused: Vec<(BlobId, String)> },
+    /// A `StoreFile`, unless this version of the remote file was fetched before. `source`, `name` and `version` are hashes.
+    Fetched { source: Sha256, name: Sha256, version: Sha256, modified_ms: Option<u64>, file: EncodedCommand },
+    /// Updates the status of fetched files. Each is listed with the blob that it was stored as, so that a newer row is left unchanged.
+    SeenAtSite { source: Sha256, files: Vec<(Sha256, BlobId)>, fate: RemoteFate },
+    /// The names under which a `send` step will deliver its files from position `first` onwards. `Deliveries` then reports each delivery.
+    NameAtSite { site: String, first: u32, paths: Vec<FilePath> },
+    /// Keeps, moves or deletes the originals, and puts the run's files into a folder if they are to stay. Ends the step.
+    Conclude(crate::Conclusion),
+    /// Lists up to [`DOWNLOADS_MAX`] unfinished downloads. A mailbox site hands out each file only once, so the next attempt must know
+    /// which files may have been lost. A file is left out if the cluster has stored the blob that is given with it, so that this change can
+    /// share a log entry with `Fetched` changes that may be rejected.
+    Downloading { files: Vec<(String, Option<BlobId>)> },
+    /// Reports the states of up to [`crate::DELIVERIES_MAX`] files of a `send` step, by position.
+    Deliveries { files: Vec<(u32, crate::DeliveryState)> },
+    /// Reports on an AS2 message of a `send` step.
+    As2 { id: crate::As2DispatchId, change: Box<crate::As2Change> },
+    /// Raises the run's [upload generation](crate::Runs::upload_generation). No delivery may be in doubt.
+    BeginUploads { generation: u32 },
+    /// The step is about to fail permanently, because of this fault of the partner's file.
+    NoteFault { fault: crate::FileFault },
+    #[serde(skip)]
+    Legacy(LegacyRunChange),
+}
+
+numbered! {
+    RunChange {
+        HoldResult = 0, ReleaseResults = 1, Place = 2, Delete = 3, Select = 4, Progress = 5, TakeNumbers = 7, Scanned = 8, Fetched = 9,
+        SeenAtSite = 10, NameAtSite = 12, Conclude = 13, Downloading = 14, Deliveries = 15, As2 = 16, BeginUploads = 17, NoteFault = 18,
+    }
+    Legacy(LegacyRunChange) { NotDelivered = 6, DownloadingOne = 11, }
+}
+
+serde_by_number!(RunChange);
+
+/// The state of a fetched file at its site.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum RemoteFate {
+    Present,
+    /// The file is not in the listing. The share may just be unmounted, so the row is kept for a while.
+    Missing,
+    /// The file was deleted. The row is kept for a while, because another run may still be downloading the file.
+    Deleted,
+}
+
+/// A remote file that was fetched and may still be there.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct FetchedFile {
+    pub version: Sha256,
+    pub blob: BlobId,
+    pub fate: RemoteFate,
+    pub since_ms: u64,
+}
+
+impl FetchedFile {
+    /// Whether the file has been gone for a day. The next report that it is missing removes the row.
+    pub fn is_long_gone(&self, now_ms: u64) -> bool {
+        self.fate != RemoteFate::Present && self.since_ms + 86_400_000 <= now_ms
+    }
+}
+
+impl Runs {
+    /// The files that the next step of an event works on.
+    pub fn work_files(&self, event: &EventRecord) -> Vec<WorkFile> {
+        let own = || event.file().map(|file| WorkFile { account: event.account.clone(), file: file.clone() });
+        self.files.get(&event.id).cloned().unwrap_or_else(|| own().into_iter().collect())
+    }
+
+    pub fn step_progress(&self, event: EventId, step: u32) -> StepProgress {
+        let noted = self.rows.get(&event).map(|run| run.progress).filter(|progress| progress.step == step);
+        noted.unwrap_or(StepProgress { step, ..StepProgress::default() })
+    }
+
+    /// The number in the temporary names of the run's uploads. It rises before uploads are repeated, so that a late request of an earlier
+    /// attempt names a file that nobody uses.
+    pub fn upload_generation(&self, event: EventId) -> u32 {
+        self.rows.get(&event).and_then(|run| run.upload_generation.get()).copied().unwrap_or(0)
+    }
+
+    pub fn run_failure(&self, event: EventId) -> Option<&RunFailure> {
+        self.rows.get(&event)?.failure.as_ref()
+    }
+
+    /// The files whose downloads a run has begun, but not stored, as its `fetch` step has described them.
+    pub fn downloads_of(&self, event: EventId) -> impl Iterator<Item = &str> {
+        self.downloads.get(&event).into_iter().flat_map(|paths| paths.split('\n'))
+    }
+
+    /// Files that were fetched from a remote folder, by the hashes of their names.
+    pub fn fetched_from(&self, source: Sha256) -> impl Iterator<Item = (Sha256, FetchedFile)> {
+        let rows = self.fetched.range((source, Sha256([0; 32]))..=(source, Sha256([u8::MAX; 32])));
+        rows.map(|((_, name), row)| (*name, *row))
+    }
+
+    pub(crate) fn run_notes(&self, event: EventId) -> Option<&RunNotes> {
+        self.rows.get(&event)?.notes.get()
+    }
+
+    pub(crate) fn change_run_notes(&mut self, event: EventId, change: impl FnOnce(&mut RunNotes)) {
+        self.update_run(event, |run| run.notes.change(change));
+    }
+
+    /// Sets the last value of a `{counter}`. Like [`State::settle`], this may only be called before the new cluster has a log.
+    pub fn continue_counter(&mut self, account: &AccountName, pattern: &str, last: u64) {
+        self.counters.insert((account.clone(), pattern.to_owned()), last);
+    }
+}
+
+/// The account's files that unfinished runs are working on. No other run selects them, because they may have been delivered.
+pub fn reserved_files(state: &State, account: &AccountName) -> BTreeSet<(FilePath, BlobId)> {
+    reservations(state, account).map(|(path, blob)| (path.clone(), blob)).collect()
+}
+
+/// Like [`reserved_files`], but without cloning. A file may appear twice.
+pub(super) fn reservations<'a>(
+    state: &'a State,
+    account: &'a AccountName,
+) -> impl Iterator<Item = (&'a FilePath, BlobId)> {
+    let files = state.runs.files.values().flatten().filter(move |one| one.account == *account);
+    let is_own = move |id| state.queue.events().get(id).is_some_and(|event| event.account == *account);
+    let runs = state.runs.rows.iter().filter(move |(id, run)| !run.selected.is_empty() && is_own(id));
+    let selected = runs.flat_map(|(_, run)| run.selected.iter().map(|(path, blob)| (path, *blob)));
+    files.map(|one| (&one.file.path, one.file.blob)).chain(selected)
+}

@@ -1,8 +1,0 @@
-//! The stored tables of the expected files.
-
-use crate::snapshot::{Part, table_part};
-
-pub(crate) const EXPECTATIONS: Part = table_part!(always_named, |state| state.expectations);
-pub(crate) const WATCHES: Part = table_part!(positional, |state| state.deadline_watches);
-pub(crate) const COUNTS: Part = table_part!(positional, |state| state.deadline_results.counts);
-pub(crate) const KNOWN_SINCE: Part = table_part!(positional, |state| state.deadline_results.known_since);

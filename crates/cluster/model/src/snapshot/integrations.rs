@@ -1,8 +1,0 @@
-//! The stored tables of the integrations and the state of sites.
-
-use crate::snapshot::{Part, table_part};
-
-pub(crate) const INTEGRATIONS: Part = table_part!(edited, |state| state.integrations);
-pub(crate) const SITE_STATES: Part = table_part!(named, |state| state.site_states);
-pub(crate) const LOGIN_TURNS: Part = table_part!(named, |state| state.login_turns);
-pub(crate) const SITE_SLOTS: Part = table_part!(named, |state| state.site_slots);

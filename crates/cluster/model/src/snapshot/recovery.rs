@@ -1,7 +1,0 @@
-//! The stored tables of the restores of late files.
-
-use crate::snapshot::{Part, table_part};
-
-pub(crate) const RESTORED: Part = table_part!(positional, |state| state.late.restored);
-pub(crate) const STAGED: Part = table_part!(positional, |state| state.late.staged);
-pub(crate) const DOUBTS: Part = table_part!(positional, |state| state.late.doubts);

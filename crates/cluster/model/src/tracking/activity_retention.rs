@@ -1,0 +1,79 @@
+//! Retention of partner activity. When the log is full, the account with the most rows loses its oldest row. Refusals only displace other
+//! refusals.
+
+use super::activity::{Activity, ActivityKind};
+use super::feed::add_to_feed;
+use crate::outcome::{Outcome, Rejection};
+use crate::state::State;
+use crate::{expectations, files, legacy, parameter_names};
+
+pub(crate) fn record_activity(state: &mut State, rows: &[Activity], now_ms: u64) -> Result<Outcome, Rejection> {
+    state.advance_clock(now_ms);
+    let has_limits = legacy::has_limits(state);
+    let is_kept = |row: &&Activity| row.owner().is_none_or(|account| state.partners.accounts().contains(account));
+    for mut row in rows.iter().filter(is_kept).cloned().collect::<Vec<_>>() {
+        if state.predates_correction(row.at_ms) {
+            row.at_ms = state.header.clock_ms;
+        }
+        expectations::count_expected_download(state, &row, now_ms);
+        if let Some(blob) = row.fetched {
+            files::note_download(state, &row.account, &row.path, blob, row.at_ms);
+        }
+        if let (ActivityKind::Login, Some(key), None) = (row.kind, &row.target, &row.failure) {
+            state.partners.note_key_use(&row.account, key, row.at_ms);
+        }
+        add_activity(state, if has_limits { row.shortened() } else { row });
+    }
+    // Remove up to twice as many records as were added. If the limit was lowered, the log then shrinks gradually, without a long
+    // pause.
+    let came = if has_limits { rows.iter().map(Activity::records).sum() } else { rows.len() };
+    forget_activity(state, 2 * came + 1);
+    Ok(Outcome::Done)
+}
+
+pub(crate) fn add_activity(state: &mut State, row: Activity) {
+    // Row numbers track the clock, so that none is reused even after all rows have been removed.
+    let last = state.tracking.activity.last().map_or(0, |(number, _)| *number);
+    let number = (last + 1).max(state.header.clock_ms * 1000);
+    state.tracking.activity_index.add(number, &row);
+    state.tracking.activity.insert(number, row);
+    if let Some(row) = state.tracking.activity.shared(&number).cloned() {
+        add_to_feed(state, crate::FeedFact::Activity { number, row });
+    }
+}
+
+/// Whether the log may have removed a row from `since_ms` or later. Judged by the current limits, because removals leave no trace.
+pub fn may_lack_activity_since(state: &State, since_ms: u64) -> bool {
+    let (limit, oldest_ms) = activity_limits(state);
+    since_ms < oldest_ms || state.tracking.activity_index.is_full(limit)
+}
+
+/// The maximum number of records, and the time of the oldest row that is kept.
+fn activity_limits(state: &State) -> (usize, u64) {
+    let limit = state.parameters.number(parameter_names::MAX_ACTIVITY, 100_000) as usize;
+    let retention_ms = state.parameters.number(parameter_names::ACTIVITY_RETENTION, 90 * 86_400).saturating_mul(1000);
+    (limit, state.header.clock_ms.saturating_sub(retention_ms))
+}
+
+/// Removes up to `most` rows that are too old or over the limit.
+pub(crate) fn forget_activity(state: &mut State, most: usize) {
+    if state.tracking.activity.is_empty() {
+        return;
+    }
+    let (limit, oldest_ms) = activity_limits(state);
+    let has_limits = legacy::has_limits(state);
+    for _ in 0..most {
+        let Some((oldest, row)) = state.tracking.activity.first() else { break };
+        let number = if row.at_ms < oldest_ms {
+            Some(*oldest)
+        } else if has_limits {
+            state.tracking.activity_index.surplus(limit)
+        } else {
+            (state.tracking.activity.len() > limit).then_some(*oldest)
+        };
+        let Some(number) = number else { break };
+        if let Some(row) = state.tracking.activity.remove(&number) {
+            state.tracking.activity_index.remove(number, &row);
+        }
+    }
+}

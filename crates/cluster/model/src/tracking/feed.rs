@@ -1,0 +1,179 @@
+//! The tracking feed: transfer changes, partner activity and audit records, in log order.
+//!
+//! Positions start at 1 and are consecutive. The oldest entries are removed first, so a reader can detect a gap from the first remaining
+//! position.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::Tracking;
+use super::activity::Activity;
+use crate::audit::AuditRecord;
+use crate::ids::TransferId;
+use crate::names::{FilePath, IntegrationName};
+use crate::outcome::{Outcome, Rejection};
+use crate::parameters::Parameters;
+use crate::queue::StepReport;
+use crate::state::State;
+use crate::transfers::{Transfer, TransferState};
+use crate::{legacy, parameter_names};
+
+/// The feed is only trimmed after this many new entries, so that most uploads avoid the cost of looking up parameters and readers.
+const TRIM_EVERY: u64 = 64;
+/// The maximum number of entries trimmed at a time.
+const TRIMMED_MAX: u64 = 4096;
+/// Feed readers do not get a row's additional names. With more names than this, copying the row without them is cheaper than sharing it.
+const SHARED_NAMES_MAX: usize = 8;
+
+/// One entry of the feed.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct FeedEntry {
+    /// The log's time.
+    pub at_ms: u64,
+    pub fact: FeedFact,
+}
+
+/// The subject of an entry. Rows are shared with their tables.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum FeedFact {
+    /// `row` is the transfer after the change.
+    Transfer {
+        change: TransferChange,
+        row: Arc<Transfer>,
+    },
+    /// `number` is the key in [`crate::State::activity`].
+    Activity {
+        number: u64,
+        row: Arc<Activity>,
+    },
+    Audit(Arc<AuditRecord>),
+    Deadline(Arc<crate::DeadlineChange>),
+}
+
+/// A change to a transfer.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum TransferChange {
+    Received,
+    /// The file was renamed from its temporary name, or from a name that no route takes.
+    Renamed,
+    StepEnded(Box<StepReport>),
+    /// A step failed and will be retried.
+    Retrying,
+    /// A step is waiting for a scanner or for other files.
+    Waiting,
+    Processed,
+    Failed,
+    OutcomeUnknown,
+    /// An operator has retried, resolved or resubmitted the transfer.
+    Resumed,
+    Quarantined,
+    /// A `send` step has delivered the file, or a file that was made from it.
+    Sent(Box<SentFile>),
+    /// Precedes `Processed` if no route takes the file, or if its delivery was skipped.
+    Undelivered,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct SentFile {
+    pub site: String,
+    /// The file's name at the site.
+    pub path: FilePath,
+}
+
+impl TransferChange {
+    /// The change that reports a new state.
+    pub(crate) fn leading_to(state: TransferState) -> Self {
+        match state {
+            TransferState::InProgress => Self::Resumed,
+            TransferState::Processed => Self::Processed,
+            TransferState::Failed | TransferState::FailedSubtransmission => Self::Failed,
+            TransferState::Paused => Self::OutcomeUnknown,
+        }
+    }
+
+    /// The name that readers of the feed see.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Self::Received => "received",
+            Self::Renamed => "renamed",
+            Self::StepEnded(_) => "step.ended",
+            Self::Retrying => "retrying",
+            Self::Waiting => "waiting",
+            Self::Processed => "processed",
+            Self::Failed => "failed",
+            Self::OutcomeUnknown => "unknown",
+            Self::Resumed => "resumed",
+            Self::Quarantined => "quarantined",
+            Self::Sent(_) => "sent",
+            Self::Undelivered => "undelivered",
+        }
+    }
+}
+
+impl Tracking {
+    /// The position of the newest entry; 0 if there has been none yet.
+    pub fn feed_position(&self) -> u64 {
+        self.feed.last().map_or(0, |(position, _)| *position)
+    }
+
+    pub(crate) fn feed_read(
+        &mut self,
+        reader: &IntegrationName,
+        position: u64,
+        parameters: &Parameters,
+    ) -> Result<Outcome, Rejection> {
+        let position = position.min(self.feed_position());
+        let moved = self.feed_readers.update(reader, |read| *read = position.max(*read));
+        moved.ok_or_else(|| Rejection::NoSuchIntegration { name: reader.clone() })?;
+        self.trim_feed(parameters);
+        Ok(Outcome::Done)
+    }
+
+    pub(crate) fn trim_feed(&mut self, parameters: &Parameters) {
+        let Some(first) = self.feed.first().map(|(position, _)| *position) else { return };
+        let last = self.feed_position();
+        let unread = self.feed_readers.values().map(|read| last - read).max().unwrap_or(0);
+        let wanted = unread.max(parameters.number(parameter_names::FEED_KEPT, 10_000));
+        // The newest entry is always kept, because positions continue from it.
+        let kept = wanted.min(parameters.number(parameter_names::FEED_MAX, 1_000_000)).max(1);
+        for position in first..=last.saturating_sub(kept).min(first + TRIMMED_MAX) {
+            self.feed.remove(&position);
+        }
+    }
+
+    /// A new reader begins at the end of the feed.
+    pub(crate) fn add_feed_reader(&mut self, name: &IntegrationName) {
+        if !self.feed_readers.contains(name) {
+            self.feed_readers.insert(name.clone(), self.feed_position());
+        }
+    }
+
+    pub(crate) fn remove_feed_reader(&mut self, name: &IntegrationName) {
+        self.feed_readers.remove(name);
+    }
+}
+
+pub(crate) fn track(state: &mut State, transfer: TransferId, change: TransferChange) {
+    if let Some(mut row) = state.transfers.shared(&transfer).cloned() {
+        if row.names().len() > SHARED_NAMES_MAX {
+            Arc::make_mut(&mut row).notes.change(|notes| notes.names = Vec::new());
+        }
+        if change == TransferChange::Processed && row.marked_as().is_some() {
+            add_to_feed(state, FeedFact::Transfer { change: TransferChange::Undelivered, row: Arc::clone(&row) });
+        }
+        add_to_feed(state, FeedFact::Transfer { change, row });
+    }
+}
+
+pub(crate) fn add_to_feed(state: &mut State, fact: FeedFact) {
+    // Nodes running the previous release have no feed.
+    if state.tracking.feed.is_empty() && !legacy::has_automation(state) {
+        return;
+    }
+    let position = state.tracking.feed_position() + 1;
+    state.tracking.feed.insert(position, FeedEntry { at_ms: state.header.clock_ms, fact });
+    if position.is_multiple_of(TRIM_EVERY) {
+        state.tracking.trim_feed(&state.parameters);
+    }
+}

@@ -1,0 +1,120 @@
+//! Adds, changes and evicts the rows of the transfer log.
+
+use super::Transfers;
+use super::counting::count_new_transfer;
+use super::marks::keep_if_waiting;
+use super::report::Volume;
+use super::transfer::{Transfer, TransferState};
+use crate::files::Receiver;
+use crate::ids::{NodeId, TransferId, WorkerId};
+use crate::queue::{MAX_REPORTS, StepReport, keep_reports};
+use crate::state::State;
+use crate::tracking::{self, TransferChange};
+use crate::{as2, parameter_names};
+
+impl Transfers {
+    /// Updates a transfer, and keeps the counts of failed and undelivered files in line with it. Use this for every change that can alter
+    /// the standing or the mark.
+    pub(crate) fn change<R>(&mut self, id: TransferId, change: impl FnOnce(&mut Transfer) -> R) -> Option<R> {
+        let counted_as = |row: &Transfer| (row.standing().state.is_failure(), row.marked_as());
+        let (answer, before, after, volume) = self.rows.update(&id, |row| {
+            let before = counted_as(row);
+            let answer = change(row);
+            (answer, before, counted_as(row), Volume::of_file(row.length))
+        })?;
+        if before != after {
+            self.count_for_transfer(id, |figures| {
+                if before.0 != after.0 {
+                    figures.failed = if after.0 { figures.failed.plus(volume) } else { figures.failed.minus(volume) };
+                }
+                if let Some(kind) = before.1 {
+                    let sum = figures.volume_of(kind);
+                    *sum = sum.minus(volume);
+                }
+                if let Some(kind) = after.1 {
+                    let sum = figures.volume_of(kind);
+                    *sum = sum.plus(volume);
+                }
+            });
+        }
+        Some(answer)
+    }
+
+    /// Updates whether a row may be evicted from a full log.
+    pub(crate) fn index_transfer(&mut self, id: TransferId) {
+        if self.rows.get(&id).is_some_and(|row| row.is_finished()) {
+            self.ended.insert(id);
+        } else {
+            self.ended.remove(&id);
+        }
+    }
+
+    /// The row stays in a full log until its eviction is allowed.
+    pub(crate) fn add(&mut self, row: Transfer) {
+        self.by_blob.insert(row.blob, row.id);
+        self.rows.insert(row.id, row);
+    }
+
+    /// Lets a full log drop the row.
+    pub(crate) fn allow_eviction(&mut self, id: TransferId) {
+        self.ended.insert(id);
+    }
+
+    /// Keeps the row in a full log, because work on its file continues.
+    pub(crate) fn prevent_eviction(&mut self, id: TransferId) {
+        self.ended.remove(&id);
+    }
+
+    pub(crate) fn note_receiver(&mut self, id: TransferId, receiver: &Receiver) {
+        self.rows.update(&id, |row| row.add_receiver(receiver));
+    }
+}
+
+/// Keeps the transfer log within its limit by removing the oldest finished transfers.
+pub(crate) fn prune_transfers(state: &mut State) {
+    let limit = state.parameters.number(parameter_names::MAX_TRANSFERS, 200_000) as usize;
+    // Remove up to two transfers per command. If the limit was lowered, the log then shrinks gradually, without a long pause.
+    for _ in 0..2 {
+        if state.transfers.rows.len() <= limit.max(1) {
+            return;
+        }
+        let Some(row) = state.transfers.ended.remove_first().and_then(|id| state.transfers.rows.remove(&id)) else {
+            return;
+        };
+        state.transfers.by_blob.remove(&row.blob);
+        state.as2.forget_arrival(row.id);
+        as2::forget_as2_dispatches(state, row.id);
+        keep_if_waiting(state, row);
+    }
+}
+
+/// Adds a row without a failure or a mark, so that [`Transfers::change`](crate::Transfers::change) counts those that it may have.
+pub(crate) fn add_late_arrival(state: &mut State, row: &Transfer) {
+    count_new_transfer(state, row, false);
+    let mut plain = Transfer { state: TransferState::Processed, notes: Default::default(), ..row.clone() };
+    plain.set_mark(None);
+    state.transfers.add(plain);
+}
+
+pub(crate) fn report_to_transfer(
+    state: &mut State,
+    transfer: TransferId,
+    worker: (NodeId, WorkerId),
+    reports: &[StepReport],
+) {
+    state.transfers.rows.update(&transfer, |row| {
+        keep_reports(&mut row.steps, reports, MAX_REPORTS);
+        row.worker = Some(worker);
+    });
+    for report in reports {
+        tracking::track(state, transfer, TransferChange::StepEnded(Box::new(report.clone())));
+    }
+}
+
+/// Shows why a step waits, unless the row already does.
+pub(crate) fn note_wait(state: &mut State, transfer: TransferId, reason: &str) {
+    if state.transfers.rows.get(&transfer).is_some_and(|row| row.failure.as_deref() != Some(reason)) {
+        state.transfers.rows.update(&transfer, |row| row.failure = Some(reason.to_owned()));
+        tracking::track(state, transfer, TransferChange::Waiting);
+    }
+}

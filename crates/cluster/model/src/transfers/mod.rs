@@ -1,0 +1,103 @@
+//! The transfer log: what has happened to each received file, and the figures of each month.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `transfer`, `log` | the rows; adding and removing them |
+//! | `status`, `file_names` | a file's overall state, and its other names |
+//! | `notes`, `run_states`, `run_names`, `selections` | what a run records in the transfers of its files |
+//! | `undelivered`, `marks` | files that nothing delivers |
+//! | `report`, `counting` | monthly figures |
+//! | `snapshot` | the tables in a snapshot, and their digests |
+
+mod counting;
+mod file_names;
+mod log;
+mod marks;
+mod notes;
+mod report;
+mod run_names;
+mod run_states;
+mod selections;
+pub(crate) mod snapshot;
+mod status;
+mod transfer;
+mod undelivered;
+
+use std::ops::Deref;
+
+use crate::apply::Correction;
+use crate::ids::{BlobId, TransferId};
+use crate::names::AccountName;
+use crate::ordered_map::{OrderedMap, OrderedSet};
+use crate::table::Table;
+
+pub(crate) use counting::{DROPPED_PER_TICK, count_delivery, count_final_name, count_new_transfer};
+pub(crate) use file_names::NameBound;
+pub use file_names::{DeliveryId, KnownName, NameScope};
+pub(crate) use log::{add_late_arrival, note_wait, prune_transfers, report_to_transfer};
+pub(crate) use marks::{
+    clear_marks_of_selected, keep_fault, note_nothing_left, note_replaced_steps, owed_steps, return_to_log,
+};
+pub use notes::has_waiting_notes;
+pub(crate) use notes::{AddressedNote, TransferNote, take_note, track_if_changed, work_on_notes};
+pub(crate) use report::check_reports;
+pub use report::{Month, MonthlyFigures, ReportStart, Volume, report_start, restore_gaps_ms};
+use report::{ReportRow, merged};
+pub(crate) use run_names::{
+    carried_by, name_at_site, note_name, note_placed, note_results, note_selection, note_sent, transfer_at,
+};
+pub use run_states::reason_of;
+pub(crate) use run_states::{
+    abandon_transfers, both_reasons, other_transfers, restart_run, spread_state, spread_success,
+};
+pub(crate) use selections::{note_selecting_step, reports_by_transfers};
+pub use status::{TransferNotes, TransferStatus};
+pub use transfer::{Protocol, Transfer, TransferState};
+pub use undelivered::{
+    NotDelivered, UndeliveredKind, accounts_with_too_many_waiting_files, awaited_run, undelivered_kinds, waiting_files,
+    waiting_transfers,
+};
+pub(crate) use undelivered::{Undelivered, WaitingTransfers};
+
+/// The transfer log, readable as a table, and the monthly figures.
+#[derive(Clone, Default)]
+pub struct Transfers {
+    rows: Table<TransferId, Transfer>,
+    /// Ordered by month first, so that the oldest figures are dropped first.
+    report_rows: Table<(Month, AccountName), ReportRow>,
+    /// At most one row.
+    report_starts: Table<(), ReportStart>,
+    // Derived from the tables, and not stored.
+    by_blob: OrderedMap<BlobId, TransferId>,
+    ended: OrderedSet<TransferId>,
+}
+
+impl Transfers {
+    pub(crate) fn by_blob(&self) -> &OrderedMap<BlobId, TransferId> {
+        &self.by_blob
+    }
+
+    pub(crate) fn ended(&self) -> &OrderedSet<TransferId> {
+        &self.ended
+    }
+
+    pub(crate) fn redate(&mut self, by: Correction) {
+        self.rows.change_all(|row| by.redate_transfer(row));
+        self.report_starts.change_all(|row| by.redate(&mut row.since_ms));
+        let month = Month::containing(by.to_ms);
+        for (key, row) in self.report_rows.clone().iter().filter(|(key, _)| key.0 > month) {
+            self.report_rows.remove(key);
+            let key = (month, key.1.clone());
+            let sum = self.report_rows.get(&key).map_or(*row, |other| merged(row, other));
+            self.report_rows.insert(key, sum);
+        }
+    }
+}
+
+impl Deref for Transfers {
+    type Target = Table<TransferId, Transfer>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.rows
+    }
+}

@@ -1,0 +1,125 @@
+//! Records the additional names that steps and partners give a file. The names are stored in the file's transfer.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use super::counting::count_sent;
+use super::file_names::{DeliveryId, KnownName, NameBound, NameScope};
+use super::notes::{AddressedNote, TransferNote, send_notes};
+use crate::ids::{EventId, TransferId};
+use crate::names::{AccountName, FilePath};
+use crate::outcome::Rejection;
+use crate::queue::EventRecord;
+use crate::routes::{ActionKind, Step};
+use crate::runs::WorkFile;
+use crate::state::State;
+use crate::{expectations, legacy};
+
+/// Records one name of one file immediately, outside a run's sequence of notes.
+pub(crate) fn note_name(state: &mut State, id: TransferId, account: &AccountName, path: &FilePath, bound: NameBound) {
+    if legacy::has_full_records(state) {
+        state.transfers.rows.update(&id, |row| row.add_names(&[KnownName::in_account(account, path)], bound));
+    }
+}
+
+/// Records that the run now works on the selected files.
+pub(crate) fn note_selection(state: &mut State, event: EventId, files: &[WorkFile], adds: bool) {
+    if legacy::has_full_records(state) {
+        state.runs.change_run_notes(event, |notes| {
+            notes.transfers.extend(files.iter().map(|one| one.file.transfer));
+            if !adds {
+                notes.merged = None;
+            }
+        });
+    }
+}
+
+/// Records that a step has produced `results` from the run's current files. If the results all belong to one transfer, as an archive
+/// does, they also represent the other inputs.
+pub(crate) fn note_results(state: &mut State, event: &EventRecord, results: &[WorkFile], replaces_inputs: bool) {
+    if !legacy::has_full_records(state) {
+        return;
+    }
+    let carrier = results.first().map(|one| one.file.transfer);
+    let is_joint = |carrier: &TransferId| replaces_inputs && results.iter().all(|one| one.file.transfer == *carrier);
+    if let Some(carrier) = carrier.filter(is_joint) {
+        let inputs: BTreeSet<_> = state.runs.work_files(event).iter().map(|one| one.file.transfer).collect();
+        let mut all: BTreeSet<_> = inputs.iter().flat_map(|input| carried_by(state, event.id, *input)).collect();
+        all.remove(&carrier);
+        if !all.is_empty() {
+            state.runs.change_run_notes(event.id, |notes| notes.merged = Some((carrier, all)));
+        }
+    }
+    note_placed(state, event.id, results);
+}
+
+/// Records the files' new names.
+pub(crate) fn note_placed(state: &mut State, event: EventId, files: &[WorkFile]) {
+    if legacy::has_full_records(state) {
+        let name = |one: &WorkFile| (one.file.transfer, KnownName::in_account(&one.account, &one.file.path));
+        send_names(state, event, files.iter().map(name));
+    }
+}
+
+/// Records the names under which the files from position `first` onwards are about to be sent.
+pub(crate) fn name_at_site(
+    state: &mut State,
+    event: &EventRecord,
+    step: u32,
+    (site, first, paths): (&str, u32, &[FilePath]),
+) -> Result<(), Rejection> {
+    let done = state.runs.step_progress(event.id, step).done;
+    let mut names = Vec::new();
+    for (position, path) in (first..u32::MAX).zip(paths).filter(|(position, _)| *position >= done) {
+        let transfer = transfer_at(state, event, position).ok_or(Rejection::ConditionFailed)?;
+        let delivery = DeliveryId { event: event.id, step, position };
+        let place = NameScope::Site { site: site.to_owned(), delivery, sent_ms: None };
+        names.push((transfer, KnownName { path: path.clone(), place }));
+    }
+    send_names(state, event.id, names.into_iter());
+    Ok(())
+}
+
+/// Records that the step has finished the files at these positions. For a `send` step, this means that they have arrived.
+pub(crate) fn note_sent(state: &mut State, event: &EventRecord, step: u32, positions: Range<u32>) {
+    let is_send = matches!(event.route.steps.get(step as usize), Some(Step::Action { kind: ActionKind::Send, .. }));
+    if !is_send || !legacy::has_full_records(state) {
+        return;
+    }
+    count_sent(state, event, positions.clone());
+    expectations::count_expected_deliveries(state, event, positions.clone());
+    let note = |position| -> Option<AddressedNote> {
+        let delivery = DeliveryId { event: event.id, step, position };
+        let transfers = carried_by(state, event.id, transfer_at(state, event, position)?);
+        Some((transfers, TransferNote::Sent { delivery, at_ms: state.header.clock_ms }))
+    };
+    let notes = positions.map_while(note).collect();
+    send_notes(state, notes);
+}
+
+fn send_names(state: &mut State, event: EventId, names: impl Iterator<Item = (TransferId, KnownName)>) {
+    let mut by_transfer: BTreeMap<TransferId, Vec<KnownName>> = BTreeMap::new();
+    for (transfer, name) in names {
+        let names = by_transfer.entry(transfer).or_default();
+        if names.len() < NameBound::OF_STEPS.names {
+            names.push(name);
+        }
+    }
+    let note = |(transfer, names)| (carried_by(state, event, transfer), TransferNote::Names(names));
+    let notes = by_transfer.into_iter().map(note).collect();
+    send_notes(state, notes);
+}
+
+pub(crate) fn transfer_at(state: &State, event: &EventRecord, position: u32) -> Option<TransferId> {
+    match state.runs.files().get(&event.id) {
+        Some(files) => files.get(position as usize).map(|one| one.file.transfer),
+        None => event.file().filter(|_| position == 0).map(|file| file.transfer),
+    }
+}
+
+/// One of the run's transfers, plus the transfers whose files were merged into its file.
+pub(crate) fn carried_by(state: &State, event: EventId, transfer: TransferId) -> Vec<TransferId> {
+    let merged = state.runs.run_notes(event).and_then(|notes| notes.merged.as_ref());
+    let others = merged.filter(|(carrier, _)| *carrier == transfer).into_iter().flat_map(|(_, others)| others);
+    std::iter::once(transfer).chain(others.copied()).collect()
+}

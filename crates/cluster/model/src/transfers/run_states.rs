@@ -1,0 +1,170 @@
+//! Propagates a run's state to the transfers of all files that it has selected. A scheduled run that fails without a file gets its own row.
+
+use std::borrow::Cow;
+
+use super::counting::count_run;
+use super::log::prune_transfers;
+use super::notes::{TransferNote, send_notes};
+use super::status::OtherRun;
+use super::transfer::{Protocol, Transfer, TransferState};
+use crate::added::Added;
+use crate::backlog::Job;
+use crate::ids::{BlobId, EventId, Sha256, TransferId};
+use crate::names::{AccountName, FilePath};
+use crate::queue::{EventKind, EventRecord, EventState, StepResult};
+use crate::state::State;
+use crate::tracking::TransferChange;
+use crate::{legacy, runs};
+
+impl EventRecord {
+    pub(super) fn route_key(&self) -> (AccountName, String) {
+        (self.account.clone(), self.kind.name().to_owned())
+    }
+}
+
+/// The failure reason for a run whose failure steps have also failed. The first failure is the one that an operator has to fix.
+pub(crate) fn both_reasons(first: &str, second: &str) -> String {
+    format!("{first}; the steps for failures failed too: {second}")
+}
+
+/// Why an event needs an operator, why its last attempt failed, or what it is waiting for.
+pub fn reason_of<'a>(state: &'a State, event: &'a EventRecord) -> Option<Cow<'a, str>> {
+    let latest = match (&event.state, event.file()) {
+        (EventState::Dead { reason, .. } | EventState::OutcomeUnknown { reason, .. }, _) => {
+            return Some(reason.into());
+        }
+        (EventState::Leased(_), _) if event.failures == 0 => None,
+        (_, Some(file)) => state.transfers.get(&file.transfer).and_then(|row| row.failure.as_deref()),
+        (_, None) => state.runs.run_notes(event.id).and_then(|notes| notes.reason.as_deref()).or_else(|| {
+            event.steps().iter().rev().filter(|_| event.failures > 0).find_map(|run| match &run.result {
+                StepResult::Failed { message } => Some(message.as_str()),
+                StepResult::Succeeded { .. } => None,
+            })
+        }),
+    };
+    let Some(first) = state.runs.run_failure(event.id).map(|failure| failure.reason.as_str()) else {
+        return latest.map(Cow::from);
+    };
+    Some(match latest.filter(|_| event.failures > 0) {
+        Some(latest) if latest.starts_with(first) => latest.into(),
+        Some(latest) => both_reasons(first, latest).into(),
+        None => first.into(),
+    })
+}
+
+/// The sorted transfers of all files that the run has worked on, excluding the event's own transfer.
+pub(crate) fn other_transfers(state: &State, event: &EventRecord) -> Vec<TransferId> {
+    let own = event.file().map(|file| file.transfer);
+    let noted = state.runs.run_notes(event.id).into_iter().flat_map(|notes| notes.transfers.iter().chain(&notes.row));
+    let present = state.runs.files().get(&event.id).into_iter().flatten().map(|one| &one.file.transfer);
+    let mut transfers: Vec<_> = noted.chain(present).copied().filter(|id| Some(*id) != own).collect();
+    transfers.sort_unstable();
+    transfers.dedup();
+    transfers
+}
+
+/// Propagates a run's new state to its other transfers.
+pub(crate) fn spread_state(
+    state: &mut State,
+    id: EventId,
+    (transfer_state, change): (TransferState, TransferChange),
+    failure: Option<&str>,
+) {
+    let has_run =
+        |event: &&EventRecord| state.runs.rows().contains(&id) || matches!(event.kind, EventKind::Scheduled { .. });
+    let Some(event) = state.queue.events().get(&id).filter(has_run).cloned() else { return };
+    let is_known = state.runs.run_notes(id).is_some_and(|notes| notes.reason.as_deref() == failure);
+    if !legacy::has_full_records(state) || (change == TransferChange::Waiting && is_known) {
+        return;
+    }
+    let mut transfers = other_transfers(state, &event);
+    transfers.retain(|transfer| state.transfers.contains(transfer));
+    let row = if transfers.is_empty() && transfer_state.is_failure() { add_row_of_run(state, &event) } else { None };
+    transfers.extend(row);
+    state.runs.change_run_notes(id, |notes| {
+        notes.reason = failure.map(str::to_owned);
+        notes.row = row.or(notes.row);
+        // A run that started before the upgrade has not recorded its files.
+        notes.transfers.extend(&transfers);
+    });
+    let run = other_run(state, &event, transfer_state, failure);
+    send_notes(state, vec![(transfers, TransferNote::Run { run, change: Some(change) })]);
+}
+
+fn other_run(state: &State, event: &EventRecord, transfer_state: TransferState, failure: Option<&str>) -> OtherRun {
+    let (route, failure) = (event.route_key(), failure.map(str::to_owned));
+    OtherRun { event: event.id, route, state: transfer_state, failure, since_ms: state.header.clock_ms, is_over: false }
+}
+
+/// Propagates a run's success to its other transfers.
+pub(crate) fn spread_success(state: &mut State, event: &EventRecord) {
+    if !state.runs.rows().contains(&event.id) || !legacy::has_full_records(state) {
+        return;
+    }
+    let mut transfers = other_transfers(state, event);
+    if !state.backlog.jobs().values().any(|job| matches!(job, Job::Notes(_))) {
+        transfers.retain(|id| {
+            state.transfers.get(id).and_then(|row| row.notes.get()).is_some_and(|notes| !notes.runs.is_empty())
+        });
+    }
+    send_notes(state, vec![(transfers, TransferNote::Completed { event: event.id, route: event.route_key() })]);
+}
+
+/// Releases the run's unfinished files, which stay failed. Only the transfer `spared` remains with the run.
+pub(crate) fn abandon_transfers(state: &mut State, event: &EventRecord, failure: &str, spared: Option<TransferId>) {
+    if !state.runs.rows().contains(&event.id) || !legacy::has_full_records(state) {
+        return;
+    }
+    let mut transfers = other_transfers(state, event);
+    transfers.retain(|transfer| Some(*transfer) != spared);
+    let failed = other_run(state, event, TransferState::FailedSubtransmission, Some(failure));
+    send_notes(state, vec![(transfers, TransferNote::Run { run: OtherRun { is_over: true, ..failed }, change: None })]);
+}
+
+/// Restarts the run from the beginning. It has to select its files again.
+pub(crate) fn restart_run(state: &mut State, event: &EventRecord) {
+    let (row, reason) = state.runs.run_notes(event.id).map_or((None, None), |notes| (notes.row, notes.reason.clone()));
+    abandon_transfers(state, event, reason.as_deref().unwrap_or("the run was started again"), row);
+    runs::forget_run(state, event.id);
+    if row.is_some() {
+        state.runs.change_run_notes(event.id, |notes| notes.row = row);
+    }
+}
+
+fn add_row_of_run(state: &mut State, event: &EventRecord) -> Option<TransferId> {
+    let EventKind::Scheduled { kind, .. } = &event.kind else { return None };
+    let path = FilePath::parse(&format!("(schedule {})", kind.schedule_name()?)).ok()?;
+    prune_transfers(state);
+    state.header.last_transfer += 1;
+    let (id, now_ms) = (TransferId(state.header.last_transfer), state.header.clock_ms);
+    // Every row needs a blob id. Real ids start with their timestamp, so none is this high.
+    let blob = BlobId(u128::MAX - u128::from(id.0));
+    let mut row = Transfer {
+        id,
+        account: event.account.clone(),
+        path,
+        protocol: Protocol::Fetch,
+        remote: String::new(),
+        length: 0,
+        sha256: Sha256([0; 32]),
+        blob,
+        node: event.origin,
+        replicas: Vec::new(),
+        started_ms: event.created_ms,
+        stored_ms: now_ms,
+        ended_ms: Some(now_ms),
+        state: TransferState::Processed,
+        event: None,
+        worker: event.steps().last().map(|report| (report.node, report.worker)),
+        steps: event.steps().to_vec(),
+        failure: None,
+        notes: Added::default(),
+        arrival: Added::default(),
+    };
+    row.notes.change(|notes| notes.is_run = true);
+    count_run(state, &event.account, id);
+    state.transfers.rows.insert(id, row);
+    state.transfers.by_blob.insert(blob, id);
+    state.transfers.index_transfer(id);
+    Some(id)
+}

@@ -1,0 +1,38 @@
+//! The stored tables of the transfer log and the monthly figures.
+
+use super::report::{Month, MonthlyFigures, Volume};
+use crate::names::AccountName;
+use crate::snapshot::{Part, Reader, SnapshotError, Writer, table_part};
+use crate::state::State;
+
+pub(crate) const TRANSFERS: Part =
+    Part { index: index_transfers, ..table_part!(positional, |state| state.transfers.rows) };
+pub(crate) const REPORT_ROWS: Part =
+    Part { is_kept: true, ..table_part!(positional, |state| state.transfers.report_rows) };
+/// The figures that the rows of [`REPORT_ROWS`] do not hold themselves.
+pub(crate) const LATER_FIGURES: Part = Part { write: write_later_figures, read: read_later_figures, ..Part::EMPTY };
+pub(crate) const REPORT_START: Part = table_part!(named, |state| state.transfers.report_starts);
+
+fn index_transfers(state: &mut State) {
+    state.transfers.by_blob = state.transfers.rows.iter().map(|(id, transfer)| (transfer.blob, *id)).collect();
+    state.transfers.ended =
+        state.transfers.rows.iter().filter(|(_, row)| row.is_finished()).map(|(id, _)| *id).collect();
+}
+
+fn write_later_figures(state: &State, writer: &mut Writer<'_, '_>) -> Result<(), SnapshotError> {
+    let rows = || state.transfers.report_rows.iter().filter(|(_, row)| row.figures.has_later_figures());
+    writer.count(rows().count() as u64)?;
+    rows().try_for_each(|(key, row)| writer.row(&(key, row.figures.undelivered, row.figures.unnamed)))
+}
+
+fn read_later_figures(state: &mut State, reader: &mut Reader<'_, '_>) -> Result<(), SnapshotError> {
+    for _ in 0..reader.count()? {
+        let (key, undelivered, unnamed): ((Month, AccountName), Volume, Volume) = reader.row()?;
+        let attached = state
+            .transfers
+            .report_rows
+            .update(&key, |row| row.figures = MonthlyFigures { undelivered, unnamed, ..row.figures });
+        attached.ok_or(SnapshotError::Reference("monthly figures"))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,127 @@
+//! A file's overall state, derived from its own route, from other runs that have selected it, and from the quarantine.
+//!
+//! Lists, statistics, metrics, the feed and the database all read [`Transfer::standing`]. It depends only on the row, because feed entries
+//! outlive their events.
+
+use serde::{Deserialize, Serialize};
+
+use super::file_names::KnownName;
+use super::transfer::{Transfer, TransferState};
+use super::undelivered::Undelivered;
+use crate::ids::EventId;
+use crate::names::AccountName;
+
+/// The maximum number of other runs that one row records. Beyond this, the oldest finished run is dropped or, if none has finished, the
+/// oldest run.
+const OTHER_RUNS_MAX: usize = 32;
+
+/// The transfer fields introduced with release 0.9.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct TransferNotes {
+    pub(crate) runs: Vec<OtherRun>,
+    pub(crate) names: Vec<KnownName>,
+    /// The number of the transfer's files that are in quarantine.
+    pub(crate) quarantined: u32,
+    /// The row represents a failed scheduled run that had no file.
+    pub(crate) is_run: bool,
+}
+
+/// A run that has had a problem and is not the transfer's own run. Runs that succeed on the first attempt leave no such record.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct OtherRun {
+    pub(crate) event: EventId,
+    /// The account and kind of the event.
+    pub(crate) route: (AccountName, String),
+    pub(crate) state: TransferState,
+    pub(crate) failure: Option<String>,
+    pub(crate) since_ms: u64,
+    /// The run has ended without processing the file completely. The record stays until a later run of the same route processes the file.
+    pub(crate) is_over: bool,
+}
+
+/// The state of a transfer as shown to users.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TransferStatus<'a> {
+    pub state: TransferState,
+    pub failure: Option<&'a str>,
+    /// The event responsible for the state.
+    pub event: Option<EventId>,
+    pub ended_ms: Option<u64>,
+}
+
+impl TransferState {
+    /// Whether the state counts as a failure. An unknown outcome counts, because it needs an operator.
+    pub fn is_failure(self) -> bool {
+        matches!(self, Self::Failed | Self::FailedSubtransmission | Self::Paused)
+    }
+
+    fn severity(self) -> u8 {
+        match self {
+            Self::Processed => 0,
+            Self::InProgress => 1,
+            Self::Failed | Self::FailedSubtransmission => 2,
+            Self::Paused => 3,
+        }
+    }
+}
+
+impl Transfer {
+    /// The worst state of all work on the file.
+    pub fn standing(&self) -> TransferStatus<'_> {
+        let Self { state, event, ended_ms, .. } = *self;
+        let mut worst = TransferStatus { state, failure: self.failure.as_deref(), event, ended_ms };
+        if let (TransferState::Processed, Some(Undelivered::NoRoute { reason, fails: true })) = (state, self.mark()) {
+            (worst.state, worst.failure) =
+                (TransferState::FailedSubtransmission, worst.failure.or(Some(reason.as_str())));
+        }
+        let Some(notes) = self.notes.get() else { return worst };
+        if notes.quarantined > 0 && !state.is_failure() {
+            worst.state = TransferState::FailedSubtransmission;
+            worst.failure = worst.failure.or(Some("the file is in the quarantine"));
+        }
+        for run in &notes.runs {
+            // At equal severity, a run that an operator can still retry takes precedence.
+            if run.state.severity() + u8::from(!run.is_over) > worst.state.severity() {
+                let is_dead = run.state == TransferState::FailedSubtransmission;
+                worst = TransferStatus {
+                    state: if is_dead && notes.is_run { TransferState::Failed } else { run.state },
+                    failure: run.failure.as_deref(),
+                    event: Some(run.event),
+                    ended_ms: is_dead.then_some(run.since_ms),
+                };
+            }
+        }
+        worst
+    }
+
+    /// Whether the row represents a failed scheduled run that had no file. Its path names the schedule, and it has no contents.
+    pub fn is_run(&self) -> bool {
+        self.notes.get().is_some_and(|notes| notes.is_run)
+    }
+
+    /// The name of the protocol, or `schedule` for a run without files.
+    pub fn protocol_name(&self) -> &'static str {
+        if self.is_run() { "schedule" } else { self.protocol.name() }
+    }
+
+    /// Other runs that have had a problem with the file and have not ended.
+    pub(crate) fn open_runs(&self) -> impl Iterator<Item = EventId> {
+        self.notes.get().into_iter().flat_map(|notes| &notes.runs).filter(|run| !run.is_over).map(|run| run.event)
+    }
+
+    /// Whether the row may be evicted from a full log.
+    pub(crate) fn is_finished(&self) -> bool {
+        self.ended_ms.is_some() && self.open_runs().next().is_none()
+    }
+}
+
+impl TransferNotes {
+    pub(crate) fn set_run(&mut self, run: &OtherRun) {
+        self.runs.retain(|other| other.event != run.event);
+        if self.runs.len() >= OTHER_RUNS_MAX {
+            let oldest = self.runs.iter().position(|other| other.is_over).unwrap_or(0);
+            self.runs.remove(oldest);
+        }
+        self.runs.push(run.clone());
+    }
+}

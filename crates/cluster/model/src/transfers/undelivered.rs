@@ -1,0 +1,275 @@
+//! Files that are stored, but that nothing will deliver. Their transfers have no open work, so their state alone looks like success.
+
+use serde::{Deserialize, Serialize};
+
+use super::transfer::{Transfer, TransferState};
+use crate::files::{self, TemporaryNames};
+use crate::formats::Feature;
+use crate::ids::{BlobId, TransferId};
+use crate::names::AccountName;
+use crate::ordered_map::OrderedMap;
+use crate::recovery::RESTORE_KIND;
+use crate::state::State;
+use crate::table::Table;
+use crate::{parameter_names, routes};
+
+/// The number of rows that are kept beyond the transfer log. Accounts can hold millions of waiting files.
+const WAITING_ROWS_MAX: usize = 200_000;
+/// The same limit for one account, so that one partner's files cannot displace those of the others.
+const ACCOUNT_ROWS_MAX: usize = 10_000;
+
+/// Persisted: variants are only added, at the end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum UndeliveredKind {
+    /// The account has routes, and none of them takes the file.
+    NoRoute,
+    /// The file waits for its sender to rename it.
+    TemporaryName,
+    /// A failed run was repeated with steps that leave out a delivery, or a step has left nothing to deliver.
+    DeliverySkipped,
+}
+
+impl UndeliveredKind {
+    pub const ALL: [Self; 3] = [Self::NoRoute, Self::TemporaryName, Self::DeliverySkipped];
+
+    /// The name in JSON, metrics and the feed.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::NoRoute => "no-route",
+            Self::TemporaryName => "temporary-name",
+            Self::DeliverySkipped => "delivery-skipped",
+        }
+    }
+
+    /// The text that people see in place of *Processed*.
+    pub fn title(self) -> &'static str {
+        match self {
+            Self::NoRoute => "No route",
+            Self::TemporaryName => "Temporary name",
+            Self::DeliverySkipped => "Delivery skipped",
+        }
+    }
+}
+
+/// The stored reason why a transfer without open work has not delivered its file. Persisted: variants are only added, at the end.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) enum Undelivered {
+    NoRoute {
+        reason: String,
+        /// The transfer counts as failed.
+        fails: bool,
+    },
+    TemporaryName,
+    /// The kinds of the delivering steps that were left out.
+    DeliverySkipped(Vec<String>),
+    /// A schedule, or the route of a trigger file, is going to select the file. Nothing is wrong.
+    AwaitsRun {
+        needs_trigger: bool,
+    },
+    /// A later transfer has added to the waiting file, and answers for all of it.
+    ContinuedBy(TransferId),
+    /// A step has turned the file into no file at all, before a step that delivers.
+    NothingLeft,
+}
+
+/// Why a file is not delivered, as shown to users. Partners may read the reason, so it names no site, route or other account.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NotDelivered {
+    pub kind: UndeliveredKind,
+    pub reason: String,
+}
+
+impl Undelivered {
+    fn kind(&self) -> Option<UndeliveredKind> {
+        match self {
+            Self::NoRoute { .. } => Some(UndeliveredKind::NoRoute),
+            Self::TemporaryName => Some(UndeliveredKind::TemporaryName),
+            Self::DeliverySkipped(_) | Self::NothingLeft => Some(UndeliveredKind::DeliverySkipped),
+            Self::AwaitsRun { .. } | Self::ContinuedBy(_) => None,
+        }
+    }
+
+    fn shown(&self) -> Option<NotDelivered> {
+        let reason = match self {
+            Self::NoRoute { reason, .. } => reason.clone(),
+            Self::TemporaryName => "the file has a temporary name, and waits for its sender to rename it".to_owned(),
+            Self::DeliverySkipped(kinds) => {
+                format!("after a failure, the run was repeated without its {} step", kinds.join(" and "))
+            }
+            Self::NothingLeft => "a step has found nothing to deliver in the file, as in an empty archive".to_owned(),
+            Self::AwaitsRun { .. } | Self::ContinuedBy(_) => return None,
+        };
+        Some(NotDelivered { kind: self.kind()?, reason })
+    }
+}
+
+impl Transfer {
+    pub(crate) fn mark(&self) -> Option<&Undelivered> {
+        self.arrival.get()?.undelivered.as_ref()
+    }
+
+    pub(crate) fn marked_as(&self) -> Option<UndeliveredKind> {
+        self.mark().and_then(Undelivered::kind)
+    }
+
+    pub(crate) fn set_mark(&mut self, mark: Option<Undelivered>) {
+        if self.mark() != mark.as_ref() {
+            self.arrival.change(|notes| notes.undelivered = mark);
+        }
+    }
+
+    /// Why the file is not delivered, judged by the row alone, as in the feed. [`State::undelivered`] also covers rows of earlier releases.
+    pub fn undelivered(&self) -> Option<NotDelivered> {
+        self.mark().and_then(Undelivered::shown)
+    }
+
+    /// The reason, if the file has no route of its own and no run has selected it yet, although one is set up to do so.
+    pub fn awaited_run(&self) -> Option<&'static str> {
+        match self.mark()? {
+            Undelivered::AwaitsRun { needs_trigger: true } => Some("the file waits for the file that starts its route"),
+            Undelivered::AwaitsRun { needs_trigger: false } => Some("the file waits for a schedule"),
+            _ => None,
+        }
+    }
+
+    /// Whether the file waits for another file of its sender.
+    pub fn awaits_trigger(&self) -> bool {
+        self.mark() == Some(&Undelivered::AwaitsRun { needs_trigger: true })
+    }
+
+    /// The transfer that has added to the file before anything took it.
+    pub fn continued_by(&self) -> Option<TransferId> {
+        if let Undelivered::ContinuedBy(next) = self.mark()? { Some(*next) } else { None }
+    }
+}
+
+/// Rows that have left the full transfer log while their files wait for a name or a route. A row ends with its contents.
+#[derive(Clone, Default)]
+pub(crate) struct WaitingTransfers {
+    rows: Table<TransferId, Transfer>,
+    /// This field and the next are derived from the rows.
+    by_contents: OrderedMap<BlobId, TransferId>,
+    counts: OrderedMap<AccountName, usize>,
+}
+
+impl From<Table<TransferId, Transfer>> for WaitingTransfers {
+    fn from(rows: Table<TransferId, Transfer>) -> Self {
+        let (by_contents, mut counts) = (rows.values().map(|row| (row.blob, row.id)).collect(), OrderedMap::default());
+        for row in rows.values() {
+            *counts.get_or_default(&row.account) += 1;
+        }
+        Self { rows, by_contents, counts }
+    }
+}
+
+impl WaitingTransfers {
+    pub(crate) fn rows(&self) -> &Table<TransferId, Transfer> {
+        &self.rows
+    }
+
+    fn is_full_for(&self, account: &AccountName) -> bool {
+        self.rows.len() >= WAITING_ROWS_MAX || self.counts.get(account).is_some_and(|count| *count >= ACCOUNT_ROWS_MAX)
+    }
+
+    /// Drops the row if the table is full.
+    pub(crate) fn insert(&mut self, row: Transfer) {
+        if !self.is_full_for(&row.account) {
+            *self.counts.get_or_default(&row.account) += 1;
+            self.by_contents.insert(row.blob, row.id);
+            self.rows.insert(row.id, row);
+        }
+    }
+
+    pub(crate) fn remove(&mut self, contents: BlobId) -> Option<Transfer> {
+        let id = *self.by_contents.get(&contents)?;
+        self.by_contents.remove(&contents);
+        let row = self.rows.remove(&id)?;
+        if let Some(count) = self.counts.remove(&row.account).filter(|count| *count > 1) {
+            self.counts.insert(row.account.clone(), count - 1);
+        }
+        Some(std::sync::Arc::unwrap_or_clone(row))
+    }
+}
+
+impl State {
+    /// A row of the transfer log, or one that has left the log while its file still waits.
+    pub fn transfer(&self, id: TransferId) -> Option<&Transfer> {
+        self.transfers.get(&id).or_else(|| self.contents.waiting().rows.get(&id))
+    }
+
+    /// Why a file is not delivered. `None` also for the files of a mailbox, which is an account without routes.
+    pub fn undelivered(&self, row: &Transfer) -> Option<NotDelivered> {
+        match undelivered_kinds(self)(row)? {
+            kind @ UndeliveredKind::TemporaryName if !self.contents.has_contents(row.blob) => Some(NotDelivered {
+                kind,
+                reason: "the file was replaced or deleted under its temporary name".to_owned(),
+            }),
+            UndeliveredKind::TemporaryName => Undelivered::TemporaryName.shown(),
+            kind => {
+                row.undelivered().or_else(|| Some(NotDelivered { kind, reason: routes::why_never_routed(self, row)? }))
+            }
+        }
+    }
+}
+
+/// The rows that have left the transfer log while their files wait for a name or a route.
+pub fn waiting_transfers(state: &State) -> &Table<TransferId, Transfer> {
+    state.contents.waiting().rows()
+}
+
+/// The accounts whose further waiting files are forgotten when their rows leave the transfer log.
+pub fn accounts_with_too_many_waiting_files(state: &State) -> impl Iterator<Item = &AccountName> {
+    let waiting = state.contents.waiting();
+    waiting.counts.iter().map(|(account, _)| account).filter(|account| waiting.is_full_for(account))
+}
+
+/// Returns a function that tells whether and how a file is not delivered, and is cheap enough for a scan of the log.
+///
+/// Rows from before the upgrade to release 0.10 have no marks. If nothing has worked on such a file, today's settings decide.
+pub fn undelivered_kinds(state: &State) -> impl Fn(&Transfer) -> Option<UndeliveredKind> {
+    let names = files::temporary_names(state);
+    let upgraded_ms = state.parameters.effective(parameter_names::FORMATS, None).map_or(0, |row| row.changed_ms);
+    let marked_since_ms = match (files::has_arrivals(state), state.formats().introduced(Feature::Arrivals)) {
+        (false, _) => u64::MAX,
+        (true, true) => upgraded_ms,
+        // After a further upgrade, the parameter has the time of that one.
+        (true, false) => 0,
+    };
+    move |row: &Transfer| {
+        let is_untouched = row.event.is_none()
+            && row.state == TransferState::Processed
+            && row.steps.iter().all(|report| report.kind == RESTORE_KIND);
+        if row.mark().is_some() || !is_untouched {
+            row.marked_as()
+        } else if names.contain(row.path.file_name()) {
+            Some(UndeliveredKind::TemporaryName)
+        } else {
+            let is_unrouted = row.stored_ms < marked_since_ms && routes::why_never_routed(state, row).is_some();
+            is_unrouted.then_some(UndeliveredKind::NoRoute)
+        }
+    }
+}
+
+/// Like [`Transfer::awaited_run`], with another reason if the file is gone.
+pub fn awaited_run(state: &State, row: &Transfer) -> Option<&'static str> {
+    let reason = row.awaited_run()?;
+    Some(if state.contents.has_contents(row.blob) {
+        reason
+    } else {
+        "the file was replaced or deleted before a run took it"
+    })
+}
+
+/// The stored files that wait for a route or for their final name, roughly newest first. Reads the whole transfer log.
+///
+/// The helper files of Office and macOS are left out, because nobody is going to rename them. So are quarantined files.
+pub fn waiting_files(state: &State) -> impl Iterator<Item = (&Transfer, UndeliveredKind)> {
+    let kind_of = undelivered_kinds(state);
+    let rows = state.transfers.values().rev().chain(waiting_transfers(state).values().rev());
+    rows.filter_map(move |row| Some((row, kind_of(row)?))).filter(|(row, kind)| {
+        *kind != UndeliveredKind::DeliverySkipped
+            && state.contents.has_contents(row.blob)
+            && !state.files.quarantine().contains(&row.blob)
+            && !TemporaryNames::HELPERS.contain(row.path.file_name())
+    })
+}
