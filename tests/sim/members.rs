@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use flotilla_consensus::{Consensus, random_below};
-use flotilla_model::{Command, NodeId};
+use flotilla_model::{Command, MoveMember, NodeId, SetMemberLeaving};
 use tokio::time::{Instant, sleep};
 
 use crate::oracles::check_voters;
@@ -17,11 +17,11 @@ use crate::world::World;
 pub(crate) fn change(world: &Arc<World>, node: NodeId) {
     let Some((_, running)) = world.any_running() else { return };
     let command = if random_below(3) == 0 {
-        Command::MoveMember { node, position: random_below(world.layout.nodes().len() as u64) as u32 }
+        Command::Members(MoveMember { node, position: random_below(world.layout.nodes().len() as u64) as u32 })
     } else {
         let is_leaving = !running.consensus.view().state.members.is_leaving(node);
         world.blob_disks.leavers.lock().insert(node);
-        Command::SetMemberLeaving { node, is_leaving, now_ms: world.now_ms() }
+        Command::Members(SetMemberLeaving { node, is_leaving, now_ms: world.now_ms() })
     };
     let world = Arc::clone(world);
     world.member_commands.fetch_add(1, Ordering::Relaxed);
@@ -69,7 +69,7 @@ pub(crate) async fn resolve_unknown_outcomes(world: &World, limit: Duration) -> 
 
 /// Returns whether the command was committed.
 async fn stay(world: &World, consensus: &Consensus, node: NodeId) -> bool {
-    let command = Command::SetMemberLeaving { node, is_leaving: false, now_ms: world.now_ms() };
+    let command = Command::Members(SetMemberLeaving { node, is_leaving: false, now_ms: world.now_ms() });
     consensus.propose(command).await.is_ok()
 }
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_model::{
-    AccountName, AdmitMember, Authority, Command, KindPattern, LaneName, MemberRole, NodeId, Password, PutAccount,
-    Release, Sha256, Step, ZoneName, parameter_names,
+    AccountName, AdmitMember, Authority, Command, CreateCluster, CreateJoinToken, KindPattern, LaneName, MemberRole,
+    NodeId, Password, PutAccount, PutKindRoute, Release, SetMemberZone, Sha256, Step, ZoneName, parameter_names,
 };
 use tokio::time::{Instant, sleep};
 
@@ -63,26 +63,29 @@ fn commands(world: &World) -> Vec<Command> {
     if world.layout.refuses_one_zone {
         parameters.push((parameter_names::ZONE_LOSS.to_owned(), "refuse".to_owned()));
     }
-    let mut commands = vec![Command::CreateCluster { id: 1, name: "simulation".to_owned(), parameters, now_ms }];
+    let mut commands =
+        vec![Command::Members(CreateCluster { id: 1, name: "simulation".to_owned(), parameters, now_ms })];
     for node in world.layout.nodes() {
         let token = (node != FOUNDER).then_some(Sha256([node.0 as u8; 32]));
-        commands.extend(token.map(|secret_hash| Command::CreateJoinToken {
-            secret_hash,
-            expires_ms: now_ms + 60_000,
-            created_by: "simulation".to_owned(),
-            now_ms,
+        commands.extend(token.map(|secret_hash| {
+            Command::Members(CreateJoinToken {
+                secret_hash,
+                expires_ms: now_ms + 60_000,
+                created_by: "simulation".to_owned(),
+                now_ms,
+            })
         }));
         let role = if world.layout.is_witness(node) { MemberRole::Witness } else { MemberRole::Full };
         commands.push(admit(node, role, token, now_ms));
         let zone = world.layout.zone_of(node).filter(|_| world.layout.sets_zones);
         let zone = zone.map(|zone| ZoneName::parse(&zone.to_string()).unwrap());
-        commands.extend(zone.map(|zone| Command::SetMemberZone { node, zone: Some(zone), now_ms }));
+        commands.extend(zone.map(|zone| Command::Members(SetMemberZone { node, zone: Some(zone), now_ms })));
     }
     let partner = AccountName::parse(ACCOUNT).unwrap();
-    commands.push(Command::PutAccount(PutAccount {
+    commands.push(Command::Partners(PutAccount(PutAccount {
         password: Some(Password::Hash("$argon2id$".to_owned())),
         ..PutAccount::new(partner.clone(), now_ms)
-    }));
+    })));
     let once = Step::Command {
         program: "pay".to_owned(),
         arguments: Vec::new(),
@@ -93,20 +96,20 @@ fn commands(world: &World) -> Vec<Command> {
     let steps = vec![Step::CHECKSUM, once];
     commands.push(Command::put_file_route(partner.clone(), steps.clone()));
     for (kind, steps) in [("simulation.event", vec![Step::CHECKSUM]), ("simulation.payment", steps)] {
-        commands.push(Command::PutKindRoute {
+        commands.push(Command::Routes(PutKindRoute {
             account: partner.clone(),
             kind: KindPattern::parse(kind).unwrap(),
             steps,
             lane: Some(LaneName::parse("simulation").unwrap()),
             priority: None,
             expected_version: None,
-        });
+        }));
     }
     commands
 }
 
 fn admit(node: NodeId, role: MemberRole, token: Option<Sha256>, now_ms: u64) -> Command {
-    Command::AdmitMember(AdmitMember {
+    Command::Members(AdmitMember(AdmitMember {
         token,
         name: format!("node-{node}"),
         role,
@@ -121,5 +124,5 @@ fn admit(node: NodeId, role: MemberRole, token: Option<Sha256>, now_ms: u64) -> 
         },
         zone: None,
         now_ms,
-    })
+    }))
 }

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use flotilla_consensus::random_below;
 use flotilla_model::{
-    AccountName, BlobId, Command, EncodedCommand, FilePath, FileStored, NodeId, Payload, State, StoreFile,
+    AccountName, BlobId, Command, ContentsWritten, EncodedCommand, FilePath, FileStored, NodeId, Payload, State,
+    StoreFile,
 };
 use parking_lot::Mutex;
 use tokio::time::sleep;
@@ -25,7 +26,7 @@ pub(crate) struct BlobDisks {
 
 /// The file contains its own path.
 pub(crate) fn with_contents(path: &str, mut file: Command) -> Command {
-    if let Command::StoreFile(StoreFile { file: FileStored { length, .. }, .. }) = &mut file {
+    if let Command::Files(StoreFile(StoreFile { file: FileStored { length, .. }, .. })) = &mut file {
         *length = path.len() as u64;
     }
     Command::WithContents {
@@ -58,7 +59,7 @@ pub(crate) async fn write(world: Arc<World>) {
         }
         if !contents.is_empty() {
             world.note(format!("node {node} has written {} small files", contents.len()));
-            drop(running.consensus.propose(Command::ContentsWritten { node, contents }).await);
+            drop(running.consensus.propose(Command::Contents(ContentsWritten { node, contents })).await);
         }
     }
 }

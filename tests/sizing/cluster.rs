@@ -7,8 +7,8 @@ use std::time::Duration;
 use flotilla_consensus::sim::{DiskFaults, LinkFaults, SimDisk, SimNetwork};
 use flotilla_consensus::{Config, Consensus, PeerAddress, Role};
 use flotilla_model::{
-    AccountName, AdmitMember, Authority, Command, MemberRole, NodeId, NodeStarted, Password, PutAccount, SessionId,
-    Sha256, Step,
+    AccountName, AdmitMember, Authority, Command, CreateCluster, CreateJoinToken, MemberRole, NodeId, NodeStarted,
+    Password, PutAccount, SessionId, Sha256, Step,
 };
 use tokio::time::sleep;
 
@@ -68,16 +68,18 @@ async fn start(node: NodeId, network: &SimNetwork, traffic: &Arc<Traffic>) -> Co
 /// The commands that an upload depends on: members, an account and a route.
 fn commands(members: u64) -> Vec<Command> {
     let (name, now_ms) = ("sizing".to_owned(), NOW_MS);
-    let mut commands = vec![Command::CreateCluster { id: 1, name, parameters: Vec::new(), now_ms }];
+    let mut commands = vec![Command::Members(CreateCluster { id: 1, name, parameters: Vec::new(), now_ms })];
     for number in 1..=members {
         let token = (number > 1).then_some(Sha256([number as u8; 32]));
-        commands.extend(token.map(|secret_hash| Command::CreateJoinToken {
-            secret_hash,
-            expires_ms: NOW_MS + 60_000,
-            created_by: "sizing".to_owned(),
-            now_ms,
+        commands.extend(token.map(|secret_hash| {
+            Command::Members(CreateJoinToken {
+                secret_hash,
+                expires_ms: NOW_MS + 60_000,
+                created_by: "sizing".to_owned(),
+                now_ms,
+            })
         }));
-        commands.push(Command::AdmitMember(AdmitMember {
+        commands.push(Command::Members(AdmitMember(AdmitMember {
             token,
             name: format!("node-{number}"),
             role: MemberRole::Full,
@@ -92,8 +94,8 @@ fn commands(members: u64) -> Vec<Command> {
             },
             zone: None,
             now_ms,
-        }));
-        commands.push(Command::NodeStarted(NodeStarted {
+        })));
+        commands.push(Command::Members(NodeStarted(NodeStarted {
             node: NodeId(number),
             session: SessionId(number),
             version: "0.1.0".to_owned(),
@@ -101,13 +103,13 @@ fn commands(members: u64) -> Vec<Command> {
             admin_url: format!("https://node-{number}:8444"),
             transfer_url: format!("https://node-{number}:8443"),
             now_ms,
-        }));
+        })));
     }
     let account = AccountName::parse(ACCOUNT).unwrap();
-    commands.push(Command::PutAccount(PutAccount {
+    commands.push(Command::Partners(PutAccount(PutAccount {
         password: Some(Password::Hash("$argon2id$".to_owned())),
         ..PutAccount::new(account.clone(), now_ms)
-    }));
+    })));
     commands.push(Command::put_file_route(account, vec![Step::CHECKSUM]));
     commands
 }

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use flotilla_consensus::{Consensus, random_below};
 use flotilla_model::{
-    AccountName, BlobId, Command, FilePath, FileStored, NodeId, Outcome, Protocol, PutCondition, SessionId, Sha256,
-    StepReport, StepResult, WorkEnd, WorkResult, WorkerId,
+    AccountName, BlobId, Claim, Command, Complete, FilePath, FileStored, NodeId, Outcome, Protocol, PutCondition,
+    SessionId, Sha256, StepReport, StepResult, WorkEnd, WorkResult, WorkerId,
 };
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
@@ -77,12 +77,12 @@ async fn transfer(consensus: Consensus, node: u64, number: u64, members: u64) ->
     let latency = begun.elapsed();
     applied.outcome.unwrap();
     let (node_id, session) = (NodeId(node), SessionId(node));
-    let claim = Command::Claim { node: node_id, session, count: 8, steal_after_ms: 60_000, now_ms: NOW_MS };
+    let claim = Command::Queue(Claim { node: node_id, session, count: 8, steal_after_ms: 60_000, now_ms: NOW_MS });
     let claimed = consensus.propose(claim).await.unwrap().outcome.unwrap();
     let Outcome::Claimed { leases, .. } = claimed else { panic!("{claimed:?}") };
     let results: Vec<WorkResult> = leases.into_iter().map(|(event, attempt)| result(event, attempt)).collect();
     if !results.is_empty() {
-        let complete = Command::Complete { node: node_id, session, results, now_ms: NOW_MS };
+        let complete = Command::Queue(Complete { node: node_id, session, results, now_ms: NOW_MS });
         consensus.propose(complete).await.unwrap().outcome.unwrap();
     }
     (node, latency)

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_model::{AcmeCertificate, AcmeChange, AcmeIssue, Command};
+use flotilla_model::{AcmeCertificate, AcmeChange, AcmeIssue, ChangeAcmeCertificate, Command};
 
 use super::core::{AcmeConfig, AcmeCore, Effect};
 use super::status::AcmeStatus;
@@ -51,7 +51,7 @@ impl AcmePorts {
         let now_ms = self.clock.now().unix_ms;
         let (version, next_ms) = (wanted.version, now_ms.saturating_add(pause_ms));
         let change = AcmeChange::Failed { version, reason: refusal.reason, next_ms };
-        let command = Command::ChangeAcmeCertificate { alias: alias.to_owned(), change, now_ms };
+        let command = Command::Trust(ChangeAcmeCertificate { alias: alias.to_owned(), change, now_ms });
         // A rejected command counts as recorded: the settings have changed in the meantime, and the log takes precedence.
         (false, self.log.propose_many(&[command]).await.is_ok())
     }

@@ -1,8 +1,8 @@
 //! Tests of the pure core.
 
 use flotilla_model::{
-    AcmeCertificate, AcmeChange, AcmeFailure, AcmeIssue, AcmeSettings, CertificateRecord, Command, NodeId, Sealed,
-    SessionId,
+    AcmeCertificate, AcmeChange, AcmeFailure, AcmeIssue, AcmeSettings, CertificateRecord, ChangeAcmeCertificate,
+    Command, NodeId, ReportCertificates, Sealed, SessionId,
 };
 
 use super::core::{AcmeConfig, AcmeCore, Effect};
@@ -21,7 +21,7 @@ fn core(node: u64) -> AcmeCore {
 }
 
 fn change(cluster: &mut Cluster, change: AcmeChange) {
-    cluster.apply(Command::ChangeAcmeCertificate { alias: "site".to_owned(), change, now_ms: 1 }).unwrap();
+    cluster.apply(Command::Trust(ChangeAcmeCertificate { alias: "site".to_owned(), change, now_ms: 1 })).unwrap();
 }
 
 fn want(cluster: &mut Cluster, name: &str) {
@@ -168,12 +168,12 @@ fn every_node_installs_issued_certificates() {
         not_before_ms: 0,
         not_after_ms: 1,
     };
-    let report = Command::ReportCertificates {
+    let report = Command::Trust(ReportCertificates {
         node: NodeId(2),
         session: SessionId(2000),
         certificates: vec![record],
         now_ms: 1,
-    };
+    });
     cluster.apply(report).unwrap();
     assert_eq!(self::core(2).decide(cluster.state(), false, at(0)), []);
     let mut former = AcmeCore::new(AcmeConfig { node: NodeId(1), session: SessionId(7) });

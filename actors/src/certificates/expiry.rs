@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use flotilla_config::parameters::TlsPort;
-use flotilla_model::{Command, EventKey, KindName, NewEvent, NodeId, Payload, State};
+use flotilla_model::{Command, EventKey, KindName, NewEvent, NodeId, Payload, PublishEvents, State};
 use serde::Serialize;
 
 const DAY_MS: u64 = 86_400_000;
@@ -135,11 +135,13 @@ impl Warning {
         let event =
             NewEvent { idempotency_key: EventKey::parse(&key).ok(), ..NewEvent::new(kind, Payload::new(&payload)) };
         let wants = state.routes.kind_routes().iter().filter(|((_, kind), _)| kind.as_str() == EXPIRING);
-        let publish = |((account, _), _): (&(_, _), &_)| Command::PublishEvents {
-            account: flotilla_model::AccountName::clone(account),
-            node,
-            events: vec![event.clone()],
-            now_ms,
+        let publish = |((account, _), _): (&(_, _), &_)| {
+            Command::Queue(PublishEvents {
+                account: flotilla_model::AccountName::clone(account),
+                node,
+                events: vec![event.clone()],
+                now_ms,
+            })
         };
         wants.map(publish).collect()
     }

@@ -1,6 +1,6 @@
 //! Builds the commands that report this node's certificate store to the log.
 
-use flotilla_model::{CertificateRecord, Command, NodeId, State};
+use flotilla_model::{CertificateRecord, Command, NodeId, ReplaceAuthority, ReportCertificates, State};
 
 use super::core::CertificatesConfig;
 use crate::ports::StoredCredentials;
@@ -19,12 +19,12 @@ pub(super) fn commands(
     if let (Some(known), Some(own)) = (known, &stored.authority)
         && *known != own.authority.fingerprint
     {
-        commands.push(Command::ReplaceAuthority { node, authority: own.authority.clone(), now_ms });
+        commands.push(Command::Trust(ReplaceAuthority { node, authority: own.authority.clone(), now_ms }));
     }
     let certificates: Vec<CertificateRecord> =
         stored.certificates.iter().map(|certificate| certificate.record.clone()).collect();
     if !is_known(state, node, &certificates) {
-        commands.push(Command::ReportCertificates { node, session: config.session, certificates, now_ms });
+        commands.push(Command::Trust(ReportCertificates { node, session: config.session, certificates, now_ms }));
     }
     commands
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_config::parameters::FailBack;
-use flotilla_model::{Command, NodeId};
+use flotilla_model::{Command, NodeId, NodeLost};
 
 use super::core::{DetectorSettings, Effect, FailoverConfig, FailoverCore, Observed};
 use super::heartbeats::Heartbeats;
@@ -71,7 +71,7 @@ impl FailoverActor {
                 tracing::warn!(%node, reason, "declaring a node lost");
                 let log = Arc::clone(&self.ports.log);
                 let now_ms = self.ports.clock.unix_ms();
-                let lost = Command::NodeLost { node, session, reason: reason.to_owned(), now_ms };
+                let lost = Command::Members(NodeLost { node, session, reason: reason.to_owned(), now_ms });
                 let proposal = async move { log.propose_as_primary(&[lost]).await.map(drop) };
                 ctx.offload(proposal, |_, answer, _| log_failure("declaring a node lost", answer));
             }

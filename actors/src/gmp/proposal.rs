@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use flotilla_model::{Command, EventId, WorkResult};
+use flotilla_model::{Claim, Command, Complete, EventId, RenewLeases, WorkResult};
 
 use super::core::PoolConfig;
 use crate::ports::Now;
@@ -29,13 +29,13 @@ impl Round {
         let renews = !renewals.is_empty();
         let mut commands = Vec::with_capacity(3);
         if !results.is_empty() {
-            commands.push(Command::Complete { node, session, results, now_ms });
+            commands.push(Command::Queue(Complete { node, session, results, now_ms }));
         }
         if renews {
-            commands.push(Command::RenewLeases { node, session, leases: renewals, now_ms });
+            commands.push(Command::Queue(RenewLeases { node, session, leases: renewals, now_ms }));
         }
         if claim > 0 {
-            commands.push(Command::Claim { node, session, count: claim, steal_after_ms, now_ms });
+            commands.push(Command::Queue(Claim { node, session, count: claim, steal_after_ms, now_ms }));
         }
         Self { commands: commands.into(), renews, claim, proposed_ms: now.monotonic_ms }
     }
@@ -46,7 +46,7 @@ impl Round {
 
     pub(crate) fn results(&self) -> &[WorkResult] {
         match self.commands.first() {
-            Some(Command::Complete { results, .. }) => results,
+            Some(Command::Queue(Complete { results, .. })) => results,
             _ => &[],
         }
     }

@@ -174,7 +174,7 @@ impl MembershipCore {
             return;
         }
         self.announcing = true;
-        effects.push(Effect::Announce(Box::new(Command::NodeStarted(NodeStarted {
+        effects.push(Effect::Announce(Box::new(Command::Members(NodeStarted(NodeStarted {
             node: *node,
             session: *session,
             version: announcement.version.clone(),
@@ -182,7 +182,7 @@ impl MembershipCore {
             admin_url: announcement.admin_url.clone(),
             transfer_url: announcement.transfer_url.clone(),
             now_ms: now.unix_ms,
-        }))));
+        })))));
     }
 
     fn next_change(&self, view: &View, raft: &RaftStatus, now: Now) -> Option<Effect> {

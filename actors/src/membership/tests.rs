@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_model::{Command, NodeId, NodeStarted, SessionId};
+use flotilla_model::{Command, MoveMember, NodeId, NodeStarted, RemoveMember, SessionId, SetMemberLeaving};
 use flotilla_replicated_log::{MemoryLog, ProposalFault};
 
 use crate::membership::{self, Announcement, Effect, MembershipConfig, MembershipCore, MembershipPorts};
@@ -57,7 +57,7 @@ fn mesh_and_raft_receive_each_list_once() {
     assert_eq!(peers.iter().map(|peer| peer.node.0).collect::<Vec<_>>(), [2, 3]);
     assert_eq!(*order, [1, 2, 3].map(NodeId));
     assert_eq!(core.decide(&cluster.view, &follower, at(1)), []);
-    cluster.apply(Command::MoveMember { node: NodeId(3), position: 0 }).unwrap();
+    cluster.apply(Command::Members(MoveMember { node: NodeId(3), position: 0 })).unwrap();
     let effects = core.decide(&cluster.view, &follower, at(2));
     assert_eq!(effects, [Effect::SetPromotionOrder([3, 1, 2].map(NodeId).into())]);
 }
@@ -76,7 +76,10 @@ fn a_process_missing_from_the_log_is_announced() {
     cluster.lose(1);
     let effects = core.decide(&cluster.view, &RaftStatus::default(), at(10));
     let [Effect::Announce(command)] = &effects[..] else { panic!("{effects:?}") };
-    assert!(matches!(**command, Command::NodeStarted(NodeStarted { node: NodeId(1), session: SessionId(1000), .. })));
+    assert!(matches!(
+        **command,
+        Command::Members(NodeStarted(NodeStarted { node: NodeId(1), session: SessionId(1000), .. }))
+    ));
     assert_eq!(core.decide(&cluster.view, &RaftStatus::default(), at(11)), [], "on its way");
     core.on_announced(Err(ProposalError::NotDone { reason: "no quorum".to_owned() }), at(20));
     assert_eq!(core.decide(&cluster.view, &RaftStatus::default(), at(1_019)), [], "a pause");
@@ -124,7 +127,7 @@ fn a_lagging_or_stopped_learner_does_not_become_a_voter() {
 fn removed_members_lose_their_vote_before_they_leave_raft() {
     let mut cluster = Cluster::new(3);
     let mut core = told(&cluster);
-    cluster.apply(Command::RemoveMember { node: NodeId(3), now_ms: 1 }).unwrap();
+    cluster.apply(Command::Members(RemoveMember { node: NodeId(3), now_ms: 1 })).unwrap();
     let effects = core.decide(&cluster.view, &leading(&[1, 2, 3], &[]), at(1));
     assert!(
         matches!(&effects[..], [
@@ -140,7 +143,7 @@ fn removed_members_lose_their_vote_before_they_leave_raft() {
 fn a_removed_primary_hands_over() {
     let mut cluster = Cluster::new(3);
     let mut core = told(&cluster);
-    cluster.apply(Command::RemoveMember { node: NodeId(1), now_ms: 1 }).unwrap();
+    cluster.apply(Command::Members(RemoveMember { node: NodeId(1), now_ms: 1 })).unwrap();
     let effects = core.decide(&cluster.view, &leading(&[1, 2, 3], &[]), at(1));
     let hand_over = Effect::TransferLeadership(NodeId(2));
     assert!(effects.contains(&hand_over), "{effects:?}");
@@ -154,13 +157,13 @@ fn a_removed_primary_hands_over() {
 fn a_departing_node_gives_up_the_primary_role_and_its_vote() {
     let mut cluster = Cluster::new(3);
     let mut core = told(&cluster);
-    let leave = |node| Command::SetMemberLeaving { node: NodeId(node), is_leaving: true, now_ms: 1 };
+    let leave = |node| Command::Members(SetMemberLeaving { node: NodeId(node), is_leaving: true, now_ms: 1 });
     cluster.apply(leave(3)).unwrap();
     let effects = core.decide(&cluster.view, &leading(&[1, 2, 3], &[]), at(1));
     assert_eq!(effects, [Effect::ChangeVoters([1, 2].map(NodeId).into())]);
     core.on_changed(Ok(()), at(2));
     assert_eq!(core.decide(&cluster.view, &leading(&[1, 2], &[3]), at(3)), [], "it follows until it is removed");
-    cluster.apply(Command::RemoveMember { node: NodeId(3), now_ms: 1 }).unwrap();
+    cluster.apply(Command::Members(RemoveMember { node: NodeId(3), now_ms: 1 })).unwrap();
     core.decide(&cluster.view, &leading(&[1, 2], &[3]), at(4));
     core.on_changed(Ok(()), at(5));
     cluster.apply(leave(1)).unwrap();

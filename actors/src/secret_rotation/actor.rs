@@ -3,7 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_model::{Command, NodeId, Rejection};
+use flotilla_model::{
+    ChangeAcmeCertificate, ChangeAuditLog, ChangeSshAccess, ChangeSshHostKeys, Command, FinishRotation, NodeId,
+    PutKindRoute, Rejection, SealSecondFactor, SecretAdopted,
+};
 
 use super::core::{Effect, RotationCore};
 use super::status::RotationStatus;
@@ -30,7 +33,7 @@ impl RotationPorts {
             Effect::Adopt(rotation) => self.secrets.adopt(rotation.clone()).await,
             Effect::Retire => self.secrets.retire().await,
             Effect::Announce(fingerprint) => {
-                self.propose(Command::SecretAdopted { node, fingerprint: fingerprint.clone() }).await
+                self.propose(Command::Trust(SecretAdopted { node, fingerprint: fingerprint.clone() })).await
             }
             Effect::Finish(fingerprint) => {
                 // Reseal the values first, so that nothing in the state needs the previous secret once the rotation has ended.
@@ -38,7 +41,7 @@ impl RotationPorts {
                     self.seal(&command).await?;
                 }
                 let now_ms = self.clock.now().unix_ms;
-                let finish = Command::FinishRotation { fingerprint: fingerprint.clone(), force: false, now_ms };
+                let finish = Command::Trust(FinishRotation { fingerprint: fingerprint.clone(), force: false, now_ms });
                 self.propose(finish).await
             }
         }
@@ -73,12 +76,12 @@ struct RotationActor {
 /// Describes the value that a command reseals.
 fn value(command: &Command) -> String {
     match command {
-        Command::PutKindRoute { account, kind, .. } => format!("route of {account} for {kind}"),
-        Command::SealSecondFactor { name, .. } => format!("second factor of {name}"),
-        Command::ChangeAcmeCertificate { alias, .. } => format!("keys of the certificate {alias}"),
-        Command::ChangeSshHostKeys { .. } => "an SFTP host key".to_owned(),
-        Command::ChangeAuditLog { .. } => "the audit log's key".to_owned(),
-        Command::ChangeSshAccess { account, .. } => format!("second factor of the partner {account}"),
+        Command::Routes(PutKindRoute { account, kind, .. }) => format!("route of {account} for {kind}"),
+        Command::Administrators(SealSecondFactor { name, .. }) => format!("second factor of {name}"),
+        Command::Trust(ChangeAcmeCertificate { alias, .. }) => format!("keys of the certificate {alias}"),
+        Command::Trust(ChangeSshHostKeys { .. }) => "an SFTP host key".to_owned(),
+        Command::Audit(ChangeAuditLog { .. }) => "the audit log's key".to_owned(),
+        Command::Partners(ChangeSshAccess { account, .. }) => format!("second factor of the partner {account}"),
         _ => String::new(),
     }
 }

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use flotilla_model::{AccountName, Command, NodeId, Sealed, SecretRotation, State};
+use flotilla_model::{
+    AccountName, Command, FinishRotation, NodeId, RotateSecret, Sealed, SecretAdopted, SecretRotation, State,
+};
 use flotilla_replicated_log::{MemoryLog, ProposalFault};
 use parking_lot::Mutex;
 
@@ -18,11 +20,16 @@ fn at(ms: u64) -> Now {
 }
 
 fn rotate(to: &str) -> Command {
-    Command::RotateSecret { fingerprint: to.to_owned(), previous: "old".to_owned(), sealed: Sealed(vec![1]), now_ms: 1 }
+    Command::Trust(RotateSecret {
+        fingerprint: to.to_owned(),
+        previous: "old".to_owned(),
+        sealed: Sealed(vec![1]),
+        now_ms: 1,
+    })
 }
 
 fn adopted(node: u64) -> Command {
-    Command::SecretAdopted { node: NodeId(node), fingerprint: "new".to_owned() }
+    SecretAdopted { node: NodeId(node), fingerprint: "new".to_owned() }.into()
 }
 
 fn old() -> (String, Option<String>) {
@@ -53,7 +60,7 @@ fn each_rotation_step_is_derived_from_the_state() {
     cluster.apply(adopted(2)).unwrap();
     assert_eq!(decide(&cluster, false, both(), 4), None, "the primary ends it");
     assert_eq!(decide(&cluster, true, both(), 5), Some(Effect::Finish("new".to_owned())));
-    let finish = Command::FinishRotation { fingerprint: "new".to_owned(), force: false, now_ms: 6 };
+    let finish = Command::Trust(FinishRotation { fingerprint: "new".to_owned(), force: false, now_ms: 6 });
     cluster.apply(finish).unwrap();
     assert_eq!(decide(&cluster, false, both(), 6), Some(Effect::Retire));
     assert_eq!(decide(&cluster, false, ("new".to_owned(), None), 7), None);

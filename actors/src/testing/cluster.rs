@@ -1,9 +1,9 @@
 //! A state built by commands: members, an account with a route, uploads.
 
 use flotilla_model::{
-    AccountName, AdmitMember, Authority, BlobId, Command, EventId, FilePath, FileStored, MemberRole, NodeId,
-    NodeStarted, Outcome, ParameterChange, Password, Protocol, PutAccount, PutCondition, Rejection, Release, SessionId,
-    Sha256, State, Step, ZoneName, parameter_names,
+    AccountName, AdmitMember, Authority, BlobId, Command, CreateCluster, CreateJoinToken, EventId, FilePath,
+    FileStored, MemberRole, NodeId, NodeLost, NodeStarted, Outcome, ParameterChange, Password, Protocol, PutAccount,
+    PutCondition, Rejection, Release, SessionId, SetMemberZone, Sha256, State, Step, ZoneName, parameter_names,
 };
 
 use flotilla_replicated_log::MemoryLog;
@@ -39,7 +39,8 @@ impl Cluster {
     /// Creates `members` running full members, ordered by id, and an account `acme` with one step.
     pub(crate) fn new(members: u64) -> Self {
         let mut cluster = Self::default();
-        let create = Command::CreateCluster { id: 7, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 };
+        let create =
+            Command::Members(CreateCluster { id: 7, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 });
         cluster.apply(create).unwrap();
         for node in 1..=members {
             cluster.admit(node);
@@ -67,7 +68,9 @@ impl Cluster {
     pub(crate) fn in_zones(places: &str) -> Self {
         let mut cluster = Self::default();
         let parameters = vec![(parameter_names::FORMATS.to_owned(), Release::newest().to_string())];
-        cluster.apply(Command::CreateCluster { id: 7, name: "test".to_owned(), parameters, now_ms: 1 }).unwrap();
+        cluster
+            .apply(Command::Members(CreateCluster { id: 7, name: "test".to_owned(), parameters, now_ms: 1 }))
+            .unwrap();
         for (node, place) in (1..).zip(places.chars()) {
             cluster.admit_as(node, if place == 'w' { MemberRole::Witness } else { MemberRole::Full });
             cluster.start(node, session(node));
@@ -80,7 +83,7 @@ impl Cluster {
 
     pub(crate) fn set_zone(&mut self, node: u64, zone: Option<&str>) {
         let (zone, now_ms) = (zone.map(|zone| ZoneName::parse(zone).unwrap()), self.view.state.clock_ms());
-        self.apply(Command::SetMemberZone { node: NodeId(node), zone, now_ms }).unwrap();
+        self.apply(Command::Members(SetMemberZone { node: NodeId(node), zone, now_ms })).unwrap();
     }
 
     pub(crate) fn admit(&mut self, node: u64) {
@@ -90,12 +93,12 @@ impl Cluster {
     pub(crate) fn admit_as(&mut self, node: u64, role: MemberRole) {
         let token = Sha256([node as u8; 32]);
         let now_ms = self.view.state.clock_ms();
-        let create_token = Command::CreateJoinToken {
+        let create_token = Command::Members(CreateJoinToken {
             secret_hash: token,
             expires_ms: now_ms + 1000,
             created_by: "test".to_owned(),
             now_ms,
-        };
+        });
         self.apply(create_token).unwrap();
         let authority = Authority {
             fingerprint: format!("ca-{node}"),
@@ -103,7 +106,7 @@ impl Cluster {
             node: None,
             added_ms: now_ms,
         };
-        let admit = Command::AdmitMember(AdmitMember {
+        let admit = Command::Members(AdmitMember(AdmitMember {
             token: (node > 1).then_some(token),
             name: format!("n{node}"),
             role,
@@ -113,12 +116,12 @@ impl Cluster {
             authority,
             zone: None,
             now_ms,
-        });
+        }));
         assert_eq!(self.apply(admit), Ok(Outcome::MemberAdmitted { node: NodeId(node), again: false }));
     }
 
     pub(crate) fn start(&mut self, node: u64, session: SessionId) {
-        let start = Command::NodeStarted(NodeStarted {
+        let start = Command::Members(NodeStarted(NodeStarted {
             node: NodeId(node),
             session,
             version: "1".to_owned(),
@@ -126,14 +129,14 @@ impl Cluster {
             admin_url: format!("https://n{node}:8444"),
             transfer_url: format!("https://n{node}:8443"),
             now_ms: self.view.state.clock_ms(),
-        });
+        }));
         self.apply(start).unwrap();
     }
 
     pub(crate) fn lose(&mut self, node: u64) {
         let now_ms = self.view.state.clock_ms();
         let reason = "test".to_owned();
-        self.apply(Command::NodeLost { node: NodeId(node), session: session(node), reason, now_ms }).unwrap();
+        self.apply(Command::Members(NodeLost { node: NodeId(node), session: session(node), reason, now_ms })).unwrap();
     }
 
     pub(crate) fn set(&mut self, name: &str, value: Option<&str>) {
@@ -157,11 +160,11 @@ impl Cluster {
     pub(crate) fn route(&mut self, steps: Vec<Step>) {
         let account = AccountName::parse("acme").unwrap();
         if !self.view.state.partners.accounts().contains(&account) {
-            let put = Command::PutAccount(PutAccount {
+            let put = Command::Partners(PutAccount(PutAccount {
                 password: Some(Password::Hash("hash".to_owned())),
                 enabled: Some(true),
                 ..PutAccount::new(account.clone(), 1)
-            });
+            }));
             self.apply(put).unwrap();
         }
         self.apply(Command::put_file_route(account, steps)).unwrap();

@@ -3,7 +3,10 @@
 use anyhow::{Context, Result, bail};
 use flotilla_consensus::{Consensus, PeerAddress};
 use flotilla_files::{KeyError, new_data_key};
-use flotilla_model::{AccountName, AdministratorRole, AdmitMember, Command, NodeId, Password, ZoneName};
+use flotilla_model::{
+    AccountName, AdministratorCommand, AdministratorRole, AdmitMember, ChangeEncryption, Command, MemberCommand,
+    NodeId, Password, SetMemberZone, ZoneName,
+};
 use flotilla_pki::SecretSet;
 use serde::{Deserialize, Serialize};
 
@@ -40,22 +43,26 @@ pub(crate) enum FirstCommand {
 impl FirstCommand {
     fn into_command(self, secrets: &SecretSet) -> Result<Command, KeyError> {
         Ok(match self {
-            Self::AddDataKey { now_ms } => Command::ChangeEncryption { change: new_data_key(1, secrets)?, now_ms },
-            Self::CreateCluster { id, name, parameters, now_ms } => {
-                Command::CreateCluster { id, name, parameters, now_ms }
+            Self::AddDataKey { now_ms } => {
+                Command::Encryption(ChangeEncryption { change: new_data_key(1, secrets)?, now_ms })
             }
-            Self::AdmitMember(command) => Command::AdmitMember(command),
-            Self::SetZone { zone, now_ms } => Command::SetMemberZone { node: NodeId(1), zone: Some(zone), now_ms },
+            Self::CreateCluster { id, name, parameters, now_ms } => {
+                Command::Members(MemberCommand::CreateCluster { id, name, parameters, now_ms })
+            }
+            Self::AdmitMember(command) => Command::Members(AdmitMember(command)),
+            Self::SetZone { zone, now_ms } => {
+                Command::Members(SetMemberZone { node: NodeId(1), zone: Some(zone), now_ms })
+            }
             Self::PutAdministrator { name, password_hash, role, must_change_password, now_ms } => {
                 let password = Some(Password::Hash(password_hash));
-                Command::PutAdministrator {
+                Command::Administrators(AdministratorCommand::PutAdministrator {
                     name,
                     password,
                     role: Some(role),
                     accounts: None,
                     must_change_password,
                     now_ms,
-                }
+                })
             }
         })
     }
@@ -76,9 +83,9 @@ pub(crate) async fn make_cluster(
     let view = consensus.linearizable_view().await.context("the new cluster has no primary")?;
     // The data key and the zone need the cluster's formats, so they follow in entries of their own.
     let (key, first): (Vec<_>, Vec<_>) =
-        commands.into_iter().partition(|command| matches!(command, Command::ChangeEncryption { .. }));
+        commands.into_iter().partition(|command| matches!(command, Command::Encryption(ChangeEncryption { .. })));
     let (zone, first): (Vec<_>, Vec<_>) =
-        first.into_iter().partition(|command| matches!(command, Command::SetMemberZone { .. }));
+        first.into_iter().partition(|command| matches!(command, Command::Members(SetMemberZone { .. })));
     let state = &view.state;
     let entries = [
         (first, state.cluster().id == 0),
@@ -109,7 +116,9 @@ mod tests {
         let first: FirstCommand = serde_json::from_str(json).unwrap();
         assert_eq!(serde_json::to_string(&first).unwrap(), json);
         let command = first.into_command(&SecretSet::new(flotilla_pki::ClusterSecret::generate().unwrap())).unwrap();
-        let Command::PutAdministrator { password, role, .. } = command else { panic!("another command") };
+        let Command::Administrators(AdministratorCommand::PutAdministrator { password, role, .. }) = command else {
+            panic!("another command")
+        };
         assert_eq!(
             (password, role),
             (Some(Password::Hash("$argon2id$".to_owned())), Some(AdministratorRole::Administrator))

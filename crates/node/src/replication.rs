@@ -40,7 +40,7 @@ use flotilla_clock::now_ms;
 use flotilla_config::parameters::Parameters;
 use flotilla_consensus::Consensus;
 use flotilla_files::Files;
-use flotilla_model::{BlobId, BlobRecord, Command, NodeId, State, contents};
+use flotilla_model::{BlobId, BlobRecord, Command, NodeId, ReplicaLost, State, contents};
 use parking_lot::Mutex;
 use tokio::time::{Instant, MissedTickBehavior};
 
@@ -303,7 +303,7 @@ impl Replication {
         let mut has_told = false;
         for group in lost.chunks(STRUCK_AT_ONCE) {
             let commands: Vec<_> =
-                group.iter().map(|blob| Command::ReplicaLost { blob: *blob, node: self.node }).collect();
+                group.iter().map(|blob| Command::Contents(ReplicaLost { blob: *blob, node: self.node })).collect();
             let applied = match self.consensus.propose_many(&commands).await {
                 Ok(applied) => applied,
                 Err(error) => {

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use flotilla_clock::now_ms;
 use flotilla_config::parameters::Parameters;
 use flotilla_consensus::Role;
-use flotilla_model::{Command, NodeId};
+use flotilla_model::{Command, NodeId, NodeLost};
 
 use crate::assembly::{Actors, Node};
 
@@ -84,7 +84,12 @@ pub(crate) async fn stop(node: Node, is_fatal: bool, is_removed: bool) {
     if !is_fatal {
         phase("leadership", LEADERSHIP_BUDGET, leave_leadership(&consensus, id)).await;
         phase("farewell", FAREWELL_BUDGET, async {
-            let lost = Command::NodeLost { node: id, session, reason: "stopped in order".to_owned(), now_ms: now_ms() };
+            let lost = Command::Members(NodeLost {
+                node: id,
+                session,
+                reason: "stopped in order".to_owned(),
+                now_ms: now_ms(),
+            });
             if let Err(error) = log.propose_many(&[lost]).await {
                 tracing::info!(%error, "the stop was not recorded; the other nodes will detect it themselves");
             }

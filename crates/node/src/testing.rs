@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use flotilla_consensus::sim::{SimDisk, SimNetwork};
 use flotilla_consensus::{Config, Consensus, PeerAddress, Role};
-use flotilla_model::{Command, NodeId};
+use flotilla_model::{Command, CreateCluster, NodeId};
 
 pub(crate) struct Cluster {
     pub(crate) network: SimNetwork,
@@ -33,7 +33,8 @@ impl Cluster {
             first.add_learner(node, address(node)).await.unwrap();
         }
         first.change_voters(&(1..=count).map(NodeId).collect::<BTreeSet<_>>()).await.unwrap();
-        let create = Command::CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 };
+        let create =
+            Command::Members(CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 });
         first.propose(create).await.unwrap().outcome.unwrap();
         cluster
     }

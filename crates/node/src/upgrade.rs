@@ -81,7 +81,9 @@ fn next(state: &State, started_ms: u64, now_ms: u64) -> Option<Command> {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::{AdmitMember, Authority, MemberRole, NodeId, NodeStarted, ParameterChange, SessionId};
+    use flotilla_model::{
+        AdmitMember, Authority, CreateCluster, MemberRole, NodeId, NodeStarted, ParameterChange, SessionId,
+    };
 
     use super::*;
 
@@ -94,9 +96,10 @@ mod tests {
         let (mesh_address, admin_url, transfer_url) = urls();
         let authority =
             Authority { fingerprint: "ca".to_owned(), certificate_pem: "PEM".to_owned(), node: None, added_ms: 1 };
-        let create = Command::CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 };
+        let create =
+            Command::Members(CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 });
         let (role, name) = (MemberRole::Full, "n1".to_owned());
-        let admit = Command::AdmitMember(AdmitMember {
+        let admit = Command::Members(AdmitMember(AdmitMember {
             token: None,
             name,
             role,
@@ -106,9 +109,9 @@ mod tests {
             authority,
             zone: None,
             now_ms: 1,
-        });
+        }));
         let (mesh_address, admin_url, transfer_url) = urls();
-        let started = Command::NodeStarted(NodeStarted {
+        let started = Command::Members(NodeStarted(NodeStarted {
             node: NodeId(1),
             session: SessionId(1),
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -116,7 +119,7 @@ mod tests {
             admin_url,
             transfer_url,
             now_ms: 10,
-        });
+        }));
         for command in [create, admit, started] {
             state.apply(&command).unwrap();
         }

@@ -2,8 +2,9 @@
 
 use criterion::{BatchSize, Criterion, Throughput};
 use flotilla_model::{
-    AccountName, AdmitMember, Authority, Command, KindName, KindPattern, MemberRole, NewEvent, NodeId, NodeStarted,
-    Outcome, ParameterChange, Password, Payload, PutAccount, SessionId, State, Step, WorkEnd, WorkResult, WorkerId,
+    AccountName, AdmitMember, Authority, Claim, Command, Complete, CreateCluster, KindName, KindPattern, MemberRole,
+    NewEvent, NodeId, NodeStarted, Outcome, ParameterChange, Password, Payload, PublishEvents, PutAccount,
+    PutKindRoute, SessionId, State, Step, WorkEnd, WorkResult, WorkerId,
 };
 
 use crate::{BATCH, RECORD_BYTES};
@@ -43,8 +44,8 @@ pub(crate) fn measure(criterion: &mut Criterion) {
 /// Commands that set up a single-node cluster with one account and one route.
 pub(crate) fn setup() -> Vec<Command> {
     vec![
-        Command::CreateCluster { id: 1, name: "parts".to_owned(), parameters: Vec::new(), now_ms: NOW_MS },
-        Command::AdmitMember(AdmitMember {
+        Command::Members(CreateCluster { id: 1, name: "parts".to_owned(), parameters: Vec::new(), now_ms: NOW_MS }),
+        Command::Members(AdmitMember(AdmitMember {
             token: None,
             name: "node-1".to_owned(),
             role: MemberRole::Full,
@@ -59,8 +60,8 @@ pub(crate) fn setup() -> Vec<Command> {
             },
             zone: None,
             now_ms: NOW_MS,
-        }),
-        Command::NodeStarted(NodeStarted {
+        })),
+        Command::Members(NodeStarted(NodeStarted {
             node: NODE,
             session: SESSION,
             version: "0.1.0".to_owned(),
@@ -68,19 +69,19 @@ pub(crate) fn setup() -> Vec<Command> {
             admin_url: "https://node-1:8444".to_owned(),
             transfer_url: "https://node-1:8443".to_owned(),
             now_ms: NOW_MS,
-        }),
-        Command::PutAccount(PutAccount {
+        })),
+        Command::Partners(PutAccount(PutAccount {
             password: Some(Password::Hash("$argon2id$".to_owned())),
             ..PutAccount::new(account(), NOW_MS)
-        }),
-        Command::PutKindRoute {
+        })),
+        Command::Routes(PutKindRoute {
             account: account(),
             kind: KindPattern::parse("load.*").unwrap(),
             steps: vec![Step::CHECKSUM],
             lane: None,
             priority: None,
             expected_version: None,
-        },
+        }),
     ]
 }
 
@@ -103,11 +104,11 @@ fn account() -> AccountName {
 
 fn publish() -> Command {
     let event = NewEvent::new(KindName::parse("load.test").unwrap(), Payload::new(&[b'a'; RECORD_BYTES]));
-    Command::PublishEvents { account: account(), node: NODE, events: vec![event; BATCH], now_ms: NOW_MS }
+    Command::Queue(PublishEvents { account: account(), node: NODE, events: vec![event; BATCH], now_ms: NOW_MS })
 }
 
 fn claim_command() -> Command {
-    Command::Claim { node: NODE, session: SESSION, count: BATCH as u32, steal_after_ms: 0, now_ms: NOW_MS }
+    Command::Queue(Claim { node: NODE, session: SESSION, count: BATCH as u32, steal_after_ms: 0, now_ms: NOW_MS })
 }
 
 /// Claims a batch and returns the command that reports its completion.
@@ -121,5 +122,5 @@ fn claim(state: &mut State) -> Command {
         steps: Vec::new(),
         end: WorkEnd::Done,
     });
-    Command::Complete { node: NODE, session: SESSION, results: results.collect(), now_ms: NOW_MS }
+    Command::Queue(Complete { node: NODE, session: SESSION, results: results.collect(), now_ms: NOW_MS })
 }

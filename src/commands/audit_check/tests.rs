@@ -1,7 +1,10 @@
 //! Exports that were signed by a real state, and then changed in the ways that an auditor must notice.
 
 use flotilla_api::{new_audit_key, sign_audit_log};
-use flotilla_model::{AuditChange, AuditRecord, Command, EncodedCommand, Origin, ParameterChange, Release, State};
+use flotilla_model::{
+    AuditChange, AuditRecord, ChangeAuditLog, Command, CreateCluster, EncodedCommand, Origin, ParameterChange, Release,
+    State,
+};
 use flotilla_pki::{ClusterSecret, SecretSet};
 
 use super::*;
@@ -23,7 +26,12 @@ impl Log {
     /// A log with this many rows, all signed.
     fn of(rows: u64) -> Self {
         let mut log = Self { state: State::default(), secrets: SecretSet::new(ClusterSecret::generate().unwrap()) };
-        log.apply(&Command::CreateCluster { id: 1, name: "bank".to_owned(), parameters: Vec::new(), now_ms: 1 });
+        log.apply(&Command::Members(CreateCluster {
+            id: 1,
+            name: "bank".to_owned(),
+            parameters: Vec::new(),
+            now_ms: 1,
+        }));
         log.apply(&log.state.use_formats(Release::newest(), "", 1));
         log.change(AuditChange::CreateKey(new_audit_key(&log.secrets, 1).unwrap()));
         (0..rows).for_each(|value| log.set("ada", "EventQueue.maxRetryCount", value));
@@ -36,7 +44,7 @@ impl Log {
     }
 
     fn change(&mut self, change: AuditChange) {
-        self.apply(&Command::ChangeAuditLog { change, now_ms: 1 });
+        self.apply(&Command::Audit(ChangeAuditLog { change, now_ms: 1 }));
     }
 
     fn set(&mut self, who: &str, name: &str, value: u64) {

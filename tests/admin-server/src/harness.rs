@@ -12,8 +12,8 @@ use flotilla_api::{self as api, LinkStatus, NodeRole, NodeStatus, ReadyStatus};
 use flotilla_client::{Client, LocalToken, Login};
 use flotilla_credentials::{Limits, Passwords};
 use flotilla_model::{
-    AccountName, AdministratorRole, AdmitMember, ApiToken, Authority, Command, CreateApiToken, MemberRole, NodeId,
-    NodeStarted, Password, SessionId,
+    AccountName, AdministratorRole, AdmitMember, ApiToken, Authority, Command, CreateApiToken, CreateCluster,
+    CreateJoinToken, MemberRole, NodeId, NodeStarted, Password, PutAdministrator, RevokeApiToken, SessionId,
 };
 use flotilla_pki::{
     Alias, AuthorityParameters, ClusterSecret, Credentials, CredentialsHandle, CredentialsParts, Fingerprint,
@@ -39,9 +39,9 @@ pub fn expire_api_tokens(log: &MemoryLog) {
         log.state().administrators.api_tokens().iter().map(|(hash, token)| (*hash, token.clone())).collect();
     for (secret_hash, token) in tokens {
         let ApiToken { name, owner, role, description, created_by, created_ms: now_ms, .. } = token;
-        log.apply(Command::RevokeApiToken { name: name.clone() });
+        log.apply(Command::Administrators(RevokeApiToken { name: name.clone() }));
         let expires_ms = Some(now_ms);
-        log.apply(Command::CreateApiToken(CreateApiToken {
+        log.apply(Command::Administrators(CreateApiToken(CreateApiToken {
             secret_hash,
             name,
             owner,
@@ -50,7 +50,7 @@ pub fn expire_api_tokens(log: &MemoryLog) {
             created_by,
             expires_ms,
             now_ms,
-        }));
+        })));
     }
 }
 
@@ -361,21 +361,21 @@ fn credentials(name: &str) -> CredentialsHandle {
 }
 
 fn fill(log: &MemoryLog) {
-    log.apply(Command::CreateCluster {
+    log.apply(Command::Members(CreateCluster {
         id: 0xabc,
         name: "harbour".to_owned(),
         parameters: flotilla_config::parameters::defaults(),
         now_ms: NOW_MS,
-    });
+    }));
     log.apply(log.state().use_formats(flotilla_model::Release::PREVIOUS, "init", NOW_MS));
     log.apply(admit(None, "node-1"));
     let secret_hash = flotilla_model::Sha256([1; 32]);
-    let token = Command::CreateJoinToken {
+    let token = Command::Members(CreateJoinToken {
         secret_hash,
         expires_ms: NOW_MS + 1000,
         created_by: "init".to_owned(),
         now_ms: NOW_MS,
-    };
+    });
     log.apply(token);
     log.apply(admit(Some(secret_hash), "node-2"));
     log.apply(started(2, SESSION));
@@ -385,19 +385,19 @@ fn fill(log: &MemoryLog) {
         ("auditor", AdministratorRole::Auditor, false),
         ("first", AdministratorRole::Administrator, true),
     ] {
-        log.apply(Command::PutAdministrator {
+        log.apply(Command::Administrators(PutAdministrator {
             name: AccountName::parse(name).unwrap(),
             password: Some(Password::Hash(hash())),
             role: Some(role),
             accounts: None,
             must_change_password,
             now_ms: NOW_MS,
-        });
+        }));
     }
 }
 
 pub fn started(node: u64, session: SessionId) -> Command {
-    Command::NodeStarted(NodeStarted {
+    Command::Members(NodeStarted(NodeStarted {
         node: NodeId(node),
         session,
         version: "0.1.0".to_owned(),
@@ -405,11 +405,11 @@ pub fn started(node: u64, session: SessionId) -> Command {
         admin_url: format!("https://node-{node}:8444"),
         transfer_url: format!("https://node-{node}:8443"),
         now_ms: NOW_MS,
-    })
+    }))
 }
 
 pub fn admit(token: Option<flotilla_model::Sha256>, name: &str) -> Command {
-    Command::AdmitMember(AdmitMember {
+    Command::Members(AdmitMember(AdmitMember {
         token,
         name: name.to_owned(),
         role: MemberRole::Full,
@@ -424,7 +424,7 @@ pub fn admit(token: Option<flotilla_model::Sha256>, name: &str) -> Command {
         },
         zone: None,
         now_ms: NOW_MS,
-    })
+    }))
 }
 
 /// Polls until a condition holds. Panics with `what` after ten seconds.

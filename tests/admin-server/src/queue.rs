@@ -1,8 +1,9 @@
 //! Shared helpers for the queue tests: accounts with routes, application events, and work on those events.
 
 use flotilla_model::{
-    AccountName, Command, EventId, EventKey, KindName, KindPattern, LaneName, NewEvent, NodeId, Outcome, Password,
-    Payload, Publication, PutAccount, Step, StepReport, StepResult, Webhook, WorkEnd, WorkResult, WorkerId,
+    AccountName, Claim, Command, Complete, EventId, EventKey, KindName, KindPattern, LaneName, NewEvent, NodeId,
+    Outcome, Password, Payload, Publication, PublishEvents, PutAccount, PutKindRoute, Step, StepReport, StepResult,
+    Webhook, WorkEnd, WorkResult, WorkerId,
 };
 use flotilla_replicated_log::MemoryLog;
 
@@ -13,10 +14,10 @@ pub fn account(name: &str) -> AccountName {
 }
 
 pub fn add_account(log: &MemoryLog, name: &str) {
-    log.apply(Command::PutAccount(PutAccount {
+    log.apply(Command::Partners(PutAccount(PutAccount {
         password: Some(Password::Hash("$argon2id$".to_owned())),
         ..PutAccount::new(account(name), NOW_MS)
-    }));
+    })));
 }
 
 pub fn webhook() -> Step {
@@ -32,14 +33,14 @@ pub fn webhook() -> Step {
 /// Adds an account whose application events all go through one webhook.
 pub fn add_publisher(log: &MemoryLog, name: &str, lane: Option<&str>) {
     add_account(log, name);
-    log.apply(Command::PutKindRoute {
+    log.apply(Command::Routes(PutKindRoute {
         account: account(name),
         kind: KindPattern::parse("*").unwrap(),
         steps: vec![webhook()],
         lane: lane.map(|lane| LaneName::parse(lane).unwrap()),
         priority: None,
         expected_version: None,
-    });
+    }));
 }
 
 pub fn event(kind: &str) -> NewEvent {
@@ -53,7 +54,7 @@ pub fn ordered(kind: &str, key: &str) -> NewEvent {
 /// Publishes events at [`NOW_MS`] plus `after_ms`.
 pub fn publish(log: &MemoryLog, name: &str, events: Vec<NewEvent>, after_ms: u64) -> Vec<EventId> {
     let now_ms = NOW_MS + after_ms;
-    let command = Command::PublishEvents { account: account(name), node: NodeId(2), events, now_ms };
+    let command = Command::Queue(PublishEvents { account: account(name), node: NodeId(2), events, now_ms });
     let Outcome::Published(published) = log.apply(command) else { panic!("not published") };
     let id = |publication| match publication {
         Publication::New(id) => id,
@@ -64,7 +65,7 @@ pub fn publish(log: &MemoryLog, name: &str, events: Vec<NewEvent>, after_ms: u64
 
 /// Leases up to `count` ready events to node 2.
 pub fn claim(log: &MemoryLog, count: u32) -> Vec<(EventId, u32)> {
-    let claim = Command::Claim { node: NodeId(2), session: SESSION, count, steal_after_ms: 0, now_ms: NOW_MS };
+    let claim = Command::Queue(Claim { node: NodeId(2), session: SESSION, count, steal_after_ms: 0, now_ms: NOW_MS });
     let Outcome::Claimed { leases, .. } = log.apply(claim) else { panic!("not claimed") };
     leases
 }
@@ -94,7 +95,7 @@ pub fn complete(log: &MemoryLog, leases: Vec<(EventId, u32)>, end: WorkEnd) {
         end: end.clone(),
     };
     let results = leases.into_iter().map(result).collect();
-    log.apply(Command::Complete { node: NodeId(2), session: SESSION, results, now_ms: NOW_MS });
+    log.apply(Command::Queue(Complete { node: NodeId(2), session: SESSION, results, now_ms: NOW_MS }));
 }
 
 pub fn failed(reason: &str) -> WorkEnd {

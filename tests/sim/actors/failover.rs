@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use flotilla_actors::failover::{DetectorSettings, Effect, FailoverConfig, FailoverCore, Observed};
 use flotilla_actors::ports::{Clock, Fitness, RaftControl};
-use flotilla_model::Command;
+use flotilla_model::{Command, NodeLost};
 use futures::StreamExt;
 use tokio::time::{interval, sleep};
 
@@ -59,7 +59,7 @@ pub(super) async fn run(process: Arc<Process>) {
                 }
                 Effect::ProposeLost { node, session, reason } => {
                     let now_ms = process.clock.unix_ms();
-                    let lost = Command::NodeLost { node, session, reason: reason.to_owned(), now_ms };
+                    let lost = Command::Members(NodeLost { node, session, reason: reason.to_owned(), now_ms });
                     pending.push(Box::pin(async move { drop(log.propose_as_primary(&[lost]).await) }));
                 }
             }

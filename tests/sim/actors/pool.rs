@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use flotilla_actors::gmp::{Effect, PoolConfig, PoolCore};
 use flotilla_actors::ports::{Applied, Clock, ProposalError, View, closes_after_ms};
-use flotilla_model::{Command, Outcome, WorkEnd, WorkItem, WorkResult};
+use flotilla_model::{Command, Complete, Outcome, WorkEnd, WorkItem, WorkResult};
 use futures::StreamExt;
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -118,7 +118,7 @@ pub(super) async fn run(process: Arc<Process>) {
 
 /// Checks that an accepted result completes its event exactly once.
 fn check_completions(process: &Process, commands: &[Command], answer: &Result<Applied, ProposalError>) {
-    let Some(Command::Complete { results, .. }) = commands.first() else { return };
+    let Some(Command::Queue(Complete { results, .. })) = commands.first() else { return };
     let Ok(applied) = answer else { return };
     let Some(Ok(Outcome::Completed { stale })) = applied.answers.first() else { return };
     for result in results.iter().filter(|result| result.end == WorkEnd::Done && !stale.contains(&result.event)) {

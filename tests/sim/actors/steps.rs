@@ -6,7 +6,8 @@ use std::time::Duration;
 use flotilla_actors::ports::Clock;
 use flotilla_consensus::random_below;
 use flotilla_model::{
-    Command, EventId, Outcome, Rejection, Step, StepReport, StepResult, WorkEnd, WorkItem, WorkResult, WorkerId,
+    BeginStep, Command, Complete, EventId, Outcome, Rejection, StaleLease, Step, StepReport, StepResult, WorkEnd,
+    WorkItem, WorkResult, WorkerId,
 };
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
@@ -73,8 +74,12 @@ impl Run {
         let steps = std::mem::take(&mut self.progress.lock().ended);
         let ((event, attempt), now_ms) = (self.lease, process.clock.unix_ms());
         let result = WorkResult { event, attempt, worker: WORKER, steps, end };
-        let report =
-            Command::Complete { node: process.node, session: process.session, results: vec![result.clone()], now_ms };
+        let report = Command::Queue(Complete {
+            node: process.node,
+            session: process.session,
+            results: vec![result.clone()],
+            now_ms,
+        });
         process.world.oracles.completions.reports.lock().insert(event, (attempt, report));
         Some(result)
     }
@@ -116,18 +121,18 @@ async fn repeat_former_report(process: Arc<Process>, (event, attempt): (EventId,
 
 /// Records in the log that a non-repeatable step is about to run.
 async fn begin(process: &Process, work: &WorkItem, step: u32) -> Result<(), WorkEnd> {
-    let command = Command::BeginStep {
+    let command = Command::Queue(BeginStep {
         event: work.event.id,
         attempt: work.lease.attempt,
         node: work.lease.node,
         session: work.lease.session,
         step,
         now_ms: process.clock.unix_ms(),
-    };
+    });
     let answer = process.log.propose_many(&[command]).await;
     match answer.map(|applied| applied.answers.into_iter().next()) {
         Ok(Some(Ok(_))) => Ok(()),
-        Ok(Some(Err(Rejection::StaleLease { .. }))) => Err(WorkEnd::Returned),
+        Ok(Some(Err(Rejection::Queue(StaleLease { .. })))) => Err(WorkEnd::Returned),
         // Whether or not it was recorded, the step has not run.
         other => Err(WorkEnd::FailedInternally { reason: format!("{other:?}") }),
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use flotilla_model::{Command, EventAction, EventId, EventState, ResolveAnswer};
+use flotilla_model::{ChangeEvents, Command, EventAction, EventId, EventState, ResolveAnswer};
 
 use super::pause;
 use crate::world::World;
@@ -22,7 +22,7 @@ pub(crate) async fn answer(world: Arc<World>) {
             let answer = if has_happened { ResolveAnswer::Happened } else { ResolveAnswer::DoItAgain };
             world.note(format!("step {step} of event {event}: {answer:?}"));
             let action = EventAction::Resolve(answer);
-            let command = Command::ChangeEvents { events: vec![event], action, now_ms: world.now_ms() };
+            let command = Command::Queue(ChangeEvents { events: vec![event], action, now_ms: world.now_ms() });
             drop(running.consensus.propose(command).await);
         }
     }

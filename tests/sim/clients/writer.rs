@@ -5,7 +5,7 @@ use std::sync::Arc;
 use flotilla_consensus::{ProposeError, random_below};
 use flotilla_model::{
     AccountName, BlobId, Command, EventKey, FilePath, FileStored, KindName, NewEvent, NodeId, ParameterChange, Payload,
-    Priority, Protocol, PutCondition, Sha256, State,
+    Priority, Protocol, PublishEvents, PutCondition, Sha256, State,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -112,12 +112,12 @@ fn publish(world: &World, node: NodeId, data: &str) -> Command {
         not_before_ms: (random_below(4) == 0).then(|| world.now_ms() + random_below(500)),
         ..NewEvent::new(KindName::parse(kind).unwrap(), Payload::new(data.as_bytes()))
     };
-    Command::PublishEvents {
+    Command::Queue(PublishEvents {
         account: AccountName::parse(ACCOUNT).unwrap(),
         node,
         events: vec![event],
         now_ms: world.now_ms(),
-    }
+    })
 }
 
 pub(crate) async fn write(world: Arc<World>, client: u64, stop: CancellationToken) {

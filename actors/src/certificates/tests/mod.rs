@@ -7,7 +7,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flotilla_model::{AccountName, Authority, CertificateRecord, Command, KindPattern, NodeId, SessionId, Step};
+use flotilla_model::{
+    AccountName, Authority, CertificateRecord, Command, KindPattern, NodeId, PublishEvents, PutKindRoute,
+    RevokeCertificate, SessionId, Step,
+};
 use flotilla_replicated_log::MemoryLog;
 use tokio::sync::watch;
 
@@ -186,13 +189,13 @@ fn a_port_uses_its_own_alias_or_falls_back_to_the_cluster_alias() {
 }
 
 fn revoke(cluster: &mut Cluster, serial: &str) {
-    let command = Command::RevokeCertificate {
+    let command = Command::Trust(RevokeCertificate {
         serial: serial.to_owned(),
         subject: "CN=x".to_owned(),
         reason: "lost".to_owned(),
         not_after_ms: 100_000 * DAY_MS,
         now_ms: 1,
-    };
+    });
     cluster.apply(command).unwrap();
 }
 
@@ -356,21 +359,21 @@ fn accounts_with_a_matching_route_receive_the_expiry_event() {
     let mut cluster = Cluster::new(1);
     cluster.route(vec![Step::CHECKSUM]);
     let (account, kind) = (AccountName::parse("acme").unwrap(), KindPattern::parse(EXPIRING).unwrap());
-    let route = Command::PutKindRoute {
+    let route = Command::Routes(PutKindRoute {
         account: account.clone(),
         kind,
         steps: vec![Step::CHECKSUM],
         lane: None,
         priority: None,
         expected_version: None,
-    };
+    });
     cluster.apply(route).unwrap();
     let mut foreign = store(0, 365);
     foreign.certificates[0].is_renewable = false;
     let mut core = running(&mut cluster, &foreign, at_day(0));
     let effects = settle(&mut core, &mut cluster, &foreign, at_day(340));
     let [Effect::Warn(_, events)] = &effects[..] else { panic!("{effects:?}") };
-    let [Command::PublishEvents { account: published, events, .. }] = &events[..] else { panic!("{events:?}") };
+    let [Command::Queue(PublishEvents { account: published, events, .. })] = &events[..] else { panic!("{events:?}") };
     assert_eq!((published, events[0].kind.as_str()), (&account, EXPIRING));
     let data: serde_json::Value = serde_json::from_slice(&events[0].data.read().unwrap()).unwrap();
     assert_eq!((data["name"].as_str(), data["expiry"]["within_days"].as_u64()), (Some(ALIAS), Some(30)));

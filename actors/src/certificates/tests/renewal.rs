@@ -1,5 +1,7 @@
 //! Certificates and CAs are renewed in time, and only once.
 
+use flotilla_model::ReportCertificates;
+
 use super::*;
 
 #[test]
@@ -84,7 +86,7 @@ fn one_node_renews_a_shared_certificate_and_the_others_adopt_it() {
     };
     let report_of = |cluster: &mut Cluster, node: u64, record: &CertificateRecord| {
         let (node, session, certificates) = (NodeId(node), SessionId(node * 1000), vec![record.clone()]);
-        cluster.apply(Command::ReportCertificates { node, session, certificates, now_ms: 1 }).unwrap();
+        cluster.apply(Command::Trust(ReportCertificates { node, session, certificates, now_ms: 1 })).unwrap();
     };
     let renewals = |authority: &str, has_successor: bool, day: u64, has_failed: bool| {
         let mut cluster = cluster.clone();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_model::{Command, EventId, NodeId, Outcome, WorkEnd, WorkResult, WorkerId};
+use flotilla_model::{Claim, Command, Complete, EventId, NodeId, Outcome, RenewLeases, WorkEnd, WorkResult, WorkerId};
 
 use crate::gmp::{Effect, PoolConfig, PoolCore};
 use crate::ports::{Applied, Now, ProposalError};
@@ -51,14 +51,14 @@ fn only_proposal(effects: Vec<Effect>) -> (u64, Vec<Command>) {
 
 fn claim_count(commands: &[Command]) -> Option<u32> {
     commands.iter().find_map(|command| match command {
-        Command::Claim { count, .. } => Some(*count),
+        Command::Queue(Claim { count, .. }) => Some(*count),
         _ => None,
     })
 }
 
 fn claim_by(node: u64, count: u32, now_ms: u64) -> [Command; 1] {
     let PoolConfig { node, session, steal_after_ms } = config(node);
-    [Command::Claim { node, session, count, steal_after_ms, now_ms }]
+    [Command::Queue(Claim { node, session, count, steal_after_ms, now_ms })]
 }
 
 fn apply(cluster: &mut Cluster, commands: &[Command]) -> Applied {
@@ -185,7 +185,7 @@ fn an_event_completed_outside_the_pool_is_revoked_at_the_next_comparison() {
     let event = cluster.upload(1, 10);
     claim_all(&mut cluster, &mut pool, at(10));
     let (node, session) = (NodeId(1), SessionId(1000));
-    let complete = Command::Complete { node, session, results: vec![done(event, 1)], now_ms: 11 };
+    let complete = Command::Queue(Complete { node, session, results: vec![done(event, 1)], now_ms: 11 });
     apply(&mut cluster, &[complete]);
     assert!(pool.decide(&cluster.view, at(12)).is_empty());
     let effects = pool.decide(&cluster.view, at(600));
@@ -201,7 +201,10 @@ fn results_and_the_next_claim_share_one_proposal() {
     cluster.upload(1, 11);
     pool.on_result(done(first, 1), 100);
     let (id, commands) = only_proposal(pool.decide(&cluster.view, at(12)));
-    assert!(matches!(&commands[..], [Command::Complete { .. }, Command::Claim { count: 1, .. }]), "{commands:?}");
+    assert!(
+        matches!(&commands[..], [Command::Queue(Complete { .. }), Command::Queue(Claim { count: 1, .. })]),
+        "{commands:?}"
+    );
     let applied = apply(&mut cluster, &commands);
     pool.on_answer(id, Ok(applied), at(13));
     assert_eq!(pool.totals.completed, 1);
@@ -224,7 +227,7 @@ fn an_entry_carries_as_many_results_as_fit() {
     let mut told = 0;
     for round in 0..10 {
         let Some((id, commands)) = proposals(pool.decide(&cluster.view, at(20 + round))).pop() else { break };
-        let Some(Command::Complete { results, .. }) = commands.first() else { panic!("{commands:?}") };
+        let Some(Command::Queue(Complete { results, .. })) = commands.first() else { panic!("{commands:?}") };
         assert!(results.len() <= 131, "{} results of 2 KB", results.len());
         told += results.len();
         let applied = apply(&mut cluster, &commands);
@@ -262,7 +265,7 @@ fn a_result_is_kept_and_proposed_again_if_there_is_no_quorum() {
     let effects = pool.decide(&cluster.view, at(20));
     assert!(matches!(effects[..], [Effect::DecideAfter(50)]), "after a pause: {effects:?}");
     let (id, commands) = only_proposal(pool.decide(&cluster.view, at(70)));
-    assert!(matches!(&commands[..], [Command::Complete { results, .. }] if results.len() == 1));
+    assert!(matches!(&commands[..], [Command::Queue(Complete { results, .. })] if results.len() == 1));
     pool.on_answer(id, Err(ProposalError::Unknown { reason: String::new() }), at(80));
     let effects = pool.decide(&cluster.view, at(80));
     assert!(matches!(effects[..], [Effect::DecideAfter(100)]), "the pause doubles: {effects:?}");
@@ -316,7 +319,10 @@ fn leases_are_renewed_after_a_third_of_their_timeout() {
     assert!(pool.decide(&cluster.view, at(20_000)).is_empty());
     assert!(pool.decide(&cluster.view, at(24_000)).is_empty(), "looked at a moment ago");
     let (id, commands) = only_proposal(pool.decide(&cluster.view, at(25_000)));
-    assert!(matches!(&commands[..], [Command::RenewLeases { leases, .. }] if *leases == [(event, 1)]), "{commands:?}");
+    assert!(
+        matches!(&commands[..], [Command::Queue(RenewLeases { leases, .. })] if *leases == [(event, 1)]),
+        "{commands:?}"
+    );
     let applied = apply(&mut cluster, &commands);
     pool.on_answer(id, Ok(applied), at(25_000));
     assert!(pool.decide(&cluster.view, at(45_000)).is_empty(), "renewed until 85,000");
@@ -340,7 +346,7 @@ fn the_lease_of_a_stalled_worker_is_not_renewed() {
     pool.on_overdue(BTreeSet::from([(hung, 1)]));
     let (id, commands) = only_proposal(pool.decide(&cluster.view, at(25_000)));
     assert!(
-        matches!(&commands[..], [Command::RenewLeases { leases, .. }] if *leases == [(running, 1)]),
+        matches!(&commands[..], [Command::Queue(RenewLeases { leases, .. })] if *leases == [(running, 1)]),
         "{commands:?}"
     );
     let applied = apply(&mut cluster, &commands);
@@ -364,7 +370,7 @@ fn a_stopping_pool_claims_nothing_and_returns_late_grants() {
     cluster.upload(1, 11);
     pool.on_answer(id, Ok(applied), at(11));
     let (_, commands) = only_proposal(pool.decide(&cluster.view, at(11)));
-    let [Command::Complete { results, .. }] = &commands[..] else { panic!("{commands:?}") };
+    let [Command::Queue(Complete { results, .. })] = &commands[..] else { panic!("{commands:?}") };
     assert_eq!(results[0].end, WorkEnd::Returned);
 }
 
@@ -392,7 +398,7 @@ fn a_restarted_shell_repeats_lost_reports_and_hand_overs() {
     let effects = pool.decide(&cluster.view, at(12));
     assert_eq!(handed(&effects), [events[2]]);
     let (_, commands) = only_proposal(effects);
-    assert!(matches!(&commands[..], [Command::Complete { results, .. }] if results[0].event == events[0]));
+    assert!(matches!(&commands[..], [Command::Queue(Complete { results, .. })] if results[0].event == events[0]));
 }
 
 #[test]
@@ -414,5 +420,5 @@ fn results_accumulate_while_two_proposals_are_in_flight() {
     let applied = apply(&mut cluster, &commands);
     pool.on_answer(id, Ok(applied), at(12));
     let (_, commands) = only_proposal(pool.decide(&cluster.view, at(12)));
-    assert!(matches!(&commands[..], [Command::Complete { results, .. }] if results.len() == 3));
+    assert!(matches!(&commands[..], [Command::Queue(Complete { results, .. })] if results.len() == 3));
 }

@@ -106,7 +106,7 @@ pub fn member_of(text: &str, state: &State, secrets: &SecretSet, now_ms: u64) ->
 mod tests {
     use std::time::Duration;
 
-    use flotilla_model::{AdmitMember, Command, Member, MemberRole};
+    use flotilla_model::{AdmitMember, Command, CreateCluster, Member, MemberRole};
     use flotilla_pki::{AuthorityParameters, ClusterSecret, KeyAlgorithm};
 
     use super::*;
@@ -125,7 +125,7 @@ mod tests {
             node: None,
             added_ms: 1,
         };
-        let command = Command::AdmitMember(AdmitMember {
+        let command = Command::Members(AdmitMember(AdmitMember {
             token: None,
             name: name.to_owned(),
             role: MemberRole::Full,
@@ -135,7 +135,7 @@ mod tests {
             authority,
             zone: None,
             now_ms: 1,
-        });
+        }));
         state.apply(&command).unwrap();
     }
 
@@ -144,7 +144,12 @@ mod tests {
         let (own, secret) = (authority(), ClusterSecret::generate().unwrap());
         let mut state = State::default();
         state
-            .apply(&Command::CreateCluster { id: 7, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 })
+            .apply(&Command::Members(CreateCluster {
+                id: 7,
+                name: "test".to_owned(),
+                parameters: Vec::new(),
+                now_ms: 1,
+            }))
             .unwrap();
         admit(&mut state, &own, "node-1");
         let node: Option<NodeId> = state.members.values().map(|member: &Member| member.id).next();

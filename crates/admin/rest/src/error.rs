@@ -7,7 +7,23 @@ use flotilla_api::Problem;
 use flotilla_api::account_settings::InvalidSetting;
 use flotilla_config::parameters::ParameterError;
 use flotilla_credentials::CredentialError;
-use flotilla_model::{ApprovalRefusal, Rejection};
+use flotilla_model::{
+    AccountHasEvents, AccountHasQuarantine, AccountNamed, AccountNotEmpty, AlreadyRevoked, ApiTokenNameTaken,
+    ApiTokenRole, ApprovalRefusal, AuthorityInUse, AuthorityOfMember, BatchIncomplete, BatchRefused,
+    CertificateRegistered, ClusterDisabled, CodeUsed, ConfigurationChanged, ContentsGone, CurrentDataKey,
+    DataKeyAddedMeanwhile, FormerAccount, GroupHasRoute, GroupInUse, GroupNamed, HandedOver, ImportIncomplete,
+    ImportRefused, IntegrationInUse, LaneWeight, LastAdministrator, LastMember, LastSshHostKey, MemberNameTaken,
+    NoCurrentRoute, NoHandOver, NoRotation, NoRoute, NoSecondFactor, NoSuchAccount, NoSuchAcmeCertificate,
+    NoSuchAdministrator, NoSuchAdministratorCertificate, NoSuchApiToken, NoSuchAuthority, NoSuchDataKey, NoSuchEvent,
+    NoSuchExpectation, NoSuchFile, NoSuchGroup, NoSuchIntegration, NoSuchLoginSession, NoSuchMember, NoSuchParameter,
+    NoSuchPartnerIntegration, NoSuchScanner, NoSuchSshKey, NoSuchTransfer, NotAlone, NotReserve, NotRouted, OnlyHolder,
+    OnlyHolderInZone, PasswordMissing, QueueBytesFull, QueueFull, Rejection, RequestKeyReused, RequestRepeated,
+    RotationUnderWay, SecondFactorExists, SecretNotAdopted, SimilarAccount, StepAccount, StepPath, TokenExpired,
+    TokenUnknown, TokenUsed, TooFewReplicas, TooFewZones, TooManyAcmeCertificates, TooManyAdministratorCertificates,
+    TooManyApiTokens, TooManyAuditLowerings, TooManyDataKeys, TooManyDelegatedAccounts, TooManyEvents,
+    TooManyExpectations, TooManyIntegrations, TooManyLanes, TooManyMembers, TooManyRoutes, TooManySshKeys,
+    TooManySteps, WouldDeliverAgain, WouldLoseQuorum, WrongEventState,
+};
 use flotilla_replicated_log::ProposalError;
 
 use crate::problems::Code;
@@ -123,65 +139,63 @@ impl From<ProposalError> for ApiError {
 fn code_of(rejection: &Rejection) -> Code {
     use Rejection as R;
     match rejection {
-        R::TokenUnknown | R::TokenExpired | R::TokenUsed => Code::JoinTokenRefused,
-        R::MemberNameTaken { .. } | R::ApiTokenNameTaken { .. } | R::SimilarAccount { .. } => Code::NameTaken,
-        R::NoSecondFactor { .. } | R::NoSuchSshKey { .. } | R::NoSuchGroup { .. } | R::NoSuchIntegration { .. } => {
-            Code::NotFound
-        }
-        R::TooManySshKeys { .. }
-        | R::LastSshHostKey
-        | R::CodeUsed
-        | R::GroupInUse { .. }
-        | R::GroupHasRoute { .. }
-        | R::IntegrationInUse { .. }
-        | R::TooManyIntegrations { .. } => Code::WrongState,
-        R::SecondFactorExists { .. } => Code::WrongState,
-        R::NoSuchLoginSession { .. } => Code::NotFound,
-        R::NoSuchExpectation { .. } => Code::NotFound,
-        R::TooManyExpectations { .. } => Code::WrongState,
-        R::ApiTokenRole { .. } => Code::Forbidden,
-        R::TooManyApiTokens { .. } => Code::TooManyApiTokens,
-        R::CertificateRegistered { .. } => Code::NameTaken,
-        R::NoSuchAdministratorCertificate { .. } => Code::NotFound,
-        R::TooManyAdministratorCertificates { .. } => Code::WrongState,
-        R::TooManyMembers { .. } => Code::ClusterFull,
+        R::Members(TokenUnknown | TokenExpired | TokenUsed) => Code::JoinTokenRefused,
+        R::Members(MemberNameTaken { .. })
+        | R::Administrators(ApiTokenNameTaken { .. })
+        | R::Partners(SimilarAccount { .. }) => Code::NameTaken,
+        R::Administrators(NoSecondFactor { .. })
+        | R::Partners(NoSuchSshKey { .. } | NoSuchGroup { .. })
+        | R::Integrations(NoSuchIntegration { .. }) => Code::NotFound,
+        R::Partners(TooManySshKeys { .. } | GroupInUse { .. } | GroupHasRoute { .. })
+        | R::Trust(LastSshHostKey)
+        | R::Administrators(CodeUsed)
+        | R::Integrations(IntegrationInUse { .. } | TooManyIntegrations { .. }) => Code::WrongState,
+        R::Administrators(SecondFactorExists { .. }) => Code::WrongState,
+        R::Administrators(NoSuchLoginSession { .. }) => Code::NotFound,
+        R::Expectations(NoSuchExpectation { .. }) => Code::NotFound,
+        R::Expectations(TooManyExpectations { .. }) => Code::WrongState,
+        R::Administrators(ApiTokenRole { .. }) => Code::Forbidden,
+        R::Administrators(TooManyApiTokens { .. }) => Code::TooManyApiTokens,
+        R::Administrators(CertificateRegistered { .. }) => Code::NameTaken,
+        R::Administrators(NoSuchAdministratorCertificate { .. }) => Code::NotFound,
+        R::Administrators(TooManyAdministratorCertificates { .. }) => Code::WrongState,
+        R::Members(TooManyMembers { .. }) => Code::ClusterFull,
         R::VersionConflict { .. } | R::ConditionFailed => Code::VersionConflict,
-        R::NoSuchMember { .. }
-        | R::NoSuchFile { .. }
-        | R::NoSuchParameter { .. }
-        | R::NoSuchAccount { .. }
-        | R::NoSuchAdministrator { .. }
-        | R::NoSuchApiToken { .. }
-        | R::NoSuchTransfer { .. }
-        | R::NoSuchEvent { .. } => Code::NotFound,
-        R::AccountNotEmpty { .. } | R::AccountHasEvents { .. } | R::AccountHasQuarantine { .. } => Code::AccountInUse,
-        R::AccountNamed { .. } => Code::AccountInUse,
-        R::GroupNamed { .. } => Code::WrongState,
-        R::WouldLoseQuorum { .. } => Code::QuorumAtStake,
-        R::OnlyHolder { .. } | R::OnlyHolderInZone { .. } => Code::OnlyHolder,
-        R::NoSuchAuthority { .. } | R::NoRotation { .. } | R::NoSuchAcmeCertificate { .. } => Code::NotFound,
-        R::TooManyAcmeCertificates { .. } | R::FeatureNotActive { .. } => Code::WrongState,
-        R::AuthorityOfMember { .. } | R::AuthorityInUse { .. } => Code::AuthorityInUse,
-        R::ClusterDisabled | R::NotAlone { .. } => Code::WrongState,
-        R::AlreadyRevoked { .. } | R::RotationUnderWay { .. } | R::SecretNotAdopted { .. } => Code::WrongState,
-        R::RequestRepeated | R::ImportIncomplete | R::ImportRefused { .. } => Code::WrongState,
-        R::BatchIncomplete | R::BatchRefused { .. } | R::ConfigurationChanged => Code::WrongState,
-        R::NoSuchDataKey { .. } => Code::NotFound,
-        R::CurrentDataKey { .. } | R::DataKeyAddedMeanwhile | R::TooManyDataKeys { .. } => Code::WrongState,
+        R::Members(NoSuchMember { .. })
+        | R::Files(NoSuchFile { .. })
+        | R::Parameters(NoSuchParameter { .. })
+        | R::Partners(NoSuchAccount { .. })
+        | R::Administrators(NoSuchAdministrator { .. } | NoSuchApiToken { .. })
+        | R::Transfers(NoSuchTransfer { .. })
+        | R::Queue(NoSuchEvent { .. }) => Code::NotFound,
+        R::Partners(AccountNotEmpty { .. } | AccountHasEvents { .. } | AccountHasQuarantine { .. }) => {
+            Code::AccountInUse
+        }
+        R::Partners(AccountNamed { .. }) => Code::AccountInUse,
+        R::Partners(GroupNamed { .. }) => Code::WrongState,
+        R::Members(WouldLoseQuorum { .. }) => Code::QuorumAtStake,
+        R::Members(OnlyHolder { .. } | OnlyHolderInZone { .. }) => Code::OnlyHolder,
+        R::Trust(NoSuchAuthority { .. } | NoRotation { .. } | NoSuchAcmeCertificate { .. }) => Code::NotFound,
+        R::Trust(TooManyAcmeCertificates { .. }) | R::FeatureNotActive { .. } => Code::WrongState,
+        R::Trust(AuthorityOfMember { .. } | AuthorityInUse { .. }) => Code::AuthorityInUse,
+        R::Members(ClusterDisabled) | R::Parameters(NotAlone { .. }) => Code::WrongState,
+        R::Trust(AlreadyRevoked { .. } | RotationUnderWay { .. } | SecretNotAdopted { .. }) => Code::WrongState,
+        R::Administrators(RequestRepeated) | R::Partners(ImportIncomplete | ImportRefused { .. }) => Code::WrongState,
+        R::Configuration(BatchIncomplete | BatchRefused { .. } | ConfigurationChanged) => Code::WrongState,
+        R::Encryption(NoSuchDataKey { .. }) => Code::NotFound,
+        R::Encryption(CurrentDataKey { .. } | DataKeyAddedMeanwhile | TooManyDataKeys { .. }) => Code::WrongState,
         R::Approval(refusal) => code_of_refusal(refusal),
-        R::TooManyAuditLowerings { .. } => Code::WrongState,
-        R::HandedOver { .. } | R::NotReserve { .. } | R::NoHandOver => Code::WrongState,
-        R::RequestKeyReused => Code::IdempotencyKeyReused,
-        R::LastMember | R::LastAdministrator => Code::LastOfItsKind,
-        R::WrongEventState { .. }
-        | R::ContentsGone { .. }
-        | R::NoRoute { .. }
-        | R::NotRouted { .. }
-        | R::FormerAccount { .. }
-        | R::NoCurrentRoute { .. }
-        | R::WouldDeliverAgain { .. } => Code::WrongState,
-        R::NoCluster | R::QueueFull { .. } | R::QueueBytesFull { .. } | R::BacklogFull => Code::Unavailable,
-        R::TooFewReplicas { .. } | R::TooFewZones { .. } => Code::Unavailable,
+        R::Audit(TooManyAuditLowerings { .. }) => Code::WrongState,
+        R::Members(HandedOver { .. } | NotReserve { .. } | NoHandOver) => Code::WrongState,
+        R::Administrators(RequestKeyReused) => Code::IdempotencyKeyReused,
+        R::Members(LastMember) | R::Administrators(LastAdministrator) => Code::LastOfItsKind,
+        R::Queue(WrongEventState { .. })
+        | R::Transfers(ContentsGone { .. })
+        | R::Routes(NoRoute { .. } | NotRouted { .. })
+        | R::Partners(FormerAccount { .. })
+        | R::Runs(NoCurrentRoute { .. } | WouldDeliverAgain { .. }) => Code::WrongState,
+        R::NoCluster | R::Queue(QueueFull { .. } | QueueBytesFull { .. }) | R::BacklogFull => Code::Unavailable,
+        R::Contents(TooFewReplicas { .. } | TooFewZones { .. }) => Code::Unavailable,
         _ => Code::InvalidValue,
     }
 }
@@ -217,35 +231,35 @@ impl From<Rejection> for ApiError {
         use Rejection as R;
         let error = Self::new(code_of(&rejection), rejection.to_string());
         match rejection {
-            R::OnlyHolder { .. } => {
+            R::Members(OnlyHolder { .. }) => {
                 error.remedy("if the node does not come back, 'flotilla files list --unavailable' shows which files were lost with it")
             }
-            R::NoSuchScanner { .. } => error.at("hold_until_scanned"),
-            R::NoSuchPartnerIntegration { kind, .. } if kind == flotilla_model::Integration::SITE => error.at("site"),
-            R::NoSuchPartnerIntegration { .. } => error.at("pgp_key"),
+            R::Partners(NoSuchScanner { .. }) => error.at("hold_until_scanned"),
+            R::Partners(NoSuchPartnerIntegration { kind, .. }) if kind == flotilla_model::Integration::SITE => error.at("site"),
+            R::Partners(NoSuchPartnerIntegration { .. }) => error.at("pgp_key"),
             R::Approval(ApprovalRefusal::Waits { request, needs_repeat }) => {
                 let then = if needs_repeat { ", then repeat this operation" } else { "" };
                 let remedy = format!("have another administrator approve it in the console, or with 'flotilla approvals approve {request}'{then}");
                 Self { approval: Some(request), ..error }.remedy(remedy)
             }
-            R::RotationUnderWay { started_ms } => {
+            R::Trust(RotationUnderWay { started_ms }) => {
                 let since = flotilla_api::from_ms(started_ms);
                 Self { detail: format!("a change of the cluster secret has been in progress since {since:.0}"), ..error }
                     .remedy("wait until it has finished: see 'flotilla taeh show-fingerprint'")
             }
-            R::PasswordMissing => error.at("password"),
-            R::RequestKeyReused => error.at("Idempotency-Key"),
-            R::TooManySteps { .. } => error.at("steps"),
-            R::TooManyLanes { .. } => error.at("lane").remedy("use an existing lane: see lanes"),
-            R::LaneWeight { .. } => error.at("weight"),
-            R::TooManyRoutes { .. } => error.at("kind").remedy("one route can match many kinds: order.*"),
-            R::TooManyEvents { .. } => error.at("ids"),
-            R::StepPath { step, .. } => error.at(format!("steps[{step}].folder")),
-            R::StepAccount { step, .. } => error.at(format!("steps[{step}].account")),
-            R::MemberNameTaken { .. } | R::ApiTokenNameTaken { .. } => error.at("name"),
-            R::TooManyDelegatedAccounts { .. } => error.at("accounts"),
-            R::CertificateRegistered { .. } => error.at("certificate_pem"),
-            R::ApiTokenRole { .. } => error.at("role").remedy("give it a lower role"),
+            R::Partners(PasswordMissing) => error.at("password"),
+            R::Administrators(RequestKeyReused) => error.at("Idempotency-Key"),
+            R::Routes(TooManySteps { .. }) => error.at("steps"),
+            R::Queue(TooManyLanes { .. }) => error.at("lane").remedy("use an existing lane: see lanes"),
+            R::Queue(LaneWeight { .. }) => error.at("weight"),
+            R::Routes(TooManyRoutes { .. }) => error.at("kind").remedy("one route can match many kinds: order.*"),
+            R::Queue(TooManyEvents { .. }) => error.at("ids"),
+            R::Routes(StepPath { step, .. }) => error.at(format!("steps[{step}].folder")),
+            R::Routes(StepAccount { step, .. }) => error.at(format!("steps[{step}].account")),
+            R::Members(MemberNameTaken { .. }) | R::Administrators(ApiTokenNameTaken { .. }) => error.at("name"),
+            R::Administrators(TooManyDelegatedAccounts { .. }) => error.at("accounts"),
+            R::Administrators(CertificateRegistered { .. }) => error.at("certificate_pem"),
+            R::Administrators(ApiTokenRole { .. }) => error.at("role").remedy("give it a lower role"),
             R::VersionConflict { expected: 0, .. } => Self { detail: "it already exists".to_owned(), ..error }
                 .at("If-None-Match")
                 .remedy("omit the precondition to change the existing resource"),
@@ -291,20 +305,20 @@ mod tests {
     #[test]
     fn refusals_include_a_status_and_a_code_and_name_the_field() {
         for (rejection, status, code, field) in [
-            (Rejection::TokenUsed, 403, "join-token-refused", None),
+            (Rejection::Members(TokenUsed), 403, "join-token-refused", None),
             (Rejection::VersionConflict { expected: 1, actual: 2 }, 412, "version-conflict", Some("If-Match")),
             (Rejection::VersionConflict { expected: 0, actual: 2 }, 412, "version-conflict", Some("If-None-Match")),
-            (Rejection::QueueFull { limit: 1 }, 503, "unavailable", None),
-            (Rejection::PasswordMissing, 400, "invalid-value", Some("password")),
-            (Rejection::TooManySteps { limit: 32 }, 400, "invalid-value", Some("steps")),
-            (Rejection::QueueBytesFull { limit: 1 }, 503, "unavailable", None),
-            (Rejection::LaneWeight { limit: 1000 }, 400, "invalid-value", Some("weight")),
-            (Rejection::WouldLoseQuorum { node: NodeId(2), up: 1, members: 2 }, 409, "quorum-at-stake", None),
-            (Rejection::OnlyHolder { node: NodeId(2), contents: 1 }, 409, "only-holder", None),
-            (Rejection::NoSuchAuthority { fingerprint: String::new() }, 404, "not-found", None),
-            (Rejection::RotationUnderWay { started_ms: 1 }, 409, "wrong-state", None),
-            (Rejection::TooManyApiTokens { limit: 1000 }, 409, "too-many-api-tokens", None),
-            (Rejection::TooManyRoutes { limit: 64 }, 400, "invalid-value", Some("kind")),
+            (Rejection::Queue(QueueFull { limit: 1 }), 503, "unavailable", None),
+            (Rejection::Partners(PasswordMissing), 400, "invalid-value", Some("password")),
+            (Rejection::Routes(TooManySteps { limit: 32 }), 400, "invalid-value", Some("steps")),
+            (Rejection::Queue(QueueBytesFull { limit: 1 }), 503, "unavailable", None),
+            (Rejection::Queue(LaneWeight { limit: 1000 }), 400, "invalid-value", Some("weight")),
+            (Rejection::Members(WouldLoseQuorum { node: NodeId(2), up: 1, members: 2 }), 409, "quorum-at-stake", None),
+            (Rejection::Members(OnlyHolder { node: NodeId(2), contents: 1 }), 409, "only-holder", None),
+            (Rejection::Trust(NoSuchAuthority { fingerprint: String::new() }), 404, "not-found", None),
+            (Rejection::Trust(RotationUnderWay { started_ms: 1 }), 409, "wrong-state", None),
+            (Rejection::Administrators(TooManyApiTokens { limit: 1000 }), 409, "too-many-api-tokens", None),
+            (Rejection::Routes(TooManyRoutes { limit: 64 }), 400, "invalid-value", Some("kind")),
         ] {
             let error = ApiError::from(rejection);
             assert_eq!((error.status.as_u16(), error.code.name(), error.field.as_deref()), (status, code, field));

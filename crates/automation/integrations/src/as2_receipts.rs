@@ -5,7 +5,7 @@ use std::sync::Arc;
 use flotilla_as2::{Document, Headers, MessageId, Mic, Outcome, Receipt};
 use flotilla_clock::now_ms;
 use flotilla_model::{
-    As2Answer, As2DispatchId, As2Result, As2Sealed, Command, FailureText, IntegrationName, Rejection,
+    As2Answer, As2DispatchId, As2Result, As2Sealed, Command, FailureText, IntegrationName, RecordAs2Receipt, Rejection,
 };
 use flotilla_replicated_log::ProposalError;
 
@@ -139,7 +139,7 @@ impl Services {
         }
         drop(state);
         self.note(partner.name.as_str(), &as2_health(&answer));
-        match self.log.propose(Command::RecordAs2Receipt { id, answer: Box::new(answer) }).await {
+        match self.log.propose(Command::As2(RecordAs2Receipt { id, answer: Box::new(answer) })).await {
             Ok(_) => Ok(()),
             Err(ProposalError::Rejected(Rejection::ConditionFailed)) => Err(unknown()),
             Err(error) => Err(unavailable(error)),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_clock::{from_ms, now_ms};
-use flotilla_model::{Command, Integration, IntegrationName, Rejection, SiteNews, SiteState};
+use flotilla_model::{Command, Integration, IntegrationName, NoteSite, Rejection, SiteNews, SiteState};
 use flotilla_replicated_log::ProposalError;
 use flotilla_sites::SiteError;
 
@@ -129,7 +129,13 @@ impl<'a> Login<'a> {
     }
 
     fn command(&self, news: SiteNews, now_ms: u64) -> Command {
-        Command::NoteSite { name: self.name.clone(), version: self.version, node: self.services.node, news, now_ms }
+        Command::Integrations(NoteSite {
+            name: self.name.clone(),
+            version: self.version,
+            node: self.services.node,
+            news,
+            now_ms,
+        })
     }
 
     pub(crate) async fn end(mut self, error: Option<&SiteError>) {

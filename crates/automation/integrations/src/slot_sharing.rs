@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use flotilla_model::{Command, IntegrationName, SessionId, SiteSlots, SlotRequest, State};
+use flotilla_model::{Command, IntegrationName, RequestSiteSlots, SessionId, SiteSlots, SlotRequest, State};
 
 use crate::Services;
 use crate::site_pools::{PoolEntry, SWEEP_EVERY};
@@ -98,7 +98,8 @@ impl Services {
             if is_sent && requests.len() < REQUESTS_MAX {
                 entry.is_unconfirmed = true;
                 request.number = self.pools.requests_total.fetch_add(1, Ordering::Relaxed) + 1;
-                let command = Command::RequestSiteSlots { name: name.clone(), version: entry.version, request };
+                let command =
+                    Command::Integrations(RequestSiteSlots { name: name.clone(), version: entry.version, request });
                 requests.push((name.clone(), command));
             }
             if is_sent || is_unsettled {

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use flotilla_model::{
-    AccountName, Command, DeadlinePlan, DeadlineRule, DeadlineTimes, DeadlineWatch, Expectation, ExpectationKey,
-    NodeId, State, Table, WatchKey, expectations,
+    AccountName, AdvanceDeadlines, Command, DeadlinePlan, DeadlineRule, DeadlineTimes, DeadlineWatch, Expectation,
+    ExpectationKey, NodeId, State, Table, WatchKey, expectations,
 };
 use flotilla_settings::{Service, SettingError};
 use flotilla_timetable::{Holidays, Timetable, Zone};
@@ -180,7 +180,13 @@ impl DeadlinePlanner {
             .filter(|(key, _)| expectations::watched_expectation(state, key).is_none());
         let void = void.map(|((account, key), _)| (account, key, None));
         let command = |((account, key, plan), node): ((&AccountName, &ExpectationKey, _), &NodeId)| {
-            Command::AdvanceDeadlines { account: account.clone(), key: key.clone(), plan, node: *node, now_ms }
+            Command::Expectations(AdvanceDeadlines {
+                account: account.clone(),
+                key: key.clone(),
+                plan,
+                node: *node,
+                now_ms,
+            })
         };
         changed.chain(void).zip(nodes.iter().cycle()).take(most).map(command).collect()
     }

@@ -6,7 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use flotilla_model::{AccountName, Command, Firing, KindPattern, NodeId, Route, SharedRouteChange, State, routes};
+use flotilla_model::{
+    AccountName, ChangeSharedRoutes, Command, FireSchedule, Firing, KindPattern, NodeId, Route, SharedRouteChange,
+    State, routes,
+};
 
 use crate::schedule::{LATE_MS, Times};
 
@@ -47,7 +50,7 @@ impl SchedulePlanner {
         };
         let forgotten = self.leftovers.iter().filter(is_idle).map(|(account, kind)| {
             let change = SharedRouteChange::Forget { account: account.clone(), kind: kind.clone() };
-            ScheduleCommand { command: Command::ChangeSharedRoutes { change, now_ms }, skips_firings: false }
+            ScheduleCommand { command: Command::Routes(ChangeSharedRoutes { change, now_ms }), skips_firings: false }
         });
         let room = most - commands.len();
         commands.extend(forgotten.take(room));
@@ -104,7 +107,7 @@ impl SchedulePlanner {
             {
                 let (account, kind) = key.clone();
                 commands.push(ScheduleCommand {
-                    command: Command::FireSchedule { account, kind, firing, node: nodes[turn], now_ms },
+                    command: Command::Routes(FireSchedule { account, kind, firing, node: nodes[turn], now_ms }),
                     skips_firings: !matches!(firing, Firing::Due { due_ms, .. } if due_ms == next_ms),
                 });
             }

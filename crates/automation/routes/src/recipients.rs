@@ -82,7 +82,7 @@ pub fn audience_warnings(state: &State, account: Option<&AccountName>, steps: &[
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::{Command, Integration, PutAccount, StoredSetting};
+    use flotilla_model::{Command, Integration, PutAccount, PutIntegration, StoredSetting};
 
     use super::*;
     use crate::test_states::{START_MS, account, apply, with_accounts};
@@ -96,13 +96,16 @@ mod tests {
             let settings = vec![StoredSetting::Contact(contact.to_owned())];
             apply(
                 &mut state,
-                [Command::PutAccount(PutAccount { settings, ..PutAccount::new(account(number), START_MS) })],
+                [Command::Partners(PutAccount(PutAccount { settings, ..PutAccount::new(account(number), START_MS) }))],
             );
         }
         let settings = r#"{"mail":{"from":"files@bank.example"}}"#.to_owned();
         let integration = Integration { kind: Integration::MAIL.to_owned(), settings, ..Integration::default() };
         let name = "relay".parse().unwrap();
-        apply(&mut state, [Command::PutIntegration { name, integration, expected_version: None, now_ms: START_MS }]);
+        apply(
+            &mut state,
+            [Command::Integrations(PutIntegration { name, integration, expected_version: None, now_ms: START_MS })],
+        );
         for (to, audience, is_partner) in [
             ("{partner.contact}", Some(Audience::Operators), true),
             ("desk@mill.example", None, true),

@@ -78,7 +78,7 @@ fn expected_pause_ms(first: &EventState, now_ms: u64) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::{ActionKind, Command, Firing, KindPattern, NodeId};
+    use flotilla_model::{ActionKind, Command, FireSchedule, Firing, KindPattern, NodeId, PutKindRoute};
 
     use super::*;
     use crate::test_states::{START_MS, account, apply, with_accounts};
@@ -97,21 +97,21 @@ mod tests {
         for (number, (owner, mut steps)) in routes.into_iter().chain([(0, vec![send("bank")])]).enumerate() {
             steps.insert(0, step(ActionKind::Schedule, r#"{"type":"schedule","cron":"* * * * *"}"#));
             let kind = KindPattern::parse(&format!("file.scheduled.run{number}")).unwrap();
-            let put = Command::PutKindRoute {
+            let put = Command::Routes(PutKindRoute {
                 account: account(owner),
                 kind: kind.clone(),
                 steps,
                 lane: None,
                 priority: None,
                 expected_version: None,
-            };
-            let fire = Command::FireSchedule {
+            });
+            let fire = Command::Routes(FireSchedule {
                 account: account(owner),
                 kind,
                 firing: Firing::Now,
                 node: NodeId(1),
                 now_ms: START_MS,
-            };
+            });
             apply(&mut state, [put, fire]);
         }
         assert_eq!(wait_before_send(&state, state.queue.events().first().unwrap(), "bank", START_MS), None);

@@ -145,7 +145,7 @@ mod tests {
             let settings = vec![StoredSetting::Variables(vec![format!("number={number}")])];
             apply(
                 &mut state,
-                [Command::PutAccount(PutAccount { settings, ..PutAccount::new(name.clone(), START_MS) })],
+                [Command::Partners(PutAccount(PutAccount { settings, ..PutAccount::new(name.clone(), START_MS) }))],
             );
         }
         for (lines, position) in [

@@ -1,6 +1,6 @@
 //! States for the tests of the planners.
 
-use flotilla_model::{AccountName, Command, Password, PutAccount, Release, State};
+use flotilla_model::{AccountName, Command, CreateCluster, Password, PutAccount, Release, State};
 
 /// Midnight in UTC.
 pub(crate) const START_MS: u64 = 20_000 * 86_400_000;
@@ -18,13 +18,14 @@ pub(crate) fn apply(state: &mut State, commands: impl IntoIterator<Item = Comman
 /// A cluster at [`START_MS`] with the accounts `0..count`.
 pub(crate) fn with_accounts(count: usize) -> State {
     let mut state = State::default();
-    let create = Command::CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: START_MS };
+    let create =
+        Command::Members(CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: START_MS });
     apply(&mut state, [create]);
     let upgrade = state.use_formats(Release::newest(), "test", START_MS);
     apply(&mut state, [upgrade, Command::Tick { now_ms: START_MS }]);
     let put = |number| {
         let password = Some(Password::Hash("x".to_owned()));
-        Command::PutAccount(PutAccount { password, ..PutAccount::new(account(number), START_MS) })
+        Command::Partners(PutAccount(PutAccount { password, ..PutAccount::new(account(number), START_MS) }))
     };
     apply(&mut state, (0..count).map(put));
     state

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use flotilla_actors::ports::{ProposalError, WorkOutcome};
-use flotilla_model::{Rejection, WorkEnd, WorkItem};
+use flotilla_model::{QuotaBytes, QuotaFiles, Rejection, StaleLease, StaleSession, TooFewZones, WorkEnd, WorkItem};
 
 pub(super) const WAITING_FOR_ZONE: &str = "waiting for a second zone to store the step's files (Files.zoneLoss)";
 
@@ -66,11 +66,11 @@ impl From<ProposalError> for StepFailure {
             ProposalError::NotDone { reason } | ProposalError::Unknown { reason } => return Self::internal(reason),
         };
         match rejection {
-            Rejection::StaleLease { .. } | Rejection::StaleSession { .. } => Self::LeaseLost,
-            Rejection::TooFewZones { .. } => Self::waiting_for_zone(),
+            Rejection::Queue(StaleLease { .. }) | Rejection::Members(StaleSession { .. }) => Self::LeaseLost,
+            Rejection::Contents(TooFewZones { .. }) => Self::waiting_for_zone(),
             rejection if rejection.is_temporary() => Self::internal(rejection),
             // The partner may download and delete some files in the meantime.
-            Rejection::QuotaBytes { .. } | Rejection::QuotaFiles { .. } => Self::retryable(rejection),
+            Rejection::Files(QuotaBytes { .. } | QuotaFiles { .. }) => Self::retryable(rejection),
             rejection => Self::permanent(rejection),
         }
     }

@@ -39,7 +39,9 @@ use flotilla_actors::ports::{Progress, ReplicatedLog, StepRunner, WorkOutcome};
 use flotilla_clock::now_ms;
 use flotilla_files::Files;
 use flotilla_integrations::Services;
-use flotilla_model::{Command, NodeId, Outcome, Step, StepReport, StepResult, Webhook, WorkEnd, WorkItem, WorkerId};
+use flotilla_model::{
+    BeginStep, Command, NodeId, Outcome, Step, StepReport, StepResult, Webhook, WorkEnd, WorkItem, WorkerId,
+};
 use flotilla_pki::SecretHandle;
 use flotilla_routes::StepKind;
 
@@ -226,14 +228,14 @@ impl Steps {
 
     /// Records in the log that a non-repeatable step is about to run.
     async fn begin(&self, work: &WorkItem, step: u32) -> Result<(), WorkEnd> {
-        let command = Command::BeginStep {
+        let command = Command::Queue(BeginStep {
             event: work.event.id,
             attempt: work.lease.attempt,
             node: work.lease.node,
             session: work.lease.session,
             step,
             now_ms: now_ms(),
-        };
+        });
         match self.propose(command).await {
             Ok(_) => Ok(()),
             Err(StepFailure::LeaseLost) => Err(WorkEnd::Returned),

@@ -13,7 +13,7 @@ impl Steps {
         folder: &str,
     ) -> Result<String, StepFailure> {
         let target_path = self.need_file(&work.event)?.path.inside(folder).map_err(StepFailure::permanent)?;
-        let command = Command::PublishFile(PublishFile {
+        let command = Command::Runs(PublishFile(PublishFile {
             event: work.event.id,
             attempt: work.lease.attempt,
             node: work.lease.node,
@@ -21,7 +21,7 @@ impl Steps {
             target_account: account.clone(),
             target_path: target_path.clone(),
             now_ms: now_ms(),
-        });
+        }));
         let path = match self.propose(command).await? {
             Outcome::PublishedAs { path } => path,
             _ => target_path,

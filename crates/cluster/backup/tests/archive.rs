@@ -12,8 +12,8 @@ use flotilla_backup::{
     Source, StateFile, read,
 };
 use flotilla_model::{
-    AccountName, AdmitMember, Authority, BlobId, Command, FilePath, FileStored, MemberRole, NodeId, Protocol,
-    PutAccount, PutCondition, Sha256, State,
+    AccountName, AdmitMember, Authority, BlobId, Command, CreateCluster, FilePath, FileStored, MemberRole, NodeId,
+    Protocol, PutAccount, PutCondition, Sha256, State,
 };
 use ring::digest::{SHA256, digest};
 use zeroize::Zeroizing;
@@ -47,8 +47,8 @@ fn state() -> State {
     let authority =
         Authority { fingerprint: "ca".to_owned(), certificate_pem: "PEM".to_owned(), node: None, added_ms: 1 };
     let mut commands = vec![
-        Command::CreateCluster { id: 7, name: "harbour".to_owned(), parameters: Vec::new(), now_ms: 1 },
-        Command::AdmitMember(AdmitMember {
+        Command::Members(CreateCluster { id: 7, name: "harbour".to_owned(), parameters: Vec::new(), now_ms: 1 }),
+        Command::Members(AdmitMember(AdmitMember {
             token: None,
             name: "ft1".to_owned(),
             role: MemberRole::Full,
@@ -58,11 +58,11 @@ fn state() -> State {
             authority,
             zone: None,
             now_ms: 1,
-        }),
-        Command::PutAccount(PutAccount {
+        })),
+        Command::Partners(PutAccount(PutAccount {
             password: Some(flotilla_model::Password::Hash("$argon2id$".to_owned())),
             ..PutAccount::new(alice.clone(), 1)
-        }),
+        })),
     ];
     commands.extend(files().into_iter().map(|(name, bytes)| {
         Command::from(FileStored {

@@ -131,7 +131,7 @@ fn take_command<'a>(piece: &Bytes, rest: &'a [u8]) -> Result<(Command, &'a [u8])
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::{AccountName, KindName, NewEvent, NodeId};
+    use flotilla_model::{AccountName, KindName, NewEvent, NodeId, PublishEvents};
 
     use super::*;
 
@@ -154,14 +154,16 @@ mod tests {
 
     #[test]
     fn large_pieces_join_a_batch_without_being_copied() {
-        let publish = |length: usize| Command::PublishEvents {
-            account: AccountName::parse("alice").unwrap(),
-            node: NodeId(1),
-            events: vec![NewEvent::new(
-                KindName::parse("order").unwrap(),
-                flotilla_model::Payload::new(&vec![7; length]),
-            )],
-            now_ms: 5,
+        let publish = |length: usize| {
+            Command::Queue(PublishEvents {
+                account: AccountName::parse("alice").unwrap(),
+                node: NodeId(1),
+                events: vec![NewEvent::new(
+                    KindName::parse("order").unwrap(),
+                    flotilla_model::Payload::new(&vec![7; length]),
+                )],
+                now_ms: 5,
+            })
         };
         let groups = [vec![publish(40_000), publish(1)], ticks(3), vec![publish(2)], vec![publish(50_000)]];
         let encoded: Vec<_> = groups.iter().map(|group| Commands::encode(group).unwrap()).collect();

@@ -1,7 +1,7 @@
 //! Implements the replicated log interface that the rest of the node uses.
 
 use async_trait::async_trait;
-use flotilla_model::{Command, Rejection};
+use flotilla_model::{Command, NodeLost, Rejection};
 use flotilla_replicated_log::{Applied, Changes, ProposalError, ReplicatedLog, View, changes};
 
 use crate::batch::Commands;
@@ -48,7 +48,7 @@ impl ReplicatedLog for Consensus {
         }
         let log_end = || (status.term, self.status().last_log_index.unwrap_or(0));
         let declare = |command: &Command| match command {
-            Command::NodeLost { node, .. } => Some(self.inner.losses.begin(*node, log_end)),
+            Command::Members(NodeLost { node, .. }) => Some(self.inner.losses.begin(*node, log_end)),
             _ => None,
         };
         let _declarations: Vec<_> = commands.iter().filter_map(declare).collect();

@@ -3,7 +3,7 @@
 //!
 //! In a cluster that spans zones, `spares` chooses the spare nodes from the latest state.
 
-use flotilla_model::{BlobId, NodeId, Rejection, State, contents, members};
+use flotilla_model::{BlobId, NodeId, Rejection, State, TooFewZones, contents, members};
 use futures::{StreamExt, future::FutureExt, stream, stream::FuturesUnordered};
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -134,12 +134,12 @@ impl<'a> Copies<'a> {
 
     fn shortage(&self, state: &State) -> UploadError {
         match state.check_copies(&self.good) {
-            Err(Rejection::TooFewZones { .. })
+            Err(Rejection::Contents(TooFewZones { .. }))
                 if members::running_zones(state).len() < contents::needed_zones(state) =>
             {
                 UploadError::ZoneDown
             }
-            Err(Rejection::TooFewZones { .. }) => UploadError::TooFewZones,
+            Err(Rejection::Contents(TooFewZones { .. })) => UploadError::TooFewZones,
             _ => UploadError::TooFewNodes { wanted: state.needed_replicas(), reached: self.good.len() },
         }
     }

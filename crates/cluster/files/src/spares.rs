@@ -3,7 +3,7 @@
 //! The upload is complete when the log would record it. A node in a zone that already has a copy therefore cannot replace one in a zone
 //! that has none, until the log has declared the nodes of that zone lost.
 
-use flotilla_model::{BlobId, NodeId, Rejection, State};
+use flotilla_model::{BlobId, NodeId, Rejection, State, TooFewZones};
 
 /// The copies of one upload.
 pub(crate) struct CopyProgress<'a> {
@@ -47,7 +47,7 @@ impl CopyProgress<'_> {
 pub(crate) fn would_help(state: &State, holders: &[NodeId], node: NodeId) -> bool {
     match state.check_copies(holders) {
         Ok(()) => false,
-        Err(Rejection::TooFewZones { .. }) => {
+        Err(Rejection::Contents(TooFewZones { .. })) => {
             state.members.zones_among(&[holders, &[node]].concat()) > state.members.zones_among(holders)
         }
         Err(_) => !holders.contains(&node),

@@ -39,17 +39,17 @@ fn main() {
             took[0] += begun.elapsed();
             took[1] += apply(&mut state, &command);
             let begun = Instant::now();
-            let claim = Command::Claim {
+            let claim = Command::Queue(Claim {
                 node: NodeId(1),
                 session: SessionId(1),
                 count: BATCH as u32,
                 steal_after_ms: 100,
                 now_ms: 1,
-            };
+            });
             let Ok(Outcome::Claimed { leases, .. }) = state.apply(&claim) else { panic!("no leases") };
             took[2] += begun.elapsed();
             let results = leases.into_iter().map(|(event, attempt)| done(event, attempt)).collect();
-            let complete = Command::Complete { node: NodeId(1), session: SessionId(1), results, now_ms: 1 };
+            let complete = Command::Queue(Complete { node: NodeId(1), session: SessionId(1), results, now_ms: 1 });
             let encoded = complete.encode(Vec::new()).unwrap();
             let begun = Instant::now();
             let (command, _) = Command::decode(&encoded).unwrap();
@@ -72,16 +72,18 @@ fn cluster() -> State {
     let account = AccountName::parse("bank").unwrap();
     let later = KindPattern::parse("later").unwrap();
     let kind = KindPattern::parse("work").unwrap();
-    let route = |kind, lane| Command::PutKindRoute {
-        account: account.clone(),
-        kind,
-        steps: steps.clone(),
-        lane,
-        priority: None,
-        expected_version: None,
+    let route = |kind, lane| {
+        Command::Routes(PutKindRoute {
+            account: account.clone(),
+            kind,
+            steps: steps.clone(),
+            lane,
+            priority: None,
+            expected_version: None,
+        })
     };
     let commands = [
-        Command::CreateCluster {
+        Command::Members(CreateCluster {
             id: 7,
             name: "bench".to_owned(),
             parameters: vec![
@@ -89,8 +91,8 @@ fn cluster() -> State {
                 ("EventQueue.maxBytes".to_owned(), "10000000000".to_owned()),
             ],
             now_ms: 1,
-        },
-        Command::AdmitMember(AdmitMember {
+        }),
+        Command::Members(AdmitMember(AdmitMember {
             token: None,
             name: "one".to_owned(),
             role: MemberRole::Full,
@@ -105,8 +107,8 @@ fn cluster() -> State {
             },
             zone: None,
             now_ms: 1,
-        }),
-        Command::NodeStarted(NodeStarted {
+        })),
+        Command::Members(NodeStarted(NodeStarted {
             node: NodeId(1),
             session: SessionId(1),
             version: String::new(),
@@ -114,14 +116,19 @@ fn cluster() -> State {
             admin_url: String::new(),
             transfer_url: String::new(),
             now_ms: 1,
-        }),
-        Command::PutAccount(PutAccount {
+        })),
+        Command::Partners(PutAccount(PutAccount {
             password: Some(Password::Hash(String::new())),
             ..PutAccount::new(account.clone(), 1)
-        }),
+        })),
         route(later, Some(LaneName::parse("later").unwrap())),
         route(kind, None),
-        Command::SetLane { lane: LaneName::parse("later").unwrap(), weight: None, is_paused: Some(true), now_ms: 1 },
+        Command::Queue(SetLane {
+            lane: LaneName::parse("later").unwrap(),
+            weight: None,
+            is_paused: Some(true),
+            now_ms: 1,
+        }),
     ];
     for command in &commands {
         state.apply(command).unwrap();
@@ -136,7 +143,7 @@ fn publish(kind: &str, bytes: usize) -> Command {
     let events = (0..BATCH)
         .map(|_| NewEvent { data: Payload::new(&event.data.read().expect("in memory")), ..event.clone() })
         .collect();
-    Command::PublishEvents { account, node: NodeId(1), events, now_ms: 1 }
+    PublishEvents { account, node: NodeId(1), events, now_ms: 1 }.into()
 }
 
 fn done(event: EventId, attempt: u32) -> WorkResult {

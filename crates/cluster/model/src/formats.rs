@@ -12,11 +12,11 @@ mod commands;
 
 use std::fmt;
 
-use crate::command::{Command, ParameterChange};
+use crate::command::Command;
 use crate::members::Member;
 use crate::outcome::Rejection;
 use crate::state::State;
-use crate::{legacy, parameter_names};
+use crate::{ParameterChange, legacy, parameter_names};
 
 /// A release, identified by its formats. All releases with the same minor version share the same formats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -37,7 +37,7 @@ pub enum Feature {
     StoreFaults,
     /// [`Command::SetClockBack`], and [`Account::first_created_ms`](crate::Account::first_created_ms).
     ClockCorrection,
-    /// [`Command::StageLateContents`], [`Command::RestoreLateFiles`], and their tables.
+    /// [`crate::RecoveryCommand::StageLateContents`], [`crate::RecoveryCommand::RestoreLateFiles`], and their tables.
     LateFiles,
     /// Records of a file's receiver, and of files that no route takes.
     Arrivals,

@@ -19,7 +19,7 @@
 //! | file | shared by all subjects |
 //! |---|---|
 //! | `state`, `invariants` | the state as a whole, and what holds between any two commands |
-//! | `command`, `outcome`, `apply`, `limits` | commands, their results, their dispatch, and the log's time |
+//! | `command`, `outcome`, `rejection_numbers`, `apply`, `limits` | commands, their results, their dispatch, and the log's time |
 //! | `change` | the one description of a change |
 //! | `snapshot`, `formats`, `legacy`, `named`, `numbered`, `added` | encodings, and the formats of earlier releases |
 //! | `table`, `ordered_map`, `interned` | collections that are cheap to clone |
@@ -63,6 +63,7 @@ mod password;
 mod planted;
 pub mod queue;
 pub mod recovery;
+mod rejection_numbers;
 pub mod routes;
 pub mod runs;
 mod sealed;
@@ -76,9 +77,9 @@ pub mod uploads;
 
 pub use added::Added;
 pub use administrators::{
-    Administrator, AdministratorCertificate, AdministratorRole, Administrators, ApiToken, Delegation, FactorProof,
-    FailedLogins, LoginFailures, LoginSession, LoginSessionId, PasswordExpiry, PasswordRecord, RememberedRequest,
-    SecondFactor,
+    AddAdministratorCertificate, Administrator, AdministratorCertificate, AdministratorCommand, AdministratorRejection,
+    AdministratorRole, Administrators, ApiToken, CreateApiToken, Delegation, FactorProof, FailedLogins, LoginFailures,
+    LoginSession, LoginSessionId, OpenLoginSession, PasswordExpiry, PasswordRecord, RememberedRequest, SecondFactor,
 };
 pub use apply::{CLOCK_TOLERANCE_MS, REST_MS, rounded_duration};
 pub use approvals::{
@@ -86,52 +87,55 @@ pub use approvals::{
     Difference, EMERGENCY_CREDENTIAL, EmergencyChange, LOCAL_CREDENTIAL,
 };
 pub use as2::{
-    As2, As2Answer, As2Arrival, As2Change, As2Dispatch, As2DispatchId, As2Envelope, As2Message, As2Next, As2Receipt,
-    As2ReceiptDelivery, As2Result, As2Sealed, As2Wait, StoreAs2Message,
+    As2, As2Answer, As2Arrival, As2Change, As2Command, As2Dispatch, As2DispatchId, As2Envelope, As2Message, As2Next,
+    As2Receipt, As2ReceiptDelivery, As2Result, As2Sealed, As2Wait, StoreAs2Message,
 };
 pub use audit::{
-    Audit, AuditChange, AuditId, AuditKey, AuditLowering, AuditRecord, AuditShortening, AuditSignature, ChainCheck,
-    ChainError, EarlyRemovals, Origin,
+    Audit, AuditChange, AuditCommand, AuditId, AuditKey, AuditLowering, AuditRecord, AuditRejection, AuditShortening,
+    AuditSignature, ChainCheck, ChainError, EarlyRemovals, Origin,
 };
 pub use change::{
     AffectedPartners, ChangeDescriber, ChangeDescription, ChangeEffect, FieldChange, FieldChangeKind, aligned,
     compare_fields, in_ranges, visible, without_secrets,
 };
-pub use command::{
-    AddAdministratorCertificate, AdmitMember, AppendToUpload, ChangeProperties, ChangeRun, Command, CopyEntry,
-    CreateApiToken, EncodedCommand, EncodingError, EventAction, FileStored, JoinUploads, MoveEntry, NewAccount,
-    NodeStarted, OpenLoginSession, OpenPartnerSession, OpenUpload, ParameterChange, ParameterChanges, PublishFile,
-    PutAccount, PutCondition, PutPartnerGroup, Replaces, ResolveAnswer, StoreFile, VersionedRow,
-};
+pub use command::{Command, EncodedCommand, EncodingError, VersionedRow};
 pub use configuration::{
-    Configuration, ConfigurationItem, FileItem, ManualReview, OverwrittenChange, Reference, RouteInUse, Stated, Users,
+    Configuration, ConfigurationCommand, ConfigurationItem, ConfigurationRejection, FileItem, ManualReview,
+    OverwrittenChange, Reference, RouteInUse, Stated, Users,
 };
-pub use contents::{CarriedContent, Contents, EncryptedBlob, Holding, ObjectChange, StoredObject, ZONES_WANTED};
+pub use contents::{
+    CarriedContent, ContentCommand, ContentRejection, Contents, EncryptedBlob, Holding, ObjectChange, StoredObject,
+    ZONES_WANTED,
+};
 pub use encryption::{
-    CONVERSIONS_MAX, Ciphertext, Conversion, DATA_KEYS_MAX, DataKeyRow, Encryption, EncryptionChange, Erasure,
-    ErasureChange, KeyUsage, NodeErasure, REENCRYPTED_EVENTS_MAX, Retirement,
+    CONVERSIONS_MAX, Ciphertext, Conversion, DATA_KEYS_MAX, DataKeyRow, Encryption, EncryptionChange,
+    EncryptionCommand, EncryptionRejection, Erasure, ErasureChange, KeyUsage, NodeErasure, REENCRYPTED_EVENTS_MAX,
+    Retirement,
 };
 pub use expectations::{
     CountedFile, Deadline, DeadlineChange, DeadlineCounts, DeadlineMail, DeadlinePlan, DeadlineRule, DeadlineState,
-    DeadlineTimes, DeadlineWatch, Expectation, ExpectationKey, ExpectationKind, ExpectationOwner, Expectations,
-    ExpectedFiles, WatchKey,
+    DeadlineTimes, DeadlineWatch, Expectation, ExpectationCommand, ExpectationKey, ExpectationKind, ExpectationOwner,
+    ExpectationRejection, Expectations, ExpectedFiles, WatchKey,
 };
 pub use failure_text::FailureText;
 pub use files::{
-    ArrivalNotes, BlobRecord, Entry, FileRecord, FileTree, Files, Folder, FolderRecord, Lock, LockToken, Locks,
-    Properties, QuarantinedFile, Receiver, SharedFolder, TIME_MAX_MS, TemporaryNames, Usage, WayIn,
+    ArrivalNotes, BlobRecord, ChangeProperties, CopyEntry, Entry, FileCommand, FileRecord, FileRejection, FileStored,
+    FileTree, Files, Folder, FolderRecord, Lock, LockToken, Locks, MoveEntry, Properties, PutCondition,
+    QuarantinedFile, Receiver, Replaces, SharedFolder, StoreFile, TIME_MAX_MS, TemporaryNames, Usage, WayIn,
 };
 pub use formats::{Feature, Release};
 pub use ids::{BlobId, EventId, LaneId, NodeId, SessionId, Sha256, TransferId, WorkerId};
 pub use integrations::{
-    Integration, Integrations, LoginTurn, SiteFailure, SiteNews, SiteSlots, SiteState, SlotRequest, SlotShare,
+    Integration, IntegrationCommand, IntegrationRejection, Integrations, LoginTurn, SiteFailure, SiteNews, SiteSlots,
+    SiteState, SlotRequest, SlotShare,
 };
 pub use invariants::Violation;
 pub use legacy::{LegacyRunChange, SnapshotHead};
 pub use limits::Limits;
 pub use members::{
-    Authority, Cluster, HandOver, HandOverPhase, JoinToken, Leaving, Member, MemberRole, Members, RESERVE_SILENCE_MS,
-    ReserveAnswer, ReserveChange, ReserveReport, StoppedTm, ZoneName, ZoneNameError,
+    AdmitMember, Authority, Cluster, HandOver, HandOverPhase, JoinToken, Leaving, Member, MemberCommand,
+    MemberRejection, MemberRole, Members, NodeStarted, RESERVE_SILENCE_MS, ReserveAnswer, ReserveChange, ReserveReport,
+    StoppedTm, ZoneName, ZoneNameError,
 };
 pub use named::NamedError;
 pub use names::{
@@ -139,45 +143,67 @@ pub use names::{
     NameError, PathError,
 };
 pub use outcome::{Outcome, Publication, Rejection};
-pub use parameters::{Parameter, ParameterVersion, Parameters};
+pub use parameters::{
+    Parameter, ParameterChange, ParameterChanges, ParameterCommand, ParameterRejection, ParameterVersion, Parameters,
+};
 pub use partners::{
-    Account, AccountSettings, Accounts, DirectoryRefusals, FolderRights, PartnerFactor, PartnerGroup, PartnerSession,
-    PartnerSessions, Partners, Right, SshAccessChange, SshKey, StoredSetting,
+    Account, AccountSettings, Accounts, DirectoryRefusals, FolderRights, NewAccount, OpenPartnerSession,
+    PartnerCommand, PartnerFactor, PartnerGroup, PartnerRejection, PartnerSession, PartnerSessions, Partners,
+    PutAccount, PutPartnerGroup, Right, SshAccessChange, SshKey, StoredSetting,
 };
 pub use password::{DirectoryPerson, Password};
 #[cfg(feature = "planted-bugs")]
 pub use planted::PlantedBug;
 pub use queue::{
-    DataKeySource, EventEnd, EventHeader, EventKind, EventOptions, EventRecord, EventState, EventTable, FileSubject,
-    Journal, JournalEntry, JournalHeader, KeyedByEvent, Lane, LaneCounts, LaneTotals, Lease, NewEvent, Payload,
-    PayloadFile, Priority, Queue, QueueBounds, QueueStatistics, ReencryptedData, RememberedKey, Room, StepReport,
-    StepResult, Subject, WeakPayload, WorkEnd, WorkItem, WorkResult,
+    DataKeySource, EventAction, EventEnd, EventHeader, EventKind, EventOptions, EventRecord, EventState, EventTable,
+    FileSubject, Journal, JournalEntry, JournalHeader, KeyedByEvent, Lane, LaneCounts, LaneTotals, Lease, NewEvent,
+    Payload, PayloadFile, Priority, Queue, QueueBounds, QueueCommand, QueueRejection, QueueStatistics, ReencryptedData,
+    RememberedKey, ResolveAnswer, Room, StepReport, StepResult, Subject, WeakPayload, WorkEnd, WorkItem, WorkResult,
 };
 pub use recovery::{
     FormerCluster, Isolated, LATE_CHANGES_MAX, LateChange, LateChanges, LateDelivery, LateDeliveryState, LateItem,
     LateKey, LatePlan, LateRecord, LateRemark, LateTables, LateVerdict, NewHome, NewMainSite, OldNode, OldSiteState,
-    Promotion, PromotionNotice, RESTORE_KIND, ROUND_IDS, RestorePoint, StageLateContents,
+    Promotion, PromotionNotice, RESTORE_KIND, ROUND_IDS, RecoveryCommand, RecoveryRejection, RestorePoint,
+    StageLateContents,
 };
 pub use routes::{
-    ActionKind, Firing, REMOVED_ROUTES_MAX, ROUTE_VERSIONS_MAX, Route, RouteInput, RouteVersion, RouteVersionKey,
-    Routes, SHARED_ROUTE_NAMES_MAX, SHARED_ROUTES_MAX, Schedule, ScheduleRun, Selector, SharedRoute, SharedRouteChange,
-    Step, TimeWindow, UnroutedFiles, Webhook, matches_pattern,
+    ActionKind, Firing, REMOVED_ROUTES_MAX, ROUTE_VERSIONS_MAX, Route, RouteCommand, RouteInput, RouteRejection,
+    RouteVersion, RouteVersionKey, Routes, SHARED_ROUTE_NAMES_MAX, SHARED_ROUTES_MAX, Schedule, ScheduleRun, Selector,
+    SharedRoute, SharedRouteChange, Step, TimeWindow, UnroutedFiles, Webhook, matches_pattern,
 };
 pub use runs::{
-    Conclusion, DELIVERIES_MAX, DOWNLOADS_MAX, Deliveries, DeliveryState, FetchedFile, FileFault, Inputs, Original,
-    OriginalFate, RUN_FILES_MAX, RemoteFate, RunChange, RunFailure, Runs, StepProgress, TestSubject, WorkFile,
+    ChangeRun, Conclusion, DELIVERIES_MAX, DOWNLOADS_MAX, Deliveries, DeliveryState, FetchedFile, FileFault, Inputs,
+    Original, OriginalFate, PublishFile, RUN_FILES_MAX, RemoteFate, RunChange, RunCommand, RunFailure, RunRejection,
+    Runs, StepProgress, TestSubject, WorkFile,
 };
 pub use sealed::Sealed;
 pub use snapshot::{PlacePayload, SnapshotError};
 pub use state::State;
 pub use table::Table;
-pub use tracking::{Activity, ActivityKind, DownloadedFile, FeedEntry, FeedFact, SentFile, Tracking, TransferChange};
+pub use tracking::{
+    Activity, ActivityKind, DownloadedFile, FeedEntry, FeedFact, SentFile, Tracking, TrackingCommand, TransferChange,
+};
 pub use transfers::{
     DeliveryId, KnownName, Month, MonthlyFigures, NameScope, NotDelivered, Protocol, ReportStart, Transfer,
-    TransferNotes, TransferState, TransferStatus, Transfers, UndeliveredKind, Volume,
+    TransferNotes, TransferRejection, TransferState, TransferStatus, Transfers, UndeliveredKind, Volume,
 };
 pub use trust::{
     AcmeAnswer, AcmeCertificate, AcmeChallenge, AcmeChange, AcmeExternalAccount, AcmeFailure, AcmeIssue, AcmeSettings,
-    CertificateRecord, Revocation, SecretRotation, SshHostKey, SshHostKeyChange, Trust,
+    CertificateRecord, Revocation, SecretRotation, SshHostKey, SshHostKeyChange, Trust, TrustCommand, TrustRejection,
 };
-pub use uploads::{LENGTH_UNKNOWN, PartialUpload, UPLOAD_PARTS_MAX, UploadId, UploadPart, Uploads};
+pub use uploads::{
+    AppendToUpload, JoinUploads, LENGTH_UNKNOWN, OpenUpload, PartialUpload, UPLOAD_PARTS_MAX, UploadCommand, UploadId,
+    UploadPart, UploadRejection, Uploads,
+};
+
+// The variants are exported too, so a use names its subject only once: `Rejection::Files(NoSuchFile { path })`. If a variant holds a
+// struct of the same name, that name stands for both.
+pub use {
+    AdministratorCommand::*, AdministratorRejection::*, As2Command::*, AuditCommand::*, AuditRejection::*,
+    ConfigurationCommand::*, ConfigurationRejection::*, ContentCommand::*, ContentRejection::*, EncryptionCommand::*,
+    EncryptionRejection::*, ExpectationCommand::*, ExpectationRejection::*, FileCommand::*, FileRejection::*,
+    IntegrationCommand::*, IntegrationRejection::*, MemberCommand::*, MemberRejection::*, ParameterCommand::*,
+    ParameterRejection::*, PartnerCommand::*, PartnerRejection::*, QueueCommand::*, QueueRejection::*,
+    RecoveryCommand::*, RecoveryRejection::*, RouteCommand::*, RouteRejection::*, RunCommand::*, RunRejection::*,
+    TrackingCommand::*, TransferRejection::*, TrustCommand::*, TrustRejection::*, UploadCommand::*, UploadRejection::*,
+};

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use flotilla_clock::now_ms;
 use flotilla_config::{PartnerMapping, RoleMapping};
 use flotilla_model::{
-    Account, AccountName, Administrator, AdministratorRole, Command, DirectoryPerson, EncodedCommand, GroupName,
-    IntegrationName, Origin, Password, PutAccount, Rejection, SshAccessChange, SshKey, State, StoredSetting,
-    VersionedRow,
+    Account, AccountName, Administrator, AdministratorRole, ChangeSshAccess, Command, DirectoryPerson, EncodedCommand,
+    GroupName, IntegrationName, Origin, Password, PutAccount, PutAdministrator, Rejection, SetAdministratorEnabled,
+    SshAccessChange, SshKey, SshKeyTooLong, State, StoredSetting, TooManySshKeys, VersionedRow,
 };
 use flotilla_replicated_log::{ProposalError, ReplicatedLog};
 use flotilla_ssh_keys::NewKeys;
@@ -167,7 +167,7 @@ impl Source<'_> {
         }
         let change = |change| {
             let account = name.clone();
-            self.attributed(&Command::ChangeSshAccess { account, change, now_ms: now_ms() })
+            self.attributed(&Command::Partners(ChangeSshAccess { account, change, now_ms: now_ms() }))
         };
         let is_wanted = |fingerprint: &str| wanted.iter().any(|key| key.fingerprint == fingerprint);
         let former =
@@ -204,7 +204,11 @@ impl Source<'_> {
             commands.push(self.attributed(&unchanged(&name, row, &put_administrator(&name, password, Some(role)))));
         }
         if was_gone {
-            let command = Command::SetAdministratorEnabled { name: name.clone(), is_enabled: true, now_ms: now_ms() };
+            let command = Command::Administrators(SetAdministratorEnabled {
+                name: name.clone(),
+                is_enabled: true,
+                now_ms: now_ms(),
+            });
             commands.push(self.attributed(&command));
         }
         Ok((name, commands))
@@ -232,7 +236,11 @@ impl Source<'_> {
             return Vec::new();
         };
         let name = row.name.clone();
-        let disable = Command::SetAdministratorEnabled { name: name.clone(), is_enabled: false, now_ms: now_ms() };
+        let disable = Command::Administrators(SetAdministratorEnabled {
+            name: name.clone(),
+            is_enabled: false,
+            now_ms: now_ms(),
+        });
         if person.is_gone {
             return vec![self.attributed(&unchanged(&name, Some(row), &disable))];
         }
@@ -258,10 +266,10 @@ pub(crate) async fn record(log: &dyn ReplicatedLog, commands: Vec<Command>) -> R
             Ok(_) => {}
             Err(ProposalError::Rejected(Rejection::VersionConflict { .. })) => return Ok(false),
             // Keys are stored last, and a key that cannot be stored must not prevent the login.
-            Err(ProposalError::Rejected(error @ Rejection::SshKeyTooLong { .. })) => {
+            Err(ProposalError::Rejected(error @ Rejection::Partners(SshKeyTooLong { .. }))) => {
                 tracing::warn!(%error, "an SSH key from the directory was skipped");
             }
-            Err(ProposalError::Rejected(error @ Rejection::TooManySshKeys { .. })) => {
+            Err(ProposalError::Rejected(error @ Rejection::Partners(TooManySshKeys { .. }))) => {
                 tracing::warn!(%error, "the remaining SSH keys of a directory user were skipped");
                 break;
             }
@@ -279,29 +287,29 @@ fn gone(person: &DirectoryPerson) -> Password {
 }
 
 fn put_account(name: &AccountName, row: Option<&Account>, password: Password, settings: Vec<StoredSetting>) -> Command {
-    Command::PutAccount(PutAccount {
+    Command::Partners(PutAccount(PutAccount {
         password: Some(password),
         settings,
         expected_version: Some(row.map_or(0, |row| row.version)),
         ..PutAccount::new(name.clone(), now_ms())
-    })
+    }))
 }
 
 fn put_administrator(name: &AccountName, password: Password, role: Option<AdministratorRole>) -> Command {
     let name = name.clone();
-    Command::PutAdministrator {
+    Command::Administrators(PutAdministrator {
         name,
         password: Some(password),
         role,
         accounts: None,
         must_change_password: false,
         now_ms: now_ms(),
-    }
+    })
 }
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::Release;
+    use flotilla_model::{CreateCluster, PutPartnerGroup, Release};
     use flotilla_replicated_log::{MemoryLog, View};
 
     use super::*;
@@ -323,7 +331,7 @@ mod tests {
         let ann = AccountName::parse("ann").unwrap();
         let refused = Err(AdmissionError::Refused(Refusal::Taken(ann.clone())));
         let log = MemoryLog::new(View::default());
-        log.apply(Command::CreateCluster { id: 1, name: "x".to_owned(), parameters: vec![], now_ms: 1 });
+        log.apply(Command::Members(CreateCluster { id: 1, name: "x".to_owned(), parameters: vec![], now_ms: 1 }));
         log.apply(log.state().use_formats(Release::newest(), "", 1));
         log.overtake(put_administrator(&ann, Password::Hash("local".to_owned()), Some(AdministratorRole::Auditor)));
         assert_eq!(source.admit(&log, Side::Administrators, &person).await, refused);
@@ -339,7 +347,7 @@ mod tests {
         let (corp, banks) = (IntegrationName::parse("corp").unwrap(), GroupName::parse("banks").unwrap());
         let ann = AccountName::parse("ann").unwrap();
         let log = MemoryLog::new(View::default());
-        log.apply(Command::CreateCluster { id: 1, name: "x".to_owned(), parameters: vec![], now_ms: 1 });
+        log.apply(Command::Members(CreateCluster { id: 1, name: "x".to_owned(), parameters: vec![], now_ms: 1 }));
         log.apply(log.state().use_formats(Release::newest(), "", 1));
         let admit = async |group: Option<&str>, key: &str| {
             let partners = [PartnerMapping { members_of: "cn=p".to_owned(), group: group.map(str::to_owned) }];
@@ -358,14 +366,14 @@ mod tests {
         assert_eq!(admit(Some("banks"), KEY).await, missing);
         assert!(is_gone(), "her key still opens the account");
 
-        log.apply(Command::PutPartnerGroup(flotilla_model::PutPartnerGroup {
+        log.apply(Command::Partners(PutPartnerGroup(flotilla_model::PutPartnerGroup {
             name: banks.clone(),
             settings: Vec::new(),
             quota_bytes: None,
             quota_files: None,
             expected_version: None,
             now_ms: 1,
-        }));
+        })));
         admit(Some("banks"), &format!("from=\"192.0.2.7\" {KEY}")).await.unwrap();
         let state = log.state();
         assert_eq!((is_gone(), state.settings_of(&ann).groups()), (false, &[banks][..]));

@@ -8,7 +8,9 @@ use std::time::{Duration, Instant};
 use flotilla_clock::now_ms;
 use flotilla_config::{DirectoryServer, DirectorySettings};
 use flotilla_integration_core::{Health, HealthOfAll, secret_context};
-use flotilla_model::{AccountName, Command, DirectoryPerson, Integration, IntegrationName, State, recovery};
+use flotilla_model::{
+    AccountName, Command, DirectoryAnswered, DirectoryPerson, Integration, IntegrationName, State, recovery,
+};
 use flotilla_pki::{Purpose, ReceiverAuthorities, ReceiverTrust, SecretHandle};
 use flotilla_replicated_log::ReplicatedLog;
 use flotilla_tcp::Dialler;
@@ -242,7 +244,7 @@ impl Directories {
         }
         let was_right = directory.check(&person, password).await?;
         if !was_right || refusals > 0 {
-            let answered = Command::DirectoryAnswered { name: counted, was_right, now_ms: now_ms() };
+            let answered = Command::Partners(DirectoryAnswered { name: counted, was_right, now_ms: now_ms() });
             let _ = record(self.log.as_ref(), vec![answered]).await;
         }
         Ok(if was_right { SearchOutcome::Person(Box::new(person)) } else { SearchOutcome::WrongPassword })

@@ -10,7 +10,8 @@ use flotilla_http_client::HttpPeer;
 use flotilla_integration_core::{Health, HealthOfAll, secret_context};
 use flotilla_ldap::{AdmissionError, Person, Refusal, Side, Source};
 use flotilla_model::{
-    AccountName, Command, DirectoryPerson, Integration, IntegrationName, Password, Rejection, State, recovery,
+    AccountName, Command, DirectoryPerson, EndLoginSession, EndPartnerSession, Integration, IntegrationName, Password,
+    Rejection, State, recovery,
 };
 use flotilla_pki::{Purpose, ReceiverAuthorities, ReceiverTrust, SecretHandle};
 use flotilla_replicated_log::{ProposalError, ReplicatedLog};
@@ -316,6 +317,6 @@ fn ends_of(state: &State, provider: &IntegrationName, subject: &str) -> Vec<Comm
     let is_partner = |name| state.partners.accounts().get(name).is_some_and(|row| is_theirs(&row.password));
     let own = state.administrators.login_sessions().iter().filter(|(_, row)| is_administrator(&row.administrator));
     let of_partners = state.partners.sessions().iter().filter(|(_, row)| is_partner(&row.account));
-    let ends = own.map(|(id, _)| Command::EndLoginSession { id: *id });
-    ends.chain(of_partners.map(|(id, _)| Command::EndPartnerSession { id: *id })).collect()
+    let ends = own.map(|(id, _)| Command::Administrators(EndLoginSession { id: *id }));
+    ends.chain(of_partners.map(|(id, _)| Command::Partners(EndPartnerSession { id: *id }))).collect()
 }

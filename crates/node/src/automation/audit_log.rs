@@ -2,7 +2,7 @@
 
 use flotilla_api::{AuditSigningError, new_audit_key, sign_audit_log};
 use flotilla_clock::now_ms;
-use flotilla_model::{AuditChange, Command, State, audit};
+use flotilla_model::{AuditChange, ChangeAuditLog, Command, State, audit};
 use flotilla_pki::SecretSet;
 
 use super::{Automation, LOOK_EVERY};
@@ -28,7 +28,7 @@ impl Automation {
                 Ok(None) | Err(_) => continue,
             };
             let is_signature = matches!(change, AuditChange::Sign { .. });
-            match self.log.propose_as_primary(&[Command::ChangeAuditLog { change, now_ms: now_ms() }]).await {
+            match self.log.propose_as_primary(&[Command::Audit(ChangeAuditLog { change, now_ms: now_ms() })]).await {
                 // Until the next signature, an export would look as if its start were cut.
                 Ok(_) => is_signature_next = !is_signature && self.log.view().state.audit.is_signature_outdated(),
                 Err(error) => tracing::debug!(%error, "a change of the audit log will be retried"),

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use flotilla_clock::now_ms;
-use flotilla_model::{BlobId, Command, ErasureChange, State};
+use flotilla_model::{BlobId, ChangeErasure, Command, ErasureChange, State};
 
 use super::Automation;
 
@@ -42,7 +42,8 @@ impl Automation {
         orphans.retain(is_orphan);
         if orphans.is_empty() {
             let change = ErasureChange::ObjectsDeleted { number: *number };
-            if let Err(error) = self.log.propose(Command::ChangeErasure { change, now_ms: now_ms() }).await {
+            if let Err(error) = self.log.propose(Command::Encryption(ChangeErasure { change, now_ms: now_ms() })).await
+            {
                 tracing::debug!(%error, "the erasure of objects is not recorded yet");
             }
         }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use flotilla_model::{Command, FeedEntry, IntegrationName, State};
+use flotilla_model::{Command, FeedEntry, FeedRead, IntegrationName, State};
 use flotilla_tracking::Feed;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
@@ -57,7 +57,7 @@ impl Automation {
         while let Some(recorded) = self.recorded_position(&name) {
             if position > recorded && recorded_at.elapsed() >= LOOK_EVERY {
                 // If the position is not recorded, the next primary merely repeats some entries.
-                let _ = self.log.propose(Command::FeedRead { reader: name.clone(), position }).await;
+                let _ = self.log.propose(Command::Tracking(FeedRead { reader: name.clone(), position })).await;
                 recorded_at = Instant::now();
             }
             let Some(sent) = self.as_primary(self.advance(&name, position)).await else {

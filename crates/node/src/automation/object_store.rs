@@ -15,7 +15,9 @@ use flotilla_clock::now_ms;
 use flotilla_config::StoreSettings;
 use flotilla_files::{ChunkStream, ObjectSource, StreamError};
 use flotilla_integrations::Services;
-use flotilla_model::{BlobId, Command, Entry, FileRecord, Integration, IntegrationName, ObjectChange, State, recovery};
+use flotilla_model::{
+    BlobId, ChangeObject, Command, Entry, FileRecord, Integration, IntegrationName, ObjectChange, State, recovery,
+};
 use flotilla_sites::{CommitError, Delivery, Session};
 use futures::TryStreamExt;
 use ring::digest;
@@ -234,7 +236,7 @@ impl Automation {
             session.stat(&path).await?;
             let error = match self.change_object(&session, site, (task, blob), path).await {
                 Ok(Some(change)) => {
-                    match self.log.propose(Command::ChangeObject { blob, change, now_ms: now_ms() }).await {
+                    match self.log.propose(Command::Contents(ChangeObject { blob, change, now_ms: now_ms() })).await {
                         Ok(_) => continue,
                         Err(ProposalError::Rejected(rejection)) => rejection.into(),
                         Err(error) => return Err(error.into()),

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use flotilla_clock::now_ms;
-use flotilla_model::{Command, Firing, NodeId, Outcome, Rejection};
+use flotilla_model::{
+    AccountDisabled, Command, FireSchedule, Firing, NoRoute, NoSuchAccount, NodeId, Outcome, Rejection, WrongEventState,
+};
 use flotilla_routes::{ScheduleCommand, SchedulePlanner};
 use tokio::task::JoinError;
 
@@ -15,22 +17,28 @@ const FIRINGS_MAX: usize = 500;
 /// Builds the command that skips a permanently rejected firing. Otherwise the firing would be retried every second, ahead of other
 /// schedules.
 fn skip_of(command: Command, answer: &Result<Outcome, Rejection>) -> Option<Command> {
-    let Command::FireSchedule { account, kind, firing: Firing::Due { after_ms, due_ms }, node, now_ms } = command
+    let Command::Routes(FireSchedule { account, kind, firing: Firing::Due { after_ms, due_ms }, node, now_ms }) =
+        command
     else {
         return None;
     };
     match answer.as_ref().err()? {
         // The state has changed since the firing was planned, and the next plan will reflect that.
         Rejection::ConditionFailed
-        | Rejection::WrongEventState { .. }
-        | Rejection::NoRoute { .. }
-        | Rejection::NoSuchAccount { .. }
-        | Rejection::AccountDisabled { .. } => None,
+        | Rejection::Queue(WrongEventState { .. })
+        | Rejection::Routes(NoRoute { .. })
+        | Rejection::Partners(NoSuchAccount { .. } | AccountDisabled { .. }) => None,
         // A full queue delays all schedules equally until it has room again.
         error if error.is_temporary() => None,
         error => {
             tracing::warn!(%account, %kind, due_ms, %error, "a scheduled run cannot start and is skipped");
-            Some(Command::FireSchedule { account, kind, firing: Firing::Skipped { after_ms, due_ms }, node, now_ms })
+            Some(Command::Routes(FireSchedule {
+                account,
+                kind,
+                firing: Firing::Skipped { after_ms, due_ms },
+                node,
+                now_ms,
+            }))
         }
     }
 }
@@ -93,7 +101,7 @@ impl Automation {
 
     fn note_skip(&self, command: &Command) {
         self.schedule_metrics.skips.inc();
-        if let Command::FireSchedule { account, kind, .. } = command {
+        if let Command::Routes(FireSchedule { account, kind, .. }) = command {
             tracing::info!(%account, %kind, "a schedule has skipped one or more firings");
         }
     }
@@ -101,27 +109,29 @@ impl Automation {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::{AccountName, KindPattern};
+    use flotilla_model::{AccountName, KindPattern, QueueFull, TooManyLanes};
 
     use super::*;
 
     #[test]
     fn only_a_permanent_rejection_skips_a_run() {
         let (account, kind) = (AccountName::parse("ann").unwrap(), KindPattern::parse("schedule.night").unwrap());
-        let fire = |firing| Command::FireSchedule {
-            account: account.clone(),
-            kind: kind.clone(),
-            firing,
-            node: NodeId(1),
-            now_ms: 9,
+        let fire = |firing| {
+            Command::Routes(FireSchedule {
+                account: account.clone(),
+                kind: kind.clone(),
+                firing,
+                node: NodeId(1),
+                now_ms: 9,
+            })
         };
         let (due, skipped) = (Firing::Due { after_ms: 1, due_ms: 2 }, Firing::Skipped { after_ms: 1, due_ms: 2 });
         for (firing, answer, expected) in [
             (due, Ok(Outcome::Done), None),
             (due, Err(Rejection::ConditionFailed), None),
-            (due, Err(Rejection::QueueFull { limit: 1 }), None),
-            (due, Err(Rejection::TooManyLanes { limit: 1 }), Some(fire(skipped))),
-            (skipped, Err(Rejection::TooManyLanes { limit: 1 }), None),
+            (due, Err(Rejection::Queue(QueueFull { limit: 1 })), None),
+            (due, Err(Rejection::Queue(TooManyLanes { limit: 1 })), Some(fire(skipped))),
+            (skipped, Err(Rejection::Queue(TooManyLanes { limit: 1 })), None),
         ] {
             assert_eq!(skip_of(fire(firing), &answer), expected, "{answer:?}");
         }

@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use flotilla_config::parameters::RebalanceMode;
 use flotilla_consensus::Consensus;
 use flotilla_files::{BlobDigest, FileService, RateLimiter, RepairError, StoreError};
-use flotilla_model::{BlobId, Command, NodeId, State, contents};
+use flotilla_model::{BlobId, Command, NodeId, ReplicaAdded, State, contents};
 use parking_lot::Mutex;
 
 use super::layout::Layout;
@@ -97,7 +97,7 @@ impl Replication {
             self.counters.failed.fetch_add(1, Ordering::Relaxed);
             return Err(error);
         }
-        if let Err(error) = self.consensus.propose(Command::ReplicaAdded { blob, node: self.node }).await {
+        if let Err(error) = self.consensus.propose(Command::Contents(ReplicaAdded { blob, node: self.node })).await {
             tracing::debug!(%blob, %error, "a copy is not recorded yet");
             return Ok(false);
         }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::{Result, bail, ensure};
 use flotilla_clock::now_ms;
 use flotilla_config::parameters::Parameters;
-use flotilla_model::{BlobId, Command, ErasureChange, State, encryption};
+use flotilla_model::{BlobId, ChangeErasure, Command, ErasureChange, State, encryption};
 use tokio::time::{Instant, sleep};
 
 use super::Replication;
@@ -83,7 +83,7 @@ impl Replication {
                     None => tracing::info!(number, "erased deleted contents"),
                 }
                 let change = ErasureChange::Report { number, node: self.node, obstacle };
-                self.tell_log(Command::ChangeErasure { change, now_ms: now_ms() }).await;
+                self.tell_log(Command::Encryption(ChangeErasure { change, now_ms: now_ms() })).await;
             }
             if is_blocked {
                 sleep(RETRY_PAUSE).await;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Result;
 use flotilla_consensus::Consensus;
 use flotilla_files::{BlobDigest, ByteRange, ReadRequest, collect};
-use flotilla_model::{BlobId, CarriedContent, Command, NodeId, Payload, State, contents};
+use flotilla_model::{BlobId, CarriedContent, Command, ContentsWritten, NodeId, Payload, State, contents};
 use futures::{StreamExt, stream};
 use tokio::time::MissedTickBehavior;
 
@@ -87,7 +87,7 @@ impl Replication {
         if contents.is_empty() {
             return failed == 0;
         }
-        let written = self.consensus.propose(Command::ContentsWritten { node: self.node, contents }).await;
+        let written = self.consensus.propose(Command::Contents(ContentsWritten { node: self.node, contents })).await;
         if let Err(error) = &written {
             tracing::debug!(%error, "the small files on this disk are not recorded yet");
         }

@@ -13,9 +13,9 @@ use flotilla_files::{
     Seal,
 };
 use flotilla_model::{
-    AccountName, AdmitMember, Authority, EncodedCommand, FilePath, FileStored, MemberRole, NodeStarted,
-    ParameterChange, Password, Payload, Protocol, PutAccount, PutCondition, Release, SessionId, Sha256, StoreFile,
-    ZoneName,
+    AccountName, AdmitMember, Authority, ContentsWritten, CreateCluster, CreateJoinToken, EncodedCommand, FilePath,
+    FileStored, MemberRole, NodeLost, NodeStarted, ParameterChange, Password, Payload, Protocol, PutAccount,
+    PutCondition, Release, RemoveFile, ReplicaLost, SessionId, SetMemberZone, Sha256, StoreFile, ZoneName,
 };
 use tempfile::TempDir;
 use tokio::runtime::Handle;
@@ -106,7 +106,7 @@ pub(super) fn admitted(node: NodeId, token: Option<Sha256>) -> Command {
         node: None,
         added_ms: LONG_AGO_MS,
     };
-    Command::AdmitMember(AdmitMember {
+    Command::Members(AdmitMember(AdmitMember {
         token,
         name: format!("node{node}"),
         role: MemberRole::Full,
@@ -116,11 +116,11 @@ pub(super) fn admitted(node: NodeId, token: Option<Sha256>) -> Command {
         authority,
         zone: None,
         now_ms: LONG_AGO_MS,
-    })
+    }))
 }
 
 pub(super) fn started(node: NodeId) -> Command {
-    Command::NodeStarted(NodeStarted {
+    Command::Members(NodeStarted(NodeStarted {
         node,
         session: SessionId(node.0),
         version: "1".to_owned(),
@@ -128,7 +128,7 @@ pub(super) fn started(node: NodeId) -> Command {
         admin_url: format!("https://node{node}:8444"),
         transfer_url: format!("https://node{node}:8443"),
         now_ms: LONG_AGO_MS,
-    })
+    }))
 }
 
 pub(super) fn stored(blob: BlobId, digest: BlobDigest) -> Command {
@@ -170,17 +170,18 @@ impl Scene {
         let scene = Self { replication, peer, dir };
         scene.replication.consensus.initialize(PeerAddress::default()).await.unwrap();
         let token = Sha256([7; 32]);
-        let create = Command::CreateCluster { id: 5, name: "two".to_owned(), parameters: vec![], now_ms: LONG_AGO_MS };
-        let join = Command::CreateJoinToken {
+        let create =
+            Command::Members(CreateCluster { id: 5, name: "two".to_owned(), parameters: vec![], now_ms: LONG_AGO_MS });
+        let join = Command::Members(CreateJoinToken {
             secret_hash: token,
             expires_ms: LONG_AGO_MS + 1_000,
             created_by: "ada".to_owned(),
             now_ms: LONG_AGO_MS,
-        };
-        let account = Command::PutAccount(PutAccount {
+        });
+        let account = Command::Partners(PutAccount(PutAccount {
             password: Some(Password::Hash("$argon2id$".to_owned())),
             ..PutAccount::new(AccountName::parse("ann").unwrap(), LONG_AGO_MS)
-        });
+        }));
         let members = [admitted(HERE, None), join, admitted(OTHER, Some(token)), started(HERE), started(OTHER)];
         scene.propose(&[&[create][..], &members, &[account]].concat()).await;
         scene
@@ -195,7 +196,7 @@ impl Scene {
     async fn other_goes(&self) {
         self.peer.is_up.store(false, Ordering::Relaxed);
         let (session, reason) = (SessionId(OTHER.0), "test".to_owned());
-        self.propose(&[Command::NodeLost { node: OTHER, session, reason, now_ms: LONG_AGO_MS }]).await;
+        self.propose(&[Command::Members(NodeLost { node: OTHER, session, reason, now_ms: LONG_AGO_MS })]).await;
     }
 
     async fn other_comes_back(&self) {
@@ -294,7 +295,7 @@ async fn the_last_copy_is_kept_even_if_damaged() {
     let scene = Scene::start().await;
     let (blob, bytes) = (BlobId(1), vec![3; 400_000]);
     let digest = put(scene.replication.files.store(), &bytes, blob).await;
-    scene.propose(&[stored(blob, digest), Command::ReplicaLost { blob, node: OTHER }]).await;
+    scene.propose(&[stored(blob, digest), Command::Contents(ReplicaLost { blob, node: OTHER })]).await;
     scene.damage();
     scene.re_read().await;
     assert_eq!(scene.look().await, 1);
@@ -309,7 +310,7 @@ fn carried(blob: BlobId, holders: Vec<NodeId>) -> Command {
     let sha256 = ring::digest::digest(&ring::digest::SHA256, bytes);
     let digest = BlobDigest { sha256: Sha256(sha256.as_ref().try_into().unwrap()), length: 3 };
     let mut file = stored(blob, digest);
-    if let Command::StoreFile(StoreFile { file: FileStored { holders: of_file, .. }, .. }) = &mut file {
+    if let Command::Files(StoreFile(StoreFile { file: FileStored { holders: of_file, .. }, .. })) = &mut file {
         *of_file = holders;
     }
     Command::WithContents { ciphertext: None, carried: Some(Payload::new(bytes)), command: EncodedCommand::new(&file) }
@@ -329,7 +330,7 @@ async fn contents_carried_by_the_log_are_written_to_disk() {
     for blob in &blobs {
         assert_eq!(store.verify(*blob).await.unwrap().length, 3);
     }
-    scene.propose(&[Command::ContentsWritten { node: OTHER, contents: blobs }]).await;
+    scene.propose(&[Command::Contents(ContentsWritten { node: OTHER, contents: blobs })]).await;
     assert!(state().contents.carried().is_empty());
     assert_eq!(scene.look().await, 0);
     scene.replication.consensus.shutdown().await;
@@ -376,7 +377,7 @@ async fn an_erasure_waits_for_an_upload_that_is_not_committed() {
     // A part of an upload has no transfer, but this node has seen it in the state.
     store.confirm(|blob| blob == seen);
     let (account, path) = (AccountName::parse("ann").unwrap(), FilePath::parse(&deleted.to_string()).unwrap());
-    scene.propose(&[stored(deleted, digest), Command::RemoveFile { account, path, expected: None }]).await;
+    scene.propose(&[stored(deleted, digest), Command::Files(RemoveFile { account, path, expected: None })]).await;
 
     let mut doubtful = None;
     let obstacle = scene.replication.erase_blobs(&mut doubtful).await.unwrap_err().to_string();
@@ -402,7 +403,9 @@ async fn a_surplus_or_unlisted_copy_is_deleted_only_if_the_remaining_one_is_inta
     }
     let (listed, unlisted) = blobs.split_at(3);
     scene
-        .propose(&unlisted.iter().map(|blob| Command::ReplicaLost { blob: *blob, node: HERE }).collect::<Vec<_>>())
+        .propose(
+            &unlisted.iter().map(|blob| Command::Contents(ReplicaLost { blob: *blob, node: HERE })).collect::<Vec<_>>(),
+        )
         .await;
     let formats = replication.consensus.view().state.use_formats(Release::newest(), "ada", LONG_AGO_MS);
     scene.propose(&[formats, set("Files.replicas", "1")]).await;
@@ -435,7 +438,7 @@ async fn a_late_request_to_remove_an_upload_spares_a_repaired_copy() {
     let [repaired, arriving, unlisted, failed] = blobs;
     let digest = put(&scene.peer.store, b"contents", repaired).await;
     for blob in [repaired, arriving, unlisted] {
-        scene.propose(&[stored(blob, digest), Command::ReplicaLost { blob, node: HERE }]).await;
+        scene.propose(&[stored(blob, digest), Command::Contents(ReplicaLost { blob, node: HERE })]).await;
     }
     assert!(replication.copy_if_needed(repaired, CopyPurpose::Repair).await.unwrap());
     for blob in [arriving, unlisted, failed] {
@@ -457,7 +460,7 @@ async fn a_copy_that_was_dropped_during_a_scan_is_not_missing() {
     let scanned = scene.replication.consensus.view();
     let record = scanned.state.contents.get(&blob).unwrap();
     assert!(scene.replication.lacks(blob, record));
-    scene.propose(&[Command::ReplicaLost { blob, node: HERE }]).await;
+    scene.propose(&[Command::Contents(ReplicaLost { blob, node: HERE })]).await;
     assert!(!scene.replication.lacks(blob, record));
     scene.replication.consensus.shutdown().await;
 }
@@ -469,13 +472,13 @@ async fn a_long_move_ends_when_it_is_no_longer_wanted() {
     let (session, reason) = (SessionId(OTHER.0), "test".to_owned());
     for change in [
         set("Files.rebalance", "off"),
-        Command::RemoveFile { account, path, expected: None },
-        Command::NodeLost { node: OTHER, session, reason, now_ms: LONG_AGO_MS },
+        Command::Files(RemoveFile { account, path, expected: None }),
+        Command::Members(NodeLost { node: OTHER, session, reason, now_ms: LONG_AGO_MS }),
     ] {
         let scene = Scene::start().await;
         let (replication, digest) = (&scene.replication, put(&scene.peer.store, &vec![3; 8 << 20], blob).await);
         let slowly = set("Files.rebalanceRate", "1048576");
-        scene.propose(&[stored(blob, digest), Command::ReplicaLost { blob, node: HERE }, slowly]).await;
+        scene.propose(&[stored(blob, digest), Command::Contents(ReplicaLost { blob, node: HERE }), slowly]).await;
         // The move reads the state when it is first polled, which is before the change.
         let changes = [change];
         let (moved, ()) =
@@ -490,11 +493,12 @@ async fn a_repair_from_another_zone_keeps_to_the_rate_between_zones() {
     let scene = Scene::start().await;
     let (replication, blob) = (&scene.replication, BlobId(1));
     let digest = put(&scene.peer.store, &vec![3; 4 << 20], blob).await;
-    let zone = |node, name| Command::SetMemberZone { node, zone: ZoneName::parse(name).ok(), now_ms: LONG_AGO_MS };
+    let zone =
+        |node, name| Command::Members(SetMemberZone { node, zone: ZoneName::parse(name).ok(), now_ms: LONG_AGO_MS });
     let formats = replication.consensus.view().state.use_formats(Release::newest(), "ada", LONG_AGO_MS);
     scene.propose(&[formats]).await;
     scene.propose(&[zone(HERE, "a"), zone(OTHER, "b"), set("Files.zoneRate", "1048576")]).await;
-    scene.propose(&[stored(blob, digest), Command::ReplicaLost { blob, node: HERE }]).await;
+    scene.propose(&[stored(blob, digest), Command::Contents(ReplicaLost { blob, node: HERE })]).await;
     let begun = Instant::now();
     assert!(replication.copy_if_needed(blob, CopyPurpose::Repair).await.unwrap());
     // The limit makes each chunk wait for the ones before it.

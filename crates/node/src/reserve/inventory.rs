@@ -128,8 +128,8 @@ impl Inventory {
 #[cfg(test)]
 mod tests {
     use flotilla_model::{
-        AccountName, AdmitMember, Authority, Command, FilePath, FileStored, MemberRole, NodeId, Password, Protocol,
-        PutAccount, PutCondition, Release, ReserveChange, Sha256,
+        AccountName, AdmitMember, Authority, ChangeReserve, Command, CreateCluster, CreateJoinToken, FilePath,
+        FileStored, MemberRole, NodeId, Password, Protocol, PutAccount, PutCondition, Release, ReserveChange, Sha256,
     };
 
     use super::*;
@@ -140,7 +140,7 @@ mod tests {
         let (name, mesh_address, admin_url, transfer_url) = (text(), text(), text(), text());
         let member =
             AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, zone: None, now_ms: 1 };
-        Command::AdmitMember(member)
+        Command::Members(AdmitMember(member))
     }
 
     fn small_inventory() -> Inventory {
@@ -151,9 +151,12 @@ mod tests {
         let password = Some(Password::Hash("$argon2id$".to_owned()));
         let mut state = State::default();
         for command in [
-            Command::CreateCluster { id: 1, name: "c".to_owned(), parameters: Vec::new(), now_ms: 1 },
+            Command::Members(CreateCluster { id: 1, name: "c".to_owned(), parameters: Vec::new(), now_ms: 1 }),
             admit("main", None, MemberRole::Full),
-            Command::PutAccount(PutAccount { password, ..PutAccount::new(AccountName::parse("a").unwrap(), 1) }),
+            Command::Partners(PutAccount(PutAccount {
+                password,
+                ..PutAccount::new(AccountName::parse("a").unwrap(), 1)
+            })),
         ] {
             state.apply(&command).unwrap();
         }
@@ -252,9 +255,9 @@ mod tests {
         let (secret_hash, created_by) = (Sha256([1; 32]), String::new());
         for command in [
             state.use_formats(Release::newest(), "", 1),
-            Command::CreateJoinToken { secret_hash, expires_ms: 1000, created_by, now_ms: 1 },
+            Command::Members(CreateJoinToken { secret_hash, expires_ms: 1000, created_by, now_ms: 1 }),
             admit("reserve", Some(secret_hash), MemberRole::Reserve),
-            Command::ChangeReserve { change: ReserveChange::BeginHandOver { reserve: NodeId(2) }, now_ms: 1 },
+            Command::Members(ChangeReserve { change: ReserveChange::BeginHandOver { reserve: NodeId(2) }, now_ms: 1 }),
         ] {
             state.apply(&command).unwrap();
         }

@@ -10,7 +10,8 @@ use anyhow::Result;
 use flotilla_clock::now_ms;
 use flotilla_consensus::View;
 use flotilla_model::{
-    Command, HandOverPhase, RESERVE_SILENCE_MS, ReserveAnswer, ReserveChange, ReserveReport, State, members,
+    ChangeReserve, Command, HandOverPhase, RESERVE_SILENCE_MS, ReserveAnswer, ReserveChange, ReserveReport, State,
+    members,
 };
 use tokio::task::JoinError;
 use tokio::time::{Instant, sleep, timeout};
@@ -142,7 +143,7 @@ impl Reserve {
             return;
         }
         let change = ReserveChange::Report { node: self.node, report, answer };
-        if let Err(error) = self.consensus.propose(Command::ChangeReserve { change, now_ms: now_ms() }).await {
+        if let Err(error) = self.consensus.propose(Command::Members(ChangeReserve { change, now_ms: now_ms() })).await {
             tracing::debug!(%error, "the main site has not received the reserve's report");
         }
     }

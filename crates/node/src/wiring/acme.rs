@@ -16,7 +16,8 @@ use flotilla_clock::now_ms;
 use flotilla_config::parameters::TlsPort;
 use flotilla_consensus::Consensus;
 use flotilla_model::{
-    AcmeAnswer, AcmeCertificate, AcmeChallenge, AcmeChange, AcmeIssue, Command, NodeId, Rejection, Sealed, State,
+    AcmeAnswer, AcmeCertificate, AcmeChallenge, AcmeChange, AcmeIssue, ChangeAcmeCertificate, Command, NodeId,
+    Rejection, Sealed, State,
 };
 use flotilla_pki::{Alias, LocalCertificate, Purpose, Replace, SecretHandle, Store};
 use futures::StreamExt;
@@ -58,7 +59,7 @@ impl AcmeProtocol {
 
     /// Records the change and returns its log index.
     async fn tell(&self, alias: &str, change: AcmeChange) -> Result<u64> {
-        let command = Command::ChangeAcmeCertificate { alias: alias.to_owned(), change, now_ms: now_ms() };
+        let command = Command::Trust(ChangeAcmeCertificate { alias: alias.to_owned(), change, now_ms: now_ms() });
         loop {
             match self.log.propose_many(std::slice::from_ref(&command)).await {
                 Ok(applied) => {

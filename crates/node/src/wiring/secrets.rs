@@ -7,8 +7,10 @@ use flotilla_api::{AUDIT_KEY_CONTEXT, acme_context, second_factor_context};
 use flotilla_clock::now_ms;
 use flotilla_integration_core::secret_context;
 use flotilla_model::{
-    AcmeChange, AuditChange, Command, DataKeyRow, EncryptionChange, EventKind, KindPattern, Route, Sealed,
-    SecretRotation, SharedRouteChange, SshAccessChange, SshHostKeyChange, State, Step, Webhook,
+    AcmeChange, AuditChange, ChangeAcmeCertificate, ChangeAuditLog, ChangeEncryption, ChangeSharedRoutes,
+    ChangeSshAccess, ChangeSshHostKeys, Command, DataKeyRow, EncryptionChange, EventKind, KindPattern, PutKindRoute,
+    Route, SealIntegration, SealSecondFactor, Sealed, SecretRotation, SharedRouteChange, SshAccessChange,
+    SshHostKeyChange, State, Step, Webhook,
 };
 use flotilla_pki::{ClusterSecret, Purpose, SecretHandle, SecretSet, Store};
 use flotilla_routes::WEBHOOK_KEY_CONTEXT;
@@ -71,14 +73,14 @@ impl SecretStore for Secrets {
         let mut commands = Vec::new();
         for (account, kind, route) in of_files.chain(of_kinds) {
             if let Some(steps) = steps_anew(route, &set)? {
-                commands.push(Command::PutKindRoute {
+                commands.push(Command::Routes(PutKindRoute {
                     account: account.clone(),
                     kind: kind.clone(),
                     steps,
                     lane: route.lane.clone(),
                     priority: route.priority,
                     expected_version: Some(route.version),
-                });
+                }));
             }
         }
         commands.extend(shared_routes_anew(state, &set)?);
@@ -108,7 +110,7 @@ fn shared_routes_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
                     former: former.clone(),
                     secret,
                 };
-                commands.push(Command::ChangeSharedRoutes { change, now_ms: now_ms() });
+                commands.push(Command::Routes(ChangeSharedRoutes { change, now_ms: now_ms() }));
             }
         }
     }
@@ -125,7 +127,7 @@ fn data_keys_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
         }
         if let Some(sealed) = sealed_anew(&context, &row.sealed, set)? {
             let change = EncryptionChange::SealKey { number, former: row.sealed.clone(), sealed };
-            commands.push(Command::ChangeEncryption { change, now_ms: now_ms() });
+            commands.push(Command::Encryption(ChangeEncryption { change, now_ms: now_ms() }));
         }
     }
     Ok(commands)
@@ -148,7 +150,7 @@ fn second_factors_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
         };
         let secret = Sealed(current.seal(&context, &opened)?);
         let former = factor.secret.clone();
-        commands.push(Command::SealSecondFactor { name: name.clone(), former, secret });
+        commands.push(Command::Administrators(SealSecondFactor { name: name.clone(), former, secret }));
     }
     Ok(commands)
 }
@@ -171,7 +173,7 @@ fn acme_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
             };
             let secret = Sealed(current.seal(&context, &opened)?);
             let change = AcmeChange::Seal { former: former.clone(), secret };
-            commands.push(Command::ChangeAcmeCertificate { alias: alias.clone(), change, now_ms: now_ms() });
+            commands.push(Command::Trust(ChangeAcmeCertificate { alias: alias.clone(), change, now_ms: now_ms() }));
         }
     }
     Ok(commands)
@@ -183,13 +185,13 @@ fn ssh_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
     for (algorithm, key) in state.trust.ssh_host_keys().iter() {
         if let Some(secret) = sealed_anew(&host_key_context(algorithm), &key.private, set)? {
             let change = SshHostKeyChange::Seal { former: key.private.clone(), secret };
-            commands.push(Command::ChangeSshHostKeys { change, now_ms: now_ms() });
+            commands.push(Command::Trust(ChangeSshHostKeys { change, now_ms: now_ms() }));
         }
     }
     for (account, factor) in state.partners.second_factors().iter() {
         if let Some(secret) = sealed_anew(&partner_factor_context(account), &factor.secret, set)? {
             let change = SshAccessChange::SealFactor { former: factor.secret.clone(), secret };
-            commands.push(Command::ChangeSshAccess { account: account.clone(), change, now_ms: now_ms() });
+            commands.push(Command::Partners(ChangeSshAccess { account: account.clone(), change, now_ms: now_ms() }));
         }
     }
     Ok(commands)
@@ -201,7 +203,7 @@ fn integrations_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
     for (name, row) in state.integrations.iter() {
         let Some(former) = row.secret.clone() else { continue };
         if let Some(secret) = sealed_anew(&secret_context(name), &former, set)? {
-            commands.push(Command::SealIntegration { name: name.clone(), former, secret });
+            commands.push(Command::Integrations(SealIntegration { name: name.clone(), former, secret }));
         }
     }
     Ok(commands)
@@ -212,7 +214,7 @@ fn audit_key_anew(state: &State, set: &SecretSet) -> Result<Option<Command>> {
     let Some(key) = state.audit.key() else { return Ok(None) };
     Ok(sealed_anew(AUDIT_KEY_CONTEXT, &key.private, set)?.map(|secret| {
         let change = AuditChange::SealKey { former: key.private.clone(), secret };
-        Command::ChangeAuditLog { change, now_ms: now_ms() }
+        Command::Audit(ChangeAuditLog { change, now_ms: now_ms() })
     }))
 }
 
@@ -256,7 +258,9 @@ fn steps_anew(route: &Route, set: &SecretSet) -> Result<Option<Vec<Step>>> {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::{AccountName, AcmeExternalAccount, AcmeSettings};
+    use flotilla_model::{
+        AccountName, AcmeExternalAccount, AcmeSettings, CreateCluster, EnrolSecondFactor, PutAdministrator,
+    };
 
     use super::*;
 
@@ -282,16 +286,21 @@ mod tests {
         let state = |secret: Sealed| {
             let mut state = State::default();
             for command in [
-                Command::CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: 1 },
-                Command::PutAdministrator {
+                Command::Members(CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: 1 }),
+                Command::Administrators(PutAdministrator {
                     name: ada.clone(),
                     password: Some(flotilla_model::Password::Hash("x".to_owned())),
                     role: None,
                     accounts: None,
                     must_change_password: false,
                     now_ms: 1,
-                },
-                Command::EnrolSecondFactor { name: ada.clone(), secret, recovery_codes: Vec::new(), now_ms: 1 },
+                }),
+                Command::Administrators(EnrolSecondFactor {
+                    name: ada.clone(),
+                    secret,
+                    recovery_codes: Vec::new(),
+                    now_ms: 1,
+                }),
             ] {
                 state.apply(&command).unwrap();
             }
@@ -320,8 +329,9 @@ mod tests {
             let external = AcmeExternalAccount { key_id: "7".to_owned(), key: seal(secret, b"external") };
             let settings = AcmeSettings { external_account: Some(external), ..AcmeSettings::default() };
             let account = |version| AcmeChange::Account { version, account: seal(secret, b"account") };
-            let change = |change| Command::ChangeAcmeCertificate { alias: "site".to_owned(), change, now_ms: 1 };
-            let create = Command::CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: 1 };
+            let change = |change| Command::Trust(ChangeAcmeCertificate { alias: "site".to_owned(), change, now_ms: 1 });
+            let create =
+                Command::Members(CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: 1 });
             state.apply(&create).unwrap();
             state.apply(&change(AcmeChange::Configure(settings))).unwrap();
             let version = state.trust.acme_certificates().values().next().unwrap().version;

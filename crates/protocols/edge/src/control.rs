@@ -5,7 +5,7 @@ use std::time::Duration;
 use flotilla_clock::now_ms;
 use flotilla_config::{EdgeSettings, HostPort};
 use flotilla_integration_core::secret_context;
-use flotilla_model::{Command, Integration, IntegrationName, Sealed};
+use flotilla_model::{Command, Integration, IntegrationName, PutIntegration, Sealed};
 use flotilla_pki::{Fingerprint, Purpose};
 use flotilla_replicated_log::ProposalError;
 use tokio::time::{sleep, timeout};
@@ -166,7 +166,7 @@ impl Edges {
             ..row.clone()
         };
         let (name, expected_version) = (edge.name.clone(), Some(edge.version));
-        Ok(Command::PutIntegration { name, integration, expected_version, now_ms: now_ms() })
+        Ok(Command::Integrations(PutIntegration { name, integration, expected_version, now_ms: now_ms() }))
     }
 }
 

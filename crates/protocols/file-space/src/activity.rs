@@ -6,7 +6,9 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use flotilla_model::{AccountName, Activity, ActivityKind, BlobId, Command, DownloadedFile, FileRecord, State};
+use flotilla_model::{
+    AccountName, Activity, ActivityKind, BlobId, Command, DownloadedFile, FileRecord, RecordActivity, State,
+};
 use flotilla_replicated_log::{ProposalError, RefusalKind, RefusalLog, RefusedAttempt, ReplicatedLog};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
@@ -204,7 +206,7 @@ impl Recorder {
             if rows.is_empty() {
                 return;
             }
-            match self.log.propose(Command::RecordActivity { rows: rows.clone(), now_ms: now_ms() }).await {
+            match self.log.propose(Command::Tracking(RecordActivity { rows: rows.clone(), now_ms: now_ms() })).await {
                 Ok(_) => {}
                 Err(error @ ProposalError::NotDone { .. }) => {
                     tracing::warn!(%error, "cannot record partners' activity yet");
@@ -318,7 +320,7 @@ mod tests {
         while !pending.rows.is_empty() {
             let rows = pending.take();
             taken.extend(rows.iter().map(|row| row.path.len()));
-            assert!(Command::RecordActivity { rows, now_ms: u64::MAX }.encoded_bytes() <= Command::BYTES_MAX);
+            assert!(Command::Tracking(RecordActivity { rows, now_ms: u64::MAX }).encoded_bytes() <= Command::BYTES_MAX);
         }
         assert_eq!((taken.len(), taken.last(), pending.bytes), (waiting, Some(&"probe.txt".len()), 0));
     }

@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
-use flotilla_model::{Command, Outcome, Rejection};
+use flotilla_model::{
+    CancelUpload, ChangeEvents, ChangeSshAccess, ChangeSshHostKeys, Command, EndPartnerSession, OpenPartnerSession,
+    Outcome, PublishEvents, QueueAs2Receipt, Rejection, TooFewReplicas, TooFewZones, Unlock,
+};
 use flotilla_replicated_log::ProposalError;
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -50,7 +53,7 @@ impl CommitError {
     pub fn is_short_of_copies(&self) -> bool {
         matches!(
             self,
-            Self::Rejected { rejection: Rejection::TooFewReplicas { .. } | Rejection::TooFewZones { .. }, .. }
+            Self::Rejected { rejection: Rejection::Contents(TooFewReplicas { .. } | TooFewZones { .. }), .. }
         )
     }
 
@@ -82,16 +85,13 @@ impl From<CommitError> for Problem {
 pub async fn commit(partners: &Partners, command: Command, repeat: Repeat) -> Result<Outcome, CommitError> {
     let needs_no_permit = matches!(
         command,
-        Command::PublishEvents { .. }
-            | Command::ChangeEvents { .. }
-            | Command::OpenPartnerSession(_)
-            | Command::EndPartnerSession { .. }
-            | Command::ChangeSshAccess { .. }
-            | Command::ChangeSshHostKeys { .. }
+        Command::Queue(PublishEvents { .. } | ChangeEvents { .. })
+            | Command::Partners(OpenPartnerSession(_) | EndPartnerSession { .. } | ChangeSshAccess { .. })
+            | Command::Trust(ChangeSshHostKeys { .. })
             | Command::Attributed { .. }
-            | Command::CancelUpload { .. }
-            | Command::QueueAs2Receipt { .. }
-            | Command::Unlock { .. }
+            | Command::Uploads(CancelUpload { .. })
+            | Command::As2(QueueAs2Receipt { .. })
+            | Command::Files(Unlock { .. })
     );
     if !needs_no_permit {
         tracing::error!("a handler proposed a file change without a permit");

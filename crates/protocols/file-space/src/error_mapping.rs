@@ -1,7 +1,13 @@
 //! Converts errors from lower layers into problems for partners.
 
 use flotilla_files::{ReadError, StoreError, StreamError, UploadError};
-use flotilla_model::Rejection;
+use flotilla_model::{
+    AccountDisabled, EventExpired, FileHeld, FolderNotEmpty, FolderShared, HandedOver, IntoItself, LockOwnerTooLong,
+    Locked, NameTaken, NoSuchAccount, NoSuchDataKey, NoSuchFile, NoSuchFolder, NoSuchLock, NoSuchUpload, NotRouted,
+    ParentIsFile, PathIsFolder, PathTooDeep, PathTooLong, PropertiesTooLong, QueueBytesFull, QueueFull, QuotaBytes,
+    QuotaFiles, Rejection, TimeTooLate, TooFewReplicas, TooFewZones, TooManyAccountFiles, TooManyFolders, TooManyLanes,
+    TooManyLocks, TooManyParts, TooManyProperties, TooManyUploads, UploadChecksum, UploadLength, UploadOffset,
+};
 use http::header::HeaderName;
 
 use crate::codes::{self, Code};
@@ -27,46 +33,44 @@ pub const RETRY_AFTER_S: u64 = 2;
 impl From<Rejection> for Problem {
     fn from(rejection: Rejection) -> Self {
         let code: &'static Code = match &rejection {
-            Rejection::NoSuchFile { .. } | Rejection::NoSuchFolder { .. } => &codes::NOT_FOUND,
-            Rejection::FolderShared { .. } => &codes::NO_RIGHT,
-            Rejection::NotRouted { .. } => &codes::NOT_ROUTED,
-            Rejection::FileHeld { .. } => &codes::FILE_HELD,
-            Rejection::NameTaken { .. } => &codes::FOLDER_EXISTS,
-            Rejection::FolderNotEmpty { .. } => &codes::PATH_IS_FOLDER,
-            Rejection::IntoItself => &codes::INTO_ITSELF,
-            Rejection::Locked { .. } => &codes::LOCKED,
-            Rejection::NoSuchLock => &codes::NO_SUCH_LOCK,
-            Rejection::TooManyFolders { .. } => &codes::TOO_MANY_FOLDERS,
-            Rejection::TooManyLocks { .. } => &codes::TOO_MANY_LOCKS,
-            Rejection::PropertiesTooLong { .. }
-            | Rejection::TooManyProperties { .. }
-            | Rejection::LockOwnerTooLong { .. } => &codes::NOTES_TOO_LONG,
-            Rejection::PathTooLong { .. } | Rejection::PathTooDeep { .. } => &codes::BAD_PATH,
-            Rejection::TimeTooLate => &codes::BAD_HEADER,
+            Rejection::Files(NoSuchFile { .. } | NoSuchFolder { .. }) => &codes::NOT_FOUND,
+            Rejection::Files(FolderShared { .. }) => &codes::NO_RIGHT,
+            Rejection::Routes(NotRouted { .. }) => &codes::NOT_ROUTED,
+            Rejection::Files(FileHeld { .. }) => &codes::FILE_HELD,
+            Rejection::Files(NameTaken { .. }) => &codes::FOLDER_EXISTS,
+            Rejection::Files(FolderNotEmpty { .. }) => &codes::PATH_IS_FOLDER,
+            Rejection::Files(IntoItself) => &codes::INTO_ITSELF,
+            Rejection::Files(Locked { .. }) => &codes::LOCKED,
+            Rejection::Files(NoSuchLock) => &codes::NO_SUCH_LOCK,
+            Rejection::Files(TooManyFolders { .. }) => &codes::TOO_MANY_FOLDERS,
+            Rejection::Files(TooManyLocks { .. }) => &codes::TOO_MANY_LOCKS,
+            Rejection::Files(PropertiesTooLong { .. } | TooManyProperties { .. } | LockOwnerTooLong { .. }) => {
+                &codes::NOTES_TOO_LONG
+            }
+            Rejection::Files(PathTooLong { .. } | PathTooDeep { .. }) => &codes::BAD_PATH,
+            Rejection::Files(TimeTooLate) => &codes::BAD_HEADER,
             Rejection::FeatureNotActive { .. } => &codes::UPGRADE_UNFINISHED,
-            Rejection::NoSuchAccount { .. } | Rejection::AccountDisabled { .. } => &codes::ACCOUNT_DISABLED,
-            Rejection::PathIsFolder { .. } => &codes::PATH_IS_FOLDER,
-            Rejection::ParentIsFile { .. } => &codes::PARENT_IS_FILE,
+            Rejection::Partners(NoSuchAccount { .. } | AccountDisabled { .. }) => &codes::ACCOUNT_DISABLED,
+            Rejection::Files(PathIsFolder { .. }) => &codes::PATH_IS_FOLDER,
+            Rejection::Files(ParentIsFile { .. }) => &codes::PARENT_IS_FILE,
             Rejection::ConditionFailed => &codes::PRECONDITION_FAILED,
-            Rejection::QuotaBytes { .. } | Rejection::QuotaFiles { .. } | Rejection::TooManyAccountFiles { .. } => {
+            Rejection::Files(QuotaBytes { .. } | QuotaFiles { .. } | TooManyAccountFiles { .. }) => {
                 &codes::QUOTA_EXCEEDED
             }
             // A node that was marked as down during an upload is not asked before its data key is forgotten.
-            Rejection::NoSuchDataKey { .. } => &codes::NO_QUORUM,
-            Rejection::TooFewReplicas { .. } => &codes::TOO_FEW_NODES,
-            Rejection::TooFewZones { .. } => &codes::TOO_FEW_ZONES,
-            Rejection::QueueFull { .. } | Rejection::QueueBytesFull { .. } | Rejection::BacklogFull => {
-                &codes::QUEUE_FULL
-            }
-            Rejection::HandedOver { .. } => &codes::STANDBY,
-            Rejection::EventExpired => &codes::EVENT_EXPIRED,
-            Rejection::NoSuchUpload { .. } => &codes::NO_SUCH_UPLOAD,
-            Rejection::UploadOffset { .. } => &codes::UPLOAD_OFFSET,
-            Rejection::UploadLength { .. } => &codes::UPLOAD_LENGTH,
-            Rejection::UploadChecksum { .. } => &codes::DIGEST_MISMATCH,
-            Rejection::TooManyUploads { .. } => &codes::TOO_MANY_UPLOADS,
-            Rejection::TooManyParts { .. } => &codes::TOO_MANY_PARTS,
-            Rejection::TooManyLanes { .. } => &codes::TOO_MANY_LANES,
+            Rejection::Encryption(NoSuchDataKey { .. }) => &codes::NO_QUORUM,
+            Rejection::Contents(TooFewReplicas { .. }) => &codes::TOO_FEW_NODES,
+            Rejection::Contents(TooFewZones { .. }) => &codes::TOO_FEW_ZONES,
+            Rejection::Queue(QueueFull { .. } | QueueBytesFull { .. }) | Rejection::BacklogFull => &codes::QUEUE_FULL,
+            Rejection::Members(HandedOver { .. }) => &codes::STANDBY,
+            Rejection::Queue(EventExpired) => &codes::EVENT_EXPIRED,
+            Rejection::Uploads(NoSuchUpload { .. }) => &codes::NO_SUCH_UPLOAD,
+            Rejection::Uploads(UploadOffset { .. }) => &codes::UPLOAD_OFFSET,
+            Rejection::Uploads(UploadLength { .. }) => &codes::UPLOAD_LENGTH,
+            Rejection::Uploads(UploadChecksum { .. }) => &codes::DIGEST_MISMATCH,
+            Rejection::Uploads(TooManyUploads { .. }) => &codes::TOO_MANY_UPLOADS,
+            Rejection::Uploads(TooManyParts { .. }) => &codes::TOO_MANY_PARTS,
+            Rejection::Queue(TooManyLanes { .. }) => &codes::TOO_MANY_LANES,
             Rejection::NoCluster => &codes::NO_QUORUM,
             _ => &codes::INTERNAL,
         };
@@ -75,7 +79,7 @@ impl From<Rejection> for Problem {
         }
         let problem = Self::new(code, &rejection).retryable();
         match rejection {
-            Rejection::UploadOffset { offset } => {
+            Rejection::Uploads(UploadOffset { offset }) => {
                 problem.field(UPLOAD_OFFSET).with(HeaderName::from_static(UPLOAD_OFFSET), offset)
             }
             _ => problem,

@@ -275,12 +275,12 @@ async fn renew_hash(
     };
     // A password that is too short for a new account stays valid and keeps its hash.
     let Ok(hash) = partners.passwords.hash(&credentials.password).await else { return state };
-    let command = Command::PutAccount(PutAccount {
+    let command = Command::Partners(PutAccount(PutAccount {
         password: Some(Password::Hash(hash)),
         is_same_password: true,
         expected_version: Some(account.version),
         ..PutAccount::new(name.clone(), now_ms())
-    });
+    }));
     if let Err(error) = timeout(RENEWAL_TIMEOUT, partners.log.propose(command)).await {
         tracing::debug!(account = %name, %error, "keeping the imported password hash for now");
     }

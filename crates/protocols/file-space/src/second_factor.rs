@@ -2,7 +2,8 @@
 
 use flotilla_credentials::{Authenticator, CODE_SECRET_BYTES, authenticator, code_step, random_bytes};
 use flotilla_model::{
-    AccountName, Command, EncodedCommand, Origin, PartnerFactor, Rejection, Sealed, SshAccessChange, State,
+    AccountName, ChangeSshAccess, CodeUsed, Command, EncodedCommand, NoSecondFactor, Origin, PartnerFactor, Rejection,
+    Sealed, SshAccessChange, State,
 };
 use flotilla_pki::Purpose;
 use flotilla_ssh_keys::partner_factor_context;
@@ -53,12 +54,12 @@ async fn spend_code(
     let Some(secret) = secret_of(partners, account, factor) else { return Ok(false) };
     let Some(step) = code_step(&secret, code, now_ms()) else { return Ok(false) };
     let change = SshAccessChange::SpendCode { secret: factor.secret.clone(), step };
-    let command = Command::ChangeSshAccess { account: account.clone(), change, now_ms: now_ms() };
+    let command = Command::Partners(ChangeSshAccess { account: account.clone(), change, now_ms: now_ms() });
     match commit(partners, command, Repeat::Never).await {
         Ok(_) => Ok(true),
-        Err(CommitError::Rejected { rejection: Rejection::CodeUsed | Rejection::NoSecondFactor { .. }, .. }) => {
-            Ok(false)
-        }
+        Err(CommitError::Rejected {
+            rejection: Rejection::Administrators(CodeUsed | NoSecondFactor { .. }), ..
+        }) => Ok(false),
         Err(error) => Err(error.into()),
     }
 }
@@ -79,7 +80,7 @@ pub async fn enrol(
             let key = partners.secrets.current().current().derive(Purpose::SealedValues);
             let sealed = key.seal(&partner_factor_context(account), &secret).map_err(|error| internal(&error))?;
             let change = SshAccessChange::EnrolFactor { secret: Sealed(sealed) };
-            let change = Command::ChangeSshAccess { account: account.clone(), change, now_ms: now_ms() };
+            let change = Command::Partners(ChangeSshAccess { account: account.clone(), change, now_ms: now_ms() });
             let command = Command::Attributed {
                 // The prefix keeps this name distinct from any administrator's.
                 origin: Origin { who: format!("partner {account}"), remote: client.address.to_string() },

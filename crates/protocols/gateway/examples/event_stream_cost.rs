@@ -22,7 +22,8 @@ use flotilla_files::{
 };
 use flotilla_gateway::{Dependencies, Gateway, GatewayConfig, Metrics};
 use flotilla_model::{
-    AccountName, BlobId, Command, EventId, NodeId, Outcome, Password, Publication, PutAccount, State,
+    AccountName, BlobId, Command, CreateCluster, EventId, NodeId, Outcome, Password, Publication, PublishEvents,
+    PutAccount, State,
 };
 use flotilla_pki::{ClusterSecret, SecretHandle, SecretSet};
 use flotilla_replicated_log::{Applied, Changes, ProposalError, ReplicatedLog, View};
@@ -58,7 +59,7 @@ impl ReplicatedLog for InstantLog {
     }
 
     async fn propose_many(&self, commands: &[Command]) -> Result<Applied, ProposalError> {
-        let [Command::PublishEvents { events, .. }] = commands else {
+        let [Command::Queue(PublishEvents { events, .. })] = commands else {
             return Err(ProposalError::NotDone { reason: "only events are published here".to_owned() });
         };
         self.proposals.fetch_add(1, Ordering::Relaxed);
@@ -164,12 +165,17 @@ async fn client(address: std::net::SocketAddr, roots: rustls::RootCertStore, eve
 /// A cluster with one account.
 fn cluster(password_hash: String) -> Result<State> {
     let mut state = State::default();
-    state.apply(&Command::CreateCluster { id: 1, name: "cost".to_owned(), parameters: Vec::new(), now_ms: 1 })?;
-    state.apply(&Command::PutAccount(PutAccount {
+    state.apply(&Command::Members(CreateCluster {
+        id: 1,
+        name: "cost".to_owned(),
+        parameters: Vec::new(),
+        now_ms: 1,
+    }))?;
+    state.apply(&Command::Partners(PutAccount(PutAccount {
         password: Some(Password::Hash(password_hash)),
         enabled: Some(true),
         ..PutAccount::new(AccountName::parse("ann")?, 1)
-    }))?;
+    })))?;
     Ok(state)
 }
 

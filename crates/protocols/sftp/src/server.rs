@@ -10,7 +10,7 @@ use flotilla_file_space::port::{
     ConnectionCounters, FAREWELL_TIMEOUT, LOGIN_TIMEOUT, ListenError, Port, PortConfig, listen,
 };
 use flotilla_file_space::{Partners, add, now_ms};
-use flotilla_model::{Command, SshHostKeyChange};
+use flotilla_model::{ChangeSshHostKeys, Command, SshHostKeyChange};
 use flotilla_ssh_keys::{begin_host_keys, open_host_key};
 use jiff::civil::Date;
 use parking_lot::Mutex;
@@ -116,7 +116,7 @@ async fn make_host_keys(shared: Arc<Shared>) {
             Ok(keys) => keys,
             Err(error) => return tracing::error!(%error, "SFTP has no host keys"),
         };
-        let command = Command::ChangeSshHostKeys { change: SshHostKeyChange::Begin(keys), now_ms: now_ms() };
+        let command = Command::Trust(ChangeSshHostKeys { change: SshHostKeyChange::Begin(keys), now_ms: now_ms() });
         if let Err(error) = commit(partners, command, Repeat::Harmless).await {
             tracing::debug!(?error, "the SFTP host keys are not stored yet");
             sleep(HOST_KEYS_PAUSE).await;

@@ -1,7 +1,7 @@
 //! The audit log's page: the signature, and the record of removed rows.
 
 use flotilla_api::sign_audit_log;
-use flotilla_model::Command;
+use flotilla_model::{ChangeAuditLog, Command};
 
 use crate::forms::Console;
 use crate::queue::{add_publisher, event, publish};
@@ -13,7 +13,7 @@ async fn the_audit_page_shows_the_signature_and_who_shortened_the_log() {
     let client = harness.local();
     let key = client.replace_audit_key().await.unwrap();
     let change = sign_audit_log(&harness.log.state(), &harness.secrets.current(), 1).unwrap().unwrap();
-    harness.log.apply(Command::ChangeAuditLog { change, now_ms: 1 });
+    harness.log.apply(Command::Audit(ChangeAuditLog { change, now_ms: 1 }));
     let root = Console::of(&harness, "root").await;
     let page = root.read("/console/audit").await;
     for wanted in [key.fingerprint.as_str(), "up to row 1", "later rows are not signed yet", "for 400 days"] {

@@ -1,7 +1,9 @@
 //! Deadlines that have passed: the health field, the overview and the list.
 
 use flotilla_api::{ExpectationOwnerQuery, ExpectationSettings, to_ms};
-use flotilla_model::{AccountName, Command, DeadlinePlan, DeadlineTimes, FileStored, NodeId, StoreFile, expectations};
+use flotilla_model::{
+    AccountName, AdvanceDeadlines, Command, DeadlinePlan, DeadlineTimes, FileStored, NodeId, StoreFile, expectations,
+};
 
 use crate::forms::Console;
 use crate::harness::Harness;
@@ -19,7 +21,7 @@ fn advance(harness: &Harness, after_ms: u64, now_ms: u64) {
         let (key, row) = expectations::expectations_for(&state, &account).next().unwrap();
         for plan in [None, Some(DeadlinePlan { versions: (row.version, 0), after_ms, times })] {
             let (account, key) = (account.clone(), key.clone());
-            harness.log.apply(Command::AdvanceDeadlines { account, key, plan, node: NodeId(2), now_ms });
+            harness.log.apply(Command::Expectations(AdvanceDeadlines { account, key, plan, node: NodeId(2), now_ms }));
         }
     }
 }
@@ -35,7 +37,7 @@ async fn missing_files_raise_an_alert_and_met_deadlines_stay_visible() {
     }
     let now_ms = harness.log.state().clock_ms().max(to_ms(jiff::Timestamp::now()));
     advance(&harness, 0, now_ms);
-    let Command::StoreFile(StoreFile { file, .. }) = stored("ann", 1) else { unreachable!() };
+    let Command::Files(StoreFile(StoreFile { file, .. })) = stored("ann", 1) else { unreachable!() };
     harness.log.apply(Command::from(FileStored { started_ms: now_ms, now_ms, ..file }));
     let root = Console::of(&harness, "root").await;
     assert!(!root.read("/console/health").await.contains("Expected files"));

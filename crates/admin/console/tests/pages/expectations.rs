@@ -166,7 +166,12 @@ async fn opening_and_saving_changes_no_setting() {
     let owner = flotilla_model::ExpectationOwner::Account("ann".parse().unwrap());
     let key = flotilla_model::ExpectationKey { owner, name: "daily".parse().unwrap() };
     let now_ms = crate::harness::NOW_MS;
-    harness.log.apply(flotilla_model::Command::PutExpectation { key, expectation, expected_version: None, now_ms });
+    harness.log.apply(flotilla_model::Command::Expectations(flotilla_model::PutExpectation {
+        key,
+        expectation,
+        expected_version: None,
+        now_ms,
+    }));
     for given in [
         everything,
         json!({ "by": "06:00" }),

@@ -143,11 +143,11 @@ async fn the_form_for_a_new_account_never_changes_an_existing_one() {
 async fn the_account_form_changes_only_the_edited_fields() {
     let (harness, _) = scene().await;
     let page = "/console/accounts/ann";
-    harness.log.apply(Command::PutAccount(PutAccount {
+    harness.log.apply(Command::Partners(PutAccount(PutAccount {
         quota_bytes: Some(Some(1_234_567)),
         quota_files: Some(Some(5)),
         ..PutAccount::new(AccountName::parse("ann").unwrap(), NOW_MS)
-    }));
+    })));
     let before = account(&harness, "ann");
     let root = Console::of(&harness, "root").await;
     let shown = root.read(page).await;
@@ -232,7 +232,7 @@ async fn saving_or_running_a_schedule_that_deletes_files_needs_confirmation() {
     let harness = crate::scenes::upgraded().await;
     add_account(&harness.log, "ann");
     let store = |blob: u128| {
-        let Command::StoreFile(StoreFile { file, .. }) = stored("ann", blob) else { unreachable!() };
+        let Command::Files(StoreFile(StoreFile { file, .. })) = stored("ann", blob) else { unreachable!() };
         harness.log.apply(Command::from(FileStored { path: FilePath::parse(&blob.to_string()).unwrap(), ..file }));
     };
     store(1);

@@ -4,8 +4,8 @@ use std::time::Instant;
 
 use flotilla_api::{AccountView, Page, RouteView};
 use flotilla_model::{
-    AccountName, BlobId, Command, FilePath, FileStored, NodeId, Protocol, PutCondition, Sha256, Step, WorkEnd,
-    WorkResult, WorkerId,
+    AccountName, BlobId, Claim, Command, Complete, FilePath, FileStored, NodeId, Protocol, PutCondition, Sha256, Step,
+    WorkEnd, WorkResult, WorkerId,
 };
 use flotilla_replicated_log::MemoryLog;
 
@@ -55,12 +55,13 @@ fn fill(log: &MemoryLog) {
 }
 
 fn bury_one(log: &MemoryLog) {
-    let claim = Command::Claim { node: NodeId(2), session: SESSION, count: 1, steal_after_ms: 0, now_ms: NOW_MS };
+    let claim =
+        Command::Queue(Claim { node: NodeId(2), session: SESSION, count: 1, steal_after_ms: 0, now_ms: NOW_MS });
     let flotilla_model::Outcome::Claimed { leases, .. } = log.apply(claim) else { panic!("not claimed") };
     let end = WorkEnd::Failed { reason: "answered 404".to_owned(), retryable: false };
     let result = |(event, attempt)| WorkResult { event, attempt, worker: WorkerId(1), steps: vec![], end: end.clone() };
     let results = leases.into_iter().map(result).collect();
-    log.apply(Command::Complete { node: NodeId(2), session: SESSION, results, now_ms: NOW_MS });
+    log.apply(Command::Queue(Complete { node: NodeId(2), session: SESSION, results, now_ms: NOW_MS }));
 }
 
 /// Run with `--no-capture` to see how long each page took.

@@ -13,7 +13,7 @@ async fn a_rule_is_saved_only_after_its_deletions_are_confirmed() {
     let harness = upgraded().await;
     add_account(&harness.log, "ann");
     let store = |blob: u128, path: &str| {
-        let Command::StoreFile(StoreFile { file, .. }) = stored("ann", blob) else { unreachable!() };
+        let Command::Files(StoreFile(StoreFile { file, .. })) = stored("ann", blob) else { unreachable!() };
         harness.log.apply(Command::from(FileStored { path: FilePath::parse(path).unwrap(), now_ms: 1000, ..file }));
     };
     store(1, "in/old/a");

@@ -1,7 +1,7 @@
 //! *Sites and keys*, as used by a browser without scripts.
 
 use flotilla_api::Service;
-use flotilla_model::{Command, Integration, IntegrationName};
+use flotilla_model::{Command, Integration, IntegrationName, PutIntegration};
 use reqwest::StatusCode;
 
 use crate::forms::{Console, quoted, value};
@@ -150,7 +150,7 @@ async fn long_lists_of_sites_and_keys_have_pages_and_a_search() {
     {
         let urls = if kind == Integration::SITE { vec![format!("sftp://host-{number:02}.example")] } else { vec![] };
         let (authorities_pem, settings) = (String::new(), "{}".to_owned());
-        harness.log.apply(Command::PutIntegration {
+        harness.log.apply(Command::Integrations(PutIntegration {
             name: IntegrationName::parse(&format!("{kind}-{number:02}")).unwrap(),
             integration: Integration {
                 kind: kind.to_owned(),
@@ -162,7 +162,7 @@ async fn long_lists_of_sites_and_keys_have_pages_and_a_search() {
             },
             expected_version: None,
             now_ms: NOW_MS,
-        });
+        }));
     }
     for (path, sites, keys, next) in [
         ("sites", 50, 50, &["/console/sites?page=2", "/console/keys?page=2"][..]),

@@ -1,6 +1,6 @@
 //! A file that no route takes, wherever an operator looks.
 
-use flotilla_model::{Command, KindPattern, Release, Selector, Step};
+use flotilla_model::{Command, KindPattern, PutKindRoute, Release, Selector, Step};
 
 use crate::forms::Console;
 use crate::harness::NOW_MS;
@@ -16,14 +16,14 @@ async fn a_file_without_a_route_is_shown_with_its_reason() {
     let selector = Box::new(Selector { names: vec!["*.pgp".to_owned()], ..Selector::default() });
     let steps = vec![Step::When { selector, settings: r#"{"names":["*.pgp"]}"#.to_owned() }, Step::CHECKSUM];
     let (account, kind) = (account("bob"), KindPattern::parse("file.received").unwrap());
-    harness.log.apply(Command::PutKindRoute {
+    harness.log.apply(Command::Routes(PutKindRoute {
         account,
         kind,
         steps,
         lane: None,
         priority: None,
         expected_version: None,
-    });
+    }));
     harness.log.apply(stored("bob", 3));
 
     let root = Console::of(&harness, "root").await;

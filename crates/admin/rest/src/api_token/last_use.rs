@@ -27,7 +27,9 @@ impl LastUse {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::{AccountName, AdministratorRole, Command, CreateApiToken, State};
+    use flotilla_model::{
+        AccountName, AdministratorRole, Command, CreateApiToken, CreateCluster, PutAdministrator, State,
+    };
 
     use super::*;
 
@@ -37,16 +39,16 @@ mod tests {
         let role = AdministratorRole::Auditor;
         let mut state = State::default();
         for command in [
-            Command::CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: 1 },
-            Command::PutAdministrator {
+            Command::Members(CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: 1 }),
+            Command::Administrators(PutAdministrator {
                 name: name("ada"),
                 password: Some(flotilla_model::Password::Hash("x".to_owned())),
                 role: Some(role),
                 accounts: None,
                 must_change_password: false,
                 now_ms: 1,
-            },
-            Command::CreateApiToken(CreateApiToken {
+            }),
+            Command::Administrators(CreateApiToken(CreateApiToken {
                 secret_hash: Sha256([1; 32]),
                 name: name("token"),
                 owner: name("ada"),
@@ -55,7 +57,7 @@ mod tests {
                 created_by: "ada".to_owned(),
                 expires_ms: None,
                 now_ms: 1,
-            }),
+            })),
         ] {
             state.apply(&command).unwrap();
         }

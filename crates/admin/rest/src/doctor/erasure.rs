@@ -24,21 +24,24 @@ pub(crate) fn overdue_erasure(state: &State, node: NodeId, now_ms: u64) -> Optio
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::{Command, ErasureChange, Release};
+    use flotilla_model::{ChangeErasure, Command, CreateCluster, ErasureChange, Release};
 
     use super::*;
 
     #[test]
     fn an_erasure_is_overdue_after_half_a_day_until_it_is_finished() {
         let mut state = State::default();
-        let create = Command::CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: 1 };
+        let create = Command::Members(CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: 1 });
         for command in [create, state.use_formats(Release::newest(), "", 1), Command::erase(1)] {
             state.apply(&command).unwrap();
         }
         let is_overdue = |state: &State, hours: u64| overdue_erasure(state, NodeId(1), hours * 3_600_000).is_some();
         assert!(!is_overdue(&state, 11) && is_overdue(&state, 13));
         state
-            .apply(&Command::ChangeErasure { change: ErasureChange::ObjectsDeleted { number: 1 }, now_ms: 1 })
+            .apply(&Command::Encryption(ChangeErasure {
+                change: ErasureChange::ObjectsDeleted { number: 1 },
+                now_ms: 1,
+            }))
             .unwrap();
         assert!(!is_overdue(&state, 13));
     }

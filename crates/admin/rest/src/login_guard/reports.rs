@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_model::{AccountName, Command, FailedLogins};
+use flotilla_model::{AccountName, Command, FailedLogins, RecordFailedLogins};
 use flotilla_replicated_log::ReplicatedLog;
 use parking_lot::Mutex;
 
@@ -47,7 +47,7 @@ impl Reports {
     async fn report(self: Arc<Self>) {
         let _reporting = Reporting(&self);
         while let Some(failed) = self.take() {
-            let command = Command::RecordFailedLogins { failed, now_ms: now_ms() };
+            let command = Command::Administrators(RecordFailedLogins { failed, now_ms: now_ms() });
             if let Err(error) = self.log.propose(command).await {
                 // Without a majority, failures cannot be counted cluster-wide. This node's own limits still apply, and no session can be
                 // opened.

@@ -149,13 +149,13 @@ fn existing(
     account: &NewAccount,
     given: &AccountToImport,
 ) -> Result<ImportedAccount, ApiError> {
-    let put = Command::PutAccount(PutAccount {
+    let put = Command::Partners(PutAccount(PutAccount {
         enabled: given.settings.is_enabled,
         quota_bytes: given.settings.quota_bytes,
         quota_files: given.settings.quota_files,
         settings: account.settings.clone(),
         ..PutAccount::new(row.name.clone(), now_ms())
-    });
+    }));
     let mut trial = state.clone();
     trial.apply(&put)?;
     let mut shown = describe(state, row, ImportResult::Exists);

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{Done, Page, PartnerSessionView, from_ms};
-use flotilla_model::{Command, LoginSessionId};
+use flotilla_model::{Command, EndPartnerSession, LoginSessionId};
 
 use super::{accounts, done, name_in_path};
 use crate::Admin;
@@ -56,5 +56,5 @@ pub async fn end(
     if !is_own {
         return Err(missing());
     }
-    Ok(done(&admin.change(&caller, Command::EndPartnerSession { id }).await?))
+    Ok(done(&admin.change(&caller, Command::Partners(EndPartnerSession { id })).await?))
 }

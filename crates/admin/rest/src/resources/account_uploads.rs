@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{Done, Page, UploadView, from_ms};
-use flotilla_model::{Command, LENGTH_UNKNOWN, PartialUpload, UploadId};
+use flotilla_model::{CancelUpload, Command, LENGTH_UNKNOWN, PartialUpload, UploadId};
 
 use super::{accounts, done, name_in_path};
 use crate::Admin;
@@ -48,7 +48,7 @@ pub async fn cancel(
     if admin.view().state.uploads.upload(&name, id).is_none() {
         return Err(missing());
     }
-    Ok(done(&admin.change(&caller, Command::CancelUpload { account: name, id }).await?))
+    Ok(done(&admin.change(&caller, Command::Uploads(CancelUpload { account: name, id })).await?))
 }
 
 fn describe(id: UploadId, row: &PartialUpload) -> UploadView {

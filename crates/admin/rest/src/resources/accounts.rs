@@ -5,7 +5,8 @@ use flotilla_api::account_settings::HasSettings;
 use flotilla_api::{AccessView, AccountChange, AccountView, AccountsQuery, Done, Page, from_ms};
 use flotilla_credentials::check_hash;
 use flotilla_model::{
-    Account, AccountName, Command, Password, PutAccount, State, StoredSetting, VersionedRow, administrators,
+    Account, AccountName, Command, Password, PutAccount, RemoveAccount, State, StoredSetting, VersionedRow,
+    administrators,
 };
 
 use super::new_password::{check_hash_unused, hash_chosen, recent_hashes};
@@ -179,7 +180,7 @@ fn command(
     settings: Vec<StoredSetting>,
     expected_version: Option<u64>,
 ) -> Command {
-    Command::PutAccount(PutAccount {
+    Command::Partners(PutAccount(PutAccount {
         name,
         password: password_hash.map(Password::Hash),
         is_same_password: false,
@@ -189,7 +190,7 @@ fn command(
         settings,
         expected_version,
         now_ms: now_ms(),
-    })
+    }))
 }
 
 pub async fn remove(
@@ -199,7 +200,7 @@ pub async fn remove(
     IfMatch(expected_version): IfMatch,
 ) -> Result<web::Json<Done>, ApiError> {
     let name = name_in_path(&name)?;
-    let (row, command) = (VersionedRow::Account(name.clone()), Command::RemoveAccount { name });
+    let (row, command) = (VersionedRow::Account(name.clone()), Command::Partners(RemoveAccount { name }));
     settings_check::check_removal(&admin, &command).await?;
     let command = if_version(row, expected_version, command);
     Ok(done(&admin.change(&caller, command).await?))

@@ -3,7 +3,7 @@
 use actix_web::web;
 use flotilla_api::{AcmeCertificateRequest, AcmeCertificateView, Done, Page};
 use flotilla_config::parameters::Parameters;
-use flotilla_model::{AcmeChange, Command, State};
+use flotilla_model::{AcmeChange, ChangeAcmeCertificate, Command, State};
 use flotilla_pki::{Alias, AliasError};
 
 use super::done;
@@ -87,7 +87,7 @@ async fn remove(
 }
 
 async fn change(admin: &Admin, caller: &Caller, alias: &str, change: AcmeChange) -> Result<web::Json<Done>, ApiError> {
-    let command = Command::ChangeAcmeCertificate { alias: alias.to_owned(), change, now_ms: now_ms() };
+    let command = Command::Trust(ChangeAcmeCertificate { alias: alias.to_owned(), change, now_ms: now_ms() });
     Ok(done(&admin.change(caller, command).await?))
 }
 

@@ -2,7 +2,10 @@
 
 use actix_web::web;
 use flotilla_api::{AdministratorCertificateRequest, AdministratorCertificateView, Done, Page, from_ms};
-use flotilla_model::{AccountName, AddAdministratorCertificate, AdministratorCertificate, Command, Sha256, State};
+use flotilla_model::{
+    AccountName, AddAdministratorCertificate, AdministratorCertificate, Command, RemoveAdministratorCertificate,
+    Sha256, State,
+};
 use flotilla_pki::{CertificateInfo, read_certificates};
 
 use super::{done, name_in_path};
@@ -87,7 +90,7 @@ pub async fn create(
     };
     let view = describe(&fingerprint, &row);
     let AdministratorCertificate { subject, description, not_before_ms, not_after_ms, created_by, .. } = row;
-    let command = Command::AddAdministratorCertificate(AddAdministratorCertificate {
+    let command = Command::Administrators(AddAdministratorCertificate(AddAdministratorCertificate {
         administrator: name,
         fingerprint,
         subject,
@@ -96,7 +99,7 @@ pub async fn create(
         not_after_ms,
         created_by,
         now_ms,
-    });
+    }));
     admin.change(&caller, command).await?;
     Ok(web::Json(view))
 }
@@ -116,7 +119,7 @@ pub async fn remove(
     if caller.credential != Credential::Certificate(fingerprint) {
         require(&caller, &name)?;
     }
-    let command = Command::RemoveAdministratorCertificate { administrator: name, fingerprint };
+    let command = Command::Administrators(RemoveAdministratorCertificate { administrator: name, fingerprint });
     Ok(done(&admin.change(&caller, command).await?))
 }
 

@@ -3,7 +3,8 @@
 use actix_web::web;
 use flotilla_api::{AdministratorChange, AdministratorView, Done, Page, from_ms};
 use flotilla_model::{
-    AccountName, Administrator, AdministratorRole, Command, Password, State, VersionedRow, administrators,
+    AccountName, Administrator, AdministratorRole, Command, Password, PutAdministrator, RemoveAdministrator,
+    SetAdministratorEnabled, State, UnlockAdministrator, VersionedRow, administrators,
 };
 
 use super::new_password::hash_chosen;
@@ -236,7 +237,7 @@ fn command(
     };
     let role = if is_delegate { Some(AdministratorRole::Delegate) } else { change.role };
     let password = password_hash.map(Password::Hash);
-    Ok(Command::PutAdministrator { name, password, role, accounts, must_change_password, now_ms })
+    Ok(Command::Administrators(PutAdministrator { name, password, role, accounts, must_change_password, now_ms }))
 }
 
 fn account_of(text: &str) -> Result<AccountName, ApiError> {
@@ -251,7 +252,7 @@ pub async fn remove(
 ) -> Result<web::Json<Done>, ApiError> {
     let name = name_in_path(&name)?;
     let row = VersionedRow::Administrator(name.clone());
-    let command = if_version(row, expected_version, Command::RemoveAdministrator { name });
+    let command = if_version(row, expected_version, Command::Administrators(RemoveAdministrator { name }));
     Ok(done(&admin.change(&caller, command).await?))
 }
 
@@ -262,7 +263,7 @@ pub async fn unlock(
     name: web::Path<String>,
 ) -> Result<web::Json<Done>, ApiError> {
     let name = name_in_path(&name)?;
-    Ok(done(&admin.change(&caller, Command::UnlockAdministrator { name }).await?))
+    Ok(done(&admin.change(&caller, Command::Administrators(UnlockAdministrator { name })).await?))
 }
 
 pub async fn disable(
@@ -287,7 +288,8 @@ async fn set_enabled(
     name: &str,
     is_enabled: bool,
 ) -> Result<web::Json<Done>, ApiError> {
-    let command = Command::SetAdministratorEnabled { name: name_in_path(name)?, is_enabled, now_ms: now_ms() };
+    let command =
+        Command::Administrators(SetAdministratorEnabled { name: name_in_path(name)?, is_enabled, now_ms: now_ms() });
     Ok(done(&admin.change(caller, command).await?))
 }
 

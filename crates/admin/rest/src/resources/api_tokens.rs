@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{ApiTokenAnswer, ApiTokenRequest, ApiTokenView, Done, Page, from_ms};
-use flotilla_model::{AccountName, ApiToken, Command, CreateApiToken};
+use flotilla_model::{AccountName, ApiToken, Command, CreateApiToken, RevokeApiToken};
 
 use super::{done, name_in_path};
 use crate::Admin;
@@ -81,7 +81,7 @@ pub async fn create(
     let view = described(&token);
     let ApiToken { name, owner, role, description, created_by, expires_ms, .. } = token;
     let secret_hash = secret.hash();
-    let command = Command::CreateApiToken(CreateApiToken {
+    let command = Command::Administrators(CreateApiToken(CreateApiToken {
         secret_hash,
         name,
         owner,
@@ -90,7 +90,7 @@ pub async fn create(
         created_by,
         expires_ms,
         now_ms,
-    });
+    }));
     let making = IdempotentCreation { key: &key, operation: "api-tokens", request: &request, command };
     let answer = ApiTokenAnswer { token: secret.to_text(), view };
     Ok(web::Json(admin.make(&caller, making, answer).await?))
@@ -112,7 +112,7 @@ pub async fn revoke(
     if !is_own {
         caller.require_administrator()?;
     }
-    Ok(done(&admin.change(&caller, Command::RevokeApiToken { name }).await?))
+    Ok(done(&admin.change(&caller, Command::Administrators(RevokeApiToken { name })).await?))
 }
 
 fn owner(caller: &Caller, wanted: Option<&str>) -> Result<AccountName, ApiError> {

@@ -8,7 +8,8 @@ use flotilla_config::{As2IdentitySettings, As2PartnerSettings};
 use flotilla_credentials::random_bytes;
 use flotilla_integrations::{NewSecrets, as2_partners_with, open_as2_identity};
 use flotilla_model::{
-    AccountName, Command, Integration, IntegrationName, PutAccount, Rejection, State, StoredSetting, configuration,
+    AccountName, Command, ConfigurationChanged, Integration, IntegrationName, PutAccount, PutIntegration, Rejection,
+    State, StoredSetting, configuration,
 };
 use flotilla_replicated_log::ProposalError;
 
@@ -53,7 +54,7 @@ fn new_name(state: &State, name: &str) -> Result<IntegrationName, ApiError> {
 }
 
 fn put_new(name: IntegrationName, integration: Integration) -> Command {
-    Command::PutIntegration { name, integration, expected_version: Some(0), now_ms: now_ms() }
+    Command::Integrations(PutIntegration { name, integration, expected_version: Some(0), now_ms: now_ms() })
 }
 
 pub async fn generate_identity(
@@ -125,7 +126,7 @@ fn own_account(state: &State, name: &str, settings: &mut As2PartnerSettings) -> 
     }
     settings.account = account.to_string();
     let put = PutAccount { settings: vec![StoredSetting::KeysOnly(true)], ..PutAccount::new(account, now_ms()) };
-    Ok(Some(Command::PutAccount(put)))
+    Ok(Some(Command::Partners(PutAccount(put))))
 }
 
 /// Gives a partner without identities those that our AS2 name already has. Otherwise returns the name of the identity to generate.
@@ -186,7 +187,7 @@ pub async fn add_partner(
         command = commit;
     }
     match admin.propose(&caller, command).await {
-        Err(ProposalError::Rejected(Rejection::ConfigurationChanged)) => {
+        Err(ProposalError::Rejected(Rejection::Configuration(ConfigurationChanged))) => {
             Err(ApiError::new(Code::WrongState, "the configuration was changed at the same time").remedy("try again"))
         }
         answer => Ok(done(&answer?)),

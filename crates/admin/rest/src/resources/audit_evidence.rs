@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{AuditKeyView, AuditStatus, new_audit_key, to_ms};
-use flotilla_model::{AuditChange, Command, State};
+use flotilla_model::{AuditChange, ChangeAuditLog, Command, State};
 use prometheus_client::registry::Registry;
 
 use super::metrics::{counter, gauge};
@@ -34,7 +34,9 @@ async fn replace_key(
     let key = new_audit_key(&admin.parts().secrets.current(), now_ms())
         .map_err(|error| ApiError::internal(error.to_string()))?;
     let view = AuditKeyView::of(&key);
-    admin.change(&caller, Command::ChangeAuditLog { change: AuditChange::ReplaceKey(key), now_ms: now_ms() }).await?;
+    admin
+        .change(&caller, Command::Audit(ChangeAuditLog { change: AuditChange::ReplaceKey(key), now_ms: now_ms() }))
+        .await?;
     Ok(web::Json(view))
 }
 

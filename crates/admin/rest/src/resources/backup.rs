@@ -5,7 +5,7 @@ use actix_web::{HttpResponse, web};
 use flotilla_api::{
     BackupContent, BackupContentsRequest, BackupPermission, BackupStateRequest, LOG_INDEX_HEADER, from_ms,
 };
-use flotilla_model::{Command, Sha256};
+use flotilla_model::{Command, RecordOperation, Sha256};
 
 use crate::Admin;
 use crate::backup::{self, LIFETIME_MS, Permission};
@@ -48,7 +48,8 @@ async fn begin(
     let permission = Permission::Backup.grant(&secrets, &caller.name, expires_ms);
     let permission = permission.map_err(|error| ApiError::internal(error.to_string()))?;
     let subject = format!("secret {}", secrets.current().fingerprint());
-    let noted = Command::RecordOperation { operation: "cluster.backup".to_owned(), subject, before: None, after: None };
+    let noted =
+        Command::Audit(RecordOperation { operation: "cluster.backup".to_owned(), subject, before: None, after: None });
     admin.change(&caller, noted).await?;
     tracing::warn!(by = %caller.name, remote = caller.remote, "backup started: it includes the cluster secret and all files");
     let state = admin.view().state;

@@ -4,7 +4,7 @@ use actix_web::web;
 use flotilla_api::{
     AuthorityView, Done, GenerateAuthority, ImportAuthorities, Page, RemoveAuthorityQuery, RenewAuthority, from_ms,
 };
-use flotilla_model::{Authority, CertificateRecord, Command, State};
+use flotilla_model::{Authority, CertificateRecord, Command, DistrustAuthority, State, TrustAuthority};
 use flotilla_pki::{CertificateInfo, TrustStore, parse_chain_pem};
 
 use super::certificate_details::settings_of;
@@ -128,7 +128,7 @@ pub async fn import(
                 node: None,
                 added_ms: now,
             };
-            admin.change(&caller, Command::TrustAuthority { authority }).await?;
+            admin.change(&caller, Command::Trust(TrustAuthority { authority })).await?;
         }
         added.push(fingerprint);
     }
@@ -144,7 +144,7 @@ pub async fn remove(
     query: web::Query<RemoveAuthorityQuery>,
 ) -> Result<web::Json<Done>, ApiError> {
     let found = find(&admin.fresh_view().await?.state, &name)?;
-    let command = Command::DistrustAuthority { fingerprint: found.fingerprint, force: query.force };
+    let command = Command::Trust(DistrustAuthority { fingerprint: found.fingerprint, force: query.force });
     Ok(done(&admin.change(&caller, command).await?))
 }
 

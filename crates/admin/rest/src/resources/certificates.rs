@@ -5,7 +5,7 @@ use flotilla_api::{
     CertificateQuery, CertificateView, Done, ExportCertificate, ExportedCertificate, GenerateCertificate,
     ImportCertificate, ImportReply, Page, RequestCertificate, RequestView, RevocationView, RevokeCertificate, from_ms,
 };
-use flotilla_model::{CertificateRecord, Command, NodeId, State};
+use flotilla_model::{CertificateRecord, Command, NodeId, RecordOperation, State, TrustCommand};
 use flotilla_pki::{Fingerprint, SerialNumber};
 use flotilla_replicated_log::Committed;
 
@@ -288,13 +288,13 @@ pub async fn revoke(
     }
     let subject = rows.first().map_or_else(|| "unknown".to_owned(), |(_, record)| record.subject.clone());
     let unknown_end_ms = now_ms() + UNKNOWN_END.as_millis() as u64;
-    let command = Command::RevokeCertificate {
+    let command = Command::Trust(TrustCommand::RevokeCertificate {
         serial,
         subject,
         reason: request.reason.chars().take(200).collect(),
         not_after_ms: rows.first().map_or(unknown_end_ms, |(_, record)| record.not_after_ms),
         now_ms: now_ms(),
-    };
+    });
     Ok(done(&admin.change(&caller, command).await?))
 }
 
@@ -362,7 +362,11 @@ pub(super) fn target(admin: &Admin, node: Option<NodeId>) -> Result<NodeId, ApiE
 }
 
 fn known(state: &State, node: NodeId) -> Result<(), ApiError> {
-    if state.members.contains(&node) { Ok(()) } else { Err(flotilla_model::Rejection::NoSuchMember { node }.into()) }
+    if state.members.contains(&node) {
+        Ok(())
+    } else {
+        Err(flotilla_model::Rejection::Members(flotilla_model::NoSuchMember { node }).into())
+    }
 }
 
 fn find<'a>(state: &'a State, node: NodeId, alias: &str) -> Result<&'a CertificateRecord, ApiError> {
@@ -402,5 +406,7 @@ pub(super) async fn note(
     after: Option<String>,
 ) -> Result<Committed, ApiError> {
     let subject = format!("{subject} of node {node}");
-    admin.change(caller, Command::RecordOperation { operation: operation.to_owned(), subject, before, after }).await
+    admin
+        .change(caller, Command::Audit(RecordOperation { operation: operation.to_owned(), subject, before, after }))
+        .await
 }

@@ -5,7 +5,7 @@ use flotilla_api::{Done, IntegrationRequest, Password};
 use flotilla_config::{EdgeSettings, HostPort};
 use flotilla_edge::{EdgeError, IdentityError, PairingCode};
 use flotilla_integrations::NewSecrets;
-use flotilla_model::{ChangeKind, Command, Feature, Integration, IntegrationName, Sealed, State};
+use flotilla_model::{ChangeKind, Command, Feature, Integration, IntegrationName, PutIntegration, Sealed, State};
 
 use super::{done, integration_changes, typed_name};
 use crate::Admin;
@@ -100,7 +100,7 @@ async fn require_approval(
     }
     let with_keys = |keys: &[u8]| {
         let integration = Integration { secret: Some(Sealed(keys.to_vec())), ..row.clone() };
-        Command::PutIntegration { name: name.clone(), integration, expected_version, now_ms: now_ms() }
+        Command::Integrations(PutIntegration { name: name.clone(), integration, expected_version, now_ms: now_ms() })
     };
     if Admin::would_wait(caller, state, &with_keys(b"any"))? {
         // Without keys, the command can only become a request, so this fails even if the approval has just arrived.

@@ -6,7 +6,10 @@ use actix_web::web;
 use flotilla_api::nodes::{NodeAnswer, NodeRequest};
 use flotilla_api::{DataKeyState, DataKeyView, EncryptionView, NodeStatus, from_ms};
 use flotilla_cipher::DataKey;
-use flotilla_model::{Command, DataKeyRow, EncryptionChange, Member, Rejection, Sealed, State, encryption, members};
+use flotilla_model::{
+    ChangeEncryption, Command, DataKeyAddedMeanwhile, DataKeyRow, EncryptionChange, Member, Rejection,
+    RotationUnderWay, Sealed, State, encryption, members,
+};
 use flotilla_pki::Purpose;
 use flotilla_replicated_log::ProposalError;
 use futures::future::join_all;
@@ -52,7 +55,7 @@ pub async fn enable(
     if state.encryption.current_data_key().is_none() {
         match admin.propose(&caller, next_key(&admin, &state)?).await {
             // Another administrator was faster.
-            Ok(_) | Err(ProposalError::Rejected(Rejection::DataKeyAddedMeanwhile)) => {}
+            Ok(_) | Err(ProposalError::Rejected(Rejection::Encryption(DataKeyAddedMeanwhile))) => {}
             Err(error) => return Err(error.into()),
         }
     }
@@ -79,21 +82,21 @@ pub async fn retire(
 ) -> Result<web::Json<EncryptionView>, ApiError> {
     let number = u32::try_from(*id).map_err(|_| ApiError::not_found(format!("there is no data key {id}")))?;
     let change = EncryptionChange::RetireKey { number };
-    admin.change(&caller, Command::ChangeEncryption { change, now_ms: now_ms() }).await?;
+    admin.change(&caller, Command::Encryption(ChangeEncryption { change, now_ms: now_ms() })).await?;
     Ok(web::Json(view(&admin).await))
 }
 
 fn next_key(admin: &Admin, state: &State) -> Result<Command, ApiError> {
     // During a rotation, the key could be sealed under the old secret, or under one that some nodes lack.
     if let Some(row) = state.trust.secret_rotations().values().find(|row| row.finished_ms.is_none()) {
-        return Err(Rejection::RotationUnderWay { started_ms: row.started_ms }.into());
+        return Err(Rejection::Trust(RotationUnderWay { started_ms: row.started_ms }).into());
     }
     let (number, sealing_key) =
         (state.encryption.next_data_key(), admin.parts().secrets.current().current().derive(Purpose::SealedValues));
     let key = DataKey::generate(number).map_err(|error| ApiError::internal(error.to_string()))?;
     let sealed = sealing_key.seal(&DataKeyRow::context(number), key.bytes());
     let sealed = Sealed(sealed.map_err(|error| ApiError::internal(error.to_string()))?);
-    Ok(Command::ChangeEncryption { change: EncryptionChange::AddKey { number, sealed }, now_ms: now_ms() })
+    Ok(Command::Encryption(ChangeEncryption { change: EncryptionChange::AddKey { number, sealed }, now_ms: now_ms() }))
 }
 
 /// The status, with the failures that the nodes report.

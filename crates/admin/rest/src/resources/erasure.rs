@@ -3,7 +3,7 @@
 use actix_web::web;
 use flotilla_api::{ErasureRequest, ErasureView, KeptContents, NodeErasureView, from_ms};
 use flotilla_config::parameters::Parameters;
-use flotilla_model::{Command, ErasureChange, Member, State, encryption};
+use flotilla_model::{ChangeErasure, Command, ErasureChange, Member, State, encryption};
 
 use crate::Admin;
 use crate::error::ApiError;
@@ -33,7 +33,7 @@ async fn start(
     Administer(caller): Administer,
     Body(request): Body<ErasureRequest>,
 ) -> Result<web::Json<ErasureView>, ApiError> {
-    let change = |change| Command::ChangeErasure { change, now_ms: now_ms() };
+    let change = |change| Command::Encryption(ChangeErasure { change, now_ms: now_ms() });
     if request.event_history
         && let Some(until) = admin.fresh_view().await?.state.queue.journal().newest()
     {

@@ -7,7 +7,9 @@ use flotilla_api::{
     CHANGED_EVENTS_MAX, Done, EventSelection, EventsChanged, RefusedEvent, Resolution, ResolveManyRequest,
     ResolveRequest, RetryManyRequest,
 };
-use flotilla_model::{Command, EventAction, EventId, Outcome, Rejection, ResolveAnswer, State};
+use flotilla_model::{
+    ChangeEvents, Command, EventAction, EventId, NoSuchEvent, Outcome, Rejection, ResolveAnswer, State,
+};
 use flotilla_replicated_log::Committed;
 
 use super::{done, quarantine, steps};
@@ -182,7 +184,7 @@ async fn change(
         return Ok((applied, 0, others));
     }
     let (operation, first, last) = (name(&action), events.first().copied(), events.last().copied());
-    let applied = admin.change(caller, Command::ChangeEvents { events, action, now_ms: now_ms() }).await?;
+    let applied = admin.change(caller, Command::Queue(ChangeEvents { events, action, now_ms: now_ms() })).await?;
     let Outcome::EventsChanged { changed, refused } = &applied.outcome else {
         return Err(ApiError::internal("unexpected response from the log"));
     };
@@ -210,7 +212,7 @@ fn split(state: &State, scope: &Scope, events: Vec<EventId>) -> (Vec<EventId>, V
     }
     let is_covered = |id: &EventId| state.queue.events().get(id).is_some_and(|row| scope.covers(&row.account));
     let (own, others): (Vec<_>, Vec<_>) = events.into_iter().partition(is_covered);
-    let refused = others.into_iter().map(|id| (id, Rejection::NoSuchEvent { event: id }.into()));
+    let refused = others.into_iter().map(|id| (id, Rejection::Queue(NoSuchEvent { event: id }).into()));
     (own, refused.collect())
 }
 

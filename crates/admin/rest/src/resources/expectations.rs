@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 
 use actix_web::web;
 use flotilla_api::{Done, ExpectationOwnerQuery, ExpectationSettings, ExpectationView, ExpectationsQuery, Page};
-use flotilla_model::{Command, Expectation, ExpectationKey, ExpectationOwner, NameError, State, expectations};
+use flotilla_model::{
+    Command, Expectation, ExpectationKey, ExpectationOwner, NameError, PutExpectation, RemoveExpectation, State,
+    expectations,
+};
 pub use flotilla_routes::listed_weekdays;
 use flotilla_routes::{expectation_of, expectation_problem, expectation_settings, expectation_summary};
 
@@ -176,7 +179,7 @@ pub async fn put(
 ) -> Result<Versioned<Done>, ApiError> {
     let key = key_of(&name, &owner)?;
     let expectation = Box::new(checked(&admin.fresh_view().await?.state, &key, &settings)?);
-    let command = Command::PutExpectation { key, expectation, expected_version, now_ms: now_ms() };
+    let command = Command::Expectations(PutExpectation { key, expectation, expected_version, now_ms: now_ms() });
     Ok(changed(&admin.change(&caller, command).await?))
 }
 
@@ -197,7 +200,7 @@ pub async fn remove(
     owner: web::Query<ExpectationOwnerQuery>,
     IfMatch(expected_version): IfMatch,
 ) -> Result<web::Json<Done>, ApiError> {
-    let command = Command::RemoveExpectation { key: key_of(&name, &owner)?, expected_version };
+    let command = Command::Expectations(RemoveExpectation { key: key_of(&name, &owner)?, expected_version });
     Ok(done(&admin.change(&caller, command).await?))
 }
 

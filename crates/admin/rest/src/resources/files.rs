@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{Done, FileList, FileName, FileQuery, FileView, from_ms};
-use flotilla_model::{AccountName, Command, FilePath, FileRecord, Sha256, State};
+use flotilla_model::{AccountName, Command, FilePath, FileRecord, RemoveFile, Sha256, State};
 
 use super::{SCANNED_ROWS_MAX, done, name_in_path, page_size};
 use crate::Admin;
@@ -93,7 +93,7 @@ pub async fn remove(
     let expected = query.sha256.as_deref().map(|text| {
         Sha256::parse(text).ok_or_else(|| ApiError::invalid("sha256", "this is not a SHA-256 of 64 hexadecimal digits"))
     });
-    let command = Command::RemoveFile { account, path, expected: expected.transpose()? };
+    let command = Command::Files(RemoveFile { account, path, expected: expected.transpose()? });
     Ok(done(&admin.change(&caller, command).await?))
 }
 

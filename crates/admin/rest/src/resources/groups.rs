@@ -3,7 +3,7 @@
 use actix_web::web;
 use flotilla_api::account_settings::use_stored_spelling;
 use flotilla_api::{Done, GroupChange, GroupView, Page};
-use flotilla_model::{AccountName, Command, GroupName, PartnerGroup, PutPartnerGroup, State};
+use flotilla_model::{AccountName, Command, GroupName, PartnerGroup, PutPartnerGroup, RemovePartnerGroup, State};
 
 use super::{changed, done, settings_check, typed_name};
 use crate::Admin;
@@ -56,14 +56,14 @@ pub async fn change(
     if change.shared_folders.is_some() {
         use_stored_spelling(&admin.fresh_view().await?.state, &mut settings)?;
     }
-    let command = Command::PutPartnerGroup(PutPartnerGroup {
+    let command = Command::Partners(PutPartnerGroup(PutPartnerGroup {
         name,
         settings,
         quota_bytes,
         quota_files,
         expected_version,
         now_ms: now_ms(),
-    });
+    }));
     settings_check::check(&admin.view().state, &command)?;
     Ok(changed(&admin.change(&caller, command).await?))
 }
@@ -74,7 +74,7 @@ pub async fn remove(
     name: web::Path<String>,
     IfMatch(expected_version): IfMatch,
 ) -> Result<web::Json<Done>, ApiError> {
-    let command = Command::RemovePartnerGroup { name: typed_name(&name)?, expected_version };
+    let command = Command::Partners(RemovePartnerGroup { name: typed_name(&name)?, expected_version });
     settings_check::check_removal(&admin, &command).await?;
     Ok(done(&admin.change(&caller, command).await?))
 }

@@ -33,7 +33,7 @@ pub(crate) async fn show(
 ) -> Result<web::Json<History>, ApiError> {
     let nodes = admin.named_nodes(query.node);
     if let Some(node) = query.node.filter(|_| nodes.is_empty()) {
-        return Err(flotilla_model::Rejection::NoSuchMember { node }.into());
+        return Err(flotilla_model::Rejection::Members(flotilla_model::NoSuchMember { node }).into());
     }
     let since_ms = query.since.map(to_ms);
     let wanted = match query.every_s {

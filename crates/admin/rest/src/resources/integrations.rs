@@ -10,7 +10,7 @@ use flotilla_api::{
 use flotilla_config::{DirectoryServer, DirectorySettings, EdgeSettings, Mismatch, SignOnSettings, check_dn};
 use flotilla_edge::KIND as EDGE;
 use flotilla_integrations::SecretParts;
-use flotilla_model::{Command, Integration, IntegrationName, NodeId, State};
+use flotilla_model::{Command, Integration, IntegrationName, NodeId, PutIntegration, RemoveIntegration, State};
 use flotilla_oidc::KIND as SIGN_ON;
 use flotilla_pki::{Fingerprint, ReceiverAuthorities, SecretSet};
 use flotilla_routes::Checker;
@@ -95,7 +95,7 @@ pub async fn change(
     if let Some(code) = code {
         integration = edge_keys::pair(&admin, &caller, &state, (&name, integration), &code, expected_version).await?;
     }
-    let command = Command::PutIntegration { name, integration, expected_version, now_ms: now_ms() };
+    let command = Command::Integrations(PutIntegration { name, integration, expected_version, now_ms: now_ms() });
     Ok(changed(&admin.change(&caller, command).await?))
 }
 
@@ -278,7 +278,7 @@ pub async fn remove(
     IfMatch(expected_version): IfMatch,
 ) -> Result<web::Json<Done>, ApiError> {
     let name = typed_name(&name)?;
-    let command = Command::RemoveIntegration { name, expected_version };
+    let command = Command::Integrations(RemoveIntegration { name, expected_version });
     settings_check::check_removal(&admin, &command).await?;
     Ok(done(&admin.change(&caller, command).await?))
 }

@@ -10,7 +10,8 @@ use flotilla_api::{JoinAnswer, JoinMember, JoinRequest};
 use flotilla_config::parameters::Parameters;
 use flotilla_config::{HostPort, check_host, check_https_url};
 use flotilla_model::{
-    AdmitMember, Authority, Command, Member, MemberRole, NodeId, Outcome, Rejection, State, ZoneName,
+    AdmitMember, Authority, Command, Member, MemberRole, NodeId, Outcome, Rejection, State, TokenExpired, TokenUnknown,
+    TokenUsed, ZoneName,
 };
 use flotilla_pki::TrustStore;
 
@@ -57,7 +58,7 @@ async fn join(
     let member = admission(&request, &secret)?;
     let zone = request.zone.as_deref().map(zone_name).transpose()?;
     check_zone(&state, &member, zone.as_ref())?;
-    let command = Command::AdmitMember(AdmitMember { zone, ..member });
+    let command = Command::Members(AdmitMember(AdmitMember { zone, ..member }));
     let applied = admin.change(&Caller::joining(&secret.id(), remote), command).await.map_err(told)?;
     let Outcome::MemberAdmitted { node, again } = applied.outcome else {
         return Err(ApiError::internal("the admission had an unexpected outcome"));
@@ -105,12 +106,12 @@ async fn check_token(admin: &Admin, secret: &TokenSecret) -> Result<State, ApiEr
 /// A used token is passed on to the state machine, which recognises a retry by the node's name and CA. Neither is secret, so retries are
 /// refused once that node has started. By then it has everything that a join provides, so a further request must come from someone else.
 fn check_row(state: &State, secret: &TokenSecret) -> Result<(), ApiError> {
-    let row = state.members.join_tokens().get(&secret.hash()).ok_or(Rejection::TokenUnknown)?;
+    let row = state.members.join_tokens().get(&secret.hash()).ok_or(Rejection::Members(TokenUnknown))?;
     if row.used_by.and_then(|node| state.members.get(&node)).is_some_and(Member::has_run) {
-        return Err(Rejection::TokenUsed.into());
+        return Err(Rejection::Members(TokenUsed).into());
     }
     if row.expires_ms <= now_ms() {
-        return Err(Rejection::TokenExpired.into());
+        return Err(Rejection::Members(TokenExpired).into());
     }
     Ok(())
 }

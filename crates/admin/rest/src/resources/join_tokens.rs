@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{JoinTokenAnswer, JoinTokenRequest, from_ms};
-use flotilla_model::{Command, State};
+use flotilla_model::{Command, CreateJoinToken, State};
 use flotilla_pki::Fingerprint;
 
 use crate::Admin;
@@ -38,12 +38,12 @@ pub async fn create(
     let expires_ms = expiry_ms(&admin.view().state, now_ms, lifetime_s);
     let token = JoinToken::generate(from_ms(expires_ms), authority(&admin)?)
         .map_err(|error| ApiError::internal(error.to_string()))?;
-    let command = Command::CreateJoinToken {
+    let command = Command::Members(CreateJoinToken {
         secret_hash: token.secret.hash(),
         expires_ms,
         created_by: caller.name.clone(),
         now_ms,
-    };
+    });
     let answer = JoinTokenAnswer {
         token: token.to_string(),
         id: token.secret.id(),

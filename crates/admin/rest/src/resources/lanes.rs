@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{Done, LaneChange, LaneQuery, LaneView, Page};
-use flotilla_model::{Command, Lane, LaneCounts, LaneId, LaneName, State, VersionedRow, queue};
+use flotilla_model::{Command, Lane, LaneCounts, LaneId, LaneName, SetLane, State, VersionedRow, queue};
 
 use super::{SCANNED_ROWS_MAX, done, if_version, page_size};
 use crate::Admin;
@@ -86,7 +86,7 @@ pub async fn change(
     if state.queue.lane(&lane).is_none() && !queue::lane_is_named(&state, &lane) {
         return Err(no_such_lane(&lane));
     }
-    let command = Command::SetLane { lane: lane.clone(), weight, is_paused, now_ms: now_ms() };
+    let command = Command::Queue(SetLane { lane: lane.clone(), weight, is_paused, now_ms: now_ms() });
     let command = if_version(VersionedRow::Lane(lane.clone()), expected_version, command);
     let applied = admin.change(&caller, command).await?;
     tracing::info!(%lane, weight, is_paused, changed_by = %caller.name, log_index = applied.index, "lane changed");

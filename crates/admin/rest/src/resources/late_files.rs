@@ -13,7 +13,10 @@ use base64::engine::general_purpose::STANDARD;
 use flotilla_api::{
     Done, LateChangesMade, LateChangesRequest, LateContents, LateFilesPermission, LateFilesRequest, RefusedLateChange,
 };
-use flotilla_model::{Command, LateChange, LateChanges, NodeId, Outcome, Rejection, Sha256, recovery};
+use flotilla_model::{
+    Command, LateChange, LateChanges, LateRunMissing, NameTaken, NoSuchBlob, NoSuchEvent, NodeId, Outcome,
+    RecordOperation, Rejection, RestoreLateFiles, Sha256, WrongEventState, recovery,
+};
 use futures::{SinkExt, StreamExt};
 use tokio::time::timeout;
 
@@ -68,7 +71,7 @@ fn cluster_of(text: &str) -> Result<u128, ApiError> {
 
 fn restore_command(admin: &Admin, cluster: u128, changes: LateChanges) -> Command {
     let node: NodeId = admin.parts().facts.status().node;
-    Command::RestoreLateFiles { cluster, node, changes, now_ms: now_ms() }
+    RestoreLateFiles { cluster, node, changes, now_ms: now_ms() }.into()
 }
 
 async fn begin(
@@ -86,7 +89,7 @@ async fn begin(
     let (operation, subject) = ("reserve.restore-late-files".to_owned(), format!("cluster {cluster:032x}"));
     let after =
         request.keep_both.then(|| "with --keep-both: a file whose name is taken gets a numbered name".to_owned());
-    admin.change(&caller, Command::RecordOperation { operation, subject, before: None, after }).await?;
+    admin.change(&caller, Command::Audit(RecordOperation { operation, subject, before: None, after })).await?;
     Ok(web::Json(LateFilesPermission { permission }))
 }
 
@@ -150,9 +153,11 @@ async fn change(
 fn refusal(position: u32, rejection: &Rejection) -> RefusedLateChange {
     use Rejection as R;
     let (is_temporary, detail) = match rejection {
-        R::ConditionFailed | R::NoSuchBlob => (true, "the new site kept changing it: repeat the command".to_owned()),
-        R::WrongEventState { .. } | R::NoSuchEvent { .. } => (true, format!("{rejection}: repeat the command")),
-        R::NameTaken { .. } | R::LateRunMissing { .. } => (true, rejection.to_string()),
+        R::ConditionFailed | R::Contents(NoSuchBlob) => {
+            (true, "the new site kept changing it: repeat the command".to_owned())
+        }
+        R::Queue(WrongEventState { .. } | NoSuchEvent { .. }) => (true, format!("{rejection}: repeat the command")),
+        R::Files(NameTaken { .. }) | R::Recovery(LateRunMissing { .. }) => (true, rejection.to_string()),
         _ => (rejection.is_temporary(), rejection.to_string()),
     };
     RefusedLateChange { position, detail, is_temporary }

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{ZoneChange, ZoneChanged};
-use flotilla_model::{Command, MemberRole, NodeId, State, ZoneName};
+use flotilla_model::{Command, MemberRole, NodeId, SetMemberZone, State, ZoneName};
 
 use crate::Admin;
 use crate::error::ApiError;
@@ -31,7 +31,7 @@ pub async fn set(
     Body(request): Body<ZoneChange>,
 ) -> Result<web::Json<ZoneChanged>, ApiError> {
     let (node, zone) = (NodeId(*node), request.zone.as_deref().map(zone_name).transpose()?);
-    let command = Command::SetMemberZone { node, zone, now_ms: now_ms() };
+    let command = Command::Members(SetMemberZone { node, zone, now_ms: now_ms() });
     let before = admin.fresh_view().await?.state;
     let mut after = State::clone(&before);
     after.apply(&command)?;

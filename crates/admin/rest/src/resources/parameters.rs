@@ -6,7 +6,9 @@ use flotilla_api::{
     ParametersChange, from_ms,
 };
 use flotilla_config::parameters::{self, CATALOGUE, Parameter, Scope};
-use flotilla_model::{Command, NodeId, ParameterChange, ParameterChanges, ParameterVersion, Rejection, State};
+use flotilla_model::{
+    Command, NoSuchMember, NodeId, ParameterChange, ParameterChanges, ParameterVersion, Rejection, SetParameters, State,
+};
 use flotilla_replicated_log::View;
 
 use super::configuration::manual;
@@ -54,7 +56,7 @@ pub async fn show(
     let view = admin.view();
     check_node(parameter, query.node)?;
     if let Some(node) = query.node.filter(|node| !view.state.members.contains(node)) {
-        return Err(Rejection::NoSuchMember { node }.into());
+        return Err(Rejection::Members(NoSuchMember { node }).into());
     }
     let document = describe(parameter, query.node, &view.state);
     Ok(Tagged { version: document.version, document })
@@ -92,11 +94,11 @@ pub async fn change_many(
     let changes = request.changes.into_iter().enumerate().map(read).collect::<Result<Vec<_>, _>>()?;
     check(&admin, &changes).await?;
     let is_trial = request.dry_run;
-    let command = Command::SetParameters {
+    let command = Command::Parameters(SetParameters {
         changes: ParameterChanges::Import(changes),
         changed_by: caller.name.clone(),
         now_ms: now_ms(),
-    };
+    });
     // A cheap copy of the state gives the same errors as the log would.
     let View { index, state, .. } = admin.fresh_view().await?;
     let mut after = State::clone(&state);

@@ -3,7 +3,7 @@
 use actix_web::web;
 use flotilla_api::{Done, PartnerFactorEnrolment, SecondFactorConfirmation};
 use flotilla_credentials::{CODE_SECRET_BYTES, authenticator, code_step, random_bytes};
-use flotilla_model::{AccountName, Command, Sealed, SshAccessChange};
+use flotilla_model::{AccountName, ChangeSshAccess, Command, Sealed, SshAccessChange};
 use flotilla_pki::Purpose;
 use flotilla_ssh_keys::partner_factor_context;
 use zeroize::Zeroizing;
@@ -33,7 +33,7 @@ pub(super) fn add(routes: &mut Routes) {
 }
 
 fn change(account: AccountName, change: SshAccessChange) -> Command {
-    Command::ChangeSshAccess { account, change, now_ms: now_ms() }
+    ChangeSshAccess { account, change, now_ms: now_ms() }.into()
 }
 
 pub(crate) async fn enrol(

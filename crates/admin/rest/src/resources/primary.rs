@@ -3,7 +3,7 @@
 use actix_web::web;
 use flotilla_api::{HandOverAnswer, HandOverRequest, NodeStatus, PrimaryView, PromotionView};
 use flotilla_config::parameters::Parameters;
-use flotilla_model::{Command, Member, MemberRole, NodeId};
+use flotilla_model::{Command, Member, MemberRole, NodeId, RecordOperation};
 
 use crate::Admin;
 use crate::error::ApiError;
@@ -69,12 +69,12 @@ pub async fn hand_over(
         .consensus
         .primary
         .ok_or_else(|| ApiError::new(Code::Unavailable, "there is no primary at the moment").remedy("try again"))?;
-    let noted = Command::RecordOperation {
+    let noted = Command::Audit(RecordOperation {
         operation: "primary.hand-over".to_owned(),
         subject: "the cluster".to_owned(),
         before: Some(format!("node {primary}")),
         after: Some(request.to.map_or_else(|| "the first that has caught up".to_owned(), |to| format!("node {to}"))),
-    };
+    });
     // Record the operation first, so that nothing happens without a majority.
     admin.change(&caller, noted).await?;
     let answer = admin.ask(primary, NodeRequest::HandOver { to: request.to }).await?;

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{Done, Page, QuarantineView, from_ms};
-use flotilla_model::{BlobId, Command, QuarantinedFile};
+use flotilla_model::{BlobId, Command, EndQuarantine, QuarantinedFile};
 
 use super::done;
 use crate::Admin;
@@ -64,5 +64,5 @@ async fn end(admin: &Admin, caller: &Caller, id: &str, releases: bool) -> Result
     let state = admin.fresh_view().await?.state;
     let blob = id.parse::<BlobId>().ok().filter(|blob| state.files.quarantine().contains(blob));
     let blob = blob.ok_or_else(|| ApiError::not_found(format!("the quarantine has no file with the id {id:?}")))?;
-    Ok(done(&admin.change(caller, Command::EndQuarantine { blob, releases }).await?))
+    Ok(done(&admin.change(caller, Command::Files(EndQuarantine { blob, releases })).await?))
 }

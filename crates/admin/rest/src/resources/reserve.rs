@@ -5,7 +5,7 @@ use flotilla_api::{
     ReserveStatus, ReserveView, RunningEvent, SiteHandOver, SiteHandOverPhase, SiteHandOverRequest, from_ms,
 };
 use flotilla_model::{
-    Command, EventState, HandOver, HandOverPhase, Member, NodeId, ReserveChange, ReserveReport, State,
+    ChangeReserve, Command, EventState, HandOver, HandOverPhase, Member, NodeId, ReserveChange, ReserveReport, State,
 };
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::family::Family;
@@ -47,12 +47,14 @@ async fn hand_over(
 ) -> Result<web::Json<ReserveStatus>, ApiError> {
     let reserve = successor(&status(&admin, &admin.fresh_view().await?.state), request.to)?;
     let change = ReserveChange::BeginHandOver { reserve };
-    admin.change(&caller, Command::ChangeReserve { change, now_ms: now_ms() }).await?;
+    admin.change(&caller, Command::Members(ChangeReserve { change, now_ms: now_ms() })).await?;
     Ok(web::Json(status(&admin, &admin.fresh_view().await?.state)))
 }
 
 async fn cancel(admin: web::Data<Admin>, Administer(caller): Administer) -> Result<web::Json<ReserveStatus>, ApiError> {
-    admin.change(&caller, Command::ChangeReserve { change: ReserveChange::CancelHandOver, now_ms: now_ms() }).await?;
+    admin
+        .change(&caller, Command::Members(ChangeReserve { change: ReserveChange::CancelHandOver, now_ms: now_ms() }))
+        .await?;
     Ok(web::Json(status(&admin, &admin.fresh_view().await?.state)))
 }
 

@@ -7,7 +7,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use flotilla_api::{RouteQuery, RouteTest, RouteTestRequest, StepChange, TestedFile, TestedStepOutcome};
 use flotilla_model::{
-    AccountName, Command, FilePath, KindPattern, Protocol, Rejection, Route, RouteInput, State, Step, partners, routes,
+    AccountName, Command, FilePath, KindPattern, Protocol, RecordOperation, Rejection, Route, RouteInput, State, Step,
+    TooManySteps, partners, routes,
 };
 use flotilla_routes::{TestInput, TestOrder};
 
@@ -56,7 +57,7 @@ pub async fn test_route(
     };
     let (remarks, meets_conditions) = (subject.remarks(&chosen), subject.meets_conditions(&chosen.route));
     let (operation, after) = ("route.test".to_owned(), Some(subject.for_audit(&chosen)));
-    let record = Command::RecordOperation { operation, subject: account.to_string(), before: None, after };
+    let record = Command::Audit(RecordOperation { operation, subject: account.to_string(), before: None, after });
     admin.change(&caller, record).await?;
     let Chosen { kind, route, is_shared, .. } = chosen;
     let result = admin.parts().route_tests.run(TestOrder { state, account, route, input }).await?;
@@ -138,7 +139,7 @@ fn unsaved(
         return Err(ApiError::invalid("steps", "a route needs at least one step"));
     }
     if given.len() > STEPS_MAX {
-        return Err(Rejection::TooManySteps { limit: STEPS_MAX as u64 }.into());
+        return Err(Rejection::Routes(TooManySteps { limit: STEPS_MAX as u64 }).into());
     }
     for step in &mut given {
         // No webhook is called, so its key is not needed.

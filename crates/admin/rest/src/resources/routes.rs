@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use actix_web::web;
 use flotilla_api::{Done, Page, RouteChange, RoutePatch, RouteQuery, RouteView, RoutesQuery, StepChange};
-use flotilla_model::{AccountName, Command, EventKind, KindPattern, LaneName, Priority, Rejection, Route, State, Step};
+use flotilla_model::{
+    AccountName, Command, EventKind, KindPattern, LaneName, Priority, PutKindRoute, Rejection, Route, State, Step,
+};
 
 use super::dry_run::dry_run;
 use super::{MakeCommand, amend, changed, done, name_in_path, page_size, steps};
@@ -109,8 +111,14 @@ pub async fn change(
     let steps = steps::read_all(change.steps, &former, &admin.parts().secrets)?;
     check_steps(&admin, &account, &kind, &steps).await?;
     let count = steps.len();
-    let command =
-        Command::PutKindRoute { account: account.clone(), kind: kind.clone(), steps, lane, priority, expected_version };
+    let command = Command::Routes(PutKindRoute {
+        account: account.clone(),
+        kind: kind.clone(),
+        steps,
+        lane,
+        priority,
+        expected_version,
+    });
     let applied = admin.change(&caller, command).await?;
     tracing::info!(%account, %kind, steps = count, changed_by = %caller.name, log_index = applied.index, "route set");
     Ok(changed(&applied))
@@ -142,13 +150,8 @@ async fn patch(
         let steps = steps.clone().unwrap_or_else(|| route.steps.clone());
         let lane = lane.clone().unwrap_or_else(|| route.lane.clone());
         let priority = priority.unwrap_or(route.priority);
-        let command: MakeCommand = Box::new(move |version| Command::PutKindRoute {
-            account,
-            kind,
-            steps,
-            lane,
-            priority,
-            expected_version: Some(version),
+        let command: MakeCommand = Box::new(move |version| {
+            Command::Routes(PutKindRoute { account, kind, steps, lane, priority, expected_version: Some(version) })
         });
         Ok((route.version, command))
     };
@@ -177,14 +180,14 @@ pub async fn remove(
     let (account, kind) = (name_in_path(&account)?, kind_of(&query)?);
     find(&admin.fresh_view().await?.state, &account, &kind)?;
     // An empty list of steps removes the route.
-    let command = Command::PutKindRoute {
+    let command = Command::Routes(PutKindRoute {
         account: account.clone(),
         kind: kind.clone(),
         steps: Vec::new(),
         lane: None,
         priority: None,
         expected_version,
-    };
+    });
     let applied = admin.change(&caller, command).await?;
     tracing::info!(%account, %kind, changed_by = %caller.name, log_index = applied.index, "route removed");
     Ok(done(&applied))

@@ -3,8 +3,8 @@
 use actix_web::web;
 use flotilla_api::{Page, ScheduleRunView, ScheduleView, SchedulesQuery, StepView, from_ms};
 use flotilla_model::{
-    AccountName, Command, EventEnd, FailureText, Firing, KindPattern, ScheduleRun, State, StepReport, StepResult,
-    routes,
+    AccountName, Command, EventEnd, FailureText, FireSchedule, Firing, KindPattern, ScheduleRun, State, StepReport,
+    StepResult, routes,
 };
 use flotilla_routes::Times;
 
@@ -68,7 +68,13 @@ pub async fn run(
     admin
         .change(
             &caller,
-            Command::FireSchedule { account: account.clone(), kind, firing: Firing::Now, node, now_ms: now_ms() },
+            Command::Routes(FireSchedule {
+                account: account.clone(),
+                kind,
+                firing: Firing::Now,
+                node,
+                now_ms: now_ms(),
+            }),
         )
         .await?;
     describe(&admin.view().state, &key, &mut KnownRoutes::new())

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{Done, SecondFactorConfirmation, SecondFactorEnrolment};
-use flotilla_model::{AccountName, Command};
+use flotilla_model::{AccountName, Command, ConfirmSecondFactor, EnrolSecondFactor, RemoveSecondFactor};
 
 use super::{done, name_in_path};
 use crate::Admin;
@@ -37,12 +37,12 @@ pub async fn enrol(
     let issuer = admin.view().state.cluster().name.clone();
     let made = Enrolment::draw(&name, &issuer, &admin.parts().secrets.current())
         .map_err(|error| ApiError::internal(error.to_string()))?;
-    let command = Command::EnrolSecondFactor {
+    let command = Command::Administrators(EnrolSecondFactor {
         name,
         secret: made.sealed,
         recovery_codes: made.recovery_code_hashes,
         now_ms: now_ms(),
-    };
+    });
     admin.change(&caller, command).await?;
     let Enrolment { uri, secret, recovery_codes, .. } = made;
     Ok(web::Json(SecondFactorEnrolment { uri, secret, recovery_codes }))
@@ -64,7 +64,7 @@ pub async fn confirm(
         ApiError::invalid("code", "the code is wrong or has expired")
             .remedy("check the clocks of the device and this node, and send the next code")
     })?;
-    let command = Command::ConfirmSecondFactor { name, secret: factor.secret.clone(), step, now_ms };
+    let command = Command::Administrators(ConfirmSecondFactor { name, secret: factor.secret.clone(), step, now_ms });
     Ok(done(&admin.change(&caller, command).await?))
 }
 
@@ -80,7 +80,7 @@ pub async fn reset(
         let error = ApiError::new(Code::Forbidden, detail);
         return Err(error.remedy("ask another administrator, or use a node's local token"));
     }
-    Ok(done(&admin.change(&caller, Command::RemoveSecondFactor { name }).await?))
+    Ok(done(&admin.change(&caller, Command::Administrators(RemoveSecondFactor { name })).await?))
 }
 
 fn own(caller: &Caller, name: &str) -> Result<AccountName, ApiError> {

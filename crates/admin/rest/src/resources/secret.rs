@@ -5,7 +5,10 @@ use std::time::Duration;
 use actix_web::web;
 use flotilla_api::nodes::NodeRequest;
 use flotilla_api::{Done, Hidden, RotationFinish, RotationRequest, RotationView, SecretExport, SecretView, from_ms};
-use flotilla_model::{Command, NodeId, Rejection, Sealed, SecretRotation, State};
+use flotilla_model::{
+    Command, FinishRotation, NodeId, RecordOperation, Rejection, RotateSecret, RotationUnderWay, Sealed,
+    SecretRotation, State,
+};
 use flotilla_pki::ClusterSecret;
 use futures::future::join_all;
 use tokio::time::timeout;
@@ -55,12 +58,12 @@ pub async fn export(
 ) -> Result<web::Json<SecretExport>, ApiError> {
     let secrets = admin.parts().secrets.current();
     let fingerprint = secrets.current().fingerprint();
-    let noted = Command::RecordOperation {
+    let noted = Command::Audit(RecordOperation {
         operation: "secret.export".to_owned(),
         subject: fingerprint.clone(),
         before: None,
         after: None,
-    };
+    });
     admin.change(&caller, noted).await?;
     tracing::warn!(fingerprint, exported_by = %caller.name, "the cluster secret was exported");
     Ok(web::Json(SecretExport { fingerprint, secret: secrets.current().to_text().to_string() }))
@@ -90,11 +93,13 @@ pub async fn rotate(
         return Err(error.at("secret").remedy("run 'flotilla taeh rotate'"));
     }
     // The nodes fetch the new secret from each other, so the log does not carry it.
-    let rotation = || Command::RotateSecret {
-        fingerprint: fingerprint.clone(),
-        previous: previous.clone(),
-        sealed: Sealed(Vec::new()),
-        now_ms: now_ms(),
+    let rotation = || {
+        Command::Trust(RotateSecret {
+            fingerprint: fingerprint.clone(),
+            previous: previous.clone(),
+            sealed: Sealed(Vec::new()),
+            now_ms: now_ms(),
+        })
     };
     admin.require_approval(&caller, &state, rotation()).await?;
     hand_out(&admin, &state, &new).await?;
@@ -107,7 +112,7 @@ pub async fn rotate(
 /// members fetch it from them.
 async fn hand_out(admin: &Admin, state: &State, new: &ClusterSecret) -> Result<(), ApiError> {
     if let Some(row) = state.trust.secret_rotations().values().find(|row| row.finished_ms.is_none()) {
-        return Err(Rejection::RotationUnderWay { started_ms: row.started_ms }.into());
+        return Err(Rejection::Trust(RotationUnderWay { started_ms: row.started_ms }).into());
     }
     let request = NodeRequest::KeepNextSecret { secret: Hidden::new(new.to_text().as_bytes()) };
     let running = || state.members.values().filter(|member| member.is_up() && !member.is_reserve());
@@ -136,7 +141,7 @@ pub async fn finish(
     let fingerprint = row
         .map(|row| row.fingerprint.clone())
         .ok_or_else(|| ApiError::new(Code::WrongState, "no rotation of the cluster secret is in progress"))?;
-    let command = Command::FinishRotation { fingerprint, force: request.force, now_ms: now_ms() };
+    let command = Command::Trust(FinishRotation { fingerprint, force: request.force, now_ms: now_ms() });
     Ok(done(&admin.change(&caller, command).await?))
 }
 

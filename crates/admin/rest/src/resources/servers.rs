@@ -11,7 +11,10 @@ use flotilla_api::{
 };
 use flotilla_config::check_host;
 use flotilla_config::servers::{Server, parse, render};
-use flotilla_model::{Command, Member, NodeId, Rejection, SecretRotation, State, VersionedRow, contents};
+use flotilla_model::{
+    Command, CreateJoinToken, Member, MoveMember, NodeId, OnlyHolder, Rejection, RemoveMember, SecretRotation,
+    SetMemberLeaving, State, VersionedRow, contents,
+};
 use flotilla_replicated_log::Committed;
 
 use super::join_tokens::expiry_ms;
@@ -150,8 +153,12 @@ pub async fn invite(
             .at("host")
             .remedy("use 'flotilla token create' to add another node on that host"));
     }
-    let command =
-        Command::CreateJoinToken { secret_hash: secret.hash(), expires_ms, created_by: caller.name.clone(), now_ms };
+    let command = Command::Members(CreateJoinToken {
+        secret_hash: secret.hash(),
+        expires_ms,
+        created_by: caller.name.clone(),
+        now_ms,
+    });
     admin.change(&caller, command).await?;
     let url = admin.parts().admin_url.clone();
     Ok(web::Json(ServerInvited { host: request.host, expires_at: from_ms(expires_ms), url }))
@@ -164,7 +171,7 @@ pub async fn move_to(
     IfMatch(expected_version): IfMatch,
     Body(request): Body<ServerMove>,
 ) -> Result<web::Json<Done>, ApiError> {
-    let command = Command::MoveMember { node: NodeId(*node), position: request.position };
+    let command = Command::Members(MoveMember { node: NodeId(*node), position: request.position });
     let command = if_version(VersionedRow::Servers, expected_version, command);
     Ok(done(&admin.change(&caller, command).await?))
 }
@@ -208,7 +215,7 @@ fn changed(applied: &Committed, before: &State, after: &State) -> web::Json<Serv
 }
 
 async fn set_leaving(admin: &Admin, caller: &Caller, node: NodeId, is_leaving: bool) -> Result<Committed, ApiError> {
-    admin.change(caller, Command::SetMemberLeaving { node, is_leaving, now_ms: now_ms() }).await
+    admin.change(caller, Command::Members(SetMemberLeaving { node, is_leaving, now_ms: now_ms() })).await
 }
 
 /// Demotes a voter before it is removed. If one of two voters were already gone, the other could not change the membership alone. Returns
@@ -242,12 +249,12 @@ async fn give_up_vote(admin: &Admin, caller: &Caller, state: &State, node: NodeI
 /// anything over.
 fn check_removal(state: &State, node: NodeId) -> Result<(), ApiError> {
     // Try the command on a cheap copy of the state.
-    State::clone(state).apply(&Command::SetMemberLeaving { node, is_leaving: true, now_ms: now_ms() })?;
+    State::clone(state).apply(&Command::Members(SetMemberLeaving { node, is_leaving: true, now_ms: now_ms() }))?;
     check_departure(state, node)?;
     contents::check_zones_without(state, node)?;
     let is_up = state.members.get(&node).is_some_and(Member::is_up);
     match state.contents_only_on(node) {
-        contents if is_up && contents > 0 => Err(Rejection::OnlyHolder { node, contents }.into()),
+        contents if is_up && contents > 0 => Err(Rejection::Members(OnlyHolder { node, contents }).into()),
         _ => Ok(()),
     }
 }
@@ -258,7 +265,7 @@ fn check_removals(state: &State, removed: &[NodeId]) -> Result<State, ApiError> 
     let mut state = State::clone(state);
     for node in removed {
         check_removal(&state, *node)?;
-        state.apply(&Command::RemoveMember { node: *node, now_ms: now_ms() })?;
+        state.apply(&Command::Members(RemoveMember { node: *node, now_ms: now_ms() }))?;
     }
     Ok(state)
 }
@@ -266,7 +273,7 @@ fn check_removals(state: &State, removed: &[NodeId]) -> Result<State, ApiError> 
 async fn remove_one(admin: &Admin, caller: &Caller, node: NodeId) -> Result<web::Json<ServerChanged>, ApiError> {
     let state = admin.fresh_view().await?.state;
     let after = check_removals(&state, &[node])?;
-    admin.require_approval(caller, &state, Command::RemoveMember { node, now_ms: now_ms() }).await?;
+    admin.require_approval(caller, &state, Command::Members(RemoveMember { node, now_ms: now_ms() })).await?;
     if admin.parts().facts.status().consensus.primary == Some(node)
         && let Err(error) = admin.ask(node, NodeRequest::HandOver { to: None }).await
     {
@@ -276,7 +283,7 @@ async fn remove_one(admin: &Admin, caller: &Caller, node: NodeId) -> Result<web:
     let has_begun = give_up_vote(admin, caller, &state, node).await?;
     // A node that expects its removal shuts itself down. An unreachable node cannot be notified, and does not need to be.
     let told = admin.ask(node, NodeRequest::ExpectRemoval { is_expected: true }).await.is_ok();
-    match admin.change(caller, Command::RemoveMember { node, now_ms: now_ms() }).await {
+    match admin.change(caller, Command::Members(RemoveMember { node, now_ms: now_ms() })).await {
         Ok(applied) => Ok(changed(&applied, &state, &after)),
         Err(error) => {
             if told {
@@ -307,7 +314,7 @@ async fn import(
         for (node, position) in plan.order.iter().zip(0..) {
             let current = admin.view().state.servers().to_vec();
             if current.get(position as usize) != Some(node) {
-                admin.change(&caller, Command::MoveMember { node: *node, position }).await?;
+                admin.change(&caller, Command::Members(MoveMember { node: *node, position })).await?;
             }
         }
     }

@@ -6,7 +6,10 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use flotilla_api::{CurrentSession, Done, Page, SessionRequest, SessionView, from_ms};
 use flotilla_config::parameters::Parameters;
 use flotilla_credentials::random_bytes;
-use flotilla_model::{Administrator, Command, FactorProof, LoginSession, LoginSessionId, OpenLoginSession, Rejection};
+use flotilla_model::{
+    Administrator, CodeUsed, Command, EndLoginSession, FactorProof, LoginLocked, LoginSession, LoginSessionId,
+    NoSuchAdministrator, OpenLoginSession, Rejection, SecondFactorMissing,
+};
 use flotilla_replicated_log::ProposalError;
 
 use super::done;
@@ -84,7 +87,7 @@ async fn open_for(
     let id = draw_id(now_ms).map_err(|error| ApiError::internal(error.to_string()))?;
     let csrf = random_bytes().map_err(|error| ApiError::internal(error.to_string()))?;
     let user_agent = request.headers().get(USER_AGENT).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let command = Command::OpenLoginSession(OpenLoginSession {
+    let command = Command::Administrators(OpenLoginSession(OpenLoginSession {
         id,
         administrator: row.name.clone(),
         administrator_version: row.version,
@@ -93,7 +96,7 @@ async fn open_for(
         user_agent: user_agent.to_owned(),
         proof,
         now_ms,
-    });
+    }));
     admin.propose(caller, command).await.map_err(|error| told(admin, row, proof, &remote, error))?;
     let cookie = SessionCookie { id, csrf, given_ms: now_ms };
     let header =
@@ -118,7 +121,7 @@ fn second_factor(
         } else {
             guard.record(Some(row.name.as_str()), &remote, "a one-time code is needed", None);
         }
-        return Err(code_needed(&Rejection::SecondFactorMissing { name: row.name.clone() }));
+        return Err(code_needed(&Rejection::Administrators(SecondFactorMissing { name: row.name.clone() })));
     };
     let proof = proof_of(&row.name, factor, code, &admin.parts().secrets.current(), now_ms());
     if proof.is_none() {
@@ -144,15 +147,17 @@ fn told(
 ) -> ApiError {
     let record = |reason: &str| admin.login_guard().record(Some(row.name.as_str()), remote, reason, None);
     match error {
-        ProposalError::Rejected(Rejection::LoginLocked { .. }) => {
+        ProposalError::Rejected(Rejection::Administrators(LoginLocked { .. })) => {
             record(LOCKED);
             bad_credentials()
         }
-        ProposalError::Rejected(Rejection::VersionConflict { .. } | Rejection::NoSuchAdministrator { .. }) => {
+        ProposalError::Rejected(
+            Rejection::VersionConflict { .. } | Rejection::Administrators(NoSuchAdministrator { .. }),
+        ) => {
             record("the administrator was changed during the login");
             bad_credentials()
         }
-        ProposalError::Rejected(rejection @ (Rejection::CodeUsed | Rejection::SecondFactorMissing { .. })) => {
+        ProposalError::Rejected(rejection @ (Rejection::Administrators(CodeUsed | SecondFactorMissing { .. }))) => {
             admin.login_guard().refused(row.name.as_str(), Some(&row.name), remote, &rejection.to_string());
             // Treat a used recovery code like an unknown one, even on a node that has not seen its use yet.
             let is_gone = matches!(proof, Some(FactorProof::RecoveryCode { .. }));
@@ -191,7 +196,7 @@ pub async fn end_current(
     Anybody(caller): Anybody,
 ) -> Result<HttpResponse, ApiError> {
     let cookie = own_cookie(&admin, &request, &caller)?;
-    let applied = admin.change(&caller, Command::EndLoginSession { id: cookie.id }).await?;
+    let applied = admin.change(&caller, Command::Administrators(EndLoginSession { id: cookie.id })).await?;
     Ok(HttpResponse::Ok().insert_header((SET_COOKIE, COOKIE.cleared())).json(done(&applied)))
 }
 
@@ -211,7 +216,7 @@ pub async fn end(
     if !is_own {
         caller.require_administrator()?;
     }
-    Ok(done(&admin.change(&caller, Command::EndLoginSession { id }).await?))
+    Ok(done(&admin.change(&caller, Command::Administrators(EndLoginSession { id })).await?))
 }
 
 fn own_cookie(admin: &Admin, request: &HttpRequest, caller: &Caller) -> Result<SessionCookie, ApiError> {

@@ -3,7 +3,11 @@
 //! The state machine refuses most of these removals too, but only after an upgrade is finished, and it cannot search the queue.
 
 use flotilla_config::parameters::{self, Kind};
-use flotilla_model::{AccountName, Command, ParameterChange, ParameterChanges, Rejection, State, Users, configuration};
+use flotilla_model::{
+    AccountName, AccountNamed, Command, GroupNamed, IntegrationInUse, ParameterChange, ParameterChanges, PutAccount,
+    PutPartnerGroup, Rejection, RemoveAccount, RemoveIntegration, RemovePartnerGroup, SetParameters, State, Users,
+    configuration,
+};
 use flotilla_routes::Checker;
 use flotilla_settings::SettingError;
 
@@ -20,20 +24,20 @@ pub(super) fn first(errors: Vec<SettingError>) -> Result<(), SettingError> {
 pub(super) fn check(state: &State, command: &Command) -> Result<(), ApiError> {
     let checker = Checker::of(state);
     match command {
-        Command::PutAccount(put) => {
+        Command::Partners(PutAccount(put)) => {
             let former = state.partners.accounts().get(&put.name).map_or(&[][..], |row| &row.settings);
             Ok(first(checker.account(&put.settings, former))?)
         }
-        Command::PutPartnerGroup(put) => {
+        Command::Partners(PutPartnerGroup(put)) => {
             let former = state.partners.groups().get(&put.name).map_or(&[][..], |row| &row.settings);
             Ok(first(checker.account(&put.settings, former))?)
         }
-        Command::SetParameters {
+        Command::Parameters(SetParameters {
             changes: ParameterChanges::One(ParameterChange { name, value: Some(value), .. }),
             ..
-        } => check_parameter(state, name, value),
-        Command::RemoveAccount { name } if state.partners.accounts().contains(name) => {
-            let refusal = |by| Rejection::AccountNamed { name: name.clone(), by };
+        }) => check_parameter(state, name, value),
+        Command::Partners(RemoveAccount { name }) if state.partners.accounts().contains(name) => {
+            let refusal = |by| Rejection::Partners(AccountNamed { name: name.clone(), by });
             unused(
                 configuration::users_of_account(state, name),
                 refusal,
@@ -41,13 +45,13 @@ pub(super) fn check(state: &State, command: &Command) -> Result<(), ApiError> {
             )?;
             unused(configuration::pending_users(state, name.as_str(), true), refusal, END_PENDING)
         }
-        Command::RemoveIntegration { name, .. } if state.integrations.contains(name) => {
-            let refusal = |by| Rejection::IntegrationInUse { name: name.clone(), by };
+        Command::Integrations(RemoveIntegration { name, .. }) if state.integrations.contains(name) => {
+            let refusal = |by| Rejection::Integrations(IntegrationInUse { name: name.clone(), by });
             unused(configuration::users_of_integration(state, name), refusal, "change or remove these first")?;
             unused(configuration::pending_users(state, name.as_str(), false), refusal, END_PENDING)
         }
-        Command::RemovePartnerGroup { name, .. } if state.partners.groups().contains(name) => {
-            let refusal = |by| Rejection::GroupNamed { name: name.clone(), by };
+        Command::Partners(RemovePartnerGroup { name, .. }) if state.partners.groups().contains(name) => {
+            let refusal = |by| Rejection::Partners(GroupNamed { name: name.clone(), by });
             unused(configuration::users_of_group(state, name), refusal, "change or remove these first")
         }
         _ => Ok(()),
@@ -85,7 +89,7 @@ pub(super) fn check_new_accounts<'a>(
 ) -> Result<(), ApiError> {
     let missing = std::cell::LazyCell::new(|| configuration::missing_accounts(state));
     for name in names.into_iter().filter(|name| !state.partners.accounts().contains(name)) {
-        let refusal = |by| Rejection::AccountNamed { name: name.clone(), by };
+        let refusal = |by| Rejection::Partners(AccountNamed { name: name.clone(), by });
         let remedy = "these still mean a removed account: change or remove them first, or choose another name";
         unused((*missing).get(name).cloned().unwrap_or_default(), refusal, remedy).map_err(|error| error.at("name"))?;
     }
@@ -96,6 +100,6 @@ pub(super) fn check_new_accounts<'a>(
 pub(super) fn check_new_accounts_in(state: &State, commands: &[Command]) -> Result<(), ApiError> {
     let names = commands
         .iter()
-        .filter_map(|command| if let Command::PutAccount(put) = command { Some(&put.name) } else { None });
+        .filter_map(|command| if let Command::Partners(PutAccount(put)) = command { Some(&put.name) } else { None });
     check_new_accounts(state, names)
 }

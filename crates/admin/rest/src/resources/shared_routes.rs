@@ -6,8 +6,8 @@ use std::sync::Arc;
 use actix_web::web;
 use flotilla_api::{Done, Page, RouteSaved, SharedRouteRequest, SharedRouteView, SharedRoutesQuery};
 use flotilla_model::{
-    AccountName, Command, KindPattern, NameError, Priority, Rejection, Route, RouteVersion, SharedRoute,
-    SharedRouteChange, State,
+    AccountName, ChangeSharedRoutes, Command, KindPattern, NameError, Priority, PutKindRoute, Rejection, Route,
+    RouteVersion, SharedRoute, SharedRouteChange, State,
 };
 use flotilla_routes::hiding_warning;
 
@@ -132,11 +132,11 @@ pub(super) async fn save(
     let command = match account.clone() {
         Some(account) => {
             let Route { steps, lane, priority, version: _ } = route;
-            Command::PutKindRoute { account, kind: kind.clone(), steps, lane, priority, expected_version }
+            Command::Routes(PutKindRoute { account, kind: kind.clone(), steps, lane, priority, expected_version })
         }
         None => {
             let change = SharedRouteChange::Put { kind: kind.clone(), route, groups, accounts, expected_version };
-            Command::ChangeSharedRoutes { change, now_ms: now_ms() }
+            Command::Routes(ChangeSharedRoutes { change, now_ms: now_ms() })
         }
     };
     // The deletions are counted first, because a schedule may run as soon as it is saved.
@@ -198,7 +198,7 @@ pub async fn remove(
         return Err(missing(&kind));
     }
     let change = SharedRouteChange::Remove { kind, expected_version };
-    Ok(done(&admin.change(&caller, Command::ChangeSharedRoutes { change, now_ms: now_ms() }).await?))
+    Ok(done(&admin.change(&caller, Command::Routes(ChangeSharedRoutes { change, now_ms: now_ms() })).await?))
 }
 
 fn missing(kind: &KindPattern) -> ApiError {

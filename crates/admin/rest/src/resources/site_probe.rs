@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{SiteHabits, SiteProbe};
-use flotilla_model::{Command, Integration};
+use flotilla_model::{Command, Integration, RecordOperation};
 
 use super::typed_name;
 use crate::Admin;
@@ -31,7 +31,7 @@ pub(crate) async fn probe(
         return Err(ApiError::not_found(format!("there is no site {name}")));
     }
     let (operation, subject) = ("integration.probe".to_owned(), name.to_string());
-    admin.change(&caller, Command::RecordOperation { operation, subject, before: None, after: None }).await?;
+    admin.change(&caller, Command::Audit(RecordOperation { operation, subject, before: None, after: None })).await?;
     let (node, folder) = (admin.parts().facts.status().node, request.folder.trim_matches('/').to_owned());
     match admin.parts().nodes.ask(node, NodeRequest::ProbeSite { name, folder }).await {
         Ok(NodeAnswer::SiteProbed(Ok(habits))) => Ok(web::Json(habits)),

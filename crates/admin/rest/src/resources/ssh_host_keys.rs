@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{Done, Page, SshHostKeyRequest, SshHostKeyView, from_ms};
-use flotilla_model::{Command, SshHostKeyChange};
+use flotilla_model::{ChangeSshHostKeys, Command, SshHostKeyChange};
 use flotilla_ssh_keys::import_host_key;
 
 use super::done;
@@ -47,7 +47,7 @@ async fn import(
     let secrets = admin.parts().secrets.current();
     let key = import_host_key(request.private_key.as_str(), &secrets, &caller.name, now_ms())
         .map_err(|error| ApiError::invalid("private_key", error.to_string()))?;
-    let command = Command::ChangeSshHostKeys { change: SshHostKeyChange::Put(key), now_ms: now_ms() };
+    let command = Command::Trust(ChangeSshHostKeys { change: SshHostKeyChange::Put(key), now_ms: now_ms() });
     Ok(done(&admin.change(&caller, command).await?))
 }
 
@@ -57,6 +57,6 @@ async fn remove(
     algorithm: web::Path<String>,
 ) -> Result<web::Json<Done>, ApiError> {
     let change = SshHostKeyChange::Remove { algorithm: algorithm.into_inner() };
-    let command = Command::ChangeSshHostKeys { change, now_ms: now_ms() };
+    let command = Command::Trust(ChangeSshHostKeys { change, now_ms: now_ms() });
     Ok(done(&admin.change(&caller, command).await?))
 }

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{Done, Page, SshKeyView, SshKeysRequest, from_ms, to_ms};
-use flotilla_model::{AccountName, Command, SshAccessChange, SshKey, State};
+use flotilla_model::{AccountName, ChangeSshAccess, Command, SshAccessChange, SshKey, State};
 use flotilla_ssh_keys::{NewKeys, NewKeysError};
 
 use super::{accounts, done, name_in_path};
@@ -68,10 +68,12 @@ pub async fn put(
         };
         ApiError::invalid(field, error.to_string())
     })?;
-    let put = |key| Command::ChangeSshAccess {
-        account: name.clone(),
-        change: SshAccessChange::PutKey(key),
-        now_ms: now_ms(),
+    let put = |key| {
+        Command::Partners(ChangeSshAccess {
+            account: name.clone(),
+            change: SshAccessChange::PutKey(key),
+            now_ms: now_ms(),
+        })
     };
     let commands: Vec<Command> = keys.into_iter().map(put).collect();
     // Try all commands on a copy of the state first, so that a refusal cannot leave only some keys added.
@@ -98,7 +100,7 @@ pub async fn remove(
     let missing = || ApiError::not_found(format!("account {name} has no key {id:.60}"));
     let fingerprint = key.ok_or_else(missing)?.fingerprint.clone();
     let change = SshAccessChange::RemoveKey { fingerprint };
-    let command = Command::ChangeSshAccess { account: name, change, now_ms: now_ms() };
+    let command = Command::Partners(ChangeSshAccess { account: name, change, now_ms: now_ms() });
     Ok(done(&admin.change(&caller, command).await?))
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use actix_web::web;
 use flotilla_api::{DigestView, RepairRequest, Repaired, SyncStatus, SyncView, Verification, from_ms};
-use flotilla_model::{Command, FailureText, NodeId, State};
+use flotilla_model::{Command, FailureText, NodeId, RecordOperation, State};
 use futures::future::join_all;
 use tokio::time::Instant;
 
@@ -184,12 +184,12 @@ pub async fn repair(
         .map(|one| one.node)
         .ok_or_else(|| ApiError::new(Code::WrongState, "no other node has a correct state to copy for the repair"))?;
     let found = before.nodes.iter().find(|one| one.node == node).and_then(|one| one.digest.clone());
-    let noted = Command::RecordOperation {
+    let noted = Command::Audit(RecordOperation {
         operation: "sync.repair".to_owned(),
         subject: format!("node {node}"),
         before: found.map(|digest| format!("{digest} at {}", before.index)),
         after: Some(format!("as node {from} has it")),
-    };
+    });
     // Record the operation first, so that nothing happens without a majority.
     admin.change(&caller, noted).await?;
     let outcome = match admin.ask(node, NodeRequest::Rebuild { from }).await {
@@ -200,12 +200,12 @@ pub async fn repair(
         Err(error) => error,
     };
     // Without a majority the refusal cannot be recorded, but the caller still gets the error.
-    let refused = Command::RecordOperation {
+    let refused = Command::Audit(RecordOperation {
         operation: "sync.repair-refused".to_owned(),
         subject: format!("node {node}"),
         before: None,
         after: Some(outcome.detail.clone()),
-    };
+    });
     if let Err(error) = admin.change(&caller, refused).await {
         tracing::warn!(%error, "a refused repair could not be recorded in the audit log");
     }

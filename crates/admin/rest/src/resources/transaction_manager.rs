@@ -4,7 +4,7 @@
 use actix_web::web;
 use flotilla_api::{Done, ManagerOperation, ManagerState, ManagerView, Page, from_ms};
 use flotilla_config::parameters::Parameters;
-use flotilla_model::{Command, Member, State, recovery};
+use flotilla_model::{Command, Member, SetTransactionManager, State, recovery};
 use futures::future::join_all;
 
 use super::done;
@@ -110,7 +110,7 @@ async fn set(
     operation: ManagerOperation,
     is_stopped: bool,
 ) -> Result<web::Json<Done>, ApiError> {
-    let command = Command::SetTransactionManager { node: operation.node, is_stopped, now_ms: now_ms() };
+    let command = Command::Members(SetTransactionManager { node: operation.node, is_stopped, now_ms: now_ms() });
     Ok(done(&admin.change(caller, command).await?))
 }
 

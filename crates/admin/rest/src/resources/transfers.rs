@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use actix_web::web;
 use flotilla_api::{DeliveryView, NameView, Page, Resubmitted, StepRunView, TransferQuery, TransferView, from_ms};
 use flotilla_model::{
-    AccountName, Command, KnownName, NameScope, Outcome, Receiver, State, StepReport, StepResult, Transfer, TransferId,
-    UndeliveredKind, transfers,
+    AccountName, Command, KnownName, NameScope, Outcome, Receiver, ResubmitTransfer, State, StepReport, StepResult,
+    Transfer, TransferId, UndeliveredKind, transfers,
 };
 
 use super::page_size;
@@ -151,7 +151,7 @@ pub async fn resubmit(
         let error = ApiError::new(Code::WrongState, format!("transfer {id} is a scheduled run, and has no file"));
         return Err(error.remedy("retry its event, or run the schedule"));
     }
-    let applied = admin.change(&caller, Command::ResubmitTransfer { transfer, node, now_ms: now_ms() }).await?;
+    let applied = admin.change(&caller, Command::Queue(ResubmitTransfer { transfer, node, now_ms: now_ms() })).await?;
     let Outcome::Resubmitted { event } = applied.outcome else {
         return Err(ApiError::internal("unexpected response from the log"));
     };

@@ -6,7 +6,7 @@ use std::future::{Ready, ready};
 
 use actix_web::dev::Payload;
 use actix_web::{FromRequest, HttpRequest};
-use flotilla_model::{Command, EncodedCommand, Rejection, Sealed, Sha256};
+use flotilla_model::{Command, EncodedCommand, Rejection, RequestRepeated, Sealed, Sha256};
 use flotilla_pki::{Purpose, SecretSet};
 use flotilla_replicated_log::ProposalError;
 use ring::digest::{Context, SHA256};
@@ -101,7 +101,7 @@ impl Admin {
         };
         match self.propose(caller, once).await {
             Ok(_) => Ok(answer),
-            Err(ProposalError::Rejected(Rejection::RequestRepeated)) => self.first_answer(&key).await,
+            Err(ProposalError::Rejected(Rejection::Administrators(RequestRepeated))) => self.first_answer(&key).await,
             Err(error) => Err(error.into()),
         }
     }

@@ -1,6 +1,7 @@
 use flotilla_model::{
-    AdmitMember, Authority, BlobId, Command, EventAction, FilePath, FileStored, KindName, KindPattern, MemberRole,
-    NewEvent, NodeId, ParameterChange, Password, Payload, Protocol, PutAccount, PutCondition, Sha256, Step,
+    AdmitMember, Authority, BlobId, ChangeEvents, Command, CreateCluster, EventAction, FilePath, FileStored, KindName,
+    KindPattern, MemberRole, NewEvent, NodeId, ParameterChange, Password, Payload, Protocol, PublishEvents, PutAccount,
+    PutCondition, PutKindRoute, Sha256, Step,
 };
 
 use super::*;
@@ -32,7 +33,7 @@ fn stored(account: &str, blob: u128, at_ms: u64) -> Command {
 
 fn published(account: &str, count: usize, now_ms: u64) -> Command {
     let event = NewEvent::new(KindName::parse("order.created").unwrap(), Payload::new(b"{}"));
-    Command::PublishEvents { account: name(account), node: NodeId(1), events: vec![event; count], now_ms }
+    Command::Queue(PublishEvents { account: name(account), node: NodeId(1), events: vec![event; count], now_ms })
 }
 
 /// Alice has a route, so that her files wait for a worker; Bob has none.
@@ -41,14 +42,14 @@ fn state() -> State {
     let mut parameters = flotilla_config::parameters::defaults();
     parameters.retain(|(name, _)| name != "Files.replicas");
     let account = |text: &str| {
-        Command::PutAccount(PutAccount {
+        Command::Partners(PutAccount(PutAccount {
             password: Some(Password::Hash(String::new())),
             ..PutAccount::new(name(text), DAY_MS)
-        })
+        }))
     };
     for command in [
-        Command::CreateCluster { id: 1, name: "test".to_owned(), parameters, now_ms: DAY_MS },
-        Command::AdmitMember(AdmitMember {
+        Command::Members(CreateCluster { id: 1, name: "test".to_owned(), parameters, now_ms: DAY_MS }),
+        Command::Members(AdmitMember(AdmitMember {
             token: None,
             name: "node-1".to_owned(),
             role: MemberRole::Full,
@@ -63,18 +64,18 @@ fn state() -> State {
             },
             zone: None,
             now_ms: DAY_MS,
-        }),
+        })),
         account("alice"),
         account("bob"),
         Command::put_file_route(name("alice"), vec![Step::CHECKSUM]),
-        Command::PutKindRoute {
+        Command::Routes(PutKindRoute {
             account: name("alice"),
             kind: KindPattern::parse("*").unwrap(),
             steps: vec![Step::Log { message: "x".to_owned() }],
             lane: None,
             priority: None,
             expected_version: None,
-        },
+        }),
     ] {
         state.apply(&command).unwrap();
     }
@@ -126,7 +127,7 @@ fn event_outcomes_are_counted() {
     let mut state = state();
     state.apply(&published("alice", 3, DAY_MS)).unwrap();
     let ids: Vec<_> = state.queue.events().values().map(|event| event.id).collect();
-    let cancel = Command::ChangeEvents { events: vec![ids[0]], action: EventAction::Cancel, now_ms: DAY_MS };
+    let cancel = Command::Queue(ChangeEvents { events: vec![ids[0]], action: EventAction::Cancel, now_ms: DAY_MS });
     state.apply(&cancel).unwrap();
     let events = counted(&state, Per::Day, DAY_MS, DAY_MS + HOUR_MS).events;
     assert_eq!((events.published, events.cancelled, events.open), (3, 1, 2));

@@ -15,7 +15,7 @@ fn account(name: &str) -> AccountName {
 
 fn log_in(harness: &Harness, name: &str, id: u128) {
     let account_version = harness.log.state().partners.accounts().get(&account(name)).unwrap().version;
-    harness.log.apply(Command::OpenPartnerSession(OpenPartnerSession {
+    harness.log.apply(Command::Partners(OpenPartnerSession(OpenPartnerSession {
         id: LoginSessionId(id),
         account: account(name),
         account_version,
@@ -23,11 +23,11 @@ fn log_in(harness: &Harness, name: &str, id: u128) {
         remote: "192.0.2.7".to_owned(),
         user_agent: "Browser 1".to_owned(),
         now_ms: NOW_MS,
-    }));
+    })));
 }
 
 fn upload(harness: &Harness, name: &str, id: u128) {
-    harness.log.apply(Command::OpenUpload(OpenUpload {
+    harness.log.apply(Command::Uploads(OpenUpload(OpenUpload {
         account: account(name),
         id: UploadId(id),
         path: FilePath::parse("in/large.bin").unwrap(),
@@ -36,8 +36,8 @@ fn upload(harness: &Harness, name: &str, id: u128) {
         condition: PutCondition::Any,
         expires_ms: u64::MAX,
         now_ms: NOW_MS,
-    }));
-    harness.log.apply(Command::AppendToUpload(AppendToUpload {
+    })));
+    harness.log.apply(Command::Uploads(AppendToUpload(AppendToUpload {
         account: account(name),
         id: UploadId(id),
         offset: 0,
@@ -47,7 +47,7 @@ fn upload(harness: &Harness, name: &str, id: u128) {
         holders: vec![NodeId(1), NodeId(2)],
         expires_ms: u64::MAX,
         now_ms: NOW_MS,
-    }));
+    })));
 }
 
 #[actix_web::test]

@@ -2,7 +2,7 @@
 
 use flotilla_api::account_settings::{ALL, HasSettings};
 use flotilla_api::{AccountChange, BASE_PATH, MERGE_PATCH};
-use flotilla_model::{Command, Integration};
+use flotilla_model::{Command, Integration, PutIntegration};
 use serde_json::{Value, json};
 
 use crate::harness::{Harness, NOW_MS, PASSWORD};
@@ -22,7 +22,12 @@ async fn scene() -> Harness {
     for (name, kind) in [("ann-sftp", Integration::SITE), ("ann-pgp", Integration::PGP_KEY)] {
         let (name, integration) =
             (name.parse().unwrap(), Integration { kind: kind.to_owned(), ..Integration::default() });
-        harness.log.apply(Command::PutIntegration { name, integration, expected_version: None, now_ms: NOW_MS });
+        harness.log.apply(Command::Integrations(PutIntegration {
+            name,
+            integration,
+            expected_version: None,
+            now_ms: NOW_MS,
+        }));
     }
     harness
 }

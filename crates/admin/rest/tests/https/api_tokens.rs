@@ -3,7 +3,7 @@
 use flotilla_api::{AdministratorChange, ApiTokenRequest, AuditQuery};
 use flotilla_client::{Client, Login};
 use flotilla_model::AdministratorRole::{self, Administrator, Auditor, Operator};
-use flotilla_model::{AccountName, Command};
+use flotilla_model::{AccountName, Command, SetAdministratorEnabled};
 
 use crate::harness::{Harness, NOW_MS, PASSWORD, code, expire_api_tokens};
 
@@ -103,11 +103,11 @@ async fn no_token_is_created_for_a_disabled_administrator() {
     let local = harness.local();
     let of_operator = |name: &str| ApiTokenRequest { owner: Some("operator".to_owned()), ..request(name, Operator) };
     // Someone else disables the owner between the check and the log entry.
-    harness.log.overtake(Command::SetAdministratorEnabled {
+    harness.log.overtake(Command::Administrators(SetAdministratorEnabled {
         name: AccountName::parse("operator").unwrap(),
         is_enabled: false,
         now_ms: NOW_MS,
-    });
+    }));
     let made = local.create_api_token(&of_operator("early")).await.unwrap();
     assert_eq!(code(harness.client(Login::Token(made.token.into())).cluster().await), "bad-credentials");
     let error = local.create_api_token(&of_operator("late")).await.unwrap_err();

@@ -1,13 +1,13 @@
 //! The audit log's key, and the reports about its signature and its removed rows.
 
 use flotilla_api::sign_audit_log;
-use flotilla_model::{Command, Release};
+use flotilla_model::{ChangeAuditLog, Command, Release};
 
 use crate::harness::{Harness, NOW_MS, PASSWORD, code};
 
 fn sign(harness: &Harness) {
     let change = sign_audit_log(&harness.log.state(), &harness.secrets.current(), NOW_MS).unwrap().unwrap();
-    harness.log.apply(Command::ChangeAuditLog { change, now_ms: NOW_MS });
+    harness.log.apply(Command::Audit(ChangeAuditLog { change, now_ms: NOW_MS }));
 }
 
 fn finish_upgrade(harness: &Harness) {

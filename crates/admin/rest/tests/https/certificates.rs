@@ -6,7 +6,7 @@ use flotilla_api::{
     BulkParameterChange, ExportCertificate, GenerateCertificate, Hidden, ImportCertificate, NodeId, Password,
     RenewAuthority, RevokeCertificate,
 };
-use flotilla_model::{CertificateRecord, Command, SessionId};
+use flotilla_model::{CertificateRecord, Command, ReportCertificates, SessionId};
 use flotilla_pki::{Authority, IssueParameters, KeyAlgorithm, LocalCertificate};
 use flotilla_replicated_log::ProposalFault;
 
@@ -48,7 +48,7 @@ fn start_first(harness: &Harness) {
 
 fn report(harness: &Harness, node: u64, certificates: Vec<CertificateRecord>) {
     let session = if node == 1 { SessionId(1) } else { SESSION };
-    harness.log.apply(Command::ReportCertificates { node: NodeId(node), session, certificates, now_ms: NOW_MS });
+    harness.log.apply(Command::Trust(ReportCertificates { node: NodeId(node), session, certificates, now_ms: NOW_MS }));
 }
 
 #[actix_web::test]

@@ -1,7 +1,7 @@
 //! Every way to save a setting uses the one checker, stored values block nothing, and a name in use is neither removed nor given again.
 
 use flotilla_api::{ConfigurationRequest, RouteVersionsQuery};
-use flotilla_model::{Command, KindPattern, Step};
+use flotilla_model::{Command, KindPattern, PutKindRoute, RemoveAccount, Step};
 use serde_json::{Value, json};
 
 use crate::configuration::request;
@@ -28,14 +28,14 @@ async fn with_ann_and_bob() -> Harness {
 /// Stores a route of ann unchecked, as an earlier release did.
 fn store(harness: &Harness, steps: Vec<Step>) {
     let (account, kind) = ("ann".parse().unwrap(), KindPattern::parse("file.received").unwrap());
-    harness.log.apply(Command::PutKindRoute {
+    harness.log.apply(Command::Routes(PutKindRoute {
         account,
         kind,
         steps,
         lane: None,
         priority: None,
         expected_version: None,
-    });
+    }));
 }
 
 async fn findings(harness: &Harness, check: &str) -> Vec<String> {
@@ -127,7 +127,7 @@ async fn a_name_that_an_earlier_release_left_in_a_route_is_not_given_again() {
     client.put_account("cy", &new, None).await.unwrap();
     store(&harness, vec![Step::Publish { account: "cy".parse().unwrap(), folder: String::new(), replaces: false }]);
     assert_eq!(code(client.delete_account("cy").await), "account-in-use", "also before the upgrade is finished");
-    harness.log.apply(Command::RemoveAccount { name: "cy".parse().unwrap() });
+    harness.log.apply(Command::Partners(RemoveAccount { name: "cy".parse().unwrap() }));
     assert_eq!(
         findings(&harness, "references").await,
         ["the account cy was removed, but the route of ann puts files into it"]

@@ -2,7 +2,7 @@
 
 use flotilla_api::{ConfigurationRequest, ExportQuery, ParametersChange};
 use flotilla_client::Client;
-use flotilla_model::{Command, EncodedCommand, Origin, SshAccessChange};
+use flotilla_model::{ChangeSshAccess, Command, EncodedCommand, Origin, SshAccessChange};
 use flotilla_ssh_keys::NewKeys;
 use serde_json::{Value, json};
 
@@ -117,7 +117,8 @@ async fn an_emergency_while_a_file_waits_for_approval_is_not_undone() {
 
 fn as_partner(harness: &Harness, change: SshAccessChange) {
     let (origin, now_ms) = (Origin { who: "partner bob".to_owned(), remote: String::new() }, flotilla_clock::now_ms());
-    let command = EncodedCommand::new(&Command::ChangeSshAccess { account: "bob".parse().unwrap(), change, now_ms });
+    let command =
+        EncodedCommand::new(&Command::Partners(ChangeSshAccess { account: "bob".parse().unwrap(), change, now_ms }));
     harness.log.apply(Command::Attributed { origin, credential: "session".to_owned(), command, now_ms });
 }
 

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use flotilla_api::AccountChange;
 use flotilla_consensus::disk::DirectoryDisk;
 use flotilla_consensus::{Config, Consensus, PeerAddress, TrafficClass, Transport, TransportError};
-use flotilla_model::{Command, NodeId};
+use flotilla_model::{Command, CreateCluster, NodeId};
 
 use crate::harness::{Harness, NOW_MS, code, wait_until};
 
@@ -38,7 +38,7 @@ async fn changes_go_through_the_log_and_survive_a_restart() {
     assert_eq!(code(client.put_account("ann", &account, None).await), "unavailable", "no primary yet");
 
     consensus.initialize(PeerAddress::default()).await.unwrap();
-    let create = Command::CreateCluster { id: 5, name: "one".to_owned(), parameters: vec![], now_ms: NOW_MS };
+    let create = Command::Members(CreateCluster { id: 5, name: "one".to_owned(), parameters: vec![], now_ms: NOW_MS });
     consensus.propose(create).await.unwrap().outcome.unwrap();
     let done = client.put_account("ann", &account, None).await.unwrap();
     assert!(done.log_index >= 2 && consensus.view().index >= done.log_index);

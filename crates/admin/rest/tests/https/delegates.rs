@@ -4,7 +4,7 @@ use flotilla_api::{
     AccountChange, AdministratorChange, ApiTokenRequest, ChecksumStep, EventQuery, StatisticsQuery, StepChange,
     TransferQuery,
 };
-use flotilla_model::{AccountName, AdministratorRole, Command, TransferId};
+use flotilla_model::{AccountName, AdministratorRole, Command, PutAdministrator, TransferId};
 
 use crate::harness::{NOW_MS, code};
 use crate::scenes::scene;
@@ -126,14 +126,14 @@ async fn a_password_change_by_a_delegate_leaves_their_account_list_unchanged() {
     let password =
         AdministratorChange { password: Some("another password".to_owned()), ..AdministratorChange::default() };
     // An administrator removes the account concurrently, so the node's view is stale.
-    harness.log.overtake(Command::PutAdministrator {
+    harness.log.overtake(Command::Administrators(PutAdministrator {
         name: AccountName::parse("dora").unwrap(),
         password: None,
         role: Some(AdministratorRole::Delegate),
         accounts: Some(Vec::new()),
         must_change_password: false,
         now_ms: NOW_MS,
-    });
+    }));
     dora.put_administrator("dora", &password).await.unwrap();
     assert_eq!(harness.local().administrator("dora").await.unwrap().accounts, Some(Vec::new()));
     harness.with_password("dora", "another password").accounts().await.unwrap();

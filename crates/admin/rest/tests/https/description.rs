@@ -175,14 +175,14 @@ async fn the_described_roles_match_the_enforced_ones() {
         owner: Some("root".to_owned()),
     };
     let client = harness.local();
-    harness.log.apply(flotilla_model::Command::PutAdministrator {
+    harness.log.apply(flotilla_model::Command::Administrators(flotilla_model::PutAdministrator {
         name: flotilla_model::AccountName::parse("dora").unwrap(),
         password: Some(Password::Hash(String::new())),
         role: Some(AdministratorRole::Delegate),
         accounts: Some(Vec::new()),
         must_change_password: false,
         now_ms: NOW_MS,
-    });
+    }));
     let of_dora =
         ApiTokenRequest { owner: Some("dora".to_owned()), ..token("looks-after", AdministratorRole::Delegate) };
     let delegate = client.create_api_token(&of_dora).await.unwrap().token;

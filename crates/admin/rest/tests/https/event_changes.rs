@@ -55,14 +55,14 @@ async fn an_event_can_be_cancelled_unless_its_outcome_is_unknown() {
     assert!(ended.problem().unwrap().detail.contains("event 4 was cancelled at 20"), "{ended}");
     publish(&harness.log, "ann", vec![event("x")], 0);
     let (event, attempt) = claim(&harness.log, 1)[0];
-    harness.log.apply(flotilla_model::Command::BeginStep {
+    harness.log.apply(flotilla_model::Command::Queue(flotilla_model::BeginStep {
         event,
         attempt,
         node: flotilla_model::NodeId(2),
         session: crate::harness::SESSION,
         step: 0,
         now_ms: crate::harness::NOW_MS,
-    });
+    }));
     assert_eq!(code(client.cancel_event(event.0).await), "wrong-state");
     harness.stop().await;
 }

@@ -2,8 +2,9 @@
 
 use flotilla_api::{ActivityQuery, EventQuery, Resolution, ResolveRequest, TransferQuery};
 use flotilla_model::{
-    AccountName, Activity, ActivityKind, BlobId, Command, EventId, FilePath, FileStored, NodeId, Outcome, Password,
-    Protocol, PutAccount, PutCondition, Release, Sha256, Step, Webhook, WorkEnd, WorkResult, WorkerId,
+    AccountName, Activity, ActivityKind, BlobId, Claim, Command, Complete, EventId, FilePath, FileStored, NodeId,
+    Outcome, Password, Protocol, PutAccount, PutCondition, RecordActivity, Release, Sha256, Step, Webhook, WorkEnd,
+    WorkResult, WorkerId,
 };
 use flotilla_replicated_log::{MemoryLog, ReplicatedLog};
 
@@ -14,10 +15,10 @@ fn account(name: &str) -> AccountName {
 }
 
 fn add_account(log: &MemoryLog, name: &str, steps: Vec<Step>) {
-    log.apply(Command::PutAccount(PutAccount {
+    log.apply(Command::Partners(PutAccount(PutAccount {
         password: Some(Password::Hash("$argon2id$".to_owned())),
         ..PutAccount::new(account(name), NOW_MS)
-    }));
+    })));
     log.apply(Command::put_file_route(account(name), steps));
 }
 
@@ -40,11 +41,12 @@ fn store(log: &MemoryLog, name: &str, number: u64) {
 
 /// Leases all ready events to node 2 and ends them all with the same result.
 fn work(log: &MemoryLog, end: WorkEnd) {
-    let claim = Command::Claim { node: NodeId(2), session: SESSION, count: 100, steal_after_ms: 0, now_ms: NOW_MS };
+    let claim =
+        Command::Queue(Claim { node: NodeId(2), session: SESSION, count: 100, steal_after_ms: 0, now_ms: NOW_MS });
     let Outcome::Claimed { leases, .. } = log.apply(claim) else { panic!("not claimed") };
     let result = |(event, attempt)| WorkResult { event, attempt, worker: WorkerId(1), steps: vec![], end: end.clone() };
     let results = leases.into_iter().map(result).collect();
-    log.apply(Command::Complete { node: NodeId(2), session: SESSION, results, now_ms: NOW_MS });
+    log.apply(Command::Queue(Complete { node: NodeId(2), session: SESSION, results, now_ms: NOW_MS }));
 }
 
 #[actix_web::test]
@@ -139,7 +141,7 @@ async fn partner_activity_is_listed_and_exported() {
     ];
     let begin = harness.log.view().state.use_formats(Release::newest(), "test", NOW_MS);
     harness.log.apply(begin);
-    harness.log.apply(Command::RecordActivity { rows, now_ms: NOW_MS });
+    harness.log.apply(Command::Tracking(RecordActivity { rows, now_ms: NOW_MS }));
     let client = harness.local();
     let all = client.activity(&ActivityQuery { limit: Some(2), ..Default::default() }).await.unwrap();
     assert_eq!(all.items.iter().map(|row| row.kind.as_str()).collect::<Vec<_>>(), ["delete", "download"]);

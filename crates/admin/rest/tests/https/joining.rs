@@ -3,7 +3,7 @@
 use flotilla_api::join_token::{JoinToken, TokenSecret, open_secret};
 use flotilla_api::{JoinRequest, JoinTokenRequest};
 use flotilla_client::{Client, ClientError, Login};
-use flotilla_model::{AdmitMember, Command, MemberRole, NodeId, Sealed, SessionId};
+use flotilla_model::{AdmitMember, Command, CreateJoinToken, MemberRole, NodeId, RotateSecret, Sealed, SessionId};
 
 use crate::harness::{Harness, NOW_MS, admit, authority, code, started};
 
@@ -120,7 +120,7 @@ async fn a_used_token_still_expires() {
     harness.log.apply(made(&old.secret, NOW_MS + 1_000, NOW_MS));
     let ca = authority("node-3");
     let mut admission = admit(Some(old.secret.hash()), "node-3");
-    let Command::AdmitMember(AdmitMember { authority, .. }) = &mut admission else { unreachable!() };
+    let Command::Members(AdmitMember(AdmitMember { authority, .. })) = &mut admission else { unreachable!() };
     authority.fingerprint = ca.fingerprint().to_string();
     harness.log.apply(admission);
     let answer = newcomer(&harness, &good).join(&request(&old, "node-3", &ca)).await;
@@ -135,12 +135,12 @@ async fn a_permission_from_the_previous_secret_does_not_reveal_the_new_one() {
     let by_hand = JoinToken { secret: TokenSecret::by_hand(&harness.secret, "node-4"), ..plain.clone() };
     harness.local().invite_server("node-4", None).await.unwrap();
     harness.log.apply(Command::Tick { now_ms: now_ms + 10_000 });
-    harness.log.apply(Command::RotateSecret {
+    harness.log.apply(Command::Trust(RotateSecret {
         fingerprint: "new".to_owned(),
         previous: harness.secret.fingerprint(),
         sealed: Sealed(vec![1]),
         now_ms: now_ms + 10_000,
-    });
+    }));
     let client = newcomer(&harness, &plain);
     for (token, name) in [(&plain, "node-3"), (&by_hand, "node-4")] {
         assert_eq!(code(client.join(&request(token, name, &authority(name))).await), "join-token-refused", "{name}");
@@ -152,7 +152,7 @@ async fn a_permission_from_the_previous_secret_does_not_reveal_the_new_one() {
 }
 
 fn made(secret: &TokenSecret, expires_ms: u64, now_ms: u64) -> Command {
-    Command::CreateJoinToken { secret_hash: secret.hash(), expires_ms, created_by: "test".to_owned(), now_ms }
+    Command::Members(CreateJoinToken { secret_hash: secret.hash(), expires_ms, created_by: "test".to_owned(), now_ms })
 }
 
 #[actix_web::test]

@@ -4,7 +4,7 @@ use flotilla_api::{ApiTokenRequest, BASE_PATH, CurrentSession, Done, MERGE_PATCH
 use flotilla_client::{Client, ClientError, Login};
 use flotilla_clock::now_ms;
 use flotilla_model::parameter_names::*;
-use flotilla_model::{AccountName, Command, DirectoryPerson, ParameterChange, Password, Release};
+use flotilla_model::{AccountName, Command, DirectoryPerson, ParameterChange, Password, PutAdministrator, Release};
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
 
@@ -132,14 +132,14 @@ async fn the_factor_is_required_of_directory_users_but_not_with_single_sign_on()
     for (name, request) in integrations("banks") {
         local.put_integration(name, &request).await.unwrap();
         let person = DirectoryPerson { directory: name.parse().unwrap(), id: "1".to_owned(), is_gone: false };
-        harness.log.apply(Command::PutAdministrator {
+        harness.log.apply(Command::Administrators(PutAdministrator {
             name: name.parse().unwrap(),
             password: Some(Password::Directory(person)),
             role: None,
             accounts: None,
             must_change_password: false,
             now_ms: NOW_MS,
-        });
+        }));
         assert_eq!(local.administrator(name).await.unwrap().must_enrol_second_factor, name == "corp");
     }
     harness.stop().await;

@@ -1,7 +1,10 @@
 //! Ambiguous partner settings are refused, and lists show each user's source and state.
 
 use flotilla_api::{IntegrationRequest, LoginState};
-use flotilla_model::{AccountName, Command, DirectoryPerson, FilePath, Password, PutAccount};
+use flotilla_model::{
+    AccountName, Command, DirectoryAnswered, DirectoryPerson, FilePath, MakeFolder, Password, PutAccount,
+    PutAdministrator, PutIntegration, PutPartnerGroup,
+};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -53,7 +56,7 @@ async fn names_are_stored_in_nfc_unless_a_shared_folder_already_exists_in_anothe
     let client = harness.local();
     client.put_account("bank", &document(json!({"password": PASSWORD})), None).await.unwrap();
     let path = FilePath::parse("a\u{308}").unwrap();
-    harness.log.apply(Command::MakeFolder { account: name("bank"), path, now_ms: NOW_MS });
+    harness.log.apply(Command::Files(MakeFolder { account: name("bank"), path, now_ms: NOW_MS }));
     let change = json!({
         "rights": [{"folder": "Vertra\u{308}ge", "rights": []}],
         "shared_folders": [{"name": "u\u{308}", "account": "bank", "folder": "\u{e4}/o\u{308}", "rights": []}],
@@ -80,12 +83,12 @@ async fn a_mapped_group_must_exist_and_cannot_be_removed() {
         let stored = name.parse().unwrap();
         let mut integration = harness.log.state().integrations.get(&stored).unwrap().clone();
         integration.settings = integration.settings.replace("banks", "gone");
-        harness.log.apply(Command::PutIntegration {
+        harness.log.apply(Command::Integrations(PutIntegration {
             name: stored,
             integration,
             expected_version: None,
             now_ms: NOW_MS,
-        });
+        }));
         client.delete_group("banks").await.unwrap();
         assert!(client.integration(name).await.unwrap().failure.unwrap().contains("there is no group"));
         let checks = client.test_integration(name).await.unwrap();
@@ -117,18 +120,18 @@ async fn lists_show_the_source_and_the_effective_state() {
             is_gone,
         }));
         let name = name(of);
-        harness.log.apply(Command::PutAdministrator {
+        harness.log.apply(Command::Administrators(PutAdministrator {
             name: name.clone(),
             password: password.clone(),
             role: None,
             accounts: None,
             must_change_password: false,
             now_ms,
-        });
-        harness.log.apply(Command::PutAccount(PutAccount { password, ..PutAccount::new(name, now_ms) }));
+        }));
+        harness.log.apply(Command::Partners(PutAccount(PutAccount { password, ..PutAccount::new(name, now_ms) })));
     }
     for _ in 0..3 {
-        harness.log.apply(Command::DirectoryAnswered { name: name("d"), was_right: false, now_ms });
+        harness.log.apply(Command::Partners(DirectoryAnswered { name: name("d"), was_right: false, now_ms }));
     }
     for (of, source, state) in [
         ("a", "local", LoginState::Disabled),
@@ -152,14 +155,14 @@ async fn lists_show_the_source_and_the_effective_state() {
 async fn the_doctor_finds_a_rule_that_an_earlier_release_misread() {
     let harness = upgraded().await;
     let rule = |folder: &str| flotilla_model::FolderRights { folder: folder.to_owned(), rights: Vec::new() };
-    harness.log.apply(Command::PutPartnerGroup(flotilla_model::PutPartnerGroup {
+    harness.log.apply(Command::Partners(PutPartnerGroup(flotilla_model::PutPartnerGroup {
         name: "banks".parse().unwrap(),
         settings: vec![flotilla_model::StoredSetting::Rights(vec![rule("in=upload-only, out"), rule("old")])],
         quota_bytes: None,
         quota_files: None,
         expected_version: None,
         now_ms: NOW_MS,
-    }));
+    })));
     let findings = harness.local().examine(None).await.unwrap().items;
     let found: Vec<_> = findings.iter().filter(|finding| finding.check == "rights").collect();
     assert!(matches!(found[..], [one] if one.detail.starts_with("group banks: ")), "{found:?}");

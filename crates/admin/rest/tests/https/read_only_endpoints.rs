@@ -2,7 +2,7 @@
 
 use flotilla_api::NodeRole;
 use flotilla_client::Login;
-use flotilla_model::{Command, NodeId};
+use flotilla_model::{Command, NodeId, NodeLost};
 
 use crate::harness::{Harness, NOW_MS, PASSWORD, SESSION};
 
@@ -17,7 +17,8 @@ async fn the_cluster_status_describes_each_node() {
     assert_eq!((first.role, first.lag_entries, first.link.clone()), (NodeRole::Primary, Some(0), None));
     assert_eq!((second.role, second.lag_entries, second.is_up), (NodeRole::Secondary, Some(18), true));
     assert_eq!(second.link.as_ref().unwrap().round_trip_us, Some(250));
-    let lost = Command::NodeLost { node: NodeId(2), session: SESSION, reason: "gone".to_owned(), now_ms: NOW_MS };
+    let lost =
+        Command::Members(NodeLost { node: NodeId(2), session: SESSION, reason: "gone".to_owned(), now_ms: NOW_MS });
     harness.log.apply(lost);
     assert!(!client.cluster().await.unwrap().nodes[1].is_up);
     harness.stop().await;

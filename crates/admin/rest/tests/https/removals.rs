@@ -1,7 +1,10 @@
 //! A member is removed only if the remaining members do not depend on it.
 
 use flotilla_api::ServersImport;
-use flotilla_model::{BlobId, CertificateRecord, Command, NodeId, SessionId, Sha256};
+use flotilla_model::{
+    BlobId, CertificateRecord, Command, CreateJoinToken, NodeId, ReplicaAdded, ReplicaLost, ReportCertificates,
+    SessionId, Sha256,
+};
 
 use crate::harness::{Harness, NOW_MS, SESSION, admit, code, started};
 use crate::queue::add_publisher;
@@ -12,12 +15,12 @@ async fn scene() -> Harness {
     let harness = Harness::start().await;
     for node in [3, 4] {
         let token = Sha256([node as u8; 32]);
-        harness.log.apply(Command::CreateJoinToken {
+        harness.log.apply(Command::Members(CreateJoinToken {
             secret_hash: token,
             expires_ms: NOW_MS + 1000,
             created_by: "test".to_owned(),
             now_ms: NOW_MS,
-        });
+        }));
         harness.log.apply(admit(Some(token), &format!("node-{node}")));
     }
     for node in [1, 4] {
@@ -32,19 +35,19 @@ async fn a_member_with_the_last_reachable_copy_is_not_removed() {
     add_publisher(&harness.log, "ann", None);
     harness.log.apply(stored("ann", 1));
     for node in [3, 4] {
-        harness.log.apply(Command::ReplicaAdded { blob: BlobId(1), node: NodeId(node) });
+        harness.log.apply(Command::Contents(ReplicaAdded { blob: BlobId(1), node: NodeId(node) }));
     }
     for node in [1, 2] {
-        harness.log.apply(Command::ReplicaLost { blob: BlobId(1), node: NodeId(node) });
+        harness.log.apply(Command::Contents(ReplicaLost { blob: BlobId(1), node: NodeId(node) }));
     }
     let client = harness.local();
     client.set_server_leaving(NodeId(4), true).await.unwrap();
     let contents = async || client.servers().await.unwrap()[3].leaving.map(|left| left.contents);
     assert_eq!(contents().await, Some(1), "the copy on node 3 is out of reach");
     assert_eq!(code(client.remove_server(NodeId(4)).await), "only-holder");
-    harness.log.apply(Command::ReplicaAdded { blob: BlobId(1), node: NodeId(1) });
+    harness.log.apply(Command::Contents(ReplicaAdded { blob: BlobId(1), node: NodeId(1) }));
     assert_eq!(contents().await, Some(1), "there would be one copy within reach, and two are wanted");
-    harness.log.apply(Command::ReplicaAdded { blob: BlobId(1), node: NodeId(2) });
+    harness.log.apply(Command::Contents(ReplicaAdded { blob: BlobId(1), node: NodeId(2) }));
     assert_eq!(contents().await, Some(0));
     client.remove_server(NodeId(4)).await.unwrap();
     harness.stop().await;
@@ -57,10 +60,10 @@ async fn a_bulk_removal_is_refused_if_any_member_cannot_be_removed() {
     add_publisher(&harness.log, "ann", None);
     harness.log.apply(stored("ann", 1));
     for node in [3, 4] {
-        harness.log.apply(Command::ReplicaAdded { blob: BlobId(1), node: NodeId(node) });
+        harness.log.apply(Command::Contents(ReplicaAdded { blob: BlobId(1), node: NodeId(node) }));
     }
     for node in [1, 2] {
-        harness.log.apply(Command::ReplicaLost { blob: BlobId(1), node: NodeId(node) });
+        harness.log.apply(Command::Contents(ReplicaLost { blob: BlobId(1), node: NodeId(node) }));
     }
     let (client, before) = (harness.local(), harness.log.state().digest());
     let text = "node-1\thttps://node-1:8444\nnode-2\thttps://node-2:8444\n".to_owned();
@@ -69,7 +72,7 @@ async fn a_bulk_removal_is_refused_if_any_member_cannot_be_removed() {
     let import = ServersImport { dry_run: false, ..import };
     assert_eq!(code(client.import_servers(&import).await), "only-holder");
     assert_eq!(harness.log.state().digest(), before);
-    harness.log.apply(Command::ReplicaAdded { blob: BlobId(1), node: NodeId(1) });
+    harness.log.apply(Command::Contents(ReplicaAdded { blob: BlobId(1), node: NodeId(1) }));
     assert_eq!(client.import_servers(&import).await.unwrap().removed, [NodeId(3), NodeId(4)]);
     assert_eq!(harness.log.state().members.len(), 2);
     harness.stop().await;
@@ -91,7 +94,12 @@ async fn a_member_is_not_removed_while_others_depend_on_its_ca() {
     };
     let report = |node: u64, certificates| {
         let session = if node == 2 { SESSION } else { SessionId(node) };
-        harness.log.apply(Command::ReportCertificates { node: NodeId(node), session, certificates, now_ms: NOW_MS });
+        harness.log.apply(Command::Trust(ReportCertificates {
+            node: NodeId(node),
+            session,
+            certificates,
+            now_ms: NOW_MS,
+        }));
     };
     let [of_second, of_fourth] =
         [2, 4].map(|node| harness.log.state().members.get(&NodeId(node)).unwrap().authority.clone());

@@ -26,19 +26,19 @@ fn codes(report: &MonthlyReport) -> Vec<&str> {
 fn fill(harness: &Harness) {
     harness.log.apply(harness.log.state().use_formats(Release::newest(), "", NOW_MS));
     let banks = GroupName::parse("banks").unwrap();
-    harness.log.apply(Command::PutPartnerGroup(PutPartnerGroup {
+    harness.log.apply(Command::Partners(PutPartnerGroup(PutPartnerGroup {
         name: banks.clone(),
         settings: Vec::new(),
         quota_bytes: None,
         quota_files: None,
         expected_version: None,
         now_ms: NOW_MS,
-    }));
+    })));
     for (account, blob) in [("ann", 11), ("bob", 12), ("bob", 13)] {
         let settings = vec![StoredSetting::Groups(vec![banks.clone()])];
         let put = PutAccount { settings, ..PutAccount::new(AccountName::parse(account).unwrap(), NOW_MS) };
-        harness.log.apply(Command::PutAccount(put));
-        let Command::StoreFile(StoreFile { file, .. }) = stored(account, blob) else { unreachable!() };
+        harness.log.apply(Command::Partners(PutAccount(put)));
+        let Command::Files(StoreFile(StoreFile { file, .. })) = stored(account, blob) else { unreachable!() };
         harness.log.apply(Command::from(FileStored { now_ms: Month::parse(SECOND).unwrap().start_ms(), ..file }));
     }
 }

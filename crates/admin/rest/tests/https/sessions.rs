@@ -228,7 +228,7 @@ async fn an_expired_session_is_refused_before_its_row_is_removed() {
     let (id, session) =
         harness.log.state().administrators.login_sessions().iter().map(|(id, row)| (*id, row.clone())).next().unwrap();
     let version = harness.log.state().administrators.get(&session.administrator).unwrap().version;
-    harness.log.apply(Command::OpenLoginSession(OpenLoginSession {
+    harness.log.apply(Command::Administrators(OpenLoginSession(OpenLoginSession {
         id,
         administrator: session.administrator,
         administrator_version: version,
@@ -237,7 +237,7 @@ async fn an_expired_session_is_refused_before_its_row_is_removed() {
         user_agent: session.user_agent,
         proof: None,
         now_ms: session.created_ms,
-    }));
+    })));
     assert_eq!(refusal(browser.get("cluster").await).await, "session-over");
     harness.stop().await;
 }

@@ -1,4 +1,4 @@
-use flotilla_model::{NodeId, Release, Sealed};
+use flotilla_model::{CreateCluster, NodeId, PutIntegration, Release, Sealed};
 use flotilla_pki::{
     Authority, AuthorityParameters, ClusterSecret, Credentials, CredentialsHandle, CredentialsParts, IssueParameters,
     KeyAlgorithm, ReceiverTrust, RevokedSerials, SecretHandle, SecretSet, TrustStore,
@@ -24,11 +24,21 @@ fn services(log: Arc<MemoryLog>) -> Services {
 #[tokio::test]
 async fn an_interrupted_login_gives_its_turn_back() {
     let (log, name) = (Arc::new(MemoryLog::new(View::default())), IntegrationName::parse("bank").unwrap());
-    log.apply(Command::CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: now_ms() });
+    log.apply(Command::Members(CreateCluster {
+        id: 1,
+        name: "test".to_owned(),
+        parameters: Vec::new(),
+        now_ms: now_ms(),
+    }));
     log.apply(log.state().use_formats(Release::newest(), "test", now_ms()));
     let secret = Some(Sealed(vec![1]));
     let integration = Integration { kind: Integration::SITE.to_owned(), secret, ..Integration::default() };
-    log.apply(Command::PutIntegration { name: name.clone(), integration, expected_version: None, now_ms: now_ms() });
+    log.apply(Command::Integrations(PutIntegration {
+        name: name.clone(),
+        integration,
+        expected_version: None,
+        now_ms: now_ms(),
+    }));
     let (services, site) = (services(Arc::clone(&log)), log.state().integrations.get(&name).cloned().unwrap());
 
     let login = services.begin_login(name.clone(), &site, LoginPurpose::Step, now_ms()).await.unwrap();

@@ -200,6 +200,6 @@ fn a_folder_that_exists_may_have_any_name() {
     let PutAccount { quota_bytes, quota_files, expected_version, now_ms, .. } = PutAccount::new(account(0), START_MS);
     let (name, settings) = ("g".parse().unwrap(), vec![StoredSetting::SharedFolders(vec![shared])]);
     let group = PutPartnerGroup { name, settings, quota_bytes, quota_files, expected_version, now_ms };
-    apply(&mut state, [Command::PutPartnerGroup(group)]);
+    apply(&mut state, [Command::Partners(PutPartnerGroup(group))]);
     assert!(!is_refused(&state));
 }

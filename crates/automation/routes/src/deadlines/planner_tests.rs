@@ -1,6 +1,6 @@
 //! When the planner reads all deadlines, and that reading fewer changes no command.
 
-use flotilla_model::{ExpectationName, ExpectationOwner, ExpectedFiles};
+use flotilla_model::{ExpectationName, ExpectationOwner, ExpectedFiles, PutExpectation};
 
 use super::*;
 use crate::test_states::{START_MS, account, apply, with_accounts};
@@ -13,7 +13,7 @@ fn expect(number: usize, by: &str) -> Command {
     let files = ExpectedFiles { count: 1, ..ExpectedFiles::default() };
     let rule = DeadlineRule { by: Some(by.to_owned()), warn_before_ms: Some(30_000), ..DeadlineRule::default() };
     let expectation = Box::new(Expectation { files, rule, ..Expectation::default() });
-    Command::PutExpectation { key, expectation, expected_version: None, now_ms: START_MS }
+    PutExpectation { key, expectation, expected_version: None, now_ms: START_MS }.into()
 }
 
 /// Judges at the given second, and compares the commands with those of a new planner. Returns their number.

@@ -1,6 +1,8 @@
 //! Which schedules fire, and how many of them the planner reads.
 
-use flotilla_model::{ActionKind, EventAction, PutAccount, Step, routes};
+use flotilla_model::{
+    ActionKind, ChangeEvents, ChangeSharedRoutes, EventAction, PutAccount, PutKindRoute, Step, routes,
+};
 
 use super::*;
 use crate::test_states::{START_MS, account, apply, with_accounts};
@@ -19,19 +21,20 @@ fn steps(settings: &str) -> Vec<Step> {
 
 fn own(number: usize, settings: &str) -> Command {
     let (account, kind, steps) = (account(number), kind(), steps(settings));
-    Command::PutKindRoute { account, kind, steps, lane: None, priority: None, expected_version: None }
+    Command::Routes(PutKindRoute { account, kind, steps, lane: None, priority: None, expected_version: None })
 }
 
 fn shared(accounts: std::ops::Range<usize>) -> Command {
     let route = Route { steps: steps(EVERY_MINUTE), ..Route::default() };
     let accounts = accounts.map(account).collect();
     let change = SharedRouteChange::Put { kind: kind(), route, groups: Vec::new(), accounts, expected_version: None };
-    Command::ChangeSharedRoutes { change, now_ms: START_MS }
+    ChangeSharedRoutes { change, now_ms: START_MS }.into()
 }
 
 fn end_runs(state: &mut State) {
     let active = state.routes.schedules().values().filter_map(|row| routes::active_run(state, row));
-    let cancel = |event| Command::ChangeEvents { events: vec![event], action: EventAction::Cancel, now_ms: START_MS };
+    let cancel =
+        |event| Command::Queue(ChangeEvents { events: vec![event], action: EventAction::Cancel, now_ms: START_MS });
     let commands: Vec<_> = active.map(|event| cancel(event.id)).collect();
     apply(state, commands);
 }
@@ -90,7 +93,8 @@ fn a_schedule_behind_a_long_run_is_overdue_and_reports_skipped_firings() {
 
 #[test]
 fn changes_of_schedules_and_accounts_apply_immediately() {
-    let enabled = |enabled| Command::PutAccount(PutAccount { enabled, ..PutAccount::new(account(0), START_MS) });
+    let enabled =
+        |enabled| Command::Partners(PutAccount(PutAccount { enabled, ..PutAccount::new(account(0), START_MS) }));
     let (mut state, mut planner) = (with_accounts(1), SchedulePlanner::default());
     for (change, firings) in [
         (own(0, r#"{"type":"schedule","cron":"0 6 * * *"}"#), 0),

@@ -1,4 +1,4 @@
-use flotilla_model::{Command, Password, PutAccount, Release, StoredSetting};
+use flotilla_model::{Command, CreateCluster, Password, PutAccount, Release, StoredSetting};
 use serde_json::json;
 
 use super::*;
@@ -7,7 +7,9 @@ use crate::{Placeholders, step_of};
 /// A cluster with the account `ann`, whose contact is `value`.
 fn account_with_contact(value: &str) -> (State, AccountName) {
     let (mut state, name) = (State::default(), AccountName::parse("ann").unwrap());
-    state.apply(&Command::CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: 1 }).unwrap();
+    state
+        .apply(&Command::Members(CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: 1 }))
+        .unwrap();
     state.apply(&state.use_formats(Release::newest(), "test", 1)).unwrap();
     let variables = StoredSetting::Variables(vec!["number_2=8".to_owned(), "number=7".to_owned()]);
     let account = PutAccount {
@@ -21,7 +23,7 @@ fn account_with_contact(value: &str) -> (State, AccountName) {
         expected_version: None,
         now_ms: 1,
     };
-    state.apply(&Command::PutAccount(account)).unwrap();
+    state.apply(&Command::Partners(PutAccount(account))).unwrap();
     (state, name)
 }
 

@@ -1,8 +1,8 @@
 //! Selection in a state with the 0.8 formats, where a move can create paths of any length.
 
 use flotilla_model::{
-    AdmitMember, Authority, Command, FileStored, MemberRole, MoveEntry, NodeId, Password, Protocol, PutAccount,
-    PutCondition, Replaces, Sha256, parameter_names,
+    AdmitMember, Authority, Command, CreateCluster, FileStored, MemberRole, MoveEntry, NodeId, Password, Protocol,
+    PutAccount, PutCondition, Replaces, Sha256, parameter_names,
 };
 use serde_json::json;
 
@@ -17,7 +17,7 @@ fn ann() -> AccountName {
 fn with_files(paths: impl IntoIterator<Item = String>) -> State {
     let (mut state, text) = (State::default(), || "node".to_owned());
     let parameters = vec![(parameter_names::FORMATS.to_owned(), "0.8".to_owned())];
-    state.apply(&Command::CreateCluster { id: 7, name: text(), parameters, now_ms: 1 }).unwrap();
+    state.apply(&Command::Members(CreateCluster { id: 7, name: text(), parameters, now_ms: 1 })).unwrap();
     let member = AdmitMember {
         token: None,
         name: text(),
@@ -29,9 +29,9 @@ fn with_files(paths: impl IntoIterator<Item = String>) -> State {
         zone: None,
         now_ms: 1,
     };
-    state.apply(&Command::AdmitMember(member)).unwrap();
+    state.apply(&Command::Members(AdmitMember(member))).unwrap();
     let account = PutAccount { password: Some(Password::Hash(text())), ..PutAccount::new(ann(), 1) };
-    state.apply(&Command::PutAccount(account)).unwrap();
+    state.apply(&Command::Partners(PutAccount(account))).unwrap();
     for (path, now_ms) in paths.into_iter().zip(1..) {
         let file = FileStored {
             account: ann(),
@@ -77,7 +77,7 @@ fn files_with_overlong_paths_are_skipped_and_reported() {
     let mut state = with_files(inner.into_iter().chain([format!("a/{long}/fits")]));
     let (from, to) = (FilePath::parse("b").unwrap(), FilePath::parse(&format!("a/{long}/b")).unwrap());
     let moved = MoveEntry { account: ann(), from, to, replaces: Replaces::File, now_ms: 9 };
-    state.apply(&Command::MoveEntry(moved)).unwrap();
+    state.apply(&Command::Files(MoveEntry(moved))).unwrap();
     let selection = select_all(&state);
     assert_eq!(paths(&selection), [format!("a/{long}/b/near"), format!("a/{long}/fits")]);
     let remark = selection.left_out.unwrap();

@@ -20,7 +20,7 @@ impl StepRun<'_> {
 
     pub(super) fn command(&self, change: RunChange) -> Command {
         let (event, lease) = (self.work.event.id, self.work.lease);
-        Command::ChangeRun(ChangeRun {
+        Command::Runs(ChangeRun(ChangeRun {
             event,
             attempt: lease.attempt,
             node: lease.node,
@@ -28,7 +28,7 @@ impl StepRun<'_> {
             step: self.index,
             change,
             now_ms: now_ms(),
-        })
+        }))
     }
 
     pub(super) async fn propose(&self, command: Command) -> Result<(), StepFailure> {

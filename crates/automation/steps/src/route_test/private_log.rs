@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use flotilla_actors::ports::{Applied, Changes, ProposalError, ReplicatedLog, View};
-use flotilla_model::{AccountName, ChangeRun, Command, RunChange, State, WorkItem};
+use flotilla_model::{AccountName, ChangeRun, Command, PublishFile, RunChange, State, WorkItem};
 use parking_lot::Mutex;
 
 pub(super) struct PrivateLog {
@@ -16,8 +16,8 @@ pub(super) struct PrivateLog {
 
 fn target_of(command: &Command) -> Option<&AccountName> {
     match command {
-        Command::ChangeRun(ChangeRun { change: RunChange::Place { account, .. }, .. }) => account.as_ref(),
-        Command::PublishFile(publish) => Some(&publish.target_account),
+        Command::Runs(ChangeRun(ChangeRun { change: RunChange::Place { account, .. }, .. })) => account.as_ref(),
+        Command::Runs(PublishFile(publish)) => Some(&publish.target_account),
         _ => None,
     }
 }

@@ -18,7 +18,7 @@ fn quoted_from(state: &State) -> Option<EventId> {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::Command;
+    use flotilla_model::{Command, CreateCluster};
 
     use super::*;
 
@@ -28,7 +28,7 @@ mod tests {
         let header = |state: &State, event| header(state, EventId(event), "7-1-0".to_owned());
         assert_eq!(header(&state, 1), "7-1-0");
         let parameters = vec![(parameter_names::QUOTED_KEYS_FROM.to_owned(), "5".to_owned())];
-        state.apply(&Command::CreateCluster { id: 1, name: "x".to_owned(), parameters, now_ms: 1 }).unwrap();
+        state.apply(&Command::Members(CreateCluster { id: 1, name: "x".to_owned(), parameters, now_ms: 1 })).unwrap();
         assert_eq!(header(&state, 4), "7-1-0");
         assert_eq!(header(&state, 5), "\"7-1-0\"");
     }

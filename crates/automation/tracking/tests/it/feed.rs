@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use flotilla_model::{
-    AccountName, Activity, ActivityKind, AdmitMember, Authority, BlobId, Command, EncodedCommand, FeedEntry, FeedFact,
-    FilePath, FileStored, MemberRole, NodeId, NodeStarted, Origin, Password, Protocol, PutAccount, PutCondition,
-    Release, SessionId, Sha256, State, StepReport, StepResult, Transfer, TransferChange, TransferState, WorkerId,
+    AccountName, Activity, ActivityKind, AdmitMember, Authority, BlobId, Command, CreateCluster, EncodedCommand,
+    FeedEntry, FeedFact, FilePath, FileStored, MemberRole, NodeId, NodeStarted, Origin, Password, Protocol, PutAccount,
+    PutCondition, RecordActivity, Release, SessionId, Sha256, State, StepReport, StepResult, Transfer, TransferChange,
+    TransferState, WorkerId,
 };
 use flotilla_tracking::Feed;
 
@@ -43,14 +44,14 @@ impl TestFeed {
         let (mut feed, now_ms) = (Self::default(), NOW_MS);
         let authority =
             Authority { fingerprint: "ca".into(), certificate_pem: "PEM".into(), node: None, added_ms: now_ms };
-        let account = Command::PutAccount(PutAccount {
+        let account = Command::Partners(PutAccount(PutAccount {
             password: Some(Password::Hash("$argon2id$".into())),
             ..PutAccount::new(account(), now_ms)
-        });
+        }));
         let origin = Origin { who: "admin".into(), remote: "192.0.2.1".into() };
         for command in [
-            Command::CreateCluster { id: 7, name: "test".into(), parameters: vec![], now_ms },
-            Command::AdmitMember(AdmitMember {
+            Command::Members(CreateCluster { id: 7, name: "test".into(), parameters: vec![], now_ms }),
+            Command::Members(AdmitMember(AdmitMember {
                 token: None,
                 name: "node1".into(),
                 role: MemberRole::Full,
@@ -60,8 +61,8 @@ impl TestFeed {
                 authority,
                 zone: None,
                 now_ms,
-            }),
-            Command::NodeStarted(NodeStarted {
+            })),
+            Command::Members(NodeStarted(NodeStarted {
                 node: NodeId(1),
                 session: SessionId(1),
                 version: format!("{}.0", Release::newest()),
@@ -69,7 +70,7 @@ impl TestFeed {
                 admin_url: "https://node1:8444".into(),
                 transfer_url: "https://node1:8443".into(),
                 now_ms,
-            }),
+            })),
             feed.state.use_formats(Release::newest(), "test", now_ms),
             Command::Attributed {
                 origin,
@@ -136,7 +137,7 @@ impl TestFeed {
                 failure: None,
                 at_ms: NOW_MS,
             };
-            self.state.apply(&Command::RecordActivity { rows: vec![row.clone()], now_ms: NOW_MS }).unwrap();
+            self.state.apply(&Command::Tracking(RecordActivity { rows: vec![row.clone()], now_ms: NOW_MS })).unwrap();
             self.push(FeedFact::Activity {
                 number: *self.state.tracking.activity().last().unwrap().0,
                 row: row.into(),
@@ -158,7 +159,7 @@ impl TestFeed {
             failure: Some(Activity::failure_of(attempts, "wrong")),
             at_ms: NOW_MS,
         };
-        self.state.apply(&Command::RecordActivity { rows: vec![row.clone()], now_ms: NOW_MS }).unwrap();
+        self.state.apply(&Command::Tracking(RecordActivity { rows: vec![row.clone()], now_ms: NOW_MS })).unwrap();
         self.push(FeedFact::Activity { number: *self.state.tracking.activity().last().unwrap().0, row: row.into() });
     }
 

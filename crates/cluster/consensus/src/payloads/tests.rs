@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use flotilla_model::{
-    AccountName, Command, EventAction, EventId, KindName, KindPattern, NewEvent, NodeId, Password, Payload, PutAccount,
-    State, Step,
+    AccountName, ChangeEvents, Command, CreateCluster, EventAction, EventId, KindName, KindPattern, NewEvent, NodeId,
+    Password, Payload, PublishEvents, PutAccount, PutKindRoute, State, Step,
 };
 use openraft::RaftLogReader;
 use openraft::storage::{RaftLogStorage, RaftLogStorageExt};
@@ -29,7 +29,12 @@ fn account() -> AccountName {
 
 fn publish(numbers: std::ops::Range<u64>) -> Command {
     let event = |number| NewEvent::new(KindName::parse("order").unwrap(), Payload::new(&data(number)));
-    Command::PublishEvents { account: account(), node: NodeId(1), events: numbers.map(event).collect(), now_ms: 5 }
+    Command::Queue(PublishEvents {
+        account: account(),
+        node: NodeId(1),
+        events: numbers.map(event).collect(),
+        now_ms: 5,
+    })
 }
 
 /// A log and the state built from it.
@@ -56,19 +61,19 @@ impl Bench {
         let store = PayloadStore::new(Arc::clone(&disk));
         let mut bench = Self { folder, disk, log, store, machine: Machine::default(), next: 0, published: 0 };
         let parameters = vec![("EventQueue.memoryBytes".to_owned(), bytes.to_string())];
-        let route = Command::PutKindRoute {
+        let route = Command::Routes(PutKindRoute {
             account: account(),
             kind: KindPattern::parse("order").unwrap(),
             steps: vec![Step::Log { message: "came in".to_owned() }],
             lane: None,
             priority: None,
             expected_version: None,
-        };
-        let account = Command::PutAccount(PutAccount {
+        });
+        let account = Command::Partners(PutAccount(PutAccount {
             password: Some(Password::Hash("$argon2id$".to_owned())),
             ..PutAccount::new(account(), 1)
-        });
-        let cluster = Command::CreateCluster { id: 7, name: "test".to_owned(), parameters, now_ms: 1 };
+        }));
+        let cluster = Command::Members(CreateCluster { id: 7, name: "test".to_owned(), parameters, now_ms: 1 });
         bench.apply(&[&[cluster, account, route]]).await;
         bench
     }
@@ -192,7 +197,7 @@ async fn event_data_moves_to_each_new_snapshot() {
         bench.publish(50).await;
         // Only the journal still refers to the data of these events.
         let events = (1..=bench.published).filter(|id| id % 2 == 0).map(EventId).collect();
-        bench.apply(&[&[Command::ChangeEvents { events, action: EventAction::Cancel, now_ms: 6 }]]).await;
+        bench.apply(&[&[Command::Queue(ChangeEvents { events, action: EventAction::Cancel, now_ms: 6 })]]).await;
         snapshots.build(&bench.machine.meta(), bench.machine.state()).unwrap();
         bench.purge().await;
         assert_eq!(bench.nameless(), 0, "nobody reads from what was dropped, be it of the log or the last snapshot");
@@ -235,7 +240,7 @@ async fn the_most_recent_data_stays_in_memory() {
 
     // Only one event of the first entry remains: its payload would keep the whole entry in memory.
     let events = (2..=100).map(EventId).collect();
-    bench.apply(&[&[Command::ChangeEvents { events, action: EventAction::Cancel, now_ms: 6 }]]).await;
+    bench.apply(&[&[Command::Queue(ChangeEvents { events, action: EventAction::Cancel, now_ms: 6 })]]).await;
     bench.publish(100).await;
     let payloads = bench.payloads();
     assert_eq!(payloads.len(), 1001);

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::SystemTime;
 
 use bytes::Bytes;
-use flotilla_model::ParameterChange;
+use flotilla_model::{CreateCluster, ParameterChange};
 use openraft::storage::{RaftLogStorage, RaftLogStorageExt};
 use tempfile::TempDir;
 
@@ -37,7 +37,7 @@ fn marker(index: u64) -> String {
 /// Entry 0 creates the cluster; each later one sets the parameter `last`.
 fn command(index: u64) -> Command {
     if index == 0 {
-        return Command::CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 };
+        return Command::Members(CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 });
     }
     let (name, value, changed_by) = ("last".to_owned(), Some(marker(index)), "x".repeat(500));
     Command::set_parameter(ParameterChange { name, node: None, value, expected_version: None }, changed_by, 1)

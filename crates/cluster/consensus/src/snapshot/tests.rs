@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use flotilla_model::{Command, State};
+use flotilla_model::{Command, CreateCluster, State};
 
 use super::{Incoming, Received, SnapshotError, SnapshotStore};
 use crate::disk::{Disk, read_all};
@@ -14,7 +14,7 @@ use crate::types::{SnapshotMeta, StoredMembership, log_id};
 fn state(ticks: u64) -> State {
     let mut state = State::default();
     let parameters = vec![("EventQueue.maxRetryCount".to_owned(), "5".to_owned())];
-    state.apply(&Command::CreateCluster { id: 7, name: "test".to_owned(), parameters, now_ms: 1 }).unwrap();
+    state.apply(&Command::Members(CreateCluster { id: 7, name: "test".to_owned(), parameters, now_ms: 1 })).unwrap();
     (2..ticks).for_each(|now_ms| drop(state.apply(&Command::Tick { now_ms })));
     state
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use flotilla_consensus::Config;
 use flotilla_consensus::disk::Disk;
-use flotilla_model::{Command, NodeId};
+use flotilla_model::{Command, NodeId, SecretAdopted};
 use tokio::time::timeout;
 
 use crate::harness::{Cluster, NODES, set, value};
@@ -21,7 +21,7 @@ fn small_log(config: &mut Config) {
 /// The state rejects these commands, so only the log holds the marker.
 async fn write_markers(cluster: &Cluster, count: usize) {
     for _ in 0..count {
-        let command = Command::SecretAdopted { node: NodeId(1), fingerprint: MARKER.repeat(100) };
+        let command = Command::Trust(SecretAdopted { node: NodeId(1), fingerprint: MARKER.repeat(100) });
         assert!(cluster.node(1).propose(command).await.unwrap().outcome.is_err());
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use flotilla_consensus::disk::Disk;
 use flotilla_consensus::sim::{LinkFaults, SimDisk, SimNetwork, SimTransport};
 use flotilla_consensus::{Config, Consensus, PeerAddress, Role, Status, Transport};
-use flotilla_model::{Command, NodeId, ParameterChange};
+use flotilla_model::{Command, CreateCluster, NodeId, ParameterChange};
 use tokio::time::{Instant, sleep, timeout};
 
 pub(crate) const NODES: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
@@ -64,7 +64,8 @@ impl Cluster {
             first.add_learner(*node, address(*node)).await.unwrap();
         }
         first.change_voters(&BTreeSet::from(NODES)).await.unwrap();
-        let create = Command::CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 };
+        let create =
+            Command::Members(CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 });
         first.propose(create).await.unwrap().outcome.unwrap();
         self.wait_converged().await;
     }

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use flotilla_consensus::Consensus;
 use flotilla_model::{
-    AccountName, Command, KindName, KindPattern, NewEvent, NodeId, Password, Payload, PutAccount, Step,
+    AccountName, Command, KindName, KindPattern, NewEvent, NodeId, Password, Payload, PublishEvents, PutAccount,
+    PutKindRoute, Step,
 };
 
 use crate::harness::{Cluster, NODES, set, wait_until};
@@ -25,18 +26,18 @@ fn data(number: u64) -> Vec<u8> {
 }
 
 async fn prepare(cluster: &Cluster) {
-    let account = Command::PutAccount(PutAccount {
+    let account = Command::Partners(PutAccount(PutAccount {
         password: Some(Password::Hash("$argon2id$".to_owned())),
         ..PutAccount::new(account(), 1)
-    });
-    let route = Command::PutKindRoute {
+    }));
+    let route = Command::Routes(PutKindRoute {
         account: self::account(),
         kind: KindPattern::parse("order.*").unwrap(),
         steps: vec![Step::Log { message: "came in".to_owned() }],
         lane: None,
         priority: None,
         expected_version: None,
-    };
+    });
     for command in [set("EventQueue.memoryBytes", 2000), account, route] {
         cluster.node(1).propose(command).await.unwrap().outcome.unwrap();
     }
@@ -46,7 +47,8 @@ async fn prepare(cluster: &Cluster) {
 async fn publish(cluster: &Cluster, numbers: std::ops::RangeInclusive<u64>) {
     for number in numbers {
         let event = NewEvent::new(KindName::parse("order.created").unwrap(), Payload::new(&data(number)));
-        let publish = Command::PublishEvents { account: account(), node: NodeId(1), events: vec![event], now_ms: 2 };
+        let publish =
+            Command::Queue(PublishEvents { account: account(), node: NodeId(1), events: vec![event], now_ms: 2 });
         cluster.node(1).propose(publish).await.unwrap().outcome.unwrap();
     }
 }

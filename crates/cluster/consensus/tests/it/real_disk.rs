@@ -11,7 +11,7 @@ use flotilla_consensus::disk::{DirectoryDisk, Disk};
 use flotilla_consensus::{
     BeginError, Config, Consensus, Role, StartError, TrafficClass, Transport, TransportError, begin_with_state,
 };
-use flotilla_model::{Command, NodeId, State};
+use flotilla_model::{Command, CreateCluster, NodeId, State};
 
 use flotilla_consensus::sim::SimNetwork;
 
@@ -46,7 +46,7 @@ async fn a_single_node_keeps_everything_across_restarts() {
     let folder = tempfile::tempdir().unwrap();
     let node = start(folder.path()).await.unwrap();
     node.initialize(address(NodeId(1))).await.unwrap();
-    let create = Command::CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 };
+    let create = Command::Members(CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 });
     node.propose(create).await.unwrap().outcome.unwrap();
     for round in 0..4_u64 {
         for number in 0..100 {
@@ -74,7 +74,7 @@ async fn a_single_node_keeps_everything_across_restarts() {
 async fn a_cluster_can_start_from_the_state_in_a_backup() {
     let folder = tempfile::tempdir().unwrap();
     let mut state = State::default();
-    let create = Command::CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 };
+    let create = Command::Members(CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 });
     state.apply(&create).unwrap();
     state.apply(&set("before", 7)).unwrap();
     let begin = || {
@@ -137,7 +137,7 @@ async fn three_nodes_handle_thousands_of_proposals_and_survive_losing_the_primar
         first.add_learner(*node, address(*node)).await.unwrap();
     }
     first.change_voters(&BTreeSet::from(NODES)).await.unwrap();
-    let create = Command::CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 };
+    let create = Command::Members(CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 });
     first.propose(create).await.unwrap().outcome.unwrap();
     let syncs = first.status().log_syncs;
     propose_together(&nodes, "before", 3000).await;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use flotilla_consensus::sim::DiskCopy;
 use flotilla_consensus::{Config, Role};
-use flotilla_model::{Command, NodeId};
+use flotilla_model::{Command, CreateCluster, NodeId};
 use tokio::time::{sleep, timeout};
 
 use crate::harness::{Cluster, NODES, address, set, value, wait_until};
@@ -171,7 +171,7 @@ async fn a_single_node_cluster_can_be_restored_from_a_copy() {
     let mut cluster = Cluster::begin(|_| ()).await;
     cluster.start(NodeId(1)).await;
     cluster.node(1).initialize(address(NodeId(1))).await.unwrap();
-    let create = Command::CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 };
+    let create = Command::Members(CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 });
     cluster.node(1).propose(create).await.unwrap().outcome.unwrap();
     write(&cluster, "first").await;
     cluster.crash(NodeId(1)).await;

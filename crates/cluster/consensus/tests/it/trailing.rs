@@ -8,7 +8,9 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_consensus::sim::SimTransport;
 use flotilla_consensus::{TrafficClass, Transport, TransportError};
-use flotilla_model::{AdmitMember, Authority, Command, MemberRole, NodeId, NodeStarted, SessionId, Sha256};
+use flotilla_model::{
+    AdmitMember, Authority, Command, CreateJoinToken, MemberRole, NodeId, NodeStarted, SessionId, Sha256,
+};
 
 use crate::harness::{Cluster, NODES, set, time, value};
 
@@ -46,8 +48,8 @@ fn joining(node: NodeId) -> [Command; 3] {
     let authority =
         Authority { fingerprint: node.to_string(), certificate_pem: String::new(), node: None, added_ms: now_ms };
     [
-        Command::CreateJoinToken { secret_hash, expires_ms: 1000, created_by: "test".to_owned(), now_ms },
-        Command::AdmitMember(AdmitMember {
+        Command::Members(CreateJoinToken { secret_hash, expires_ms: 1000, created_by: "test".to_owned(), now_ms }),
+        Command::Members(AdmitMember(AdmitMember {
             token: Some(secret_hash),
             name: format!("n{node}"),
             role: MemberRole::Full,
@@ -57,8 +59,8 @@ fn joining(node: NodeId) -> [Command; 3] {
             authority,
             zone: None,
             now_ms,
-        }),
-        Command::NodeStarted(NodeStarted {
+        })),
+        Command::Members(NodeStarted(NodeStarted {
             node,
             session: SessionId(node.0),
             version: "1".to_owned(),
@@ -66,7 +68,7 @@ fn joining(node: NodeId) -> [Command; 3] {
             admin_url,
             transfer_url,
             now_ms,
-        }),
+        })),
     ]
 }
 

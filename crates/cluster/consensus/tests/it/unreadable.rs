@@ -1,7 +1,9 @@
 //! A command that cannot be decoded never enters the log.
 
 use flotilla_consensus::ProposeError;
-use flotilla_model::{AccountName, Command, EncodedCommand, KindName, NewEvent, NodeId, Origin, Payload};
+use flotilla_model::{
+    AccountName, Command, EncodedCommand, KindName, NewEvent, NodeId, Origin, Payload, PublishEvents,
+};
 use flotilla_replicated_log::{ProposalError, ReplicatedLog};
 
 use crate::harness::{Cluster, set, value};
@@ -10,7 +12,7 @@ use crate::harness::{Cluster, set, value};
 fn unreadable() -> Command {
     let event = NewEvent::new(KindName::parse("order").unwrap(), Payload::new(&vec![0; Payload::MAX_LENGTH + 1]));
     let account = AccountName::parse("alice").unwrap();
-    Command::PublishEvents { account, node: NodeId(1), events: vec![event], now_ms: 1 }
+    PublishEvents { account, node: NodeId(1), events: vec![event], now_ms: 1 }.into()
 }
 
 #[tokio::test(start_paused = true)]

@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use flotilla_cipher::{CHUNK_BYTES, HEADER_BYTES, TAG_BYTES, decrypt, stored_length};
 use flotilla_files::*;
-use flotilla_model::{Command, Release, State};
+use flotilla_model::{ChangeEncryption, Command, CreateCluster, Release, State};
 use flotilla_pki::{ClusterSecret, SecretSet};
 use futures::{StreamExt, stream};
 use parking_lot::Mutex;
@@ -28,7 +28,9 @@ impl Scene {
     /// Three nodes and one data key.
     fn new() -> Self {
         let mut state = State::default();
-        state.apply(&Command::CreateCluster { id: 1, name: "x".to_owned(), parameters: vec![], now_ms: 1 }).unwrap();
+        state
+            .apply(&Command::Members(CreateCluster { id: 1, name: "x".to_owned(), parameters: vec![], now_ms: 1 }))
+            .unwrap();
         state.apply(&state.use_formats(Release::newest(), "test", 1)).unwrap();
         let (state, secrets) = (Arc::new(Mutex::new(state)), SecretSet::new(ClusterSecret::generate().unwrap()));
         let shared = Arc::clone(&state);
@@ -40,7 +42,7 @@ impl Scene {
 
     fn add_key(&self, number: u32, secrets: &SecretSet) {
         let change = new_data_key(number, secrets).unwrap();
-        self.state.lock().apply(&Command::ChangeEncryption { change, now_ms: 1 }).unwrap();
+        self.state.lock().apply(&Command::Encryption(ChangeEncryption { change, now_ms: 1 })).unwrap();
     }
 
     fn files(&self, node: u64) -> Files {

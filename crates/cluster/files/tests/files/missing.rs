@@ -12,8 +12,8 @@ fn cluster() -> State {
     let authority = Authority { fingerprint: "ca".to_owned(), certificate_pem: String::new(), node: None, added_ms: 1 };
     let mut state = State::default();
     for command in [
-        Command::CreateCluster { id: 7, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 },
-        Command::AdmitMember(AdmitMember {
+        Command::Members(CreateCluster { id: 7, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 }),
+        Command::Members(AdmitMember(AdmitMember {
             token: None,
             name: "ft1".to_owned(),
             role: MemberRole::Full,
@@ -23,11 +23,11 @@ fn cluster() -> State {
             authority,
             zone: None,
             now_ms: 1,
-        }),
-        Command::PutAccount(PutAccount {
+        })),
+        Command::Partners(PutAccount(PutAccount {
             password: Some(Password::Hash("$argon2id$".to_owned())),
             ..PutAccount::new(alice(), 1)
-        }),
+        })),
         Command::put_file_route(alice(), vec![Step::CHECKSUM]),
     ] {
         state.apply(&command).unwrap();
@@ -55,7 +55,7 @@ fn store(state: &mut State, blob: u128) {
 
 fn append(state: &mut State, blob: u128) {
     let (id, expires_ms) = (UploadId(1), 100_000);
-    let open = Command::OpenUpload(OpenUpload {
+    let open = Command::Uploads(OpenUpload(OpenUpload {
         account: alice(),
         id,
         path: FilePath::parse("large").unwrap(),
@@ -64,8 +64,8 @@ fn append(state: &mut State, blob: u128) {
         condition: PutCondition::Any,
         expires_ms,
         now_ms: 1,
-    });
-    let append = Command::AppendToUpload(AppendToUpload {
+    }));
+    let append = Command::Uploads(AppendToUpload(AppendToUpload {
         account: alice(),
         id,
         offset: 0,
@@ -75,7 +75,7 @@ fn append(state: &mut State, blob: u128) {
         holders: vec![NodeId(1)],
         expires_ms,
         now_ms: 1,
-    });
+    }));
     for command in [open, append] {
         state.apply(&command).unwrap();
     }

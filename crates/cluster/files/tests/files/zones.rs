@@ -7,8 +7,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use flotilla_files::*;
 use flotilla_model::{
-    AdmitMember, Authority, Command, MemberRole, NodeStarted, ParameterChange, Release, SessionId, State, ZoneName,
-    contents, parameter_names,
+    AdmitMember, Authority, Command, CreateCluster, CreateJoinToken, MemberRole, NodeLost, NodeStarted,
+    ParameterChange, Release, SessionId, SetMemberLeaving, SetMemberZone, State, ZoneName, contents, parameter_names,
 };
 use futures::{StreamExt, stream};
 use parking_lot::Mutex;
@@ -36,7 +36,7 @@ pub(crate) struct Scene {
 }
 
 fn started(node: u64) -> Command {
-    Command::NodeStarted(NodeStarted {
+    Command::Members(NodeStarted(NodeStarted {
         node: NodeId(node),
         session: SessionId(node),
         version: "1".to_owned(),
@@ -44,7 +44,7 @@ fn started(node: u64) -> Command {
         admin_url: String::new(),
         transfer_url: String::new(),
         now_ms: 1,
-    })
+    }))
 }
 
 impl Scene {
@@ -59,7 +59,7 @@ impl Scene {
         let (fleet, state) = (fleet(members.len() as u64), Arc::default());
         let scene =
             Self { fleet, state, bytes: Bytes::new(), zone_patience: NEVER, replica_patience: NEVER, voters: 3 };
-        scene.apply(&Command::CreateCluster { id: 1, name: "x".to_owned(), parameters: vec![], now_ms: 1 });
+        scene.apply(&Command::Members(CreateCluster { id: 1, name: "x".to_owned(), parameters: vec![], now_ms: 1 }));
         scene.set(parameter_names::FORMATS, &Release::newest().to_string());
         for &((zone, flags), node) in &members {
             let role = match flags {
@@ -74,7 +74,7 @@ impl Scene {
                 scene.declare_lost(&[node]);
             }
             if flags.contains('x') {
-                scene.apply(&Command::SetMemberLeaving { node: NodeId(node), is_leaving: true, now_ms: 1 });
+                scene.apply(&Command::Members(SetMemberLeaving { node: NodeId(node), is_leaving: true, now_ms: 1 }));
             }
             if flags.contains('f') {
                 scene.fleet.node(node).disk.is_full.store(true, Ordering::SeqCst);
@@ -87,9 +87,14 @@ impl Scene {
 
     fn admit(&self, node: u64, role: MemberRole, zone: Option<&str>) {
         let secret_hash = Sha256([node as u8; 32]);
-        self.apply(&Command::CreateJoinToken { secret_hash, expires_ms: 9, created_by: String::new(), now_ms: 1 });
+        self.apply(&Command::Members(CreateJoinToken {
+            secret_hash,
+            expires_ms: 9,
+            created_by: String::new(),
+            now_ms: 1,
+        }));
         let fingerprint = format!("ca{node}");
-        self.apply(&Command::AdmitMember(AdmitMember {
+        self.apply(&Command::Members(AdmitMember(AdmitMember {
             token: Some(secret_hash),
             name: format!("node{node}"),
             role,
@@ -99,10 +104,10 @@ impl Scene {
             authority: Authority { fingerprint, certificate_pem: String::new(), node: None, added_ms: 1 },
             zone: None,
             now_ms: 1,
-        }));
+        })));
         self.apply(&started(node));
         let zone = zone.map(|zone| ZoneName::parse(zone).unwrap());
-        self.apply(&Command::SetMemberZone { node: NodeId(node), zone, now_ms: 1 });
+        self.apply(&Command::Members(SetMemberZone { node: NodeId(node), zone, now_ms: 1 }));
     }
 
     fn apply(&self, command: &Command) {
@@ -121,7 +126,7 @@ impl Scene {
     fn declare_lost(&self, nodes: &[u64]) {
         for &node in nodes {
             let (session, reason) = (SessionId(node), String::new());
-            self.apply(&Command::NodeLost { node: NodeId(node), session, reason, now_ms: 1 });
+            self.apply(&Command::Members(NodeLost { node: NodeId(node), session, reason, now_ms: 1 }));
         }
     }
 

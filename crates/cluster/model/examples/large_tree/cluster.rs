@@ -3,8 +3,9 @@
 use std::time::{Duration, Instant};
 
 use flotilla_model::{
-    AccountName, AdmitMember, Authority, BlobId, Command, FilePath, FileStored, MemberRole, NodeId, NodeStarted,
-    Outcome, Password, Protocol, PutAccount, PutCondition, Release, SessionId, Sha256, State, StoreFile,
+    AccountName, AdmitMember, Authority, BlobId, Command, CreateCluster, CreateJoinToken, FilePath, FileStored,
+    MemberRole, NodeId, NodeStarted, Outcome, Password, Protocol, PutAccount, PutCondition, Release, SessionId, Sha256,
+    State, StoreFile,
 };
 
 pub(crate) type Failure = Box<dyn std::error::Error>;
@@ -31,7 +32,12 @@ impl Cluster {
         let mut cluster = Self { state: State::default(), last_blob: 0, longest: Duration::ZERO };
         let parameters = [("TransferLog.maxRecords", transfers), ("Files.maxPerAccount", "3000000".to_owned())];
         let parameters = parameters.map(|(name, value)| (name.to_owned(), value)).into();
-        cluster.apply(&Command::CreateCluster { id: 1, name: "large".to_owned(), parameters, now_ms: NOW_MS })?;
+        cluster.apply(&Command::Members(CreateCluster {
+            id: 1,
+            name: "large".to_owned(),
+            parameters,
+            now_ms: NOW_MS,
+        }))?;
         (1..=3).try_for_each(|node| cluster.add_member(node))?;
         cluster.apply(&cluster.state.use_formats(Release::newest(), "example", NOW_MS))?;
         Ok(cluster)
@@ -39,9 +45,14 @@ impl Cluster {
 
     fn add_member(&mut self, node: u8) -> Result<(), Failure> {
         let (name, now_ms, secret_hash) = (format!("n{node}"), NOW_MS, Sha256([node; 32]));
-        self.apply(&Command::CreateJoinToken { secret_hash, expires_ms: 9, created_by: name.clone(), now_ms })?;
+        self.apply(&Command::Members(CreateJoinToken {
+            secret_hash,
+            expires_ms: 9,
+            created_by: name.clone(),
+            now_ms,
+        }))?;
         let [mesh_address, admin_url, transfer_url] = [44431, 8444, 8443].map(|port| format!("{name}:{port}"));
-        self.apply(&Command::AdmitMember(AdmitMember {
+        self.apply(&Command::Members(AdmitMember(AdmitMember {
             token: Some(secret_hash),
             role: MemberRole::Full,
             mesh_address: mesh_address.clone(),
@@ -51,17 +62,17 @@ impl Cluster {
             name,
             zone: None,
             now_ms,
-        }))?;
+        })))?;
         let (node, session, version) = (NodeId(node.into()), SessionId(1), env!("CARGO_PKG_VERSION").to_owned());
         let started = NodeStarted { node, session, version, mesh_address, admin_url, transfer_url, now_ms };
-        self.apply(&Command::NodeStarted(started)).map(drop)
+        self.apply(&Command::Members(NodeStarted(started))).map(drop)
     }
 
     pub(crate) fn add_account(&mut self, account: &str) -> Result<AccountName, Failure> {
-        self.apply(&Command::PutAccount(PutAccount {
+        self.apply(&Command::Partners(PutAccount(PutAccount {
             password: Some(Password::Hash("$argon2id$".to_owned())),
             ..PutAccount::new(name(account)?, NOW_MS)
-        }))?;
+        })))?;
         name(account)
     }
 
@@ -85,11 +96,11 @@ impl Cluster {
             started_ms: NOW_MS,
             now_ms: NOW_MS,
         };
-        self.state.apply(&Command::StoreFile(StoreFile {
+        self.state.apply(&Command::Files(StoreFile(StoreFile {
             account_created_ms: None,
             client_modified_ms: None,
             file,
-        }))?;
+        })))?;
         Ok((path, blob))
     }
 

@@ -12,7 +12,8 @@ use std::time::Instant;
 // Use the same allocator as the server.
 use flotilla_allocator as _;
 use flotilla_model::{
-    AccountName, Command, CopyEntry, EventKey, KindName, MoveEntry, NewEvent, NodeId, Payload, Replaces, State,
+    AccountName, Command, CopyEntry, EventKey, KindName, MakeFolder, MoveEntry, NewEvent, NodeId, Payload,
+    PublishEvents, RemoveAccount, RemoveFolder, RemoveMember, Replaces, State,
 };
 
 use cluster::{Cluster, Failure, NOW_MS, path};
@@ -39,7 +40,7 @@ fn main() -> Result<(), Failure> {
     measure_removal_of_account(&mut cluster)?;
     cluster.measure(
         "remove a member that holds all contents",
-        &Command::RemoveMember { node: NodeId(2), now_ms: NOW_MS },
+        &Command::Members(RemoveMember { node: NodeId(2), now_ms: NOW_MS }),
     )?;
     measure_folders(&mut cluster, &account)
 }
@@ -65,14 +66,14 @@ fn measure_reads(state: &State, account: &AccountName) -> Result<(), Failure> {
 fn measure_folders(cluster: &mut Cluster, account: &AccountName) -> Result<(), Failure> {
     let (from, to, replaces, now_ms) = (path("in")?, path("copy")?, Replaces::Nothing, NOW_MS);
     let copy = CopyEntry { account: account.clone(), from: from.clone(), to, replaces, is_shallow: false, now_ms };
-    cluster.measure("copy a folder of a million files", &Command::CopyEntry(copy))?;
+    cluster.measure("copy a folder of a million files", &Command::Files(CopyEntry(copy)))?;
     let relocate = MoveEntry { account: account.clone(), from, to: path("old/in")?, replaces, now_ms };
-    cluster.measure("move it", &Command::MoveEntry(relocate))?;
+    cluster.measure("move it", &Command::Files(MoveEntry(relocate)))?;
     for (operation, folder) in [("remove the copy", "copy"), ("remove the original", "old")] {
         let path = path(folder)?;
         cluster.measure(
             operation,
-            &Command::RemoveFolder { account: account.clone(), path, with_contents: true, now_ms },
+            &Command::Files(RemoveFolder { account: account.clone(), path, with_contents: true, now_ms }),
         )?;
     }
     Ok(())
@@ -81,19 +82,24 @@ fn measure_folders(cluster: &mut Cluster, account: &AccountName) -> Result<(), F
 fn measure_removal_of_account(cluster: &mut Cluster) -> Result<(), Failure> {
     let account = cluster.add_account("bob")?;
     for number in 0..200_000 {
-        cluster.apply(&Command::MakeFolder {
+        cluster.apply(&Command::Files(MakeFolder {
             account: account.clone(),
             path: path(&number.to_string())?,
             now_ms: NOW_MS,
-        })?;
+        }))?;
     }
     for number in 0..100_000 {
         let idempotency_key = Some(EventKey::parse(&number.to_string())?);
         let events = vec![NewEvent { idempotency_key, ..NewEvent::new(KindName::parse("order")?, Payload::new(b"")) }];
-        cluster.apply(&Command::PublishEvents { account: account.clone(), node: NodeId(1), events, now_ms: NOW_MS })?;
+        cluster.apply(&Command::Queue(PublishEvents {
+            account: account.clone(),
+            node: NodeId(1),
+            events,
+            now_ms: NOW_MS,
+        }))?;
     }
     cluster.measure(
         "remove an account with 200,000 folders and 100,000 event keys",
-        &Command::RemoveAccount { name: account },
+        &Command::Partners(RemoveAccount { name: account }),
     )
 }

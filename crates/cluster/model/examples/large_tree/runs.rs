@@ -1,9 +1,9 @@
 //! Benchmarks steps on the maximum number of files per run.
 
 use flotilla_model::{
-    AccountName, ActionKind, BlobId, ChangeRun, Command, EventId, FileSubject, Firing, Inputs, KindPattern, NodeId,
-    Outcome, RUN_FILES_MAX, RunChange, SessionId, Sha256, Step, StepReport, StepResult, TransferId, WorkEnd, WorkFile,
-    WorkResult, WorkerId,
+    AccountName, ActionKind, BlobId, ChangeRun, Claim, Command, Complete, EventId, FileSubject, FireSchedule, Firing,
+    Inputs, KindPattern, NodeId, Outcome, PutKindRoute, RUN_FILES_MAX, RunChange, SessionId, Sha256, Step, StepReport,
+    StepResult, TransferId, WorkEnd, WorkFile, WorkResult, WorkerId,
 };
 
 use crate::cluster::{Cluster, Failure, HOLDERS, NOW_MS, path};
@@ -18,17 +18,22 @@ pub(crate) fn measure(cluster: &mut Cluster, account: &AccountName) -> Result<()
         Step::Scan { scanner: "av".parse()? },
     ];
     let (account, lane, priority) = (account.clone(), None, None);
-    let route = Command::PutKindRoute {
+    let route = Command::Routes(PutKindRoute {
         account: account.clone(),
         kind: kind.clone(),
         steps,
         lane,
         priority,
         expected_version: None,
-    };
+    });
     cluster.apply(&route)?;
-    let fire =
-        Command::FireSchedule { account: account.clone(), kind, firing: Firing::Now, node: NODE, now_ms: NOW_MS };
+    let fire = Command::Routes(FireSchedule {
+        account: account.clone(),
+        kind,
+        firing: Firing::Now,
+        node: NODE,
+        now_ms: NOW_MS,
+    });
     for round in ["", " again"] {
         let files = (0..RUN_FILES_MAX).map(|number| cluster.store(&account, &format!("new/{number}/report.csv")));
         let files = files.collect::<Result<_, _>>()?;
@@ -59,13 +64,27 @@ pub(crate) fn measure(cluster: &mut Cluster, account: &AccountName) -> Result<()
 
 fn begin(cluster: &mut Cluster, fire: &Command) -> Result<EventId, Failure> {
     let Outcome::Resubmitted { event } = cluster.apply(fire)? else { return Err("no run has started".into()) };
-    cluster.apply(&Command::Claim { node: NODE, session: SESSION, count: 1, steal_after_ms: 0, now_ms: NOW_MS })?;
+    cluster.apply(&Command::Queue(Claim {
+        node: NODE,
+        session: SESSION,
+        count: 1,
+        steal_after_ms: 0,
+        now_ms: NOW_MS,
+    }))?;
     Ok(event)
 }
 
 fn change(cluster: &Cluster, event: EventId, change: RunChange) -> Command {
     let step = cluster.state.queue.events().get(&event).map_or(0, |event| event.next_step);
-    Command::ChangeRun(ChangeRun { event, attempt: 1, node: NODE, session: SESSION, step, change, now_ms: NOW_MS })
+    Command::Runs(ChangeRun(ChangeRun {
+        event,
+        attempt: 1,
+        node: NODE,
+        session: SESSION,
+        step,
+        change,
+        now_ms: NOW_MS,
+    }))
 }
 
 fn step(cluster: &mut Cluster, operation: &str, event: EventId, one: RunChange) -> Result<(), Failure> {
@@ -80,5 +99,5 @@ fn completion(event: EventId) -> Command {
     };
     let results =
         vec![WorkResult { event, attempt: 1, worker, steps: (0..8).map(report).collect(), end: WorkEnd::Done }];
-    Command::Complete { node: NODE, session: SESSION, results, now_ms: NOW_MS }
+    Complete { node: NODE, session: SESSION, results, now_ms: NOW_MS }.into()
 }

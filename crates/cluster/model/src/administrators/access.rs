@@ -8,12 +8,16 @@ use serde::{Deserialize, Serialize};
 use super::Administrators;
 use super::administrator::{AdministratorRole, put_administrator};
 use crate::audit::shortened;
-use crate::command::{AddAdministratorCertificate, CreateApiToken};
 use crate::ids::Sha256;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::password::Password;
 use crate::state::State;
+use crate::{
+    AddAdministratorCertificate, ApiTokenNameTaken, ApiTokenRole, CertificateRegistered, CreateApiToken,
+    LastAdministrator, NoSuchAccount, NoSuchAdministrator, NoSuchAdministratorCertificate, NoSuchApiToken,
+    TooManyAdministratorCertificates, TooManyApiTokens, TooManyDelegatedAccounts,
+};
 
 /// The maximum number of tokens in a cluster. More would indicate a program that creates tokens and never revokes them.
 pub(crate) const API_TOKENS_MAX: usize = 1000;
@@ -83,7 +87,7 @@ pub struct Delegation {
 
 impl Administrators {
     pub(crate) fn revoke_api_token(&mut self, name: &AccountName) -> Result<Outcome, Rejection> {
-        let hash = self.api_token_hash(name).ok_or_else(|| Rejection::NoSuchApiToken { name: name.clone() })?;
+        let hash = self.api_token_hash(name).ok_or_else(|| NoSuchApiToken { name: name.clone() })?;
         self.api_tokens.remove(&hash);
         Ok(Outcome::Done)
     }
@@ -122,7 +126,7 @@ impl Administrators {
     ) -> Result<Outcome, Rejection> {
         let is_there = self.certificates.get(fingerprint).is_some_and(|row| row.owner == *administrator);
         if !is_there {
-            return Err(Rejection::NoSuchAdministratorCertificate { owner: administrator.clone() });
+            return Err(NoSuchAdministratorCertificate { owner: administrator.clone() }.into());
         }
         self.certificates.remove(fingerprint);
         Ok(Outcome::Done)
@@ -161,15 +165,15 @@ impl Administrators {
 
 pub(crate) fn create_api_token(state: &mut State, command: &CreateApiToken) -> Result<Outcome, Rejection> {
     let CreateApiToken { secret_hash, name, owner, role, description, created_by, expires_ms, now_ms } = command;
-    let row = state.administrators.get(owner).ok_or_else(|| Rejection::NoSuchAdministrator { name: owner.clone() })?;
+    let row = state.administrators.get(owner).ok_or_else(|| NoSuchAdministrator { name: owner.clone() })?;
     if !row.role.includes(*role) {
-        return Err(Rejection::ApiTokenRole { owner: owner.clone() });
+        return Err(ApiTokenRole { owner: owner.clone() }.into());
     }
     if state.administrators.api_tokens.contains(secret_hash) || state.administrators.api_token_hash(name).is_some() {
-        return Err(Rejection::ApiTokenNameTaken { name: name.clone() });
+        return Err(ApiTokenNameTaken { name: name.clone() }.into());
     }
     if state.administrators.api_tokens.len() >= API_TOKENS_MAX {
-        return Err(Rejection::TooManyApiTokens { limit: API_TOKENS_MAX as u64 });
+        return Err(TooManyApiTokens { limit: API_TOKENS_MAX as u64 }.into());
     }
     state.advance_clock(*now_ms);
     let token = ApiToken {
@@ -200,14 +204,14 @@ pub(crate) fn add_administrator_certificate(
         now_ms,
     } = command;
     if !state.administrators.contains(administrator) {
-        return Err(Rejection::NoSuchAdministrator { name: administrator.clone() });
+        return Err(NoSuchAdministrator { name: administrator.clone() }.into());
     }
     if let Some(row) = state.administrators.certificates.get(fingerprint) {
-        return Err(Rejection::CertificateRegistered { owner: row.owner.clone() });
+        return Err(CertificateRegistered { owner: row.owner.clone() }.into());
     }
     let own = state.administrators.certificates.values().filter(|row| row.owner == *administrator).count();
     if own >= CERTIFICATES_MAX {
-        return Err(Rejection::TooManyAdministratorCertificates { limit: CERTIFICATES_MAX as u64 });
+        return Err(TooManyAdministratorCertificates { limit: CERTIFICATES_MAX as u64 }.into());
     }
     state.advance_clock(*now_ms);
     let row = AdministratorCertificate {
@@ -233,14 +237,14 @@ pub(crate) fn put_delegate(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     if accounts.len() > DELEGATED_ACCOUNTS_MAX {
-        return Err(Rejection::TooManyDelegatedAccounts { limit: DELEGATED_ACCOUNTS_MAX as u64 });
+        return Err(TooManyDelegatedAccounts { limit: DELEGATED_ACCOUNTS_MAX as u64 }.into());
     }
     if let Some(unknown) = accounts.iter().find(|account| !state.partners.accounts().contains(account)) {
-        return Err(Rejection::NoSuchAccount { name: unknown.clone() });
+        return Err(NoSuchAccount { name: unknown.clone() }.into());
     }
     let row = state.administrators.get(name);
     if row.is_some_and(|row| state.administrators.is_last_administrator(row)) {
-        return Err(Rejection::LastAdministrator);
+        return Err(LastAdministrator.into());
     }
     let role = Some(AdministratorRole::Delegate);
     let outcome = put_administrator(state, name, password, role, must_change_password, now_ms)?;

@@ -10,6 +10,7 @@ use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::password::Password;
 use crate::state::State;
+use crate::{LastAdministrator, NoSuchAdministrator, PasswordMissing};
 
 /// The role that determines an administrator's permissions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -97,10 +98,10 @@ pub(crate) fn put_administrator(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     let old = state.administrators.rows.get(name).cloned();
-    let password = password.or(old.as_ref().map(|row| &row.password)).ok_or(Rejection::PasswordMissing)?.clone();
+    let password = password.or(old.as_ref().map(|row| &row.password)).ok_or(PasswordMissing)?.clone();
     let gives_up = role.is_some_and(|role| role != AdministratorRole::Administrator);
     if gives_up && old.as_ref().is_some_and(|old| state.administrators.is_last_administrator(old)) {
-        return Err(Rejection::LastAdministrator);
+        return Err(LastAdministrator.into());
     }
     state.advance_clock(now_ms);
     let version = state.next_version();
@@ -134,10 +135,9 @@ pub(crate) fn set_administrator_enabled(
     is_enabled: bool,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
-    let row =
-        state.administrators.rows.get(name).ok_or_else(|| Rejection::NoSuchAdministrator { name: name.clone() })?;
+    let row = state.administrators.rows.get(name).ok_or_else(|| NoSuchAdministrator { name: name.clone() })?;
     if !is_enabled && state.administrators.is_last_administrator(row) {
-        return Err(Rejection::LastAdministrator);
+        return Err(LastAdministrator.into());
     }
     let mut row = row.clone();
     state.advance_clock(now_ms);
@@ -154,10 +154,9 @@ pub(crate) fn set_administrator_enabled(
 }
 
 pub(crate) fn remove_administrator(state: &mut State, name: &AccountName) -> Result<Outcome, Rejection> {
-    let row =
-        state.administrators.rows.get(name).ok_or_else(|| Rejection::NoSuchAdministrator { name: name.clone() })?;
+    let row = state.administrators.rows.get(name).ok_or_else(|| NoSuchAdministrator { name: name.clone() })?;
     if state.administrators.is_last_administrator(row) {
-        return Err(Rejection::LastAdministrator);
+        return Err(LastAdministrator.into());
     }
     state.administrators.rows.remove(name);
     state.administrators.end_api_tokens(name, None);

@@ -6,21 +6,26 @@ use super::login::{
     SecondFactor, USER_AGENT_MAX_BYTES,
 };
 use crate::audit::{self, Origin, audit_action, shortened, shortened_to};
-use crate::command::OpenLoginSession;
 use crate::ids::Sha256;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
-use crate::parameter_names;
 use crate::partners::check_version;
 use crate::sealed::Sealed;
 use crate::state::State;
+use crate::{
+    CodeUsed, LoginLocked, NoSecondFactor, NoSuchAdministrator, NoSuchLoginSession, OpenLoginSession,
+    SecondFactorExists, SecondFactorMissing, TooManyRecoveryCodes, parameter_names,
+};
 
 /// The actor recorded in the audit log for changes that no user requested.
 const SYSTEM: &str = "system";
 
 impl Administrators {
     pub(crate) fn end_login_session(&mut self, id: LoginSessionId) -> Result<Outcome, Rejection> {
-        self.login_sessions.remove(&id).map(|_| Outcome::Done).ok_or(Rejection::NoSuchLoginSession { id })
+        self.login_sessions
+            .remove(&id)
+            .map(|_| Outcome::Done)
+            .ok_or(Rejection::Administrators(NoSuchLoginSession { id }))
     }
 
     pub(super) fn end_login_sessions(&mut self, administrator: &AccountName) {
@@ -38,11 +43,9 @@ impl Administrators {
     fn check_proof(&self, administrator: &AccountName, proof: Option<FactorProof>) -> Result<bool, Rejection> {
         let Some(factor) = self.second_factor(administrator) else { return Ok(false) };
         match proof {
-            None => Err(Rejection::SecondFactorMissing { name: administrator.clone() }),
-            Some(FactorProof::Code { step }) if step <= factor.last_step => Err(Rejection::CodeUsed),
-            Some(FactorProof::RecoveryCode { hash }) if !factor.recovery_codes.contains(&hash) => {
-                Err(Rejection::CodeUsed)
-            }
+            None => Err(SecondFactorMissing { name: administrator.clone() }.into()),
+            Some(FactorProof::Code { step }) if step <= factor.last_step => Err(CodeUsed.into()),
+            Some(FactorProof::RecoveryCode { hash }) if !factor.recovery_codes.contains(&hash) => Err(CodeUsed.into()),
             Some(_) => Ok(true),
         }
     }
@@ -57,7 +60,7 @@ impl Administrators {
 
     pub(crate) fn unlock_administrator(&mut self, name: &AccountName) -> Result<Outcome, Rejection> {
         if !self.rows.contains(name) {
-            return Err(Rejection::NoSuchAdministrator { name: name.clone() });
+            return Err(NoSuchAdministrator { name: name.clone() }.into());
         }
         self.login_failures.remove(name);
         Ok(Outcome::Done)
@@ -70,7 +73,7 @@ impl Administrators {
 
     pub(crate) fn remove_second_factor(&mut self, name: &AccountName) -> Result<Outcome, Rejection> {
         let removed = self.second_factors.remove(name);
-        removed.map(|_| Outcome::Done).ok_or_else(|| Rejection::NoSecondFactor { name: name.clone() })
+        removed.map(|_| Outcome::Done).ok_or_else(|| Rejection::Administrators(NoSecondFactor { name: name.clone() }))
     }
 
     /// Reseals the secret under a new key, unless it has changed in the meantime.
@@ -81,7 +84,7 @@ impl Administrators {
         secret: &Sealed,
     ) -> Result<Outcome, Rejection> {
         let factor = self.second_factors.get(name).filter(|factor| factor.secret == *former);
-        factor.ok_or_else(|| Rejection::NoSecondFactor { name: name.clone() })?;
+        factor.ok_or_else(|| NoSecondFactor { name: name.clone() })?;
         self.second_factors.update(name, |factor| factor.secret = secret.clone());
         Ok(Outcome::Done)
     }
@@ -95,12 +98,12 @@ impl Administrators {
 pub(crate) fn open_login_session(state: &mut State, command: &OpenLoginSession) -> Result<Outcome, Rejection> {
     let OpenLoginSession { id, administrator, administrator_version, expires_ms, remote, user_agent, proof, now_ms } =
         command;
-    let no_such = || Rejection::NoSuchAdministrator { name: administrator.clone() };
+    let no_such = || Rejection::Administrators(NoSuchAdministrator { name: administrator.clone() });
     let row = state.administrators.get(administrator).ok_or_else(no_such)?;
     // Reject the login if the row has changed since the password was checked.
     check_version(Some(*administrator_version), row.version)?;
     if state.administrators.locked_until(administrator, (*now_ms).max(state.header.clock_ms)).is_some() {
-        return Err(Rejection::LoginLocked { name: administrator.clone() });
+        return Err(LoginLocked { name: administrator.clone() }.into());
     }
     let has_second_factor = state.administrators.check_proof(administrator, *proof)?;
     state.advance_clock(*now_ms);
@@ -191,13 +194,13 @@ pub(crate) fn enrol_second_factor(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     if !state.administrators.contains(name) {
-        return Err(Rejection::NoSuchAdministrator { name: name.clone() });
+        return Err(NoSuchAdministrator { name: name.clone() }.into());
     }
     if state.administrators.second_factor(name).is_some() {
-        return Err(Rejection::SecondFactorExists { name: name.clone() });
+        return Err(SecondFactorExists { name: name.clone() }.into());
     }
     if recovery_codes.len() > RECOVERY_CODES_MAX {
-        return Err(Rejection::TooManyRecoveryCodes { limit: RECOVERY_CODES_MAX as u64 });
+        return Err(TooManyRecoveryCodes { limit: RECOVERY_CODES_MAX as u64 }.into());
     }
     state.advance_clock(now_ms);
     let factor = SecondFactor {
@@ -219,7 +222,7 @@ pub(crate) fn confirm_second_factor(
     step: u64,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
-    let no_factor = || Rejection::NoSecondFactor { name: name.clone() };
+    let no_factor = || Rejection::Administrators(NoSecondFactor { name: name.clone() });
     let factor = state
         .administrators
         .second_factors
@@ -227,7 +230,7 @@ pub(crate) fn confirm_second_factor(
         .filter(|factor| factor.secret == *secret)
         .ok_or_else(no_factor)?;
     if factor.confirmed_ms.is_some() {
-        return Err(Rejection::SecondFactorExists { name: name.clone() });
+        return Err(SecondFactorExists { name: name.clone() }.into());
     }
     state.advance_clock(now_ms);
     state.administrators.second_factors.update(name, |factor| {

@@ -2,6 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `administrator` | administrators and their roles |
 //! | `access` | API tokens, client certificates and delegates |
 //! | `login`, `login_changes` | sessions, lockouts and the second factor |
@@ -11,9 +12,11 @@
 
 mod access;
 mod administrator;
+mod command;
 mod login;
 mod login_changes;
 mod login_policy;
+mod rejection;
 mod request;
 pub(crate) mod snapshot;
 
@@ -28,6 +31,7 @@ pub use access::{AdministratorCertificate, ApiToken, Delegation};
 pub(crate) use access::{add_administrator_certificate, create_api_token, put_delegate};
 pub use administrator::{Administrator, AdministratorRole};
 pub(crate) use administrator::{put_administrator, remove_administrator, set_administrator_enabled};
+pub use command::{AddAdministratorCertificate, AdministratorCommand, CreateApiToken, OpenLoginSession};
 pub use login::{FactorProof, FailedLogins, LoginFailures, LoginSession, LoginSessionId, SecondFactor};
 pub(crate) use login::{SESSIONS_MAX, USER_AGENT_MAX_BYTES};
 pub(crate) use login_changes::{
@@ -38,6 +42,7 @@ pub use login_policy::{
     recent_administrator_passwords, remembers_passwords,
 };
 pub(crate) use login_policy::{partner_password_policy, start_parameter_of};
+pub use rejection::AdministratorRejection;
 pub use request::RememberedRequest;
 
 /// The administrators, readable as a table, and their credentials.

@@ -9,6 +9,7 @@ use super::Administrators;
 use crate::ids::Sha256;
 use crate::outcome::Rejection;
 use crate::sealed::Sealed;
+use crate::{RequestKeyReused, RequestRepeated};
 
 /// How long a repeated request is recognised.
 const REMEMBERED_MS: u64 = 86_400_000;
@@ -28,8 +29,8 @@ pub struct RememberedRequest {
 impl Administrators {
     pub(crate) fn check_new_request(&self, key: &Sha256, request: &Sha256, answer: &Sealed) -> Result<(), Rejection> {
         match self.requests.get(key) {
-            Some(row) if row.request == *request => Err(Rejection::RequestRepeated),
-            Some(_) => Err(Rejection::RequestKeyReused),
+            Some(row) if row.request == *request => Err(RequestRepeated.into()),
+            Some(_) => Err(RequestKeyReused.into()),
             None if answer.0.len() > ANSWER_BYTES_MAX => Err(Rejection::NestedCommand),
             None => Ok(()),
         }

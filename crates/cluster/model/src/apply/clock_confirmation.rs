@@ -1,10 +1,10 @@
 //! Sets the cluster's time on an administrator's word. The audit row and the new time are one entry of the log, so neither exists alone.
 
-use crate::approvals;
 use crate::audit::Author;
 use crate::command::Command;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
+use crate::{RecordOperation, approvals};
 
 /// A duration to the minute or, from two hours on, to the hour.
 pub fn rounded_duration(duration_ms: u64) -> String {
@@ -28,12 +28,12 @@ impl Command {
             Self::SetClockBack { by_ms, .. } => ("back", *by_ms),
             _ => return None,
         };
-        Some(Self::RecordOperation {
+        Some(Self::Audit(RecordOperation {
             operation: "clock.confirm".to_owned(),
             subject: "the cluster's time".to_owned(),
             before: None,
             after: Some(format!("set {direction} by {}", rounded_duration(by_ms))),
-        })
+        }))
     }
 }
 

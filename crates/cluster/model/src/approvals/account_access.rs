@@ -4,6 +4,7 @@ use super::kinds::ChangeKind;
 use crate::command::Command;
 use crate::integrations::Integration;
 use crate::state::State;
+use crate::{PutIntegration, ReplaceAuthority, SetParameters, TrustAuthority};
 
 /// The groups of parameters that have no part in a partner's login.
 const GROUPS_WITHOUT_LOGINS: [&str; 15] = [
@@ -45,14 +46,16 @@ fn affects_logins(parameter: &str) -> bool {
 /// Whether a change of something other than an account can let somebody into one.
 pub(super) fn opens_accounts(state: &State, command: &Command) -> bool {
     match command {
-        Command::SetParameters { changes, .. } => changes.iter().any(|change| affects_logins(&change.name)),
+        Command::Parameters(SetParameters { changes, .. }) => changes.iter().any(|change| affects_logins(&change.name)),
         // An Edge states the partner's address, on which the networks of accounts and keys depend.
-        Command::PutIntegration { name, integration, .. } if integration.kind == Integration::EDGE => state
-            .integrations
-            .get(name)
-            .is_none_or(|old| old.urls != integration.urls || old.secret != integration.secret),
+        Command::Integrations(PutIntegration { name, integration, .. }) if integration.kind == Integration::EDGE => {
+            state
+                .integrations
+                .get(name)
+                .is_none_or(|old| old.urls != integration.urls || old.secret != integration.secret)
+        }
         // The cluster's CAs also vouch for the servers that check passwords.
-        Command::TrustAuthority { .. } | Command::ReplaceAuthority { .. } => {
+        Command::Trust(TrustAuthority { .. } | ReplaceAuthority { .. }) => {
             state.integrations.values().any(|row| ChangeKind::of_integration(&row.kind) == ChangeKind::Access)
         }
         _ => false,

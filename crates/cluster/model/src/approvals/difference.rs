@@ -14,12 +14,15 @@ use super::{ApprovalRefusal, Difference};
 use crate::audit::{self, AuditAction, Author, action_of};
 use crate::change::{ChangeDescriber, ChangeDescription, FieldChange, Subject, details_of};
 use crate::command::{Command, EncodedCommand};
-use crate::configuration;
 use crate::ids::Sha256;
 use crate::legacy::{OldValues, changed_values_in_words};
 use crate::names::AccountName;
 use crate::outcome::Rejection;
 use crate::state::State;
+use crate::{
+    CommitBatch, ImportAccounts, PutIntegration, RemoveIntegration, RotateSecret, SettleItems, StageAccounts,
+    StageBatch, configuration,
+};
 
 /// The descriptions of a large request continue in a further audit row after this size.
 const REQUEST_ROW_BYTES: usize = 256 << 10;
@@ -35,11 +38,11 @@ impl HeldChange {
     pub(super) fn commands(&self) -> Vec<Command> {
         let of_part = |part: &Command| -> Vec<Command> {
             match part {
-                Command::StageBatch { commands, .. } => {
+                Command::Configuration(StageBatch { commands, .. }) => {
                     let commands = commands.iter().filter_map(EncodedCommand::decode);
-                    commands.filter(|command| !matches!(command, Command::SettleItems { .. })).collect()
+                    commands.filter(|command| !matches!(command, Command::Configuration(SettleItems { .. }))).collect()
                 }
-                Command::StageAccounts { accounts, .. } => {
+                Command::Partners(StageAccounts { accounts, .. }) => {
                     accounts.iter().flat_map(|account| account.as_commands(None)).collect()
                 }
                 _ => Vec::new(),
@@ -52,8 +55,8 @@ impl HeldChange {
     pub(super) fn title(&self) -> (String, String) {
         let count = || format!("{} changes", self.commands().len());
         match &self.command {
-            Command::CommitBatch { .. } => ("configuration.apply".to_owned(), count()),
-            Command::ImportAccounts { .. } => ("account.import".to_owned(), count()),
+            Command::Configuration(CommitBatch { .. }) => ("configuration.apply".to_owned(), count()),
+            Command::Partners(ImportAccounts { .. }) => ("account.import".to_owned(), count()),
             command => title_of(command),
         }
     }
@@ -64,7 +67,7 @@ fn title_of(command: &Command) -> (String, String) {
     match command {
         Command::ChangeApprovals(_) => ("four-eyes.set".to_owned(), String::new()),
         // The repetition draws another secret.
-        Command::RotateSecret { .. } => (operation, String::new()),
+        Command::Trust(RotateSecret { .. }) => (operation, String::new()),
         _ => (operation, subject),
     }
 }
@@ -136,7 +139,7 @@ pub(super) fn replay(state: &mut State, by: Author<'_>, change: &HeldChange, now
         state.dispatch(part)?;
     }
     let mut command = change.command.clone();
-    if let Command::CommitBatch { configuration, .. } = &mut command {
+    if let Command::Configuration(CommitBatch { configuration, .. }) = &mut command {
         // The batch's own subjects are known to be unchanged. Changes elsewhere must not void a request that waits for days.
         *configuration = configuration::configuration_digest(state);
     }
@@ -179,7 +182,7 @@ fn differences(state: &State, next: &State, commands: &[Command]) -> Vec<Differe
             change.fields.retain(|field| field.field != "expires_at");
         }
         let integrations = [state, next].map(|side| match command {
-            Command::PutIntegration { name, .. } | Command::RemoveIntegration { name, .. } => {
+            Command::Integrations(PutIntegration { name, .. } | RemoveIntegration { name, .. }) => {
                 side.integrations.get(name).cloned()
             }
             _ => None,

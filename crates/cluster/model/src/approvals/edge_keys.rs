@@ -2,6 +2,7 @@
 
 use serde_json::{Map, Value};
 
+use crate::PutIntegration;
 use crate::command::Command;
 use crate::formats::Feature;
 use crate::integrations::Integration;
@@ -11,7 +12,9 @@ use crate::state::State;
 /// If the command gives an Edge new keys, returns it without them. The Edge changes when the keys are agreed, so that has to wait for
 /// the approval, and the request must recognise a repetition with other keys.
 pub(super) fn without_edge_keys(state: &State, command: &Command) -> Option<Command> {
-    let Command::PutIntegration { name, integration, expected_version, now_ms } = command else { return None };
+    let Command::Integrations(PutIntegration { name, integration, expected_version, now_ms }) = command else {
+        return None;
+    };
     let old = state.integrations.get(name);
     let has_new_keys = integration.kind == Integration::EDGE && old.is_none_or(|old| old.secret != integration.secret);
     if !has_new_keys || !state.formats().has(Feature::TwoPeople) {
@@ -26,16 +29,16 @@ pub(super) fn without_edge_keys(state: &State, command: &Command) -> Option<Comm
     }
     let (secret, settings) = (Some(Sealed(Vec::new())), Value::Object(settings).to_string());
     let integration = Integration { secret, settings, ..integration.clone() };
-    Some(Command::PutIntegration {
+    Some(Command::Integrations(PutIntegration {
         name: name.clone(),
         integration,
         expected_version: *expected_version,
         now_ms: *now_ms,
-    })
+    }))
 }
 
 /// Whether the command only stands for the new keys of an Edge. It can be requested, but never applied.
 pub(crate) fn is_without_edge_keys(command: &Command) -> bool {
-    let Command::PutIntegration { integration, .. } = command else { return false };
+    let Command::Integrations(PutIntegration { integration, .. }) = command else { return false };
     integration.kind == Integration::EDGE && integration.secret.as_ref().is_some_and(|secret| secret.0.is_empty())
 }

@@ -16,9 +16,9 @@ use crate::audit::{self, Author, Origin, SYSTEM, audit_action, shortened};
 use crate::change::ChangeDescriber;
 use crate::command::{Command, EncodedCommand};
 use crate::formats::Feature;
-use crate::members;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
+use crate::{ConfigurationChanged, members};
 
 impl From<ApprovalRefusal> for Rejection {
     fn from(refusal: ApprovalRefusal) -> Self {
@@ -105,7 +105,7 @@ fn passed(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     if is_without_edge_keys(command) {
-        return Err(Rejection::ConfigurationChanged);
+        return Err(ConfigurationChanged.into());
     }
     let outcome = audit::carried_out(state, (by.0, audited), command, now_ms)?;
     note_sharing(state, by, None, command);

@@ -11,12 +11,17 @@ use super::lock_outs::{credentials_at_reset, disabling, is_lock_out, partner_loc
 use super::safeguards::{Safeguards, Untouched};
 use super::{ApprovalRefusal, ApprovalRequest, Approvals};
 use crate::audit::Author;
-use crate::command::{Command, EncodedCommand, PutAccount};
+use crate::command::{Command, EncodedCommand};
 use crate::ids::Sha256;
 use crate::names::AccountName;
 use crate::outcome::Rejection;
 use crate::partners::{SshAccessChange, SshKey, StoredSetting};
 use crate::state::State;
+use crate::{
+    AddAdministratorCertificate, ChangeSshAccess, ImportAccounts, PutAccount, PutAdministrator, PutKindRoute,
+    RecordOperation, RemoveAccount, RemoveAdministrator, RemoveSecondFactor, SetAdministratorEnabled, SettleItems,
+    StageBatch,
+};
 
 /// The values that must be unchanged at the approval.
 enum Facts {
@@ -57,12 +62,12 @@ pub(super) fn safeguards_for(state: &State, by: Author<'_>, commands: &[Command]
 
 fn untouched_by(state: &State, command: &Command) -> Option<Untouched> {
     match command {
-        Command::ChangeSshAccess { account, change: SshAccessChange::PutKey(new), .. } => {
+        Command::Partners(ChangeSshAccess { account, change: SshAccessChange::PutKey(new), .. }) => {
             let old = state.partners.ssh_keys().get(&(account.clone(), new.fingerprint.clone()))?;
             let (label, networks) = (old.label == new.label, old.networks == new.networks);
             Some(Untouched::OfKey { label, expiry: old.expires_ms == new.expires_ms, networks })
         }
-        Command::PutAdministrator { name, password: None, must_change_password, .. } => {
+        Command::Administrators(PutAdministrator { name, password: None, must_change_password, .. }) => {
             let is_same = state.administrators.get(name)?.must_change_password == *must_change_password;
             is_same.then_some(Untouched::MustChangePassword)
         }
@@ -95,7 +100,7 @@ fn facts_for(state: &State, command: &Command) -> Facts {
     let of_account = |name: &AccountName| state.partners.accounts().get(name).map(|row| row.incarnation());
     let of_administrator = |name: &AccountName| state.administrators.get(name).map(|row| row.created_ms);
     Facts::Complete(match command {
-        C::PutAccount(PutAccount { name, .. }) | C::RemoveAccount { name } => {
+        C::Partners(PutAccount(PutAccount { name, .. }) | RemoveAccount { name }) => {
             hash_of(&state.partners.accounts().get(name).map(|row| {
                 // A directory sets the groups of its users when they log in.
                 let is_of_directory = row.password.directory_person().is_some();
@@ -104,23 +109,27 @@ fn facts_for(state: &State, command: &Command) -> Facts {
                 (row.incarnation(), row.enabled, row.quota_bytes, row.quota_files, settings)
             }))
         }
-        C::ChangeSshAccess {
-            account, change: SshAccessChange::PutKey(_) | SshAccessChange::RemoveKey { .. }, ..
-        } => hash_of(&of_account(account)),
-        C::RemoveAdministrator { name } | C::SetAdministratorEnabled { name, is_enabled: false, .. } => {
+        C::Partners(ChangeSshAccess {
+            account,
+            change: SshAccessChange::PutKey(_) | SshAccessChange::RemoveKey { .. },
+            ..
+        }) => hash_of(&of_account(account)),
+        C::Administrators(RemoveAdministrator { name } | SetAdministratorEnabled { name, is_enabled: false, .. }) => {
             hash_of(&of_administrator(name))
         }
-        C::PutAdministrator { name, .. } | C::SetAdministratorEnabled { name, .. } => {
+        C::Administrators(PutAdministrator { name, .. } | SetAdministratorEnabled { name, .. }) => {
             let row = state.administrators.get(name);
             hash_of(
                 &row.map(|row| (row.created_ms, row.role, row.enabled, state.administrators.delegations().get(name))),
             )
         }
-        C::ChangeSshAccess { account, .. } | C::PutKindRoute { account, .. } => {
+        C::Partners(ChangeSshAccess { account, .. }) | C::Routes(PutKindRoute { account, .. }) => {
             return Facts::Partial(of_account(account));
         }
-        C::AddAdministratorCertificate(add) => return Facts::Partial(of_administrator(&add.administrator)),
-        C::RemoveSecondFactor { name } => return Facts::Partial(of_administrator(name)),
+        C::Administrators(AddAdministratorCertificate(add)) => {
+            return Facts::Partial(of_administrator(&add.administrator));
+        }
+        C::Administrators(RemoveSecondFactor { name }) => return Facts::Partial(of_administrator(name)),
         _ => return Facts::Partial(None),
     })
 }
@@ -145,7 +154,8 @@ pub(super) fn approvable_change(
     if is_stale && of_old_lock_out.is_none() {
         return Err(ApprovalRefusal::Stale { request }.into());
     }
-    let Some(safeguards) = safeguards.filter(|_| !matches!(change.command, Command::ImportAccounts { .. })) else {
+    let Some(safeguards) = safeguards.filter(|_| !matches!(change.command, Command::Partners(ImportAccounts { .. })))
+    else {
         return Ok((change, Deviations::default()));
     };
     let (mut commands, mut remarks) = (Vec::new(), credentials_at_reset(state, row, &change.command).1);
@@ -160,7 +170,7 @@ pub(super) fn approvable_change(
 
 /// Whether the command replaces a password that an administrator has set after the request, perhaps because the requested one leaked.
 fn undoes_password_reset(state: &State, command: &Command, requested_ms: u64) -> bool {
-    let Command::PutAccount(PutAccount { name, password: Some(_), .. }) = command else { return false };
+    let Command::Partners(PutAccount(PutAccount { name, password: Some(_), .. })) = command else { return false };
     state.configuration.password_reset_ms(name).is_some_and(|reset_ms| reset_ms > requested_ms)
 }
 
@@ -181,15 +191,15 @@ fn rebased(
     let key = |account: &AccountName, id: &str| state.partners.ssh_keys().get(&(account.clone(), id.to_owned()));
     match (&mut command, untouched) {
         // The target guards the other fields, and the version also counts the partner's own passwords.
-        (C::PutAccount(put), _) => put.expected_version = None,
-        (C::ChangeSshAccess { account, change: SshAccessChange::RemoveKey { fingerprint }, .. }, _)
+        (C::Partners(PutAccount(put)), _) => put.expected_version = None,
+        (C::Partners(ChangeSshAccess { account, change: SshAccessChange::RemoveKey { fingerprint }, .. }), _)
             if key(account, fingerprint).is_none() =>
         {
             remarks.push(format!("the key {fingerprint} of {account} has already been removed"));
             return None;
         }
         (
-            C::ChangeSshAccess { account, change: SshAccessChange::PutKey(new), .. },
+            C::Partners(ChangeSshAccess { account, change: SshAccessChange::PutKey(new), .. }),
             Some(Untouched::OfKey { label, expiry, networks }),
         ) => {
             let Some(old) = key(account, &new.fingerprint) else {
@@ -203,9 +213,10 @@ fn rebased(
                 ..new.clone()
             };
         }
-        (C::PutAdministrator { name, must_change_password, .. }, Some(Untouched::MustChangePassword)) => {
-            *must_change_password = state.administrators.get(name).is_some_and(|row| row.must_change_password)
-        }
+        (
+            C::Administrators(PutAdministrator { name, must_change_password, .. }),
+            Some(Untouched::MustChangePassword),
+        ) => *must_change_password = state.administrators.get(name).is_some_and(|row| row.must_change_password),
         _ => {}
     }
     Some(command)
@@ -232,7 +243,7 @@ fn with_secure_lock_outs(
     let mut reduced = with_commands(change, lock_outs, &remarks);
     // The result is not what the file describes, so it counts as made by hand.
     for part in &mut reduced.parts {
-        if let Command::StageBatch { commands, .. } = part {
+        if let Command::Configuration(StageBatch { commands, .. }) = part {
             commands.retain(|command| !is_settlement(command));
         }
     }
@@ -245,11 +256,11 @@ fn disabling_what_stays(
     mut commands: Vec<Option<Command>>,
     remarks: &mut Vec<String>,
 ) -> Vec<Option<Command>> {
-    let is_removal = |command: &Option<Command>| matches!(command, Some(Command::RemoveAccount { .. }));
+    let is_removal = |command: &Option<Command>| matches!(command, Some(Command::Partners(RemoveAccount { .. })));
     let (Some(last), mut trial) = (commands.iter().rposition(is_removal), state.clone()) else { return commands };
     for command in commands[..=last].iter_mut().flatten() {
         let Err(rejection) = trial.dispatch(command) else { continue };
-        let Command::RemoveAccount { name } = &*command else { continue };
+        let Command::Partners(RemoveAccount { name }) = &*command else { continue };
         remarks.push(format!("the account {name} is disabled instead of removed: {rejection}"));
         *command = disabling(name);
     }
@@ -258,7 +269,7 @@ fn disabling_what_stays(
 
 /// These commands end the batch of a file, and are not among its changes.
 fn is_settlement(command: &EncodedCommand) -> bool {
-    matches!(command.decode(), Some(Command::SettleItems { .. }))
+    matches!(command.decode(), Some(Command::Configuration(SettleItems { .. })))
 }
 
 /// Replaces each command of a change by the one at its position, or leaves it out.
@@ -266,11 +277,12 @@ fn with_commands(change: &HeldChange, commands: Vec<Option<Command>>, remarks: &
     let (mut commands, mut parts) = (commands.into_iter(), change.parts.clone());
     if parts.is_empty() {
         let (operation, subject) = change.title();
-        let nothing = Command::RecordOperation { operation, subject, before: None, after: Some(remarks.join("; ")) };
+        let nothing =
+            Command::Audit(RecordOperation { operation, subject, before: None, after: Some(remarks.join("; ")) });
         return HeldChange { parts, command: commands.next().flatten().unwrap_or(nothing) };
     }
     for part in &mut parts {
-        if let Command::StageBatch { commands: staged, .. } = part {
+        if let Command::Configuration(StageBatch { commands: staged, .. }) = part {
             let (settled, changed): (Vec<_>, Vec<_>) = std::mem::take(staged).into_iter().partition(is_settlement);
             let changed = commands.by_ref().take(changed.len()).flatten().map(|one| EncodedCommand::new(&one));
             *staged = changed.chain(settled).collect();

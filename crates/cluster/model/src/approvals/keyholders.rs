@@ -14,6 +14,7 @@ use crate::ids::Sha256;
 use crate::names::AccountName;
 use crate::password::Password;
 use crate::state::State;
+use crate::{AddAdministratorCertificate, CreateApiToken, PutAdministrator};
 
 /// The creator of a credential that was made with a node's folder.
 const LOCAL_CREATOR: &str = "local";
@@ -145,11 +146,15 @@ pub(super) fn traced(state: &State, mut holders: Keyholders, owner: &str, since_
 pub(super) fn note_sharing(state: &mut State, by: (&Origin, &str), recorded: Option<Keyholders>, command: &Command) {
     use Command as C;
     let (owner, credential) = match command {
-        C::PutAdministrator { name, password: Some(Password::Hash(_)), .. } if name_of(by) != Some(name.as_str()) => {
+        C::Administrators(PutAdministrator { name, password: Some(Password::Hash(_)), .. })
+            if name_of(by) != Some(name.as_str()) =>
+        {
             (name, None)
         }
-        C::CreateApiToken(token) => (&token.owner, Some(format!("{TOKEN}{}", token.name))),
-        C::AddAdministratorCertificate(add) => (&add.administrator, Some(certificate_name(&add.fingerprint))),
+        C::Administrators(CreateApiToken(token)) => (&token.owner, Some(format!("{TOKEN}{}", token.name))),
+        C::Administrators(AddAdministratorCertificate(add)) => {
+            (&add.administrator, Some(certificate_name(&add.fingerprint)))
+        }
         _ => return,
     };
     let Some(row) = state.administrators.get(owner).filter(|_| state.formats().has(Feature::TwoPeople)) else {

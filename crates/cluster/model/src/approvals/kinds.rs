@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::ApprovalChange;
 use super::account_access::opens_accounts;
 use crate::administrators::AdministratorRole;
-use crate::command::{Command, EventAction};
+use crate::command::Command;
 use crate::encryption::ErasureChange;
 use crate::formats::Feature;
 use crate::integrations::Integration;
@@ -13,6 +13,24 @@ use crate::names::{AccountName, IntegrationName};
 use crate::partners::SshAccessChange;
 use crate::state::State;
 use crate::trust::AcmeChange;
+use crate::{
+    AddAdministratorCertificate, AdmitMember, AdvanceDeadlines, AppendToUpload, As2Command, BeginStep, CancelUpload,
+    ChangeAcmeCertificate, ChangeAuditLog, ChangeEncryption, ChangeErasure, ChangeEvents, ChangeObject,
+    ChangeProperties, ChangeReserve, ChangeRun, ChangeSharedRoutes, ChangeSshAccess, ChangeSshHostKeys, Claim,
+    CommitBatch, Complete, ConfirmSecondFactor, ContentsWritten, CopyEntry, CreateApiToken, CreateCluster,
+    CreateJoinToken, DirectoryAnswered, DistrustAuthority, DropReplica, EndLoginSession, EndPartnerSession,
+    EndQuarantine, EnrolSecondFactor, EventAction, FeedRead, FinishRotation, FinishUpload, FireSchedule,
+    ImportAccounts, JoinUploads, LockEntry, MakeFolder, MemberFilled, MoveEntry, MoveFile, MoveMember, NodeLost,
+    NodeStarted, NoteSite, OpenLoginSession, OpenPartnerSession, OpenUpload, PublishEvents, PublishFile, PutAccount,
+    PutAdministrator, PutExpectation, PutIntegration, PutKindRoute, PutPartnerGroup, QueueAs2Receipt, RecordActivity,
+    RecordAs2Receipt, RecordFailedLogins, RecordOperation, RecoveryCommand, RemoveAccount, RemoveAdministrator,
+    RemoveAdministratorCertificate, RemoveExpectation, RemoveFile, RemoveFolder, RemoveIntegration, RemoveMember,
+    RemovePartnerGroup, RemoveSecondFactor, RenewLeases, ReplaceAuthority, ReplicaAdded, ReplicaLost,
+    ReportCertificates, RequestSiteSlots, RestoreLateFiles, ResubmitTransfer, RevokeApiToken, RevokeCertificate,
+    RotateSecret, SealIntegration, SealSecondFactor, SecretAdopted, SetAdministratorEnabled, SetLane, SetMemberLeaving,
+    SetMemberZone, SetParameters, SetTransactionManager, SetUploadLength, SettleItems, StageAccounts, StageBatch,
+    StoreFile, TrustAuthority, Unlock, UnlockAdministrator,
+};
 
 /// Persisted: variants are only added, at the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -126,12 +144,11 @@ impl Command {
     pub(crate) fn needs_repeat(&self) -> bool {
         matches!(
             self,
-            Self::RecordOperation { .. }
-                | Self::CreateApiToken(_)
-                | Self::CreateJoinToken { .. }
-                | Self::RemoveMember { .. }
-                | Self::RotateSecret { .. }
-                | Self::ChangeSshAccess { change: SshAccessChange::EnrolFactor { .. }, .. }
+            Self::Audit(RecordOperation { .. })
+                | Self::Administrators(CreateApiToken(_))
+                | Self::Members(CreateJoinToken { .. } | RemoveMember { .. })
+                | Self::Trust(RotateSecret { .. })
+                | Self::Partners(ChangeSshAccess { change: SshAccessChange::EnrolFactor { .. }, .. })
         )
     }
 }
@@ -154,16 +171,16 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
     let of_credential = |owner: &AccountName| if is_own(owner) { K::Tokens } else { K::Access };
     let of_stored = |name: &IntegrationName| state.integrations.get(name).map(|row| K::of_integration(&row.kind));
     let kind = match command {
-        C::SetParameters { changes, .. } => {
+        C::Parameters(SetParameters { changes, .. }) => {
             return changes.iter().map(|change| K::of_parameter(&change.name)).collect();
         }
-        C::PutIntegration { name, integration, .. } => {
+        C::Integrations(PutIntegration { name, integration, .. }) => {
             // An AS2 partner's certificate is a credential for an account, like an SSH key.
             let login = (integration.kind == Integration::AS2_PARTNER).then_some(K::Accounts);
             return of_stored(name).into_iter().chain([K::of_integration(&integration.kind)]).chain(login).collect();
         }
-        C::RemoveIntegration { name, .. } => of_stored(name),
-        C::RecordOperation { operation, .. } => K::of_operation(operation),
+        C::Integrations(RemoveIntegration { name, .. }) => of_stored(name),
+        C::Audit(RecordOperation { operation, .. }) => K::of_operation(operation),
         C::ChangeApprovals(ApprovalChange::SetPolicy(new)) => {
             let is_as_strict =
                 new.as_ref().zip(state.approvals.policy()).is_some_and(|(new, old)| new.is_as_strict_as(old));
@@ -172,130 +189,115 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
         C::ChangeApprovals(_) => None,
 
         // Everybody may change their own password and set up their own second factor.
-        C::PutAdministrator { name, role, accounts: None, .. } => {
+        C::Administrators(PutAdministrator { name, role, accounts: None, .. }) => {
             let keeps_role = role_of(name).is_some_and(|old| role.is_none_or(|new| new == old));
             (!(is_own(name) && keeps_role)).then_some(K::Access)
         }
-        C::PutAdministrator { name, accounts: Some(accounts), .. } => {
+        C::Administrators(PutAdministrator { name, accounts: Some(accounts), .. }) => {
             let has = |account| {
                 state.administrators.delegations().get(name).is_some_and(|row| row.accounts.contains(account))
             };
             let gains_nothing = role_of(name) == Some(AdministratorRole::Delegate) && accounts.iter().all(has);
             (!(is_own(name) && gains_nothing)).then_some(K::Access)
         }
-        C::EnrolSecondFactor { name, .. } | C::ConfirmSecondFactor { name, .. } => (!is_own(name)).then_some(K::Access),
-        C::CreateApiToken(token) => Some(of_credential(&token.owner)),
-        C::AddAdministratorCertificate(certificate) => Some(of_credential(&certificate.administrator)),
-        C::RemoveAdministrator { .. }
-        | C::SetAdministratorEnabled { .. }
-        | C::RemoveSecondFactor { .. }
-        | C::CreateJoinToken { .. }
-        | C::AdmitMember(_)
-        | C::RotateSecret { .. } => Some(K::Access),
+        C::Administrators(EnrolSecondFactor { name, .. } | ConfirmSecondFactor { name, .. }) => {
+            (!is_own(name)).then_some(K::Access)
+        }
+        C::Administrators(CreateApiToken(token)) => Some(of_credential(&token.owner)),
+        C::Administrators(AddAdministratorCertificate(certificate)) => Some(of_credential(&certificate.administrator)),
+        C::Administrators(RemoveAdministrator { .. } | SetAdministratorEnabled { .. } | RemoveSecondFactor { .. })
+        | C::Members(CreateJoinToken { .. } | AdmitMember(_))
+        | C::Trust(RotateSecret { .. }) => Some(K::Access),
 
-        C::ChangeSshAccess { change: SshAccessChange::SpendCode { .. }, .. } => None,
-        C::PutAccount(_)
-        | C::RemoveAccount { .. }
-        | C::ImportAccounts { .. }
-        | C::PutPartnerGroup(_)
-        | C::RemovePartnerGroup { .. }
-        | C::ChangeSshAccess { .. } => Some(K::Accounts),
-        C::PutKindRoute { .. }
-        | C::ChangeSharedRoutes { .. }
-        | C::PutExpectation { .. }
-        | C::RemoveExpectation { .. }
-        | C::ChangeEvents { action: EventAction::Retry { steps: Some(_) }, .. } => Some(K::Routes),
-        C::ChangeSshHostKeys { .. } | C::FinishRotation { .. } | C::ChangeEncryption { .. } => Some(K::Keys),
-        C::ChangeAuditLog { .. } => Some(K::Keys),
+        C::Partners(ChangeSshAccess { change: SshAccessChange::SpendCode { .. }, .. }) => None,
+        C::Partners(
+            PutAccount(_)
+            | RemoveAccount { .. }
+            | ImportAccounts { .. }
+            | PutPartnerGroup(_)
+            | RemovePartnerGroup { .. }
+            | ChangeSshAccess { .. },
+        ) => Some(K::Accounts),
+        C::Routes(PutKindRoute { .. } | ChangeSharedRoutes { .. })
+        | C::Expectations(PutExpectation { .. } | RemoveExpectation { .. })
+        | C::Queue(ChangeEvents { action: EventAction::Retry { steps: Some(_) }, .. }) => Some(K::Routes),
+        C::Trust(ChangeSshHostKeys { .. } | FinishRotation { .. }) | C::Encryption(ChangeEncryption { .. }) => {
+            Some(K::Keys)
+        }
+        C::Audit(ChangeAuditLog { .. }) => Some(K::Keys),
         // A cancellation only restores daily operation.
-        C::ChangeReserve { change: crate::ReserveChange::CancelHandOver, .. } => None,
-        C::ChangeReserve { .. } => Some(K::Cluster),
-        C::ChangeAcmeCertificate { change: AcmeChange::Renew, .. } => None,
-        C::RemoveMember { .. }
-        | C::MoveMember { .. }
-        | C::SetMemberZone { .. }
-        | C::TrustAuthority { .. }
-        | C::ReplaceAuthority { .. }
-        | C::DistrustAuthority { .. }
-        | C::RevokeCertificate { .. }
-        | C::ChangeAcmeCertificate { .. } => Some(K::Cluster),
-        C::ChangeErasure { change: ErasureChange::Request { .. }, .. } => None,
-        C::RemoveFile { .. } | C::EndQuarantine { .. } | C::ChangeErasure { .. } => Some(K::Files),
+        C::Members(ChangeReserve { change: crate::ReserveChange::CancelHandOver, .. }) => None,
+        C::Members(ChangeReserve { .. }) => Some(K::Cluster),
+        C::Trust(ChangeAcmeCertificate { change: AcmeChange::Renew, .. }) => None,
+        C::Members(RemoveMember { .. } | MoveMember { .. } | SetMemberZone { .. })
+        | C::Trust(
+            TrustAuthority { .. }
+            | ReplaceAuthority { .. }
+            | DistrustAuthority { .. }
+            | RevokeCertificate { .. }
+            | ChangeAcmeCertificate { .. },
+        ) => Some(K::Cluster),
+        C::Encryption(ChangeErasure { change: ErasureChange::Request { .. }, .. }) => None,
+        C::Files(RemoveFile { .. } | EndQuarantine { .. }) | C::Encryption(ChangeErasure { .. }) => Some(K::Files),
 
         // Daily operation, which runs only what has been approved.
-        C::ChangeEvents { .. }
-        | C::SetLane { .. }
-        | C::SetTransactionManager { .. }
-        | C::SetMemberLeaving { .. }
-        | C::ResubmitTransfer { .. }
-        | C::FireSchedule { .. }
-        | C::CancelUpload { .. } => None,
+        C::Queue(ChangeEvents { .. } | SetLane { .. } | ResubmitTransfer { .. })
+        | C::Members(SetTransactionManager { .. } | SetMemberLeaving { .. })
+        | C::Routes(FireSchedule { .. })
+        | C::Uploads(CancelUpload { .. }) => None,
         // Logins, and shutting out a stolen credential. Unlocking cannot wait, because the locked user may be the only approver.
-        C::OpenLoginSession(_)
-        | C::EndLoginSession { .. }
-        | C::EndPartnerSession { .. }
-        | C::RevokeApiToken { .. }
-        | C::RemoveAdministratorCertificate { .. }
-        | C::UnlockAdministrator { .. } => None,
+        C::Administrators(
+            OpenLoginSession(_)
+            | EndLoginSession { .. }
+            | RevokeApiToken { .. }
+            | RemoveAdministratorCertificate { .. }
+            | UnlockAdministrator { .. },
+        )
+        | C::Partners(EndPartnerSession { .. }) => None,
         // The restore as a whole is approved, as the operation `reserve.restore-late-files`.
-        C::RestoreLateFiles { .. } => None,
+        C::Recovery(RestoreLateFiles { .. }) => None,
         // A batch is judged by its commands.
-        C::CommitBatch { .. } | C::SettleItems { .. } => None,
+        C::Configuration(CommitBatch { .. } | SettleItems { .. }) => None,
         // No administrator can propose these. Should that change, they wait until they are classified.
         C::Tick { .. }
         | C::SetClockBack { .. }
-        | C::CreateCluster { .. }
-        | C::NodeStarted(_)
-        | C::NodeLost { .. }
-        | C::MoveFile { .. }
-        | C::ReplicaAdded { .. }
-        | C::ReplicaLost { .. }
-        | C::DropReplica { .. }
-        | C::MemberFilled { .. }
-        | C::Claim { .. }
-        | C::BeginStep { .. }
-        | C::PublishFile(_)
-        | C::RenewLeases { .. }
-        | C::Complete { .. }
-        | C::PublishEvents { .. }
-        | C::ReportCertificates { .. }
-        | C::SecretAdopted { .. }
+        | C::Members(CreateCluster { .. } | NodeStarted(_) | NodeLost { .. } | MemberFilled { .. })
+        | C::Files(
+            MoveFile { .. }
+            | StoreFile(_)
+            | MakeFolder { .. }
+            | RemoveFolder { .. }
+            | MoveEntry(_)
+            | CopyEntry(_)
+            | ChangeProperties(_)
+            | LockEntry { .. }
+            | Unlock { .. },
+        )
+        | C::Contents(
+            ReplicaAdded { .. }
+            | ReplicaLost { .. }
+            | DropReplica { .. }
+            | ContentsWritten { .. }
+            | ChangeObject { .. },
+        )
+        | C::Queue(Claim { .. } | BeginStep { .. } | RenewLeases { .. } | Complete { .. } | PublishEvents { .. })
+        | C::Runs(PublishFile(_) | ChangeRun(_))
+        | C::Trust(ReportCertificates { .. } | SecretAdopted { .. })
         | C::Attributed { .. }
-        | C::RecordFailedLogins { .. }
-        | C::SealSecondFactor { .. }
+        | C::Administrators(RecordFailedLogins { .. } | SealSecondFactor { .. })
         | C::IfVersion { .. }
         | C::Once { .. }
-        | C::OpenUpload(_)
-        | C::AppendToUpload(_)
-        | C::FinishUpload { .. }
-        | C::OpenPartnerSession(_)
-        | C::StoreFile(_)
-        | C::StoreAs2Message(_)
-        | C::QueueAs2Receipt { .. }
-        | C::RecordAs2Receipt { .. }
-        | C::MakeFolder { .. }
-        | C::RemoveFolder { .. }
-        | C::MoveEntry(_)
-        | C::CopyEntry(_)
-        | C::ChangeProperties(_)
-        | C::LockEntry { .. }
-        | C::Unlock { .. }
-        | C::RecordActivity { .. }
-        | C::SetUploadLength { .. }
-        | C::JoinUploads(_)
+        | C::Uploads(
+            OpenUpload(_) | AppendToUpload(_) | FinishUpload { .. } | SetUploadLength { .. } | JoinUploads(_),
+        )
+        | C::Partners(OpenPartnerSession(_) | DirectoryAnswered { .. } | StageAccounts { .. })
+        | C::As2(As2Command::StoreAs2Message(_) | QueueAs2Receipt { .. } | RecordAs2Receipt { .. })
+        | C::Tracking(RecordActivity { .. } | FeedRead { .. })
         | C::WithContents { .. }
-        | C::ContentsWritten { .. }
-        | C::SealIntegration { .. }
-        | C::DirectoryAnswered { .. }
-        | C::ChangeRun(_)
-        | C::FeedRead { .. }
-        | C::ChangeObject { .. }
-        | C::StageAccounts { .. }
-        | C::NoteSite { .. }
-        | C::RequestSiteSlots { .. }
-        | C::AdvanceDeadlines { .. }
-        | C::StageBatch { .. }
-        | C::StageLateContents(_) => Some(K::Access),
+        | C::Integrations(SealIntegration { .. } | NoteSite { .. } | RequestSiteSlots { .. })
+        | C::Expectations(AdvanceDeadlines { .. })
+        | C::Configuration(StageBatch { .. })
+        | C::Recovery(RecoveryCommand::StageLateContents(_)) => Some(K::Access),
     };
     kind.into_iter().collect()
 }

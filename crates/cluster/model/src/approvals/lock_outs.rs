@@ -6,14 +6,18 @@ use super::keyholders::name_of;
 use super::safeguards::{Safeguards, Untouched};
 use super::{ApprovalRequest, approvers};
 use crate::administrators::{Administrator, AdministratorRole};
-use crate::command::{Command, PutAccount};
+use crate::command::Command;
 use crate::formats::Feature;
 use crate::names::AccountName;
 use crate::partners::SshAccessChange;
 use crate::state::State;
+use crate::{
+    ChangeSshAccess, PutAccount, PutAdministrator, RemoveAccount, RemoveAdministrator, RemoveAdministratorCertificate,
+    RemoveIntegration, RevokeApiToken, SetAdministratorEnabled,
+};
 
 pub(crate) fn disabling(account: &AccountName) -> Command {
-    Command::PutAccount(PutAccount { enabled: Some(false), ..PutAccount::new(account.clone(), 0) })
+    Command::Partners(PutAccount(PutAccount { enabled: Some(false), ..PutAccount::new(account.clone(), 0) }))
 }
 
 pub(super) fn is_lock_out(state: &State, command: &Command) -> bool {
@@ -23,17 +27,17 @@ pub(super) fn is_lock_out(state: &State, command: &Command) -> bool {
 /// The part of a command that takes access away from a partner, as a command of its own.
 pub(super) fn partner_lock_out(state: &State, command: &Command) -> Option<Command> {
     match command {
-        Command::PutAccount(put) => {
+        Command::Partners(PutAccount(put)) => {
             let is_disabled = state.partners.accounts().get(&put.name)?.enabled && put.enabled == Some(false);
             (is_disabled || put.password.is_some()).then(|| {
-                Command::PutAccount(PutAccount {
+                Command::Partners(PutAccount(PutAccount {
                     enabled: is_disabled.then_some(false),
                     password: put.password.clone(),
                     ..PutAccount::new(put.name.clone(), put.now_ms)
-                })
+                }))
             })
         }
-        Command::RemoveAccount { .. } | Command::ChangeSshAccess { change: SshAccessChange::RemoveKey { .. }, .. } => {
+        Command::Partners(RemoveAccount { .. } | ChangeSshAccess { change: SshAccessChange::RemoveKey { .. }, .. }) => {
             Some(command.clone())
         }
         _ => None,
@@ -45,17 +49,19 @@ pub(super) fn administrators_locked_out(state: &State, command: &Command) -> Vec
     use Command as C;
     let role_of = |name: &AccountName| state.administrators.get(name).map(|row| row.role);
     let (name, loses) = match command {
-        C::RemoveAdministrator { name } | C::SetAdministratorEnabled { name, is_enabled: false, .. } => (name, true),
-        C::PutAdministrator { name, password, role, accounts: None, .. } => {
+        C::Administrators(RemoveAdministrator { name } | SetAdministratorEnabled { name, is_enabled: false, .. }) => {
+            (name, true)
+        }
+        C::Administrators(PutAdministrator { name, password, role, accounts: None, .. }) => {
             let is_lowered = role.zip(role_of(name)).is_some_and(|(new, old)| !new.includes(old));
             (name, is_lowered || password.is_some())
         }
-        C::PutAdministrator { name, password, accounts: Some(accounts), .. } => {
+        C::Administrators(PutAdministrator { name, password, accounts: Some(accounts), .. }) => {
             let keeps_accounts =
                 state.administrators.delegated_accounts(name).iter().all(|account| accounts.contains(account));
             (name, role_of(name) != Some(AdministratorRole::Delegate) || !keeps_accounts || password.is_some())
         }
-        C::RemoveIntegration { name, .. } => {
+        C::Integrations(RemoveIntegration { name, .. }) => {
             let rows = state.administrators.values();
             let users = rows.filter(|row| row.password.directory_person().is_some_and(|of| of.directory == *name));
             return users.map(|row| row.name.clone()).collect();
@@ -81,15 +87,15 @@ pub(super) fn safeguards_of_old_lock_out(
         *put == PutAccount { enabled: Some(false), expected_version, ..PutAccount::new(name, put.now_ms) }
     };
     let created_ms = match command {
-        C::PutAccount(put) if only_disables(put) => state.partners.accounts().get(&put.name)?.created_ms,
-        C::RemoveAccount { name } | C::ChangeSshAccess { account: name, .. } => {
+        C::Partners(PutAccount(put)) if only_disables(put) => state.partners.accounts().get(&put.name)?.created_ms,
+        C::Partners(RemoveAccount { name } | ChangeSshAccess { account: name, .. }) => {
             state.partners.accounts().get(name)?.created_ms
         }
-        C::RemoveAdministrator { name }
-        | C::SetAdministratorEnabled { name, .. }
-        | C::PutAdministrator { name, password: None, accounts: None, .. } => {
-            state.administrators.get(name)?.created_ms
-        }
+        C::Administrators(
+            RemoveAdministrator { name }
+            | SetAdministratorEnabled { name, .. }
+            | PutAdministrator { name, password: None, accounts: None, .. },
+        ) => state.administrators.get(name)?.created_ms,
         _ => return None,
     };
     let is_requester = |one: &Administrator| one.name.as_str() == row.origin.who && one.created_ms <= row.requested_ms;
@@ -105,18 +111,25 @@ pub(super) fn credentials_at_reset(
     row: &ApprovalRequest,
     command: &Command,
 ) -> (Vec<Command>, Vec<String>) {
-    let Command::PutAdministrator { name, password: Some(_), .. } = command else {
+    let Command::Administrators(PutAdministrator { name, password: Some(_), .. }) = command else {
         return Default::default();
     };
     if !row.is_lock_out() || name_of((&row.origin, row.credential.as_str())) == Some(name.as_str()) {
         return Default::default();
     }
     let tokens = state.administrators.api_tokens().values().filter(|token| token.owner == *name).map(|token| {
-        (format!("token {}", token.name), token.created_ms, Command::RevokeApiToken { name: token.name.clone() })
+        (
+            format!("token {}", token.name),
+            token.created_ms,
+            Command::Administrators(RevokeApiToken { name: token.name.clone() }),
+        )
     });
     let certificates =
         state.administrators.certificates().iter().filter(|(_, one)| one.owner == *name).map(|(id, one)| {
-            let removal = Command::RemoveAdministratorCertificate { administrator: name.clone(), fingerprint: *id };
+            let removal = Command::Administrators(RemoveAdministratorCertificate {
+                administrator: name.clone(),
+                fingerprint: *id,
+            });
             (format!("certificate {id}"), one.created_ms, removal)
         });
     let (newer, older): (Vec<_>, Vec<_>) = tokens.chain(certificates).partition(|one| one.1 >= row.requested_ms);

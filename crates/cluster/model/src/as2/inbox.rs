@@ -6,7 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::As2;
-use crate::command::StoreFile;
+use crate::StoreFile;
 use crate::ids::{Sha256, TransferId};
 use crate::names::IntegrationName;
 use crate::ordered_map::{OrderedMap, OrderedSet};

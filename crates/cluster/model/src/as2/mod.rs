@@ -2,10 +2,12 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `command` | the commands |
 //! | `inbox`, `receiving` | received messages, and our receipts |
 //! | `outbox`, `sending` | sent messages, and the partners' receipts |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
+mod command;
 mod inbox;
 mod outbox;
 mod receiving;
@@ -14,6 +16,7 @@ pub(crate) mod snapshot;
 
 use crate::apply::Correction;
 
+pub use command::As2Command;
 use inbox::As2Inbox;
 pub(crate) use inbox::as2_inbox_violation;
 pub use inbox::{As2Arrival, As2Message, As2Receipt, As2ReceiptDelivery, StoreAs2Message};

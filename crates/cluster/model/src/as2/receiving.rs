@@ -6,16 +6,15 @@ use std::sync::Arc;
 use super::As2;
 use super::inbox::{As2Arrival, As2Message, As2ReceiptDelivery, StoreAs2Message};
 use super::outbox::As2Dispatch;
-use crate::command::PutCondition;
 use crate::files::{self, WayIn};
 use crate::ids::{NodeId, TransferId};
 use crate::names::{AccountName, KindPattern, LaneName};
 use crate::outcome::{Outcome, Rejection};
-use crate::parameter_names;
 use crate::queue::{self, EventKind, Subject};
 use crate::recovery::LateTransfer;
 use crate::routes::{ActionKind, Route, Step};
 use crate::state::State;
+use crate::{NoSuchAccount, PutCondition, parameter_names};
 
 /// The kind of the events that send receipts. Applications cannot publish kinds that begin with `file.`.
 const RECEIPT_KIND: &str = "file.as2-receipt";
@@ -76,7 +75,7 @@ pub(crate) fn store_as2_message(state: &mut State, command: &StoreAs2Message) ->
     let is_another =
         |created_ms| state.partners.accounts().get(&file.account).is_some_and(|row| row.incarnation() != created_ms);
     if store.account_created_ms.is_some_and(is_another) {
-        return Err(Rejection::NoSuchAccount { name: file.account.clone() });
+        return Err(NoSuchAccount { name: file.account.clone() }.into());
     }
     let mut file = file.clone();
     if file.condition == PutCondition::MustNotExist {
@@ -117,7 +116,7 @@ pub(crate) fn queue_as2_receipt(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     if !state.partners.accounts().contains(account) {
-        return Err(Rejection::NoSuchAccount { name: account.clone() });
+        return Err(NoSuchAccount { name: account.clone() }.into());
     }
     let event = check_receipt_event(state, delivery, 0)?;
     state.advance_clock(now_ms);

@@ -11,7 +11,7 @@ use crate::runs::{self, DeliveryState};
 use crate::state::State;
 use crate::table::Table;
 use crate::transfers::{self, DeliveryId};
-use crate::{contents, parameter_names};
+use crate::{BlobTaken, contents, parameter_names};
 
 /// The closed messages that one new message may remove. If the limit was lowered, the table then shrinks gradually.
 const REMOVED_PER_MESSAGE: usize = 8;
@@ -47,7 +47,7 @@ pub(crate) fn change_as2_dispatch(
                 return Ok(());
             }
             if state.contents.has_contents(envelope.blob) {
-                return Err(Rejection::BlobTaken { blob: envelope.blob });
+                return Err(BlobTaken { blob: envelope.blob }.into());
             }
             let transfer = transfers::transfer_at(state, event, *position).ok_or(Rejection::ConditionFailed)?;
             let holders = contents::check_holders(state, holders)?;

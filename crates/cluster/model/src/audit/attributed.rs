@@ -10,7 +10,10 @@ use crate::formats::Feature;
 use crate::outcome::{Outcome, Rejection};
 use crate::partners::{self, SshAccessChange, SshKey, check_version};
 use crate::state::State;
-use crate::{approvals, configuration, legacy, routes, uploads};
+use crate::{
+    CancelUpload, ChangeEvents, ChangeSshAccess, CommitBatch, ImportAccounts, RecordOperation, TooManyEvents,
+    approvals, configuration, legacy, routes, uploads,
+};
 
 /// Rows are never cut, so an action on events with a longer description is refused. The limits of all other subjects keep theirs shorter.
 const DESCRIPTION_BYTES_MAX: usize = 4 << 20;
@@ -51,7 +54,7 @@ pub(crate) fn attributed(
             Ok(outcome)
         }
         // A read needs no approval, and is also recorded while a hand-over has closed the site.
-        Command::RecordOperation { operation, subject, after, .. }
+        Command::Audit(RecordOperation { operation, subject, after, .. })
             if operation == AuditRecord::READ && describes_changes(state) =>
         {
             state.advance_clock(now_ms);
@@ -92,10 +95,10 @@ pub(crate) fn carried_out_with(
     if let Command::ChangeApprovals(change) = command {
         return approvals::change_approvals(state, by, change, now_ms);
     }
-    if let Command::ImportAccounts { import, parts } = command {
+    if let Command::Partners(ImportAccounts { import, parts }) = command {
         return partners::import_accounts(state, by, *import, *parts, now_ms);
     }
-    if let Command::CommitBatch { batch, parts, configuration } = command {
+    if let Command::Configuration(CommitBatch { batch, parts, configuration }) = command {
         return configuration::commit_batch(state, by, (*batch, *parts), *configuration, now_ms);
     }
     let action = action_of(command).ok_or(Rejection::NestedCommand)?;
@@ -106,8 +109,8 @@ pub(crate) fn carried_out_with(
     let former = state.clone();
     let changed_route = routes::changed_route(state, command);
     let outcome = match command {
-        Command::RecordOperation { .. } => Outcome::Done,
-        Command::CancelUpload { account, id } => uploads::cancel_for_administrator(state, account, *id)?,
+        Command::Audit(RecordOperation { .. }) => Outcome::Done,
+        Command::Uploads(CancelUpload { account, id }) => uploads::cancel_for_administrator(state, account, *id)?,
         command => state.dispatch(command)?,
     };
     if matches!(outcome, Outcome::EventsChanged { changed: 0, .. }) {
@@ -120,13 +123,13 @@ pub(crate) fn carried_out_with(
     note_lowered_limits(state, by, lowered);
     let (mut values, changes) = effect_since(state, &former, command, describer);
     match (command, &outcome) {
-        (Command::RecordOperation { before, after, .. }, _) => values = [before.clone(), after.clone()],
+        (Command::Audit(RecordOperation { before, after, .. }), _) => values = [before.clone(), after.clone()],
         (_, Outcome::LateFilesRestored { refused }) => values[1] = refusals_in_words(refused),
-        (Command::ChangeEvents { events, .. }, _)
+        (Command::Queue(ChangeEvents { events, .. }), _)
             if events.len() > 1 && changes.iter().any(|change| change.bytes() > DESCRIPTION_BYTES_MAX) =>
         {
             *state = former;
-            return Err(Rejection::TooManyEvents { limit: events.len() as u64 / 2 });
+            return Err(TooManyEvents { limit: events.len() as u64 / 2 }.into());
         }
         _ => {}
     }
@@ -178,7 +181,7 @@ pub(crate) fn write_described(
 
 /// Whether the command adds an SSH key that the account already has, with the same settings and from the same author.
 pub(crate) fn repeats_key(state: &State, command: &Command) -> bool {
-    let Command::ChangeSshAccess { account, change: SshAccessChange::PutKey(key), .. } = command else {
+    let Command::Partners(ChangeSshAccess { account, change: SshAccessChange::PutKey(key), .. }) = command else {
         return false;
     };
     let is_same = |old: &SshKey| *old == SshKey { added_ms: old.added_ms, used_ms: old.used_ms, ..key.clone() };

@@ -111,7 +111,7 @@ pub struct AuditLowering {
     pub at_ms: u64,
 }
 
-/// See [`crate::Command::ChangeAuditLog`].
+/// See [`crate::AuditCommand::ChangeAuditLog`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AuditChange {
     /// Stores the first key. Has no effect if there is one.

@@ -10,10 +10,10 @@ use super::record::{AuditId, AuditRecord, Origin, SYSTEM, shortened_to};
 use super::retention::remove_audit_row;
 use crate::command::Command;
 use crate::ids::Sha256;
-use crate::legacy;
 use crate::outcome::{Outcome, Rejection};
 use crate::parameter_names::{AUDIT_RETENTION, MAX_AUDIT_RECORDS};
 use crate::state::State;
+use crate::{SetParameters, TooManyAuditLowerings, legacy};
 
 const SHORTEN_OPERATION: &str = "audit.shorten";
 /// The maximum number of rows that one command removes by age.
@@ -139,7 +139,9 @@ pub(super) fn count_removed_audit_row(state: &mut State, row: &AuditRecord) {
 /// The log's limits that a user's command would lower. Refuses the command if the record has no room for them.
 pub(super) fn lowered_audit_limits(state: &State, command: &Command) -> Result<Vec<Lowered>, Rejection> {
     let changes: Vec<_> = match command {
-        Command::SetParameters { changes, .. } => changes.iter().map(|it| (&it.name, &it.node, &it.value)).collect(),
+        Command::Parameters(SetParameters { changes, .. }) => {
+            changes.iter().map(|it| (&it.name, &it.node, &it.value)).collect()
+        }
         _ => Vec::new(),
     };
     if changes.is_empty() || !legacy::has_full_records(state) {
@@ -155,7 +157,7 @@ pub(super) fn lowered_audit_limits(state: &State, command: &Command) -> Result<V
     let lowered: Vec<Lowered> = limits.into_iter().filter_map(lowered).collect();
     let recent = state.audit.shortening().lowerings.iter().filter(|it| !may_forget_lowering(state, it)).count();
     if !lowered.is_empty() && recent + lowered.len() > LOWERINGS_MAX {
-        return Err(Rejection::TooManyAuditLowerings { limit: LOWERINGS_MAX as u64 });
+        return Err(TooManyAuditLowerings { limit: LOWERINGS_MAX as u64 }.into());
     }
     Ok(lowered)
 }

@@ -2,6 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `record` | the rows and their index |
 //! | `attributed`, `operations` | applying and recording the commands of users |
 //! | `retention` | adding and removing rows |
@@ -11,10 +12,12 @@
 
 mod attributed;
 mod chain;
+mod command;
 mod evidence;
 mod evidence_changes;
 mod operations;
 mod record;
+mod rejection;
 mod retention;
 pub(crate) mod snapshot;
 
@@ -27,6 +30,7 @@ pub(crate) use attributed::{
     repeats_key, write_audit, write_described,
 };
 pub use chain::{ChainCheck, ChainError};
+pub use command::AuditCommand;
 pub use evidence::{
     AuditChange, AuditKey, AuditLowering, AuditShortening, AuditSignature, EarlyRemovals, is_signature_due,
 };
@@ -36,6 +40,7 @@ pub(crate) use operations::action_of;
 use record::AuditIndex;
 pub use record::{AuditId, AuditRecord, Origin};
 pub(crate) use record::{SYSTEM, shortened, shortened_to};
+pub use rejection::AuditRejection;
 pub(crate) use retention::check_audit_keeps_rows_since;
 pub use retention::check_holds;
 

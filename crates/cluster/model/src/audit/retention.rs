@@ -7,13 +7,13 @@ use super::attributed::describes_changes;
 use super::chain::Link;
 use super::evidence_changes::count_removed_audit_row;
 use super::record::{AuditId, AuditRecord};
-use crate::command::{Command, ParameterChange, ParameterChanges};
+use crate::command::Command;
 use crate::formats::Feature;
 use crate::outcome::Rejection;
 use crate::parameter_names::MAX_AUDIT_RECORDS;
 use crate::parameters::Parameters;
 use crate::state::State;
-use crate::{legacy, tracking};
+use crate::{BatchRefused, ParameterChange, ParameterChanges, SetParameters, legacy, tracking};
 
 /// The maximum number of rows that one command removes for each of the two removal reasons. If the limit is lowered, the log shrinks over
 /// several commands.
@@ -48,7 +48,7 @@ impl Parameters {
         let reason = format!(
             "the audit log cannot hold the rows of this change, because Audit.maxRecords is {limit}: raise it, or make the change in parts"
         );
-        Rejection::BatchRefused { reason }
+        BatchRefused { reason }.into()
     }
 }
 
@@ -86,7 +86,7 @@ pub(crate) fn check_audit_keeps_rows_since(state: &State, earlier: &State) -> Re
 
 /// Predicts that refusal from the number of commands, for a dry run. A batch that sets the limit itself is not judged.
 pub fn check_holds(state: &State, commands: &[Command]) -> Result<(), Rejection> {
-    let sets_limit = |command: &Command| matches!(command, Command::SetParameters { changes: ParameterChanges::One(ParameterChange { name, .. }), .. } if name == MAX_AUDIT_RECORDS);
+    let sets_limit = |command: &Command| matches!(command, Command::Parameters(SetParameters { changes: ParameterChanges::One(ParameterChange { name, .. }), .. }) if name == MAX_AUDIT_RECORDS);
     let rows = commands.iter().filter(|command| command.is_of_configuration()).count() as u64;
     let fits = rows < state.parameters.audit_rows_max() || commands.iter().any(sets_limit) || !describes_changes(state);
     if fits { Ok(()) } else { Err(state.parameters.too_many_audit_rows()) }

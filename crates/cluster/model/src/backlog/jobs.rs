@@ -10,14 +10,14 @@ use serde::{Deserialize, Serialize};
 
 use super::Backlog;
 use super::staging::StagedPart;
-use crate::command::{EncodedCommand, NewAccount};
+use crate::command::EncodedCommand;
 use crate::files::{self, OwnedPath, Walk};
 use crate::ids::{BlobId, EventId, NodeId, TransferId, WorkerId};
 use crate::names::{AccountName, EventKey};
 use crate::queue::StepReport;
 use crate::state::State;
 use crate::transfers::{self, AddressedNote};
-use crate::{contents, legacy};
+use crate::{NewAccount, contents, legacy};
 
 /// The number of queued reference-update rows that a tick processes while the cluster uses the formats of release 0.8.
 const ROWS_PER_TICK: usize = 16;

@@ -9,9 +9,10 @@ use serde::{Deserialize, Serialize};
 
 use super::Backlog;
 use super::jobs::{Job, queue_job};
-use crate::command::{Command, EncodedCommand, NewAccount};
+use crate::command::{Command, EncodedCommand};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
+use crate::{CommitBatch, ImportAccounts, NewAccount};
 
 /// Leaves room for the other fields of the command.
 pub(crate) const PART_BYTES_MAX: usize = Command::BYTES_MAX - 1024;
@@ -82,8 +83,8 @@ impl Backlog {
     /// The commands that would stage the parts of a final command again. Other commands have none.
     pub(crate) fn staging_commands_for(&self, command: &Command) -> Vec<Command> {
         match command {
-            Command::CommitBatch { batch, .. } => self.staging_commands::<EncodedCommand>(*batch),
-            Command::ImportAccounts { import, .. } => self.staging_commands::<NewAccount>(*import),
+            Command::Configuration(CommitBatch { batch, .. }) => self.staging_commands::<EncodedCommand>(*batch),
+            Command::Partners(ImportAccounts { import, .. }) => self.staging_commands::<NewAccount>(*import),
             _ => Vec::new(),
         }
     }
@@ -91,8 +92,8 @@ impl Backlog {
     /// Drops the parts of a final command.
     pub(crate) fn unstage_for(&mut self, command: &Command) {
         match command {
-            Command::CommitBatch { batch, .. } => self.unstage_change::<EncodedCommand>(*batch),
-            Command::ImportAccounts { import, .. } => self.unstage_change::<NewAccount>(*import),
+            Command::Configuration(CommitBatch { batch, .. }) => self.unstage_change::<EncodedCommand>(*batch),
+            Command::Partners(ImportAccounts { import, .. }) => self.unstage_change::<NewAccount>(*import),
             _ => {}
         }
     }

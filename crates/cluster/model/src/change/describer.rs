@@ -8,6 +8,7 @@ use super::values::text;
 use super::{ChangeDescription, ChangeEffect, FieldChange, FieldChangeKind, Fields, events};
 use crate::command::Command;
 use crate::state::State;
+use crate::{ChangeEvents, ChangeSharedRoutes, PutAdministrator, PutIntegration};
 
 /// Describes commands. Use one for all commands of a batch, because it remembers which partners belong to what.
 #[derive(Default)]
@@ -29,7 +30,7 @@ impl ChangeDescriber {
         command: &Command,
     ) -> Option<(ChangeDescription, [Option<String>; 2])> {
         let [old, new] = match command {
-            Command::ChangeEvents { events, .. } => events::sides(before, after, events),
+            Command::Queue(ChangeEvents { events, .. }) => events::sides(before, after, events),
             _ => [Subject::of_command(before, command)?, Subject::of_command(after, command)?],
         };
         let effect = match (&old.fields, &new.fields) {
@@ -43,7 +44,7 @@ impl ChangeDescriber {
             compare_fields(old.fields.as_ref().unwrap_or(&none), new.fields.as_ref().unwrap_or(&none), &text);
         let summaries = summaries([&old, &new], &fields);
         let mut owners = affected_owners(command, [&old.owners, &new.owners], &fields);
-        if let (Command::PutIntegration { name, .. }, ChangeEffect::Change) = (command, effect)
+        if let (Command::Integrations(PutIntegration { name, .. }), ChangeEffect::Change) = (command, effect)
             && let Some(users) = self.index.users_of(after, name)
         {
             owners.add(users);
@@ -75,10 +76,10 @@ fn summaries(sides: [&Subject; 2], fields: &[FieldChange]) -> [Option<String>; 2
 /// A change of nothing but a list of partners affects only those that join or leave it.
 fn affected_owners(command: &Command, [old, new]: [&Owners; 2], fields: &[FieldChange]) -> Owners {
     let is_of_list = match command {
-        Command::ChangeSharedRoutes { .. } => {
+        Command::Routes(ChangeSharedRoutes { .. }) => {
             fields.iter().all(|change| ["accounts", "groups"].contains(&&*change.field))
         }
-        Command::PutAdministrator { .. } => true,
+        Command::Administrators(PutAdministrator { .. }) => true,
         _ => false,
     };
     if is_of_list {

@@ -2,36 +2,46 @@
 
 use super::Fields;
 use super::rows::{self, Row};
-use crate::command::{Command, EventAction, ResolveAnswer};
+use crate::command::Command;
 use crate::encryption::ErasureChange;
+use crate::{
+    ChangeErasure, ChangeEvents, CreateApiToken, CreateJoinToken, DistrustAuthority, EventAction, FinishRotation,
+    PutAccount, RecordOperation, ResolveAnswer, RestoreLateFiles,
+};
 
 /// The details are equal in each repetition of a request.
 pub(crate) fn details_of(command: &Command) -> Fields {
     use Command as C;
     let row = Row::default();
     let row = match command {
-        C::RecordOperation { before, after, .. } => row.with("replaces", before).with("details", after),
-        C::PutAccount(put) => row.with("is_same_password", put.is_same_password.then_some(true)),
-        C::ChangeEvents { action: EventAction::Retry { steps: Some(steps) }, .. } => {
+        C::Audit(RecordOperation { before, after, .. }) => row.with("replaces", before).with("details", after),
+        C::Partners(PutAccount(put)) => row.with("is_same_password", put.is_same_password.then_some(true)),
+        C::Queue(ChangeEvents { action: EventAction::Retry { steps: Some(steps) }, .. }) => {
             row.with("steps to run", rows::steps(steps))
         }
-        C::ChangeEvents { action: EventAction::RetryWithCurrentRoute, .. } => row.with("route", "the current one"),
-        C::ChangeEvents { action: EventAction::Resolve(answer), .. } => row.with(
+        C::Queue(ChangeEvents { action: EventAction::RetryWithCurrentRoute, .. }) => {
+            row.with("route", "the current one")
+        }
+        C::Queue(ChangeEvents { action: EventAction::Resolve(answer), .. }) => row.with(
             "answer",
             if *answer == ResolveAnswer::Happened { "the step took effect" } else { "repeat the step" },
         ),
-        C::CreateApiToken(token) => {
+        C::Administrators(CreateApiToken(token)) => {
             let lifetime_s = token.expires_ms.map(|end_ms| end_ms.saturating_sub(token.now_ms) / 1000);
             row.with("lifetime", lifetime_s.map_or_else(|| "unlimited".to_owned(), |seconds| format!("{seconds} s")))
         }
         // In minutes, because the expiry also contains the difference between the log's time and the node's.
-        C::CreateJoinToken { expires_ms, now_ms, .. } => {
+        C::Members(CreateJoinToken { expires_ms, now_ms, .. }) => {
             row.with("lifetime", format!("{} min", expires_ms.saturating_sub(*now_ms) / 60_000))
         }
-        C::DistrustAuthority { force, .. } | C::FinishRotation { force, .. } => row.with("force", force),
-        C::ChangeErasure { change: ErasureChange::Request { is_urgent }, .. } => row.with("is_urgent", is_urgent),
-        C::ChangeErasure { change: ErasureChange::DropHistory { until }, .. } => row.with("history up to event", until),
-        C::RestoreLateFiles { changes, .. } => {
+        C::Trust(DistrustAuthority { force, .. } | FinishRotation { force, .. }) => row.with("force", force),
+        C::Encryption(ChangeErasure { change: ErasureChange::Request { is_urgent }, .. }) => {
+            row.with("is_urgent", is_urgent)
+        }
+        C::Encryption(ChangeErasure { change: ErasureChange::DropHistory { until }, .. }) => {
+            row.with("history up to event", until)
+        }
+        C::Recovery(RestoreLateFiles { changes, .. }) => {
             let files = changes.file_changes().map(|(verb, account, path)| format!("{verb} {path} of {account}"));
             row.with("files", files.collect::<Vec<_>>())
         }

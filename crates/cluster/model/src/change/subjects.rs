@@ -8,7 +8,7 @@ use super::rows::{self, Row};
 use super::secrets::without_secrets;
 use super::{Fields, events, values};
 use crate::approvals::ApprovalChange;
-use crate::command::{AddAdministratorCertificate, Command, CreateApiToken, ParameterChange, ParameterChanges};
+use crate::command::Command;
 use crate::encryption::EncryptionChange;
 use crate::expectations::ExpectationOwner;
 use crate::integrations::Integration;
@@ -18,6 +18,17 @@ use crate::partners::{SshAccessChange, SshKey};
 use crate::routes::SharedRouteChange;
 use crate::sealed::Sealed;
 use crate::state::State;
+use crate::{
+    AddAdministratorCertificate, AdmitMember, CancelUpload, ChangeAcmeCertificate, ChangeAuditLog, ChangeEncryption,
+    ChangeErasure, ChangeEvents, ChangeReserve, ChangeSharedRoutes, ChangeSshAccess, ChangeSshHostKeys,
+    ConfirmSecondFactor, CreateApiToken, CreateJoinToken, DistrustAuthority, EndLoginSession, EndPartnerSession,
+    EndQuarantine, EnrolSecondFactor, FinishRotation, FireSchedule, MoveMember, OpenLoginSession, ParameterChange,
+    ParameterChanges, PutAccount, PutAdministrator, PutExpectation, PutIntegration, PutKindRoute, PutPartnerGroup,
+    RecordOperation, RemoveAccount, RemoveAdministrator, RemoveAdministratorCertificate, RemoveExpectation, RemoveFile,
+    RemoveIntegration, RemoveMember, RemovePartnerGroup, RemoveSecondFactor, ReplaceAuthority, RestoreLateFiles,
+    ResubmitTransfer, RevokeApiToken, RevokeCertificate, RotateSecret, SetAdministratorEnabled, SetLane,
+    SetMemberLeaving, SetMemberZone, SetParameters, SetTransactionManager, TrustAuthority, UnlockAdministrator,
+};
 
 /// The subject of a command in one state.
 pub(crate) struct Subject {
@@ -120,21 +131,21 @@ impl Lookup<'_> {
         use Command as C;
         let state = self.state;
         Some(match self.command {
-            C::PutAccount(crate::PutAccount { name, .. }) => Subject::new(
+            C::Partners(PutAccount(crate::PutAccount { name, .. })) => Subject::new(
                 format!("account {name}"),
                 state.partners.accounts().get(name).map(|row| rows::account(state, row)),
             )
             .of(Owners::account(name)),
-            C::RemoveAccount { name } => {
+            C::Partners(RemoveAccount { name }) => {
                 let row = state.partners.accounts().get(name).map(|row| rows::account_and_belongings(state, row));
                 Subject::new(format!("account {name}"), row).of(Owners::account(name))
             }
-            C::PutPartnerGroup(crate::PutPartnerGroup { name, .. }) => Subject::new(
+            C::Partners(PutPartnerGroup(crate::PutPartnerGroup { name, .. })) => Subject::new(
                 format!("group {name}"),
                 state.partners.groups().get(name).map(|row| rows::group(state, row)),
             )
             .of(Owners::group(name)),
-            C::RemovePartnerGroup { name, .. } => {
+            C::Partners(RemovePartnerGroup { name, .. }) => {
                 let expectations = rows::expectation_names(state, ExpectationOwner::Group(name.clone()));
                 let row = state
                     .partners
@@ -143,35 +154,35 @@ impl Lookup<'_> {
                     .map(|row| rows::group(state, row).with("expectations", expectations));
                 Subject::new(format!("group {name}"), row)
             }
-            C::ChangeSshAccess {
+            C::Partners(ChangeSshAccess {
                 account,
                 change: SshAccessChange::PutKey(SshKey { fingerprint, .. }) | SshAccessChange::RemoveKey { fingerprint },
                 ..
-            } => {
+            }) => {
                 let key = state.partners.ssh_keys().get(&(account.clone(), fingerprint.clone()));
                 let row = key.map(|key| Row::of(key, &["public", "added_by", "added_ms", "used_ms"]));
                 Subject::new(format!("SSH key {fingerprint} of {account}"), row).of(Owners::account(account))
             }
-            C::ChangeSshAccess { account, .. } => {
+            C::Partners(ChangeSshAccess { account, .. }) => {
                 let secret = state.partners.second_factors().get(account).map(|factor| &factor.secret);
                 self.second_factor(&format!("the partner {account}"), secret).of(Owners::account(account))
             }
-            C::PutKindRoute { account, kind, .. } => self.route(account, kind),
-            C::ChangeSharedRoutes {
+            C::Routes(PutKindRoute { account, kind, .. }) => self.route(account, kind),
+            C::Routes(ChangeSharedRoutes {
                 change: SharedRouteChange::Put { kind, .. } | SharedRouteChange::Remove { kind, .. },
                 ..
-            } => {
+            }) => {
                 let row = state.routes.shared_routes().get(kind);
                 Subject::new(kind.shared_in_words(), row.map(rows::shared_route))
                     .of(row.map(Owners::of_shared_route).unwrap_or_default())
             }
-            C::FireSchedule { account, kind, .. } => Subject { fields: None, ..self.route(account, kind) },
-            C::PutExpectation { key, .. } | C::RemoveExpectation { key, .. } => {
+            C::Routes(FireSchedule { account, kind, .. }) => Subject { fields: None, ..self.route(account, kind) },
+            C::Expectations(PutExpectation { key, .. } | RemoveExpectation { key, .. }) => {
                 let row =
                     state.expectations.get(key).map(|row| Row::of(row, &["version", "first_version", "changed_ms"]));
                 Subject::new(format!("expectation {key}"), row).of(Owners::of_expectation(&key.owner))
             }
-            C::PutIntegration { name, .. } | C::RemoveIntegration { name, .. } => {
+            C::Integrations(PutIntegration { name, .. } | RemoveIntegration { name, .. }) => {
                 let stored = state.integrations.get(name);
                 let row = stored.map(rows::integration);
                 let is_partner = stored.is_some_and(|row| row.kind == Integration::AS2_PARTNER);
@@ -179,26 +190,26 @@ impl Lookup<'_> {
                 let owners = Owners::accounts(account.and_then(|name| AccountName::parse(name).ok()));
                 Subject::new(format!("{} {name}", stored.map_or("integration", |row| &row.kind)), row).of(owners)
             }
-            C::ChangeEvents { events, .. } => Subject::new(events::name_of(events), None),
-            C::RemoveFile { account, path, .. } => {
+            C::Queue(ChangeEvents { events, .. }) => Subject::new(events::name_of(events), None),
+            C::Files(RemoveFile { account, path, .. }) => {
                 self.brief(format!("file {path} of {account}")).of(Owners::account(account))
             }
-            C::CancelUpload { account, id } => {
+            C::Uploads(CancelUpload { account, id }) => {
                 self.brief(format!("upload {id} of {account}")).of(Owners::account(account))
             }
-            C::ResubmitTransfer { transfer, .. } => {
+            C::Queue(ResubmitTransfer { transfer, .. }) => {
                 let account = state.transfers.get(transfer).map(|row| row.account.clone());
                 self.brief(format!("transfer {transfer}")).of(Owners::accounts(account))
             }
-            C::EndQuarantine { blob, .. } => {
+            C::Files(EndQuarantine { blob, .. }) => {
                 let account = state.files.quarantine().get(blob).map(|row| row.original.account.clone());
                 self.brief(format!("file {blob} in the quarantine")).of(Owners::accounts(account))
             }
-            C::EndPartnerSession { id } => {
+            C::Partners(EndPartnerSession { id }) => {
                 let account = state.partners.sessions().get(id).map(|row| row.account.clone());
                 self.brief(format!("session {id}")).of(Owners::accounts(account))
             }
-            C::RestoreLateFiles { cluster, changes, .. } => {
+            C::Recovery(RestoreLateFiles { cluster, changes, .. }) => {
                 let accounts = changes.file_changes().map(|(_, account, _)| account.clone());
                 Subject::new(format!("the late files of cluster {cluster:032x}"), None).of(Owners::accounts(accounts))
             }
@@ -211,29 +222,32 @@ impl Lookup<'_> {
         use Command as C;
         let state = self.state;
         Some(match self.command {
-            C::PutAdministrator { name, .. }
-            | C::SetAdministratorEnabled { name, .. }
-            | C::RemoveAdministrator { name } => self.administrator(name),
-            C::UnlockAdministrator { name } => self.brief(format!("the failed logins of {name}")),
-            C::EnrolSecondFactor { name, .. }
-            | C::ConfirmSecondFactor { name, .. }
-            | C::RemoveSecondFactor { name } => {
+            C::Administrators(
+                PutAdministrator { name, .. } | SetAdministratorEnabled { name, .. } | RemoveAdministrator { name },
+            ) => self.administrator(name),
+            C::Administrators(UnlockAdministrator { name }) => self.brief(format!("the failed logins of {name}")),
+            C::Administrators(
+                EnrolSecondFactor { name, .. } | ConfirmSecondFactor { name, .. } | RemoveSecondFactor { name },
+            ) => {
                 let secret = state.administrators.second_factors().get(name).map(|factor| &factor.secret);
                 self.second_factor(&format!("the administrator {name}"), secret)
             }
-            C::CreateApiToken(CreateApiToken { name, .. }) | C::RevokeApiToken { name } => {
+            C::Administrators(CreateApiToken(CreateApiToken { name, .. }) | RevokeApiToken { name }) => {
                 let row = state.administrators.api_token(name).map(|token| Row::of(token, &["name", "created_ms"]));
                 Subject::new(format!("API token {name}"), row).drawing("expires_at")
             }
-            C::AddAdministratorCertificate(AddAdministratorCertificate { fingerprint, .. })
-            | C::RemoveAdministratorCertificate { fingerprint, .. } => {
+            C::Administrators(
+                AddAdministratorCertificate(AddAdministratorCertificate { fingerprint, .. })
+                | RemoveAdministratorCertificate { fingerprint, .. },
+            ) => {
                 let row = state.administrators.certificates().get(fingerprint).map(|row| Row::of(row, &["created_ms"]));
                 self.brief_with(format!("client certificate {fingerprint}"), row)
             }
-            C::OpenLoginSession(crate::OpenLoginSession { id, .. }) | C::EndLoginSession { id } => self.brief_with(
-                format!("session {id}"),
-                state.administrators.login_sessions().get(id).map(|row| Row::of(row, &["created_ms"])),
-            ),
+            C::Administrators(OpenLoginSession(crate::OpenLoginSession { id, .. }) | EndLoginSession { id }) => self
+                .brief_with(
+                    format!("session {id}"),
+                    state.administrators.login_sessions().get(id).map(|row| Row::of(row, &["created_ms"])),
+                ),
             C::ChangeApprovals(ApprovalChange::SetPolicy(_)) => {
                 let policy = state.approvals.policy();
                 self.brief_with("four eyes", Some(Row::of(policy, &[]).with("enabled", policy.is_some())))
@@ -249,70 +263,74 @@ impl Lookup<'_> {
         let value =
             |name: &str, node| state.parameters.get(&(name.to_owned(), node)).map(|row| Value::from(&*row.value));
         Some(match self.command {
-            C::SetParameters { changes: ParameterChanges::One(ParameterChange { name, node, .. }), .. } => {
+            C::Parameters(SetParameters {
+                changes: ParameterChanges::One(ParameterChange { name, node, .. }), ..
+            }) => {
                 let row = Row(value(name, *node).map(|value| ("value".to_owned(), value)).into_iter().collect());
                 self.brief_with(format!("parameter {}", of_node(name, *node)), Some(row))
             }
-            C::SetParameters { changes: ParameterChanges::Import(changes), .. } => {
+            C::Parameters(SetParameters { changes: ParameterChanges::Import(changes), .. }) => {
                 let values =
                     changes.iter().filter_map(|it| Some((of_node(&it.name, it.node), value(&it.name, it.node)?)));
                 Subject::new("the parameters", Some(Row(values.collect())))
             }
-            C::CreateJoinToken { secret_hash, .. } => {
+            C::Members(CreateJoinToken { secret_hash, .. }) => {
                 let row = state.members.join_tokens().get(secret_hash).map(|token| Row::of(token, &["created_ms"]));
                 Subject::new("a join token", row).drawing("expires_at")
             }
-            C::AdmitMember(member) => {
+            C::Members(AdmitMember(member)) => {
                 self.members(state.members.values().find(|row| row.mesh_address == member.mesh_address))
             }
-            C::RemoveMember { node, .. } => self.members(state.members.get(node)),
-            C::MoveMember { .. } => self.members(None),
-            C::SetMemberZone { node, .. } => {
+            C::Members(RemoveMember { node, .. }) => self.members(state.members.get(node)),
+            C::Members(MoveMember { .. }) => self.members(None),
+            C::Members(SetMemberZone { node, .. }) => {
                 let rules = if state.members.spans_zones() { "on" } else { "off" };
                 let row = Row::default().with("zone", state.members.zone_of(*node)).with("zone rules", rules);
                 self.brief_with(format!("node {node}"), Some(row))
             }
-            C::SetMemberLeaving { node, .. } => self.brief(format!("node {node}")),
-            C::SetTransactionManager { .. } => self.brief("the Transaction Managers"),
-            C::SetLane { lane, .. } => {
+            C::Members(SetMemberLeaving { node, .. }) => self.brief(format!("node {node}")),
+            C::Members(SetTransactionManager { .. }) => self.brief("the Transaction Managers"),
+            C::Queue(SetLane { lane, .. }) => {
                 let row = state.queue.lane(lane).map(|(_, row)| Row::of(row, &["name", "totals"]));
                 self.brief_with(format!("lane {lane}"), row)
             }
-            C::ChangeReserve { .. } => self.brief("the hand-over to a reserve"),
-            C::TrustAuthority { authority: crate::Authority { fingerprint, .. } }
-            | C::ReplaceAuthority { authority: crate::Authority { fingerprint, .. }, .. }
-            | C::DistrustAuthority { fingerprint, .. } => {
+            C::Members(ChangeReserve { .. }) => self.brief("the hand-over to a reserve"),
+            C::Trust(
+                TrustAuthority { authority: crate::Authority { fingerprint, .. } }
+                | ReplaceAuthority { authority: crate::Authority { fingerprint, .. }, .. }
+                | DistrustAuthority { fingerprint, .. },
+            ) => {
                 let row = state.trust.authorities().get(fingerprint).map(|row| Row::of(row, &["added_ms"]));
                 self.brief_with(format!("CA {fingerprint}"), row)
             }
-            C::RevokeCertificate { serial, .. } => {
+            C::Trust(RevokeCertificate { serial, .. }) => {
                 let row = state.trust.revocations().get(serial).map(|row| Row::of(row, &["revoked_ms"]));
                 self.brief_with(format!("the revocation of certificate {serial}"), row)
             }
-            C::ChangeAcmeCertificate { alias, .. } => {
+            C::Trust(ChangeAcmeCertificate { alias, .. }) => {
                 let row = state.trust.acme_certificates().get(alias).map(|row| rows::acme(&row.settings));
                 Subject::new(format!("ACME certificate {alias}"), row)
             }
-            C::ChangeSshHostKeys { .. } => {
+            C::Trust(ChangeSshHostKeys { .. }) => {
                 let keys = state.trust.ssh_host_keys().values();
                 let row = keys.fold(Row::default(), |row, key| row.with(&key.algorithm, &key.fingerprint));
                 self.brief_with("the SSH host keys", Some(row))
             }
-            C::ChangeAuditLog { .. } => self.brief_with(
+            C::Audit(ChangeAuditLog { .. }) => self.brief_with(
                 "the audit log's key",
                 Some(Row::default().with("fingerprint", brief(state, self.command))),
             ),
-            C::RotateSecret { .. } | C::FinishRotation { .. } => self.brief("the rotation of the cluster secret"),
-            C::ChangeEncryption {
+            C::Trust(RotateSecret { .. } | FinishRotation { .. }) => self.brief("the rotation of the cluster secret"),
+            C::Encryption(ChangeEncryption {
                 change: EncryptionChange::AddKey { number, .. } | EncryptionChange::RetireKey { number },
                 ..
-            } => {
+            }) => {
                 let words = |key: &crate::DataKeyRow| if key.retirement.is_some() { "retiring" } else { "in use" };
                 let row = state.encryption.data_keys().get(number).map(|key| Row::default().with("state", words(key)));
                 Subject::new(format!("data key {number}"), row)
             }
-            C::ChangeErasure { .. } => Subject::new("the erasure of deleted data", None),
-            C::RecordOperation { operation, subject, .. } => {
+            C::Encryption(ChangeErasure { .. }) => Subject::new("the erasure of deleted data", None),
+            C::Audit(RecordOperation { operation, subject, .. }) => {
                 Subject::new(if subject.is_empty() { operation } else { subject }, None)
             }
             _ => return None,

@@ -6,12 +6,11 @@
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::Command;
-use super::files::{FileStored, StoreFile};
-use super::steps::ChangeRun;
 use crate::legacy::{CommandForm, OldCommand};
 use crate::named::{self, NamedError};
 use crate::numbered::Numbered;
 use crate::runs::RunChange;
+use crate::{ChangeRun, FileStored, FinishUpload, StageBatch, StoreFile};
 
 /// Precedes a command with named fields. It is far above the number of any variant.
 const NAMED: u32 = 10_000;
@@ -57,7 +56,9 @@ impl EncodedCommand {
     /// The file of a command that was made from a [`FileStored`] alone.
     pub(crate) fn decode_file(&self) -> Option<FileStored> {
         match self.decode()? {
-            Command::StoreFile(StoreFile { account_created_ms: None, client_modified_ms: None, file }) => Some(file),
+            Command::Files(StoreFile(StoreFile { account_created_ms: None, client_modified_ms: None, file })) => {
+                Some(file)
+            }
             _ => None,
         }
     }
@@ -109,8 +110,8 @@ impl Command {
             Self::Attributed { command, .. }
             | Self::IfVersion { command, .. }
             | Self::Once { command, .. }
-            | Self::FinishUpload { file: command, .. }
-            | Self::ChangeRun(ChangeRun { change: RunChange::Fetched { file: command, .. }, .. })
+            | Self::Uploads(FinishUpload { file: command, .. })
+            | Self::Runs(ChangeRun(ChangeRun { change: RunChange::Fetched { file: command, .. }, .. }))
             | Self::WithContents { command, .. } => Some(command),
             _ => None,
         }
@@ -119,7 +120,7 @@ impl Command {
     /// Whether this version can also decode the nested commands. A node that skipped a partly unreadable command would diverge from the
     /// others. Every version rejects deeper nesting.
     pub fn is_readable(&self) -> bool {
-        if let Self::StageBatch { commands, .. } = self {
+        if let Self::Configuration(StageBatch { commands, .. }) = self {
             return commands.iter().all(|command| command.decode().is_some());
         }
         let Some(inner) = self.inner() else { return true };

@@ -3,12 +3,24 @@
 //! A new command takes the next number after the highest. The gaps belong to [old forms](crate::legacy), or to commands that no release
 //! has proposed.
 
-use super::Command;
 use crate::numbered::numbered;
+use crate::{
+    AdministratorCommand, As2Command, AuditCommand, Command, ConfigurationCommand, ContentCommand, EncryptionCommand,
+    ExpectationCommand, FileCommand, IntegrationCommand, MemberCommand, ParameterCommand, PartnerCommand, QueueCommand,
+    RecoveryCommand, RouteCommand, RunCommand, TrackingCommand, TrustCommand, UploadCommand,
+};
 
 numbered! {
     Command {
         Tick = 0,
+        Attributed = 44,
+        IfVersion = 55,
+        Once = 56,
+        WithContents = 83,
+        ChangeApprovals = 109,
+        SetClockBack = 120,
+    }
+    Members(MemberCommand) {
         CreateCluster = 1,
         CreateJoinToken = 2,
         AdmitMember = 3,
@@ -16,36 +28,42 @@ numbered! {
         MoveMember = 5,
         NodeStarted = 6,
         NodeLost = 7,
-        PutAccount = 9,
-        RemoveAccount = 10,
-        PutAdministrator = 11,
-        RemoveAdministrator = 12,
-        RemoveFile = 15,
-        MoveFile = 16,
-        ReplicaAdded = 17,
-        ReplicaLost = 18,
-        Claim = 19,
-        BeginStep = 20,
-        PublishFile = 21,
-        RenewLeases = 22,
-        Complete = 23,
+        SetTransactionManager = 39,
+        SetMemberLeaving = 43,
+        SetMemberZone = 111,
+        ChangeReserve = 113,
+        MemberFilled = 115,
+    }
+    Trust(TrustCommand) {
         TrustAuthority = 27,
-        PublishEvents = 28,
-        ChangeEvents = 29,
-        SetLane = 30,
-        PutKindRoute = 31,
-        RecordOperation = 33,
-        SetParameters = 34,
         ReportCertificates = 35,
         RevokeCertificate = 36,
         ReplaceAuthority = 37,
         DistrustAuthority = 38,
-        SetTransactionManager = 39,
         RotateSecret = 40,
         SecretAdopted = 41,
         FinishRotation = 42,
-        SetMemberLeaving = 43,
-        Attributed = 44,
+        ChangeAcmeCertificate = 69,
+        ChangeSshHostKeys = 82,
+    }
+    Parameters(ParameterCommand) {
+        SetParameters = 34,
+    }
+    Partners(PartnerCommand) {
+        PutAccount = 9,
+        RemoveAccount = 10,
+        OpenPartnerSession = 66,
+        EndPartnerSession = 67,
+        ChangeSshAccess = 81,
+        PutPartnerGroup = 86,
+        RemovePartnerGroup = 87,
+        DirectoryAnswered = 91,
+        StageAccounts = 97,
+        ImportAccounts = 98,
+    }
+    Administrators(AdministratorCommand) {
+        PutAdministrator = 11,
+        RemoveAdministrator = 12,
         CreateApiToken = 45,
         RevokeApiToken = 46,
         OpenLoginSession = 47,
@@ -56,19 +74,18 @@ numbered! {
         ConfirmSecondFactor = 52,
         RemoveSecondFactor = 53,
         SealSecondFactor = 54,
-        IfVersion = 55,
-        Once = 56,
         SetAdministratorEnabled = 57,
-        ResubmitTransfer = 58,
         AddAdministratorCertificate = 59,
         RemoveAdministratorCertificate = 60,
-        OpenUpload = 62,
-        AppendToUpload = 63,
-        FinishUpload = 64,
-        CancelUpload = 65,
-        OpenPartnerSession = 66,
-        EndPartnerSession = 67,
-        ChangeAcmeCertificate = 69,
+    }
+    Configuration(ConfigurationCommand) {
+        StageBatch = 104,
+        CommitBatch = 105,
+        SettleItems = 123,
+    }
+    Files(FileCommand) {
+        RemoveFile = 15,
+        MoveFile = 16,
         StoreFile = 70,
         MakeFolder = 71,
         RemoveFolder = 72,
@@ -77,48 +94,73 @@ numbered! {
         ChangeProperties = 75,
         LockEntry = 76,
         Unlock = 77,
-        RecordActivity = 78,
+        EndQuarantine = 94,
+    }
+    Uploads(UploadCommand) {
+        OpenUpload = 62,
+        AppendToUpload = 63,
+        FinishUpload = 64,
+        CancelUpload = 65,
         SetUploadLength = 79,
         JoinUploads = 80,
-        ChangeSshAccess = 81,
-        ChangeSshHostKeys = 82,
-        WithContents = 83,
+    }
+    Contents(ContentCommand) {
+        ReplicaAdded = 17,
+        ReplicaLost = 18,
         ContentsWritten = 84,
-        PutPartnerGroup = 86,
-        RemovePartnerGroup = 87,
+        ChangeObject = 96,
+        DropReplica = 114,
+    }
+    Encryption(EncryptionCommand) {
+        ChangeErasure = 106,
+        ChangeEncryption = 108,
+    }
+    Queue(QueueCommand) {
+        Claim = 19,
+        BeginStep = 20,
+        RenewLeases = 22,
+        Complete = 23,
+        PublishEvents = 28,
+        ChangeEvents = 29,
+        SetLane = 30,
+        ResubmitTransfer = 58,
+    }
+    Routes(RouteCommand) {
+        PutKindRoute = 31,
+        FireSchedule = 93,
+        ChangeSharedRoutes = 100,
+    }
+    Runs(RunCommand) {
+        PublishFile = 21,
+        ChangeRun = 92,
+    }
+    Integrations(IntegrationCommand) {
         PutIntegration = 88,
         RemoveIntegration = 89,
         SealIntegration = 90,
-        DirectoryAnswered = 91,
-        ChangeRun = 92,
-        FireSchedule = 93,
-        EndQuarantine = 94,
-        FeedRead = 95,
-        ChangeObject = 96,
-        StageAccounts = 97,
-        ImportAccounts = 98,
         NoteSite = 99,
-        ChangeSharedRoutes = 100,
+        RequestSiteSlots = 116,
+    }
+    Tracking(TrackingCommand) {
+        RecordActivity = 78,
+        FeedRead = 95,
+    }
+    Audit(AuditCommand) {
+        RecordOperation = 33,
+        ChangeAuditLog = 110,
+    }
+    Expectations(ExpectationCommand) {
         PutExpectation = 101,
         RemoveExpectation = 102,
         AdvanceDeadlines = 103,
-        StageBatch = 104,
-        CommitBatch = 105,
-        ChangeErasure = 106,
-        ChangeEncryption = 108,
-        ChangeApprovals = 109,
-        ChangeAuditLog = 110,
-        SetMemberZone = 111,
-        ChangeReserve = 113,
-        DropReplica = 114,
-        MemberFilled = 115,
-        RequestSiteSlots = 116,
+    }
+    As2(As2Command) {
         StoreAs2Message = 117,
         QueueAs2Receipt = 118,
         RecordAs2Receipt = 119,
-        SetClockBack = 120,
+    }
+    Recovery(RecoveryCommand) {
         StageLateContents = 121,
         RestoreLateFiles = 122,
-        SettleItems = 123,
     }
 }

@@ -10,6 +10,11 @@ use crate::partners::{Account, SshAccessChange, SshKey};
 use crate::routes::SharedRouteChange;
 use crate::state::State;
 use crate::table::row_digest;
+use crate::{
+    BatchIncomplete, BatchRefused, BatchTooLarge, ChangeSharedRoutes, ChangeSshAccess, CommitBatch,
+    ConfigurationChanged, PutAccount, PutExpectation, PutIntegration, PutKindRoute, PutPartnerGroup, RemoveAccount,
+    RemoveExpectation, RemoveIntegration, RemovePartnerGroup, SetParameters, SettleItems, StageBatch,
+};
 
 /// These limits bound the work of the final command, and the rows that it adds to the audit log.
 const COMMANDS_MAX: usize = 60_000;
@@ -28,16 +33,18 @@ impl Stageable for EncodedCommand {
     }
 
     fn too_long(&self) -> Rejection {
-        Rejection::BatchRefused { reason: format!("one of its changes is longer than {PART_BYTES_MAX} bytes") }
+        Rejection::Configuration(BatchRefused {
+            reason: format!("one of its changes is longer than {PART_BYTES_MAX} bytes"),
+        })
     }
 
     fn too_large() -> Rejection {
         let (commands, removals) = (COMMANDS_MAX as u64, REMOVALS_MAX as u64);
-        Rejection::BatchTooLarge { commands, removals, bytes: Self::BYTES_MAX as u64 }
+        BatchTooLarge { commands, removals, bytes: Self::BYTES_MAX as u64 }.into()
     }
 
     fn staging_command(batch: u128, part: u32, commands: Vec<Self>, now_ms: u64) -> Command {
-        Command::StageBatch { batch, part, commands, now_ms }
+        StageBatch { batch, part, commands, now_ms }.into()
     }
 
     fn job_of(part: StagedPart<Self>) -> Job {
@@ -53,7 +60,8 @@ fn check_counts(commands: &[Command]) -> Result<(), Rejection> {
     let is_removal = |command: &&Command| {
         matches!(
             command,
-            Command::RemoveAccount { .. } | Command::RemovePartnerGroup { .. } | Command::RemoveIntegration { .. }
+            Command::Partners(RemoveAccount { .. } | RemovePartnerGroup { .. })
+                | Command::Integrations(RemoveIntegration { .. })
         )
     };
     let changes = commands.iter().filter(|command| command.is_of_configuration()).count();
@@ -75,21 +83,26 @@ impl Command {
     pub(crate) fn is_of_configuration(&self) -> bool {
         matches!(
             self,
-            Self::SetParameters { .. }
-                | Self::PutIntegration { .. }
-                | Self::RemoveIntegration { .. }
-                | Self::PutPartnerGroup(_)
-                | Self::RemovePartnerGroup { .. }
-                | Self::PutAccount(_)
-                | Self::RemoveAccount { .. }
-                | Self::ChangeSshAccess { change: SshAccessChange::PutKey(_) | SshAccessChange::RemoveKey { .. }, .. }
-                | Self::PutKindRoute { .. }
-                | Self::ChangeSharedRoutes {
-                    change: SharedRouteChange::Put { .. } | SharedRouteChange::Remove { .. },
-                    ..
-                }
-                | Self::PutExpectation { .. }
-                | Self::RemoveExpectation { .. }
+            Self::Parameters(SetParameters { .. })
+                | Self::Integrations(PutIntegration { .. } | RemoveIntegration { .. })
+                | Self::Partners(
+                    PutPartnerGroup(_)
+                        | RemovePartnerGroup { .. }
+                        | PutAccount(_)
+                        | RemoveAccount { .. }
+                        | ChangeSshAccess {
+                            change: SshAccessChange::PutKey(_) | SshAccessChange::RemoveKey { .. },
+                            ..
+                        }
+                )
+                | Self::Routes(
+                    PutKindRoute { .. }
+                        | ChangeSharedRoutes {
+                            change: SharedRouteChange::Put { .. } | SharedRouteChange::Remove { .. },
+                            ..
+                        }
+                )
+                | Self::Expectations(PutExpectation { .. } | RemoveExpectation { .. })
         )
     }
 }
@@ -105,7 +118,7 @@ pub fn batch_of(
     check_counts(commands)?;
     let parts = in_parts(commands.iter().map(EncodedCommand::new), batch, now_ms)?;
     let configuration = digest_of_items(state, commands).unwrap_or_else(|| configuration_digest(state));
-    let commit = Command::CommitBatch { batch, parts: parts.len() as u32, configuration };
+    let commit = Command::Configuration(CommitBatch { batch, parts: parts.len() as u32, configuration });
     Ok((parts, commit))
 }
 
@@ -131,7 +144,9 @@ fn read_batch(state: &State, staged: &[&EncodedCommand]) -> Option<(Vec<Command>
     let (mut commands, mut settled) = (Vec::new(), Vec::new());
     for command in staged {
         match command.decode()? {
-            Command::SettleItems { items } if state.formats().has(Feature::GuardedApply) => settled.extend(items),
+            Command::Configuration(SettleItems { items }) if state.formats().has(Feature::GuardedApply) => {
+                settled.extend(items)
+            }
             command if command.is_of_configuration() => commands.push(command),
             _ => return None,
         }
@@ -165,10 +180,10 @@ pub(crate) fn commit_batch(
     configuration: u64,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
-    let staged = state.backlog.staged_items::<EncodedCommand>(batch, parts).ok_or(Rejection::BatchIncomplete)?;
+    let staged = state.backlog.staged_items::<EncodedCommand>(batch, parts).ok_or(BatchIncomplete)?;
     let (commands, settled) = read_batch(state, &staged).ok_or(Rejection::NestedCommand)?;
     if digest_of_items(state, &commands) != Some(configuration) && configuration_digest(state) != configuration {
-        return Err(Rejection::ConfigurationChanged);
+        return Err(ConfigurationChanged.into());
     }
     check_counts(&commands)?;
     let mut next = state.clone();
@@ -182,7 +197,7 @@ pub(crate) fn commit_batch(
         } else {
             apply(&mut next)
         };
-        result.map_err(|rejection| Rejection::BatchRefused { reason: rejection.to_string() })?;
+        result.map_err(|rejection| BatchRefused { reason: rejection.to_string() })?;
     }
     settled.iter().try_for_each(|item| settle_item(&mut next, state, item))?;
     if let Some(action) = audit_action("configuration.apply", format!("{} changes", commands.len())) {

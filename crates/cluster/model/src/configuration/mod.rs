@@ -2,14 +2,17 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `batches` | many changes that take effect together |
 //! | `references` | the settings that name an account, a group or an integration |
 //! | `manual` | changes by hand, which a configuration file must not undo |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod batches;
+mod command;
 mod manual;
 mod references;
+mod rejection;
 pub(crate) mod snapshot;
 
 use crate::apply::Correction;
@@ -17,6 +20,7 @@ use crate::table::Table;
 
 pub use batches::batch_of;
 pub(crate) use batches::{commit_batch, configuration_digest};
+pub use command::ConfigurationCommand;
 use manual::ManualChanges;
 pub use manual::{ConfigurationItem, FileItem, ManualReview, OverwrittenChange, Stated, settlement, undone_by_request};
 pub(crate) use manual::{note_manual_account, noting_manual_changes};
@@ -25,6 +29,7 @@ pub use references::{
     users_of_account, users_of_group, users_of_integration,
 };
 pub(crate) use references::{has_lost_references, senders_to};
+pub use rejection::ConfigurationRejection;
 
 /// The record of the changes that were made by hand.
 #[derive(Clone, Default)]

@@ -1,8 +1,9 @@
 //! Small file contents travel inside the command that stores them, and stay in the state until their holders have written them to disk.
 
 use super::copies::is_written_enough;
+use crate::ChangeRun;
 use crate::as2::As2Change;
-use crate::command::{ChangeRun, Command, EncodedCommand};
+use crate::command::{Command, EncodedCommand};
 use crate::encryption::{self, Ciphertext};
 use crate::ids::{BlobId, NodeId};
 use crate::outcome::{Outcome, Rejection};
@@ -13,8 +14,10 @@ use crate::state::State;
 /// The id of the contents that a command introduces, if they may be encrypted.
 fn encrypted_contents(command: &Command) -> Option<BlobId> {
     match command {
-        Command::ChangeRun(ChangeRun { change: RunChange::HoldResult { result, .. }, .. }) => Some(result.file.blob),
-        Command::ChangeRun(ChangeRun { change: RunChange::As2 { change, .. }, .. }) => match &**change {
+        Command::Runs(ChangeRun(ChangeRun { change: RunChange::HoldResult { result, .. }, .. })) => {
+            Some(result.file.blob)
+        }
+        Command::Runs(ChangeRun(ChangeRun { change: RunChange::As2 { change, .. }, .. })) => match &**change {
             As2Change::Sealed { envelope, .. } => Some(envelope.blob),
             _ => None,
         },

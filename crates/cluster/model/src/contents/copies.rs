@@ -3,12 +3,12 @@
 use super::Contents;
 use super::carried::carry_while_needed;
 use super::zones::loses_zone_without;
-use crate::backlog;
 use crate::files::BlobRecord;
 use crate::ids::{BlobId, NodeId};
 use crate::members::Member;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
+use crate::{NoSuchBlob, backlog};
 
 /// The replication requirement for a file's contents.
 struct CopyRequirement {
@@ -127,7 +127,7 @@ pub(crate) fn replica_added(state: &mut State, blob: BlobId, node: NodeId) -> Re
             holders.insert(at, node);
         }
     };
-    state.contents.change_holders(blob, add).ok_or(Rejection::NoSuchBlob)?;
+    state.contents.change_holders(blob, add).ok_or(NoSuchBlob)?;
     carry_while_needed(state, blob);
     Ok(Outcome::Done)
 }
@@ -140,5 +140,5 @@ pub(crate) fn replica_lost(state: &mut State, blob: BlobId, node: NodeId) -> Res
             holders.retain(|holder| *holder != node);
         }
     };
-    state.contents.change_holders(blob, remove).map(|()| Outcome::Done).ok_or(Rejection::NoSuchBlob)
+    state.contents.change_holders(blob, remove).map(|()| Outcome::Done).ok_or(Rejection::Contents(NoSuchBlob))
 }

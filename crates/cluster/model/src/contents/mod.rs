@@ -8,6 +8,7 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `copies`, `replicas`, `zones` | the copies that exist, and those that are required |
 //! | `placement`, `rebalancing`, `store_faults` | where copies go |
 //! | `holds` | contents that are held for a scanner, and the transfers that wait with their contents |
@@ -18,6 +19,7 @@
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod carried;
+mod command;
 mod copies;
 mod encrypted;
 mod holds;
@@ -25,6 +27,7 @@ mod object_store;
 mod placement;
 mod rebalancing;
 mod recount;
+mod rejection;
 mod replicas;
 pub(crate) mod snapshot;
 mod store_faults;
@@ -44,6 +47,7 @@ use crate::table::Table;
 use crate::transfers::WaitingTransfers;
 
 pub(crate) use carried::{contents_written, with_contents};
+pub use command::ContentCommand;
 pub(crate) use copies::{check_holders, contents_held_by_none_but, replica_added, replica_lost};
 pub use copies::{is_short_of_copies, is_written_enough, written_holders};
 pub use encrypted::EncryptedBlob;
@@ -57,6 +61,7 @@ use recount::Recount;
 pub(crate) use recount::{
     Change, check_backlog, count_folder, recount, recount_rows, release_content, release_contents,
 };
+pub use rejection::ContentRejection;
 pub use replicas::{lacks_copies, may_carry_contents};
 pub use store_faults::{has_sound_store_besides, record_store_fault, store_fault};
 pub use zones::check_zones_without;

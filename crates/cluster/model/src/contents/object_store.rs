@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Contents;
+use crate::NoSuchIntegration;
 use crate::ids::BlobId;
 use crate::names::IntegrationName;
 use crate::outcome::{Outcome, Rejection};
@@ -52,7 +53,7 @@ pub(crate) fn change_object(
     let is_evicted = state.contents.get(&blob).is_some_and(|row| row.holders.is_empty());
     match change {
         ObjectChange::Copied { site } if !state.integrations.contains(site) => {
-            return Err(Rejection::NoSuchIntegration { name: site.clone() });
+            return Err(NoSuchIntegration { name: site.clone() }.into());
         }
         ObjectChange::Copied { site } if !state.contents.objects.contains(&blob) => {
             state.advance_clock(now_ms);

@@ -7,9 +7,9 @@ use super::zones::{keepers, zones_of_keepers};
 use crate::ids::{BlobId, NodeId};
 use crate::members::{Member, ZoneName};
 use crate::outcome::Rejection;
-use crate::parameter_names;
 use crate::parameters::Parameters;
 use crate::state::State;
+use crate::{TooFewReplicas, TooFewZones, parameter_names};
 
 /// Contents with copies in this many zones survive the loss of any one zone.
 pub const ZONES_WANTED: usize = 2;
@@ -28,15 +28,15 @@ impl State {
         #[cfg(feature = "planted-bugs")]
         let needed_zones = if crate::PlantedBug::AcceptOneZone.is_planted() { 1 } else { needed_zones };
         if needed_zones > 1 && self.members.zones_among(holders) < needed_zones {
-            return Err(Rejection::TooFewZones {
+            return Err(Rejection::Contents(TooFewZones {
                 zones: self.members.zones_among(holders) as u64,
                 needed: needed_zones as u64,
-            });
+            }));
         }
         let (needed, stay) =
             (self.needed_replicas(), holders.iter().filter(|node| self.members.keeps_contents(**node)).count());
         if stay < needed {
-            return Err(Rejection::TooFewReplicas { copies: stay as u64, needed: needed as u64 });
+            return Err(TooFewReplicas { copies: stay as u64, needed: needed as u64 }.into());
         }
         Ok(())
     }

@@ -10,6 +10,7 @@ use crate::ids::{BlobId, NodeId, SessionId};
 use crate::members::Member;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
+use crate::{NoSuchBlob, TooFewReplicas, TooFewZones};
 
 /// The number of copies that a drop must leave. Unlike [`State::needed_replicas`], it does not fall while members are down.
 pub fn lasting_replicas(state: &State) -> usize {
@@ -25,7 +26,7 @@ pub(crate) fn drop_replica(
     node: NodeId,
     verified: &[(NodeId, SessionId)],
 ) -> Result<Outcome, Rejection> {
-    let row = state.contents.get(&blob).ok_or(Rejection::NoSuchBlob)?;
+    let row = state.contents.get(&blob).ok_or(NoSuchBlob)?;
     // A holder of carried contents may not have written its copy yet.
     if !row.holders.contains(&node) || state.contents.carried().contains(&blob) {
         return Err(Rejection::ConditionFailed);
@@ -40,14 +41,14 @@ pub(crate) fn drop_replica(
     let kept: Vec<NodeId> = row.holders.iter().copied().filter(counts).collect();
     let needed = lasting_replicas(state);
     if kept.len() < needed {
-        return Err(Rejection::TooFewReplicas { copies: kept.len() as u64, needed: needed as u64 });
+        return Err(TooFewReplicas { copies: kept.len() as u64, needed: needed as u64 }.into());
     }
     // Contents keep their two zones even while a member without a zone switches the zone rules off.
     let zones =
         |nodes: &[NodeId]| nodes.iter().filter_map(|node| state.members.zone_of(*node)).collect::<BTreeSet<_>>().len();
     let needed = if state.members.spans_zones() { ZONES_WANTED } else { zones(&row.holders).min(ZONES_WANTED) };
     if needed > 1 && zones(&kept) < needed {
-        return Err(Rejection::TooFewZones { zones: zones(&kept) as u64, needed: needed as u64 });
+        return Err(TooFewZones { zones: zones(&kept) as u64, needed: needed as u64 }.into());
     }
     state.contents.change_holders(blob, |holders| holders.retain(|holder| *holder != node));
     Ok(Outcome::Done)

@@ -2,11 +2,11 @@
 //! primary all follow the same facts.
 
 use super::zones::keepers;
-use crate::command::{Command, ParameterChange};
+use crate::command::Command;
 use crate::ids::NodeId;
 use crate::members::Member;
-use crate::parameter_names;
 use crate::state::State;
+use crate::{ParameterChange, parameter_names};
 
 impl State {
     /// Whether the node leaves new contents to the others. If all stores have a fault, no node steps aside: each does what it still can.

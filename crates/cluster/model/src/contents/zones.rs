@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::Contents;
 use super::placement::ZONES_WANTED;
+use crate::OnlyHolderInZone;
 use crate::ids::NodeId;
 use crate::members::{self, Member, ZoneName};
 use crate::outcome::Rejection;
@@ -70,7 +71,7 @@ pub(crate) fn zones_of_keepers(state: &State, is_meant: impl Fn(&Member) -> bool
 pub fn check_zones_without(state: &State, node: NodeId) -> Result<(), Rejection> {
     match state.contents.count(loses_zone_without(state, node)) {
         0 => Ok(()),
-        contents => Err(Rejection::OnlyHolderInZone { node, contents }),
+        contents => Err(OnlyHolderInZone { node, contents }.into()),
     }
 }
 

@@ -9,14 +9,14 @@ use super::erasure::{ErasureChange, change_erasure};
 use crate::outcome::{Outcome, Rejection};
 use crate::sealed::Sealed;
 use crate::state::State;
-use crate::{contents, queue};
+use crate::{CurrentDataKey, DataKeyAddedMeanwhile, NoSuchDataKey, NoSuchMember, TooManyDataKeys, contents, queue};
 
 /// Older conversions are refused, because the sweep may have removed their blobs.
 const CONVERSION_AGE_MAX_MS: u64 = 300_000;
 
 impl Encryption {
     pub(crate) fn data_key(&self, number: u32) -> Result<&DataKeyRow, Rejection> {
-        self.data_keys.get(&number).ok_or(Rejection::NoSuchDataKey { number })
+        self.data_keys.get(&number).ok_or(Rejection::Encryption(NoSuchDataKey { number }))
     }
 
     pub(crate) fn set_needs_erasure(&mut self, needs_erasure: bool) {
@@ -41,7 +41,7 @@ pub(crate) fn change_encryption(
         }
         EncryptionChange::ReleaseKey { number, node } => {
             if !state.members.contains(node) {
-                return Err(Rejection::NoSuchMember { node: *node });
+                return Err(NoSuchMember { node: *node }.into());
             }
             state.encryption.data_keys.update(number, |row| {
                 if let Some(Retirement { released_by, .. }) = &mut row.retirement
@@ -83,10 +83,10 @@ fn add_data_key(state: &mut State, number: u32, sealed: &Sealed, now_ms: u64) ->
         return Ok(());
     }
     if number != state.encryption.next_data_key() {
-        return Err(Rejection::DataKeyAddedMeanwhile);
+        return Err(DataKeyAddedMeanwhile.into());
     }
     if state.encryption.data_keys.len() >= DATA_KEYS_MAX {
-        return Err(Rejection::TooManyDataKeys { limit: DATA_KEYS_MAX as u64 });
+        return Err(TooManyDataKeys { limit: DATA_KEYS_MAX as u64 }.into());
     }
     // Data that was deleted before encryption was switched on may still be in the log, and any account may have a clear upload running.
     let has_stored_data =
@@ -106,7 +106,7 @@ fn add_data_key(state: &mut State, number: u32, sealed: &Sealed, now_ms: u64) ->
 fn retire_data_key(state: &mut State, number: u32, now_ms: u64) -> Result<(), Rejection> {
     let is_retiring = state.encryption.data_key(number)?.retirement.is_some();
     if state.encryption.current_data_key() == Some(number) {
-        return Err(Rejection::CurrentDataKey { number });
+        return Err(CurrentDataKey { number }.into());
     }
     if !is_retiring {
         state.advance_clock(now_ms);

@@ -60,7 +60,7 @@ pub struct Conversion {
     pub holders: Vec<NodeId>,
 }
 
-/// The effect of [`crate::Command::ChangeEncryption`]. Persisted: variants are only added, at the end.
+/// The effect of [`crate::EncryptionCommand::ChangeEncryption`]. Persisted: variants are only added, at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EncryptionChange {
     /// Adds the key with the [next number](crate::Encryption::next_data_key). The first key switches encryption on.

@@ -15,7 +15,7 @@ use crate::command::Command;
 use crate::ids::{BlobId, EventId, NodeId};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
-use crate::{legacy, queue};
+use crate::{ChangeErasure, legacy, queue};
 
 /// The most journal entries that one command drops.
 const DROPPED_MAX: usize = 65_536;
@@ -77,7 +77,7 @@ impl Erasure {
 impl Command {
     /// Requests an erasure. Objects in buckets are deleted after their usual delay, which protects running downloads.
     pub fn erase(now_ms: u64) -> Self {
-        Self::ChangeErasure { change: ErasureChange::Request { is_urgent: false }, now_ms }
+        Self::Encryption(ChangeErasure { change: ErasureChange::Request { is_urgent: false }, now_ms })
     }
 }
 

@@ -2,26 +2,31 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `data_key` | the keys, and what uses them |
 //! | `changes` | new and retired keys; conversion of contents to the current key |
 //! | `erasure` | removing deleted contents from the disks |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod changes;
+mod command;
 mod data_key;
 mod erasure;
+mod rejection;
 pub(crate) mod snapshot;
 
 use crate::apply::Correction;
 use crate::table::Table;
 
 pub(crate) use changes::change_encryption;
+pub use command::EncryptionCommand;
 pub use data_key::{
     CONVERSIONS_MAX, Ciphertext, Conversion, DATA_KEYS_MAX, DataKeyRow, EncryptionChange, KeyUsage,
     REENCRYPTED_EVENTS_MAX, Retirement, is_erasure_of_converted_due, is_key_unused, left_to_convert, nodes_holding_key,
 };
 pub use erasure::{Erasure, ErasureChange, NodeErasure, has_history_until, was_committed};
 pub(crate) use erasure::{change_erasure, note_deletion, note_end_of_data, release_now, settle_erasure};
+pub use rejection::EncryptionRejection;
 
 /// The data keys, and the progress of erasure.
 #[derive(Clone, Default)]

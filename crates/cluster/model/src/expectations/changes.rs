@@ -16,6 +16,7 @@ use crate::routes::Route;
 use crate::state::State;
 use crate::table::Table;
 use crate::tracking::{self, FeedFact};
+use crate::{ExpectationTooLarge, NoSuchAccount, NoSuchExpectation, NoSuchGroup, TooManyExpectations};
 
 /// The kind of the events that send mail.
 const MAIL_KIND: &str = "file.expected";
@@ -29,7 +30,7 @@ impl Expectations {
         key: &ExpectationKey,
         expected_version: Option<u64>,
     ) -> Result<Outcome, Rejection> {
-        let row = self.rows.get(key).ok_or_else(|| Rejection::NoSuchExpectation { name: key.to_string() })?;
+        let row = self.rows.get(key).ok_or_else(|| NoSuchExpectation { name: key.to_string() })?;
         check_version(expected_version, row.version)?;
         self.rows.remove(key);
         Ok(Outcome::Done)
@@ -59,10 +60,10 @@ impl Expectations {
 pub(super) fn check_expectation_owner(state: &State, owner: &ExpectationOwner) -> Result<(), Rejection> {
     match owner {
         ExpectationOwner::Account(name) if !state.partners.accounts().contains(name) => {
-            Err(Rejection::NoSuchAccount { name: name.clone() })
+            Err(NoSuchAccount { name: name.clone() }.into())
         }
         ExpectationOwner::Group(name) if !state.partners.groups().contains(name) => {
-            Err(Rejection::NoSuchGroup { name: name.clone() })
+            Err(NoSuchGroup { name: name.clone() }.into())
         }
         _ => Ok(()),
     }
@@ -80,13 +81,13 @@ pub(crate) fn put_expectation(
     check_version(expected_version, former.map_or(0, |row| row.version))?;
     let (files, bytes) = (ExpectedFiles::COUNT_MAX, Expectation::BYTES_MAX);
     if !(1..=files).contains(&expectation.files.count) || expectation.json().len() > bytes {
-        return Err(Rejection::ExpectationTooLarge { files: files.into(), bytes: bytes as u64 });
+        return Err(ExpectationTooLarge { files: files.into(), bytes: bytes as u64 }.into());
     }
     let (of_owner, all) = (Expectation::OF_OWNER_MAX, Expectation::ALL_MAX);
     let is_full = state.expectations.rows.len() >= all
         || state.expectations.expectations_of(key.owner.clone()).count() >= of_owner;
     if former.is_none() && is_full {
-        return Err(Rejection::TooManyExpectations { of_owner: of_owner as u64, all: all as u64 });
+        return Err(TooManyExpectations { of_owner: of_owner as u64, all: all as u64 }.into());
     }
     let first_version = former.filter(|row| !row.is_paused).map(|row| row.first_version);
     state.advance_clock(now_ms);

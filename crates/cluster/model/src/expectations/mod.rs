@@ -2,6 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `expectation`, `changes` | the rows; editing them, and advancing their deadlines |
 //! | `watch`, `counting` | the deadlines of one account, and the files that count for them |
 //! | `results` | the totals of past deadlines |
@@ -9,9 +10,11 @@
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod changes;
+mod command;
 mod counting;
 mod expectation;
 mod mail;
+mod rejection;
 mod results;
 pub(crate) mod snapshot;
 mod watch;
@@ -22,6 +25,7 @@ use crate::apply::Correction;
 use crate::table::Table;
 
 pub(crate) use changes::{advance_deadlines, put_expectation};
+pub use command::ExpectationCommand;
 pub(crate) use counting::{
     count_expected_arrival, count_expected_deliveries, count_expected_download, count_expected_placement,
     count_expected_receipt, withdraw_arrival,
@@ -31,6 +35,7 @@ pub use expectation::{
     DeadlineMail, DeadlineRule, Expectation, ExpectationKey, ExpectationKind, ExpectationOwner, ExpectedFiles,
     WatchKey, expectations_for, watched_expectation,
 };
+pub use rejection::ExpectationRejection;
 use results::DeadlineResults;
 pub use results::{DeadlineCounts, deadline_counts};
 pub use watch::{CountedFile, Deadline, DeadlineChange, DeadlinePlan, DeadlineState, DeadlineTimes, DeadlineWatch};

@@ -8,7 +8,10 @@ use super::shared_folder::OwnedPath;
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
 use crate::state::State;
-use crate::{legacy, parameter_names};
+use crate::{
+    PathTooDeep, PathTooLong, TimeTooLate, TooManyAccountFiles, TooManyFolders, TooManyProperties, legacy,
+    parameter_names,
+};
 
 /// The default of [`parameter_names::MAX_FILES`].
 const FILES_MAX: u64 = 1_000_000;
@@ -72,14 +75,14 @@ pub(crate) fn check_growth(
     // A file quota overrides the parameter, even if it is higher.
     let limit = state.parameters.number(parameter_names::MAX_FILES, FILES_MAX);
     if new.files > old.files.max(limit) && state.quota_files(account).is_none() {
-        return Err(Rejection::TooManyAccountFiles { limit });
+        return Err(TooManyAccountFiles { limit }.into());
     }
     if new.folders > old.folders.max(state.limits.folders) {
-        return Err(Rejection::TooManyFolders { limit: state.limits.folders });
+        return Err(TooManyFolders { limit: state.limits.folders }.into());
     }
     let limit = state.limits.account_property_bytes + (new.files + new.folders) * state.limits.property_bytes_per_entry;
     if new.property_bytes > old.property_bytes.max(limit) {
-        return Err(Rejection::TooManyProperties { limit });
+        return Err(TooManyProperties { limit }.into());
     }
     Ok(())
 }
@@ -111,16 +114,16 @@ pub(super) fn check_extent(
     let fits = |room: Extent| new.fits(room) && below.is_none_or(|folder| folder.fits(new.room_below(room)));
     let limit = FilePath::MAX_LENGTH as u32;
     if new.bytes > old.bytes && !fits(Extent { bytes: limit, names: u32::MAX }) {
-        return Err(Rejection::PathTooLong { limit: limit.into() });
+        return Err(PathTooLong { limit: limit.into() }.into());
     }
     let limit = state.limits.path_names;
     if new.names > old.names && !fits(Extent { bytes: u32::MAX, names: limit }) {
-        return Err(Rejection::PathTooDeep { limit: limit.into() });
+        return Err(PathTooDeep { limit: limit.into() }.into());
     }
     Ok(())
 }
 
 pub(crate) fn check_time(state: &State, client_modified_ms: Option<u64>) -> Result<(), Rejection> {
     let is_late = client_modified_ms.is_some_and(|time_ms| time_ms > TIME_MAX_MS) && legacy::has_limits(state);
-    if is_late { Err(Rejection::TimeTooLate) } else { Ok(()) }
+    if is_late { Err(TimeTooLate.into()) } else { Ok(()) }
 }

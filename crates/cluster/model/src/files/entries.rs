@@ -10,7 +10,6 @@ use super::budget::{Footprint, check_budget, check_extent, check_growth, check_t
 use super::file::{FileRecord, Properties, property_bytes};
 use super::folder::{Entry, Folder, FolderMode, Walk};
 use super::shared_folder::{OwnedPath, check_unshared};
-use crate::command::{ChangeProperties, CopyEntry, MoveEntry, Replaces};
 use crate::contents::{self, Change};
 use crate::ids::BlobId;
 use crate::names::{AccountName, FilePath};
@@ -18,7 +17,10 @@ use crate::outcome::{Outcome, Rejection};
 use crate::routes::{self, Routing};
 use crate::state::State;
 use crate::transfers::{self, NameBound};
-use crate::{legacy, uploads};
+use crate::{
+    ChangeProperties, CopyEntry, FileHeld, FolderNotEmpty, IntoItself, MoveEntry, NameTaken, NoSuchFile, NoSuchFolder,
+    ParentIsFile, PathIsFolder, PropertiesTooLong, QuotaBytes, QuotaFiles, Replaces, TooManyFolders, legacy, uploads,
+};
 
 /// The files of a moved or copied folder with more entries start no route, and record no receiver.
 const ARRIVING_ENTRIES_MAX: u64 = 1000;
@@ -40,7 +42,7 @@ pub(super) fn check_place(state: &State, account: &AccountName, path: &FilePath)
     let at = state.place(account, path.as_str());
     let missing = state.files.missing_folders(&at).map_err(|names_behind| {
         let folder = path.as_str().rsplitn(names_behind + 1, '/').last().unwrap_or_default();
-        Rejection::ParentIsFile { folder: folder.to_owned() }
+        Rejection::Files(ParentIsFile { folder: folder.to_owned() })
     })?;
     check_folders(state, &at.owner, missing)
 }
@@ -48,7 +50,7 @@ pub(super) fn check_place(state: &State, account: &AccountName, path: &FilePath)
 fn check_folders(state: &State, account: &AccountName, new: u64) -> Result<(), Rejection> {
     let limit = state.limits.folders;
     let is_over = new > 0 && state.files.usage(account).folders + new > limit && legacy::has_folders(state);
-    if is_over { Err(Rejection::TooManyFolders { limit }) } else { Ok(()) }
+    if is_over { Err(TooManyFolders { limit }.into()) } else { Ok(()) }
 }
 
 /// Checks that the account may create an empty folder at this unused path.
@@ -66,7 +68,7 @@ pub(crate) fn make_folder(
 ) -> Result<Outcome, Rejection> {
     state.partners.check_open(account)?;
     if state.entry(account, path.as_str()).is_some() {
-        return Err(Rejection::NameTaken { path: path.clone() });
+        return Err(NameTaken { path: path.clone() }.into());
     }
     check_new_folder(state, account, path)?;
     let at = state.place(account, path.as_str());
@@ -84,10 +86,10 @@ pub(crate) fn remove_folder(
     with_contents: bool,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
-    let missing = || Rejection::NoSuchFolder { folder: path.as_str().to_owned() };
+    let missing = || Rejection::Files(NoSuchFolder { folder: path.as_str().to_owned() });
     let folder = state.folder(account, path.as_str()).ok_or_else(missing)?;
     if !with_contents && !folder.is_empty() {
-        return Err(Rejection::FolderNotEmpty { folder: path.clone() });
+        return Err(FolderNotEmpty { folder: path.clone() }.into());
     }
     let at = state.place(account, path.as_str());
     check_unshared(state, &at)?;
@@ -130,7 +132,7 @@ pub(super) fn let_go_of(state: &mut State, entry: &Entry) {
 pub(crate) fn move_entry(state: &mut State, command: &MoveEntry) -> Result<Outcome, Rejection> {
     let MoveEntry { account, from, to, replaces, now_ms } = command;
     let entry = state.entry(account, from.as_str()).cloned();
-    let entry = entry.ok_or_else(|| Rejection::NoSuchFile { path: from.clone() })?;
+    let entry = entry.ok_or_else(|| NoSuchFile { path: from.clone() })?;
     let (old, new) = (state.place(account, from.as_str()), state.place(account, to.as_str()));
     if old == new {
         return Ok(Outcome::Placed { replaced: false });
@@ -162,10 +164,10 @@ pub(crate) fn copy_entry(state: &mut State, command: &CopyEntry) -> Result<Outco
     let CopyEntry { account, from, to, replaces, is_shallow, now_ms } = command;
     state.partners.check_open(account)?;
     let entry = state.entry(account, from.as_str()).cloned();
-    let entry = entry.ok_or_else(|| Rejection::NoSuchFile { path: from.clone() })?;
+    let entry = entry.ok_or_else(|| NoSuchFile { path: from.clone() })?;
     let entry = match entry {
         Entry::File(file) if state.contents.is_held(file.blob) => {
-            return Err(Rejection::FileHeld { path: from.clone() });
+            return Err(FileHeld { path: from.clone() }.into());
         }
         Entry::File(file) => Entry::File(Arc::new(FileRecord {
             arrived_ms: state.header.clock_ms.max(*now_ms),
@@ -265,14 +267,14 @@ fn check_new_place(
     replaces: Replaces,
 ) -> Result<bool, Rejection> {
     if old == new || (entry.folder().is_some() && new.is_within(old)) {
-        return Err(Rejection::IntoItself);
+        return Err(IntoItself.into());
     }
     match (state.entry(account, to.as_str()), replaces) {
         (None, _) => check_place(state, account, to).map(|()| false),
         (Some(_), Replaces::Nothing) => Err(Rejection::ConditionFailed),
-        (Some(Entry::Folder(_)), Replaces::File) => Err(Rejection::PathIsFolder { path: to.clone() }),
+        (Some(Entry::Folder(_)), Replaces::File) => Err(PathIsFolder { path: to.clone() }.into()),
         // Replacing the target would delete the folder that contains the entry.
-        (Some(_), _) if old.is_within(new) => Err(Rejection::IntoItself),
+        (Some(_), _) if old.is_within(new) => Err(IntoItself.into()),
         (Some(_), Replaces::File | Replaces::FileOrFolder) => check_unshared(state, new).map(|()| true),
     }
 }
@@ -286,13 +288,13 @@ pub(crate) fn check_room_of(state: &State, at: &OwnedPath<'_>, entry: &Entry) ->
         && usage.bytes + state.uploads.partial_bytes(account) > limit
         && new.bytes > former.bytes
     {
-        return Err(Rejection::QuotaBytes { limit });
+        return Err(QuotaBytes { limit }.into());
     }
     if let Some(limit) = state.quota_files(account)
         && usage.files > limit
         && new.files > former.files
     {
-        return Err(Rejection::QuotaFiles { limit });
+        return Err(QuotaFiles { limit }.into());
     }
     check_folders(state, account, new.folders)?;
     check_budget(state, at, Footprint::of(entry))
@@ -305,7 +307,7 @@ pub(crate) fn change_properties(state: &mut State, command: &ChangeProperties) -
         Some(Entry::File(file)) => &file.properties,
         Some(Entry::Folder(folder)) => &folder.record().properties,
         None if path.is_empty() => &state.files.tree.top(account).and_then(|top| top.record().properties.clone()),
-        None => return Err(Rejection::NoSuchFolder { folder: path.clone() }),
+        None => return Err(NoSuchFolder { folder: path.clone() }.into()),
     };
     check_time(state, *client_modified_ms)?;
     let changed = changed(former, properties);
@@ -338,7 +340,7 @@ fn check_properties(
 ) -> Result<(), Rejection> {
     let limit = state.limits.entry_property_bytes;
     if property_bytes(changed) > limit {
-        return Err(Rejection::PropertiesTooLong { limit });
+        return Err(PropertiesTooLong { limit }.into());
     }
     let old = state.files.footprint(owner);
     let property_bytes = old.property_bytes - property_bytes(former) + property_bytes(changed);

@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 use super::Files;
 use super::shared_folder::{OwnedPath, shared_locks};
 use super::storing::is_put_off;
-use crate::legacy;
 use crate::limits::Limits;
 use crate::names::AccountName;
 use crate::ordered_map::OrderedSet;
@@ -17,6 +16,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::queue::EventState;
 use crate::state::State;
 use crate::table::Table;
+use crate::{LockOwnerTooLong, Locked, NoSuchFolder, NoSuchLock, TooManyLocks, legacy};
 
 const SCHEME: &str = "flotilla:";
 
@@ -155,13 +155,13 @@ pub(crate) fn lock_entry(
 ) -> Result<Outcome, Rejection> {
     state.partners.check_open(account)?;
     if !lock.path.is_empty() && state.entry(account, &lock.path).is_none() {
-        return Err(Rejection::NoSuchFolder { folder: lock.path.clone() });
+        return Err(NoSuchFolder { folder: lock.path.clone() }.into());
     }
     let at = state.place(account, &lock.path);
     let (account, lock) = (&at.owner, &Lock { path: at.path.into_owned(), ..lock.clone() });
     let excluding = |(other, row): &(LockToken, &Lock)| *other != token && row.excludes(lock);
     if let Some((_, other)) = state.files.own_locks_of(account, state.header.clock_ms).find(excluding) {
-        return Err(Rejection::Locked { path: other.path.clone() });
+        return Err(Locked { path: other.path.clone() }.into());
     }
     check_lock_limits(state, account, token, lock)?;
     state.advance_clock(now_ms);
@@ -181,10 +181,10 @@ fn check_lock_limits(state: &State, account: &AccountName, token: LockToken, loc
     let Limits { locks, lock_owner_bytes, .. } = state.limits;
     let has_limits = legacy::has_limits(state);
     if state.files.own_locks_of(account, state.header.clock_ms).count() >= locks && !(has_limits && former.is_some()) {
-        return Err(Rejection::TooManyLocks { limit: locks as u64 });
+        return Err(TooManyLocks { limit: locks as u64 }.into());
     }
     if has_limits && lock.owner.len() > former.map_or(0, |former| former.owner.len()).max(lock_owner_bytes) {
-        return Err(Rejection::LockOwnerTooLong { limit: lock_owner_bytes as u64 });
+        return Err(LockOwnerTooLong { limit: lock_owner_bytes as u64 }.into());
     }
     Ok(())
 }
@@ -197,8 +197,8 @@ pub(crate) fn unlock(
 ) -> Result<Outcome, Rejection> {
     let has_own = state.files.locks.contains(&(account.clone(), token));
     let shared = || shared_locks(state, account).find(|(_, other, _)| *other == token).map(|(owner, ..)| owner.clone());
-    let owner = if has_own { Some(account.clone()) } else { shared() }.ok_or(Rejection::NoSuchLock)?;
-    let lock = state.files.locks.remove(&(owner.clone(), token)).ok_or(Rejection::NoSuchLock)?;
+    let owner = if has_own { Some(account.clone()) } else { shared() }.ok_or(NoSuchLock)?;
+    let lock = state.files.locks.remove(&(owner.clone(), token)).ok_or(NoSuchLock)?;
     state.advance_clock(now_ms);
     put_off_empty_file(state, &owner, &lock.path, state.header.clock_ms);
     Ok(Outcome::Done)

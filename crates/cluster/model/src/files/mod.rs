@@ -2,6 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `file`, `folder`, `tree`, `shared_folder` | files, folders and their trees |
 //! | `storing`, `entries` | storing, renaming, copying and removing |
 //! | `arrival`, `arrivals` | the one way in for files, and its record |
@@ -15,6 +16,7 @@
 mod arrival;
 mod arrivals;
 mod budget;
+mod command;
 mod entries;
 mod expiries;
 mod file;
@@ -22,6 +24,7 @@ mod folder;
 mod lock;
 mod numbering;
 mod quarantine;
+mod rejection;
 mod shared_folder;
 pub(crate) mod snapshot;
 mod storing;
@@ -40,6 +43,7 @@ pub(crate) use arrival::path_before_numbering;
 pub use arrival::{ArrivalNotes, Receiver, WayIn, has_arrivals, name_before_numbering};
 pub(crate) use arrivals::{Arrival, arrive};
 pub(crate) use budget::{check_growth, check_time};
+pub use command::{ChangeProperties, CopyEntry, FileCommand, FileStored, MoveEntry, PutCondition, Replaces, StoreFile};
 pub(crate) use entries::{
     change_properties, check_new_folder, check_room_of, copy_entry, keeping, make_folder, move_entry, note_download,
     remove_folder, replace,
@@ -54,6 +58,7 @@ pub use numbering::free_name;
 pub(crate) use numbering::{NUMBERED_MAX, Numbering, free_number, unused_name};
 pub use quarantine::QuarantinedFile;
 pub(crate) use quarantine::{end_quarantine, expire_quarantine, quarantine_late_file, quarantine_unscanned, scanned};
+pub use rejection::FileRejection;
 pub(crate) use shared_folder::{OwnedPath, check_unshared};
 pub use shared_folder::{SharedFolder, has_same_place, shows_digest};
 pub(crate) use storing::{

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use super::arrival::has_arrivals;
 use super::folder::Entry;
 use crate::ids::BlobId;
-use crate::legacy;
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
 use crate::state::State;
+use crate::{NameTaken, legacy};
 
 /// Numbers below this limit are tried in sequence, so that gaps are filled.
 pub(crate) const NUMBERED_MAX: u64 = 1000;
@@ -47,7 +47,7 @@ pub fn free_name(state: &State, account: &AccountName, wanted: &FilePath) -> Res
     let numbered = if has_arrivals(state) { numbered_within } else { FilePath::numbered };
     // Some partners give every file the same name, so the numbers are not tried one by one.
     let number = free_number(1, |number| is_free(&numbered(wanted, number)));
-    number.map(|number| numbered(wanted, number)).ok_or_else(|| Rejection::NameTaken { path: wanted.clone() })
+    number.map(|number| numbered(wanted, number)).ok_or_else(|| Rejection::Files(NameTaken { path: wanted.clone() }))
 }
 
 /// Returns the requested name if it is free or already has these contents; otherwise the same name with a number.
@@ -86,7 +86,7 @@ impl Numbering {
             self.probes += 1;
         }
         let number = free_number(*last, |number| is_free(&wanted.numbered(number)));
-        *last = number.ok_or_else(|| Rejection::NameTaken { path: wanted.clone() })?;
+        *last = number.ok_or_else(|| NameTaken { path: wanted.clone() })?;
         Ok(wanted.numbered(*last))
     }
 }

@@ -20,7 +20,9 @@ use crate::runs::{self, Naming, WorkFile};
 use crate::state::State;
 use crate::tracking::{self, TransferChange};
 use crate::transfers::{self, NameBound, TransferState};
-use crate::{backlog, contents, expectations, legacy, parameter_names, partners};
+use crate::{
+    NoSuchAccount, NoSuchBlob, WrongEventState, backlog, contents, expectations, legacy, parameter_names, partners,
+};
 
 /// The maximum number of files that one tick deletes from the quarantine.
 const EXPIRED_MAX: usize = 100;
@@ -194,10 +196,10 @@ fn rename_in_runs(state: &mut State, renamed: &mut Renamed) -> Result<(), Reject
 }
 
 pub(crate) fn end_quarantine(state: &mut State, blob: BlobId, releases: bool) -> Result<Outcome, Rejection> {
-    let row = state.files.quarantine.get(&blob).ok_or(Rejection::NoSuchBlob)?;
+    let row = state.files.quarantine.get(&blob).ok_or(NoSuchBlob)?;
     let event = state.queue.events().get(&row.event).cloned();
     if let Some(event) = event.as_ref().filter(|event| !matches!(event.state, EventState::Dead { .. })) {
-        return Err(Rejection::WrongEventState { event: event.id, state: event.state.name().to_owned() });
+        return Err(WrongEventState { event: event.id, state: event.state.name().to_owned() }.into());
     }
     if !releases {
         let failure = format!("deleted from the quarantine: {}", row.reason);
@@ -246,7 +248,7 @@ pub(crate) fn expire_quarantine(state: &mut State) {
 pub(crate) fn quarantine_late_file(state: &mut State, row: &QuarantinedFile) -> Result<(), Rejection> {
     let (account, file) = (&row.original.account, &row.original.file);
     if !state.partners.accounts().contains(account) {
-        return Err(Rejection::NoSuchAccount { name: account.clone() });
+        return Err(NoSuchAccount { name: account.clone() }.into());
     }
     partners::check_same_account(state, account, row.since_ms)?;
     if state.files.quarantine.contains(&file.blob) || !state.contents.is_held(file.blob) {

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::Files;
 use super::folder::Entry;
 use super::lock::{Lock, LockToken, is_within};
+use crate::FolderShared;
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
 use crate::partners::Right;
@@ -139,7 +140,7 @@ pub(crate) fn check_unshared(state: &State, at: &OwnedPath<'_>) -> Result<(), Re
     for (group, row) in state.partners.groups().iter() {
         let is_meant = |folder: &&SharedFolder| folder.owner == at.owner && is_within(folder.folder.as_str(), &at.path);
         if let Some(folder) = state.settings_of_group(row).own_shared_folders().iter().find(is_meant) {
-            return Err(Rejection::FolderShared { folder: folder.folder.clone(), group: group.clone() });
+            return Err(FolderShared { folder: folder.folder.clone(), group: group.clone() }.into());
         }
     }
     Ok(())

@@ -11,7 +11,6 @@ use super::folder::Entry;
 use super::shared_folder::OwnedPath;
 use super::temporary_names::temporary_names;
 use crate::added::Added;
-use crate::command::{FileStored, PutCondition, StoreFile};
 use crate::ids::{EventId, NodeId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath, IntegrationName};
 use crate::outcome::{Outcome, Rejection};
@@ -19,7 +18,10 @@ use crate::queue::{self, EventEnd, EventState};
 use crate::routes::{self, RouteInput, RoutePlan, Routing};
 use crate::state::State;
 use crate::transfers::{self, NameBound, Transfer, TransferState, Undelivered};
-use crate::{contents, legacy, partners, uploads};
+use crate::{
+    AccountDisabled, BlobTaken, FileStored, NoSuchAccount, NoSuchFile, PathIsFolder, PutCondition, QuotaBytes,
+    QuotaFiles, StoreFile, contents, legacy, partners, uploads,
+};
 
 /// Some clients create an empty file before sending its contents. Processing of an empty upload waits this long for the contents.
 pub(crate) const EMPTY_FILE_DELAY_MS: u64 = 60_000;
@@ -69,7 +71,7 @@ pub(crate) fn store_file(state: &mut State, command: &StoreFile) -> Result<Outco
     let is_another =
         |created_ms| state.partners.accounts().get(account).is_some_and(|row| row.incarnation() != created_ms);
     if account_created_ms.is_some_and(is_another) {
-        return Err(Rejection::NoSuchAccount { name: account.clone() });
+        return Err(NoSuchAccount { name: account.clone() }.into());
     }
     if let Some(transfer) = state.transfers.by_blob().get(&file.blob) {
         let event = state.transfers.get(transfer).and_then(|row| row.event);
@@ -92,7 +94,7 @@ pub(crate) fn check_file(
     let FileStored { account, path, blob, length, holders, condition, protocol, remote, now_ms, .. } = command;
     if state.contents.has_contents(*blob) && !is_part {
         // The transfer's row has already been removed from the log, and an id must never be reused for different contents.
-        return Err(Rejection::BlobTaken { blob: *blob });
+        return Err(BlobTaken { blob: *blob }.into());
     }
     let copies = contents::check_holders(state, holders)?;
     let old = check_target_besides(state, account, path, *length, freed_bytes)?;
@@ -230,14 +232,13 @@ pub(crate) fn check_target_besides(
     length: u64,
     freed_bytes: u64,
 ) -> Result<Option<FileRecord>, Rejection> {
-    let row =
-        state.partners.accounts().get(account).ok_or_else(|| Rejection::NoSuchAccount { name: account.clone() })?;
+    let row = state.partners.accounts().get(account).ok_or_else(|| NoSuchAccount { name: account.clone() })?;
     if !row.enabled {
-        return Err(Rejection::AccountDisabled { name: account.clone() });
+        return Err(AccountDisabled { name: account.clone() }.into());
     }
     let old = match state.entry(account, path.as_str()) {
         Some(Entry::File(old)) => Some(FileRecord::clone(old)),
-        Some(Entry::Folder(_)) => return Err(Rejection::PathIsFolder { path: path.clone() }),
+        Some(Entry::Folder(_)) => return Err(PathIsFolder { path: path.clone() }.into()),
         None => {
             check_place(state, account, path)?;
             check_extent(state, account, path, None, None)?;
@@ -255,10 +256,10 @@ pub(crate) fn check_target_besides(
     let bytes = used_bytes - freed_bytes - old.as_ref().map_or(0, |old| old.length);
     let files = usage.files - u64::from(old.is_some());
     if let Some(limit) = state.quota_bytes(account).filter(|limit| bytes.saturating_add(length) > *limit) {
-        return Err(Rejection::QuotaBytes { limit });
+        return Err(QuotaBytes { limit }.into());
     }
     if let Some(limit) = state.quota_files(account).filter(|limit| files + 1 > *limit) {
-        return Err(Rejection::QuotaFiles { limit });
+        return Err(QuotaFiles { limit }.into());
     }
     Ok(old)
 }
@@ -281,7 +282,7 @@ pub(crate) fn remove_file(
     path: &FilePath,
     expected: Option<Sha256>,
 ) -> Result<Outcome, Rejection> {
-    let file = state.file(account, path).ok_or_else(|| Rejection::NoSuchFile { path: path.clone() })?;
+    let file = state.file(account, path).ok_or_else(|| NoSuchFile { path: path.clone() })?;
     if expected.is_some_and(|expected| expected != file.sha256) {
         return Err(Rejection::ConditionFailed);
     }
@@ -297,7 +298,7 @@ pub(crate) fn move_file(
     overwrite: bool,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
-    let record = state.file(account, from).cloned().ok_or_else(|| Rejection::NoSuchFile { path: from.clone() })?;
+    let record = state.file(account, from).cloned().ok_or_else(|| NoSuchFile { path: from.clone() })?;
     let exists = state.file(account, to).is_some();
     let event = state.transfers.get(&record.transfer).and_then(|row| row.event);
     let outcome = Outcome::FileStored { transfer: record.transfer, event, replaced: exists };
@@ -310,7 +311,7 @@ pub(crate) fn move_file(
     }
     if !exists {
         if state.folder_exists(account, to.as_str()) {
-            return Err(Rejection::PathIsFolder { path: to.clone() });
+            return Err(PathIsFolder { path: to.clone() }.into());
         }
         check_place(state, account, to)?;
         check_extent(state, account, to, None, Some(&old))?;

@@ -1,43 +1,48 @@
 //! The feature that each command needs, so that no command reaches a node that cannot read it.
 
 use super::Feature;
-use crate::command::{ChangeRun, Command, EventAction, PutAccount, PutCondition, PutPartnerGroup, StoreFile};
-use crate::parameter_names;
+use crate::command::Command;
 use crate::partners::StoredSetting;
 use crate::routes::{SharedRouteChange, Step};
 use crate::runs::RunChange;
+use crate::{
+    ChangeEvents, ChangeRun, ChangeSharedRoutes, EventAction, PutAccount, PutCondition, PutKindRoute, PutPartnerGroup,
+    RecoveryCommand, RestoreLateFiles, SetParameters, SettleItems, StageBatch, StoreFile, parameter_names,
+};
 
 impl Command {
     /// A cluster feature that the command requires. `None` if the previous release can apply the command.
     pub fn feature(&self) -> Option<Feature> {
         match self {
-            Self::StoreFile(StoreFile { file, .. }) if matches!(file.condition, PutCondition::Block(_)) => {
+            Self::Files(StoreFile(StoreFile { file, .. })) if matches!(file.condition, PutCondition::Block(_)) => {
                 Some(Feature::Arrivals)
             }
-            Self::PutAccount(PutAccount { settings, .. }) | Self::PutPartnerGroup(PutPartnerGroup { settings, .. }) => {
-                settings.iter().find_map(StoredSetting::feature)
-            }
-            Self::PutKindRoute { steps, .. }
-            | Self::ChangeEvents { action: EventAction::Retry { steps: Some(steps) }, .. } => {
+            Self::Partners(
+                PutAccount(PutAccount { settings, .. }) | PutPartnerGroup(PutPartnerGroup { settings, .. }),
+            ) => settings.iter().find_map(StoredSetting::feature),
+            Self::Routes(PutKindRoute { steps, .. })
+            | Self::Queue(ChangeEvents { action: EventAction::Retry { steps: Some(steps) }, .. }) => {
                 steps.iter().find_map(Step::feature)
             }
-            Self::ChangeSharedRoutes { change: SharedRouteChange::Put { route, .. }, .. } => {
+            Self::Routes(ChangeSharedRoutes { change: SharedRouteChange::Put { route, .. }, .. }) => {
                 route.steps.iter().find_map(Step::feature)
             }
-            Self::SettleItems { .. } => Some(Feature::GuardedApply),
+            Self::Configuration(SettleItems { .. }) => Some(Feature::GuardedApply),
             Self::SetClockBack { .. } => Some(Feature::ClockCorrection),
-            Self::ChangeRun(ChangeRun { change: RunChange::NoteFault { .. }, .. }) => Some(Feature::CheckedReferences),
-            Self::ChangeRun(ChangeRun { change: RunChange::BeginUploads { .. }, .. }) => {
+            Self::Runs(ChangeRun(ChangeRun { change: RunChange::NoteFault { .. }, .. })) => {
+                Some(Feature::CheckedReferences)
+            }
+            Self::Runs(ChangeRun(ChangeRun { change: RunChange::BeginUploads { .. }, .. })) => {
                 Some(Feature::InterruptedTransfers)
             }
-            Self::StageLateContents(_) | Self::RestoreLateFiles { .. } => Some(Feature::LateFiles),
-            Self::SetParameters { changes, .. } => {
+            Self::Recovery(RecoveryCommand::StageLateContents(_) | RestoreLateFiles { .. }) => Some(Feature::LateFiles),
+            Self::Parameters(SetParameters { changes, .. }) => {
                 changes.iter().any(|change| change.name == parameter_names::STORE_FAULT).then_some(Feature::StoreFaults)
             }
-            Self::StageBatch { commands, .. } => {
+            Self::Configuration(StageBatch { commands, .. }) => {
                 let commands = commands.iter().filter_map(crate::EncodedCommand::decode);
-                let mut commands =
-                    commands.filter(|one| one.is_of_configuration() || matches!(one, Self::SettleItems { .. }));
+                let mut commands = commands
+                    .filter(|one| one.is_of_configuration() || matches!(one, Self::Configuration(SettleItems { .. })));
                 commands.find_map(|command| command.feature())
             }
             Self::Attributed { command, .. }

@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 use super::Integrations;
 use super::site_state::{LoginTurn, SiteFailure, SiteNews, SiteState};
 use crate::audit::shortened_to;
-use crate::configuration;
 use crate::ids::NodeId;
 use crate::named::is_default;
 use crate::names::IntegrationName;
@@ -13,6 +12,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::partners::check_version;
 use crate::sealed::Sealed;
 use crate::state::State;
+use crate::{IntegrationInUse, IntegrationTooLong, NoSuchIntegration, TooManyIntegrations, configuration};
 
 /// The maximum size of an integration's settings, including addresses and CAs.
 pub(crate) const INTEGRATION_MAX_BYTES: usize = 64 << 10;
@@ -85,7 +85,7 @@ impl Integrations {
         former: &Sealed,
         secret: &Sealed,
     ) -> Result<Outcome, Rejection> {
-        let no_such = || Rejection::NoSuchIntegration { name: name.clone() };
+        let no_such = || Rejection::Integrations(NoSuchIntegration { name: name.clone() });
         self.rows.get(name).filter(|row| row.secret.as_ref() == Some(former)).ok_or_else(no_such)?;
         self.rows.update(name, |row| row.secret = Some(secret.clone()));
         Ok(Outcome::Done)
@@ -102,13 +102,13 @@ pub(crate) fn put_integration(
     let former = state.integrations.rows.get(name);
     check_version(expected_version, former.map_or(0, |row| row.version))?;
     if integration.text_bytes() > INTEGRATION_MAX_BYTES {
-        return Err(Rejection::IntegrationTooLong { limit: INTEGRATION_MAX_BYTES as u64 });
+        return Err(IntegrationTooLong { limit: INTEGRATION_MAX_BYTES as u64 }.into());
     }
     let limit = if integration.is_of_partners() { OF_PARTNERS_MAX } else { INTEGRATIONS_MAX };
     let similar =
         || state.integrations.rows.values().filter(|row| row.is_of_partners() == integration.is_of_partners());
     if former.is_none() && state.integrations.rows.len() >= limit && similar().count() >= limit {
-        return Err(Rejection::TooManyIntegrations { limit: limit as u64 });
+        return Err(TooManyIntegrations { limit: limit as u64 }.into());
     }
     if former.is_some_and(|former| {
         former.kind != integration.kind || (former.kind == Integration::SITE && former.urls != integration.urls)
@@ -131,13 +131,13 @@ pub(crate) fn remove_integration(
     name: &IntegrationName,
     expected_version: Option<u64>,
 ) -> Result<Outcome, Rejection> {
-    let no_such = || Rejection::NoSuchIntegration { name: name.clone() };
+    let no_such = || Rejection::Integrations(NoSuchIntegration { name: name.clone() });
     let version = state.integrations.rows.get(name).ok_or_else(no_such)?.version;
     check_version(expected_version, version)?;
     if state.formats().has(crate::Feature::CheckedReferences) {
         let users = configuration::users_of_integration(state, name);
         if !users.is_empty() {
-            return Err(Rejection::IntegrationInUse { name: name.clone(), by: users.to_string() });
+            return Err(IntegrationInUse { name: name.clone(), by: users.to_string() }.into());
         }
     }
     retire_integration(state, name)?;
@@ -155,7 +155,7 @@ fn retire_integration(state: &mut State, name: &IntegrationName) -> Result<(), R
     let only = objects.iter().filter(|blob| state.contents.get(blob).is_some_and(|row| row.holders.is_empty())).count();
     if only > 0 {
         let by = format!("it has the only copy of {only} files");
-        return Err(Rejection::IntegrationInUse { name: name.clone(), by });
+        return Err(IntegrationInUse { name: name.clone(), by }.into());
     }
     state.contents.forget_objects(&objects);
     state.tracking.remove_feed_reader(name);

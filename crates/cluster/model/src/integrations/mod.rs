@@ -2,12 +2,15 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `integration` | the rows; saving and removing them |
 //! | `site_state` | the outcome of logins to a site |
 //! | `site_slots` | a site's connection limit, divided among the nodes |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
+mod command;
 mod integration;
+mod rejection;
 mod site_slots;
 mod site_state;
 pub(crate) mod snapshot;
@@ -18,8 +21,10 @@ use crate::apply::Correction;
 use crate::names::IntegrationName;
 use crate::table::Table;
 
+pub use command::IntegrationCommand;
 pub use integration::Integration;
 pub(crate) use integration::{note_site, put_integration, remove_integration};
+pub use rejection::IntegrationRejection;
 pub(crate) use site_slots::request_site_slots;
 pub use site_slots::{SiteSlots, SlotRequest, SlotShare};
 pub use site_state::{LoginTurn, SiteFailure, SiteNews, SiteState};

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::audit::{AuditRecord, shortened};
 use crate::change::{brief, certificate_fingerprints, of_node};
-use crate::command::{Command, CreateApiToken, ParameterChange, ParameterChanges, PutAccount, PutPartnerGroup};
+use crate::command::Command;
 use crate::files::SharedFolder;
 use crate::integrations::Integration;
 use crate::names::{AccountName, GroupName, IntegrationName, KindPattern};
@@ -15,6 +15,12 @@ use crate::routes::{SharedRouteChange, Step};
 use crate::state::State;
 use crate::transfers::Protocol;
 use crate::trust::AcmeSettings;
+use crate::{
+    ChangeAcmeCertificate, ChangeSharedRoutes, ChangeSshAccess, CreateApiToken, ParameterChange, ParameterChanges,
+    PutAccount, PutAdministrator, PutExpectation, PutIntegration, PutKindRoute, PutPartnerGroup, RemoveAccount,
+    RemoveAdministrator, RemoveExpectation, RemoveIntegration, RemovePartnerGroup, RevokeApiToken,
+    SetAdministratorEnabled, SetParameters,
+};
 
 pub(crate) fn cut_audit_row(row: AuditRecord) -> AuditRecord {
     AuditRecord {
@@ -29,42 +35,42 @@ pub(crate) fn cut_audit_row(row: AuditRecord) -> AuditRecord {
 pub(crate) fn audit_text(state: &State, command: &Command) -> Option<String> {
     use Command as C;
     match command {
-        C::SetParameters { changes: ParameterChanges::Import(changes), .. } => {
+        C::Parameters(SetParameters { changes: ParameterChanges::Import(changes), .. }) => {
             let value = |change: &ParameterChange| {
                 let row = state.parameters.get(&(change.name.clone(), change.node))?;
                 Some(format!("{}={}", of_node(&change.name, change.node), row.value))
             };
             Some(changes.iter().filter_map(value).collect::<Vec<_>>().join(", "))
         }
-        C::PutIntegration { name, .. } | C::RemoveIntegration { name, .. } => {
+        C::Integrations(PutIntegration { name, .. } | RemoveIntegration { name, .. }) => {
             let row = state.integrations.get(name)?;
             Some(format!("{} {}: {}", row.kind, row.urls.join(" "), integration_settings(row)))
         }
-        C::ChangeAcmeCertificate { alias, .. } => {
+        C::Trust(ChangeAcmeCertificate { alias, .. }) => {
             let AcmeSettings { directory_url, names, contacts, .. } =
                 &state.trust.acme_certificates().get(alias)?.settings;
             Some(format!("{} from {directory_url}, contact {}", names.join(", "), contacts.join(", ")))
         }
-        C::PutAdministrator { name, .. }
-        | C::RemoveAdministrator { name }
-        | C::SetAdministratorEnabled { name, .. } => administrator(state, name),
-        C::CreateApiToken(CreateApiToken { name, .. }) | C::RevokeApiToken { name } => {
+        C::Administrators(
+            PutAdministrator { name, .. } | RemoveAdministrator { name } | SetAdministratorEnabled { name, .. },
+        ) => administrator(state, name),
+        C::Administrators(CreateApiToken(CreateApiToken { name, .. }) | RevokeApiToken { name }) => {
             state.administrators.api_token(name).map(|token| format!("{:?} of {}", token.role, token.owner))
         }
-        C::PutAccount(PutAccount { name, .. }) | C::RemoveAccount { name } => {
+        C::Partners(PutAccount(PutAccount { name, .. }) | RemoveAccount { name }) => {
             let row = state.partners.accounts().get(name)?;
             let limits = limits([row.quota_bytes, row.quota_files], row.version, &row.settings);
             Some(format!("{}, {limits}", if row.enabled { "enabled" } else { "disabled" }))
         }
-        C::PutPartnerGroup(PutPartnerGroup { name, .. }) | C::RemovePartnerGroup { name, .. } => state
+        C::Partners(PutPartnerGroup(PutPartnerGroup { name, .. }) | RemovePartnerGroup { name, .. }) => state
             .partners
             .groups()
             .get(name)
             .map(|row| limits([row.quota_bytes, row.quota_files], row.version, &row.settings)),
-        C::ChangeSharedRoutes {
+        C::Routes(ChangeSharedRoutes {
             change: SharedRouteChange::Put { kind, .. } | SharedRouteChange::Remove { kind, .. },
             ..
-        } => {
+        }) => {
             let row = state.routes.shared_routes().get(kind)?;
             let groups: Vec<_> = row.groups.keys().map(GroupName::as_str).collect();
             let accounts: Vec<_> = row.accounts.keys().map(AccountName::as_str).collect();
@@ -75,18 +81,20 @@ pub(crate) fn audit_text(state: &State, command: &Command) -> Option<String> {
                 accounts.join(" ")
             ))
         }
-        C::PutExpectation { key, .. } | C::RemoveExpectation { key, .. } => {
+        C::Expectations(PutExpectation { key, .. } | RemoveExpectation { key, .. }) => {
             state.expectations.get(key).map(crate::Expectation::json)
         }
-        C::PutKindRoute { account, kind, .. } if *kind != KindPattern::of_files() => {
+        C::Routes(PutKindRoute { account, kind, .. }) if *kind != KindPattern::of_files() => {
             state.routes.kind_routes().get(&(account.clone(), kind.clone())).map(|route| steps(&route.steps))
         }
-        C::PutKindRoute { account, .. } => state.routes.file_routes().get(account).map(|route| steps(&route.steps)),
-        C::ChangeSshAccess {
+        C::Routes(PutKindRoute { account, .. }) => {
+            state.routes.file_routes().get(account).map(|route| steps(&route.steps))
+        }
+        C::Partners(ChangeSshAccess {
             account,
             change: SshAccessChange::PutKey(SshKey { fingerprint, .. }) | SshAccessChange::RemoveKey { fingerprint },
             ..
-        } => {
+        }) => {
             let key = state.partners.ssh_keys().get(&(account.clone(), fingerprint.clone()))?;
             let networks = if key.networks.is_empty() { "everywhere".to_owned() } else { key.networks.join(" ") };
             let expiry = key.expires_ms.map_or_else(String::new, |expires_ms| format!(", expires at {expires_ms}"));

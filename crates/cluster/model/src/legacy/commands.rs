@@ -6,10 +6,7 @@ use super::HasOldForm;
 use super::integrations::OldIntegration;
 use super::routes::OldStep;
 use crate::administrators::AdministratorRole;
-use crate::command::{
-    AdmitMember, Command, EncodedCommand, EventAction, FileStored, ParameterChange, ParameterChanges, PutAccount,
-    PutPartnerGroup, ResolveAnswer, StoreFile,
-};
+use crate::command::{Command, EncodedCommand};
 use crate::encryption::Ciphertext;
 use crate::ids::{EventId, Sha256};
 use crate::integrations::Integration;
@@ -18,6 +15,11 @@ use crate::names::{AccountName, GroupName, IntegrationName, KindPattern, LaneNam
 use crate::partners::StoredSetting;
 use crate::password::Password;
 use crate::queue::{Payload, Priority};
+use crate::{
+    AdministratorCommand, AdmitMember, ChangeSharedRoutes, EventAction, FileStored, IntegrationCommand,
+    ParameterChange, ParameterChanges, ParameterCommand, PutAccount, PutExpectation, PutPartnerGroup, QueueCommand,
+    ResolveAnswer, RouteCommand, StoreFile,
+};
 
 /// The changes of a run that only old logs contain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -186,14 +188,16 @@ impl CommandForm {
 fn needs_names(command: &Command) -> bool {
     matches!(
         command,
-        Command::ChangeSharedRoutes { .. } | Command::PutExpectation { .. } | Command::WithContents { .. }
+        Command::Routes(ChangeSharedRoutes { .. })
+            | Command::Expectations(PutExpectation { .. })
+            | Command::WithContents { .. }
     )
 }
 
 /// The old forms that lose nothing, so uploads need no conversion back to check that. The patterns name every field.
 fn exact_old_command(command: &Command) -> Option<OldCommand> {
     Some(match *command {
-        Command::StoreFile(StoreFile { account_created_ms, client_modified_ms, ref file }) => {
+        Command::Files(StoreFile(StoreFile { account_created_ms, client_modified_ms, ref file })) => {
             let file = file.clone();
             match (account_created_ms, client_modified_ms) {
                 (None, None) => OldCommand::FileStored { file },
@@ -210,7 +214,7 @@ fn exact_old_command(command: &Command) -> Option<OldCommand> {
                 None => OldCommand::WithContents { contents: carried?, command },
             }
         }
-        Command::SetParameters { ref changes, ref changed_by, now_ms } => {
+        Command::Parameters(ParameterCommand::SetParameters { ref changes, ref changed_by, now_ms }) => {
             let changed_by = changed_by.clone();
             match changes.clone() {
                 ParameterChanges::One(change) => OldCommand::SetParameter { change, changed_by, now_ms },
@@ -225,7 +229,7 @@ fn exact_old_command(command: &Command) -> Option<OldCommand> {
 fn old_command(command: &Command) -> Option<OldCommand> {
     let hash = |password: &Option<Password>| password.as_ref().map(Password::to_old_lossy);
     Some(match *command {
-        Command::PutAccount(ref put) => {
+        Command::Partners(PutAccount(ref put)) => {
             let PutAccount { enabled, quota_bytes, quota_files, expected_version, now_ms, .. } = *put;
             let (name, password_hash) = (put.name.clone(), hash(&put.password));
             let account =
@@ -235,14 +239,20 @@ fn old_command(command: &Command) -> Option<OldCommand> {
                 settings => OldCommand::PutAccountWith { account: Wrapped(account), settings: settings.to_vec() },
             }
         }
-        Command::PutPartnerGroup(ref put) => {
+        Command::Partners(PutPartnerGroup(ref put)) => {
             let PutPartnerGroup { name, settings, quota_bytes, quota_files, expected_version, now_ms, .. } =
                 put.clone();
             OldCommand::PutPartnerGroup { name, settings, quota_bytes, quota_files, expected_version, now_ms }
         }
-        Command::PutAdministrator {
-            ref name, ref password, role, ref accounts, must_change_password, now_ms, ..
-        } => {
+        Command::Administrators(AdministratorCommand::PutAdministrator {
+            ref name,
+            ref password,
+            role,
+            ref accounts,
+            must_change_password,
+            now_ms,
+            ..
+        }) => {
             let (name, password_hash) = (name.clone(), hash(password));
             match accounts.clone() {
                 Some(accounts) => {
@@ -251,18 +261,32 @@ fn old_command(command: &Command) -> Option<OldCommand> {
                 None => OldCommand::PutAdministrator { name, password_hash, role, must_change_password, now_ms },
             }
         }
-        Command::PutKindRoute { ref account, ref kind, ref steps, ref lane, priority, expected_version, .. } => {
+        Command::Routes(RouteCommand::PutKindRoute {
+            ref account,
+            ref kind,
+            ref steps,
+            ref lane,
+            priority,
+            expected_version,
+            ..
+        }) => {
             let (account, kind, steps, lane) = (account.clone(), kind.clone(), steps.to_old_lossy(), lane.clone());
             OldCommand::PutKindRoute { account, kind, steps, lane, priority, expected_version }
         }
-        Command::ChangeEvents { ref events, ref action, now_ms, .. } => {
+        Command::Queue(QueueCommand::ChangeEvents { ref events, ref action, now_ms, .. }) => {
             OldCommand::ChangeEvents { events: events.clone(), action: action.to_old_lossy(), now_ms }
         }
-        Command::PutIntegration { ref name, ref integration, expected_version, now_ms, .. } => {
+        Command::Integrations(IntegrationCommand::PutIntegration {
+            ref name,
+            ref integration,
+            expected_version,
+            now_ms,
+            ..
+        }) => {
             let (name, integration) = (name.clone(), integration.to_old_lossy());
             OldCommand::PutIntegration { name, integration, expected_version, now_ms }
         }
-        Command::AdmitMember(ref admit) => {
+        Command::Members(AdmitMember(ref admit)) => {
             let AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, now_ms, .. } =
                 admit.clone();
             let member = OldAdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, now_ms };
@@ -295,39 +319,76 @@ impl From<OldCommand> for Command {
     fn from(old: OldCommand) -> Self {
         let password = |hash: Option<String>| hash.map(Password::from_old);
         match old {
-            OldCommand::PutAccount { account } => Self::PutAccount(account.with(Vec::new())),
-            OldCommand::PutAccountWith { account, settings } => Self::PutAccount(account.0.with(settings)),
+            OldCommand::PutAccount { account } => Self::Partners(PutAccount(account.with(Vec::new()))),
+            OldCommand::PutAccountWith { account, settings } => Self::Partners(PutAccount(account.0.with(settings))),
             OldCommand::PutPartnerGroup { name, settings, quota_bytes, quota_files, expected_version, now_ms } => {
                 let put = PutPartnerGroup { name, settings, quota_bytes, quota_files, expected_version, now_ms };
-                Self::PutPartnerGroup(put)
+                Self::Partners(PutPartnerGroup(put))
             }
             OldCommand::PutAdministrator { name, password_hash, role, must_change_password, now_ms } => {
                 let password = password(password_hash);
-                Self::PutAdministrator { name, password, role, accounts: None, must_change_password, now_ms }
+                Self::Administrators(AdministratorCommand::PutAdministrator {
+                    name,
+                    password,
+                    role,
+                    accounts: None,
+                    must_change_password,
+                    now_ms,
+                })
             }
             OldCommand::PutDelegate { name, password_hash, must_change_password, accounts, now_ms } => {
                 let (password, role) = (password(password_hash), Some(AdministratorRole::Delegate));
-                Self::PutAdministrator { name, password, role, accounts: Some(accounts), must_change_password, now_ms }
+                Self::Administrators(AdministratorCommand::PutAdministrator {
+                    name,
+                    password,
+                    role,
+                    accounts: Some(accounts),
+                    must_change_password,
+                    now_ms,
+                })
             }
             // Only read. It is older than the audit log, so no row has its former subject.
             OldCommand::PutRoute { account, steps, expected_version } => {
                 let (kind, steps) = (KindPattern::of_files(), Vec::from_old(steps));
-                Self::PutKindRoute { account, kind, steps, lane: None, priority: None, expected_version }
+                Self::Routes(RouteCommand::PutKindRoute {
+                    account,
+                    kind,
+                    steps,
+                    lane: None,
+                    priority: None,
+                    expected_version,
+                })
             }
             OldCommand::PutKindRoute { account, kind, steps, lane, priority, expected_version } => {
-                Self::PutKindRoute { account, kind, steps: Vec::from_old(steps), lane, priority, expected_version }
+                Self::Routes(RouteCommand::PutKindRoute {
+                    account,
+                    kind,
+                    steps: Vec::from_old(steps),
+                    lane,
+                    priority,
+                    expected_version,
+                })
             }
             OldCommand::ChangeEvents { events, action, now_ms } => {
-                Self::ChangeEvents { events, action: EventAction::from_old(action), now_ms }
+                Self::Queue(QueueCommand::ChangeEvents { events, action: EventAction::from_old(action), now_ms })
             }
             OldCommand::PutIntegration { name, integration, expected_version, now_ms } => {
-                Self::PutIntegration { name, integration: Integration::from_old(integration), expected_version, now_ms }
+                Self::Integrations(IntegrationCommand::PutIntegration {
+                    name,
+                    integration: Integration::from_old(integration),
+                    expected_version,
+                    now_ms,
+                })
             }
-            OldCommand::AdmitMember { member } => Self::AdmitMember(member.with(None)),
-            OldCommand::AdmitMemberInZone { member, zone } => Self::AdmitMember(member.with(Some(zone))),
+            OldCommand::AdmitMember { member } => Self::Members(AdmitMember(member.with(None))),
+            OldCommand::AdmitMemberInZone { member, zone } => Self::Members(AdmitMember(member.with(Some(zone)))),
             OldCommand::SetParameter { change, changed_by, now_ms } => Self::set_parameter(change, changed_by, now_ms),
             OldCommand::SetParameters { changes, changed_by, now_ms } => {
-                Self::SetParameters { changes: ParameterChanges::Import(changes), changed_by, now_ms }
+                Self::Parameters(ParameterCommand::SetParameters {
+                    changes: ParameterChanges::Import(changes),
+                    changed_by,
+                    now_ms,
+                })
             }
             OldCommand::WithContents { contents, command } => {
                 Self::WithContents { ciphertext: None, carried: Some(contents), command }
@@ -338,10 +399,10 @@ impl From<OldCommand> for Command {
             OldCommand::FileStored { file } => file.into(),
             OldCommand::FileStoredFor { account_created_ms, file: Wrapped(file) } => {
                 let account_created_ms = Some(account_created_ms);
-                Self::StoreFile(StoreFile { account_created_ms, client_modified_ms: None, file })
+                Self::Files(StoreFile(StoreFile { account_created_ms, client_modified_ms: None, file }))
             }
             OldCommand::StoreFile { account_created_ms, client_modified_ms, file: Wrapped(file) } => {
-                Self::StoreFile(StoreFile { account_created_ms, client_modified_ms, file })
+                Self::Files(StoreFile(StoreFile { account_created_ms, client_modified_ms, file }))
             }
         }
     }

@@ -3,7 +3,8 @@
 //! The target is the previous release rather than this one, so that the remaining step is an ordinary upgrade: it waits for all members,
 //! and the administrator decides when the new behaviour begins.
 
-use crate::command::{Command, ParameterChange};
+use crate::ParameterChange;
+use crate::command::Command;
 use crate::formats::Release;
 use crate::parameter_names::QUOTED_KEYS_FROM;
 use crate::state::State;

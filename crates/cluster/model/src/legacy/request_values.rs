@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::audit_rows::audit_text;
 use crate::approvals::ApprovalChange;
 use crate::change::of_node;
-use crate::command::{Command, EventAction, ParameterChange, ParameterChanges, PutAccount};
+use crate::command::Command;
 use crate::names::KindPattern;
 use crate::partners::{SshAccessChange, StoredSetting};
 use crate::password::Password;
@@ -15,6 +15,13 @@ use crate::routes::{Route, SharedRouteChange, Step, Webhook};
 use crate::sealed::Sealed;
 use crate::state::State;
 use crate::trust::SshHostKeyChange;
+use crate::{
+    ChangeAcmeCertificate, ChangeAuditLog, ChangeEvents, ChangeSharedRoutes, ChangeSshAccess, ChangeSshHostKeys,
+    CreateApiToken, CreateJoinToken, DistrustAuthority, EventAction, FinishRotation, ParameterChange, ParameterChanges,
+    PutAccount, PutAdministrator, PutExpectation, PutIntegration, PutKindRoute, PutPartnerGroup, RecordOperation,
+    RemoveAccount, RemoveAdministrator, RemoveExpectation, RemoveIntegration, RemovePartnerGroup, ReplaceAuthority,
+    SetAdministratorEnabled, SetMemberZone, SetParameters, TrustAuthority,
+};
 
 /// More values than this never fit in a row of the audit log.
 const AUDITED_VALUES_MAX: usize = 200;
@@ -113,12 +120,12 @@ impl OldValues {
     /// Adds what a command asks for, where the state afterwards does not show it or differs at each repetition.
     pub(crate) fn add_request(&mut self, command: &Command) {
         match command {
-            Command::RecordOperation { after, .. } => self.add("details", after),
-            Command::ChangeEvents { events, action: EventAction::Retry { steps: Some(steps) }, .. } => {
+            Command::Audit(RecordOperation { after, .. }) => self.add("details", after),
+            Command::Queue(ChangeEvents { events, action: EventAction::Retry { steps: Some(steps) }, .. }) => {
                 self.add("events", events);
                 self.add_steps(steps);
             }
-            Command::CreateApiToken(token) => {
+            Command::Administrators(CreateApiToken(token)) => {
                 self.add("description", &token.description);
                 let lifetime_s = token.expires_ms.map(|end_ms| end_ms.saturating_sub(token.now_ms) / 1000);
                 self.add(
@@ -127,15 +134,13 @@ impl OldValues {
                 );
             }
             // In minutes, because the expiry also contains the difference between the log's time and the node's.
-            Command::CreateJoinToken { expires_ms, now_ms, .. } => {
+            Command::Members(CreateJoinToken { expires_ms, now_ms, .. }) => {
                 self.add("lifetime", format!("{} min", expires_ms.saturating_sub(*now_ms) / 60_000));
             }
-            Command::TrustAuthority { authority } | Command::ReplaceAuthority { authority, .. } => {
+            Command::Trust(TrustAuthority { authority } | ReplaceAuthority { authority, .. }) => {
                 self.add("certificate", &authority.certificate_pem);
             }
-            Command::DistrustAuthority { force, .. } | Command::FinishRotation { force, .. } => {
-                self.add("force", force)
-            }
+            Command::Trust(DistrustAuthority { force, .. } | FinishRotation { force, .. }) => self.add("force", force),
             _ => {}
         }
     }
@@ -152,17 +157,19 @@ impl OldValues {
             C::ChangeApprovals(ApprovalChange::SetPolicy(_)) => {
                 values.add("four eyes", state.approvals.policy_in_words())
             }
-            C::RecordOperation { before, .. } => values.add("replaces", before),
-            C::SetParameters { changes: ParameterChanges::One(ParameterChange { name, node, .. }), .. } => {
+            C::Audit(RecordOperation { before, .. }) => values.add("replaces", before),
+            C::Parameters(SetParameters {
+                changes: ParameterChanges::One(ParameterChange { name, node, .. }), ..
+            }) => {
                 values.add("value", state.parameters.get(&(name.clone(), *node)).map(|row| format!("{:?}", row.value)));
             }
-            C::SetParameters { changes: ParameterChanges::Import(changes), .. } => {
+            C::Parameters(SetParameters { changes: ParameterChanges::Import(changes), .. }) => {
                 for change in changes {
                     let row = state.parameters.get(&(change.name.clone(), change.node));
                     values.add(&of_node(&change.name, change.node), row.map(|row| format!("{:?}", row.value)));
                 }
             }
-            C::PutIntegration { name, .. } | C::RemoveIntegration { name, .. } => {
+            C::Integrations(PutIntegration { name, .. } | RemoveIntegration { name, .. }) => {
                 if let Some(row) = state.integrations.get(name) {
                     values.add("kind of integration", &row.kind);
                     values.add("addresses", &row.urls);
@@ -172,22 +179,22 @@ impl OldValues {
                     values.add_fields(settings.unwrap_or_else(|_| Value::String(row.settings.clone())), &[]);
                 }
             }
-            C::PutAccount(PutAccount { name, .. }) | C::RemoveAccount { name } => {
+            C::Partners(PutAccount(PutAccount { name, .. }) | RemoveAccount { name }) => {
                 if let Some(row) = state.partners.accounts().get(name) {
                     values.add("enabled", row.enabled);
                     values.add_password(&row.password);
                     values.add_limits(row.quota_bytes, row.quota_files, &row.settings);
                 }
             }
-            C::PutPartnerGroup(crate::PutPartnerGroup { name, .. }) | C::RemovePartnerGroup { name, .. } => {
+            C::Partners(PutPartnerGroup(crate::PutPartnerGroup { name, .. }) | RemovePartnerGroup { name, .. }) => {
                 if let Some(row) = state.partners.groups().get(name) {
                     values.add("group", name);
                     values.add_limits(row.quota_bytes, row.quota_files, &row.settings);
                 }
             }
-            C::PutAdministrator { name, .. }
-            | C::RemoveAdministrator { name }
-            | C::SetAdministratorEnabled { name, .. } => {
+            C::Administrators(
+                PutAdministrator { name, .. } | RemoveAdministrator { name } | SetAdministratorEnabled { name, .. },
+            ) => {
                 if let Some(row) = state.administrators.get(name) {
                     values.add("role", row.role);
                     values.add("enabled", row.enabled);
@@ -196,16 +203,16 @@ impl OldValues {
                     values.add("accounts", state.administrators.delegations().get(name).map(|row| &row.accounts));
                 }
             }
-            C::PutKindRoute { account, kind, .. } => {
+            C::Routes(PutKindRoute { account, kind, .. }) => {
                 let of_kind = state.routes.kind_routes().get(&(account.clone(), kind.clone()));
                 let route =
                     if *kind == KindPattern::of_files() { state.routes.file_routes().get(account) } else { of_kind };
                 route.into_iter().for_each(|route| values.add_route(route));
             }
-            C::ChangeSharedRoutes {
+            C::Routes(ChangeSharedRoutes {
                 change: SharedRouteChange::Put { kind, .. } | SharedRouteChange::Remove { kind, .. },
                 ..
-            } => {
+            }) => {
                 if let Some(row) = state.routes.shared_routes().get(kind) {
                     values.add("groups", row.groups.keys().collect::<Vec<_>>());
                     values.add("accounts", row.accounts.keys().collect::<Vec<_>>());
@@ -213,27 +220,31 @@ impl OldValues {
                     values.add_route(&row.route);
                 }
             }
-            C::PutExpectation { key, .. } | C::RemoveExpectation { key, .. } => {
+            C::Expectations(PutExpectation { key, .. } | RemoveExpectation { key, .. }) => {
                 values.add_fields(state.expectations.get(key), &["version", "first_version", "changed_ms"]);
             }
-            C::ChangeSshAccess {
+            C::Partners(ChangeSshAccess {
                 account,
                 change:
                     SshAccessChange::PutKey(crate::SshKey { fingerprint, .. }) | SshAccessChange::RemoveKey { fingerprint },
                 ..
-            } => {
+            }) => {
                 let key = state.partners.ssh_keys().get(&(account.clone(), fingerprint.clone()));
                 values.add_fields(key, &["public", "added_by", "added_ms", "used_ms"]);
             }
-            C::SetMemberZone { node, .. } => {
+            C::Members(SetMemberZone { node, .. }) => {
                 values.add("zone", state.members.zone_of(*node));
                 values.add("zone rules", if state.members.spans_zones() { "on" } else { "off" });
             }
-            C::ChangeAuditLog { .. } => values.add("key", state.audit.key().map(|key| key.fingerprint().to_string())),
-            C::ChangeSshHostKeys { change: SshHostKeyChange::Put(_) | SshHostKeyChange::Remove { .. }, .. } => {
+            C::Audit(ChangeAuditLog { .. }) => {
+                values.add("key", state.audit.key().map(|key| key.fingerprint().to_string()))
+            }
+            C::Trust(ChangeSshHostKeys {
+                change: SshHostKeyChange::Put(_) | SshHostKeyChange::Remove { .. }, ..
+            }) => {
                 state.trust.ssh_host_keys().values().for_each(|key| values.add(&key.algorithm, &key.fingerprint));
             }
-            C::ChangeAcmeCertificate { alias, .. } => {
+            C::Trust(ChangeAcmeCertificate { alias, .. }) => {
                 if let Some(row) = state.trust.acme_certificates().get(alias) {
                     values.add_fields(&row.settings, &["external_account"]);
                     let external = row.settings.external_account.as_ref();

@@ -13,6 +13,12 @@ use crate::encryption::ErasureChange;
 use crate::ids::NodeId;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
+use crate::{
+    BeginStep, ChangeErasure, ChangeReserve, ChangeRun, Claim, Complete, ContentsWritten, DirectoryAnswered,
+    EndLoginSession, FeedRead, HandedOver, NoHandOver, NodeLost, NodeStarted, NoteSite, OpenLoginSession, PublishFile,
+    RecordActivity, RecordFailedLogins, RecordOperation, RemoveMember, RenewLeases, ReplicaAdded, ReplicaLost,
+    ReportCertificates, RequestSiteSlots, RotationUnderWay, SecretAdopted, SetMemberLeaving,
+};
 
 /// The hand-over that has closed this site.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -55,13 +61,13 @@ impl Members {
 
     pub(super) fn cancel_hand_over(&mut self) -> Result<Outcome, Rejection> {
         let cancelled = self.hand_overs.update(&(), |row| row.phase = HandOverPhase::Cancelling);
-        cancelled.map(|()| Outcome::Done).ok_or(Rejection::NoHandOver)
+        cancelled.map(|()| Outcome::Done).ok_or(Rejection::Members(NoHandOver))
     }
 
     /// Rejects a command that a closed site may not apply. The command inside an `Attributed` is checked when it is unwrapped.
     pub(crate) fn check_site_open(&self, command: &Command) -> Result<(), Rejection> {
         match self.hand_over() {
-            Some(row) if !row.allows(command) => Err(Rejection::HandedOver { reserve: row.reserve }),
+            Some(row) if !row.allows(command) => Err(HandedOver { reserve: row.reserve }.into()),
             _ => Ok(()),
         }
     }
@@ -78,13 +84,13 @@ pub fn is_closed_for(state: &State, reserve: NodeId) -> Option<u64> {
 pub(super) fn begin_hand_over(state: &mut State, reserve: NodeId, now_ms: u64) -> Result<Outcome, Rejection> {
     state.members.check_reserve(reserve)?;
     match state.members.hand_over() {
-        Some(row) if row.reserve != reserve => return Err(Rejection::HandedOver { reserve: row.reserve }),
+        Some(row) if row.reserve != reserve => return Err(HandedOver { reserve: row.reserve }.into()),
         Some(row) if row.phase != HandOverPhase::Cancelling => return Ok(Outcome::Done),
         _ => {}
     }
     // A closed site could not seal its values under the new secret.
     if let Some(row) = state.trust.secret_rotations().values().find(|row| row.finished_ms.is_none()) {
-        return Err(Rejection::RotationUnderWay { started_ms: row.started_ms });
+        return Err(RotationUnderWay { started_ms: row.started_ms }.into());
     }
     state.advance_clock(now_ms);
     let (number, started_ms) = (state.next_version(), state.header.clock_ms);
@@ -111,39 +117,33 @@ impl HandOver {
         use Command as C;
         let is_cancelling = self.phase == HandOverPhase::Cancelling;
         match command {
-            C::ChangeReserve { .. } | C::Attributed { .. } => true,
+            C::Members(ChangeReserve { .. }) | C::Attributed { .. } => true,
             // The nodes keep running, and may restart.
             C::Tick { .. }
-            | C::NodeStarted(_)
-            | C::NodeLost { .. }
-            | C::ReportCertificates { .. }
-            | C::SecretAdopted { .. }
-            | C::ReplicaAdded { .. }
-            | C::ReplicaLost { .. }
-            | C::ContentsWritten { .. }
-            | C::ChangeErasure { change: ErasureChange::Report { .. }, .. } => true,
+            | C::Members(NodeStarted(_) | NodeLost { .. })
+            | C::Trust(ReportCertificates { .. } | SecretAdopted { .. })
+            | C::Contents(ReplicaAdded { .. } | ReplicaLost { .. } | ContentsWritten { .. })
+            | C::Encryption(ChangeErasure { change: ErasureChange::Report { .. }, .. }) => true,
             // These need a lease, and `Claim` grants none.
-            C::Claim { .. }
-            | C::BeginStep { .. }
-            | C::ChangeRun(_)
-            | C::PublishFile(_)
-            | C::RenewLeases { .. }
-            | C::Complete { .. } => true,
+            C::Queue(Claim { .. } | BeginStep { .. } | RenewLeases { .. } | Complete { .. })
+            | C::Runs(ChangeRun(_) | PublishFile(_)) => true,
             // Running steps and tests of sites need connections.
-            C::RequestSiteSlots { .. } => true,
+            C::Integrations(RequestSiteSlots { .. }) => true,
             // Records of what has already happened.
-            C::NoteSite { .. } | C::RecordActivity { .. } | C::FeedRead { .. } => true,
+            C::Integrations(NoteSite { .. }) | C::Tracking(RecordActivity { .. } | FeedRead { .. }) => true,
             // Administrators must be able to log in, to watch the hand-over or to cancel it.
-            C::OpenLoginSession(_)
-            | C::EndLoginSession { .. }
-            | C::RecordFailedLogins { .. }
-            | C::DirectoryAnswered { .. } => true,
-            C::RecordOperation { operation, .. } => ["cluster.backup", "primary.hand-over"].contains(&&**operation),
+            C::Administrators(OpenLoginSession(_) | EndLoginSession { .. } | RecordFailedLogins { .. })
+            | C::Partners(DirectoryAnswered { .. }) => true,
+            C::Audit(RecordOperation { operation, .. }) => {
+                ["cluster.backup", "primary.hand-over"].contains(&&**operation)
+            }
             // A reserve that is gone for good cannot confirm a cancellation. Its removal, which may need an approval, opens the site.
-            C::SetMemberLeaving { node, .. } | C::RemoveMember { node, .. } => is_cancelling && *node == self.reserve,
+            C::Members(SetMemberLeaving { node, .. } | RemoveMember { node, .. }) => {
+                is_cancelling && *node == self.reserve
+            }
             C::ChangeApprovals(ApprovalChange::Approve { .. }) => is_cancelling,
             C::WithContents { command, .. } => {
-                matches!(command.decode(), Some(C::ChangeRun(_)))
+                matches!(command.decode(), Some(C::Runs(ChangeRun(_))))
             }
             _ => false,
         }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::Members;
 use super::reserve::ReserveReport;
 use super::zone::ZoneName;
+use crate::NoSuchMember;
 use crate::ids::{NodeId, SessionId};
 use crate::named::{self, is_default};
 use crate::outcome::Rejection;
@@ -164,7 +165,7 @@ impl Members {
     }
 
     pub(crate) fn check_member(&self, node: NodeId) -> Result<(), Rejection> {
-        if self.rows.contains(&node) { Ok(()) } else { Err(Rejection::NoSuchMember { node }) }
+        if self.rows.contains(&node) { Ok(()) } else { Err(NoSuchMember { node }.into()) }
     }
 }
 

@@ -8,11 +8,14 @@ use super::member::{Cluster, Leaving, Member};
 use super::roles::note_new_member;
 use super::zone::ZoneName;
 use crate::backlog::{self, Job};
-use crate::command::{AdmitMember, NodeStarted};
 use crate::ids::{NodeId, SessionId};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
-use crate::{contents, legacy, parameters, queue, trust};
+use crate::{
+    AdmitMember, ClusterDisabled, ClusterExists, LastMember, MemberNameTaken, NoSuchMember, NodeStarted, OnlyHolder,
+    StaleSession, TokenExpired, TokenUnknown, TokenUsed, TooManyMembers, WouldLoseQuorum, contents, legacy, parameters,
+    queue, trust,
+};
 
 /// The maximum number of members. There are far fewer voters; this limit just keeps lists short.
 const MAX_MEMBERS: usize = 100;
@@ -21,7 +24,7 @@ impl Members {
     /// A cluster cannot consist of witnesses alone.
     fn check_others_serve(&self, node: NodeId) -> Result<(), Rejection> {
         let serves = |other: &Member| other.id != node && other.is_full() && self.keeps_contents(other.id);
-        if self.rows.values().any(serves) { Ok(()) } else { Err(Rejection::LastMember) }
+        if self.rows.values().any(serves) { Ok(()) } else { Err(LastMember.into()) }
     }
 
     /// Checks that the quorum survives the member's removal. Removing a member that is already down cannot break the quorum, and
@@ -30,19 +33,19 @@ impl Members {
         let others = || self.rows.values().filter(|other| other.id != member.id && !other.is_reserve());
         let (members, up) = (others().count(), others().filter(|other| other.is_up()).count());
         if member.is_up() && !member.is_reserve() && up * 2 <= members {
-            return Err(Rejection::WouldLoseQuorum { node: member.id, up: up as u64, members: members as u64 });
+            return Err(WouldLoseQuorum { node: member.id, up: up as u64, members: members as u64 }.into());
         }
         Ok(())
     }
 
     /// Checks that this is the node's current session.
     pub(crate) fn check_session(&self, node: NodeId, session: SessionId) -> Result<(), Rejection> {
-        let member = self.rows.get(&node).ok_or(Rejection::NoSuchMember { node })?;
+        let member = self.rows.get(&node).ok_or(NoSuchMember { node })?;
         #[cfg(feature = "planted-bugs")]
         if crate::PlantedBug::IgnoreSession.is_planted() {
             return Ok(());
         }
-        if member.session == Some(session) { Ok(()) } else { Err(Rejection::StaleSession { node }) }
+        if member.session == Some(session) { Ok(()) } else { Err(StaleSession { node }.into()) }
     }
 }
 
@@ -54,7 +57,7 @@ pub(crate) fn create_cluster(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     if state.header.cluster.id != 0 || id == 0 {
-        return Err(Rejection::ClusterExists);
+        return Err(ClusterExists.into());
     }
     state.header.clock_ms = state.header.clock_ms.max(now_ms);
     state.header.cluster = Cluster { id, name: name.to_owned(), created_ms: now_ms };
@@ -68,27 +71,27 @@ pub(crate) fn admit_member(state: &mut State, command: &AdmitMember) -> Result<O
     let AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, zone, now_ms } = command;
     // Only the first member joins without a token: `init` proposes it as the cluster's second command.
     if token.is_none() && !state.members.rows.is_empty() {
-        return Err(Rejection::TokenUnknown);
+        return Err(TokenUnknown.into());
     }
     if let Some(secret_hash) = token {
-        let row = state.members.join_tokens.get(secret_hash).ok_or(Rejection::TokenUnknown)?;
+        let row = state.members.join_tokens.get(secret_hash).ok_or(TokenUnknown)?;
         if let Some(node) = row.used_by {
-            let member = state.members.rows.get(&node).ok_or(Rejection::TokenUsed)?;
+            let member = state.members.rows.get(&node).ok_or(TokenUsed)?;
             let same = member.name == *name && member.authority == authority.fingerprint;
-            return if same { Ok(Outcome::MemberAdmitted { node, again: true }) } else { Err(Rejection::TokenUsed) };
+            return if same { Ok(Outcome::MemberAdmitted { node, again: true }) } else { Err(TokenUsed.into()) };
         }
         if row.expires_ms <= state.header.clock_ms.max(*now_ms) {
-            return Err(Rejection::TokenExpired);
+            return Err(TokenExpired.into());
         }
     }
     if state.members.rows.values().any(|member| member.name == *name && member.mesh_address == *mesh_address) {
-        return Err(Rejection::MemberNameTaken { name: name.clone() });
+        return Err(MemberNameTaken { name: name.clone() }.into());
     }
     if state.parameters.is_disabled() && !state.members.rows.is_empty() {
-        return Err(Rejection::ClusterDisabled);
+        return Err(ClusterDisabled.into());
     }
     if state.members.rows.len() >= MAX_MEMBERS {
-        return Err(Rejection::TooManyMembers { limit: MAX_MEMBERS as u64 });
+        return Err(TooManyMembers { limit: MAX_MEMBERS as u64 }.into());
     }
     state.advance_clock(*now_ms);
     state.header.last_node += 1;
@@ -129,7 +132,7 @@ pub(crate) fn set_member_zone(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     if !state.members.is_member(node) {
-        return Err(Rejection::NoSuchMember { node });
+        return Err(NoSuchMember { node }.into());
     }
     state.advance_clock(now_ms);
     state.members.rows.update(&node, |member| member.zone = zone.cloned());
@@ -137,12 +140,12 @@ pub(crate) fn set_member_zone(
 }
 
 pub(crate) fn remove_member(state: &mut State, node: NodeId, now_ms: u64) -> Result<Outcome, Rejection> {
-    let member = state.members.rows.get(&node).cloned().ok_or(Rejection::NoSuchMember { node })?;
+    let member = state.members.rows.get(&node).cloned().ok_or(NoSuchMember { node })?;
     state.members.check_others_serve(node)?;
     state.members.check_quorum_without(&member)?;
     let alone = contents::contents_held_by_none_but(state, node);
     if alone > 0 {
-        return Err(Rejection::OnlyHolder { node, contents: alone });
+        return Err(OnlyHolder { node, contents: alone }.into());
     }
     contents::check_zones_without(state, node)?;
     state.advance_clock(now_ms);
@@ -165,7 +168,7 @@ pub(crate) fn remove_member(state: &mut State, node: NodeId, now_ms: u64) -> Res
 
 pub(crate) fn move_member(state: &mut State, node: NodeId, position: u32) -> Result<Outcome, Rejection> {
     let servers = &mut state.header.servers;
-    let from = servers.iter().position(|other| *other == node).ok_or(Rejection::NoSuchMember { node })?;
+    let from = servers.iter().position(|other| *other == node).ok_or(NoSuchMember { node })?;
     servers.remove(from);
     servers.insert((position as usize).min(servers.len()), node);
     Ok(Outcome::Done)
@@ -173,7 +176,7 @@ pub(crate) fn move_member(state: &mut State, node: NodeId, position: u32) -> Res
 
 pub(crate) fn node_started(state: &mut State, command: &NodeStarted) -> Result<Outcome, Rejection> {
     let NodeStarted { node, session, version, mesh_address, admin_url, transfer_url, now_ms } = command;
-    let member = state.members.rows.get(node).ok_or(Rejection::NoSuchMember { node: *node })?;
+    let member = state.members.rows.get(node).ok_or(NoSuchMember { node: *node })?;
     let same = member.session == Some(*session);
     state.advance_clock(*now_ms);
     if !same {
@@ -218,7 +221,7 @@ pub(crate) fn set_member_leaving(
     is_leaving: bool,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
-    let member = state.members.rows.get(&node).cloned().ok_or(Rejection::NoSuchMember { node })?;
+    let member = state.members.rows.get(&node).cloned().ok_or(NoSuchMember { node })?;
     if is_leaving {
         // Refuse now if the eventual removal would be refused.
         state.members.check_others_serve(node)?;

@@ -2,6 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `member` | the rows |
 //! | `membership`, `join_tokens` | creating the cluster; admitting, starting, losing and removing members |
 //! | `roles` | the duties of a member, and the order of promotion |
@@ -9,10 +10,12 @@
 //! | `reserve`, `hand_over` | reserve sites, and the planned switch to one |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
+mod command;
 mod hand_over;
 mod join_tokens;
 mod member;
 mod membership;
+mod rejection;
 mod reserve;
 mod roles;
 pub(crate) mod snapshot;
@@ -24,6 +27,7 @@ use crate::apply::Correction;
 use crate::ids::{NodeId, Sha256};
 use crate::table::Table;
 
+pub use command::{AdmitMember, MemberCommand, NodeStarted};
 pub use hand_over::{HandOver, HandOverPhase, ReserveAnswer, is_closed_for};
 pub use join_tokens::usable_join_tokens;
 pub(crate) use join_tokens::{create_join_token, expire_join_tokens};
@@ -32,6 +36,7 @@ pub(crate) use membership::{
     admit_member, create_cluster, move_member, node_lost, node_started, remove_member, set_member_leaving,
     set_member_zone,
 };
+pub use rejection::MemberRejection;
 pub(crate) use reserve::change_reserve;
 pub use reserve::{RESERVE_SILENCE_MS, ReserveChange, ReserveReport, data_digest, reserve_delaying_conversion};
 pub(crate) use roles::{drop_member, make_only_server, set_transaction_manager};

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::Members;
 use super::hand_over::{ReserveAnswer, begin_hand_over, take_hand_over_answer};
 use super::member::Member;
+use crate::NotReserve;
 use crate::audit::shortened;
 use crate::ids::{BlobId, NodeId};
 use crate::outcome::{Outcome, Rejection};
@@ -23,7 +24,7 @@ pub const RESERVE_SILENCE_MS: u64 = 15_000;
 const CONVERSION_LEAD_FILES: u64 = 1000;
 const CONVERSION_LEAD_BYTES: u64 = 256 << 20;
 
-/// See [`crate::Command::ChangeReserve`].
+/// See [`crate::MemberCommand::ChangeReserve`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ReserveChange {
     /// Closes the main site, so that this reserve can take over without loss.
@@ -102,7 +103,7 @@ impl Members {
 
     pub(super) fn check_reserve(&self, node: NodeId) -> Result<(), Rejection> {
         self.check_member(node)?;
-        if self.is_reserve(node) { Ok(()) } else { Err(Rejection::NotReserve { node }) }
+        if self.is_reserve(node) { Ok(()) } else { Err(NotReserve { node }.into()) }
     }
 
     /// A reserve is never a holder. Otherwise its copy would allow the removal of the last copy on the main site.

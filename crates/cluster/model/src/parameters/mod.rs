@@ -2,10 +2,13 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `parameter` | the rows; reading and setting values |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
+mod command;
 mod parameter;
+mod rejection;
 pub(crate) mod snapshot;
 
 use std::ops::Deref;
@@ -16,8 +19,10 @@ use crate::parameter_names;
 use crate::recovery::FormerCluster;
 use crate::table::Table;
 
+pub use command::{ParameterChange, ParameterChanges, ParameterCommand};
 pub use parameter::{Parameter, ParameterVersion};
 pub(crate) use parameter::{set_parameters, set_without_history};
+pub use rejection::ParameterRejection;
 
 /// The parameters that have been set, readable as a table.
 #[derive(Clone, Default)]

@@ -4,12 +4,11 @@ use serde::{Deserialize, Serialize};
 
 use super::Parameters;
 use crate::administrators::start_parameter_of;
-use crate::command::ParameterChange;
 use crate::ids::NodeId;
 use crate::outcome::{Outcome, Rejection};
-use crate::parameter_names;
 use crate::partners::check_version;
 use crate::state::State;
+use crate::{NoSuchParameter, NotAlone, ParameterChange, parameter_names};
 
 /// The maximum number of previous values kept, across all parameters.
 const MAX_HISTORY: usize = 10_000;
@@ -119,10 +118,10 @@ fn check_parameter(state: &State, change: &ParameterChange) -> Result<(), Reject
     check_version(change.expected_version, actual)?;
     let is_alone = state.members.len() <= 1;
     if change.name == parameter_names::CLUSTER_MODE && change.value.as_deref() == Some("disabled") && !is_alone {
-        return Err(Rejection::NotAlone { members: state.members.len() as u64 });
+        return Err(NotAlone { members: state.members.len() as u64 }.into());
     }
     if change.value.is_none() && actual == 0 {
-        return Err(Rejection::NoSuchParameter { name: change.name.clone() });
+        return Err(NoSuchParameter { name: change.name.clone() }.into());
     }
     Ok(())
 }

@@ -4,20 +4,23 @@ use super::Partners;
 use super::account::Account;
 use super::account_settings::{AccountSettings, StoredSetting};
 use super::group::changed_settings;
-use crate::command::PutAccount;
 use crate::files::{self, OwnedPath};
 use crate::formats::Feature;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::password::Password;
 use crate::state::State;
-use crate::{administrators, configuration, legacy, queue, routes, uploads};
+use crate::{
+    AccountDisabled, AccountHasEvents, AccountHasQuarantine, AccountNamed, AccountNotEmpty, FormerAccount,
+    NoSuchAccount, PasswordMissing, PutAccount, SimilarAccount, administrators, configuration, legacy, queue, routes,
+    uploads,
+};
 
 impl Partners {
     pub(crate) fn check_open(&self, account: &AccountName) -> Result<(), Rejection> {
         match self.accounts.get(account) {
-            None => Err(Rejection::NoSuchAccount { name: account.clone() }),
-            Some(row) if !row.enabled => Err(Rejection::AccountDisabled { name: account.clone() }),
+            None => Err(NoSuchAccount { name: account.clone() }.into()),
+            Some(row) if !row.enabled => Err(AccountDisabled { name: account.clone() }.into()),
             Some(_) => Ok(()),
         }
     }
@@ -36,7 +39,7 @@ pub(crate) fn put_account(state: &mut State, command: &PutAccount) -> Result<Out
         && legacy::refuses_similar_accounts(state)
         && let Some(similar) = state.partners.account_named(name)
     {
-        return Err(Rejection::SimilarAccount { name: similar.name.clone() });
+        return Err(SimilarAccount { name: similar.name.clone() }.into());
     }
     // The admin server checks its own new accounts, all of a request together. A directory creates one at a login.
     if old.is_none()
@@ -44,7 +47,7 @@ pub(crate) fn put_account(state: &mut State, command: &PutAccount) -> Result<Out
         && state.formats().has(Feature::CheckedReferences)
         && let Some(users) = Some(configuration::senders_to(state, name)).filter(|users| !users.is_empty())
     {
-        return Err(Rejection::AccountNamed { name: name.clone(), by: users.to_string() });
+        return Err(AccountNamed { name: name.clone(), by: users.to_string() }.into());
     }
     state.advance_clock(*now_ms);
     let old = old.as_ref();
@@ -90,29 +93,29 @@ pub(super) fn password_unless_keys_only(
     settings: &[StoredSetting],
 ) -> Result<Password, Rejection> {
     let none = || AccountSettings::of(settings, state).is_keys_only().then_some(Password::None);
-    password.or_else(none).ok_or(Rejection::PasswordMissing)
+    password.or_else(none).ok_or(Rejection::Partners(PasswordMissing))
 }
 
 pub(crate) fn remove_account(state: &mut State, name: &AccountName) -> Result<Outcome, Rejection> {
     if !state.partners.accounts.contains(name) {
-        return Err(Rejection::NoSuchAccount { name: name.clone() });
+        return Err(NoSuchAccount { name: name.clone() }.into());
     }
     if state.files.usage(name).files > 0 {
-        return Err(Rejection::AccountNotEmpty { name: name.clone() });
+        return Err(AccountNotEmpty { name: name.clone() }.into());
     }
     let top = OwnedPath { owner: name.clone(), path: "".into() };
     files::check_unshared(state, &top)?;
     // Leftover ordered events would block those of a later account with this name, which cannot see them.
     if let Some(event) = state.queue.index().ordered_event_of(name) {
-        return Err(Rejection::AccountHasEvents { name: name.clone(), event });
+        return Err(AccountHasEvents { name: name.clone(), event }.into());
     }
     if legacy::has_limits(state) && state.files.quarantine().values().any(|row| row.original.account == *name) {
-        return Err(Rejection::AccountHasQuarantine { name: name.clone() });
+        return Err(AccountHasQuarantine { name: name.clone() }.into());
     }
     if state.formats().has(Feature::CheckedReferences) {
         let users = configuration::users_of_account(state, name);
         if !users.is_empty() {
-            return Err(Rejection::AccountNamed { name: name.clone(), by: users.to_string() });
+            return Err(AccountNamed { name: name.clone(), by: users.to_string() }.into());
         }
     }
     state.partners.accounts.remove(name);
@@ -138,7 +141,7 @@ pub(crate) fn remove_account(state: &mut State, name: &AccountName) -> Result<Ou
 pub(crate) fn check_same_account(state: &State, name: &AccountName, since_ms: u64) -> Result<(), Rejection> {
     let is_younger =
         state.partners.accounts.get(name).is_some_and(|row| row.created_ms > since_ms) && legacy::has_limits(state);
-    if is_younger { Err(Rejection::FormerAccount { name: name.clone() }) } else { Ok(()) }
+    if is_younger { Err(FormerAccount { name: name.clone() }.into()) } else { Ok(()) }
 }
 
 /// Stores an account. If it joins a group, the group's schedules apply from now on, and their earlier firings do not count as missed.

@@ -8,12 +8,15 @@ use super::ssh::{SshAccessChange, change_ssh_access};
 use crate::audit::{self, Author, action_of};
 use crate::backlog::{Job, PART_BYTES_MAX, Stageable, StagedPart, in_parts};
 use crate::change::ChangeDescriber;
-use crate::command::{Command, NewAccount, PutAccount};
+use crate::command::Command;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::password::Password;
 use crate::state::State;
-use crate::{administrators, configuration};
+use crate::{
+    ChangeSshAccess, ImportAccounts, ImportIncomplete, ImportRefused, ImportTooLarge, NewAccount, PutAccount,
+    SimilarAccount, StageAccounts, administrators, configuration,
+};
 
 /// The limits on accounts and keys bound the work of the final command and the rows that it adds to the audit log.
 const ACCOUNTS_MAX: usize = 10_000;
@@ -30,19 +33,19 @@ impl Stageable for NewAccount {
 
     fn too_long(&self) -> Rejection {
         let reason = format!("its keys and settings are longer than {PART_BYTES_MAX} bytes together");
-        Rejection::ImportRefused { name: self.name.clone(), reason }
+        ImportRefused { name: self.name.clone(), reason }.into()
     }
 
     fn too_large() -> Rejection {
-        Rejection::ImportTooLarge {
+        Rejection::Partners(ImportTooLarge {
             accounts: ACCOUNTS_MAX as u64,
             keys: KEYS_MAX as u64,
             bytes: Self::BYTES_MAX as u64,
-        }
+        })
     }
 
     fn staging_command(import: u128, part: u32, accounts: Vec<Self>, now_ms: u64) -> Command {
-        Command::StageAccounts { import, part, accounts, now_ms }
+        StageAccounts { import, part, accounts, now_ms }.into()
     }
 
     fn job_of(part: StagedPart<Self>) -> Job {
@@ -64,19 +67,17 @@ impl NewAccount {
     pub fn commands(accounts: &[Self], import: u128, now_ms: u64) -> Result<(Vec<Command>, Command), Rejection> {
         check_counts(accounts)?;
         let parts = in_parts(accounts.iter().cloned(), import, now_ms)?;
-        let finish = Command::ImportAccounts { import, parts: parts.len() as u32 };
+        let finish = Command::Partners(ImportAccounts { import, parts: parts.len() as u32 });
         Ok((parts, finish))
     }
 
     /// The commands that name the same subjects: the account, and each of its keys.
     pub(crate) fn as_commands(&self, password: Option<Password>) -> impl Iterator<Item = Command> + '_ {
-        let put = Command::PutAccount(PutAccount { password, ..PutAccount::new(self.name.clone(), 0) });
+        let put = Command::Partners(PutAccount(PutAccount { password, ..PutAccount::new(self.name.clone(), 0) }));
         let keys = self.keys.iter().cloned().map(SshAccessChange::PutKey);
-        std::iter::once(put).chain(keys.map(|change| Command::ChangeSshAccess {
-            account: self.name.clone(),
-            change,
-            now_ms: 0,
-        }))
+        std::iter::once(put).chain(
+            keys.map(|change| Command::Partners(ChangeSshAccess { account: self.name.clone(), change, now_ms: 0 })),
+        )
     }
 }
 
@@ -87,12 +88,15 @@ pub(crate) fn import_accounts(
     parts: u32,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
-    let staged = state.backlog.staged_items::<NewAccount>(import, parts).ok_or(Rejection::ImportIncomplete)?;
+    let staged = state.backlog.staged_items::<NewAccount>(import, parts).ok_or(ImportIncomplete)?;
     let accounts: Vec<NewAccount> = staged.into_iter().cloned().collect();
     check_counts(&accounts)?;
     let (mut imported, refusals) = with_accounts(state, &accounts, now_ms);
     if let Some((index, rejection)) = refusals.first() {
-        return Err(Rejection::ImportRefused { name: accounts[*index].name.clone(), reason: rejection.to_string() });
+        return Err(Rejection::Partners(ImportRefused {
+            name: accounts[*index].name.clone(),
+            reason: rejection.to_string(),
+        }));
     }
     imported.backlog.unstage_change::<NewAccount>(import);
     accounts.iter().for_each(|account| audit_new_account(&mut imported, by, state, account));
@@ -112,7 +116,7 @@ pub fn with_accounts(state: &State, accounts: &[NewAccount], now_ms: u64) -> (St
     let mut refusals = Vec::new();
     for (index, account) in accounts.iter().enumerate() {
         let created = match names.insert(folded(&account.name), &account.name) {
-            Some(name) => Err(Rejection::SimilarAccount { name: name.clone() }),
+            Some(name) => Err(Rejection::Partners(SimilarAccount { name: name.clone() })),
             None => create_account(&mut copy, account, now_ms),
         };
         refusals.extend(created.err().map(|rejection| (index, rejection)));

@@ -7,13 +7,15 @@ use serde::{Deserialize, Serialize};
 use super::Partners;
 use super::account_changes::check_version;
 use super::account_settings::{AccountSettings, SETTINGS_MAX_BYTES, StoredSetting, changed};
-use crate::command::PutPartnerGroup;
-use crate::configuration;
 use crate::files::{self, Entry, Folder, OwnedPath, SharedFolder};
 use crate::named::is_default;
 use crate::names::{AccountName, GroupName};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
+use crate::{
+    AccountSettingsTooLong, GroupInUse, GroupNamed, NoSuchAccount, NoSuchFolder, NoSuchGroup, NoSuchPartnerIntegration,
+    NoSuchScanner, ParentIsFile, PutPartnerGroup, configuration,
+};
 
 /// Settings and quotas that several accounts share.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,21 +47,21 @@ pub(super) fn changed_settings(
 ) -> Result<Vec<StoredSetting>, Rejection> {
     let settings = changed(settings, changes);
     if settings.iter().map(StoredSetting::text_bytes).sum::<usize>() > SETTINGS_MAX_BYTES {
-        return Err(Rejection::AccountSettingsTooLong { limit: SETTINGS_MAX_BYTES as u64 });
+        return Err(AccountSettingsTooLong { limit: SETTINGS_MAX_BYTES as u64 }.into());
     }
     for setting in changes {
         check_partner_integration(state, setting)?;
         if let StoredSetting::HoldUntilScanned(Some(name)) = setting
             && state.integrations.get(name).is_none_or(|row| row.kind != crate::Integration::SCANNER)
         {
-            return Err(Rejection::NoSuchScanner { name: name.clone() });
+            return Err(NoSuchScanner { name: name.clone() }.into());
         }
     }
     for setting in &settings {
         if let StoredSetting::Groups(groups) = setting
             && let Some(missing) = groups.iter().find(|group| !state.partners.groups.contains(group))
         {
-            return Err(Rejection::NoSuchGroup { name: missing.clone() });
+            return Err(NoSuchGroup { name: missing.clone() }.into());
         }
     }
     Ok(settings)
@@ -77,7 +79,7 @@ fn check_partner_integration(state: &State, setting: &StoredSetting) -> Result<(
     if state.integrations.get(name).is_some_and(|row| fits(&row.kind)) {
         return Ok(());
     }
-    Err(Rejection::NoSuchPartnerIntegration { kind: kind.to_owned(), name: name.clone() })
+    Err(NoSuchPartnerIntegration { kind: kind.to_owned(), name: name.clone() }.into())
 }
 
 pub(crate) fn put_partner_group(state: &mut State, command: &PutPartnerGroup) -> Result<Outcome, Rejection> {
@@ -107,14 +109,14 @@ pub(crate) fn put_partner_group(state: &mut State, command: &PutPartnerGroup) ->
 fn check_shared_folder(state: &State, shared: &SharedFolder) -> Result<(), Rejection> {
     let SharedFolder { owner, folder, .. } = shared;
     if !state.partners.accounts.contains(owner) {
-        return Err(Rejection::NoSuchAccount { name: owner.clone() });
+        return Err(NoSuchAccount { name: owner.clone() }.into());
     }
     match state.entry(owner, folder.as_str()) {
         // The folder is itself shared with the owner by another account.
         _ if state.owner_of(owner, folder.as_str()) != *owner => {
-            Err(Rejection::NoSuchFolder { folder: folder.to_string() })
+            Err(NoSuchFolder { folder: folder.to_string() }.into())
         }
-        Some(Entry::File(_)) => Err(Rejection::ParentIsFile { folder: folder.to_string() }),
+        Some(Entry::File(_)) => Err(ParentIsFile { folder: folder.to_string() }.into()),
         Some(Entry::Folder(_)) => Ok(()),
         None => files::check_new_folder(state, owner, folder),
     }
@@ -134,16 +136,16 @@ pub(crate) fn remove_partner_group(
     name: &GroupName,
     expected_version: Option<u64>,
 ) -> Result<Outcome, Rejection> {
-    let group = state.partners.groups.get(name).ok_or_else(|| Rejection::NoSuchGroup { name: name.clone() })?;
+    let group = state.partners.groups.get(name).ok_or_else(|| NoSuchGroup { name: name.clone() })?;
     check_version(expected_version, group.version)?;
     if let Some(account) = state.partners.accounts_in(name).next() {
-        return Err(Rejection::GroupInUse { name: name.clone(), account: account.clone() });
+        return Err(GroupInUse { name: name.clone(), account: account.clone() }.into());
     }
     state.routes.check_group_has_no_route(name)?;
     if state.formats().has(crate::Feature::CheckedReferences) {
         let users = configuration::users_of_group(state, name);
         if !users.is_empty() {
-            return Err(Rejection::GroupNamed { name: name.clone(), by: users.to_string() });
+            return Err(GroupNamed { name: name.clone(), by: users.to_string() }.into());
         }
     }
     state.partners.groups.remove(name);

@@ -2,6 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `account`, `account_changes` | accounts; adding, changing and removing them |
 //! | `account_import` | many new accounts in one step |
 //! | `account_settings`, `folder_rights` | settings, and how an account inherits them |
@@ -15,9 +16,11 @@ mod account;
 mod account_changes;
 mod account_import;
 mod account_settings;
+mod command;
 mod directory_refusals;
 mod folder_rights;
 mod group;
+mod rejection;
 mod session;
 pub(crate) mod snapshot;
 mod ssh;
@@ -31,12 +34,14 @@ pub(crate) use account_changes::{check_same_account, check_version, put_account,
 pub(crate) use account_import::import_accounts;
 pub use account_import::with_accounts;
 pub use account_settings::{AccountSettings, StoredSetting, asks_for_code, scanner_of};
+pub use command::{NewAccount, OpenPartnerSession, PartnerCommand, PutAccount, PutPartnerGroup};
 pub use directory_refusals::DirectoryRefusals;
 pub(crate) use directory_refusals::directory_answered;
 pub(crate) use folder_rights::in_words;
 pub use folder_rights::{FolderRights, Right};
 pub use group::PartnerGroup;
 pub(crate) use group::{put_partner_group, remove_partner_group};
+pub use rejection::PartnerRejection;
 pub(crate) use session::open_partner_session;
 pub use session::{PartnerSession, PartnerSessions};
 pub use ssh::{PartnerFactor, SshAccessChange, SshKey};

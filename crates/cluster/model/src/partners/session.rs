@@ -8,12 +8,12 @@ use super::Partners;
 use super::account_changes::check_version;
 use crate::administrators::{LoginSessionId, SESSIONS_MAX, USER_AGENT_MAX_BYTES};
 use crate::audit::{shortened, shortened_to};
-use crate::command::OpenPartnerSession;
 use crate::names::AccountName;
 use crate::ordered_map::OrderedSet;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 use crate::table::Table;
+use crate::{AccountDisabled, NoSuchAccount, NoSuchLoginSession, OpenPartnerSession};
 
 /// A partner's login session. It lasts until it expires, the partner logs out, the password changes or the account is disabled.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -88,7 +88,7 @@ impl Deref for PartnerSessions {
 
 impl Partners {
     pub(crate) fn end_session(&mut self, id: LoginSessionId) -> Result<Outcome, Rejection> {
-        self.sessions.remove(id).map(|()| Outcome::Done).ok_or(Rejection::NoSuchLoginSession { id })
+        self.sessions.remove(id).map(|()| Outcome::Done).ok_or(Rejection::Administrators(NoSuchLoginSession { id }))
     }
 
     pub(super) fn end_sessions(&mut self, account: &AccountName) {
@@ -110,9 +110,9 @@ impl Partners {
 
 pub(crate) fn open_partner_session(state: &mut State, command: &OpenPartnerSession) -> Result<Outcome, Rejection> {
     let OpenPartnerSession { id, account, account_version, expires_ms, remote, user_agent, now_ms } = command;
-    let row = state.partners.accounts.get(account).ok_or_else(|| Rejection::NoSuchAccount { name: account.clone() })?;
+    let row = state.partners.accounts.get(account).ok_or_else(|| NoSuchAccount { name: account.clone() })?;
     if !row.enabled {
-        return Err(Rejection::AccountDisabled { name: account.clone() });
+        return Err(AccountDisabled { name: account.clone() }.into());
     }
     // Reject the login if the row has changed since the password was checked.
     check_version(Some(*account_version), row.version)?;

@@ -8,6 +8,7 @@ use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::sealed::Sealed;
 use crate::state::State;
+use crate::{CodeUsed, NoSecondFactor, NoSuchAccount, NoSuchSshKey, SecondFactorExists, SshKeyTooLong, TooManySshKeys};
 
 /// The maximum number of public keys per account.
 pub(crate) const SSH_KEYS_MAX: usize = 100;
@@ -55,7 +56,7 @@ impl PartnerFactor {
     }
 }
 
-/// The effect of [`crate::Command::ChangeSshAccess`]. Persisted: variants are only added, at the end.
+/// The effect of [`crate::PartnerCommand::ChangeSshAccess`]. Persisted: variants are only added, at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SshAccessChange {
     /// Adds a key, or replaces the one with the same fingerprint.
@@ -112,18 +113,18 @@ pub(crate) fn change_ssh_access(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     if !state.partners.accounts.contains(account) {
-        return Err(Rejection::NoSuchAccount { name: account.clone() });
+        return Err(NoSuchAccount { name: account.clone() }.into());
     }
-    let no_factor = || Rejection::NoSecondFactor { name: account.clone() };
+    let no_factor = || Rejection::Administrators(NoSecondFactor { name: account.clone() });
     match change {
         SshAccessChange::PutKey(key) => return put_ssh_key(state, account, key, now_ms),
         SshAccessChange::RemoveKey { fingerprint } => {
             let removed = state.partners.ssh_keys.remove(&(account.clone(), fingerprint.clone()));
-            removed.ok_or_else(|| Rejection::NoSuchSshKey { fingerprint: fingerprint.clone() })?;
+            removed.ok_or_else(|| NoSuchSshKey { fingerprint: fingerprint.clone() })?;
         }
         SshAccessChange::EnrolFactor { secret } => {
             if state.partners.second_factor(account).is_some() {
-                return Err(Rejection::SecondFactorExists { name: account.clone() });
+                return Err(SecondFactorExists { name: account.clone() }.into());
             }
             state.advance_clock(now_ms);
             let factor = PartnerFactor { secret: secret.clone(), created_ms: now_ms, last_step: 0 };
@@ -132,7 +133,7 @@ pub(crate) fn change_ssh_access(
         SshAccessChange::SpendCode { secret, step } => {
             let factor = state.partners.second_factors.get(account).filter(|factor| factor.secret == *secret);
             if factor.ok_or_else(no_factor)?.last_step >= *step {
-                return Err(Rejection::CodeUsed);
+                return Err(CodeUsed.into());
             }
             state.advance_clock(now_ms);
             state.partners.second_factors.update(account, |factor| factor.last_step = *step);
@@ -151,12 +152,12 @@ pub(crate) fn change_ssh_access(
 
 fn put_ssh_key(state: &mut State, account: &AccountName, key: &SshKey, now_ms: u64) -> Result<Outcome, Rejection> {
     if key.text_bytes() > SSH_KEY_MAX_BYTES {
-        return Err(Rejection::SshKeyTooLong { limit: SSH_KEY_MAX_BYTES as u64 });
+        return Err(SshKeyTooLong { limit: SSH_KEY_MAX_BYTES as u64 }.into());
     }
     let id = (account.clone(), key.fingerprint.clone());
     let former = state.partners.ssh_keys.get(&id);
     if former.is_none() && state.partners.ssh_keys_of(account).count() >= SSH_KEYS_MAX {
-        return Err(Rejection::TooManySshKeys { limit: SSH_KEYS_MAX as u64 });
+        return Err(TooManySshKeys { limit: SSH_KEYS_MAX as u64 }.into());
     }
     let used_ms = former.and_then(|former| former.used_ms);
     state.advance_clock(now_ms);

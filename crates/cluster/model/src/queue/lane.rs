@@ -6,6 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Queue;
+use crate::TooManyLanes;
 use crate::ids::LaneId;
 use crate::names::{AccountName, LaneName};
 use crate::outcome::Rejection;
@@ -92,7 +93,7 @@ impl Queue {
         if self.lane_ids.contains(name) || self.lanes.len() < MAX_LANES {
             return Ok(());
         }
-        Err(Rejection::TooManyLanes { limit: MAX_LANES as u64 })
+        Err(TooManyLanes { limit: MAX_LANES as u64 }.into())
     }
 
     /// Removes the lane of a removed account, if it is empty.

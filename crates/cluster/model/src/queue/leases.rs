@@ -8,7 +8,6 @@ use super::index::choose;
 use super::journal::EventEnd;
 use super::work::{StepReport, StepResult, WorkEnd, WorkResult};
 use crate::backlog::{self, Job};
-use crate::command::PublishFile;
 use crate::files::{self, Arrival, Entry, FileRecord, NUMBERED_MAX, WayIn, free_number};
 use crate::ids::{EventId, NodeId, SessionId, TransferId, WorkerId};
 use crate::names::{AccountName, FilePath};
@@ -16,7 +15,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::routes::{Routing, Step};
 use crate::state::State;
 use crate::transfers::{self, NameBound, TransferState};
-use crate::{legacy, parameter_names, partners, runs};
+use crate::{NameTaken, NoFile, PublishFile, StaleLease, legacy, parameter_names, partners, runs};
 
 /// The maximum number of leases per claim. This bounds the work of one command and the size of its result.
 const MAX_CLAIM: u32 = 1024;
@@ -34,7 +33,7 @@ impl Queue {
         node: NodeId,
         session: SessionId,
     ) -> Result<(&EventRecord, Lease), Rejection> {
-        let stale = Rejection::StaleLease { event };
+        let stale = Rejection::Queue(StaleLease { event });
         let row = self.events.get(&event).ok_or(stale.clone())?;
         match &row.state {
             EventState::Leased(lease) if lease.attempt == attempt && lease.node == node && lease.session == session => {
@@ -138,7 +137,7 @@ pub(crate) fn renew_leases(
 pub(crate) fn publish_file(state: &mut State, command: &PublishFile) -> Result<Outcome, Rejection> {
     let PublishFile { event, attempt, node, session, target_account, target_path, now_ms } = command;
     let (row, _) = state.queue.check_lease(*event, *attempt, *node, *session)?;
-    let file = row.file().ok_or(Rejection::NoFile { event: *event })?;
+    let file = row.file().ok_or(NoFile { event: *event })?;
     let (blob, length, sha256, transfer) = (file.blob, file.length, file.sha256, file.transfer);
     let is_this = |step: &Step| match step {
         Step::Publish { account, folder, .. } => {
@@ -223,7 +222,9 @@ fn name_to_publish(
         return Ok(Some(wanted.numbered(state.header.last_transfer)));
     }
     let number = free_number(NUMBERED_MAX, |number| state.entry(account, wanted.numbered(number).as_str()).is_none());
-    number.map(|number| Some(wanted.numbered(number))).ok_or_else(|| Rejection::NameTaken { path: wanted.clone() })
+    number
+        .map(|number| Some(wanted.numbered(number)))
+        .ok_or_else(|| Rejection::Files(NameTaken { path: wanted.clone() }))
 }
 
 /// Whether `other` arrived after both this file and its event. A resubmitted file is meant to replace files that arrived in between.

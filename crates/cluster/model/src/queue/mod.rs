@@ -2,6 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `event`, `new_event`, `payload` | events and their data |
 //! | `index` | which events are ready, waiting or leased; scheduling; statistics |
 //! | `lane` | lanes |
@@ -12,6 +13,7 @@
 //! | `event_data` | moving the data of events to another key |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
+mod command;
 mod deduplication;
 mod delay;
 mod ends;
@@ -25,6 +27,7 @@ mod new_event;
 mod operations;
 mod payload;
 mod publish;
+mod rejection;
 pub(crate) mod snapshot;
 mod timers;
 mod work;
@@ -35,6 +38,7 @@ use crate::names::{AccountName, EventKey, LaneName};
 use crate::ordered_map::OrderedMap;
 use crate::table::Table;
 
+pub use command::{EventAction, QueueCommand, ResolveAnswer};
 pub use deduplication::{RememberedKey, remembers_keys_for_ms};
 pub(crate) use deduplication::{forget_keys, forget_keys_of};
 pub(crate) use ends::{bury_event, finish_event, hold_event, return_leases};
@@ -61,6 +65,7 @@ pub use new_event::NewEvent;
 pub(crate) use operations::{change_events, resubmit_transfer, revive_event, set_lane};
 pub use payload::{Payload, PayloadFile, WeakPayload};
 pub(crate) use publish::{add_event, announce, announce_file, publish_events};
+pub use rejection::QueueRejection;
 pub(crate) use timers::run_timers;
 pub use work::{StepReport, StepResult, WorkEnd, WorkItem, WorkResult};
 

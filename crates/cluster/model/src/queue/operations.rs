@@ -7,7 +7,6 @@ use super::event::{EventKind, EventRecord, EventState, FileSubject};
 use super::journal::EventEnd;
 use super::lane::{Lane, lane_or_new};
 use super::publish::announce_file;
-use crate::command::{EventAction, ResolveAnswer};
 use crate::ids::{EventId, NodeId, TransferId};
 use crate::names::LaneName;
 use crate::outcome::{Outcome, Rejection};
@@ -15,7 +14,10 @@ use crate::routes::{self, Route, RouteInput, Step};
 use crate::state::State;
 use crate::tracking::{self, TransferChange};
 use crate::transfers::{self, TransferNote, TransferState};
-use crate::{files, legacy, partners, runs};
+use crate::{
+    ContentsGone, EventAction, LaneWeight, NoRoute, NoSuchEvent, NoSuchMember, NoSuchTransfer, NotRouted,
+    ResolveAnswer, TooManyEvents, WrongEventState, files, legacy, partners, runs,
+};
 
 /// The maximum number of events that one command changes.
 pub(crate) const MAX_CHANGED: usize = 1024;
@@ -27,7 +29,7 @@ pub(crate) fn change_events(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     if events.len() > MAX_CHANGED {
-        return Err(Rejection::TooManyEvents { limit: MAX_CHANGED as u64 });
+        return Err(TooManyEvents { limit: MAX_CHANGED as u64 }.into());
     }
     if let EventAction::Retry { steps: Some(steps) } = action {
         routes::check_steps(state, steps)?;
@@ -67,11 +69,11 @@ fn change_event(
     route: Option<&Arc<Route>>,
 ) -> Result<(), Rejection> {
     use EventState as S;
-    let event = state.queue.events.get(&id).cloned().ok_or(Rejection::NoSuchEvent { event: id })?;
+    let event = state.queue.events.get(&id).cloned().ok_or(NoSuchEvent { event: id })?;
     // Only another attempt, or an operator who has been shown the unknown outcome, may end the event.
     let is_told = matches!(event.state, S::OutcomeUnknown { .. });
     if state.runs.is_delivery_in_doubt(&event) && !is_told && *action != (EventAction::Retry { steps: None }) {
-        return Err(Rejection::WrongEventState { event: id, state: "in the middle of a delivery".to_owned() });
+        return Err(WrongEventState { event: id, state: "in the middle of a delivery".to_owned() }.into());
     }
     match (action, &event.state) {
         (EventAction::Retry { .. }, S::Dead { .. } | S::Waiting { .. }) => {
@@ -100,7 +102,7 @@ fn change_event(
             let next_step = runs::resolve_deliveries(state, &event, *step, *answer == ResolveAnswer::Happened);
             revive_event(state, &event, next_step, None);
         }
-        (_, event_state) => return Err(Rejection::WrongEventState { event: id, state: event_state.name().to_owned() }),
+        (_, event_state) => return Err(WrongEventState { event: id, state: event_state.name().to_owned() }.into()),
     }
     Ok(())
 }
@@ -147,7 +149,7 @@ pub(crate) fn set_lane(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     if weight.is_some_and(|weight| !(1..=Lane::MAX_WEIGHT).contains(&weight)) {
-        return Err(Rejection::LaneWeight { limit: u64::from(Lane::MAX_WEIGHT) });
+        return Err(LaneWeight { limit: u64::from(Lane::MAX_WEIGHT) }.into());
     }
     state.queue.check_lane(name)?;
     state.advance_clock(now_ms);
@@ -169,13 +171,13 @@ pub(crate) fn resubmit_transfer(
     node: NodeId,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
-    let row = state.transfer(id).cloned().ok_or(Rejection::NoSuchTransfer { transfer: id })?;
+    let row = state.transfer(id).cloned().ok_or(NoSuchTransfer { transfer: id })?;
     partners::check_same_account(state, &row.account, row.stored_ms)?;
     let properties = state.file(&row.account, &row.path).map_or(&None, |file| &file.properties);
     let arrival = RouteInput { properties, ..row.route_input() };
     let no_route = || match routes::why_unrouted(state, &row.account, &arrival).filter(|_| files::has_arrivals(state)) {
-        Some(reason) => Rejection::NotRouted { path: row.path.clone(), reason },
-        None => Rejection::NoRoute { account: row.account.clone() },
+        Some(reason) => Rejection::Routes(NotRouted { path: row.path.clone(), reason }),
+        None => Rejection::Routes(NoRoute { account: row.account.clone() }),
     };
     let route = state.route_for(&row.account, &arrival, state.contents.held().get(&row.blob)).ok_or_else(no_route)?;
     let former = row.event.and_then(|event| state.queue.events.get(&event));
@@ -183,14 +185,14 @@ pub(crate) fn resubmit_transfer(
         None => None,
         Some((event, EventState::Dead { .. })) => Some(event),
         Some((event, event_state)) => {
-            return Err(Rejection::WrongEventState { event, state: event_state.name().to_owned() });
+            return Err(WrongEventState { event, state: event_state.name().to_owned() }.into());
         }
     };
     if !state.contents.has_contents(row.blob) {
-        return Err(Rejection::ContentsGone { transfer: id });
+        return Err(ContentsGone { transfer: id }.into());
     }
     if !state.members.contains(&node) {
-        return Err(Rejection::NoSuchMember { node });
+        return Err(NoSuchMember { node }.into());
     }
     let lane = route.lane.clone().unwrap_or_else(|| LaneName::of(&row.account));
     if former.is_none() {

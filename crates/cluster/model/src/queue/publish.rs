@@ -16,7 +16,7 @@ use crate::names::{AccountName, KindName, LaneName};
 use crate::outcome::{Outcome, Publication, Rejection};
 use crate::routes::Route;
 use crate::state::State;
-use crate::{encryption, parameter_names};
+use crate::{AccountDisabled, EventExpired, NoSuchAccount, encryption, parameter_names};
 
 /// The journal's size limit, regardless of the number of events.
 const JOURNAL_BYTES_MAX: u64 = 64 << 20;
@@ -81,10 +81,9 @@ pub(crate) fn publish_events(
     events: &[NewEvent],
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
-    let row =
-        state.partners.accounts().get(account).ok_or_else(|| Rejection::NoSuchAccount { name: account.clone() })?;
+    let row = state.partners.accounts().get(account).ok_or_else(|| NoSuchAccount { name: account.clone() })?;
     if !row.enabled {
-        return Err(Rejection::AccountDisabled { name: account.clone() });
+        return Err(AccountDisabled { name: account.clone() }.into());
     }
     // Clone the account's own name, so that all its events share one string.
     let account = row.name.clone();
@@ -161,7 +160,7 @@ fn publish_one(
     }
     let clock_ms = state.header.clock_ms;
     if new.expires_ms.is_some_and(|expires_ms| expires_ms <= clock_ms) {
-        return Err(Rejection::EventExpired);
+        return Err(EventExpired.into());
     }
     if to.header.is_some() {
         state.queue.check_room(bounds, arriving.events.len(), new.data.clear_length())?;

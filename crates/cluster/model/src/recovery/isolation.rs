@@ -4,9 +4,9 @@
 //! so it survives restarts and reaches nodes that join. Code that creates a client for another system calls [`check_contact`] first.
 
 use super::former_cluster::append_restore_note;
-use crate::command::{Command, ParameterChange};
-use crate::parameter_names;
+use crate::command::Command;
 use crate::state::State;
+use crate::{ParameterChange, parameter_names};
 
 /// The error returned instead of contacting another system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

@@ -19,7 +19,10 @@ use crate::routes::Routing;
 use crate::state::State;
 use crate::tracking::{self, TransferChange};
 use crate::transfers::{self, Transfer};
-use crate::{contents, expectations, runs};
+use crate::{
+    BlobTaken, FileHeld, LateRunMissing, NameTaken, NoSuchBlob, NotTheOldSite, TooManyFiles, contents, expectations,
+    runs,
+};
 
 /// The kind of the entry among a transfer's steps that marks its restore.
 pub const RESTORE_KIND: &str = "restore";
@@ -33,14 +36,14 @@ pub fn site_replaced_by_force(state: &State, cluster: u128) -> Result<FormerClus
     let last = promotions(state).into_iter().rfind(|promotion| promotion.is_forced);
     let is_meant = last.is_some_and(|promotion| promotion.former_cluster == format!("{cluster:032x}"));
     let former = former_clusters(state).find(|former| is_meant && former.id == cluster);
-    former.ok_or(Rejection::NotTheOldSite)
+    former.ok_or(Rejection::Recovery(NotTheOldSite))
 }
 
 pub(crate) fn stage_late_contents(state: &mut State, command: &StageLateContents) -> Result<Outcome, Rejection> {
     let StageLateContents { contents, length, sha256, encrypted, .. } = *command;
     let (known, from) = (state.contents.clear_digest(contents), state.contents.blob_of(contents));
     if known.is_some_and(|known| known != (length, sha256)) || (known.is_none() && state.contents.contains(&contents)) {
-        return Err(Rejection::BlobTaken { blob: contents });
+        return Err(BlobTaken { blob: contents }.into());
     }
     if !state.contents.lacks_contents(contents) {
         return Ok(Outcome::Done);
@@ -49,7 +52,7 @@ pub(crate) fn stage_late_contents(state: &mut State, command: &StageLateContents
     if let Some((to, ciphertext)) = encrypted {
         state.encryption.data_key(ciphertext.key)?;
         if to == contents || state.contents.has_contents(to) || state.contents.contains(&to) {
-            return Err(Rejection::BlobTaken { blob: to });
+            return Err(BlobTaken { blob: to }.into());
         }
     } else if state.contents.key_of(from).is_some() {
         return Err(Rejection::ConditionFailed);
@@ -91,10 +94,10 @@ pub(crate) fn restore_late_files(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     let former = site_replaced_by_force(state, cluster)?;
-    let last_transfer = promotion_from(state, cluster).ok_or(Rejection::NotTheOldSite)?.last_transfer;
+    let last_transfer = promotion_from(state, cluster).ok_or(NotTheOldSite)?.last_transfer;
     state.members.check_member(node)?;
     if changes.len() > LATE_CHANGES_MAX {
-        return Err(Rejection::TooManyFiles { limit: LATE_CHANGES_MAX as u64 });
+        return Err(TooManyFiles { limit: LATE_CHANGES_MAX as u64 }.into());
     }
     state.advance_clock(now_ms);
     let origin = LateOrigin { former, last_transfer: TransferId(end_of_skipped_ids(last_transfer.0)), node };
@@ -121,7 +124,7 @@ fn make_late_change(state: &mut State, origin: &LateOrigin, change: &LateChange)
     let contents = change.contents();
     for (blob, length, sha256) in &contents {
         if state.contents.clear_digest(*blob) != Some((*length, *sha256)) {
-            return Err(Rejection::NoSuchBlob);
+            return Err(NoSuchBlob.into());
         }
         // A renamed file must not lose its last reference between its two names.
         state.contents.refer_to(*blob);
@@ -150,7 +153,7 @@ fn make_late_change(state: &mut State, origin: &LateOrigin, change: &LateChange)
 fn take_late_effect(state: &mut State, origin: &LateOrigin, effect: &LateEffect) -> Result<(), Rejection> {
     match effect {
         LateEffect::AfterRun(event) if state.recovery.late.restored.contains(&LateKey::Run(*event)) => {}
-        LateEffect::AfterRun(event) => return Err(Rejection::LateRunMissing { event: *event }),
+        LateEffect::AfterRun(event) => return Err(LateRunMissing { event: *event }.into()),
         LateEffect::Log(transfer) => log_late_transfer(state, origin, transfer)?,
         LateEffect::Fetched { key, row } => state.runs.note_late_fetch(*key, *row)?,
         LateEffect::Hold { contents, .. } if state.files.quarantine().contains(contents) => {}
@@ -189,10 +192,10 @@ fn place_late_file(state: &mut State, placed: &PlacedFile) -> Result<(), Rejecti
     let PlacedFile { account, path, file, replaces, expiry } = placed;
     let former = state.check_target(account, path, file.length)?;
     if former.is_some_and(|former| Some(former.blob) != *replaces && former.blob != file.blob) {
-        return Err(Rejection::NameTaken { path: path.clone() });
+        return Err(NameTaken { path: path.clone() }.into());
     }
     if state.files.quarantine().contains(&file.blob) {
-        return Err(Rejection::FileHeld { path: path.clone() });
+        return Err(FileHeld { path: path.clone() }.into());
     }
     files::check_time(state, file.client_modified_ms)?;
     files::check_room_of(state, &state.place(account, path.as_str()), &Entry::File(Arc::new(file.clone())))?;
@@ -218,7 +221,7 @@ fn log_late_transfer(state: &mut State, origin: &LateOrigin, transfer: &LateTran
     };
     let is_free = id <= origin.last_transfer && !state.transfers.by_blob().contains(&row.blob);
     if !known.as_ref().map_or(is_free, is_same) {
-        return Err(Rejection::BlobTaken { blob: row.blob });
+        return Err(BlobTaken { blob: row.blob }.into());
     }
     files::check_time(state, Some(row.stored_ms.max(row.started_ms).max(row.ended_ms.unwrap_or(0))))?;
     // The runs and the quarantine of this site keep these notes themselves.

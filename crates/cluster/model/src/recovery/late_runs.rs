@@ -14,8 +14,8 @@ use crate::named::decode;
 use crate::outcome::Rejection;
 use crate::queue::{self, EventEnd, EventHeader, EventKind, EventRecord, EventState, Subject};
 use crate::routes::{self, Route};
-use crate::runs;
 use crate::state::State;
+use crate::{NoSuchEvent, WrongEventState, runs};
 
 /// The state of a restored run until all its files are in place.
 const AWAITS_FILES: EventState = EventState::Waiting { not_before_ms: TIME_MAX_MS };
@@ -41,9 +41,9 @@ impl Recovery {
 
 /// An event that no worker has.
 fn idle_event(state: &State, id: EventId) -> Result<EventRecord, Rejection> {
-    let event = state.queue.events().get(&id).ok_or(Rejection::NoSuchEvent { event: id })?;
+    let event = state.queue.events().get(&id).ok_or(NoSuchEvent { event: id })?;
     if matches!(event.state, EventState::Leased(_)) {
-        return Err(Rejection::WrongEventState { event: id, state: event.state.name().to_owned() });
+        return Err(WrongEventState { event: id, state: event.state.name().to_owned() }.into());
     }
     Ok(event.clone())
 }
@@ -55,7 +55,7 @@ pub(super) fn put_late_run(state: &mut State, origin: &LateOrigin, late: &LateRu
         || matches!(late.kind, EventKind::Own(_))
         || is_of_files != late.file.is_some()
     {
-        return Err(Rejection::NoSuchEvent { event: id });
+        return Err(NoSuchEvent { event: id }.into());
     }
     if state.queue.events().contains(&id) {
         let own = idle_event(state, id)?;
@@ -141,7 +141,7 @@ pub(super) fn doubt_steps(state: &mut State, id: EventId, steps: &BTreeSet<u32>)
 pub(super) fn start_late_run(state: &mut State, id: EventId, start: &RunStart) -> Result<(), Rejection> {
     let event = idle_event(state, id)?;
     if matches!(event.kind, EventKind::Own(_)) {
-        return Err(Rejection::NoSuchEvent { event: id });
+        return Err(NoSuchEvent { event: id }.into());
     }
     match start {
         RunStart::Ready => queue::revive_event(state, &event, event.next_step, None),

@@ -2,6 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `restored`, `restore_point`, `isolation` | restoring a backup |
 //! | `promoted`, `promotion` | promoting a reserve |
 //! | `former_cluster` | the clusters that this one descends from |
@@ -9,6 +10,7 @@
 //! | `late_changes`, `late_runs` | restoring the changes that the reserve lacks |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
+mod command;
 mod former_cluster;
 mod isolation;
 mod late_changes;
@@ -16,10 +18,12 @@ mod late_files;
 mod late_runs;
 mod promoted;
 mod promotion;
+mod rejection;
 mod restore_point;
 mod restored;
 pub(crate) mod snapshot;
 
+pub use command::RecoveryCommand;
 pub use former_cluster::{FormerCluster, ROUND_IDS, former_cluster_of, may_have_happened_before, waits_after_restore};
 pub use isolation::{Isolated, check_contact, end_of_isolation, isolated_since_ms};
 pub use late_changes::{RESTORE_KIND, site_replaced_by_force};
@@ -34,6 +38,7 @@ pub use promotion::{
     OldNode, Promotion, PromotionNotice, cluster_of_object, end_of_notices, is_only_successor_since,
     objects_shared_until_ms, old_nodes, promotion_from, promotion_notices, promotions, reason_for_holding,
 };
+pub use rejection::RecoveryRejection;
 pub use restore_point::{RestorePoint, restore_points};
 pub use restored::NewHome;
 

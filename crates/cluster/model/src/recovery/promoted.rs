@@ -16,7 +16,7 @@ use crate::members::{self, Authority, Member};
 use crate::outcome::Rejection;
 use crate::state::State;
 use crate::table::Table;
-use crate::{encryption, parameter_names};
+use crate::{RecordOperation, encryption, parameter_names};
 
 /// Describes the promotion of a reserve node.
 #[derive(Clone, Debug)]
@@ -100,12 +100,12 @@ fn keep_only(state: &mut State, node: NodeId, now_ms: u64) {
 fn audit_promotion(state: &mut State, site: &NewMainSite) -> Result<(), Rejection> {
     let promotion = &site.notice.promotion;
     let operation = if promotion.is_forced { "reserve.promote-forced" } else { "reserve.promote" };
-    let noted = Command::RecordOperation {
+    let noted = Command::Audit(RecordOperation {
         operation: operation.to_owned(),
         subject: state.members.get(&promotion.node).map(|member| member.name.clone()).unwrap_or_default(),
         before: Some(format!("cluster {}", promotion.former_cluster)),
         after: Some(format!("cluster {}; {}", promotion.cluster, site.summary)),
-    };
+    });
     let attributed = Command::Attributed {
         origin: Origin { who: site.operator.clone(), remote: String::new() },
         credential: "folder".to_owned(),

@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use super::former_cluster::{FormerCluster, former_cluster_of};
 use super::restore_point::restore_points;
-use crate::command::{Command, ParameterChange};
+use crate::command::Command;
 use crate::ids::{BlobId, EventId, NodeId, TransferId};
 use crate::state::State;
-use crate::{parameter_names, parameters};
+use crate::{ParameterChange, parameter_names, parameters};
 
 /// The replacement of a cluster by its reserve. Cluster ids are 32 hexadecimal digits.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -9,14 +9,14 @@ use super::isolation::set_isolated;
 use super::promotion::reason_for_holding;
 use super::restore_point::note_restore_point;
 use crate::audit::Origin;
-use crate::command::{AdmitMember, Command, EncodedCommand};
+use crate::command::{Command, EncodedCommand};
 use crate::ids::{EventId, NodeId, WorkerId};
 use crate::members::{self, Authority, Member, MemberRole};
 use crate::outcome::{Outcome, Rejection};
 use crate::queue::{self, EventRecord, EventState, StepReport, StepResult, WorkEnd, WorkResult};
 use crate::state::{Header, State};
 use crate::table::Table;
-use crate::{parameter_names, runs, trust};
+use crate::{AdmitMember, RecordOperation, parameter_names, runs, trust};
 
 /// An upper bound on the number of ids of one kind that a cluster can assign per millisecond.
 const IDS_PER_MS: u64 = 100;
@@ -156,7 +156,7 @@ pub(super) fn leave_behind(state: &mut State, member: &Member, reason: &str) {
 
 /// The first member of a cluster needs no token.
 fn move_in(state: &mut State, home: &NewHome) -> Result<NodeId, Rejection> {
-    let admitted = state.apply(&Command::AdmitMember(AdmitMember {
+    let admitted = state.apply(&Command::Members(AdmitMember(AdmitMember {
         token: None,
         name: home.name.clone(),
         role: MemberRole::Full,
@@ -166,14 +166,14 @@ fn move_in(state: &mut State, home: &NewHome) -> Result<NodeId, Rejection> {
         authority: home.authority.clone(),
         zone: None,
         now_ms: home.now_ms,
-    }))?;
+    })))?;
     let Outcome::MemberAdmitted { node, .. } = admitted else { return Err(Rejection::NestedCommand) };
-    let noted = Command::RecordOperation {
+    let noted = Command::Audit(RecordOperation {
         operation: "cluster.restore".to_owned(),
         subject: home.name.clone(),
         before: None,
         after: Some(format!("cluster {:032x}", home.cluster_id)),
-    };
+    });
     state.apply(&Command::Attributed {
         origin: Origin { who: "restore".to_owned(), remote: String::new() },
         credential: "archive".to_owned(),

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use super::Routes;
 use super::route::{Route, Step};
 use super::shared_route::settle_shared_schedule;
-use crate::legacy;
 use crate::names::{AccountName, FilePath, KindPattern, LaneName};
 use crate::outcome::{Outcome, Rejection};
 use crate::partners::check_version;
 use crate::queue::{EventKind, Priority};
 use crate::state::State;
+use crate::{NoSuchAccount, StepAccount, StepPath, TooManyRoutes, TooManySteps, legacy};
 
 /// The maximum number of steps in a route.
 const MAX_STEPS: usize = 32;
@@ -62,7 +62,7 @@ pub(crate) fn put_kind_route(
     check_version(expected_version, old.map_or(0, |route| route.version))?;
     let limit = if legacy::has_limits(state) { state.limits.routes } else { FORMER_MAX_KINDS };
     if old.is_none() && !is_of_files && state.routes.kinds_of(account).count() >= limit {
-        return Err(Rejection::TooManyRoutes { limit: limit as u64 });
+        return Err(TooManyRoutes { limit: limit as u64 }.into());
     }
     let is_suspended = state.routes.schedules.get(&key).is_some_and(|row| row.is_suspended);
     if steps.is_empty() {
@@ -97,14 +97,14 @@ pub(crate) fn put_kind_route(
 
 fn check_route(state: &State, account: &AccountName, steps: &[Step]) -> Result<(), Rejection> {
     if !state.partners.accounts().contains(account) {
-        return Err(Rejection::NoSuchAccount { name: account.clone() });
+        return Err(NoSuchAccount { name: account.clone() }.into());
     }
     check_steps(state, steps)
 }
 
 pub(crate) fn check_steps(state: &State, steps: &[Step]) -> Result<(), Rejection> {
     if steps.len() > MAX_STEPS {
-        return Err(Rejection::TooManySteps { limit: MAX_STEPS as u64 });
+        return Err(TooManySteps { limit: MAX_STEPS as u64 }.into());
     }
     steps.iter().zip(0..).try_for_each(|(step, index)| check_step(state, step, index))
 }
@@ -114,10 +114,12 @@ fn check_step(state: &State, step: &Step, index: u64) -> Result<(), Rejection> {
         return Ok(());
     };
     if !state.partners.accounts().contains(account) {
-        return Err(Rejection::StepAccount { step: index, account: account.clone() });
+        return Err(StepAccount { step: index, account: account.clone() }.into());
     }
     match folder.trim_matches('/') {
         "" => Ok(()),
-        folder => FilePath::parse(folder).map(|_| ()).map_err(|source| Rejection::StepPath { step: index, source }),
+        folder => {
+            FilePath::parse(folder).map(|_| ()).map_err(|source| Rejection::Routes(StepPath { step: index, source }))
+        }
     }
 }

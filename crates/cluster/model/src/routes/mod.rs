@@ -2,6 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `route`, `action`, `selector` | routes, their steps, and the files that they take |
 //! | `changes` | saving and removing the routes of an account |
 //! | `shared_route` | routes for many accounts |
@@ -12,6 +13,8 @@
 
 mod action;
 mod changes;
+mod command;
+mod rejection;
 mod route;
 mod routing;
 mod schedules;
@@ -28,6 +31,8 @@ use crate::table::Table;
 pub use action::ActionKind;
 pub(crate) use action::NamingFields;
 pub(crate) use changes::{check_steps, put_kind_route};
+pub use command::RouteCommand;
+pub use rejection::RouteRejection;
 pub use route::{Route, Step, Webhook};
 pub(crate) use routing::{
     RoutePlan, Routing, check_plan, hand_over_mark, plan_new_name, plan_route, plan_to_wait, start_route,

@@ -7,13 +7,13 @@ use super::selector::{RouteInput, matching_route};
 use super::unrouted::{UnroutedFiles, wait_for_run, why_unrouted};
 use crate::files::{self, Arrival, FileRecord, TemporaryNames, WayIn};
 use crate::ids::{EventId, NodeId, TransferId};
-use crate::legacy;
 use crate::names::{AccountName, FilePath, IntegrationName, LaneName};
 use crate::outcome::Rejection;
 use crate::queue::{self, EventEnd, EventState};
 use crate::state::State;
 use crate::tracking::{self, TransferChange};
 use crate::transfers::{self, NameBound, Transfer, TransferState, Undelivered, UndeliveredKind};
+use crate::{FileHeld, NotRouted, legacy};
 
 /// The route that a file takes. A file without one can still have an event, which only scans it.
 pub(crate) struct RoutePlan {
@@ -46,7 +46,7 @@ pub(crate) fn plan_route(
         None => is_judged.then(|| wait_for_run(state, account, file.path)).flatten(),
         Some(reason) => match state.settings_of(account).unrouted_files().unwrap_or(UnroutedFiles::Keep) {
             UnroutedFiles::Refuse if can_refuse => {
-                return Err(Rejection::NotRouted { path: file.path.clone(), reason });
+                return Err(NotRouted { path: file.path.clone(), reason }.into());
             }
             wanted => Some(Undelivered::NoRoute { reason, fails: wanted != UnroutedFiles::Keep }),
         },
@@ -82,7 +82,7 @@ pub(crate) fn plan_new_name(
     let Some(row) = state.transfer(file.transfer) else {
         // No scan can start without the file's transfer, so the file would stay hidden forever under its new name.
         let is_held = state.contents.is_held(file.blob);
-        return if is_held { Err(Rejection::FileHeld { path: from.clone() }) } else { Ok(Routing::None) };
+        return if is_held { Err(FileHeld { path: from.clone() }.into()) } else { Ok(Routing::None) };
     };
     let names = files::temporary_names(state);
     // A file that a step has made or handed over has the same transfer, but is not the upload.

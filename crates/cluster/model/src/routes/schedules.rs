@@ -8,6 +8,7 @@ use crate::names::{AccountName, KindPattern, LaneName};
 use crate::outcome::{Outcome, Rejection};
 use crate::queue::{self, EventEnd, EventKind, EventRecord, EventState, StepReport, Subject};
 use crate::state::State;
+use crate::{NoRoute, WrongEventState};
 
 /// The state of a scheduled route and its runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -30,7 +31,7 @@ pub struct ScheduleRun {
     pub steps: Vec<StepReport>,
 }
 
-/// The reason for a [`crate::Command::FireSchedule`].
+/// The reason for a [`crate::RouteCommand::FireSchedule`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Firing {
     /// Rejected unless the schedule is settled up to exactly `after_ms`.
@@ -84,7 +85,7 @@ pub(crate) fn fire_schedule(
     }
     let (account, kind) = &key;
     let found = state.schedule(&key).map(|(row, route)| (row, std::sync::Arc::clone(route)));
-    let (mut row, route) = found.ok_or_else(|| Rejection::NoRoute { account: account.clone() })?;
+    let (mut row, route) = found.ok_or_else(|| NoRoute { account: account.clone() })?;
     let due_ms = match firing {
         Firing::Now => now_ms,
         Firing::Due { after_ms, due_ms } | Firing::Skipped { after_ms, due_ms } => {
@@ -100,7 +101,7 @@ pub(crate) fn fire_schedule(
         return Ok(Outcome::Done);
     }
     if let Some(event) = active_run(state, &row) {
-        return Err(Rejection::WrongEventState { event: event.id, state: event.state.name().to_owned() });
+        return Err(WrongEventState { event: event.id, state: event.state.name().to_owned() }.into());
     }
     let lane = route.lane.clone().unwrap_or_else(|| LaneName::of(account));
     let data = format!(r#"{{"schedule":"{}","due_ms":{due_ms}}}"#, kind.schedule_name().unwrap_or_default());

@@ -16,6 +16,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::partners::check_version;
 use crate::sealed::Sealed;
 use crate::state::State;
+use crate::{GroupHasRoute, NoSuchAccount, NoSuchGroup, SharedRouteRefused};
 
 /// The maximum number of shared routes and schedules together. An upload may have to try them all.
 pub const SHARED_ROUTES_MAX: usize = 250;
@@ -55,7 +56,7 @@ impl SharedRoute {
     }
 }
 
-/// The change in a [`crate::Command::ChangeSharedRoutes`].
+/// The change in a [`crate::RouteCommand::ChangeSharedRoutes`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum SharedRouteChange {
@@ -135,7 +136,7 @@ impl Routes {
 
     pub(crate) fn check_group_has_no_route(&self, name: &GroupName) -> Result<(), Rejection> {
         match self.shared_routes.iter().find(|(_, row)| row.groups.contains_key(name)) {
-            Some((kind, _)) => Err(Rejection::GroupHasRoute { name: name.clone(), route: kind.shared_in_words() }),
+            Some((kind, _)) => Err(GroupHasRoute { name: name.clone(), route: kind.shared_in_words() }.into()),
             None => Ok(()),
         }
     }
@@ -218,10 +219,10 @@ fn check_shared_route(
         return Err(refused(format!("the limit of {SHARED_ROUTES_MAX} shared routes and schedules is reached")));
     }
     if let Some(name) = groups.iter().find(|name| !state.partners.groups().contains(name)) {
-        return Err(Rejection::NoSuchGroup { name: name.clone() });
+        return Err(NoSuchGroup { name: name.clone() }.into());
     }
     if let Some(name) = accounts.iter().find(|name| !state.partners.accounts().contains(name)) {
-        return Err(Rejection::NoSuchAccount { name: name.clone() });
+        return Err(NoSuchAccount { name: name.clone() }.into());
     }
     check_steps(state, &route.steps)?;
     route.lane.as_ref().map_or(Ok(()), |lane| state.queue.check_lane(lane))
@@ -257,7 +258,7 @@ pub(crate) fn settle_shared_schedule(state: &mut State, key: (AccountName, KindP
 }
 
 fn refused(reason: impl Into<String>) -> Rejection {
-    Rejection::SharedRouteRefused { reason: reason.into() }
+    SharedRouteRefused { reason: reason.into() }.into()
 }
 
 /// The names with the times at which they were added.

@@ -7,11 +7,11 @@ use super::route::{Route, Step};
 use super::selector::{RouteInput, Selector, file_routes, matches_pattern};
 use super::shared_route::shared_routes_of;
 use crate::audit::shortened_to;
-use crate::files;
 use crate::names::{AccountName, FilePath, KindPattern};
 use crate::outcome::Rejection;
 use crate::state::State;
 use crate::transfers::{KnownName, NameScope, Transfer, Undelivered};
+use crate::{NotRouted, files};
 
 /// The reason is stored with each such file.
 const REASON_BYTES_MAX: usize = 300;
@@ -205,7 +205,7 @@ pub fn check_routable(
     let may_match =
         |selector: &Selector| selector.matches_path(path) && selector.max_bytes.is_none_or(|most| least_bytes <= most);
     match explain_unrouted(state, account, path, may_match) {
-        Some(reason) => Err(Rejection::NotRouted { path: path.clone(), reason }),
+        Some(reason) => Err(NotRouted { path: path.clone(), reason }.into()),
         None => Ok(()),
     }
 }

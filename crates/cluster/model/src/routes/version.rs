@@ -13,12 +13,12 @@ use super::route::{Route, Step, Webhook};
 use super::shared_route::SharedRouteChange;
 use crate::audit::shortened;
 use crate::command::Command;
-use crate::legacy;
 use crate::named::{encode, is_default};
 use crate::names::{AccountName, GroupName, KindPattern};
 use crate::queue::EventKind;
 use crate::sealed::Sealed;
 use crate::state::State;
+use crate::{ChangeSharedRoutes, PutKindRoute, legacy};
 
 /// The number of versions kept for each route.
 pub const ROUTE_VERSIONS_MAX: usize = 10;
@@ -150,11 +150,11 @@ impl Routes {
 /// `None` if the command changes no route, or the cluster keeps no versions yet.
 pub(crate) fn changed_route(state: &State, command: &Command) -> Option<ChangedRoute> {
     let (account, kind) = match command {
-        Command::PutKindRoute { account, kind, .. } => (Some(account.clone()), kind.clone()),
-        Command::ChangeSharedRoutes {
+        Command::Routes(PutKindRoute { account, kind, .. }) => (Some(account.clone()), kind.clone()),
+        Command::Routes(ChangeSharedRoutes {
             change: SharedRouteChange::Put { kind, .. } | SharedRouteChange::Remove { kind, .. },
             ..
-        } => (None, kind.clone()),
+        }) => (None, kind.clone()),
         _ => return None,
     };
     let versions = state.routes.versions_of(account.as_ref(), &kind);

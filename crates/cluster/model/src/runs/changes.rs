@@ -13,7 +13,6 @@ use super::work_area::Placement;
 use super::work_area_changes::{
     conclude, remember_placements, remove_unless_copy, rename_in_work_area, with_distinct_names,
 };
-use crate::command::ChangeRun;
 use crate::files::{self, Arrival, BlobRecord, Extent, FileRecord, Numbering, WayIn};
 use crate::ids::{BlobId, EventId, NodeId};
 use crate::legacy::{self, LegacyRunChange};
@@ -24,7 +23,7 @@ use crate::queue::{self, EventRecord, EventState, FileSubject};
 use crate::recovery::LateRun;
 use crate::routes::{Routing, Step};
 use crate::state::State;
-use crate::{as2, contents, partners, transfers};
+use crate::{BlobTaken, ChangeRun, RunPathsTooLong, TooManyFiles, as2, contents, partners, transfers};
 
 /// Tracks the names that one command assigns to files.
 #[derive(Default)]
@@ -186,7 +185,7 @@ fn hold_result(state: &mut State, event: EventId, result: &WorkFile, holders: &[
     let last = state.runs.results.range((event, 0)..=(event, u32::MAX)).next_back();
     if state.contents.has_contents(blob) {
         let is_repeated = last.is_some_and(|(_, last)| last == result);
-        return if is_repeated { Ok(()) } else { Err(Rejection::BlobTaken { blob }) };
+        return if is_repeated { Ok(()) } else { Err(BlobTaken { blob }.into()) };
     }
     let index = last.map_or(0, |((_, index), _)| index + 1);
     check_run_files(state, index as usize + 1)?;
@@ -322,7 +321,7 @@ fn reserve(state: &mut State, event: EventId, files: &[WorkFile]) -> Result<(), 
 
 fn check_run_files(state: &State, files: usize) -> Result<(), Rejection> {
     let limit = state.limits.run_files;
-    if files > limit { Err(Rejection::TooManyFiles { limit: limit as u64 }) } else { Ok(()) }
+    if files > limit { Err(TooManyFiles { limit: limit as u64 }.into()) } else { Ok(()) }
 }
 
 pub(crate) fn check_run_paths<'a>(state: &State, paths: impl Iterator<Item = &'a FilePath>) -> Result<(), Rejection> {
@@ -330,7 +329,7 @@ pub(crate) fn check_run_paths<'a>(state: &State, paths: impl Iterator<Item = &'a
     let (names, bytes) = extents.fold((0, 0), |sum, one| (sum.0 + one.names as usize, sum.1 + one.bytes as usize));
     let Limits { run_path_names, run_path_bytes, .. } = state.limits;
     if (names > run_path_names || bytes > run_path_bytes) && legacy::has_limits(state) {
-        return Err(Rejection::RunPathsTooLong { names: run_path_names as u64, bytes: run_path_bytes as u64 });
+        return Err(RunPathsTooLong { names: run_path_names as u64, bytes: run_path_bytes as u64 }.into());
     }
     Ok(())
 }

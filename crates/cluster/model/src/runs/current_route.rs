@@ -10,7 +10,7 @@ use crate::outcome::Rejection;
 use crate::queue::{self, EventKind, EventRecord};
 use crate::routes::{Route, RouteInput, Step};
 use crate::state::State;
-use crate::{partners, transfers};
+use crate::{NoCurrentRoute, NoSuchTransfer, WouldDeliverAgain, partners, transfers};
 
 /// Whether `current` can be skipped because `former` has already run.
 fn is_same_work(former: &Step, current: &Step) -> bool {
@@ -47,7 +47,7 @@ pub(crate) fn retry_with_current_route(state: &mut State, event: &EventRecord) -
     if are_files_elsewhere || !steps.iter().take(at).enumerate().all(is_kept) || (has_begun_to_deliver && !is_same_step)
     {
         if let Some(step) = steps.iter().take(at + usize::from(has_begun_to_deliver)).position(delivers) {
-            return Err(Rejection::WouldDeliverAgain { event: event.id, number: step as u64 + 1 });
+            return Err(WouldDeliverAgain { event: event.id, number: step as u64 + 1 }.into());
         }
         queue::revive_event(state, event, 0, Some(&route));
         return Ok(());
@@ -91,7 +91,7 @@ fn current_route(state: &State, event: &EventRecord) -> Result<Arc<Route>, Rejec
         (kind, None) => state.routes.kind_route(account, kind.name()).cloned(),
         (_, Some(file)) => {
             let transfer = file.transfer;
-            let arrival = arrival_now(state, account, transfer).ok_or(Rejection::NoSuchTransfer { transfer })?;
+            let arrival = arrival_now(state, account, transfer).ok_or(NoSuchTransfer { transfer })?;
             // The account's hold-until-scanned option added a scan before the route's steps. That step stays even if the scan has
             // since released the file.
             let was_scanned_first = event.route.steps.first().and_then(Step::scanner).is_some();
@@ -103,5 +103,5 @@ fn current_route(state: &State, event: &EventRecord) -> Result<Arc<Route>, Rejec
             state.route_for(account, &arrival, scanner)
         }
     };
-    route.ok_or(Rejection::NoCurrentRoute { event: event.id })
+    route.ok_or(Rejection::Runs(NoCurrentRoute { event: event.id }))
 }

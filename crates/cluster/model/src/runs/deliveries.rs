@@ -14,7 +14,7 @@ use crate::outcome::Rejection;
 use crate::queue::EventRecord;
 use crate::routes::{ActionKind, Step};
 use crate::state::State;
-use crate::transfers;
+use crate::{TooManyFiles, transfers};
 
 /// The maximum number of files in one report, and therefore of the files that a crash can leave in doubt.
 pub const DELIVERIES_MAX: usize = 64;
@@ -132,7 +132,7 @@ pub(crate) fn report_deliveries(
     files: &[(u32, DeliveryState)],
 ) -> Result<(), Rejection> {
     if files.len() > DELIVERIES_MAX {
-        return Err(Rejection::TooManyFiles { limit: DELIVERIES_MAX as u64 });
+        return Err(TooManyFiles { limit: DELIVERIES_MAX as u64 }.into());
     }
     let mut deliveries = state.runs.deliveries(event.id, step);
     for &(position, delivery_state) in files {

@@ -3,14 +3,14 @@
 use super::Runs;
 use super::run::{DOWNLOADS_MAX, FetchedFile, RemoteFate};
 use crate::audit::shortened_to;
-use crate::command::{EncodedCommand, FileStored};
-use crate::encryption;
+use crate::command::EncodedCommand;
 use crate::files::{self, Numbering, WayIn};
 use crate::ids::{BlobId, EventId, Sha256};
 use crate::outcome::Rejection;
 use crate::queue::{EventRecord, EventState};
 use crate::state::State;
 use crate::table::Table;
+use crate::{FileStored, encryption};
 
 /// The number of rows examined for each fetched file. Old rows are thus removed faster than new ones are added.
 const EXAMINED_ROWS: usize = 8;

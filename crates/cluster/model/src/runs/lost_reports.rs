@@ -8,11 +8,10 @@ use std::borrow::Cow;
 
 use super::Runs;
 use super::run::RunChange;
-use crate::command::ChangeRun;
 use crate::ids::{EventId, WorkerId};
-use crate::legacy;
 use crate::queue::{self, EventRecord, EventState, StepReport, StepResult};
 use crate::state::State;
+use crate::{ChangeRun, legacy};
 
 impl Runs {
     /// The worker's reports, plus the spare reports for steps whose success it did not report.

@@ -2,6 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `run`, `changes` | the state of a run, and the changes that its steps make |
 //! | `deliveries` | steps that have several files in flight |
 //! | `work_area`, `work_area_changes` | files that exist only in a run |
@@ -12,11 +13,13 @@
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod changes;
+mod command;
 mod current_route;
 mod deliveries;
 mod fetched;
 mod file_fault;
 mod lost_reports;
+mod rejection;
 mod run;
 pub(crate) mod snapshot;
 mod test_runs;
@@ -32,12 +35,14 @@ pub(crate) use changes::{
     Naming, begin_failure_branch, change_run, check_run_paths, drop_results, end_failure_branch, forget_run, give_name,
     record_of, remove_name, set_work_files,
 };
+pub use command::{ChangeRun, PublishFile, RunCommand};
 pub use current_route::is_current_route_of;
 pub(crate) use current_route::retry_with_current_route;
 pub use deliveries::{DELIVERIES_MAX, Deliveries, DeliveryState};
 pub(crate) use deliveries::{report_deliveries, resolve_deliveries};
 pub use file_fault::{FileFault, failure_for_partner, file_fault};
 pub(crate) use lost_reports::record_spare_reports;
+pub use rejection::RunRejection;
 pub(crate) use run::RouteRun;
 pub use run::{
     DOWNLOADS_MAX, FetchedFile, Inputs, RUN_FILES_MAX, RemoteFate, RunChange, RunFailure, StepProgress, WorkFile,

@@ -17,7 +17,7 @@ use crate::parameters::Parameters;
 use crate::queue::StepReport;
 use crate::state::State;
 use crate::transfers::{Transfer, TransferState};
-use crate::{legacy, parameter_names};
+use crate::{NoSuchIntegration, legacy, parameter_names};
 
 /// The feed is only trimmed after this many new entries, so that most uploads avoid the cost of looking up parameters and readers.
 const TRIM_EVERY: u64 = 64;
@@ -125,7 +125,7 @@ impl Tracking {
     ) -> Result<Outcome, Rejection> {
         let position = position.min(self.feed_position());
         let moved = self.feed_readers.update(reader, |read| *read = position.max(*read));
-        moved.ok_or_else(|| Rejection::NoSuchIntegration { name: reader.clone() })?;
+        moved.ok_or_else(|| NoSuchIntegration { name: reader.clone() })?;
         self.trim_feed(parameters);
         Ok(Outcome::Done)
     }

@@ -2,12 +2,14 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `command` | the commands |
 //! | `activity`, `activity_retention` | the activity log |
 //! | `feed` | the tracking feed |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod activity;
 mod activity_retention;
+mod command;
 mod feed;
 pub(crate) mod snapshot;
 
@@ -19,6 +21,7 @@ use activity::ActivityIndex;
 pub use activity::{Activity, ActivityKind, DownloadedFile};
 pub use activity_retention::may_lack_activity_since;
 pub(crate) use activity_retention::{add_activity, forget_activity, record_activity};
+pub use command::TrackingCommand;
 pub use feed::{FeedEntry, FeedFact, SentFile, TransferChange};
 pub(crate) use feed::{add_to_feed, track};
 

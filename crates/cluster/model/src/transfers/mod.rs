@@ -2,6 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `rejection` | why commands are rejected |
 //! | `transfer`, `log` | the rows; adding and removing them |
 //! | `status`, `file_names` | a file's overall state, and its other names |
 //! | `notes`, `run_states`, `run_names`, `selections` | what a run records in the transfers of its files |
@@ -14,6 +15,7 @@ mod file_names;
 mod log;
 mod marks;
 mod notes;
+mod rejection;
 mod report;
 mod run_names;
 mod run_states;
@@ -40,6 +42,7 @@ pub(crate) use marks::{
 };
 pub use notes::has_waiting_notes;
 pub(crate) use notes::{AddressedNote, TransferNote, take_note, track_if_changed, work_on_notes};
+pub use rejection::TransferRejection;
 pub(crate) use report::check_reports;
 pub use report::{Month, MonthlyFigures, ReportStart, Volume, report_start, restore_gaps_ms};
 use report::{ReportRow, merged};

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::outcome::{Outcome, Rejection};
 use crate::sealed::Sealed;
 use crate::state::State;
+use crate::{AcmeTextTooLong, NoSuchAcmeCertificate, TooManyAcmeCertificates};
 
 /// Each certificate needs an order every few weeks, and orders are placed one at a time.
 const CERTIFICATES_MAX: usize = 32;
@@ -97,7 +98,7 @@ pub struct AcmeCertificate {
     pub is_renewal_asked: bool,
 }
 
-/// The change made by [`crate::Command::ChangeAcmeCertificate`]. Persisted: variants are only added, at the end.
+/// The change made by [`crate::TrustCommand::ChangeAcmeCertificate`]. Persisted: variants are only added, at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AcmeChange {
     /// An administrator requests a certificate, or changes its settings.
@@ -138,12 +139,12 @@ pub(crate) fn change_acme_certificate(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     if length_of(change) > TEXTS_MAX_BYTES {
-        return Err(Rejection::AcmeTextTooLong { limit: TEXTS_MAX_BYTES as u64 });
+        return Err(AcmeTextTooLong { limit: TEXTS_MAX_BYTES as u64 }.into());
     }
     if let AcmeChange::Configure(settings) = change {
         return configure_acme_certificate(state, alias, settings, now_ms);
     }
-    let missing = || Rejection::NoSuchAcmeCertificate { alias: alias.clone() };
+    let missing = || Rejection::Trust(NoSuchAcmeCertificate { alias: alias.clone() });
     let row = state.trust.acme_certificates.get(alias).ok_or_else(missing)?;
     if let Some(expected) = version_of(change).filter(|expected| *expected != row.version) {
         return Err(Rejection::VersionConflict { expected, actual: row.version });
@@ -172,7 +173,7 @@ fn configure_acme_certificate(
 ) -> Result<Outcome, Rejection> {
     let known = state.trust.acme_certificates.get(alias).cloned();
     if known.is_none() && state.trust.acme_certificates.len() >= CERTIFICATES_MAX {
-        return Err(Rejection::TooManyAcmeCertificates { limit: CERTIFICATES_MAX as u64 });
+        return Err(TooManyAcmeCertificates { limit: CERTIFICATES_MAX as u64 }.into());
     }
     state.advance_clock(now_ms);
     let version = state.next_version();

@@ -8,6 +8,10 @@ use crate::members::{Authority, Member};
 use crate::outcome::{Outcome, Rejection};
 use crate::sealed::Sealed;
 use crate::state::State;
+use crate::{
+    AlreadyRevoked, AuthorityInUse, AuthorityOfMember, NoSuchAuthority, TooManyAuthorities, TooManyCertificates,
+    TooManyRevocations,
+};
 
 /// Limits on the number of certificates in a node's report, and on the size of each one's texts.
 const MAX_CERTIFICATES: usize = 64;
@@ -76,7 +80,7 @@ impl Trust {
 
     fn check_room_for(&self, authority: &Authority) -> Result<(), Rejection> {
         if self.authorities.len() >= MAX_AUTHORITIES && !self.authorities.contains(&authority.fingerprint) {
-            return Err(Rejection::TooManyAuthorities { limit: MAX_AUTHORITIES as u64 });
+            return Err(TooManyAuthorities { limit: MAX_AUTHORITIES as u64 }.into());
         }
         Ok(())
     }
@@ -130,17 +134,17 @@ pub(crate) fn replace_authority(
 pub(crate) fn distrust_authority(state: &mut State, fingerprint: &str, force: bool) -> Result<Outcome, Rejection> {
     let fingerprint = fingerprint.to_owned();
     if !state.trust.authorities.contains(&fingerprint) {
-        return Err(Rejection::NoSuchAuthority { fingerprint });
+        return Err(NoSuchAuthority { fingerprint }.into());
     }
     if let Some(member) = state.members.values().find(|member| member.authority == fingerprint) {
-        return Err(Rejection::AuthorityOfMember { fingerprint, node: member.id });
+        return Err(AuthorityOfMember { fingerprint, node: member.id }.into());
     }
     let is_live = |record: &CertificateRecord| {
         record.authority.as_ref() == Some(&fingerprint) && record.not_after_ms > state.header.clock_ms
     };
     let live = state.trust.certificates.iter().find(|(_, record)| is_live(record));
     if let Some(((node, alias), _)) = live.filter(|_| !force) {
-        return Err(Rejection::AuthorityInUse { fingerprint, node: *node, alias: alias.clone() });
+        return Err(AuthorityInUse { fingerprint, node: *node, alias: alias.clone() }.into());
     }
     state.trust.authorities.remove(&fingerprint);
     Ok(Outcome::Done)
@@ -179,7 +183,7 @@ pub(crate) fn report_certificates(
     };
     if certificates.len() > MAX_CERTIFICATES || certificates.iter().any(is_long) {
         let (limit, bytes) = (MAX_CERTIFICATES as u64, MAX_CERTIFICATE_BYTES as u64);
-        return Err(Rejection::TooManyCertificates { limit, bytes });
+        return Err(TooManyCertificates { limit, bytes }.into());
     }
     state.advance_clock(now_ms);
     state.trust.forget_certificates_of(node);
@@ -198,10 +202,10 @@ pub(crate) fn revoke_certificate(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     if state.trust.revocations.contains(serial) {
-        return Err(Rejection::AlreadyRevoked { serial: serial.clone() });
+        return Err(AlreadyRevoked { serial: serial.clone() }.into());
     }
     if state.trust.revocations.len() >= MAX_REVOCATIONS {
-        return Err(Rejection::TooManyRevocations { limit: MAX_REVOCATIONS as u64 });
+        return Err(TooManyRevocations { limit: MAX_REVOCATIONS as u64 }.into());
     }
     state.advance_clock(now_ms);
     let row = Revocation {

@@ -6,6 +6,7 @@ use crate::audit::{AuditAction, audit_action};
 use crate::outcome::{Outcome, Rejection};
 use crate::sealed::Sealed;
 use crate::state::State;
+use crate::{LastSshHostKey, NoSuchSshKey, TooManySshKeys};
 
 /// One key for each algorithm that clients support, plus room for new ones.
 const HOST_KEYS_MAX: usize = 16;
@@ -25,7 +26,7 @@ pub struct SshHostKey {
     pub added_ms: u64,
 }
 
-/// The effect of [`crate::Command::ChangeSshHostKeys`]. Persisted: variants are only added, at the end.
+/// The effect of [`crate::TrustCommand::ChangeSshHostKeys`]. Persisted: variants are only added, at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SshHostKeyChange {
     /// Sets a cluster's initial keys. Ignored if it already has keys.
@@ -47,7 +48,7 @@ pub(crate) fn change_ssh_host_keys(
     change: &SshHostKeyChange,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
-    let too_many = Rejection::TooManySshKeys { limit: HOST_KEYS_MAX as u64 };
+    let too_many = Rejection::Partners(TooManySshKeys { limit: HOST_KEYS_MAX as u64 });
     match change {
         SshHostKeyChange::Begin(keys) if state.trust.ssh_host_keys.is_empty() => {
             if keys.len() > HOST_KEYS_MAX {
@@ -66,17 +67,17 @@ pub(crate) fn change_ssh_host_keys(
         }
         SshHostKeyChange::Remove { algorithm } => {
             if !state.trust.ssh_host_keys.contains(algorithm) {
-                return Err(Rejection::NoSuchSshKey { fingerprint: algorithm.clone() });
+                return Err(NoSuchSshKey { fingerprint: algorithm.clone() }.into());
             }
             if state.trust.ssh_host_keys.len() == 1 {
-                return Err(Rejection::LastSshHostKey);
+                return Err(LastSshHostKey.into());
             }
             state.trust.ssh_host_keys.remove(algorithm);
         }
         SshHostKeyChange::Seal { former, secret } => {
             let key = state.trust.ssh_host_keys.iter().find(|(_, key)| key.private == *former);
             let algorithm = key.map(|(algorithm, _)| algorithm.clone());
-            let gone = || Rejection::NoSuchSshKey { fingerprint: "of this secret".to_owned() };
+            let gone = || Rejection::Partners(NoSuchSshKey { fingerprint: "of this secret".to_owned() });
             state.trust.ssh_host_keys.update(&algorithm.ok_or_else(gone)?, |key| key.private = secret.clone());
         }
     }

@@ -2,6 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `certificates` | CAs, node certificates and revocations |
 //! | `acme` | certificates from ACME CAs |
 //! | `secret` | rotation of the cluster secret |
@@ -10,7 +11,9 @@
 
 mod acme;
 mod certificates;
+mod command;
 mod host_keys;
+mod rejection;
 mod secret;
 pub(crate) mod snapshot;
 
@@ -27,8 +30,10 @@ pub use certificates::{CertificateRecord, Revocation, SecretRotation, authoritie
 pub(crate) use certificates::{
     distrust_authority, forget_trust_of, replace_authority, report_certificates, revoke_certificate,
 };
+pub use command::TrustCommand;
 pub use host_keys::{SshHostKey, SshHostKeyChange};
 pub(crate) use host_keys::{action_for_host_keys, change_ssh_host_keys};
+pub use rejection::TrustRejection;
 pub(crate) use secret::{finish_rotation, rotate_secret, secret_adopted};
 
 /// The CAs, certificates and keys by which nodes and clients recognise the cluster.

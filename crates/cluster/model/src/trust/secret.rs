@@ -6,6 +6,7 @@ use crate::ids::NodeId;
 use crate::outcome::{Outcome, Rejection};
 use crate::sealed::Sealed;
 use crate::state::State;
+use crate::{NoRotation, RotationUnderWay, SecretNotAdopted};
 
 impl Trust {
     pub(super) fn forget_adoption_of(&mut self, node: NodeId) {
@@ -24,7 +25,7 @@ pub(crate) fn rotate_secret(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     if let Some(row) = state.trust.secret_rotations.values().find(|row| row.finished_ms.is_none()) {
-        return Err(Rejection::RotationUnderWay { started_ms: row.started_ms });
+        return Err(RotationUnderWay { started_ms: row.started_ms }.into());
     }
     state.advance_clock(now_ms);
     let former: Vec<_> = state.trust.secret_rotations.iter().map(|(key, _)| key.clone()).collect();
@@ -53,7 +54,7 @@ pub(crate) fn secret_adopted(state: &mut State, node: NodeId, fingerprint: &Stri
             row.adopted.insert(position, node);
         }
     });
-    adopted.map(|()| Outcome::Done).ok_or_else(|| Rejection::NoRotation { fingerprint: fingerprint.clone() })
+    adopted.map(|()| Outcome::Done).ok_or_else(|| Rejection::Trust(NoRotation { fingerprint: fingerprint.clone() }))
 }
 
 pub(crate) fn finish_rotation(
@@ -63,10 +64,10 @@ pub(crate) fn finish_rotation(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     let row = state.trust.secret_rotations.get(fingerprint).filter(|row| row.finished_ms.is_none());
-    let row = row.ok_or_else(|| Rejection::NoRotation { fingerprint: fingerprint.clone() })?;
+    let row = row.ok_or_else(|| NoRotation { fingerprint: fingerprint.clone() })?;
     let late = state.members.iter().map(|(id, _)| *id).find(|id| row.adopted.binary_search(id).is_err());
     if let Some(node) = late.filter(|_| !force) {
-        return Err(Rejection::SecretNotAdopted { node });
+        return Err(SecretNotAdopted { node }.into());
     }
     state.advance_clock(now_ms);
     let finished_ms = state.header.clock_ms;

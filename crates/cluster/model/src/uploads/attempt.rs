@@ -6,13 +6,12 @@
 
 use super::parts::{cancel_upload, drop_upload};
 use super::upload::{LENGTH_UNKNOWN, PartialUpload, UploadId};
-use crate::command::PutCondition;
 use crate::files::Entry;
 use crate::ids::BlobId;
-use crate::legacy;
 use crate::names::{AccountName, FilePath};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
+use crate::{PutCondition, TooManyUploads, legacy};
 
 /// How often to check whether a lapsed attempt's old file still exists.
 const LAPSED_CHECK_MS: u64 = 3_600_000;
@@ -94,7 +93,7 @@ pub(super) fn check_marks(
     let is_gone = |row: &PartialUpload| row.replaced().is_some_and(|blob| !state.contents.has_contents(blob));
     let useless = marks().find(|(_, row)| row.path == *path || is_gone(row));
     let lapsed = || marks().find(|(_, row)| matches!(row.condition, PutCondition::Lapsed(_)));
-    let full = Rejection::TooManyUploads { limit: state.limits.marks as u64 };
+    let full = Rejection::Uploads(TooManyUploads { limit: state.limits.marks as u64 });
     useless.or_else(lapsed).map(|(id, _)| Some(id)).ok_or(full)
 }
 

@@ -2,12 +2,15 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `upload`, `parts` | multipart uploads: opening, appending, joining, finishing and expiry |
 //! | `attempt` | attempts to upload a file over SFTP or FTPS |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod attempt;
+mod command;
 mod parts;
+mod rejection;
 pub(crate) mod snapshot;
 mod upload;
 
@@ -21,11 +24,13 @@ use crate::table::Table;
 
 pub use attempt::{attempt_rows, is_being_replaced, is_free_or_has};
 pub(crate) use attempt::{cancel_for_administrator, end_attempts};
+pub use command::{AppendToUpload, JoinUploads, OpenUpload, UploadCommand};
 pub use parts::has_spare_uploads;
 pub(crate) use parts::{
     append_to_upload, cancel_upload, drop_uploads_of, expire_uploads, finish_upload, join_uploads, open_upload,
     set_upload_length,
 };
+pub use rejection::UploadRejection;
 pub use upload::{LENGTH_UNKNOWN, PartialUpload, UPLOAD_PARTS_MAX, UploadId, UploadPart, shared_partial_bytes};
 
 /// The unfinished uploads, readable as a table.

@@ -3,13 +3,16 @@
 use super::Uploads;
 use super::attempt::{check_marks, lapsed};
 use super::upload::{FINISHED_UPLOADS_MAX, LENGTH_UNKNOWN, PartialUpload, UPLOAD_PARTS_MAX, UploadId, UploadPart};
-use crate::command::{AppendToUpload, EncodedCommand, FileStored, JoinUploads, OpenUpload, PutCondition};
+use crate::command::EncodedCommand;
 use crate::files::{self, BlobRecord, WayIn};
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::parameters::Parameters;
 use crate::state::State;
-use crate::{contents, legacy, parameter_names};
+use crate::{
+    AppendToUpload, BlobTaken, FileStored, JoinUploads, NoSuchUpload, OpenUpload, PutCondition, TooManyParts,
+    TooManyUploads, UploadChecksum, UploadLength, UploadOffset, contents, legacy, parameter_names,
+};
 
 /// The maximum number of uploads that one command expires. Any others are expired by later ticks.
 const EXPIRED_MAX: usize = 256;
@@ -29,7 +32,7 @@ impl Uploads {
 
     fn check_open_uploads(&self, account: &AccountName, parameters: &Parameters) -> Result<(), Rejection> {
         let (open, limit) = self.open_uploads(account, parameters);
-        if open >= limit { Err(Rejection::TooManyUploads { limit }) } else { Ok(()) }
+        if open >= limit { Err(TooManyUploads { limit }.into()) } else { Ok(()) }
     }
 
     /// The number of an account's unfinished uploads, and its limit.
@@ -78,7 +81,7 @@ pub fn has_spare_uploads(state: &State, account: &AccountName) -> bool {
 
 pub(crate) fn append_to_upload(state: &mut State, command: &AppendToUpload) -> Result<Outcome, Rejection> {
     let AppendToUpload { account, id, offset, blob, length, sha256, holders, expires_ms, now_ms } = command;
-    let row = state.uploads.upload(account, *id).ok_or(Rejection::NoSuchUpload { id: *id })?;
+    let row = state.uploads.upload(account, *id).ok_or(NoSuchUpload { id: *id })?;
     let here = row.offset();
     if here != *offset || row.transfer.is_some() {
         // A repeated proposal. The client may have continued on another node in the meantime.
@@ -86,16 +89,16 @@ pub(crate) fn append_to_upload(state: &mut State, command: &AppendToUpload) -> R
             return Ok(Outcome::Done);
         }
         // Another client has already appended this part.
-        return Err(Rejection::UploadOffset { offset: here });
+        return Err(UploadOffset { offset: here }.into());
     }
     if *length == 0 || *length > row.length - here {
-        return Err(Rejection::UploadLength { length: row.length });
+        return Err(UploadLength { length: row.length }.into());
     }
     if row.parts.len() >= UPLOAD_PARTS_MAX {
-        return Err(Rejection::TooManyParts { limit: UPLOAD_PARTS_MAX as u64 });
+        return Err(TooManyParts { limit: UPLOAD_PARTS_MAX as u64 }.into());
     }
     if state.contents.has_contents(*blob) {
-        return Err(Rejection::BlobTaken { blob: *blob });
+        return Err(BlobTaken { blob: *blob }.into());
     }
     if row.is_mark() {
         state.uploads.check_open_uploads(account, &state.parameters)?;
@@ -127,7 +130,7 @@ pub(crate) fn finish_upload(
 ) -> Result<Outcome, Rejection> {
     let Some(mut command) = file.decode_file() else { return Err(Rejection::NestedCommand) };
     let FileStored { account: owner, path, blob, length, .. } = &command;
-    let row = state.uploads.upload(account, id).ok_or(Rejection::NoSuchUpload { id })?;
+    let row = state.uploads.upload(account, id).ok_or(NoSuchUpload { id })?;
     if let Some(transfer) = row.transfer {
         let event = state.transfers.get(&transfer).and_then(|row| row.event);
         return Ok(Outcome::FileStored { transfer, event, replaced: false });
@@ -136,7 +139,7 @@ pub(crate) fn finish_upload(
         return Err(Rejection::NestedCommand);
     }
     if row.offset() < row.length {
-        return Err(Rejection::UploadOffset { offset: row.offset() });
+        return Err(UploadOffset { offset: row.offset() }.into());
     }
     let (wanted, condition) = (row.sha256, row.condition);
     let (parts, freed_bytes) = (row.parts.clone(), row.parts_bytes());
@@ -150,7 +153,7 @@ pub(crate) fn finish_upload(
         command.sha256 = sha256;
     }
     if wanted.is_some_and(|wanted| wanted != command.sha256) {
-        return Err(Rejection::UploadChecksum { actual: command.sha256 });
+        return Err(UploadChecksum { actual: command.sha256 }.into());
     }
     let target = files::check_file(state, &command, (WayIn::Resumable, &command.path), freed_bytes, is_part)?;
     let carried = state.contents.carried().get(&blob).cloned();
@@ -179,7 +182,7 @@ pub(crate) fn finish_upload(
 
 pub(crate) fn cancel_upload(state: &mut State, account: &AccountName, id: UploadId) -> Result<Outcome, Rejection> {
     if !state.uploads.contains(&(account.clone(), id)) {
-        return Err(Rejection::NoSuchUpload { id });
+        return Err(NoSuchUpload { id }.into());
     }
     drop_upload(state, account, id);
     Ok(Outcome::Done)
@@ -246,12 +249,12 @@ pub(crate) fn set_upload_length(
     id: UploadId,
     length: u64,
 ) -> Result<Outcome, Rejection> {
-    let row = state.uploads.upload(account, id).ok_or(Rejection::NoSuchUpload { id })?;
+    let row = state.uploads.upload(account, id).ok_or(NoSuchUpload { id })?;
     if row.length == length {
         return Ok(Outcome::Done);
     }
     if row.length != LENGTH_UNKNOWN || length < row.offset() {
-        return Err(Rejection::UploadLength { length: row.length.min(row.offset()) });
+        return Err(UploadLength { length: row.length.min(row.offset()) }.into());
     }
     let (path, missing) = (row.path.clone(), length - row.offset());
     state.check_target(account, &path, missing)?;
@@ -270,13 +273,13 @@ pub(crate) fn join_uploads(state: &mut State, command: &JoinUploads) -> Result<O
     for (place, piece) in pieces.iter().enumerate() {
         let row =
             state.uploads.upload(account, *piece).filter(|row| row.is_piece() && !pieces[..place].contains(piece));
-        let row = row.ok_or(Rejection::NoSuchUpload { id: *piece })?;
+        let row = row.ok_or(NoSuchUpload { id: *piece })?;
         if row.offset() != row.length {
-            return Err(Rejection::UploadOffset { offset: row.offset() });
+            return Err(UploadOffset { offset: row.offset() }.into());
         }
         parts.extend_from_slice(&row.parts);
         if parts.len() > UPLOAD_PARTS_MAX {
-            return Err(Rejection::TooManyParts { limit: UPLOAD_PARTS_MAX as u64 });
+            return Err(TooManyParts { limit: UPLOAD_PARTS_MAX as u64 }.into());
         }
     }
     state.advance_clock(*now_ms);

@@ -5,7 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::Uploads;
-use crate::command::PutCondition;
+use crate::PutCondition;
 use crate::ids::{BlobId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::state::State;

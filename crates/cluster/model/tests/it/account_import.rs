@@ -55,7 +55,7 @@ fn accounts_are_only_created_by_the_final_command() {
     let (mut state, (parts, finish)) = (upgraded(), import(2000, 1));
     assert!(parts.len() > 2 && parts.iter().all(|part| part.encoded_bytes() <= Command::BYTES_MAX));
     for part in &parts {
-        assert_eq!(state.apply(&finish), Err(Rejection::ImportIncomplete));
+        assert_eq!(state.apply(&finish), Err(ImportIncomplete.into()));
         stage(&mut state, &[part.clone(), part.clone()]);
         assert_eq!((state.partners.accounts().len(), state.has_backlog()), (2, false));
     }
@@ -69,7 +69,7 @@ fn accounts_are_only_created_by_the_final_command() {
             (state.partners.accounts().len(), state.partners.ssh_keys().len(), state.audit.len()),
             (2002, 2000, 4000)
         );
-        assert_eq!(state.apply(&finish), Err(Rejection::ImportIncomplete), "the parts are gone");
+        assert_eq!(state.apply(&finish), Err(ImportIncomplete.into()), "the parts are gone");
         state.check_invariants().unwrap();
     }
     assert_eq!(state.digest(), restarted.digest());
@@ -83,7 +83,10 @@ fn one_rejected_account_leaves_the_state_unchanged() {
     state.apply(&account("P999")).unwrap();
     let before = state.digest();
     let refused = state.apply(&finish).unwrap_err();
-    assert!(matches!(&refused, Rejection::ImportRefused { name, .. } if name.as_str() == "p999"), "{refused}");
+    assert!(
+        matches!(&refused, Rejection::Partners(ImportRefused { name, .. }) if name.as_str() == "p999"),
+        "{refused}"
+    );
     assert_eq!(state.digest(), before);
 }
 
@@ -97,12 +100,12 @@ fn abandoned_import_parts_are_bounded_and_expire() {
     }
     assert_eq!(state.digest(), untouched.digest());
     (1..200).for_each(|id| stage(&mut crowded, &import(1, id).0));
-    assert_eq!(crowded.apply(&finish), Err(Rejection::ImportIncomplete));
+    assert_eq!(crowded.apply(&finish), Err(ImportIncomplete.into()));
     crowded.apply(&import(1, 199).1).unwrap();
 }
 
 #[test]
 fn an_import_is_refused_if_it_is_too_large() {
     let many: Vec<_> = (0..10_001).map(partner).collect();
-    assert!(matches!(NewAccount::commands(&many, 1, CREATED_MS), Err(Rejection::ImportTooLarge { .. })));
+    assert!(matches!(NewAccount::commands(&many, 1, CREATED_MS), Err(Rejection::Partners(ImportTooLarge { .. }))));
 }

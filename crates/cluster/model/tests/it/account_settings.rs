@@ -5,8 +5,8 @@ use flotilla_model::*;
 use crate::common::{CREATED_MS, account, name, three_nodes};
 
 pub(crate) fn with(of: &str, settings: Vec<StoredSetting>) -> Command {
-    let Command::PutAccount(put) = account(of) else { unreachable!() };
-    Command::PutAccount(PutAccount { settings, ..put })
+    let Command::Partners(PutAccount(put)) = account(of) else { unreachable!() };
+    Command::Partners(PutAccount(PutAccount { settings, ..put }))
 }
 
 pub(crate) fn contact(text: &str) -> StoredSetting {
@@ -14,14 +14,14 @@ pub(crate) fn contact(text: &str) -> StoredSetting {
 }
 
 pub(crate) fn group(of: &str, settings: Vec<StoredSetting>) -> Command {
-    Command::PutPartnerGroup(PutPartnerGroup {
+    Command::Partners(PutPartnerGroup(PutPartnerGroup {
         name: name(of),
         settings,
         quota_bytes: Some(Some(1_000_000)),
         quota_files: None,
         expected_version: None,
         now_ms: CREATED_MS,
-    })
+    }))
 }
 
 #[test]
@@ -31,7 +31,7 @@ fn an_account_and_its_settings_are_created_atomically() {
     state.apply(&crate::folders::begin()).unwrap();
 
     let long = with("ann", vec![StoredSetting::Notes("x".repeat(20_000))]);
-    assert!(matches!(state.apply(&long), Err(Rejection::AccountSettingsTooLong { .. })));
+    assert!(matches!(state.apply(&long), Err(Rejection::Partners(AccountSettingsTooLong { .. }))));
     assert!(!state.partners.accounts().contains(&name("ann")));
 
     state.apply(&ann).unwrap();
@@ -41,7 +41,7 @@ fn an_account_and_its_settings_are_created_atomically() {
     state.check_invariants().unwrap();
 
     // A new account with the same name has none of the settings.
-    state.apply(&Command::RemoveAccount { name: name("ann") }).unwrap();
+    state.apply(&RemoveAccount { name: name("ann") }.into()).unwrap();
     state.apply(&account("ann")).unwrap();
     assert_eq!(state.settings_of(&name("ann")).contact(), None);
     state.check_invariants().unwrap();
@@ -72,7 +72,7 @@ fn an_account_inherits_unset_settings_from_its_groups() {
     state.apply(&crate::folders::begin()).unwrap();
     let within = |groups: &[&str]| StoredSetting::Groups(groups.iter().map(|group| name(group)).collect());
     let missing = with("ann", vec![within(&["banks"])]);
-    assert_eq!(state.apply(&missing), Err(Rejection::NoSuchGroup { name: name("banks") }));
+    assert_eq!(state.apply(&missing), Err(NoSuchGroup { name: name("banks") }.into()));
     state.apply(&group("banks", vec![StoredSetting::ExpiresMs(Some(5)), contact("desk")])).unwrap();
     state
         .apply(&group("all", vec![StoredSetting::ExpiresMs(Some(6)), StoredSetting::Protocols(vec![Protocol::Sftp])]))
@@ -90,8 +90,9 @@ fn an_account_inherits_unset_settings_from_its_groups() {
     state.apply(&with("ann", vec![StoredSetting::ExpiresMs(Some(7))])).unwrap();
     assert_eq!(state.settings_of(&name("ann")).expires_ms(), Some(7));
 
-    let remove = |group: &str, expected_version| Command::RemovePartnerGroup { name: name(group), expected_version };
-    let in_use = Rejection::GroupInUse { name: name("all"), account: name("ann") };
+    let remove =
+        |group: &str, expected_version| Command::Partners(RemovePartnerGroup { name: name(group), expected_version });
+    let in_use = Rejection::Partners(GroupInUse { name: name("all"), account: name("ann") });
     assert_eq!(state.apply(&remove("all", None)), Err(in_use));
     assert_eq!(state.apply(&group("x", vec![within(&["all"])])), Err(Rejection::NestedCommand));
     state.apply(&with("ann", vec![within(&["banks"])])).unwrap();
@@ -104,7 +105,7 @@ fn an_account_inherits_unset_settings_from_its_groups() {
 fn a_keys_only_account_needs_no_password() {
     let mut state = three_nodes();
     let without_password =
-        |of, settings| Command::PutAccount(PutAccount { settings, ..PutAccount::new(name(of), CREATED_MS) });
+        |of, settings| Command::Partners(PutAccount(PutAccount { settings, ..PutAccount::new(name(of), CREATED_MS) }));
     state.apply(&state.use_formats(Release::newest(), "", CREATED_MS)).unwrap();
 
     state.apply(&group("machines", vec![StoredSetting::KeysOnly(true)])).unwrap();
@@ -117,7 +118,7 @@ fn a_keys_only_account_needs_no_password() {
         assert_eq!(state.partners.accounts().get(&name(of)).unwrap().password, hash, "{of}");
     }
     let lifted = |of| without_password(of, vec![StoredSetting::KeysOnly(false)]);
-    assert_eq!(state.apply(&lifted("carol")), Err(Rejection::PasswordMissing));
+    assert_eq!(state.apply(&lifted("carol")), Err(PasswordMissing.into()));
     for (of, stays) in [("ann", false), ("bob", true)] {
         state.apply(&lifted(of)).unwrap();
         assert_eq!(state.settings_of(&name(of)).is_keys_only(), stays, "{of}");

@@ -33,7 +33,7 @@ pub(crate) fn issue() -> AcmeIssue {
 }
 
 fn change(state: &mut State, change: AcmeChange) -> Result<Outcome, Rejection> {
-    let answer = state.apply(&Command::ChangeAcmeCertificate { alias: "site".to_owned(), change, now_ms: CREATED_MS });
+    let answer = state.apply(&ChangeAcmeCertificate { alias: "site".to_owned(), change, now_ms: CREATED_MS }.into());
     state.check_invariants().unwrap();
     answer
 }
@@ -46,7 +46,7 @@ fn row(state: &State) -> AcmeCertificate {
 fn an_order_progresses_from_request_to_certificate() {
     let mut state = three_nodes();
     let before = state.digest();
-    assert!(matches!(change(&mut state, AcmeChange::Renew), Err(Rejection::NoSuchAcmeCertificate { .. })));
+    assert!(matches!(change(&mut state, AcmeChange::Renew), Err(Rejection::Trust(NoSuchAcmeCertificate { .. }))));
     let Ok(Outcome::Version(version)) = change(&mut state, AcmeChange::Configure(settings(true))) else { panic!() };
     assert_ne!(state.digest(), before);
     change(&mut state, AcmeChange::Account { version, account: Sealed(vec![2]) }).unwrap();
@@ -98,15 +98,19 @@ fn keys_are_resealed_unless_they_have_changed() {
 fn row_count_and_text_size_are_limited() {
     let mut state = three_nodes();
     let put = |state: &mut State, alias: String, settings| {
-        state.apply(&Command::ChangeAcmeCertificate { alias, change: AcmeChange::Configure(settings), now_ms: 1 })
+        state.apply(&Command::Trust(ChangeAcmeCertificate {
+            alias,
+            change: AcmeChange::Configure(settings),
+            now_ms: 1,
+        }))
     };
     let long = AcmeSettings { names: vec!["x".repeat(70_000)], ..settings(false) };
-    assert!(matches!(put(&mut state, "x".to_owned(), long), Err(Rejection::AcmeTextTooLong { .. })));
+    assert!(matches!(put(&mut state, "x".to_owned(), long), Err(Rejection::Trust(AcmeTextTooLong { .. }))));
     for number in 0..32 {
         put(&mut state, number.to_string(), settings(false)).unwrap();
     }
     let refused = put(&mut state, "one more".to_owned(), settings(false));
-    assert!(matches!(refused, Err(Rejection::TooManyAcmeCertificates { limit: 32 })));
+    assert!(matches!(refused, Err(Rejection::Trust(TooManyAcmeCertificates { limit: 32 }))));
     put(&mut state, "7".to_owned(), settings(true)).unwrap();
 }
 

@@ -21,12 +21,12 @@ pub(crate) fn downloaded(account: &str, file: &str, blob: u128, at_ms: u64) -> A
 }
 
 fn record(state: &mut State, rows: Vec<Activity>, now_ms: u64) {
-    state.apply(&Command::RecordActivity { rows, now_ms }).unwrap();
+    state.apply(&RecordActivity { rows, now_ms }.into()).unwrap();
     state.check_invariants().unwrap();
 }
 
 fn publish(state: &mut State, event: u64) -> Outcome {
-    let command = Command::PublishFile(PublishFile {
+    let command = Command::Runs(PublishFile(PublishFile {
         event: EventId(event),
         attempt: 1,
         node: NodeId(1),
@@ -34,7 +34,7 @@ fn publish(state: &mut State, event: u64) -> Outcome {
         target_account: name("b"),
         target_path: path("in/x.csv"),
         now_ms: CREATED_MS,
-    });
+    }));
     let outcome = state.apply(&command).unwrap();
     state.check_invariants().unwrap();
     outcome

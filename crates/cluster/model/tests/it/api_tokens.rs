@@ -20,9 +20,9 @@ fn names(state: &State) -> Vec<String> {
 fn a_token_has_no_more_rights_than_its_owner() {
     let mut state = with_administrators();
     let refused = state.apply(&api_token(1, "bob", Administrator, None));
-    assert_eq!(refused, Err(Rejection::ApiTokenRole { owner: name("bob") }));
+    assert_eq!(refused, Err(ApiTokenRole { owner: name("bob") }.into()));
     let refused = state.apply(&api_token(1, "nobody", Auditor, None));
-    assert_eq!(refused, Err(Rejection::NoSuchAdministrator { name: name("nobody") }));
+    assert_eq!(refused, Err(NoSuchAdministrator { name: name("nobody") }.into()));
     state.apply(&api_token(1, "bob", Operator, None)).unwrap();
     state.check_invariants().unwrap();
 }
@@ -31,11 +31,11 @@ fn a_token_has_no_more_rights_than_its_owner() {
 fn a_token_name_is_taken_until_the_token_is_revoked() {
     let mut state = with_administrators();
     state.apply(&api_token(1, "ada", Auditor, None)).unwrap();
-    let taken = Err(Rejection::ApiTokenNameTaken { name: name("token1") });
+    let taken = Err(Rejection::Administrators(ApiTokenNameTaken { name: name("token1") }));
     assert_eq!(state.apply(&api_token(1, "bob", Auditor, None)), taken);
-    state.apply(&Command::RevokeApiToken { name: name("token1") }).unwrap();
-    let gone = Err(Rejection::NoSuchApiToken { name: name("token1") });
-    assert_eq!(state.apply(&Command::RevokeApiToken { name: name("token1") }), gone);
+    state.apply(&RevokeApiToken { name: name("token1") }.into()).unwrap();
+    let gone = Err(Rejection::Administrators(NoSuchApiToken { name: name("token1") }));
+    assert_eq!(state.apply(&RevokeApiToken { name: name("token1") }.into()), gone);
     state.apply(&api_token(1, "bob", Auditor, None)).unwrap();
 }
 
@@ -48,7 +48,7 @@ fn lowering_a_role_revokes_the_tokens_that_exceed_it() {
     state.apply(&api_token(4, "bob", Operator, None)).unwrap();
     state.apply(&administrator("ada", Operator)).unwrap();
     assert_eq!(names(&state), ["token2", "token3", "token4"]);
-    state.apply(&attributed("password", &Command::RemoveAdministrator { name: name("ada") })).unwrap();
+    state.apply(&attributed("password", &Command::Administrators(RemoveAdministrator { name: name("ada") }))).unwrap();
     assert_eq!(names(&state), ["token4"]);
     let row = state.audit.last().unwrap().1;
     assert!(row.before.as_deref().unwrap().ends_with("2 API tokens"), "{row:?}");
@@ -71,13 +71,13 @@ fn the_number_of_tokens_is_limited() {
     let mut state = with_administrators();
     for number in 0..1000u32 {
         let mut command = api_token(1, "ada", Auditor, None);
-        if let Command::CreateApiToken(CreateApiToken { secret_hash, name: token, .. }) = &mut command {
+        if let Command::Administrators(CreateApiToken(CreateApiToken { secret_hash, name: token, .. })) = &mut command {
             secret_hash.0[..4].copy_from_slice(&number.to_be_bytes());
             *token = name(&format!("t{number}"));
         }
         state.apply(&command).unwrap();
     }
-    assert_eq!(state.apply(&api_token(9, "ada", Auditor, None)), Err(Rejection::TooManyApiTokens { limit: 1000 }));
+    assert_eq!(state.apply(&api_token(9, "ada", Auditor, None)), Err(TooManyApiTokens { limit: 1000 }.into()));
 }
 
 #[test]

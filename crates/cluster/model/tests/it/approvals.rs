@@ -98,26 +98,26 @@ fn restarted(state: &State) -> State {
 
 fn password(who: &str, hash: &str) -> Command {
     let password = Some(Password::Hash(hash.to_owned()));
-    Command::PutAdministrator {
+    Command::Administrators(PutAdministrator {
         name: name(who),
         password,
         role: None,
         accounts: None,
         must_change_password: false,
         now_ms: CREATED_MS,
-    }
+    })
 }
 
 fn role(who: &str, role: AdministratorRole) -> Command {
     let role = Some(role);
-    Command::PutAdministrator {
+    Command::Administrators(PutAdministrator {
         name: name(who),
         password: None,
         role,
         accounts: None,
         must_change_password: false,
         now_ms: CREATED_MS,
-    }
+    })
 }
 
 fn integration(kind: &str, url: &str, secret: u8) -> Command {
@@ -128,11 +128,21 @@ fn integration(kind: &str, url: &str, secret: u8) -> Command {
         settings: r#"{"user":"bank"}"#.to_owned(),
         ..Integration::default()
     };
-    Command::PutIntegration { name: name("core"), integration, expected_version: None, now_ms: CREATED_MS }
+    Command::Integrations(PutIntegration {
+        name: name("core"),
+        integration,
+        expected_version: None,
+        now_ms: CREATED_MS,
+    })
 }
 
 fn operation(operation: &str, subject: &str) -> Command {
-    Command::RecordOperation { operation: operation.to_owned(), subject: subject.to_owned(), before: None, after: None }
+    Command::Audit(RecordOperation {
+        operation: operation.to_owned(),
+        subject: subject.to_owned(),
+        before: None,
+        after: None,
+    })
 }
 
 fn status(state: &State, request: u64) -> ApprovalStatus {
@@ -185,8 +195,8 @@ fn whatever_gives_a_second_identity_waits_under_any_policy() {
         administrator("bob", Admin),
         administrator("olga", Admin),
         api_token(1, "bob", Admin, None),
-        Command::RemoveSecondFactor { name: name("bob") },
-        Command::RemoveAdministrator { name: name("bob") },
+        Command::Administrators(RemoveSecondFactor { name: name("bob") }),
+        Command::Administrators(RemoveAdministrator { name: name("bob") }),
         integration("directory", "ldaps://mine", 1),
         integration("sign-on", "https://mine", 1),
         set("Audit.maxRecords", 100),
@@ -239,12 +249,12 @@ fn switching_on_needs_two_approvers_and_relaxing_needs_an_approval() {
 fn a_request_is_stale_once_its_target_its_requester_or_the_secret_has_changed() {
     let mut state = guarded(&ChangeKind::ALL);
     let request = held(&mut state, "ada", &set("Files.replicas", 1));
-    let rotation = Command::RotateSecret {
+    let rotation = Command::Trust(RotateSecret {
         fingerprint: "new".to_owned(),
         previous: "old".to_owned(),
         sealed: Sealed(vec![1]),
         now_ms: CREATED_MS,
-    };
+    });
     for meanwhile in [set("Files.replicas", 3), administrator("ada", Operator), rotation] {
         let mut state = state.clone();
         state.apply(&meanwhile).unwrap();
@@ -274,8 +284,8 @@ fn the_approver_of_a_zone_sees_both_zones_and_the_effect_on_the_zone_rules() {
 #[test]
 fn requests_are_rejected_withdrawn_expire_and_are_bounded() {
     let mut state = guarded(&ChangeKind::ALL);
-    let missing = Command::RemoveAccount { name: name("nobody") };
-    assert!(matches!(by(&mut state, "ada", &missing), Err(Rejection::NoSuchAccount { .. })));
+    let missing = Command::Partners(RemoveAccount { name: name("nobody") });
+    assert!(matches!(by(&mut state, "ada", &missing), Err(Rejection::Partners(NoSuchAccount { .. }))));
     for number in 0..ApprovalRequest::OPEN_OF_REQUESTER_MAX {
         held(&mut state, "ada", &account(&format!("p{number}")));
     }
@@ -378,11 +388,13 @@ fn a_request_without_a_name_needs_two_approvers_and_an_emergency_is_recorded() {
 #[test]
 fn the_grant_of_a_join_token_is_bound_to_its_lifetime() {
     let mut state = guarded(&[]);
-    let token = |secret, lifetime_ms| Command::CreateJoinToken {
-        secret_hash: Sha256([secret; 32]),
-        expires_ms: CREATED_MS + lifetime_ms,
-        created_by: "ada".to_owned(),
-        now_ms: CREATED_MS,
+    let token = |secret, lifetime_ms| {
+        Command::Members(CreateJoinToken {
+            secret_hash: Sha256([secret; 32]),
+            expires_ms: CREATED_MS + lifetime_ms,
+            created_by: "ada".to_owned(),
+            now_ms: CREATED_MS,
+        })
     };
     let request = held(&mut state, "ada", &token(71, 600_000));
     assert!(

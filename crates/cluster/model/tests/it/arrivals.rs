@@ -13,7 +13,7 @@ fn when(pattern: &str) -> Step {
 }
 
 fn file(account: &str, text: &str, blob: u128, condition: PutCondition) -> FileStored {
-    let Command::StoreFile(StoreFile { file, .. }) = stored(account, text, blob, 1) else { unreachable!() };
+    let Command::Files(StoreFile(StoreFile { file, .. })) = stored(account, text, blob, 1) else { unreachable!() };
     FileStored { condition, ..file }
 }
 
@@ -22,7 +22,7 @@ fn as2(text: &str, blob: u128) -> Command {
     let arrival =
         As2Arrival { partner: name("shop"), message_id: blob.to_string(), protection: String::new(), receipt: None };
     let file = StoreFile { account_created_ms: None, client_modified_ms: None, file };
-    Command::StoreAs2Message(Box::new(StoreAs2Message { file, arrival, receipt_url: None }))
+    Command::As2(As2Command::StoreAs2Message(Box::new(StoreAs2Message { file, arrival, receipt_url: None })))
 }
 
 fn place_in_b(state: &mut State) {
@@ -52,7 +52,7 @@ fn filled() -> State {
     apply(
         &mut state,
         [
-            Command::PutExpectation { key, expectation, expected_version: None, now_ms: CREATED_MS },
+            Command::Expectations(PutExpectation { key, expectation, expected_version: None, now_ms: CREATED_MS }),
             with("b", vec![StoredSetting::UnroutedFiles(Some(UnroutedFiles::Refuse))]),
         ],
     );
@@ -132,7 +132,7 @@ fn files_from_before_the_upgrade_are_recognised_and_take_their_route_after_a_ren
     let (account, from, to) = (name("a"), path("x.txt"), path("new/x.csv"));
     apply(
         &mut state,
-        [Command::MoveEntry(MoveEntry { account, from, to, replaces: Replaces::File, now_ms: CREATED_MS })],
+        [Command::Files(MoveEntry(MoveEntry { account, from, to, replaces: Replaces::File, now_ms: CREATED_MS }))],
     );
     assert_eq!((waiting(&state).len(), state.queue.events().len()), (2, 1));
 }

@@ -12,10 +12,12 @@ fn message(partner: &str, message_id: &str, blob: u128, receipt_url: Option<&str
 }
 
 fn message_for(account: &str, partner: &str, message_id: &str, blob: u128, receipt_url: Option<&str>) -> Command {
-    let Command::StoreFile(StoreFile { file, .. }) = stored(account, "order.edi", blob, 1) else { unreachable!() };
+    let Command::Files(StoreFile(StoreFile { file, .. })) = stored(account, "order.edi", blob, 1) else {
+        unreachable!()
+    };
     let file = FileStored { protocol: Protocol::As2, condition: PutCondition::MustNotExist, ..file };
     let receipt = As2Receipt { mic: "AA==, sha-256".to_owned(), is_signed: true, document: format!("receipt {blob}") };
-    Command::StoreAs2Message(Box::new(StoreAs2Message {
+    Command::As2(As2Command::StoreAs2Message(Box::new(StoreAs2Message {
         file: StoreFile { account_created_ms: None, client_modified_ms: None, file },
         arrival: As2Arrival {
             partner: name(partner),
@@ -24,7 +26,7 @@ fn message_for(account: &str, partner: &str, message_id: &str, blob: u128, recei
             receipt: Some(receipt),
         },
         receipt_url: receipt_url.map(str::to_owned),
-    }))
+    })))
 }
 
 fn delivery(document: &str) -> As2ReceiptDelivery {
@@ -33,8 +35,12 @@ fn delivery(document: &str) -> As2ReceiptDelivery {
 }
 
 pub(crate) fn samples() -> [Command; 2] {
-    let queue =
-        Command::QueueAs2Receipt { account: name("b"), delivery: delivery("no"), node: NodeId(1), now_ms: CREATED_MS };
+    let queue = Command::As2(QueueAs2Receipt {
+        account: name("b"),
+        delivery: delivery("no"),
+        node: NodeId(1),
+        now_ms: CREATED_MS,
+    });
     [message("ann", "1@x", 70, Some("https://x/")), queue]
 }
 
@@ -82,7 +88,7 @@ fn a_message_whose_receipt_cannot_be_queued_leaves_nothing() {
     apply(&mut state, [queue, set(parameter_names::MAX_EVENTS, 1)]);
     let digest = state.digest();
     let refused = state.apply(&message("ann", "1@x", 70, Some("https://x/")));
-    assert!(matches!(refused, Err(Rejection::QueueFull { .. })), "{refused:?}");
+    assert!(matches!(refused, Err(Rejection::Queue(QueueFull { .. }))), "{refused:?}");
     assert_eq!(state.digest(), digest);
 }
 

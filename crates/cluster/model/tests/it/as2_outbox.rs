@@ -39,7 +39,7 @@ fn answer(result: As2Result) -> As2Answer {
 }
 
 fn receipt(id: As2DispatchId, result: As2Result) -> Command {
-    Command::RecordAs2Receipt { id, answer: Box::new(answer(result)) }
+    RecordAs2Receipt { id, answer: Box::new(answer(result)) }.into()
 }
 
 fn refused(text: &str) -> As2Result {

@@ -28,8 +28,8 @@ fn with_old_file() -> State {
 }
 
 fn row(id: u8, file: &str, condition: PutCondition, began_ms: u64) -> Command {
-    let Command::OpenUpload(open) = open_upload("b", id, file, LENGTH_UNKNOWN) else { unreachable!() };
-    Command::OpenUpload(OpenUpload { condition, now_ms: CREATED_MS + began_ms, ..open })
+    let Command::Uploads(OpenUpload(open)) = open_upload("b", id, file, LENGTH_UNKNOWN) else { unreachable!() };
+    Command::Uploads(OpenUpload(OpenUpload { condition, now_ms: CREATED_MS + began_ms, ..open }))
 }
 
 fn mark(id: u8, began_ms: u64) -> Command {
@@ -37,13 +37,13 @@ fn mark(id: u8, began_ms: u64) -> Command {
 }
 
 fn file(blob: u128, condition: PutCondition) -> Command {
-    let Command::StoreFile(StoreFile { file, .. }) = stored("b", "x", blob, 1) else { unreachable!() };
+    let Command::Files(StoreFile(StoreFile { file, .. })) = stored("b", "x", blob, 1) else { unreachable!() };
     Command::from(FileStored { condition, ..file })
 }
 
 fn relocate(from: &str, to: &str) -> Command {
     let (account, from, to) = (name("b"), path(from), path(to));
-    Command::MoveEntry(MoveEntry { account, from, to, replaces: Replaces::File, now_ms: CREATED_MS })
+    Command::Files(MoveEntry(MoveEntry { account, from, to, replaces: Replaces::File, now_ms: CREATED_MS }))
 }
 
 fn shown(state: &State) -> Option<u64> {
@@ -61,7 +61,7 @@ fn an_append_extends_only_the_version_that_it_started_from() {
 #[test]
 fn a_file_that_arrives_in_blocks_is_processed_once() {
     let block = |blob: u128, length: u64| {
-        let Command::StoreFile(StoreFile { file, .. }) = stored("a", "x", blob, 1) else { unreachable!() };
+        let Command::Files(StoreFile(StoreFile { file, .. })) = stored("a", "x", blob, 1) else { unreachable!() };
         let condition = PutCondition::Block((blob > 1).then_some(Sha256([blob as u8 - 1; 32])));
         Command::from(FileStored { length, condition, ..file })
     };
@@ -102,7 +102,7 @@ fn only_the_newest_attempt_is_visible_and_can_be_resumed() {
 #[test]
 fn a_newer_file_ends_all_attempts_to_upload_the_same_name() {
     let same_contents = {
-        let Command::StoreFile(StoreFile { file, .. }) = stored("b", "x", 2, 1) else { unreachable!() };
+        let Command::Files(StoreFile(StoreFile { file, .. })) = stored("b", "x", 2, 1) else { unreachable!() };
         Command::from(FileStored { sha256: OLD, ..file })
     };
     for newer in [same_contents, stored("b", "x", 2, 1), relocate("y", "x")] {
@@ -112,14 +112,14 @@ fn a_newer_file_ends_all_attempts_to_upload_the_same_name() {
         }
         assert_eq!((shown(&state), state.uploads.partial_bytes(&name("b"))), (None, 0));
         let late = apply(&mut state, append("b", 1, 0, 51, 9, 1));
-        assert_eq!(late, Err(Rejection::NoSuchUpload { id: UploadId(1) }));
+        assert_eq!(late, Err(NoSuchUpload { id: UploadId(1) }.into()));
     }
 }
 
 #[test]
 fn a_file_under_replacement_cannot_be_extended_via_another_path_or_account() {
     let extend = |state: &mut State, account: &str, file: &str| {
-        let Command::StoreFile(StoreFile { file, .. }) = stored(account, file, 9, 1) else { unreachable!() };
+        let Command::Files(StoreFile(StoreFile { file, .. })) = stored(account, file, 9, 1) else { unreachable!() };
         apply(state, Command::from(FileStored { condition: PutCondition::Extends(Some(OLD)), ..file }))
     };
     let mut state = with_old_file();
@@ -162,9 +162,10 @@ fn a_part_from_before_the_upgrade_still_hides_the_old_file() {
     let formats = |release: &str, after_ms: u64| {
         let state = three_nodes();
         let mut command = state.use_formats(Release::parse(release).unwrap(), "admin", CREATED_MS + after_ms);
-        if let Command::SetParameters {
-            changes: ParameterChanges::One(ParameterChange { expected_version, .. }), ..
-        } = &mut command
+        if let Command::Parameters(SetParameters {
+            changes: ParameterChanges::One(ParameterChange { expected_version, .. }),
+            ..
+        }) = &mut command
         {
             *expected_version = None;
         }
@@ -190,7 +191,7 @@ fn an_expired_attempt_frees_its_storage_but_still_prevents_appends() {
         assert_eq!((shown(&state), state.uploads.partial_bytes(&name("b"))), (None, 0));
         assert_eq!(apply(&mut state, file(2, PutCondition::Extends(Some(OLD)))), REFUSED);
     }
-    apply(&mut state, Command::RemoveFile { account: name("b"), path: path("x"), expected: None }).unwrap();
+    apply(&mut state, Command::Files(RemoveFile { account: name("b"), path: path("x"), expected: None })).unwrap();
     passes(&mut state, 86_400_000);
     assert!(state.uploads.is_empty());
 }
@@ -198,7 +199,7 @@ fn an_expired_attempt_frees_its_storage_but_still_prevents_appends() {
 #[test]
 fn a_cancelled_attempt_prevents_appends_until_it_is_cancelled_again() {
     let mut state = with_old_file();
-    let cancel = attributed("password", &Command::CancelUpload { account: name("b"), id: UploadId(1) });
+    let cancel = attributed("password", &Command::Uploads(CancelUpload { account: name("b"), id: UploadId(1) }));
     for command in [mark(1, 5), append("b", 1, 0, 50, 9, 1), cancel.clone()] {
         apply(&mut state, command).unwrap();
     }
@@ -215,8 +216,8 @@ fn marks_have_their_own_limit_and_lapsed_marks_are_evicted() {
         apply(&mut state, command).unwrap();
     }
     let other = row(4, "other", PutCondition::Attempt(Some(OLD_BLOB)), 5);
-    assert_eq!(apply(&mut state, other.clone()), Err(Rejection::TooManyUploads { limit: 2 }));
-    assert_eq!(apply(&mut state, append("b", 1, 0, 50, 9, 1)), Err(Rejection::TooManyUploads { limit: 1 }));
+    assert_eq!(apply(&mut state, other.clone()), Err(TooManyUploads { limit: 2 }.into()));
+    assert_eq!(apply(&mut state, append("b", 1, 0, 50, 9, 1)), Err(TooManyUploads { limit: 1 }.into()));
     assert_eq!(apply(&mut state, mark(5, 6)), Ok(()), "a repetition replaces a mark of its name");
     passes(&mut state, 86_400_000);
     assert_eq!((apply(&mut state, other), state.uploads.len()), (Ok(()), 2));
@@ -225,9 +226,9 @@ fn marks_have_their_own_limit_and_lapsed_marks_are_evicted() {
 #[test]
 fn parts_in_a_shared_folder_count_against_the_quota_of_its_owner() {
     let mut state = with_old_file();
-    let Command::PutAccount(owner) = account("bank") else { unreachable!() };
+    let Command::Partners(PutAccount(owner)) = account("bank") else { unreachable!() };
     for command in [
-        Command::PutAccount(PutAccount { quota_bytes: Some(Some(15)), ..owner }),
+        Command::Partners(PutAccount(PutAccount { quota_bytes: Some(Some(15)), ..owner })),
         group("dealers", vec![StoredSetting::SharedFolders(vec![shared("drop", "bank", "drop")])]),
         with("b", vec![StoredSetting::Groups(vec![name("dealers")])]),
         open_upload("b", 1, "drop/1", 10),
@@ -236,7 +237,7 @@ fn parts_in_a_shared_folder_count_against_the_quota_of_its_owner() {
     ] {
         apply(&mut state, command).unwrap();
     }
-    assert_eq!(apply(&mut state, append("b", 2, 0, 51, 10, 1)), Err(Rejection::QuotaBytes { limit: 15 }));
+    assert_eq!(apply(&mut state, append("b", 2, 0, 51, 10, 1)), Err(QuotaBytes { limit: 15 }.into()));
     assert_eq!(apply(&mut state, finish_upload("b", 1, "drop/1", 10, 60)), Ok(()));
 }
 

@@ -24,8 +24,8 @@ fn a_change_and_its_audit_row_are_recorded_together() {
 fn a_rejected_command_leaves_no_row() {
     let mut state = three_nodes();
     let before = state.digest();
-    let unknown = Command::RemoveMember { node: NodeId(9), now_ms: CREATED_MS };
-    assert_eq!(state.apply(&attributed("password", &unknown)), Err(Rejection::NoSuchMember { node: NodeId(9) }));
+    let unknown = Command::Members(RemoveMember { node: NodeId(9), now_ms: CREATED_MS });
+    assert_eq!(state.apply(&attributed("password", &unknown)), Err(NoSuchMember { node: NodeId(9) }.into()));
     assert_eq!(state.digest(), before);
 }
 
@@ -35,7 +35,10 @@ fn the_row_lists_exactly_the_events_that_were_changed() {
     published(&mut state, "a", 1, vec![new_event("order.a"); 100]);
     let discard = |events: Vec<u64>| {
         let events = events.into_iter().map(EventId).collect();
-        attributed("password", &Command::ChangeEvents { events, action: EventAction::Cancel, now_ms: CREATED_MS })
+        attributed(
+            "password",
+            &Command::Queue(ChangeEvents { events, action: EventAction::Cancel, now_ms: CREATED_MS }),
+        )
     };
     state.apply(&discard((1..=90).chain([95]).collect())).unwrap();
     assert_eq!(last(&state).subject, "91 events: 1-90, 95");
@@ -47,14 +50,14 @@ fn the_row_lists_exactly_the_events_that_were_changed() {
 fn secrets_are_not_recorded() {
     let mut state = three_nodes();
     state.apply(&attributed("password", &account("c"))).unwrap();
-    let administrator = Command::PutAdministrator {
+    let administrator = Command::Administrators(PutAdministrator {
         name: name("ada"),
         password: Some(Password::Hash("$argon2id$".to_owned())),
         role: Some(AdministratorRole::Operator),
         accounts: None,
         must_change_password: false,
         now_ms: CREATED_MS,
-    };
+    });
     state.apply(&attributed("password", &administrator)).unwrap();
     assert_eq!(last(&state).operation, "administrator.put");
     for row in state.audit.values() {
@@ -68,12 +71,12 @@ fn only_user_commands_are_audited_and_they_cannot_be_nested() {
     for command in [Command::Tick { now_ms: CREATED_MS }, attributed("password", &account("c"))] {
         assert_eq!(state.apply(&attributed("password", &command)), Err(Rejection::NestedCommand));
     }
-    let operation = Command::RecordOperation {
+    let operation = Command::Audit(RecordOperation {
         operation: "certificate.import".to_owned(),
         subject: "mesh".to_owned(),
         before: None,
         after: Some("node 2".to_owned()),
-    };
+    });
     assert_eq!(state.apply(&operation), Err(Rejection::NestedCommand), "alone it would forge the log");
     state.apply(&attributed("password", &operation)).unwrap();
     assert_eq!(last(&state).after.as_deref(), Some("node 2"));
@@ -110,7 +113,7 @@ fn a_change_can_be_conditional_on_a_version() {
     let version = |state: &State| state.administrators.get(&name("bob")).map_or(0, |row| row.version);
     let removal = |expected_version| {
         let row = VersionedRow::Administrator(name("bob"));
-        let command = EncodedCommand::new(&Command::RemoveAdministrator { name: name("bob") });
+        let command = EncodedCommand::new(&RemoveAdministrator { name: name("bob") }.into());
         Command::IfVersion { row, expected_version, command }
     };
     let (actual, before) = (version(&state), state.digest());
@@ -149,12 +152,12 @@ fn a_request_with_an_idempotency_key_is_applied_once() {
     state.apply(&once(1, 1, "c")).unwrap();
     state.check_invariants().unwrap();
     let before = state.digest();
-    assert_eq!(state.apply(&once(1, 1, "c")), Err(Rejection::RequestRepeated));
-    assert_eq!(state.apply(&once(1, 2, "d")), Err(Rejection::RequestKeyReused));
+    assert_eq!(state.apply(&once(1, 1, "c")), Err(RequestRepeated.into()));
+    assert_eq!(state.apply(&once(1, 2, "d")), Err(RequestKeyReused.into()));
     assert_eq!(state.digest(), before);
     assert_eq!(state.administrators.requests().get(&Sha256([1; 32])).unwrap().answer, Sealed(vec![1]));
     // A rejected request is not remembered.
-    let missing = EncodedCommand::new(&Command::RemoveAccount { name: name("nobody") });
+    let missing = EncodedCommand::new(&RemoveAccount { name: name("nobody") }.into());
     let (key, request, answer) = (Sha256([3; 32]), Sha256([3; 32]), Sealed(Vec::new()));
     assert!(state.apply(&attributed("password", &Command::Once { key, request, answer, command: missing })).is_err());
     assert_eq!(state.administrators.requests().len(), 1);
@@ -181,8 +184,8 @@ fn changes_to_lanes_and_the_promotion_order_require_the_current_version() {
     let mut state = three_nodes();
     published(&mut state, "a", 1, vec![new_event("order.a")]);
     let lane = LaneName::of(&name("a"));
-    let set = Command::SetLane { lane: lane.clone(), weight: Some(7), is_paused: None, now_ms: CREATED_MS };
-    let moved = Command::MoveMember { node: NodeId(3), position: 0 };
+    let set = Command::Queue(SetLane { lane: lane.clone(), weight: Some(7), is_paused: None, now_ms: CREATED_MS });
+    let moved = Command::Members(MoveMember { node: NodeId(3), position: 0 });
     let seen = [state.queue.lane(&lane).unwrap().1.version(), state.servers_version()];
     for (row, expected_version, change) in
         [(VersionedRow::Lane(lane), seen[0], set), (VersionedRow::Servers, seen[1], moved)]
@@ -248,8 +251,8 @@ fn partners_and_failed_logins_never_displace_administrator_rows() {
     }
     for _ in 0..300 {
         let failed = vec![FailedLogins { name: name("ada"), count: 10, remote: "192.0.2.9".to_owned() }];
-        state.apply(&Command::RecordFailedLogins { failed, now_ms: CREATED_MS }).unwrap();
-        state.apply(&Command::UnlockAdministrator { name: name("ada") }).unwrap();
+        state.apply(&RecordFailedLogins { failed, now_ms: CREATED_MS }.into()).unwrap();
+        state.apply(&UnlockAdministrator { name: name("ada") }.into()).unwrap();
         assert!(state.audit.len() <= 100);
     }
     assert_eq!((rows_by(&state, "ada"), last(&state).operation.as_str()), (6, "administrator.lock"));
@@ -317,8 +320,11 @@ fn adding_an_unchanged_key_writes_no_audit_row() {
             added_ms,
             used_ms: None,
         };
-        let put =
-            Command::ChangeSshAccess { account: name("a"), change: SshAccessChange::PutKey(key), now_ms: CREATED_MS };
+        let put = Command::Partners(ChangeSshAccess {
+            account: name("a"),
+            change: SshAccessChange::PutKey(key),
+            now_ms: CREATED_MS,
+        });
         state.apply(&by("ada", &put)).unwrap();
         assert_eq!(state.audit.len(), rows);
     }

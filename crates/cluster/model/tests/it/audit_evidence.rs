@@ -15,7 +15,7 @@ pub(crate) fn samples() -> Vec<Command> {
 }
 
 fn change(change: AuditChange) -> Command {
-    Command::ChangeAuditLog { change, now_ms: CREATED_MS }
+    ChangeAuditLog { change, now_ms: CREATED_MS }.into()
 }
 
 fn key(number: u8) -> AuditKey {
@@ -157,17 +157,17 @@ fn further_lowerings_cannot_displace_a_recent_one() {
     }
     pass_days(&mut state, 399);
     let before = state.digest();
-    let refused = Err(Rejection::TooManyAuditLowerings { limit: 20 });
+    let refused = Err(Rejection::Audit(TooManyAuditLowerings { limit: 20 }));
     assert_eq!(state.apply(&by("ada", &set(ROWS, 900))), refused);
     assert_eq!(state.digest(), before);
     state.apply(&by("ada", &set(ROWS, 200_000))).unwrap();
     pass_days(&mut state, 1);
     let reset = ParameterChange { name: ROWS.to_owned(), node: None, value: None, expected_version: None };
-    let import = Command::SetParameters {
+    let import = Command::Parameters(SetParameters {
         changes: ParameterChanges::Import(vec![reset]),
         changed_by: String::new(),
         now_ms: CREATED_MS,
-    };
+    });
     state.apply(&by("bob", &import)).unwrap();
     let record = state.audit.shortening();
     assert_eq!((record.lowerings.len(), record.lowerings_count, record.lowerings[19].to), (20, 21, 100_000));

@@ -11,12 +11,12 @@ pub(crate) fn action(kind: ActionKind) -> Step {
 
 pub(crate) fn route(account: &str, kind: &str, steps: Vec<Step>) -> Command {
     let (account, kind) = (name(account), KindPattern::parse(kind).unwrap());
-    Command::PutKindRoute { account, kind, steps, lane: None, priority: None, expected_version: None }
+    Command::Routes(PutKindRoute { account, kind, steps, lane: None, priority: None, expected_version: None })
 }
 
 pub(crate) fn service(kind: &str) -> Command {
     let integration = Integration { kind: kind.to_owned(), ..Integration::default() };
-    Command::PutIntegration { name: name(kind), integration, expected_version: None, now_ms: CREATED_MS }
+    Command::Integrations(PutIntegration { name: name(kind), integration, expected_version: None, now_ms: CREATED_MS })
 }
 
 pub(crate) fn hold(account: &str) -> Command {
@@ -25,15 +25,15 @@ pub(crate) fn hold(account: &str) -> Command {
 
 pub(crate) fn fire(firing: Firing) -> Command {
     let kind = KindPattern::parse("file.scheduled.s").unwrap();
-    Command::FireSchedule { account: name("a"), kind, firing, node: NodeId(1), now_ms: CREATED_MS }
+    Command::Routes(FireSchedule { account: name("a"), kind, firing, node: NodeId(1), now_ms: CREATED_MS })
 }
 
 fn object(blob: u128, change: ObjectChange) -> Command {
-    Command::ChangeObject { blob: BlobId(blob), change, now_ms: CREATED_MS }
+    ChangeObject { blob: BlobId(blob), change, now_ms: CREATED_MS }.into()
 }
 
 pub(crate) fn operate(event: EventId, action: EventAction) -> Command {
-    Command::ChangeEvents { events: vec![event], action, now_ms: CREATED_MS }
+    ChangeEvents { events: vec![event], action, now_ms: CREATED_MS }.into()
 }
 
 pub(crate) fn result(file: &str, blob: u128) -> RunChange {
@@ -64,7 +64,15 @@ pub(crate) fn failed() -> WorkEnd {
 pub(crate) fn change_of(state: &State, event: EventId, change: RunChange) -> Command {
     let row = state.queue.events().get(&event).unwrap();
     let EventState::Leased(Lease { node, session, attempt, .. }) = row.state else { panic!("{row:?}") };
-    Command::ChangeRun(ChangeRun { event, attempt, node, session, step: row.next_step, change, now_ms: CREATED_MS })
+    Command::Runs(ChangeRun(ChangeRun {
+        event,
+        attempt,
+        node,
+        session,
+        step: row.next_step,
+        change,
+        now_ms: CREATED_MS,
+    }))
 }
 
 pub(crate) fn apply(state: &mut State, commands: impl IntoIterator<Item = Command>) {
@@ -135,8 +143,8 @@ pub(crate) fn samples() -> [Command; 5] {
     [
         change_of(&state, event, result("r", 2)),
         fire(Firing::Due { after_ms: 1, due_ms: 300 }),
-        Command::EndQuarantine { blob: BlobId(1), releases: true },
-        Command::FeedRead { reader: name("tracking"), position: 300 },
+        Command::Files(EndQuarantine { blob: BlobId(1), releases: true }),
+        Command::Tracking(FeedRead { reader: name("tracking"), position: 300 }),
         object(1, ObjectChange::Copied { site: name("site") }),
     ]
 }
@@ -150,7 +158,7 @@ fn step_results_become_visible_atomically() {
     apply(&mut state, [started(1, 9), started(1, 1)]);
     assert!(!state.contents.contains(&BlobId(2)));
     claimed(&mut state, 1, 1);
-    assert_eq!(state.apply(&late), Err(Rejection::StaleLease { event }));
+    assert_eq!(state.apply(&late), Err(StaleLease { event }.into()));
     change(&mut state, event, result("one", 3));
     change(&mut state, event, result("one", 4));
     assert_eq!(names(&state, "a"), ["x.zip"]);
@@ -168,7 +176,7 @@ fn no_results_are_released_if_any_result_cannot_be_placed() {
     change(&mut state, event, result("one/two", 3));
     let (digest, release) =
         (state.digest(), change_of(&state, event, RunChange::ReleaseResults { inputs: Inputs::Removed }));
-    assert!(matches!(state.apply(&release), Err(Rejection::ParentIsFile { .. })));
+    assert!(matches!(state.apply(&release), Err(Rejection::Files(ParentIsFile { .. }))));
     assert_eq!(state.digest(), digest);
 }
 
@@ -210,12 +218,14 @@ fn step_progress_survives_failure_steps_and_unknown_outcomes() {
 #[test]
 fn a_renamed_file_is_still_quarantined() {
     let mut state = cluster(vec![Step::CHECKSUM]);
-    let rename = |from, to| Command::MoveFile {
-        account: name("a"),
-        from: path(from),
-        to: path(to),
-        overwrite: false,
-        now_ms: CREATED_MS,
+    let rename = |from, to| {
+        Command::Files(MoveFile {
+            account: name("a"),
+            from: path(from),
+            to: path(to),
+            overwrite: false,
+            now_ms: CREATED_MS,
+        })
     };
     apply(&mut state, [hold("a"), stored("a", "x.part", 1, 1), rename("x.part", "x"), rename("x", "y")]);
     assert!(names(&state, "a").is_empty() && state.contents.is_held(BlobId(1)));
@@ -231,7 +241,7 @@ fn a_renamed_file_is_still_quarantined() {
     let mut later = state.clone();
     passes(&mut later, 31 * 86_400_000);
     assert_eq!((later.contents.len(), later.queue.events().len()), (0, 0));
-    apply(&mut state, [Command::EndQuarantine { blob: BlobId(1), releases: true }]);
+    apply(&mut state, [Command::Files(EndQuarantine { blob: BlobId(1), releases: true })]);
     assert_eq!(names(&state, "a"), ["x"]);
     assert_eq!((state_name(&state, event), state.queue.events().get(&event).unwrap().next_step), ("ready", 1));
 }
@@ -242,7 +252,7 @@ fn a_schedule_fires_once_and_skips_the_files_of_a_failed_run() {
     let due = |after| fire(Firing::Due { after_ms: CREATED_MS + after, due_ms: CREATED_MS + after + 1 });
     let select = || RunChange::Select { files: vec![(path("x"), BlobId(1))], adds: false };
     apply(&mut state, [stored("a", "x", 1, 1), due(0)]);
-    assert!(matches!(state.apply(&due(1)), Err(Rejection::WrongEventState { .. })));
+    assert!(matches!(state.apply(&due(1)), Err(Rejection::Queue(WrongEventState { .. }))));
     let first = claimed(&mut state, 1, 9)[0];
     change(&mut state, first, select());
     change(&mut state, first, result("x.pgp", 2));
@@ -318,7 +328,7 @@ fn a_set_waits_for_the_scans_of_all_its_files() {
     let [first, second] = [arrives(&mut state, "x", 1), arrives(&mut state, "y", 2)];
     let at_wait_for = |state: &State, event, change| {
         let mut command = change_of(state, event, change);
-        let Command::ChangeRun(ChangeRun { step, .. }) = &mut command else { unreachable!() };
+        let Command::Runs(ChangeRun(ChangeRun { step, .. })) = &mut command else { unreachable!() };
         *step = 1;
         command
     };
@@ -378,7 +388,7 @@ fn the_feed_keeps_entries_for_a_slow_reader_up_to_its_limit() {
     apply(&mut state, (41..=80).map(|blob| stored("b", "x", blob, 1)));
     passes(&mut state, 1);
     assert_eq!((state.tracking.feed().len(), state.tracking.feed_position()), (100, 160));
-    apply(&mut state, [Command::FeedRead { reader: name("tracking"), position: 160 }]);
+    apply(&mut state, [Command::Tracking(FeedRead { reader: name("tracking"), position: 160 })]);
     assert_eq!(state.tracking.feed().len(), 10);
 }
 
@@ -396,7 +406,7 @@ fn an_object_that_is_the_only_copy_of_a_file_cannot_be_dropped() {
     );
     assert_eq!(state.contents_short_of_copies(), 0);
     assert!(state.apply(&object(1, ObjectChange::Gone)).is_err());
-    assert!(state.apply(&Command::RemoveIntegration { name: name("site"), expected_version: None }).is_err());
+    assert!(state.apply(&RemoveIntegration { name: name("site"), expected_version: None }.into()).is_err());
 }
 
 /// Generates a command that is usually valid for the state.
@@ -409,7 +419,7 @@ fn drawn_command(state: &State, (kind, pick): (u8, usize), new: u128) -> Option<
     let change = |change| Some(change_of(state, leased?.id, change));
     match kind {
         0 => Some(stored("a", file, new, 1)),
-        1 | 2 => Some(Command::Claim { node, session, count: 9, steal_after_ms: 0, now_ms }),
+        1 | 2 => Some(Command::Queue(Claim { node, session, count: 9, steal_after_ms: 0, now_ms })),
         3 => change(result(file, new)),
         4 => change(RunChange::ReleaseResults { inputs: [Inputs::Left, Inputs::Removed, Inputs::Included][pick % 3] }),
         5 => change(RunChange::Place {
@@ -430,15 +440,21 @@ fn drawn_command(state: &State, (kind, pick): (u8, usize), new: u128) -> Option<
                 steps: Vec::new(),
                 end,
             }];
-            Some(Command::Complete { node, session, results, now_ms })
+            Some(Command::Queue(Complete { node, session, results, now_ms }))
         }
         11 => Some(operate(
             event?.id,
             if even { EventAction::Cancel } else { EventAction::Retry { steps: (pick % 3 == 0).then(Vec::new) } },
         )),
-        12 => Some(Command::EndQuarantine { blob: BlobId(blob), releases: even }),
-        13 => Some(Command::ResubmitTransfer { transfer: TransferId(pick as u64 % 5), node, now_ms }),
-        14 => Some(Command::MoveFile { account: name("a"), from: path(file), to: path("y"), overwrite: true, now_ms }),
+        12 => Some(Command::Files(EndQuarantine { blob: BlobId(blob), releases: even })),
+        13 => Some(Command::Queue(ResubmitTransfer { transfer: TransferId(pick as u64 % 5), node, now_ms })),
+        14 => Some(Command::Files(MoveFile {
+            account: name("a"),
+            from: path(file),
+            to: path("y"),
+            overwrite: true,
+            now_ms,
+        })),
         15 => Some(operate(event?.id, [EventAction::RetryWithCurrentRoute, EventAction::Discard][pick % 2].clone())),
         16 => change(RunChange::NameAtSite { site: "site".to_owned(), first: 0, paths: vec![path(file)] }),
         _ => Some([started(1, new as u64), fire(Firing::Now), hold("a")][pick % 3].clone()),

@@ -36,14 +36,20 @@ fn with_folder(mut state: State, files: u128) -> State {
 /// Adds a row to each table of snapshot version 17. Node 3 is about to leave.
 pub(crate) fn fill(state: &mut State) {
     state.set_limits(Limits { backlog_per_command: 1, ..SMALL() });
-    let holds = |node| Command::ReplicaAdded { blob: BlobId(3000), node: NodeId(node) };
-    apply(state, [remove("f"), holds(3), Command::RemoveMember { node: NodeId(3), now_ms: CREATED_MS }]);
+    let holds = |node| Command::Contents(ReplicaAdded { blob: BlobId(3000), node: NodeId(node) });
+    apply(state, [remove("f"), holds(3), Command::Members(RemoveMember { node: NodeId(3), now_ms: CREATED_MS })]);
     // Switching four eyes on has ended the earlier tokens.
     let (token, created_by, now_ms) = (Sha256([19; 32]), "root".to_owned(), state.clock_ms());
-    apply(state, [Command::CreateJoinToken { secret_hash: token, expires_ms: now_ms + 60_000, created_by, now_ms }]);
     apply(
         state,
-        [admit(4, Some(token)), Command::SetMemberLeaving { node: NodeId(4), is_leaving: true, now_ms: CREATED_MS }],
+        [Command::Members(CreateJoinToken { secret_hash: token, expires_ms: now_ms + 60_000, created_by, now_ms })],
+    );
+    apply(
+        state,
+        [
+            admit(4, Some(token)),
+            Command::Members(SetMemberLeaving { node: NodeId(4), is_leaving: true, now_ms: CREATED_MS }),
+        ],
     );
 }
 
@@ -97,12 +103,12 @@ fn a_single_part_upload_keeps_its_contents_during_a_folder_recount() {
 fn a_removed_member_is_dropped_from_the_holder_lists_gradually() {
     let mut state = with_folder(cluster(Vec::new()), 42);
     let named = |state: &State| state.contents.values().filter(|row| row.holders.contains(&NodeId(2))).count();
-    apply(&mut state, [Command::RemoveMember { node: NodeId(2), now_ms: CREATED_MS }]);
+    apply(&mut state, [Command::Members(RemoveMember { node: NodeId(2), now_ms: CREATED_MS })]);
     assert_eq!(named(&state), 40);
     // The former member's copy does not count, so the remaining holder is the last one.
-    let only_holder = Rejection::OnlyHolder { node: NodeId(1), contents: 42 };
-    assert_eq!(state.apply(&Command::RemoveMember { node: NodeId(1), now_ms: CREATED_MS }), Err(only_holder));
-    apply(&mut state, [Command::ReplicaLost { blob: BlobId(42), node: NodeId(1) }]);
+    let only_holder = Rejection::Members(OnlyHolder { node: NodeId(1), contents: 42 });
+    assert_eq!(state.apply(&RemoveMember { node: NodeId(1), now_ms: CREATED_MS }.into()), Err(only_holder));
+    apply(&mut state, [Command::Contents(ReplicaLost { blob: BlobId(42), node: NodeId(1) })]);
     work_off(&mut state);
     assert!(state.contents.values().all(|row| row.holders == [NodeId(1)]));
 }
@@ -136,7 +142,7 @@ fn reports_of_a_large_run_reach_all_its_transfers_in_order() {
         let (kind, result) = ("send".to_owned(), StepResult::Succeeded { detail: String::new() });
         let steps = vec![StepReport { step: 0, kind, attempt, node, worker, started_ms: 1, duration_us: 1, result }];
         let results = vec![WorkResult { event, attempt, worker, steps, end }];
-        apply(&mut state, [Command::Complete { node, session, results, now_ms: CREATED_MS }]);
+        apply(&mut state, [Command::Queue(Complete { node, session, results, now_ms: CREATED_MS })]);
         claimed(&mut state, 1, 1);
     }
     assert!(state.transfers.values().filter(|row| row.steps.is_empty()).count() > 10);
@@ -154,7 +160,8 @@ fn one_command_finishes_runs_only_up_to_a_file_limit() {
         ended(&mut state, event, crate::automation::failed());
         event
     });
-    let discard = Command::ChangeEvents { events: events.into(), action: EventAction::Discard, now_ms: CREATED_MS };
+    let discard =
+        Command::Queue(ChangeEvents { events: events.into(), action: EventAction::Discard, now_ms: CREATED_MS });
     let refused = vec![(events[1], Rejection::BacklogFull)];
     assert_eq!(state.apply(&discard), Ok(Outcome::EventsChanged { changed: 1, refused }));
     apply(&mut state, [operate(events[1], EventAction::Discard)]);
@@ -179,7 +186,7 @@ fn idempotency_keys_of_a_removed_account_are_ignored_until_deleted() {
     let mut state = with_folder(cluster(Vec::new()), 0);
     let keyed = |number: u8| NewEvent { idempotency_key: key(&number.to_string()), ..new_event("unrouted") };
     published(&mut state, "b", 1, (10..50).map(keyed).collect());
-    apply(&mut state, [Command::RemoveAccount { name: name("b") }, account("b")]);
+    apply(&mut state, [Command::Partners(RemoveAccount { name: name("b") }), account("b")]);
     assert!(state.queue.idempotency_keys().len() > 30);
     let new = published(&mut state, "b", 1, vec![keyed(49)]);
     work_off(&mut state);

@@ -23,11 +23,11 @@ fn sample_items() -> Vec<FileItem> {
 }
 
 pub(crate) fn samples() -> Vec<Command> {
-    let commands = vec![EncodedCommand::new(&Command::RemoveAccount { name: name("a") })];
+    let commands = vec![EncodedCommand::new(&RemoveAccount { name: name("a") }.into())];
     vec![
-        Command::StageBatch { batch: 7, part: 0, commands, now_ms: CREATED_MS },
-        Command::CommitBatch { batch: 7, parts: 1, configuration: 9 },
-        Command::SettleItems { items: sample_items() },
+        Command::Configuration(StageBatch { batch: 7, part: 0, commands, now_ms: CREATED_MS }),
+        Command::Configuration(CommitBatch { batch: 7, parts: 1, configuration: 9 }),
+        Command::Configuration(SettleItems { items: sample_items() }),
     ]
 }
 
@@ -39,7 +39,7 @@ pub(crate) fn upgraded() -> State {
 
 fn partner(number: usize) -> Command {
     let settings = vec![StoredSetting::KeysOnly(true), StoredSetting::Notes("n".repeat(10_000))];
-    Command::PutAccount(PutAccount { settings, ..PutAccount::new(name(&format!("p{number}")), CREATED_MS) })
+    Command::Partners(PutAccount(PutAccount { settings, ..PutAccount::new(name(&format!("p{number}")), CREATED_MS) }))
 }
 
 /// Stages the commands, and returns the final command as an administrator proposes it.
@@ -57,7 +57,7 @@ fn only_the_final_command_changes_the_configuration() {
     let commit = attributed("password", &commit);
     assert!(parts.len() > 2 && parts.iter().all(|part| part.encoded_bytes() <= Command::BYTES_MAX));
     for part in &parts {
-        assert_eq!(state.apply(&commit), Err(Rejection::BatchIncomplete));
+        assert_eq!(state.apply(&commit), Err(BatchIncomplete.into()));
         (0..2).for_each(|_| assert_eq!(state.apply(part), Ok(Outcome::Done)));
         assert_eq!((state.partners.accounts().len(), state.has_backlog()), (2, false));
     }
@@ -68,7 +68,7 @@ fn only_the_final_command_changes_the_configuration() {
     for state in [&mut state, &mut restarted] {
         state.apply(&commit).unwrap();
         assert_eq!((state.partners.accounts().len(), state.routes.versions().len(), state.audit.len()), (122, 1, 122));
-        assert_eq!(state.apply(&commit), Err(Rejection::BatchIncomplete), "the parts are gone");
+        assert_eq!(state.apply(&commit), Err(BatchIncomplete.into()), "the parts are gone");
         state.check_invariants().unwrap();
     }
     assert_eq!(state.digest(), restarted.digest());
@@ -80,7 +80,7 @@ fn only_a_change_of_its_own_items_since_the_plan_rejects_the_batch() {
     let commit = stage(&mut state, &[partner(1)], 1);
     let mut changed = state.clone();
     changed.apply(&account("p1")).unwrap();
-    assert_eq!(changed.apply(&commit), Err(Rejection::ConfigurationChanged));
+    assert_eq!(changed.apply(&commit), Err(ConfigurationChanged.into()));
     for unrelated in [account("other"), stored("a", "file", 1, 1), commit] {
         state.apply(&unrelated).unwrap();
     }
@@ -90,15 +90,26 @@ fn only_a_change_of_its_own_items_since_the_plan_rejects_the_batch() {
 fn the_removal_of_a_site_that_the_batch_names_rejects_it() {
     let mut state = upgraded();
     let integration = Integration { kind: Integration::SITE.to_owned(), ..Integration::default() };
-    let site = Command::PutIntegration { name: name("bank"), integration, expected_version: None, now_ms: CREATED_MS };
+    let site = Command::Integrations(PutIntegration {
+        name: name("bank"),
+        integration,
+        expected_version: None,
+        now_ms: CREATED_MS,
+    });
     state.apply(&site).unwrap();
     let send = Step::Action { kind: ActionKind::Send, settings: r#"{"type":"send","site":"bank"}"#.to_owned() };
     let (account, kind) = (name("b"), KindPattern::parse("file.received").unwrap());
-    let route =
-        Command::PutKindRoute { account, kind, steps: vec![send], lane: None, priority: None, expected_version: None };
+    let route = Command::Routes(PutKindRoute {
+        account,
+        kind,
+        steps: vec![send],
+        lane: None,
+        priority: None,
+        expected_version: None,
+    });
     let commit = stage(&mut state, &[route], 1);
-    state.apply(&Command::RemoveIntegration { name: name("bank"), expected_version: None }).unwrap();
-    assert_eq!(state.apply(&commit), Err(Rejection::ConfigurationChanged));
+    state.apply(&RemoveIntegration { name: name("bank"), expected_version: None }.into()).unwrap();
+    assert_eq!(state.apply(&commit), Err(ConfigurationChanged.into()));
 }
 
 #[test]
@@ -107,19 +118,20 @@ fn during_an_upgrade_any_change_of_the_configuration_rejects_the_batch() {
     state.apply(&state.use_formats(Release::parse("0.9").unwrap(), "", CREATED_MS)).unwrap();
     let commit = stage(&mut state, &[partner(1)], 1);
     state.apply(&account("other")).unwrap();
-    assert_eq!(state.apply(&commit), Err(Rejection::ConfigurationChanged));
+    assert_eq!(state.apply(&commit), Err(ConfigurationChanged.into()));
 }
 
 #[test]
 fn one_rejected_command_leaves_the_state_unchanged() {
     let mut state = upgraded();
-    let removal = stage(&mut state, &[partner(1), Command::RemoveAccount { name: name("a") }], 1);
+    let removal = stage(&mut state, &[partner(1), Command::Partners(RemoveAccount { name: name("a") })], 1);
     let similar = stage(&mut state, &[partner(1), account("P1")], 2);
-    let foreign = stage(&mut state, &[partner(1), Command::RemoveAdministrator { name: name("root") }], 3);
+    let foreign =
+        stage(&mut state, &[partner(1), Command::Administrators(RemoveAdministrator { name: name("root") })], 3);
     state.apply(&stored("a", "file", 1, 1)).unwrap();
     let before = state.digest();
     for commit in [removal, similar] {
-        assert!(matches!(state.apply(&commit), Err(Rejection::BatchRefused { .. })));
+        assert!(matches!(state.apply(&commit), Err(Rejection::Configuration(BatchRefused { .. }))));
     }
     assert_eq!(state.apply(&foreign), Err(Rejection::NestedCommand));
     assert_eq!(state.digest(), before);
@@ -136,15 +148,15 @@ fn abandoned_parts_are_bounded_and_expire() {
     }
     assert_eq!(state.digest(), untouched.digest());
     let commits: Vec<_> = (2..200).map(|batch| stage(&mut crowded, &[account("c")], batch)).collect();
-    assert_eq!(crowded.apply(&commit), Err(Rejection::BatchIncomplete));
+    assert_eq!(crowded.apply(&commit), Err(BatchIncomplete.into()));
     crowded.apply(commits.last().unwrap()).unwrap();
 }
 
 #[test]
 fn a_batch_is_refused_if_it_is_too_large() {
-    let removals = vec![Command::RemoveAccount { name: name("a") }; Command::BATCH_REMOVALS_MAX + 1];
+    let removals = vec![Command::Partners(RemoveAccount { name: name("a") }); Command::BATCH_REMOVALS_MAX + 1];
     assert!(matches!(
         configuration::batch_of(&upgraded(), &removals, 1, CREATED_MS),
-        Err(Rejection::BatchTooLarge { .. })
+        Err(Rejection::Configuration(BatchTooLarge { .. }))
     ));
 }

@@ -12,7 +12,7 @@ fn nodes(numbers: &[u64]) -> Vec<NodeId> {
 /// A file in account `b`, to be held by these nodes.
 pub(crate) fn small(file: &str, blob: u128, bytes: &[u8], on: &[u64]) -> Command {
     let mut inner = stored("b", file, blob, 1);
-    if let Command::StoreFile(StoreFile { file: FileStored { length, holders, .. }, .. }) = &mut inner {
+    if let Command::Files(StoreFile(StoreFile { file: FileStored { length, holders, .. }, .. })) = &mut inner {
         (*length, *holders) = (bytes.len() as u64, nodes(on));
     }
     let command = EncodedCommand::new(&crate::common::store_file(None, None, inner));
@@ -20,7 +20,7 @@ pub(crate) fn small(file: &str, blob: u128, bytes: &[u8], on: &[u64]) -> Command
 }
 
 fn written(node: u64, contents: &[u128]) -> Command {
-    Command::ContentsWritten { node: NodeId(node), contents: contents.iter().copied().map(BlobId).collect() }
+    Command::Contents(ContentsWritten { node: NodeId(node), contents: contents.iter().copied().map(BlobId).collect() })
 }
 
 struct Scene(State);
@@ -78,7 +78,7 @@ fn a_copy_on_another_node_counts_as_written() {
     let mut scene = Scene::new();
     scene.apply(small("x", 1, b"abc", &[1, 2])).unwrap();
     scene.apply(written(1, &[1])).unwrap();
-    scene.apply(Command::ReplicaAdded { blob: BlobId(1), node: NodeId(3) }).unwrap();
+    scene.apply(Command::Contents(ReplicaAdded { blob: BlobId(1), node: NodeId(3) })).unwrap();
     assert_eq!((scene.bytes(1), scene.holders(1)), (None, nodes(&[1, 3])));
 }
 
@@ -86,16 +86,16 @@ fn a_copy_on_another_node_counts_as_written() {
 fn carried_contents_are_dropped_when_their_last_name_is_removed() {
     let mut scene = Scene::new();
     scene.apply(small("x", 1, b"abc", &[1, 2])).unwrap();
-    let copy = Command::CopyEntry(CopyEntry {
+    let copy = Command::Files(CopyEntry(CopyEntry {
         account: name("b"),
         from: path("x"),
         to: path("y"),
         replaces: Replaces::Nothing,
         is_shallow: false,
         now_ms: CREATED_MS,
-    });
+    }));
     scene.apply(copy).unwrap();
-    let remove = |file| Command::RemoveFile { account: name("b"), path: path(file), expected: None };
+    let remove = |file| Command::Files(RemoveFile { account: name("b"), path: path(file), expected: None });
     scene.apply(remove("x")).unwrap();
     assert!(scene.bytes(1).is_some());
     scene.apply(remove("y")).unwrap();
@@ -131,5 +131,5 @@ fn contents_that_do_not_match_their_command_are_rejected() {
         assert_eq!(scene.0.digest(), before);
     }
     let of_a_stranger = scene.apply(written(9, &[1]));
-    assert_eq!(of_a_stranger, Err(Rejection::NoSuchMember { node: NodeId(9) }));
+    assert_eq!(of_a_stranger, Err(NoSuchMember { node: NodeId(9) }.into()));
 }

@@ -23,20 +23,20 @@ fn ahead(steps: Vec<Step>) -> State {
 }
 
 fn stored_at(account: &str, file: &str, blob: u128, now_ms: u64) -> Command {
-    let Command::StoreFile(StoreFile { file, .. }) = stored(account, file, blob, 1) else { unreachable!() };
+    let Command::Files(StoreFile(StoreFile { file, .. })) = stored(account, file, blob, 1) else { unreachable!() };
     Command::from(FileStored { started_ms: now_ms, now_ms, ..file })
 }
 
 fn fired(state: &State, due_ms: u64) -> Command {
     let (account, kind): (AccountName, _) = (name("a"), KindPattern::parse("file.scheduled.s").unwrap());
     let after_ms = state.schedule(&(account.clone(), kind.clone())).unwrap().0.settled_ms;
-    Command::FireSchedule {
+    Command::Routes(FireSchedule {
         account,
         kind,
         firing: Firing::Skipped { after_ms, due_ms },
         node: NodeId(1),
         now_ms: due_ms,
-    }
+    })
 }
 
 #[test]

@@ -13,7 +13,7 @@ pub(crate) fn path(text: &str) -> FilePath {
 }
 
 pub(crate) fn admit(number: u64, token: Option<Sha256>) -> Command {
-    Command::AdmitMember(AdmitMember {
+    Command::Members(AdmitMember(AdmitMember {
         token,
         name: format!("node{number}"),
         role: MemberRole::Full,
@@ -28,11 +28,11 @@ pub(crate) fn admit(number: u64, token: Option<Sha256>) -> Command {
         },
         zone: None,
         now_ms: CREATED_MS,
-    })
+    }))
 }
 
 pub(crate) fn started(node: u64, session: u64) -> Command {
-    Command::NodeStarted(NodeStarted {
+    Command::Members(NodeStarted(NodeStarted {
         node: NodeId(node),
         session: SessionId(session),
         version: "1.2.3".to_owned(),
@@ -40,14 +40,14 @@ pub(crate) fn started(node: u64, session: u64) -> Command {
         admin_url: format!("https://node{node}:8444"),
         transfer_url: format!("https://node{node}:8443"),
         now_ms: CREATED_MS,
-    })
+    }))
 }
 
 pub(crate) fn account(text: &str) -> Command {
-    Command::PutAccount(PutAccount {
+    Command::Partners(PutAccount(PutAccount {
         password: Some(Password::Hash("$argon2id$".to_owned())),
         ..PutAccount::new(name(text), CREATED_MS)
-    })
+    }))
 }
 
 pub(crate) fn stored(account: &str, file: &str, blob: u128, node: u64) -> Command {
@@ -74,8 +74,8 @@ pub(crate) fn stored_for(account: &str, file: &str, blob: u128, account_created_
 
 /// Adds the account's incarnation and the client's time to a command from `stored`.
 pub(crate) fn store_file(account_created_ms: Option<u64>, client_modified_ms: Option<u64>, file: Command) -> Command {
-    let Command::StoreFile(StoreFile { file, .. }) = file else { panic!("{file:?}") };
-    Command::StoreFile(StoreFile { account_created_ms, client_modified_ms, file })
+    let Command::Files(StoreFile(StoreFile { file, .. })) = file else { panic!("{file:?}") };
+    Command::Files(StoreFile(StoreFile { account_created_ms, client_modified_ms, file }))
 }
 
 /// Three running members (session = node id), accounts `a` and `b`, and a route for `a`.
@@ -83,21 +83,21 @@ pub(crate) fn three_nodes() -> State {
     let mut state = State::default();
     let token = |number: u64| Sha256([number as u8; 32]);
     let mut commands = vec![
-        Command::CreateCluster {
+        Command::Members(CreateCluster {
             id: 7,
             name: "test".to_owned(),
             parameters: vec![("EventQueue.retryDelayInterval".to_owned(), "1".to_owned())],
             now_ms: CREATED_MS,
-        },
+        }),
         admit(1, None),
     ];
     for number in 2..=3 {
-        commands.push(Command::CreateJoinToken {
+        commands.push(Command::Members(CreateJoinToken {
             secret_hash: token(number),
             expires_ms: CREATED_MS + 60_000,
             created_by: "admin".to_owned(),
             now_ms: CREATED_MS,
-        });
+        }));
         commands.push(admit(number, Some(token(number))));
     }
     commands.extend((1..=3).map(|node| started(node, node)));
@@ -131,19 +131,19 @@ pub(crate) fn key(text: &str) -> Option<EventKey> {
 }
 
 pub(crate) fn publish(account: &str, node: u64, events: Vec<NewEvent>) -> Command {
-    Command::PublishEvents { account: name(account), node: NodeId(node), events, now_ms: CREATED_MS }
+    Command::Queue(PublishEvents { account: name(account), node: NodeId(node), events, now_ms: CREATED_MS })
 }
 
 /// A route for a kind, with one cheap step.
 pub(crate) fn kind_route(account: &str, kind: &str, lane: Option<&str>) -> Command {
-    Command::PutKindRoute {
+    Command::Routes(PutKindRoute {
         account: name(account),
         kind: KindPattern::parse(kind).unwrap(),
         steps: vec![Step::CHECKSUM],
         lane: lane.map(|lane| LaneName::parse(lane).unwrap()),
         priority: None,
         expected_version: None,
-    }
+    })
 }
 
 pub(crate) fn set(parameter: &str, value: u64) -> Command {
@@ -176,7 +176,7 @@ pub(crate) fn published(state: &mut State, account: &str, node: u64, events: Vec
 /// Claims up to `count` events and returns their ids.
 pub(crate) fn claimed(state: &mut State, node: u64, count: u32) -> Vec<EventId> {
     let (node, session) = (NodeId(node), SessionId(node));
-    let claim = Command::Claim { node, session, count, steal_after_ms: 100, now_ms: state.clock_ms() };
+    let claim = Command::Queue(Claim { node, session, count, steal_after_ms: 100, now_ms: state.clock_ms() });
     match state.apply(&claim).unwrap() {
         Outcome::Claimed { leases, .. } => leases.into_iter().map(|(event, _)| event).collect(),
         other => panic!("{other:?}"),
@@ -188,8 +188,12 @@ pub(crate) fn ended(state: &mut State, event: EventId, end: WorkEnd) {
     let row = state.queue.events().get(&event).unwrap();
     let EventState::Leased(lease) = row.state else { panic!("{event} is {}", row.state.name()) };
     let result = WorkResult { event, attempt: row.attempt, worker: WorkerId(1), steps: vec![], end };
-    let complete =
-        Command::Complete { node: lease.node, session: lease.session, results: vec![result], now_ms: state.clock_ms() };
+    let complete = Command::Queue(Complete {
+        node: lease.node,
+        session: lease.session,
+        results: vec![result],
+        now_ms: state.clock_ms(),
+    });
     assert_eq!(state.apply(&complete), Ok(Outcome::Completed { stale: vec![] }));
 }
 
@@ -233,19 +237,19 @@ pub(crate) fn attributed(credential: &str, command: &Command) -> Command {
 }
 
 pub(crate) fn administrator(text: &str, role: AdministratorRole) -> Command {
-    Command::PutAdministrator {
+    Command::Administrators(PutAdministrator {
         name: name(text),
         password: Some(Password::Hash("$argon2id$".to_owned())),
         role: Some(role),
         accounts: None,
         must_change_password: false,
         now_ms: CREATED_MS,
-    }
+    })
 }
 
 /// An API token whose secret has the hash `[number; 32]`.
 pub(crate) fn api_token(number: u8, owner: &str, role: AdministratorRole, expires_ms: Option<u64>) -> Command {
-    Command::CreateApiToken(CreateApiToken {
+    Command::Administrators(CreateApiToken(CreateApiToken {
         secret_hash: Sha256([number; 32]),
         name: name(&format!("token{number}")),
         owner: name(owner),
@@ -254,11 +258,11 @@ pub(crate) fn api_token(number: u8, owner: &str, role: AdministratorRole, expire
         created_by: owner.to_owned(),
         expires_ms,
         now_ms: CREATED_MS,
-    })
+    }))
 }
 
 pub(crate) fn open_session(number: u8, who: &str, version: u64, step: Option<u64>) -> Command {
-    Command::OpenLoginSession(OpenLoginSession {
+    Command::Administrators(OpenLoginSession(OpenLoginSession {
         id: LoginSessionId(number.into()),
         administrator: name(who),
         administrator_version: version,
@@ -267,25 +271,30 @@ pub(crate) fn open_session(number: u8, who: &str, version: u64, step: Option<u64
         user_agent: "a browser".to_owned(),
         proof: step.map(|step| FactorProof::Code { step }),
         now_ms: CREATED_MS,
-    })
+    }))
 }
 
 pub(crate) fn failed_logins(who: &str, count: u32) -> Command {
     let failed = FailedLogins { name: name(who), count, remote: "192.0.2.9".to_owned() };
-    Command::RecordFailedLogins { failed: vec![failed], now_ms: CREATED_MS }
+    RecordFailedLogins { failed: vec![failed], now_ms: CREATED_MS }.into()
 }
 
 pub(crate) fn enrol(who: &str) -> Command {
     let recovery_codes = vec![Sha256([1; 32]), Sha256([2; 32])];
-    Command::EnrolSecondFactor { name: name(who), secret: Sealed(vec![1]), recovery_codes, now_ms: CREATED_MS }
+    Command::Administrators(EnrolSecondFactor {
+        name: name(who),
+        secret: Sealed(vec![1]),
+        recovery_codes,
+        now_ms: CREATED_MS,
+    })
 }
 
 pub(crate) fn confirm(who: &str, step: u64) -> Command {
-    Command::ConfirmSecondFactor { name: name(who), secret: Sealed(vec![1]), step, now_ms: CREATED_MS }
+    Command::Administrators(ConfirmSecondFactor { name: name(who), secret: Sealed(vec![1]), step, now_ms: CREATED_MS })
 }
 
 pub(crate) fn open_upload(account: &str, id: u8, file: &str, length: u64) -> Command {
-    Command::OpenUpload(OpenUpload {
+    Command::Uploads(OpenUpload(OpenUpload {
         account: name(account),
         id: UploadId(id.into()),
         path: path(file),
@@ -294,11 +303,11 @@ pub(crate) fn open_upload(account: &str, id: u8, file: &str, length: u64) -> Com
         condition: PutCondition::Any,
         expires_ms: CREATED_MS + 500_000,
         now_ms: CREATED_MS,
-    })
+    }))
 }
 
 pub(crate) fn append(account: &str, id: u8, offset: u64, blob: u128, length: u64, node: u64) -> Command {
-    Command::AppendToUpload(AppendToUpload {
+    Command::Uploads(AppendToUpload(AppendToUpload {
         account: name(account),
         id: UploadId(id.into()),
         offset,
@@ -308,19 +317,23 @@ pub(crate) fn append(account: &str, id: u8, offset: u64, blob: u128, length: u64
         holders: vec![NodeId(node), NodeId(node % 3 + 1)],
         expires_ms: CREATED_MS + 600_000,
         now_ms: CREATED_MS,
-    })
+    }))
 }
 
 pub(crate) fn finish_upload(account: &str, id: u8, file: &str, whole: u64, contents: u128) -> Command {
     let mut inner = stored(account, file, contents, 1);
-    if let Command::StoreFile(StoreFile { file: FileStored { length, .. }, .. }) = &mut inner {
+    if let Command::Files(StoreFile(StoreFile { file: FileStored { length, .. }, .. })) = &mut inner {
         *length = whole;
     }
-    Command::FinishUpload { account: name(account), id: UploadId(id.into()), file: EncodedCommand::new(&inner) }
+    Command::Uploads(FinishUpload {
+        account: name(account),
+        id: UploadId(id.into()),
+        file: EncodedCommand::new(&inner),
+    })
 }
 
 pub(crate) fn partner_session(account: &str, number: u8, version: u64) -> Command {
-    Command::OpenPartnerSession(OpenPartnerSession {
+    Command::Partners(OpenPartnerSession(OpenPartnerSession {
         id: LoginSessionId(number.into()),
         account: name(account),
         account_version: version,
@@ -328,5 +341,5 @@ pub(crate) fn partner_session(account: &str, number: u8, version: u64) -> Comman
         remote: "192.0.2.7".to_owned(),
         user_agent: "a browser".to_owned(),
         now_ms: CREATED_MS,
-    })
+    }))
 }

@@ -17,8 +17,8 @@ pub(crate) fn cluster(members: u64, replicas: u64, holders: &[&[u64]]) -> State 
         let (blob, all) = (BlobId(number), 1..=members);
         for node in all.map(NodeId) {
             let command = match holders.contains(&node.0) {
-                true => Command::ReplicaAdded { blob, node },
-                false => Command::ReplicaLost { blob, node },
+                true => Command::Contents(ReplicaAdded { blob, node }),
+                false => Command::Contents(ReplicaLost { blob, node }),
             };
             state.apply(&command).unwrap();
         }
@@ -32,14 +32,21 @@ pub(crate) fn join(state: &mut State, number: u64, role: MemberRole) {
     let secret_hash = Sha256([number as u8; 32]);
     let created_by = "admin".to_owned();
     let expires_ms = CREATED_MS + 60_000;
-    state.apply(&Command::CreateJoinToken { secret_hash, expires_ms, created_by, now_ms: CREATED_MS }).unwrap();
-    let Command::AdmitMember(AdmitMember { name, mesh_address, admin_url, transfer_url, authority, now_ms, .. }) =
-        admit(number, None)
+    state.apply(&CreateJoinToken { secret_hash, expires_ms, created_by, now_ms: CREATED_MS }.into()).unwrap();
+    let Command::Members(AdmitMember(AdmitMember {
+        name,
+        mesh_address,
+        admin_url,
+        transfer_url,
+        authority,
+        now_ms,
+        ..
+    })) = admit(number, None)
     else {
         unreachable!()
     };
     let token = Some(secret_hash);
-    let admit = Command::AdmitMember(AdmitMember {
+    let admit = Command::Members(AdmitMember(AdmitMember {
         token,
         name,
         role,
@@ -49,7 +56,7 @@ pub(crate) fn join(state: &mut State, number: u64, role: MemberRole) {
         authority,
         zone: None,
         now_ms,
-    });
+    }));
     state.apply(&admit).unwrap();
     state.apply(&started(number, number)).unwrap();
 }
@@ -64,11 +71,11 @@ fn fills(state: &mut State, node: u64, is_full: bool) {
 
 pub(crate) fn goes(state: &mut State, node: u64) {
     let (node, session, reason) = (NodeId(node), SessionId(node), "test".to_owned());
-    state.apply(&Command::NodeLost { node, session, reason, now_ms: CREATED_MS }).unwrap();
+    state.apply(&NodeLost { node, session, reason, now_ms: CREATED_MS }.into()).unwrap();
 }
 
 pub(crate) fn leaves(state: &mut State, node: u64) {
-    state.apply(&Command::SetMemberLeaving { node: NodeId(node), is_leaving: true, now_ms: CREATED_MS }).unwrap();
+    state.apply(&SetMemberLeaving { node: NodeId(node), is_leaving: true, now_ms: CREATED_MS }.into()).unwrap();
 }
 
 /// Counts the blobs with too few copies, and those that depend on the leaving member.
@@ -85,10 +92,10 @@ fn a_leaving_member_is_needed_until_its_files_are_copied_elsewhere() {
     assert_eq!(counts(&state, 4), (3, 3), "its own copies do not count any more");
     assert_eq!(state.contents_only_on(NodeId(4)), 0, "though there is another one of each");
     for (blob, node) in [(1, 2), (3, 1), (4, 3)] {
-        state.apply(&Command::ReplicaAdded { blob: BlobId(blob), node: NodeId(node) }).unwrap();
+        state.apply(&ReplicaAdded { blob: BlobId(blob), node: NodeId(node) }.into()).unwrap();
     }
     assert_eq!(counts(&state, 4), (0, 0));
-    state.apply(&Command::RemoveMember { node: NodeId(4), now_ms: CREATED_MS }).unwrap();
+    state.apply(&RemoveMember { node: NodeId(4), now_ms: CREATED_MS }.into()).unwrap();
     assert_eq!(state.contents_short_of_copies(), 0);
 }
 
@@ -98,7 +105,7 @@ fn the_required_copies_are_capped_at_the_number_of_nodes() {
     assert_eq!(state.contents_short_of_copies(), 1);
     leaves(&mut state, 3);
     assert_eq!(counts(&state, 3), (1, 1), "two are left");
-    state.apply(&Command::ReplicaAdded { blob: BlobId(2), node: NodeId(1) }).unwrap();
+    state.apply(&ReplicaAdded { blob: BlobId(2), node: NodeId(1) }.into()).unwrap();
     assert_eq!(counts(&state, 3), (0, 0));
 }
 
@@ -119,9 +126,9 @@ fn a_copy_on_a_stopped_node_is_not_relied_on() {
     assert_eq!(state.contents_short_of_copies(), 1);
     leaves(&mut state, 4);
     assert_eq!(counts(&state, 4), (1, 1));
-    state.apply(&Command::ReplicaAdded { blob: BlobId(1), node: NodeId(1) }).unwrap();
+    state.apply(&ReplicaAdded { blob: BlobId(1), node: NodeId(1) }.into()).unwrap();
     assert_eq!(counts(&state, 4), (1, 1), "one of the copies that are left is on node 3");
-    state.apply(&Command::ReplicaAdded { blob: BlobId(1), node: NodeId(2) }).unwrap();
+    state.apply(&ReplicaAdded { blob: BlobId(1), node: NodeId(2) }.into()).unwrap();
     assert_eq!(counts(&state, 4), (0, 0));
 }
 
@@ -134,7 +141,7 @@ fn a_leaving_node_is_still_needed_while_another_node_is_down() {
     assert_eq!(counts(&state, 4), (0, 1));
     state.apply(&started(3, 9)).unwrap();
     assert_eq!(counts(&state, 4), (1, 1));
-    state.apply(&Command::ReplicaAdded { blob: BlobId(1), node: NodeId(3) }).unwrap();
+    state.apply(&ReplicaAdded { blob: BlobId(1), node: NodeId(3) }.into()).unwrap();
     assert_eq!(counts(&state, 4), (0, 0));
 }
 
@@ -150,7 +157,7 @@ fn contents_lost_with_another_node_do_not_block_a_removal() {
 fn parts_of_unfinished_uploads_also_need_copies() {
     let mut state = cluster(4, 2, &[]);
     let (account, id) = (name::<AccountName>("b"), UploadId(1));
-    let open = Command::OpenUpload(OpenUpload {
+    let open = Command::Uploads(OpenUpload(OpenUpload {
         account: account.clone(),
         id,
         path: path("whole"),
@@ -159,8 +166,8 @@ fn parts_of_unfinished_uploads_also_need_copies() {
         condition: PutCondition::Any,
         expires_ms: CREATED_MS + 60_000,
         now_ms: CREATED_MS,
-    });
-    let append = Command::AppendToUpload(AppendToUpload {
+    }));
+    let append = Command::Uploads(AppendToUpload(AppendToUpload {
         account,
         id,
         offset: 0,
@@ -170,7 +177,7 @@ fn parts_of_unfinished_uploads_also_need_copies() {
         holders: vec![NodeId(1), NodeId(4)],
         expires_ms: CREATED_MS + 60_000,
         now_ms: CREATED_MS,
-    });
+    }));
     state.apply(&open).unwrap();
     state.apply(&append).unwrap();
     leaves(&mut state, 4);
@@ -206,7 +213,7 @@ fn a_file_and_its_folder_lack_copies_until_the_repair_has_made_them() {
     state.apply(&set("Files.replicas", 3)).unwrap();
     assert_eq!(lacking(&state), [true; 3]);
     for node in (1..=3).map(NodeId) {
-        state.apply(&Command::ReplicaAdded { blob: BlobId(1), node }).unwrap();
+        state.apply(&ReplicaAdded { blob: BlobId(1), node }.into()).unwrap();
     }
     assert_eq!(lacking(&state), [false, false, true]);
 }

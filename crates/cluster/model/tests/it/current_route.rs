@@ -31,7 +31,7 @@ fn retry(state: &mut State, event: EventId, kind: &str, steps: Vec<Step>) -> Res
 #[test]
 fn a_retried_scheduled_run_skips_the_files_it_has_already_sent() {
     use ActionKind::{Compress, Select, Send};
-    let again = Err(Rejection::WouldDeliverAgain { event: EventId(1), number: 2 });
+    let again = Err(Rejection::Runs(WouldDeliverAgain { event: EventId(1), number: 2 }));
     for (done, steps, expected) in [
         (1, vec![action(Select), corrected(Send)], Ok((1, 1))),
         (0, vec![action(Select), action(Compress), action(Send)], Ok((1, 0))),
@@ -39,7 +39,7 @@ fn a_retried_scheduled_run_skips_the_files_it_has_already_sent() {
         (1, vec![action(Select), corrected(Send), action(Send)], again.clone()),
         (0, vec![corrected(Select), action(Send)], Ok((0, 0))),
         (1, vec![corrected(Select), action(Send)], again),
-        (0, Vec::new(), Err(Rejection::NoCurrentRoute { event: EventId(1) })),
+        (0, Vec::new(), Err(Rejection::Runs(NoCurrentRoute { event: EventId(1) }))),
     ] {
         let mut state = sending();
         let event = run_of(&mut state, 1..3);
@@ -75,7 +75,7 @@ fn a_retry_leaves_the_failure_steps_and_does_not_copy_the_upload_twice() {
     claimed(&mut state, 1, 1);
     ended(&mut state, event, WorkEnd::Failed { reason: "no mail".to_owned(), retryable: true });
     let refused = retry(&mut state, event, "file.received", vec![corrected(Copy), action(Send)]);
-    assert_eq!(refused, Err(Rejection::WouldDeliverAgain { event, number: 1 }));
+    assert_eq!(refused, Err(WouldDeliverAgain { event, number: 1 }.into()));
     assert_eq!(retry(&mut state, event, "file.received", vec![action(Copy), corrected(Send)]), Ok((1, 0)));
     claimed(&mut state, 1, 1);
     ended(&mut state, event, WorkEnd::Done);

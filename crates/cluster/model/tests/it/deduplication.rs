@@ -79,7 +79,7 @@ proptest! {
 fn a_recreated_account_has_no_keys() {
     let mut state = three_nodes();
     assert_eq!(first_answer(&mut state, "b", with_key("i")), Publication::New(EventId(1)));
-    state.apply(&Command::RemoveAccount { name: name("b") }).unwrap();
+    state.apply(&RemoveAccount { name: name("b") }.into()).unwrap();
     state.apply(&account("b")).unwrap();
     assert_eq!(first_answer(&mut state, "b", with_key("i")), Publication::New(EventId(2)));
     state.check_invariants().unwrap();

@@ -30,7 +30,7 @@ fn a_snapshot_is_usable_after_a_folder_was_moved_too_deep() {
     assert!(version_of(&encoded(&state)) > 16, "release 0.8 could not read it in any form");
     apply(&mut state, [begin(), sent("b", &format!("{folder}/file"), 2, 5)]);
     apply(&mut state, [relocate(&format!("{folder}/file"), &format!("{folder}/other")), relocate("b", "renamed")]);
-    assert_eq!(state.apply(&relocate("renamed", "x/y")), Err(Rejection::PathTooDeep { limit: 500 }));
+    assert_eq!(state.apply(&relocate("renamed", "x/y")), Err(PathTooDeep { limit: 500 }.into()));
     apply(&mut state, [relocate(&format!("renamed/{}/a", chain("b", 259)), "a"), remove("renamed")]);
     assert_eq!((files(&state), state.check_limits()), (vec![(format!("{}/other", chain("a", 260)), 2)], Ok(())));
 }

@@ -6,7 +6,7 @@ use crate::common::*;
 use flotilla_model::*;
 
 fn set_enabled(state: &mut State, who: &str, is_enabled: bool) -> Result<Outcome, Rejection> {
-    let command = Command::SetAdministratorEnabled { name: name(who), is_enabled, now_ms: CREATED_MS };
+    let command = Command::Administrators(SetAdministratorEnabled { name: name(who), is_enabled, now_ms: CREATED_MS });
     let outcome = state.apply(&attributed("password", &command));
     state.check_invariants().unwrap();
     outcome
@@ -47,21 +47,21 @@ fn a_disabled_administrator_loses_all_access() {
 fn the_last_administrator_cannot_be_disabled() {
     let mut state = three_nodes();
     state.apply(&administrator("ada", Administrator)).unwrap();
-    assert_eq!(set_enabled(&mut state, "ada", false), Err(Rejection::LastAdministrator));
+    assert_eq!(set_enabled(&mut state, "ada", false), Err(LastAdministrator.into()));
     state.apply(&administrator("eve", Administrator)).unwrap();
     set_enabled(&mut state, "eve", false).unwrap();
-    assert_eq!(set_enabled(&mut state, "ada", false), Err(Rejection::LastAdministrator));
-    let remove = Command::RemoveAdministrator { name: name("ada") };
-    assert_eq!(state.apply(&remove), Err(Rejection::LastAdministrator));
-    let demote = Command::PutAdministrator {
+    assert_eq!(set_enabled(&mut state, "ada", false), Err(LastAdministrator.into()));
+    let remove = Command::Administrators(RemoveAdministrator { name: name("ada") });
+    assert_eq!(state.apply(&remove), Err(LastAdministrator.into()));
+    let demote = Command::Administrators(PutAdministrator {
         name: name("ada"),
         password: None,
         role: Some(AdministratorRole::Auditor),
         accounts: None,
         must_change_password: false,
         now_ms: CREATED_MS,
-    };
-    assert_eq!(state.apply(&demote), Err(Rejection::LastAdministrator));
-    state.apply(&Command::RemoveAdministrator { name: name("eve") }).unwrap();
-    assert_eq!(set_enabled(&mut state, "nobody", false), Err(Rejection::NoSuchAdministrator { name: name("nobody") }));
+    });
+    assert_eq!(state.apply(&demote), Err(LastAdministrator.into()));
+    state.apply(&RemoveAdministrator { name: name("eve") }.into()).unwrap();
+    assert_eq!(set_enabled(&mut state, "nobody", false), Err(NoSuchAdministrator { name: name("nobody") }.into()));
 }

@@ -127,7 +127,7 @@ impl Chooser<'_> {
             .map(|(id, row)| (id, row.clone()));
         let Some((id, row)) = open else { return Some(open_upload("b", self.new as u8, &self.new_path()?, 10)) };
         Some(match row.parts.first() {
-            _ if self.picks[0].is_multiple_of(9) => Command::CancelUpload { account: name("b"), id },
+            _ if self.picks[0].is_multiple_of(9) => Command::Uploads(CancelUpload { account: name("b"), id }),
             None => append("b", id.0 as u8, 0, self.new, 10, 1),
             Some(part) => finish_upload("b", id.0 as u8, row.path.as_str(), 10, part.blob.0),
         })
@@ -137,7 +137,7 @@ impl Chooser<'_> {
         let (node, session, now_ms) = (NodeId(1), SessionId(1), self.state.clock_ms());
         let is_leased = |event: &&EventRecord| matches!(event.state, EventState::Leased(_));
         let Some(event) = self.state.queue.events().values().find(is_leased) else {
-            return Some(Command::Claim { node, session, count: 1, steal_after_ms: 0, now_ms });
+            return Some(Command::Queue(Claim { node, session, count: 1, steal_after_ms: 0, now_ms }));
         };
         let (files, is_even) = (self.state.runs.work_files(event), self.picks[2].is_multiple_of(2));
         let change = match kind {
@@ -157,7 +157,7 @@ impl Chooser<'_> {
                 let end = if is_even { WorkEnd::Done } else { failed() };
                 let (event, attempt, worker) = (event.id, event.attempt, WorkerId(1));
                 let results = vec![WorkResult { event, attempt, worker, steps: Vec::new(), end }];
-                return Some(Command::Complete { node, session, results, now_ms });
+                return Some(Command::Queue(Complete { node, session, results, now_ms }));
             }
         };
         Some(change_of(self.state, event.id, change))
@@ -170,21 +170,21 @@ impl Chooser<'_> {
         Some(match kind {
             0 => Command::Tick { now_ms },
             1 => operate(self.one_of(0, state.queue.events().values())?.id, EventAction::Cancel),
-            2 => Command::EndQuarantine {
+            2 => Command::Files(EndQuarantine {
                 blob: *self.one_of(0, state.files.quarantine().iter())?.0,
                 releases: self.picks[1].is_multiple_of(2),
-            },
+            }),
             3 if self.picks[0].is_multiple_of(4) => {
-                Command::RemoveMember { node: NodeId(2 + self.picks[1] as u64 % 2), now_ms }
+                Command::Members(RemoveMember { node: NodeId(2 + self.picks[1] as u64 % 2), now_ms })
             }
             3 => route("b", &format!("kind.{}", self.picks[1] % 3), vec![Step::CHECKSUM]),
             // Account `c` is repeatedly created and removed, with files that are waiting for a scanner.
             _ if !state.partners.accounts().contains(&name("c")) => hold("c"),
             _ => match self.picks[0] % 5 {
                 0 => stored("c", "x", self.new, 1),
-                1 => Command::RemoveFile { account: name("c"), path: path("x"), expected: None },
+                1 => Command::Files(RemoveFile { account: name("c"), path: path("x"), expected: None }),
                 2 => operate(event_of_c()?, EventAction::Cancel),
-                _ => Command::RemoveAccount { name: name("c") },
+                _ => Command::Partners(RemoveAccount { name: name("c") }),
             },
         })
     }
@@ -224,10 +224,14 @@ fn play(history: Vec<Draw>) -> BTreeSet<String> {
         assert_eq!(state.check_invariants().and(state.check_limits()), Ok(()), "{command:?}");
         if let Err(rejection) = answer {
             assert_eq!(state.digest(), before.digest(), "{command:?}");
-            rejections.extend(format!("{rejection:?}").split(' ').next().map(str::to_owned));
+            let text = format!("{rejection:?}");
+            rejections
+                .extend(text.split([' ', ')']).next().and_then(|head| head.rsplit('(').next()).map(str::to_owned));
         }
         // An operator may release a file into a full account.
-        for account in [name("a"), name("b")].iter().filter(|_| !matches!(command, Command::EndQuarantine { .. })) {
+        for account in
+            [name("a"), name("b")].iter().filter(|_| !matches!(command, Command::Files(EndQuarantine { .. })))
+        {
             let (old, new) = (before.files.usage(account), state.files.usage(account));
             assert!(
                 new.files <= old.files.max(FILES_MAX) && new.folders <= old.folders.max(limits().folders),

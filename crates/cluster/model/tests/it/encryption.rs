@@ -10,7 +10,7 @@ use crate::folders::begin;
 const OVERHEAD: u64 = 80;
 
 pub(crate) fn change(change: EncryptionChange) -> Command {
-    Command::ChangeEncryption { change, now_ms: CREATED_MS }
+    ChangeEncryption { change, now_ms: CREATED_MS }.into()
 }
 
 pub(crate) fn add_key(number: u32) -> Command {
@@ -70,13 +70,13 @@ pub(crate) fn any_command_of_encryption() -> impl Strategy<Value = Command> {
 /// Adds rows to the tables of encryption and erasure, for the sample of a snapshot.
 pub(crate) fn fill(state: &mut State) {
     let (file, erase) = (encrypted(1, &stored("b", "encrypted", 4000, 1)), Command::erase(CREATED_MS));
-    let convert = Command::ChangeEncryption {
+    let convert = Command::Encryption(ChangeEncryption {
         change: EncryptionChange::Convert(vec![Conversion {
             holders: vec![NodeId(1), NodeId(2)],
             ..conversion(1001, 4001, 2)
         }]),
         now_ms: state.clock_ms(),
-    };
+    });
     for command in [add_key(1), file, add_key(2), retire(1), release(1, 2), convert, erase] {
         state.apply(&command).unwrap();
     }
@@ -116,7 +116,7 @@ impl Scene {
 }
 
 fn remove(file: &str) -> Command {
-    Command::RemoveFile { account: name("b"), path: path(file), expected: None }
+    RemoveFile { account: name("b"), path: path(file), expected: None }.into()
 }
 
 #[test]
@@ -152,7 +152,7 @@ fn a_file_has_its_clear_length_and_checksum_and_its_blob_has_the_stored_ones() {
 #[test]
 fn contents_under_an_unknown_key_or_with_other_carried_bytes_are_refused() {
     let (mut scene, file) = (Scene::new(&[add_key(1)]), stored("b", "x", 7, 1));
-    assert_eq!(scene.refusal(&encrypted(2, &file)), Rejection::NoSuchDataKey { number: 2 });
+    assert_eq!(scene.refusal(&encrypted(2, &file)), Rejection::Encryption(NoSuchDataKey { number: 2 }));
     assert_eq!(scene.refusal(&carried(1, &file, 10)), Rejection::NestedCommand);
     assert_eq!(scene.refusal(&encrypted(1, &remove("x"))), Rejection::NestedCommand);
     scene.apply_all(&[carried(1, &file, OVERHEAD + 10)]);
@@ -165,7 +165,7 @@ fn converted_contents_keep_their_id_and_all_their_names() {
     let copy = CopyEntry { account, from: path("x"), to: path("y"), replaces, is_shallow: false, now_ms: CREATED_MS };
     let mut scene = Scene::new(&[stored("b", "x", 7, 1), add_key(1)]);
     assert_eq!(encryption::left_to_convert(&scene.0), KeyUsage { contents: 1, bytes: 10, events: 0 });
-    scene.apply_all(&[convert(7, 100, 1), Command::CopyEntry(copy), add_key(2), convert(100, 200, 2)]);
+    scene.apply_all(&[convert(7, 100, 1), Command::Files(CopyEntry(copy)), add_key(2), convert(100, 200, 2)]);
     assert_eq!((scene.blobs(), scene.counts(&[None, Some(1), Some(2)])), (vec![200], vec![0, 0, 1]));
     assert_eq!(scene.0.file(&name("b"), &path("y")).unwrap().blob, BlobId(7));
     assert_eq!(scene.0.contents.row_of(BlobId(7)).unwrap().holders, [NodeId(2), NodeId(3)]);
@@ -207,8 +207,8 @@ fn an_encrypted_or_converted_part_becomes_a_file_without_losing_its_key() {
 #[test]
 fn a_key_is_forgotten_only_when_nothing_uses_it_and_all_running_nodes_have_released_it() {
     let mut scene = Scene::new(&[add_key(1), encrypted(1, &stored("b", "x", 7, 1))]);
-    assert_eq!(scene.refusal(&retire(1)), Rejection::CurrentDataKey { number: 1 });
-    assert_eq!(scene.refusal(&retire(5)), Rejection::NoSuchDataKey { number: 5 });
+    assert_eq!(scene.refusal(&retire(1)), Rejection::Encryption(CurrentDataKey { number: 1 }));
+    assert_eq!(scene.refusal(&retire(5)), Rejection::Encryption(NoSuchDataKey { number: 5 }));
     scene.apply_all(&[add_key(2), release(1, 3), retire(1), release(1, 1), release(1, 2), convert(7, 100, 2)]);
     assert_eq!(scene.refusal(&forget(1)), Rejection::ConditionFailed, "node 3 released it too early");
     scene.apply_all(&[encrypted(1, &stored("b", "late", 14, 3)), release(1, 3)]);
@@ -221,14 +221,14 @@ fn a_key_is_forgotten_only_when_nothing_uses_it_and_all_running_nodes_have_relea
 fn only_one_of_two_simultaneous_new_keys_is_added() {
     let mut scene = Scene::new(&[add_key(1), add_key(1)]);
     let other = change(EncryptionChange::AddKey { number: 1, sealed: Sealed(vec![9]) });
-    assert_eq!(scene.refusal(&other), Rejection::DataKeyAddedMeanwhile);
-    assert_eq!(scene.refusal(&add_key(3)), Rejection::DataKeyAddedMeanwhile);
+    assert_eq!(scene.refusal(&other), Rejection::Encryption(DataKeyAddedMeanwhile));
+    assert_eq!(scene.refusal(&add_key(3)), Rejection::Encryption(DataKeyAddedMeanwhile));
 }
 
 #[test]
 fn the_end_of_a_conversion_requests_one_erasure() {
     let request = change(EncryptionChange::RequestErasure);
-    let [a, b] = ["a", "b"].map(|account| Command::RemoveAccount { name: name(account) });
+    let [a, b] = ["a", "b"].map(|account| Command::Partners(RemoveAccount { name: name(account) }));
     assert!(
         !encryption::is_erasure_of_converted_due(&Scene::new(&[a, b, add_key(1)]).0),
         "a new cluster has nothing to erase"

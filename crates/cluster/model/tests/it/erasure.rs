@@ -12,7 +12,7 @@ fn upgraded() -> State {
 }
 
 fn change(state: &mut State, change: ErasureChange) -> Result<Outcome, Rejection> {
-    state.apply(&Command::ChangeErasure { change, now_ms: CREATED_MS })
+    state.apply(&ChangeErasure { change, now_ms: CREATED_MS }.into())
 }
 
 fn report(state: &mut State, number: u64, node: u64, obstacle: Option<&str>) {
@@ -23,7 +23,7 @@ fn report(state: &mut State, number: u64, node: u64, obstacle: Option<&str>) {
 fn store_and_delete(state: &mut State, account: &str, blob: u128) {
     state.apply(&stored(account, "f", blob, 1)).unwrap();
     assert_eq!(state.encryption.erasure().deleted_ms, None);
-    state.apply(&Command::RemoveFile { account: name(account), path: path("f"), expected: None }).unwrap();
+    state.apply(&RemoveFile { account: name(account), path: path("f"), expected: None }.into()).unwrap();
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn removing_the_member_that_is_down_finishes_the_request() {
     state.apply(&Command::erase(CREATED_MS)).unwrap();
     (1..=2).for_each(|node| report(&mut state, 1, node, None));
     change(&mut state, ErasureChange::ObjectsDeleted { number: 1 }).unwrap();
-    state.apply(&Command::RemoveMember { node: NodeId(3), now_ms: CREATED_MS }).unwrap();
+    state.apply(&RemoveMember { node: NodeId(3), now_ms: CREATED_MS }.into()).unwrap();
     passes(&mut state, 1);
     assert!(state.encryption.is_erased(1));
 }

@@ -28,7 +28,7 @@ fn event(kind: &str, data: Payload) -> NewEvent {
 }
 
 fn change(change: EncryptionChange) -> Command {
-    Command::ChangeEncryption { change, now_ms: CREATED_MS }
+    ChangeEncryption { change, now_ms: CREATED_MS }.into()
 }
 
 fn convert(events: &[EventId], data: &Payload) -> Command {
@@ -130,7 +130,7 @@ fn data_under_a_key_that_the_state_lacks_is_rejected() {
     let (digest, unknown) = (state.digest(), encrypted(2, CARD));
     let mixed = vec![event("order.a", encrypted(1, CARD)), event("order.a", unknown.clone())];
     for command in [publish("a", 1, mixed), convert(&ids, &unknown)] {
-        assert_eq!(state.apply(&command), Err(Rejection::NoSuchDataKey { number: 2 }));
+        assert_eq!(state.apply(&command), Err(NoSuchDataKey { number: 2 }.into()));
     }
     assert_eq!(state.digest(), digest);
 }

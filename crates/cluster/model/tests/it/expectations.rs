@@ -32,7 +32,7 @@ fn put(owner: &str, files: ExpectedFiles) -> Command {
     let mail = Some(DeadlineMail { server: name("relay"), to, on: vec![AtRisk, Missing, Late] });
     let rule = DeadlineRule { by: Some("00:00".to_owned()), ..DeadlineRule::default() };
     let expectation = Box::new(Expectation { files, rule, mail, ..Expectation::default() });
-    Command::PutExpectation { key: daily(owner), expectation, expected_version: None, now_ms: CREATED_MS }
+    Command::Expectations(PutExpectation { key: daily(owner), expectation, expected_version: None, now_ms: CREATED_MS })
 }
 
 fn times(due_ms: u64) -> Option<DeadlineTimes> {
@@ -40,21 +40,30 @@ fn times(due_ms: u64) -> Option<DeadlineTimes> {
 }
 
 fn advance(account: &str, owner: &str, plan: Option<DeadlinePlan>) -> Command {
-    Command::AdvanceDeadlines { account: name(account), key: daily(owner), plan, node: NodeId(1), now_ms: CREATED_MS }
+    Command::Expectations(AdvanceDeadlines {
+        account: name(account),
+        key: daily(owner),
+        plan,
+        node: NodeId(1),
+        now_ms: CREATED_MS,
+    })
 }
 
 pub(crate) fn samples() -> [Command; 3] {
     let plan = DeadlinePlan { versions: (7, 0), after_ms: 1, times: times(DAY) };
-    let remove = Command::RemoveExpectation { key: daily("banks"), expected_version: Some(7) };
+    let remove = Command::Expectations(RemoveExpectation { key: daily("banks"), expected_version: Some(7) });
     [put("a", csv(2)), remove, advance("a", "banks", Some(plan))]
 }
 
 /// Adds an expectation and a deadline of `b`, without changing the log's time or the queue.
 pub(crate) fn fill(state: &mut State) {
     let times = Some(DeadlineTimes { opens_ms: 0, at_risk_ms: None, due_ms: 1, closes_ms: 2 });
-    let Command::PutExpectation { key, mut expectation, .. } = put("b", csv(1)) else { unreachable!() };
+    let Command::Expectations(PutExpectation { key, mut expectation, .. }) = put("b", csv(1)) else { unreachable!() };
     expectation.mail = None;
-    apply(state, [Command::PutExpectation { key, expectation, expected_version: None, now_ms: CREATED_MS }]);
+    apply(
+        state,
+        [Command::Expectations(PutExpectation { key, expectation, expected_version: None, now_ms: CREATED_MS })],
+    );
     let versions = (state.expectations.get(&daily("b")).unwrap().version, 0);
     apply(state, [advance("b", "b", Some(DeadlinePlan { versions, after_ms: 0, times }))]);
 }
@@ -85,7 +94,7 @@ fn at(state: &mut State, now_ms: u64) {
 
 /// An upload by `b`, which has no route. Equal `contents` give equal checksums.
 fn file(file: &str, blob: u128, contents: u8, now_ms: u64) -> FileStored {
-    let Command::StoreFile(StoreFile { file: command, .. }) = stored("b", file, blob, 1) else { unreachable!() };
+    let Command::Files(StoreFile(StoreFile { file: command, .. })) = stored("b", file, blob, 1) else { unreachable!() };
     FileStored { sha256: Sha256([contents; 32]), now_ms, ..command }
 }
 
@@ -96,7 +105,7 @@ fn upload(state: &mut State, path: &str, blob: u128, contents: u8) {
 
 fn rename(state: &mut State, from: &str, to: &str) {
     let (account, now_ms) = (name("b"), state.clock_ms());
-    apply(state, [Command::MoveFile { account, from: path(from), to: path(to), overwrite: false, now_ms }]);
+    apply(state, [Command::Files(MoveFile { account, from: path(from), to: path(to), overwrite: false, now_ms })]);
 }
 
 fn expecting(files: ExpectedFiles) -> State {
@@ -223,7 +232,7 @@ fn a_file_counts_only_while_no_scanner_objects() {
         change(&mut state, event, refused(1));
         ended(&mut state, event, failed());
         assert_eq!(shown(&mut state, "a"), (Waiting, 0));
-        apply(&mut state, [Command::EndQuarantine { blob: BlobId(1), releases: true }]);
+        apply(&mut state, [Command::Files(EndQuarantine { blob: BlobId(1), releases: true })]);
         assert_eq!(shown(&mut state, "a"), (Met, 1));
     }
 }
@@ -235,7 +244,7 @@ fn only_the_first_complete_download_counts() {
     let download = |state: &mut State, fetched| {
         let now_ms = state.clock_ms();
         let rows = vec![Activity { fetched, ..downloaded("b", "in/a.csv", 1, now_ms) }];
-        apply(state, [Command::RecordActivity { rows, now_ms }]);
+        apply(state, [Command::Tracking(RecordActivity { rows, now_ms })]);
         shown(state, "b")
     };
     assert_eq!(download(&mut state, None), (Waiting, 0));
@@ -267,8 +276,11 @@ fn each_member_of_a_group_has_its_own_deadline_until_it_leaves() {
     }
     assert_eq!([counts(&state, "b"), counts(&state, "c")], [[1, 0, 0], [0, 0, 1]]);
     let leave = with("b", vec![StoredSetting::Groups(Vec::new())]);
-    apply(&mut state, [Command::RemoveAccount { name: name("c") }, leave, advance("b", "banks", None), account("c")]);
-    apply(&mut state, [Command::RemovePartnerGroup { name: name("banks"), expected_version: None }]);
+    apply(
+        &mut state,
+        [Command::Partners(RemoveAccount { name: name("c") }), leave, advance("b", "banks", None), account("c")],
+    );
+    apply(&mut state, [Command::Partners(RemovePartnerGroup { name: name("banks"), expected_version: None })]);
     assert!(state.expectations.is_empty() && state.expectations.watches().is_empty());
     assert_eq!([counts(&state, "b"), counts(&state, "c")], [[1, 0, 0], [0, 0, 0]]);
 }
@@ -280,7 +292,10 @@ fn a_full_queue_delays_no_state_and_is_named() {
     published(&mut state, "a", 1, vec![new_event("order.paid")]);
     at(&mut state, DAY + 1);
     let passed = judge_for(&mut state, "b", "b").passed.unwrap();
-    assert_eq!((passed.state, passed.mail), (Missing, Some(Err(Rejection::QueueFull { limit: 1 }.to_string().into()))));
+    assert_eq!(
+        (passed.state, passed.mail),
+        (Missing, Some(Err(Rejection::Queue(QueueFull { limit: 1 }).to_string().into())))
+    );
 }
 
 #[test]
@@ -300,6 +315,6 @@ fn dropped_results_are_admitted() {
 #[test]
 fn expectations_need_an_owner_and_a_sensible_count() {
     let mut state = cluster(Vec::new());
-    assert!(matches!(state.apply(&put("nobody", csv(1))), Err(Rejection::NoSuchAccount { .. })));
-    assert!(matches!(state.apply(&put("a", csv(101))), Err(Rejection::ExpectationTooLarge { .. })));
+    assert!(matches!(state.apply(&put("nobody", csv(1))), Err(Rejection::Partners(NoSuchAccount { .. }))));
+    assert!(matches!(state.apply(&put("a", csv(101))), Err(Rejection::Expectations(ExpectationTooLarge { .. }))));
 }

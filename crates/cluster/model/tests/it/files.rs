@@ -4,7 +4,7 @@ use crate::common::{CREATED_MS, account, name, path, stored, stored_for, three_n
 use flotilla_model::*;
 
 fn with_condition(command: Command, wanted: PutCondition) -> Command {
-    let Command::StoreFile(StoreFile { file, .. }) = command else { unreachable!() };
+    let Command::Files(StoreFile(StoreFile { file, .. })) = command else { unreachable!() };
     FileStored { condition: wanted, ..file }.into()
 }
 
@@ -32,10 +32,10 @@ fn a_file_and_its_event_are_recorded_together() {
 fn a_file_with_too_few_copies_is_rejected() {
     let mut state = three_nodes();
     let mut command = stored("a", "x", 1, 1);
-    if let Command::StoreFile(StoreFile { file: FileStored { holders, .. }, .. }) = &mut command {
+    if let Command::Files(StoreFile(StoreFile { file: FileStored { holders, .. }, .. })) = &mut command {
         *holders = vec![NodeId(1), NodeId(1), NodeId(99)];
     }
-    assert_eq!(state.apply(&command), Err(Rejection::TooFewReplicas { copies: 1, needed: 2 }));
+    assert_eq!(state.apply(&command), Err(TooFewReplicas { copies: 1, needed: 2 }.into()));
 }
 
 #[test]
@@ -59,17 +59,17 @@ fn put_conditions_are_enforced() {
 #[test]
 fn quotas_are_enforced() {
     let mut state = three_nodes();
-    let quota = Command::PutAccount(PutAccount {
+    let quota = Command::Partners(PutAccount(PutAccount {
         quota_bytes: Some(Some(25)),
         quota_files: Some(Some(2)),
         ..PutAccount::new(name("b"), CREATED_MS)
-    });
+    }));
     state.apply(&quota).unwrap();
     state.apply(&stored("b", "x", 1, 1)).unwrap();
     state.apply(&stored("b", "y", 2, 1)).unwrap();
-    assert_eq!(state.apply(&stored("b", "z", 3, 1)), Err(Rejection::QuotaBytes { limit: 25 }));
+    assert_eq!(state.apply(&stored("b", "z", 3, 1)), Err(QuotaBytes { limit: 25 }.into()));
     state.apply(&stored("b", "x", 7, 1)).unwrap();
-    state.apply(&Command::RemoveFile { account: name("b"), path: path("y"), expected: None }).unwrap();
+    state.apply(&RemoveFile { account: name("b"), path: path("y"), expected: None }.into()).unwrap();
     assert_eq!(state.files.usage(&name("b")), Usage { bytes: 10, files: 1, folders: 0 });
 }
 
@@ -77,8 +77,8 @@ fn quotas_are_enforced() {
 fn a_name_cannot_be_both_a_file_and_a_folder() {
     let mut state = three_nodes();
     state.apply(&stored("b", "d/x", 1, 1)).unwrap();
-    assert_eq!(state.apply(&stored("b", "d", 2, 1)), Err(Rejection::PathIsFolder { path: path("d") }));
-    assert_eq!(state.apply(&stored("b", "d/x/y", 2, 1)), Err(Rejection::ParentIsFile { folder: "d/x".to_owned() }));
+    assert_eq!(state.apply(&stored("b", "d", 2, 1)), Err(PathIsFolder { path: path("d") }.into()));
+    assert_eq!(state.apply(&stored("b", "d/x/y", 2, 1)), Err(ParentIsFile { folder: "d/x".to_owned() }.into()));
 }
 
 #[test]
@@ -108,11 +108,22 @@ fn contents_are_dropped_when_no_name_or_event_refers_to_them() {
     state.apply(&stored("a", "x", 2, 1)).unwrap();
     assert_eq!(state.contents.len(), 2, "the first event still needs its contents");
     state
-        .apply(&Command::MoveFile { account: name("a"), from: path("x"), to: path("y"), overwrite: false, now_ms: 1 })
+        .apply(&Command::Files(MoveFile {
+            account: name("a"),
+            from: path("x"),
+            to: path("y"),
+            overwrite: false,
+            now_ms: 1,
+        }))
         .unwrap();
-    state.apply(&Command::RemoveFile { account: name("a"), path: path("y"), expected: None }).unwrap();
-    let claim =
-        Command::Claim { node: NodeId(1), session: SessionId(1), count: 9, steal_after_ms: 0, now_ms: CREATED_MS };
+    state.apply(&RemoveFile { account: name("a"), path: path("y"), expected: None }.into()).unwrap();
+    let claim = Command::Queue(Claim {
+        node: NodeId(1),
+        session: SessionId(1),
+        count: 9,
+        steal_after_ms: 0,
+        now_ms: CREATED_MS,
+    });
     state.apply(&claim).unwrap();
     let result = |event| WorkResult {
         event: EventId(event),
@@ -122,7 +133,7 @@ fn contents_are_dropped_when_no_name_or_event_refers_to_them() {
         end: WorkEnd::Done,
     };
     let results = vec![result(1), result(2)];
-    let complete = Command::Complete { node: NodeId(1), session: SessionId(1), results, now_ms: CREATED_MS };
+    let complete = Command::Queue(Complete { node: NodeId(1), session: SessionId(1), results, now_ms: CREATED_MS });
     state.apply(&complete).unwrap();
     assert!(state.contents.is_empty());
     state.check_invariants().unwrap();
@@ -132,12 +143,12 @@ fn contents_are_dropped_when_no_name_or_event_refers_to_them() {
 fn the_only_holder_of_a_blob_cannot_be_removed() {
     let mut state = three_nodes();
     state.apply(&stored("b", "x", 1, 1)).unwrap();
-    state.apply(&Command::ReplicaLost { blob: BlobId(1), node: NodeId(2) }).unwrap();
-    state.apply(&Command::ReplicaLost { blob: BlobId(1), node: NodeId(1) }).unwrap();
+    state.apply(&ReplicaLost { blob: BlobId(1), node: NodeId(2) }.into()).unwrap();
+    state.apply(&ReplicaLost { blob: BlobId(1), node: NodeId(1) }.into()).unwrap();
     assert_eq!(state.contents.get(&BlobId(1)).unwrap().holders, [NodeId(1)], "something may be left of it");
-    let remove = Command::RemoveMember { node: NodeId(1), now_ms: CREATED_MS };
-    assert_eq!(state.apply(&remove), Err(Rejection::OnlyHolder { node: NodeId(1), contents: 1 }));
-    state.apply(&Command::ReplicaAdded { blob: BlobId(1), node: NodeId(3) }).unwrap();
+    let remove = Command::Members(RemoveMember { node: NodeId(1), now_ms: CREATED_MS });
+    assert_eq!(state.apply(&remove), Err(OnlyHolder { node: NodeId(1), contents: 1 }.into()));
+    state.apply(&ReplicaAdded { blob: BlobId(1), node: NodeId(3) }.into()).unwrap();
     state.apply(&remove).unwrap();
     assert_eq!(state.contents.get(&BlobId(1)).unwrap().holders, [NodeId(3)]);
     state.check_invariants().unwrap();
@@ -148,10 +159,10 @@ fn a_recreated_account_does_not_receive_files_sent_to_its_predecessor() {
     let mut state = three_nodes();
     let made_ms = |state: &State| state.partners.accounts().get(&name("b")).unwrap().created_ms;
     let former_ms = made_ms(&state);
-    state.apply(&Command::RemoveAccount { name: name("b") }).unwrap();
+    state.apply(&RemoveAccount { name: name("b") }.into()).unwrap();
     state.apply(&account("b")).unwrap();
     let refused = state.apply(&stored_for("b", "x", 1, former_ms));
-    assert_eq!(refused, Err(Rejection::NoSuchAccount { name: name("b") }));
+    assert_eq!(refused, Err(NoSuchAccount { name: name("b") }.into()));
     let now_ms = made_ms(&state);
     assert!(matches!(state.apply(&stored_for("b", "x", 1, now_ms)), Ok(Outcome::FileStored { .. })));
 }

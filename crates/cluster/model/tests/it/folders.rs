@@ -7,7 +7,10 @@ use flotilla_model::*;
 /// The command that switches the cluster to the newest formats.
 pub(crate) fn begin() -> Command {
     let mut begin = set(parameter_names::FORMATS, 0);
-    if let Command::SetParameters { changes: ParameterChanges::One(ParameterChange { value, .. }), .. } = &mut begin {
+    if let Command::Parameters(SetParameters {
+        changes: ParameterChanges::One(ParameterChange { value, .. }), ..
+    }) = &mut begin
+    {
         *value = Some(Release::newest().to_string());
     }
     begin
@@ -16,7 +19,7 @@ pub(crate) fn begin() -> Command {
 /// An upload of this many bytes, with a client modification time of 7.
 pub(crate) fn sent(account: &str, file: &str, blob: u128, bytes: u64) -> Command {
     let mut inner = stored(account, file, blob, 1);
-    if let Command::StoreFile(StoreFile { file: FileStored { length, .. }, .. }) = &mut inner {
+    if let Command::Files(StoreFile(StoreFile { file: FileStored { length, .. }, .. })) = &mut inner {
         *length = bytes;
     }
     crate::common::store_file(None, Some(7), inner)
@@ -36,27 +39,33 @@ fn apply(state: &mut State, command: Command) -> Result<Outcome, Rejection> {
 
 fn copy(from: &str, to: &str) -> Command {
     let (from, to) = (path(from), path(to));
-    Command::CopyEntry(CopyEntry {
+    Command::Files(CopyEntry(CopyEntry {
         account: name("b"),
         from,
         to,
         replaces: Replaces::Nothing,
         is_shallow: false,
         now_ms: CREATED_MS,
-    })
+    }))
 }
 
 fn relocate(account: &str, from: &str, to: &str) -> Command {
     let (from, to) = (path(from), path(to));
-    Command::MoveEntry(MoveEntry { account: name(account), from, to, replaces: Replaces::File, now_ms: CREATED_MS })
+    Command::Files(MoveEntry(MoveEntry {
+        account: name(account),
+        from,
+        to,
+        replaces: Replaces::File,
+        now_ms: CREATED_MS,
+    }))
 }
 
 fn remove(folder: &str, with_contents: bool) -> Command {
-    Command::RemoveFolder { account: name("b"), path: path(folder), with_contents, now_ms: CREATED_MS }
+    Command::Files(RemoveFolder { account: name("b"), path: path(folder), with_contents, now_ms: CREATED_MS })
 }
 
 fn make(folder: &str) -> Command {
-    Command::MakeFolder { account: name("b"), path: path(folder), now_ms: CREATED_MS }
+    MakeFolder { account: name("b"), path: path(folder), now_ms: CREATED_MS }.into()
 }
 
 fn paths(state: &State) -> Vec<String> {
@@ -68,10 +77,10 @@ fn a_folder_can_exist_without_files() {
     let mut state = upgraded();
     apply(&mut state, make("d/e")).unwrap();
     assert!(state.folder(&name("b"), "d/e").unwrap().is_empty());
-    assert_eq!(apply(&mut state, make("d")), Err(Rejection::NameTaken { path: path("d") }));
+    assert_eq!(apply(&mut state, make("d")), Err(NameTaken { path: path("d") }.into()));
     apply(&mut state, stored("b", "d/x", 1, 1)).unwrap();
-    apply(&mut state, Command::RemoveFile { account: name("b"), path: path("d/x"), expected: None }).unwrap();
-    assert_eq!(apply(&mut state, remove("d", false)), Err(Rejection::FolderNotEmpty { folder: path("d") }));
+    apply(&mut state, Command::Files(RemoveFile { account: name("b"), path: path("d/x"), expected: None })).unwrap();
+    assert_eq!(apply(&mut state, remove("d", false)), Err(FolderNotEmpty { folder: path("d") }.into()));
     apply(&mut state, remove("d/e", false)).unwrap();
     apply(&mut state, remove("d", false)).unwrap();
     assert!(!state.folder_exists(&name("b"), "d"));
@@ -82,7 +91,7 @@ fn an_old_log_replays_without_empty_folders() {
     let mut state = three_nodes();
     apply(&mut state, stored("b", "d/e/x", 1, 1)).unwrap();
     assert!(state.folder_exists(&name("b"), "d/e"));
-    apply(&mut state, Command::RemoveFile { account: name("b"), path: path("d/e/x"), expected: None }).unwrap();
+    apply(&mut state, Command::Files(RemoveFile { account: name("b"), path: path("d/e/x"), expected: None })).unwrap();
     assert!(!state.folder_exists(&name("b"), "d"));
 }
 
@@ -92,7 +101,7 @@ fn folders_are_moved_copied_and_removed_as_a_whole() {
     for (blob, file) in (1..).zip(["d/1", "d/e/2", "f"]) {
         apply(&mut state, stored("b", file, blob, 1)).unwrap();
     }
-    assert_eq!(apply(&mut state, copy("d", "d/e/copy")), Err(Rejection::IntoItself));
+    assert_eq!(apply(&mut state, copy("d", "d/e/copy")), Err(IntoItself.into()));
     assert_eq!(apply(&mut state, copy("d", "f")), Err(Rejection::ConditionFailed));
     apply(&mut state, copy("d", "g/h")).unwrap();
     apply(&mut state, relocate("b", "d", "i")).unwrap();
@@ -115,7 +124,7 @@ fn large_folders_are_copied_and_removed_before_references_are_recounted() {
     apply(&mut state, copy("d", "e")).unwrap();
     apply(&mut state, remove("d", true)).unwrap();
     // The blob's only other name is in a copy that has not been counted yet.
-    apply(&mut state, Command::RemoveFile { account: name("b"), path: path("e/7"), expected: None }).unwrap();
+    apply(&mut state, Command::Files(RemoveFile { account: name("b"), path: path("e/7"), expected: None })).unwrap();
     assert!(queue::next_deadline_ms(&state).is_some_and(|due_ms| due_ms <= state.clock_ms()));
     apply(&mut state, Command::Tick { now_ms: CREATED_MS }).unwrap();
     assert_eq!((state.contents.len(), state.files.usage(&name("b")).files), (999, 999));
@@ -126,13 +135,13 @@ fn large_folders_are_copied_and_removed_before_references_are_recounted() {
 fn quotas_apply_to_copies() {
     let mut state = upgraded();
     apply(&mut state, stored("b", "d/x", 1, 1)).unwrap();
-    let quota = Command::PutAccount(PutAccount {
+    let quota = Command::Partners(PutAccount(PutAccount {
         quota_bytes: Some(Some(20)),
         quota_files: Some(None),
         ..PutAccount::new(name("b"), CREATED_MS)
-    });
+    }));
     apply(&mut state, quota).unwrap();
-    assert_eq!(apply(&mut state, copy("d", "e")), Err(Rejection::QuotaBytes { limit: 20 }));
+    assert_eq!(apply(&mut state, copy("d", "e")), Err(QuotaBytes { limit: 20 }.into()));
 }
 
 #[test]
@@ -151,13 +160,13 @@ fn a_route_starts_only_when_the_file_has_its_final_name() {
     );
     apply(&mut state, relocate("a", "in/pay.csv", "in/paid.csv")).unwrap();
     assert_eq!(state.queue.events().len(), 1, "a further rename brings nothing new");
-    let by_the_old_command = Command::MoveFile {
+    let by_the_old_command = Command::Files(MoveFile {
         account: name("a"),
         from: path("x.tmp"),
         to: path("x"),
         overwrite: true,
         now_ms: CREATED_MS,
-    };
+    });
     apply(&mut state, sent("a", "x.tmp", 2, 10)).unwrap();
     apply(&mut state, by_the_old_command).unwrap();
     assert_eq!(state.queue.events().len(), 2);
@@ -176,7 +185,7 @@ fn an_empty_file_and_its_later_contents_count_as_one_arrival() {
     let token = LockToken(1);
     apply(&mut state, sent("a", "x", 1, 0)).unwrap();
     assert_eq!(state_name(&state, EventId(1)), "waiting");
-    apply(&mut state, Command::LockEntry { account: name("a"), token, lock: lock(300_000), now_ms: CREATED_MS })
+    apply(&mut state, Command::Files(LockEntry { account: name("a"), token, lock: lock(300_000), now_ms: CREATED_MS }))
         .unwrap();
     passes(&mut state, 200_000);
     assert_eq!(state_name(&state, EventId(1)), "waiting", "whoever has locked it is sending");
@@ -194,13 +203,13 @@ fn times_and_properties_are_copied_with_their_entry() {
     let mut state = upgraded();
     apply(&mut state, sent("b", "d/x", 1, 10)).unwrap();
     let note = |path: &str, value: Option<&str>| {
-        Command::ChangeProperties(ChangeProperties {
+        Command::Files(ChangeProperties(ChangeProperties {
             account: name("b"),
             path: path.to_owned(),
             client_modified_ms: None,
             properties: vec![("{urn:x}colour".to_owned(), value.map(str::to_owned))],
             now_ms: CREATED_MS,
-        })
+        }))
     };
     apply(&mut state, note("d/x", Some("red"))).unwrap();
     apply(&mut state, copy("d", "e")).unwrap();
@@ -208,10 +217,7 @@ fn times_and_properties_are_copied_with_their_entry() {
     let file = |file: &str| state.file(&name("b"), &path(file)).unwrap();
     assert_eq!((file("e/x").modified_ms(), file("d/x").properties.clone()), (7, None));
     assert_eq!(file("e/x").properties.as_ref().unwrap()["{urn:x}colour"], "red");
-    assert_eq!(
-        apply(&mut state, note("", Some(&"x".repeat(17_000)))),
-        Err(Rejection::PropertiesTooLong { limit: 16_384 })
-    );
+    assert_eq!(apply(&mut state, note("", Some(&"x".repeat(17_000)))), Err(PropertiesTooLong { limit: 16_384 }.into()));
     apply(&mut state, note("", Some("top"))).unwrap();
     assert!(state.folder(&name("b"), "").unwrap().record().properties.is_some());
 }
@@ -220,28 +226,30 @@ fn times_and_properties_are_copied_with_their_entry() {
 fn conflicting_locks_are_refused_until_the_first_one_expires() {
     let mut state = upgraded();
     apply(&mut state, make("d/e")).unwrap();
-    let lock = |number, folder: &str, is_deep| Command::LockEntry {
-        account: name("b"),
-        token: LockToken(number),
-        lock: Lock {
-            path: folder.to_owned(),
-            is_deep,
-            is_shared: false,
-            owner: String::new(),
-            expires_ms: CREATED_MS + number as u64 * 1000,
-        },
-        now_ms: CREATED_MS,
+    let lock = |number, folder: &str, is_deep| {
+        Command::Files(LockEntry {
+            account: name("b"),
+            token: LockToken(number),
+            lock: Lock {
+                path: folder.to_owned(),
+                is_deep,
+                is_shared: false,
+                owner: String::new(),
+                expires_ms: CREATED_MS + number as u64 * 1000,
+            },
+            now_ms: CREATED_MS,
+        })
     };
     apply(&mut state, lock(1, "d", true)).unwrap();
     apply(&mut state, lock(1, "d", true)).unwrap();
-    assert_eq!(apply(&mut state, lock(2, "d/e", false)), Err(Rejection::Locked { path: "d".to_owned() }));
+    assert_eq!(apply(&mut state, lock(2, "d/e", false)), Err(Locked { path: "d".to_owned() }.into()));
     passes(&mut state, 1000);
     assert!(state.files.locks().is_empty());
     apply(&mut state, lock(2, "d/e", false)).unwrap();
     apply(&mut state, remove("d", true)).unwrap();
     assert!(state.files.locks().is_empty(), "what is gone is not locked");
-    let unlock = Command::Unlock { account: name("b"), token: LockToken(2), now_ms: CREATED_MS };
-    assert_eq!(apply(&mut state, unlock), Err(Rejection::NoSuchLock));
+    let unlock = Command::Files(Unlock { account: name("b"), token: LockToken(2), now_ms: CREATED_MS });
+    assert_eq!(apply(&mut state, unlock), Err(NoSuchLock.into()));
 }
 
 #[test]

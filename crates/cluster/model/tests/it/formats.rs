@@ -8,7 +8,7 @@ fn cluster(versions: [&str; 3]) -> State {
     let mut state = three_nodes();
     for (node, version) in (1..).zip(versions) {
         let mut command = started(node, 10 + node);
-        if let Command::NodeStarted(NodeStarted { version: own, .. }) = &mut command {
+        if let Command::Members(NodeStarted(NodeStarted { version: own, .. })) = &mut command {
             *own = version.to_owned();
         }
         state.apply(&command).unwrap();
@@ -18,8 +18,10 @@ fn cluster(versions: [&str; 3]) -> State {
 
 fn with_parameter(mut state: State, name: &str, value: &str) -> State {
     let mut command = set(name, 0);
-    if let Command::SetParameters { changes: ParameterChanges::One(ParameterChange { value: own, .. }), .. } =
-        &mut command
+    if let Command::Parameters(SetParameters {
+        changes: ParameterChanges::One(ParameterChange { value: own, .. }),
+        ..
+    }) = &mut command
     {
         *own = Some(value.to_owned());
     }
@@ -42,8 +44,9 @@ fn snapshot_head(state: &State) -> SnapshotHead {
 
 #[test]
 fn new_features_require_a_finished_upgrade() {
-    let with_setting =
-        |setting| Command::PutAccount(PutAccount { settings: vec![setting], ..PutAccount::new(name("a"), CREATED_MS) });
+    let with_setting = |setting| {
+        Command::Partners(PutAccount(PutAccount { settings: vec![setting], ..PutAccount::new(name("a"), CREATED_MS) }))
+    };
     let new = [SET_BACK, with_setting(StoredSetting::UnroutedFiles(None)), set(parameter_names::STORE_FAULT, 1)];
     let old = [with_setting(StoredSetting::KeysOnly(true)), set("Files.replicas", 2), account("c")];
     let during = with_formats(["0.9.0", "0.10.0", "0.10.0"], "0.9");

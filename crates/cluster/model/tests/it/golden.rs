@@ -26,35 +26,37 @@ fn variant(command: &Command) -> String {
 /// The command's name and fields, formatted identically whether the fields are inline or in a struct of the same name.
 fn text_of(command: &Command) -> String {
     let text = format!("{command:?}");
+    let subject = text.split_once('(').filter(|_| !text.starts_with(command.name()));
+    let text = subject.and_then(|(_, rest)| rest.strip_suffix(')')).unwrap_or(&text);
     let within = text.strip_prefix(&format!("{}(", variant(command))).and_then(|rest| rest.strip_suffix(')'));
-    within.unwrap_or(&text).to_owned()
+    within.unwrap_or(text).to_owned()
 }
 
 fn samples_of_administration() -> Vec<Command> {
     vec![
         admit(1, None),
         account("a"),
-        Command::CreateCluster {
+        Command::Members(CreateCluster {
             id: 7,
             name: "test".to_owned(),
             parameters: vec![("a".to_owned(), "1".to_owned())],
             now_ms: CREATED_MS,
-        },
-        Command::CreateJoinToken {
+        }),
+        Command::Members(CreateJoinToken {
             secret_hash: Sha256([1; 32]),
             expires_ms: CREATED_MS,
             created_by: "admin".to_owned(),
             now_ms: CREATED_MS,
-        },
-        Command::PutAdministrator {
+        }),
+        Command::Administrators(PutAdministrator {
             name: name("admin"),
             password: Some(Password::Hash("$argon2id$".to_owned())),
             role: Some(AdministratorRole::Administrator),
             accounts: None,
             must_change_password: true,
             now_ms: CREATED_MS,
-        },
-        Command::RemoveAdministrator { name: name("admin") },
+        }),
+        Command::Administrators(RemoveAdministrator { name: name("admin") }),
         Command::Once {
             key: Sha256([1; 32]),
             request: Sha256([2; 32]),
@@ -64,11 +66,14 @@ fn samples_of_administration() -> Vec<Command> {
         Command::IfVersion {
             row: VersionedRow::Administrator(name("admin")),
             expected_version: 300,
-            command: EncodedCommand::new(&Command::RemoveAdministrator { name: name("admin") }),
+            command: EncodedCommand::new(&RemoveAdministrator { name: name("admin") }.into()),
         },
         add_certificate(1, "admin"),
         Command::erase(CREATED_MS),
-        Command::RemoveAdministratorCertificate { administrator: name("admin"), fingerprint: Sha256([1; 32]) },
+        Command::Administrators(RemoveAdministratorCertificate {
+            administrator: name("admin"),
+            fingerprint: Sha256([1; 32]),
+        }),
         delegate("dora", &["a", "b"]),
     ]
 }
@@ -76,7 +81,7 @@ fn samples_of_administration() -> Vec<Command> {
 pub(crate) fn samples() -> BTreeMap<String, Command> {
     let mut samples = samples_of_administration();
     samples.extend([
-        Command::PublishEvents {
+        Command::Queue(PublishEvents {
             account: name("a"),
             node: NodeId(2),
             events: vec![
@@ -93,21 +98,21 @@ pub(crate) fn samples() -> BTreeMap<String, Command> {
                 },
             ],
             now_ms: CREATED_MS,
-        },
-        Command::ChangeEvents {
+        }),
+        Command::Queue(ChangeEvents {
             events: vec![EventId(1), EventId(300)],
             action: EventAction::Retry { steps: Some(vec![Step::CHECKSUM]) },
             now_ms: CREATED_MS,
-        },
+        }),
         kind_route("a", "order.*", Some("bulk")),
-        Command::TrustAuthority {
+        Command::Trust(TrustAuthority {
             authority: Authority {
                 fingerprint: "ca".to_owned(),
                 certificate_pem: "PEM".to_owned(),
                 node: Some(NodeId(1)),
                 added_ms: CREATED_MS,
             },
-        },
+        }),
     ]);
     samples.extend(crate::automation::samples());
     samples.extend(crate::account_import::samples());
@@ -176,7 +181,7 @@ fn steps_and_work_ends_keep_their_encoding() {
     keeps(WorkEnd::Postponed { reason: "no".to_owned(), delay_ms: 300 }, "05026e6fac02");
     keeps(WorkEnd::Waiting { reason: "no".to_owned(), delay_ms: 300 }, "06026e6fac02");
     let action = EventAction::RetryWithCurrentRoute;
-    keeps_command(&Command::ChangeEvents { events: Vec::new(), action, now_ms: 0 }, "1d000400");
+    keeps_command(&Command::Queue(ChangeEvents { events: Vec::new(), action, now_ms: 0 }), "1d000400");
     let paths = vec![FilePath::parse("p").unwrap()];
     keeps(RunChange::NameAtSite { site: "s".to_owned(), first: 2, paths }, "0c017302010170");
     let (originals, results) = (OriginalFate::Moved(vec![FilePath::parse("p").unwrap()]), Some(Vec::new()));

@@ -12,11 +12,11 @@ pub(crate) fn put(of: &str) -> Command {
         settings: "{}".to_owned(),
         ..Integration::default()
     };
-    Command::PutIntegration { name: name(of), integration, expected_version: None, now_ms: CREATED_MS }
+    Command::Integrations(PutIntegration { name: name(of), integration, expected_version: None, now_ms: CREATED_MS })
 }
 
 pub(crate) fn refused(of: &str) -> Command {
-    Command::DirectoryAnswered { name: name(of), was_right: false, now_ms: CREATED_MS }
+    DirectoryAnswered { name: name(of), was_right: false, now_ms: CREATED_MS }.into()
 }
 
 #[test]
@@ -24,18 +24,20 @@ fn integrations_can_be_resealed_and_removed() {
     let mut state = three_nodes();
     state.apply(&crate::folders::begin()).unwrap();
     state.apply(&put("corp")).unwrap();
-    let seal = |former: u8| Command::SealIntegration {
-        name: name("corp"),
-        former: Sealed(vec![former]),
-        secret: Sealed(vec![2]),
+    let seal = |former: u8| {
+        Command::Integrations(SealIntegration {
+            name: name("corp"),
+            former: Sealed(vec![former]),
+            secret: Sealed(vec![2]),
+        })
     };
     state.apply(&seal(1)).unwrap();
     assert!(state.apply(&seal(1)).is_err(), "it was set anew meanwhile");
     assert_eq!(state.integrations.get(&name("corp")).unwrap().secret, Some(Sealed(vec![2])));
-    let remove = |expected_version| Command::RemoveIntegration { name: name("corp"), expected_version };
+    let remove = |expected_version| Command::Integrations(RemoveIntegration { name: name("corp"), expected_version });
     assert!(matches!(state.apply(&remove(Some(1))), Err(Rejection::VersionConflict { .. })));
     state.apply(&remove(None)).unwrap();
-    assert!(matches!(state.apply(&remove(None)), Err(Rejection::NoSuchIntegration { .. })));
+    assert!(matches!(state.apply(&remove(None)), Err(Rejection::Integrations(NoSuchIntegration { .. }))));
 }
 
 #[test]
@@ -53,7 +55,8 @@ fn failed_password_attempts_are_counted_for_15_minutes() {
         (3, 0)
     );
     state.apply(&Command::Tick { now_ms: later_ms + 1 }).unwrap();
-    let answered = |was_right| Command::DirectoryAnswered { name: ann.clone(), was_right, now_ms: later_ms + 1 };
+    let answered =
+        |was_right| Command::Partners(DirectoryAnswered { name: ann.clone(), was_right, now_ms: later_ms + 1 });
     state.apply(&answered(false)).unwrap();
     assert_eq!(state.partners.directory_refusals(&ann, later_ms + 1), 1);
     // As in the directory itself, a correct password resets the count.

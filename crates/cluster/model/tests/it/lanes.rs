@@ -12,7 +12,7 @@ fn lane(text: &str) -> LaneName {
 }
 
 fn set_lane(text: &str, weight: Option<u32>, is_paused: Option<bool>) -> Command {
-    Command::SetLane { lane: lane(text), weight, is_paused, now_ms: CREATED_MS }
+    SetLane { lane: lane(text), weight, is_paused, now_ms: CREATED_MS }.into()
 }
 
 /// Accounts `a` and `b`, both with a route for all kinds.
@@ -136,8 +136,13 @@ fn a_lane_that_leaves_and_rejoins_gets_no_more_than_its_share() {
 #[test]
 fn a_flood_does_not_starve_events_from_a_non_claiming_node() {
     for away in [
-        Command::NodeLost { node: NodeId(2), session: SessionId(2), reason: "gone".to_owned(), now_ms: CREATED_MS },
-        Command::SetTransactionManager { node: Some(NodeId(2)), is_stopped: true, now_ms: CREATED_MS },
+        Command::Members(NodeLost {
+            node: NodeId(2),
+            session: SessionId(2),
+            reason: "gone".to_owned(),
+            now_ms: CREATED_MS,
+        }),
+        Command::Members(SetTransactionManager { node: Some(NodeId(2)), is_stopped: true, now_ms: CREATED_MS }),
     ] {
         let mut state = two_lanes();
         flood(&mut state, "a", 1, 1000);
@@ -156,9 +161,11 @@ fn a_flood_does_not_starve_events_from_a_witness() {
     let token = Sha256([4; 32]);
     let created_by = "ada".to_owned();
     let expires_ms = CREATED_MS + 60_000;
-    state.apply(&Command::CreateJoinToken { secret_hash: token, expires_ms, created_by, now_ms: CREATED_MS }).unwrap();
+    state
+        .apply(&Command::Members(CreateJoinToken { secret_hash: token, expires_ms, created_by, now_ms: CREATED_MS }))
+        .unwrap();
     let mut witness = admit(4, Some(token));
-    if let Command::AdmitMember(AdmitMember { role, .. }) = &mut witness {
+    if let Command::Members(AdmitMember(AdmitMember { role, .. })) = &mut witness {
         *role = MemberRole::Witness;
     }
     state.apply(&witness).unwrap();
@@ -203,7 +210,7 @@ fn new_urgent_events_do_not_prevent_old_events_from_being_stolen() {
 fn out_of_range_weights_are_rejected() {
     let mut state = two_lanes();
     for weight in [0, 1001] {
-        assert_eq!(state.apply(&set_lane("a", Some(weight), None)), Err(Rejection::LaneWeight { limit: 1000 }));
+        assert_eq!(state.apply(&set_lane("a", Some(weight), None)), Err(LaneWeight { limit: 1000 }.into()));
     }
 }
 
@@ -229,12 +236,12 @@ fn counts_and_ages_are_reported_per_lane() {
 fn an_empty_lane_is_removed_with_its_account() {
     let mut state = two_lanes();
     flood(&mut state, "b", 1, 1);
-    state.apply(&Command::RemoveAccount { name: name("b") }).unwrap();
+    state.apply(&RemoveAccount { name: name("b") }.into()).unwrap();
     assert!(state.queue.lane(&lane("b")).is_some());
     let id = claimed(&mut state, 1, 1)[0];
     ended(&mut state, id, WorkEnd::Done);
     state.apply(&account("b")).unwrap();
-    state.apply(&Command::RemoveAccount { name: name("b") }).unwrap();
+    state.apply(&RemoveAccount { name: name("b") }.into()).unwrap();
     assert!(state.queue.lane(&lane("b")).is_none());
     state.check_invariants().unwrap();
 }

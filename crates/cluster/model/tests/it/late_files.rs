@@ -39,7 +39,9 @@ fn payments() -> State {
 }
 
 fn upload(state: &mut State, account: &str, file: &str, blob: u128, bytes: u128) {
-    let Command::StoreFile(StoreFile { file: like, .. }) = stored(account, file, bytes, 1) else { unreachable!() };
+    let Command::Files(StoreFile(StoreFile { file: like, .. })) = stored(account, file, bytes, 1) else {
+        unreachable!()
+    };
     let (holders, now_ms) = (state.servers().to_vec(), state.clock_ms());
     apply(state, [Command::from(FileStored { blob: BlobId(blob), holders, now_ms, ..like })]);
 }
@@ -60,11 +62,11 @@ fn rename(state: &mut State, account: &str, from: &str, to: &str) {
         at_ms: now_ms,
     };
     let moved = MoveEntry { account, from: path(from), to: path(to), replaces: Replaces::File, now_ms };
-    apply(state, [Command::MoveEntry(moved), Command::RecordActivity { rows: vec![row], now_ms }]);
+    apply(state, [Command::Files(MoveEntry(moved)), Command::Tracking(RecordActivity { rows: vec![row], now_ms })]);
 }
 
 fn delete(state: &mut State, account: &str, file: &str) {
-    apply(state, [Command::RemoveFile { account: name(account), path: path(file), expected: None }]);
+    apply(state, [Command::Files(RemoveFile { account: name(account), path: path(file), expected: None })]);
 }
 
 /// Lets the event's `send` step report its files.
@@ -79,7 +81,7 @@ fn begins(state: &mut State, event: EventId, step: u32) {
     else {
         panic!("no lease")
     };
-    apply(state, [Command::BeginStep { event, attempt, node, session, step, now_ms: CREATED_MS }]);
+    apply(state, [Command::Queue(BeginStep { event, attempt, node, session, step, now_ms: CREATED_MS })]);
 }
 
 fn files(state: &State) -> Vec<String> {
@@ -87,18 +89,18 @@ fn files(state: &State) -> Vec<String> {
 }
 
 fn restore_command(changes: Vec<LateChange>) -> Command {
-    Command::RestoreLateFiles { cluster: 7, node: RESERVE, changes: LateChanges(changes), now_ms: CREATED_MS }
+    Command::Recovery(RestoreLateFiles { cluster: 7, node: RESERVE, changes: LateChanges(changes), now_ms: CREATED_MS })
 }
 
 fn stage_command((contents, length, sha256): (BlobId, u64, Sha256), holders: Vec<NodeId>) -> Command {
-    Command::StageLateContents(StageLateContents {
+    Command::Recovery(RecoveryCommand::StageLateContents(StageLateContents {
         contents,
         length,
         sha256,
         encrypted: None,
         holders,
         now_ms: CREATED_MS,
-    })
+    }))
 }
 
 impl Sites {
@@ -236,7 +238,7 @@ fn names_follow_the_old_site_unless_the_new_site_has_changed_them() {
         }
         delete(&mut sites.old, "b", "deleted");
         let now_ms = sites.old.clock_ms();
-        apply(&mut sites.old, [Command::MakeFolder { account: name("b"), path: path("empty"), now_ms }]);
+        apply(&mut sites.old, [Command::Files(MakeFolder { account: name("b"), path: path("empty"), now_ms })]);
         rename(&mut sites.new, "b", "moved-here", "there");
         rename(&mut sites.new, "b", "mine", "ours");
         delete(&mut sites.new, "b", "gone-here");
@@ -347,7 +349,7 @@ fn a_log_that_ends_before_the_reserves_changes_nothing_but_supplies_contents() {
     let (plan, mut new) = (sites.plan(), sites.new.clone());
     assert_eq!((plan.items.len(), plan.unavailable), (0, vec![BlobId(1)]));
     let wrong = stage_command((BlobId(1), 11, Sha256([9; 32])), vec![RESERVE]);
-    assert_eq!(new.apply(&wrong), Err(Rejection::BlobTaken { blob: BlobId(1) }));
+    assert_eq!(new.apply(&wrong), Err(BlobTaken { blob: BlobId(1) }.into()));
     apply(&mut new, [stage_command((BlobId(1), 11, Sha256([1; 32])), vec![RESERVE])]);
     assert!(!new.contents.lacks_contents(BlobId(1)));
 }
@@ -377,7 +379,7 @@ fn a_taken_name_is_never_overwritten() {
     upload(&mut sites.old, "a", "pay", 1, 1);
     let planned = sites.pending();
     upload(&mut sites.new, "a", "pay", 2, 2);
-    assert_eq!(sites.make(&planned[0]), Some(Rejection::NameTaken { path: path("pay") }));
+    assert_eq!(sites.make(&planned[0]), Some(Rejection::Files(NameTaken { path: path("pay") })));
     assert!(!sites.new.contents.has_contents(BlobId(1)) && !sites.new.transfers.contains(&TransferId(1)));
     assert_eq!(sites.restore().omitted, ["pay"]);
     sites.keeps_both = true;
@@ -390,9 +392,11 @@ fn a_taken_name_is_never_overwritten() {
 fn a_message_id_and_a_fetched_version_bring_their_file_once() {
     let mut sites = busy_sites();
     sites.restore();
-    let Command::StoreAs2Message(mut message) = crate::as2_inbox::samples()[0].clone() else { unreachable!() };
+    let Command::As2(As2Command::StoreAs2Message(mut message)) = crate::as2_inbox::samples()[0].clone() else {
+        unreachable!()
+    };
     (message.file.file.blob, message.file.file.holders) = (BlobId(71), vec![RESERVE]);
-    let repeated = Command::StoreAs2Message(message);
+    let repeated = Command::As2(As2Command::StoreAs2Message(message));
     assert_eq!(sites.new.apply(&repeated), Err(Rejection::ConditionFailed));
     assert_eq!(sites.new.runs.fetched_from(Sha256([1; 32])).map(|(_, row)| row.blob).collect::<Vec<_>>(), [BlobId(4)]);
     assert_eq!(
@@ -417,7 +421,7 @@ fn a_scheduled_run_reserves_its_files_before_they_appear_and_keeps_each_files_st
     sends(&mut sites.old, run, &[(0, Delivered), (1, InDoubt)]);
     assert_eq!([1, 2, 3].map(|transfer| sites.deliveries(transfer)), [[Done], [OutcomeUnknown], [NotBegun]]);
     let planned = sites.pending();
-    assert_eq!(sites.make(&planned[1]), Some(Rejection::LateRunMissing { event: run }));
+    assert_eq!(sites.make(&planned[1]), Some(Rejection::Recovery(LateRunMissing { event: run })));
     assert_eq!(sites.make(&planned[0]), None);
     assert_eq!((sites.run(run).0, runs::reserved_files(&sites.new, &name("a")).len()), ("waiting", 3));
     assert_eq!(sites.restore(), Report::default());
@@ -440,7 +444,7 @@ fn a_published_file_appears_once_even_if_both_sites_published_it() {
             let (node, session, target_account, target_path) =
                 (NodeId(node), SessionId(node), name("b"), path("in/pay"));
             let publish = PublishFile { event, attempt, node, session, target_account, target_path, now_ms };
-            apply(state, [Command::PublishFile(publish)]);
+            apply(state, [Command::Runs(PublishFile(publish))]);
             ended(state, event, WorkEnd::Done);
             if is_collected {
                 delete(state, "b", "in/pay");
@@ -521,7 +525,7 @@ fn a_late_release_from_the_quarantine_is_named_until_it_is_repeated() {
     change(&mut state, event, refused(1));
     ended(&mut state, event, failed());
     let (mut sites, release) =
-        (Sites::parting_at(state, &[]), Command::EndQuarantine { blob: BlobId(1), releases: true });
+        (Sites::parting_at(state, &[]), Command::Files(EndQuarantine { blob: BlobId(1), releases: true }));
     apply(&mut sites.old, [release.clone()]);
     assert_eq!(sites.restore().omitted, ["pay"]);
     apply(&mut sites.new, [release]);
@@ -543,7 +547,7 @@ fn unscanned_files_stay_hidden_and_quarantined_ones_stay_in_the_quarantine() {
     assert_eq!(sites.restore(), Report::default());
     assert_eq!([1, 2, 3].map(|blob| sites.new.contents.is_held(BlobId(blob))), [true, false, true]);
     assert_eq!(files(&sites.new), ["a/clean=2", "a/unscanned=3"]);
-    apply(&mut sites.new, [Command::EndQuarantine { blob: BlobId(1), releases: true }]);
+    apply(&mut sites.new, [Command::Files(EndQuarantine { blob: BlobId(1), releases: true })]);
     assert_eq!((sites.run(infected), sites.run(EventId(3))), (("ready", 1, vec![]), ("ready", 0, vec![])));
 }
 
@@ -551,17 +555,17 @@ fn unscanned_files_stay_hidden_and_quarantined_ones_stay_in_the_quarantine() {
 fn a_missing_account_and_a_full_quota_keep_their_files_out_until_they_are_fixed() {
     let mut sites = Sites::parting_at(payments(), &[]);
     let created = |state: &State| {
-        let Command::PutAccount(put) = account("c") else { unreachable!() };
-        Command::PutAccount(PutAccount { now_ms: state.clock_ms(), ..put })
+        let Command::Partners(PutAccount(put)) = account("c") else { unreachable!() };
+        Command::Partners(PutAccount(PutAccount { now_ms: state.clock_ms(), ..put }))
     };
     let at_old = created(&sites.old);
     apply(&mut sites.old, [at_old]);
     upload(&mut sites.old, "c", "new", 1, 1);
     assert_eq!(sites.restore().omitted, ["new"]);
-    let Command::PutAccount(put) = created(&sites.new) else { unreachable!() };
-    let quota = |bytes| Command::PutAccount(PutAccount { quota_bytes: Some(Some(bytes)), ..put.clone() });
+    let Command::Partners(PutAccount(put)) = created(&sites.new) else { unreachable!() };
+    let quota = |bytes| Command::Partners(PutAccount(PutAccount { quota_bytes: Some(Some(bytes)), ..put.clone() }));
     apply(&mut sites.new, [quota(5)]);
-    assert_eq!(sites.make(&sites.pending()[0]), Some(Rejection::QuotaBytes { limit: 5 }));
+    assert_eq!(sites.make(&sites.pending()[0]), Some(Rejection::Files(QuotaBytes { limit: 5 })));
     apply(&mut sites.new, [quota(50)]);
     assert_eq!((sites.restore(), files(&sites.new)), (Report::default(), vec!["c/new=1".to_owned()]));
 }
@@ -569,7 +573,7 @@ fn a_missing_account_and_a_full_quota_keep_their_files_out_until_they_are_fixed(
 #[test]
 fn only_the_site_of_the_last_forced_promotion_is_restored_and_unused_contents_expire() {
     let mut sites = Sites::parting_at(payments(), &[]);
-    assert_eq!(sites.old.apply(&restore_command(Vec::new())), Err(Rejection::NotTheOldSite));
+    assert_eq!(sites.old.apply(&restore_command(Vec::new())), Err(NotTheOldSite.into()));
     apply(&mut sites.new, [stage_command((BlobId(1), 2, Sha256([3; 32])), vec![RESERVE])]);
     for (after_ms, is_kept) in [(86_000_000, true), (400_000, false)] {
         passes(&mut sites.new, after_ms);

@@ -36,19 +36,19 @@ fn put(hash: &str, now_ms: u64) -> PutAccount {
 }
 
 fn change(state: &mut State, hash: &str, now_ms: u64) {
-    state.apply(&Command::PutAccount(put(hash, now_ms))).unwrap();
+    state.apply(&Command::Partners(PutAccount(put(hash, now_ms)))).unwrap();
 }
 
 fn put_ada(state: &mut State, password: Option<Password>, now_ms: u64) -> Administrator {
     let ada: AccountName = name("ada");
-    let command = Command::PutAdministrator {
+    let command = Command::Administrators(PutAdministrator {
         name: ada.clone(),
         password,
         role: None,
         accounts: None,
         must_change_password: false,
         now_ms,
-    };
+    });
     state.apply(&command).unwrap();
     state.administrators.get(&ada).unwrap().clone()
 }
@@ -89,9 +89,14 @@ fn only_a_new_password_restarts_the_time() {
     set_days(&mut state, PARTNER_PASSWORD_AGE, 90, day(0));
     change(&mut state, "imported", day(10));
     state
-        .apply(&Command::PutAccount(PutAccount { enabled: Some(true), ..PutAccount::new(name("a"), day(20)) }))
+        .apply(&Command::Partners(PutAccount(PutAccount {
+            enabled: Some(true),
+            ..PutAccount::new(name("a"), day(20))
+        })))
         .unwrap();
-    state.apply(&Command::PutAccount(PutAccount { is_same_password: true, ..put("renewed", day(30)) })).unwrap();
+    state
+        .apply(&Command::Partners(PutAccount(PutAccount { is_same_password: true, ..put("renewed", day(30)) })))
+        .unwrap();
     assert_eq!(expiry_ms(&state), Some(day(100)));
     assert_eq!(
         administrators::recent_account_passwords(&state, row(&state)),
@@ -128,7 +133,7 @@ fn the_history_keeps_only_the_hashes_that_the_rule_needs() {
     assert!(!format!("{:?}", row(&state)).contains("three"));
     state.apply(&set(PASSWORD_HISTORY, 0, day(2))).unwrap();
     assert!(administrators::recent_account_passwords(&state, row(&state)).is_empty());
-    state.apply(&Command::PutAccount(PutAccount::new(name("a"), day(2)))).unwrap();
+    state.apply(&Command::Partners(PutAccount(PutAccount::new(name("a"), day(2))))).unwrap();
     assert_eq!(row(&state).password_record, PasswordRecord::default());
 }
 

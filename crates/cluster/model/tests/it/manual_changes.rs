@@ -14,27 +14,30 @@ fn settings_of(settings: Value) -> Vec<StoredSetting> {
 }
 
 fn setting(settings: Value) -> Command {
-    Command::PutAccount(PutAccount { settings: settings_of(settings), ..PutAccount::new(name("a"), CREATED_MS) })
+    Command::Partners(PutAccount(PutAccount {
+        settings: settings_of(settings),
+        ..PutAccount::new(name("a"), CREATED_MS)
+    }))
 }
 
 fn enabled(is_enabled: bool) -> Command {
-    Command::PutAccount(PutAccount { enabled: Some(is_enabled), ..PutAccount::new(name("a"), CREATED_MS) })
+    Command::Partners(PutAccount(PutAccount { enabled: Some(is_enabled), ..PutAccount::new(name("a"), CREATED_MS) }))
 }
 
 fn password(hash: &str) -> Command {
     let password = Some(Password::Hash(hash.to_owned()));
-    Command::PutAccount(PutAccount { password, ..PutAccount::new(name("a"), CREATED_MS) })
+    Command::Partners(PutAccount(PutAccount { password, ..PutAccount::new(name("a"), CREATED_MS) }))
 }
 
 fn group(settings: Value) -> Command {
-    Command::PutPartnerGroup(PutPartnerGroup {
+    Command::Partners(PutPartnerGroup(PutPartnerGroup {
         name: name("g"),
         settings: settings_of(settings),
         quota_bytes: None,
         quota_files: None,
         expected_version: None,
         now_ms: CREATED_MS,
-    })
+    }))
 }
 
 fn key(fingerprint: &str, networks: &[&str]) -> Command {
@@ -48,23 +51,30 @@ fn key(fingerprint: &str, networks: &[&str]) -> Command {
         added_ms: 0,
         used_ms: None,
     });
-    Command::ChangeSshAccess { account: name("a"), change, now_ms: CREATED_MS }
+    ChangeSshAccess { account: name("a"), change, now_ms: CREATED_MS }.into()
 }
 
 fn no_key(fingerprint: &str) -> Command {
     let change = SshAccessChange::RemoveKey { fingerprint: fingerprint.to_owned() };
-    Command::ChangeSshAccess { account: name("a"), change, now_ms: CREATED_MS }
+    ChangeSshAccess { account: name("a"), change, now_ms: CREATED_MS }.into()
 }
 
 fn service(kind: &str, settings: Value) -> Command {
     let settings = Value::Object([(kind.to_owned(), settings)].into_iter().collect()).to_string();
     let integration = Integration { kind: kind.to_owned(), settings, ..Integration::default() };
-    Command::PutIntegration { name: name("s"), integration, expected_version: None, now_ms: CREATED_MS }
+    Command::Integrations(PutIntegration { name: name("s"), integration, expected_version: None, now_ms: CREATED_MS })
 }
 
 fn route(kind: &str, steps: Vec<Step>) -> Command {
     let kind = KindPattern::parse(kind).unwrap();
-    Command::PutKindRoute { account: name("a"), kind, steps, lane: None, priority: None, expected_version: None }
+    Command::Routes(PutKindRoute {
+        account: name("a"),
+        kind,
+        steps,
+        lane: None,
+        priority: None,
+        expected_version: None,
+    })
 }
 
 fn schedule(is_paused: bool) -> Command {
@@ -85,7 +95,7 @@ fn shared(accounts: &[&str]) -> Command {
         accounts: accounts.iter().map(|account| name(account)).collect(),
         expected_version: None,
     };
-    Command::ChangeSharedRoutes { change, now_ms: CREATED_MS }
+    ChangeSharedRoutes { change, now_ms: CREATED_MS }.into()
 }
 
 fn parameter(name: &str, value: &str) -> Command {
@@ -159,7 +169,7 @@ fn undoing_an_emergency_of_a_partner_is_recognised() {
     };
     for (file, hand, expected) in [
         (enabled(true), enabled(false), "it was disabled"),
-        (account("c"), Command::RemoveAccount { name: name("c") }, "it was removed"),
+        (account("c"), Command::Partners(RemoveAccount { name: name("c") }), "it was removed"),
         (setting(json!({"expires_ms": null})), setting(json!({"expires_ms": 5})), "expires_at was brought forward"),
         (password("leaked"), password("new"), "its password was replaced"),
         (key("K", &[]), no_key("K"), "the SSH key K was removed"),
@@ -194,7 +204,11 @@ fn undoing_an_emergency_of_a_route_or_service_is_recognised() {
         (site(json!({"host_keys": ["old"]})), site(json!({"host_keys": ["new"]})), "the host key old was removed"),
         (site(json!({"edges": ["a", "b"]})), site(json!({"edges": ["a"]})), "an entry was removed from edges"),
         (site(json!({})), site(json!({"certificates": ["pin"]})), "a certificate was pinned"),
-        (site(json!({})), Command::RemoveIntegration { name: name("s"), expected_version: None }, "it was removed"),
+        (
+            site(json!({})),
+            Command::Integrations(RemoveIntegration { name: name("s"), expected_version: None }),
+            "it was removed",
+        ),
         (as2(&["AA", "BB"]), as2(&["BB"]), "a certificate was removed"),
         (pgp("old"), pgp("revoked"), "the key was replaced"),
         (
@@ -252,8 +266,8 @@ fn a_removed_key_is_recognised_in_any_notation() {
 
 #[test]
 fn an_account_cannot_escape_the_lock_out_of_its_group() {
-    let Command::PutPartnerGroup(put) = group(json!({"networks": ["10.0.0.0/8"]})) else { unreachable!() };
-    let wide = Command::PutPartnerGroup(PutPartnerGroup { name: name("wide"), ..put });
+    let Command::Partners(PutPartnerGroup(put)) = group(json!({"networks": ["10.0.0.0/8"]})) else { unreachable!() };
+    let wide = Command::Partners(PutPartnerGroup(PutPartnerGroup { name: name("wide"), ..put }));
     let groups = |groups: &[&str]| setting(json!({"groups": groups}));
     let mut state = upgraded();
     by_file(&mut state, &[wide, group(json!({"notes": "n"})), groups(&["g"])]);
@@ -286,7 +300,7 @@ fn a_route_cannot_leave_a_paused_lane() {
     let mut state = upgraded();
     let lane = LaneName::parse("held").unwrap();
     by_file(&mut state, &[kind_route("a", "order.*", Some("held"))]);
-    by_hand(&mut state, &Command::SetLane { lane, weight: None, is_paused: Some(true), now_ms: CREATED_MS });
+    by_hand(&mut state, &Command::Queue(SetLane { lane, weight: None, is_paused: Some(true), now_ms: CREATED_MS }));
     assert!(stops(&state, &kind_route("a", "order.*", None)));
 }
 
@@ -296,7 +310,7 @@ fn pruning_ends_neither_a_hold_nor_a_lock_out() {
     by_hand(&mut state, &route("file.received.hold", vec![Step::CHECKSUM]));
     assert!(stops(&state, &route("file.received.hold", Vec::new())), "the unnamed route publishes");
     by_hand(&mut state, &enabled(false));
-    by_file(&mut state, &[Command::RemoveAccount { name: name("a") }]);
+    by_file(&mut state, &[Command::Partners(RemoveAccount { name: name("a") })]);
     assert!(stops(&state, &account("a")));
 }
 

@@ -40,7 +40,11 @@ fn a_command_without_an_old_form_is_written_with_named_fields() {
 #[test]
 fn named_fields_distinguish_removing_a_quota_from_keeping_it() {
     let password = Some(Password::Hash("$directory$corp$1".to_owned()));
-    let put = Command::PutAccount(PutAccount { password, quota_bytes: Some(None), ..PutAccount::new(name("a"), 1) });
+    let put = Command::Partners(PutAccount(PutAccount {
+        password,
+        quota_bytes: Some(None),
+        ..PutAccount::new(name("a"), 1)
+    }));
     assert_eq!(EncodedCommand::new(&put).decode(), Some(put));
 }
 

@@ -4,7 +4,7 @@ use crate::common::*;
 use flotilla_model::*;
 
 fn change(state: &mut State, events: &[EventId], action: EventAction) -> (u64, Vec<(EventId, Rejection)>) {
-    let command = Command::ChangeEvents { events: events.to_vec(), action, now_ms: CREATED_MS };
+    let command = Command::Queue(ChangeEvents { events: events.to_vec(), action, now_ms: CREATED_MS });
     match state.apply(&command).unwrap() {
         Outcome::EventsChanged { changed, refused } => (changed, refused),
         other => panic!("{other:?}"),
@@ -28,8 +28,8 @@ fn bulk_changes_report_the_rejected_events() {
     let (changed, refused) = change(&mut state, &ids, EventAction::Discard);
     assert_eq!(changed, 2);
     let expected = [
-        (EventId(3), Rejection::WrongEventState { event: EventId(3), state: "ready".to_owned() }),
-        (EventId(9), Rejection::NoSuchEvent { event: EventId(9) }),
+        (EventId(3), Rejection::Queue(WrongEventState { event: EventId(3), state: "ready".to_owned() })),
+        (EventId(9), Rejection::Queue(NoSuchEvent { event: EventId(9) })),
     ];
     assert_eq!(refused, expected);
     assert_eq!(end_of(&state, EventId(1)), Some(EventEnd::Discarded));
@@ -43,12 +43,12 @@ fn a_retry_with_another_route_starts_from_the_beginning() {
     let event = state.queue.events().get(&EventId(1)).unwrap();
     assert_eq!((event.next_step, event.failures, &event.route.steps), (0, 0, &steps));
     let publish = Step::Publish { account: name("nobody"), folder: String::new(), replaces: false };
-    let command = Command::ChangeEvents {
+    let command = Command::Queue(ChangeEvents {
         events: vec![EventId(2)],
         action: EventAction::Retry { steps: Some(vec![publish]) },
         now_ms: CREATED_MS,
-    };
-    assert_eq!(state.apply(&command), Err(Rejection::StepAccount { step: 0, account: name("nobody") }));
+    });
+    assert_eq!(state.apply(&command), Err(StepAccount { step: 0, account: name("nobody") }.into()));
 }
 
 #[test]
@@ -58,7 +58,7 @@ fn cancelling_a_leased_event_voids_its_lease() {
     assert_eq!(change(&mut state, &[EventId(3)], EventAction::Cancel), (1, vec![]));
     let result = WorkResult { event: EventId(3), attempt: 1, worker: WorkerId(1), steps: vec![], end: WorkEnd::Done };
     let complete =
-        Command::Complete { node: NodeId(1), session: SessionId(1), results: vec![result], now_ms: CREATED_MS };
+        Command::Queue(Complete { node: NodeId(1), session: SessionId(1), results: vec![result], now_ms: CREATED_MS });
     assert_eq!(state.apply(&complete), Ok(Outcome::Completed { stale: vec![EventId(3)] }));
     assert_eq!(end_of(&state, EventId(3)), Some(EventEnd::Cancelled));
 }
@@ -73,19 +73,19 @@ fn an_event_cannot_be_cancelled_during_a_non_repeatable_step() {
         idempotent: false,
         authorities_pem: None,
     });
-    let route = Command::PutKindRoute {
+    let route = Command::Routes(PutKindRoute {
         account: name("a"),
         kind: KindPattern::parse("order.*").unwrap(),
         steps: vec![webhook],
         lane: None,
         priority: None,
         expected_version: None,
-    };
+    });
     state.apply(&route).unwrap();
     let id = published(&mut state, "a", 1, vec![new_event("order.a")])[0];
     claimed(&mut state, 1, 1);
     let (node, session) = (NodeId(1), SessionId(1));
-    let begin = Command::BeginStep { event: id, attempt: 1, node, session, step: 0, now_ms: CREATED_MS };
+    let begin = Command::Queue(BeginStep { event: id, attempt: 1, node, session, step: 0, now_ms: CREATED_MS });
     state.apply(&begin).unwrap();
     assert_eq!(change(&mut state, &[id], EventAction::Cancel).0, 0);
     ended(&mut state, id, WorkEnd::OutcomeUnknown { step: 0, reason: "cut".to_owned() });
@@ -97,6 +97,6 @@ fn an_event_cannot_be_cancelled_during_a_non_repeatable_step() {
 fn one_command_changes_a_limited_number_of_events() {
     let mut state = three_nodes();
     let events = (1..=1025).map(EventId).collect();
-    let command = Command::ChangeEvents { events, action: EventAction::Discard, now_ms: CREATED_MS };
-    assert_eq!(state.apply(&command), Err(Rejection::TooManyEvents { limit: 1024 }));
+    let command = Command::Queue(ChangeEvents { events, action: EventAction::Discard, now_ms: CREATED_MS });
+    assert_eq!(state.apply(&command), Err(TooManyEvents { limit: 1024 }.into()));
 }

@@ -36,7 +36,7 @@ fn a_dead_letter_blocks_its_key_until_an_operator_decides() {
         claimed(&mut state, 1, 1);
         ended(&mut state, ids[0], WorkEnd::Failed { reason: "no".to_owned(), retryable: false });
         assert_eq!((state_name(&state, ids[0]), state_name(&state, ids[1])), ("dead", "blocked"));
-        let change = Command::ChangeEvents { events: vec![ids[0]], action, now_ms: CREATED_MS };
+        let change = Command::Queue(ChangeEvents { events: vec![ids[0]], action, now_ms: CREATED_MS });
         state.apply(&change).unwrap();
         assert_eq!(state_name(&state, ids[1]), if goes_on { "ready" } else { "blocked" });
         state.check_invariants().unwrap();
@@ -47,10 +47,12 @@ fn a_dead_letter_blocks_its_key_until_an_operator_decides() {
 fn an_account_with_ordered_events_cannot_be_removed() {
     let mut state = three_nodes();
     let id = published(&mut state, "a", 1, vec![keyed("k")])[0];
-    let remove = Command::RemoveAccount { name: name("a") };
-    assert_eq!(state.apply(&remove), Err(Rejection::AccountHasEvents { name: name("a"), event: id }));
-    assert_eq!(state.apply(&Command::RemoveAccount { name: name("b") }), Ok(Outcome::Done));
-    state.apply(&Command::ChangeEvents { events: vec![id], action: EventAction::Cancel, now_ms: CREATED_MS }).unwrap();
+    let remove = Command::Partners(RemoveAccount { name: name("a") });
+    assert_eq!(state.apply(&remove), Err(AccountHasEvents { name: name("a"), event: id }.into()));
+    assert_eq!(state.apply(&RemoveAccount { name: name("b") }.into()), Ok(Outcome::Done));
+    state
+        .apply(&Command::Queue(ChangeEvents { events: vec![id], action: EventAction::Cancel, now_ms: CREATED_MS }))
+        .unwrap();
     assert_eq!(state.apply(&remove), Ok(Outcome::Done));
 }
 
@@ -58,7 +60,7 @@ fn an_account_with_ordered_events_cannot_be_removed() {
 fn cancelling_a_blocked_event_does_not_unblock_later_ones() {
     let mut state = three_nodes();
     let ids = published(&mut state, "a", 1, vec![keyed("k"), keyed("k"), keyed("k")]);
-    let cancel = Command::ChangeEvents { events: vec![ids[1]], action: EventAction::Cancel, now_ms: CREATED_MS };
+    let cancel = Command::Queue(ChangeEvents { events: vec![ids[1]], action: EventAction::Cancel, now_ms: CREATED_MS });
     state.apply(&cancel).unwrap();
     assert_eq!(state_name(&state, ids[2]), "blocked");
     assert_eq!(claimed(&mut state, 1, 8), [ids[0]]);

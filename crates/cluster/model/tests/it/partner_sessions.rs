@@ -19,12 +19,12 @@ fn logged_in() -> State {
 }
 
 fn change(password_hash: Option<&str>, enabled: Option<bool>) -> Command {
-    Command::PutAccount(PutAccount {
+    Command::Partners(PutAccount(PutAccount {
         password: password_hash.map(str::to_owned).map(Password::Hash),
         enabled,
         quota_bytes: Some(Some(9)),
         ..PutAccount::new(name("b"), CREATED_MS)
-    })
+    }))
 }
 
 #[test]
@@ -33,8 +33,8 @@ fn losing_access_in_any_way_ends_every_session() {
         (change(None, None), 2),
         (change(Some("$argon2id$new"), None), 0),
         (change(None, Some(false)), 0),
-        (Command::RemoveAccount { name: name("b") }, 0),
-        (Command::EndPartnerSession { id: LoginSessionId(1) }, 1),
+        (Command::Partners(RemoveAccount { name: name("b") }), 0),
+        (Command::Partners(EndPartnerSession { id: LoginSessionId(1) }), 1),
         (Command::Tick { now_ms: CREATED_MS + 499_999 }, 2),
         (Command::Tick { now_ms: CREATED_MS + 500_000 }, 0),
     ] {
@@ -53,8 +53,8 @@ fn a_login_is_rejected_if_the_account_changed_after_the_password_check() {
     assert!(matches!(state.apply(&partner_session("b", 3, old)), Err(Rejection::VersionConflict { .. })));
     state.apply(&change(None, Some(false))).unwrap();
     let refused = state.apply(&partner_session("b", 3, version(&state)));
-    assert_eq!(refused, Err(Rejection::AccountDisabled { name: name("b") }));
-    assert!(matches!(state.apply(&partner_session("z", 3, 1)), Err(Rejection::NoSuchAccount { .. })));
+    assert_eq!(refused, Err(AccountDisabled { name: name("b") }.into()));
+    assert!(matches!(state.apply(&partner_session("z", 3, 1)), Err(Rejection::Partners(NoSuchAccount { .. }))));
 }
 
 #[test]

@@ -13,7 +13,7 @@ use crate::encryption::{add_key, change};
 use crate::folders::begin;
 use crate::zones::set_zone;
 
-const ONE_ZONE: Rejection = Rejection::TooFewZones { zones: 1, needed: 2 };
+const ONE_ZONE: Rejection = Rejection::Contents(TooFewZones { zones: 1, needed: 2 });
 
 /// One full member for each letter, which names its zone, and a witness.
 fn cluster(zones: &str) -> State {
@@ -31,7 +31,9 @@ fn nodes(numbers: &[u64]) -> Vec<NodeId> {
 
 /// Stores a file of `100 * blob` bytes.
 fn store(state: &mut State, blob: u128, holders: &[u64]) -> Result<(), Rejection> {
-    let Command::StoreFile(StoreFile { file, .. }) = stored("b", &format!("f{blob}"), blob, 1) else { unreachable!() };
+    let Command::Files(StoreFile(StoreFile { file, .. })) = stored("b", &format!("f{blob}"), blob, 1) else {
+        unreachable!()
+    };
     let file = FileStored { holders: nodes(holders), length: 100 * blob as u64, ..file };
     let answer = state.apply(&Command::from(file));
     state.check_invariants().unwrap();
@@ -40,14 +42,17 @@ fn store(state: &mut State, blob: u128, holders: &[u64]) -> Result<(), Rejection
 
 fn refuse() -> Command {
     let mut command = set(parameter_names::ZONE_LOSS, 0);
-    if let Command::SetParameters { changes: ParameterChanges::One(ParameterChange { value, .. }), .. } = &mut command {
+    if let Command::Parameters(SetParameters {
+        changes: ParameterChanges::One(ParameterChange { value, .. }), ..
+    }) = &mut command
+    {
         *value = Some("refuse".to_owned());
     }
     command
 }
 
 fn remove(node: u64) -> Command {
-    Command::RemoveMember { node: NodeId(node), now_ms: CREATED_MS }
+    RemoveMember { node: NodeId(node), now_ms: CREATED_MS }.into()
 }
 
 #[test]
@@ -58,7 +63,7 @@ fn one_zone_is_enough_only_after_all_nodes_of_the_other_are_lost() {
     goes(&mut state, 3);
     assert_eq!(store(&mut state, 2, &[1, 2]), Err(ONE_ZONE));
     goes(&mut state, 4);
-    assert_eq!(store(&mut state, 2, &[1]), Err(Rejection::TooFewReplicas { copies: 1, needed: 2 }));
+    assert_eq!(store(&mut state, 2, &[1]), Err(TooFewReplicas { copies: 1, needed: 2 }.into()));
     assert_eq!(store(&mut state, 2, &[1, 2]), Ok(()));
     apply(&mut state, [started(4, 9)]);
     assert_eq!(store(&mut state, 3, &[1, 2]), Err(ONE_ZONE));
@@ -107,11 +112,11 @@ fn parts_of_uploads_need_two_zones() {
     let (path, condition) = (path("whole"), PutCondition::Any);
     let open =
         OpenUpload { account: account.clone(), id, path, length: 10, sha256: None, condition, expires_ms, now_ms };
-    apply(&mut state, [Command::OpenUpload(open)]);
+    apply(&mut state, [Command::Uploads(OpenUpload(open))]);
     for (holders, expected) in [([1, 2], Err(ONE_ZONE)), ([2, 4], Ok(()))] {
         let (account, blob, sha256, holders) = (account.clone(), BlobId(7), Sha256([7; 32]), nodes(&holders));
         let part = AppendToUpload { account, id, offset: 0, blob, length: 5, sha256, holders, expires_ms, now_ms };
-        assert_eq!(state.apply(&Command::AppendToUpload(part)).map(drop), expected);
+        assert_eq!(state.apply(&Command::Uploads(AppendToUpload(part))).map(drop), expected);
     }
 }
 
@@ -132,7 +137,7 @@ fn a_conversion_never_takes_a_zone_away() {
 #[test]
 fn carried_contents_stay_in_the_state_until_two_zones_have_written_them() {
     let mut state = cluster("aabb");
-    let written = |node| Command::ContentsWritten { node: NodeId(node), contents: vec![BlobId(1)] };
+    let written = |node| Command::Contents(ContentsWritten { node: NodeId(node), contents: vec![BlobId(1)] });
     assert_eq!(state.apply(&small("x", 1, b"abc", &[1, 2])), Err(ONE_ZONE));
     apply(&mut state, [small("x", 1, b"abc", &[1, 3]), written(1), written(2)]);
     assert!(state.contents.carried().contains(&BlobId(1)) && !contents::is_written_enough(&state, BlobId(1)));
@@ -210,7 +215,10 @@ fn contents_and_bytes_are_counted_by_zone() {
     store(&mut state, 4, &[1, 2]).unwrap();
     assert_eq!(state.contents_short_of_zones(), 1, "two copies return with their zone");
     assert_eq!([1, 2, 3].map(|node| state.contents.bytes_held_by(NodeId(node))), [700, 400, 100]);
-    apply(&mut state, [started(3, 8), started(4, 9), Command::ReplicaAdded { blob: BlobId(4), node: NodeId(3) }]);
+    apply(
+        &mut state,
+        [started(3, 8), started(4, 9), Command::Contents(ReplicaAdded { blob: BlobId(4), node: NodeId(3) })],
+    );
     assert_eq!((state.contents_short_of_zones(), state.contents.bytes_held_by(NodeId(3))), (0, 500));
 }
 
@@ -218,12 +226,12 @@ fn contents_and_bytes_are_counted_by_zone() {
 fn a_running_member_stays_until_its_zone_has_another_copy() {
     let mut state = cluster("aabb");
     store(&mut state, 1, &[1, 2, 3]).unwrap();
-    assert_eq!(state.apply(&remove(3)), Err(Rejection::OnlyHolderInZone { node: NodeId(3), contents: 1 }));
+    assert_eq!(state.apply(&remove(3)), Err(OnlyHolderInZone { node: NodeId(3), contents: 1 }.into()));
     assert_eq!(contents::check_zones_without(&state, NodeId(2)), Ok(()), "node 1 has a copy in the same zone");
     leaves(&mut state, 3);
     assert_eq!((state.contents_short_of_copies(), state.contents_in_need_of(NodeId(3))), (0, 1));
     assert_eq!(store(&mut state, 2, &[1, 2, 3]), Err(ONE_ZONE), "a leaving member does not count for its zone");
-    apply(&mut state, [Command::ReplicaAdded { blob: BlobId(1), node: NodeId(4) }]);
+    apply(&mut state, [Command::Contents(ReplicaAdded { blob: BlobId(1), node: NodeId(4) })]);
     assert_eq!(state.contents_in_need_of(NodeId(3)), 0);
     apply(&mut state, [remove(3)]);
 }

@@ -12,10 +12,16 @@ pub(crate) const RESERVE: NodeId = NodeId(4);
 pub(crate) fn with_reserve(mut state: State) -> State {
     state.apply(&state.use_formats(Release::newest(), "", CREATED_MS)).unwrap();
     let (secret_hash, expires_ms) = (Sha256([4; 32]), CREATED_MS + 60_000);
-    let token =
-        Command::CreateJoinToken { secret_hash, expires_ms, created_by: "admin".to_owned(), now_ms: CREATED_MS };
-    let Command::AdmitMember(member) = admit(4, Some(secret_hash)) else { panic!("another command") };
-    for command in [token, Command::AdmitMember(AdmitMember { role: MemberRole::Reserve, ..member }), started(4, 4)] {
+    let token = Command::Members(CreateJoinToken {
+        secret_hash,
+        expires_ms,
+        created_by: "admin".to_owned(),
+        now_ms: CREATED_MS,
+    });
+    let Command::Members(AdmitMember(member)) = admit(4, Some(secret_hash)) else { panic!("another command") };
+    for command in
+        [token, Command::Members(AdmitMember(AdmitMember { role: MemberRole::Reserve, ..member })), started(4, 4)]
+    {
         state.apply(&command).unwrap();
     }
     state
@@ -70,7 +76,8 @@ fn holders(state: &State, blob: u128) -> Vec<NodeId> {
 fn the_reserve_becomes_the_only_member_and_keeps_its_id_and_the_issuers_of_its_certificates() {
     let mut former = with_reserve(at_work());
     let certificates = vec![certificate("shared", "ca1", CREATED_MS + 86_400_000)];
-    let report = Command::ReportCertificates { node: RESERVE, session: SessionId(4), certificates, now_ms: CREATED_MS };
+    let report =
+        Command::Trust(ReportCertificates { node: RESERVE, session: SessionId(4), certificates, now_ms: CREATED_MS });
     former.apply(&report).unwrap();
     let state = promoted(&former, false, &[]);
     assert_eq!(
@@ -108,11 +115,16 @@ fn files_without_contents_stay_listed_and_have_no_holder() {
 #[test]
 fn objects_keep_the_folder_of_the_cluster_that_wrote_them() {
     let change = |state: &mut State, blob, change| {
-        state.apply(&Command::ChangeObject { blob: BlobId(blob), change, now_ms: CREATED_MS }).unwrap();
+        state.apply(&ChangeObject { blob: BlobId(blob), change, now_ms: CREATED_MS }.into()).unwrap();
     };
     let mut former = with_reserve(at_work());
     let integration = Integration { kind: "site".to_owned(), ..Integration::default() };
-    let put = Command::PutIntegration { name: name("site"), integration, expected_version: None, now_ms: CREATED_MS };
+    let put = Command::Integrations(PutIntegration {
+        name: name("site"),
+        integration,
+        expected_version: None,
+        now_ms: CREATED_MS,
+    });
     former.apply(&put).unwrap();
     change(&mut former, 1, ObjectChange::Copied { site: name("site") });
     change(&mut former, 1, ObjectChange::Evicted { version: "1".to_owned() });

@@ -43,7 +43,7 @@ fn a_queue_rejects_events_at_its_count_or_byte_limit() {
     state.apply(&set(parameter_names::MAX_EVENTS, 2)).unwrap();
     let three = publish("a", 1, vec![new_event("order.a"), new_event("order.b"), new_event("order.c")]);
     let publications = answers(&mut state, &three);
-    assert_eq!(publications[2], Publication::Refused(Rejection::QueueFull { limit: 2 }));
+    assert_eq!(publications[2], Publication::Refused(Rejection::Queue(QueueFull { limit: 2 })));
     assert!(matches!(publications[..2], [Publication::New(_), Publication::New(_)]));
     assert_eq!(state.queue_room(), Room::Full);
 
@@ -51,7 +51,7 @@ fn a_queue_rejects_events_at_its_count_or_byte_limit() {
     state.apply(&set(parameter_names::MAX_BYTES, 100)).unwrap();
     let large = |bytes: usize| NewEvent { data: Payload::new(&vec![b'x'; bytes]), ..new_event("order.a") };
     let publications = answers(&mut state, &publish("a", 1, vec![large(60), large(60), large(40)]));
-    assert_eq!(publications[1], Publication::Refused(Rejection::QueueBytesFull { limit: 100 }));
+    assert_eq!(publications[1], Publication::Refused(Rejection::Queue(QueueBytesFull { limit: 100 })));
     assert!(matches!(publications[2], Publication::New(_)), "a smaller one fits");
     assert_eq!(state.queue_statistics().data_bytes, 100);
     state.check_invariants().unwrap();
@@ -76,11 +76,12 @@ fn the_queue_reports_when_it_is_nearly_full() {
 fn missing_or_disabled_accounts_cannot_publish() {
     let mut state = three_nodes();
     let refused = state.apply(&publish("nobody", 1, vec![new_event("order.a")]));
-    assert_eq!(refused, Err(Rejection::NoSuchAccount { name: name("nobody") }));
-    let disable = Command::PutAccount(PutAccount { enabled: Some(false), ..PutAccount::new(name("a"), CREATED_MS) });
+    assert_eq!(refused, Err(NoSuchAccount { name: name("nobody") }.into()));
+    let disable =
+        Command::Partners(PutAccount(PutAccount { enabled: Some(false), ..PutAccount::new(name("a"), CREATED_MS) }));
     state.apply(&disable).unwrap();
     let refused = state.apply(&publish("a", 1, vec![new_event("order.a")]));
-    assert_eq!(refused, Err(Rejection::AccountDisabled { name: name("a") }));
+    assert_eq!(refused, Err(AccountDisabled { name: name("a") }.into()));
 }
 
 #[test]
@@ -88,7 +89,7 @@ fn a_data_event_cannot_publish_a_file() {
     let mut state = three_nodes();
     let id = published(&mut state, "a", 1, vec![new_event("order.a")])[0];
     claimed(&mut state, 1, 1);
-    let command = Command::PublishFile(PublishFile {
+    let command = Command::Runs(PublishFile(PublishFile {
         event: id,
         attempt: 1,
         node: NodeId(1),
@@ -96,6 +97,6 @@ fn a_data_event_cannot_publish_a_file() {
         target_account: name("b"),
         target_path: path("x"),
         now_ms: CREATED_MS,
-    });
-    assert_eq!(state.apply(&command), Err(Rejection::NoFile { event: id }));
+    }));
+    assert_eq!(state.apply(&command), Err(NoFile { event: id }.into()));
 }

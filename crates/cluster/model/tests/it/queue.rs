@@ -5,13 +5,13 @@ use flotilla_model::queue;
 use flotilla_model::*;
 
 fn claim(state: &mut State, node: u64, session: u64) -> Result<Vec<(EventId, u32)>, Rejection> {
-    let command = Command::Claim {
+    let command = Command::Queue(Claim {
         node: NodeId(node),
         session: SessionId(session),
         count: 8,
         steal_after_ms: 100,
         now_ms: CREATED_MS,
-    };
+    });
     match state.apply(&command)? {
         Outcome::Claimed { leases, .. } => Ok(leases),
         other => panic!("{other:?}"),
@@ -20,8 +20,12 @@ fn claim(state: &mut State, node: u64, session: u64) -> Result<Vec<(EventId, u32
 
 fn complete(state: &mut State, node: u64, attempt: u32, end: WorkEnd) -> Vec<EventId> {
     let result = WorkResult { event: EventId(1), attempt, worker: WorkerId(1), steps: vec![], end };
-    let command =
-        Command::Complete { node: NodeId(node), session: SessionId(node), results: vec![result], now_ms: CREATED_MS };
+    let command = Command::Queue(Complete {
+        node: NodeId(node),
+        session: SessionId(node),
+        results: vec![result],
+        now_ms: CREATED_MS,
+    });
     match state.apply(&command).unwrap() {
         Outcome::Completed { stale } => stale,
         other => panic!("{other:?}"),
@@ -41,11 +45,16 @@ fn tick(state: &mut State, after_ms: u64) {
 }
 
 fn lost(node: u64) -> Command {
-    Command::NodeLost { node: NodeId(node), session: SessionId(node), reason: "test".to_owned(), now_ms: CREATED_MS }
+    Command::Members(NodeLost {
+        node: NodeId(node),
+        session: SessionId(node),
+        reason: "test".to_owned(),
+        now_ms: CREATED_MS,
+    })
 }
 
 fn changed(action: EventAction) -> Command {
-    Command::ChangeEvents { events: vec![EventId(1)], action, now_ms: CREATED_MS }
+    ChangeEvents { events: vec![EventId(1)], action, now_ms: CREATED_MS }.into()
 }
 
 fn one_event() -> State {
@@ -79,7 +88,7 @@ fn a_result_from_a_lost_node_is_rejected() {
     let mut state = one_event();
     assert_eq!(claim(&mut state, 1, 1).unwrap(), vec![(EventId(1), 1)]);
     state.apply(&lost(1)).unwrap();
-    assert_eq!(claim(&mut state, 1, 1), Err(Rejection::StaleSession { node: NodeId(1) }));
+    assert_eq!(claim(&mut state, 1, 1), Err(StaleSession { node: NodeId(1) }.into()));
     assert_eq!(claim(&mut state, 2, 2).unwrap(), vec![(EventId(1), 2)]);
     assert_eq!(complete(&mut state, 1, 1, WorkEnd::Done), vec![EventId(1)]);
     assert_eq!(complete(&mut state, 2, 1, WorkEnd::Done), vec![EventId(1)]);
@@ -128,14 +137,14 @@ fn an_interrupted_step_that_is_unsafe_to_repeat_waits_for_an_operator() {
     for (answer, next_step) in [(ResolveAnswer::Happened, 3), (ResolveAnswer::DoItAgain, 2)] {
         let mut state = one_event();
         claim(&mut state, 1, 1).unwrap();
-        let begin = Command::BeginStep {
+        let begin = Command::Queue(BeginStep {
             event: EventId(1),
             attempt: 1,
             node: NodeId(1),
             session: SessionId(1),
             step: 2,
             now_ms: CREATED_MS,
-        };
+        });
         state.apply(&begin).unwrap();
         state.apply(&lost(1)).unwrap();
         assert_eq!(state.queue_statistics().outcome_unknown, 1);
@@ -150,14 +159,14 @@ fn an_interrupted_step_that_is_unsafe_to_repeat_waits_for_an_operator() {
 fn an_interrupted_step_that_is_safe_to_repeat_is_repeated() {
     let mut state = one_event();
     claim(&mut state, 1, 1).unwrap();
-    let begin = Command::BeginStep {
+    let begin = Command::Queue(BeginStep {
         event: EventId(1),
         attempt: 1,
         node: NodeId(1),
         session: SessionId(1),
         step: 0,
         now_ms: CREATED_MS,
-    };
+    });
     state.apply(&begin).unwrap();
     state.apply(&lost(1)).unwrap();
     assert_eq!(claim(&mut state, 2, 2).unwrap(), vec![(EventId(1), 2)]);
@@ -168,12 +177,12 @@ fn a_lease_that_is_not_renewed_expires() {
     let mut state = one_event();
     claim(&mut state, 1, 1).unwrap();
     tick(&mut state, 299_000);
-    let renew = Command::RenewLeases {
+    let renew = Command::Queue(RenewLeases {
         node: NodeId(1),
         session: SessionId(1),
         leases: vec![(EventId(1), 1)],
         now_ms: CREATED_MS + 299_000,
-    };
+    });
     state.apply(&renew).unwrap();
     tick(&mut state, 598_000);
     assert_eq!(state.queue_statistics().leased, 1);
@@ -188,12 +197,12 @@ fn a_lease_renewed_for_a_shorter_time_expires_at_the_new_time() {
     let mut state = one_event();
     claim(&mut state, 1, 1).unwrap();
     state.apply(&crate::common::set("EventQueue.leaseTimeout", 5)).unwrap();
-    let renew = Command::RenewLeases {
+    let renew = Command::Queue(RenewLeases {
         node: NodeId(1),
         session: SessionId(1),
         leases: vec![(EventId(1), 1)],
         now_ms: CREATED_MS,
-    };
+    });
     state.apply(&renew).unwrap();
     state.check_invariants().unwrap();
     tick(&mut state, 5_000);
@@ -201,7 +210,7 @@ fn a_lease_renewed_for_a_shorter_time_expires_at_the_new_time() {
 }
 
 fn publish(event: u64, attempt: u32) -> Command {
-    Command::PublishFile(PublishFile {
+    Command::Runs(PublishFile(PublishFile {
         event: EventId(event),
         attempt,
         node: NodeId(1),
@@ -209,7 +218,7 @@ fn publish(event: u64, attempt: u32) -> Command {
         target_account: name("b"),
         target_path: path("in/x"),
         now_ms: CREATED_MS,
-    })
+    }))
 }
 
 #[test]
@@ -229,7 +238,7 @@ fn an_older_file_is_not_published_after_a_newer_one_was_fetched_and_deleted() {
     state.apply(&stored("a", "x", 2, 1)).unwrap();
     assert_eq!(claimed(&mut state, 1, 2).len(), 2);
     state.apply(&publish(2, 1)).unwrap();
-    state.apply(&Command::RemoveFile { account: name("b"), path: path("in/x"), expected: None }).unwrap();
+    state.apply(&RemoveFile { account: name("b"), path: path("in/x"), expected: None }.into()).unwrap();
     let mut ended = state.clone();
     state.apply(&publish(1, 1)).unwrap();
     assert_eq!(state.file(&name("b"), &path("in/x")), None, "while the newer one's other steps are still to come");
@@ -247,7 +256,7 @@ fn an_older_file_is_not_published_after_a_newer_one_was_fetched_and_deleted() {
     let result =
         WorkResult { event: EventId(2), attempt: 1, worker: WorkerId(1), steps: vec![report], end: WorkEnd::Done };
     let complete =
-        Command::Complete { node: NodeId(1), session: SessionId(1), results: vec![result], now_ms: CREATED_MS };
+        Command::Queue(Complete { node: NodeId(1), session: SessionId(1), results: vec![result], now_ms: CREATED_MS });
     ended.apply(&complete).unwrap();
     ended.apply(&publish(1, 1)).unwrap();
     assert_eq!(ended.file(&name("b"), &path("in/x")), None, "after all of them");
@@ -262,7 +271,7 @@ fn a_newer_file_is_kept_even_after_its_transfer_row_is_gone() {
     state.apply(&publish(2, 1)).unwrap();
     let result = WorkResult { event: EventId(2), attempt: 1, worker: WorkerId(1), steps: vec![], end: WorkEnd::Done };
     let complete =
-        Command::Complete { node: NodeId(1), session: SessionId(1), results: vec![result], now_ms: CREATED_MS };
+        Command::Queue(Complete { node: NodeId(1), session: SessionId(1), results: vec![result], now_ms: CREATED_MS });
     state.apply(&complete).unwrap();
     state.apply(&crate::common::set(parameter_names::MAX_TRANSFERS, 1)).unwrap();
     state.apply(&stored("a", "y", 3, 1)).unwrap();
@@ -276,7 +285,7 @@ fn a_published_file_is_not_published_again() {
     let mut state = one_event();
     claimed(&mut state, 1, 1);
     state.apply(&publish(1, 1)).unwrap();
-    state.apply(&Command::RemoveFile { account: name("b"), path: path("in/x"), expected: None }).unwrap();
+    state.apply(&RemoveFile { account: name("b"), path: path("in/x"), expected: None }.into()).unwrap();
     state.apply(&lost(1)).unwrap();
     assert_eq!(claimed(&mut state, 2, 1), [EventId(1)]);
     assert_eq!(state.queue.events().get(&EventId(1)).unwrap().next_step, 2, "the webhook's turn has come");
@@ -287,7 +296,7 @@ fn a_published_file_is_not_published_again() {
 fn publishing_is_fenced_and_copies_no_contents() {
     let mut state = one_event();
     claim(&mut state, 1, 1).unwrap();
-    assert_eq!(state.apply(&publish(1, 2)), Err(Rejection::StaleLease { event: EventId(1) }));
+    assert_eq!(state.apply(&publish(1, 2)), Err(StaleLease { event: EventId(1) }.into()));
     state.apply(&publish(1, 1)).unwrap();
     state.apply(&publish(1, 1)).unwrap();
     assert_eq!(state.file(&name("b"), &path("in/x")).unwrap().blob, BlobId(1));
@@ -310,7 +319,7 @@ fn a_full_queue_rejects_a_file_and_keeps_nothing() {
     );
     state.apply(&bound).unwrap();
     let refused = state.apply(&stored("a", "y", 2, 1)).unwrap_err();
-    assert_eq!(refused, Rejection::QueueFull { limit: 1 });
+    assert_eq!(refused, Rejection::Queue(QueueFull { limit: 1 }));
     assert!(refused.is_temporary());
     assert!(state.file(&name("a"), &path("y")).is_none());
 }

@@ -13,12 +13,15 @@ const BLOB: BlobId = BlobId(1);
 fn drop_copy(state: &State, node: u64, verified: &[u64]) -> Command {
     let session = |node: NodeId| state.members.get(&node).unwrap().session.unwrap();
     let verified = verified.iter().map(|node| (NodeId(*node), session(NodeId(*node)))).collect();
-    Command::DropReplica { blob: BLOB, node: NodeId(node), verified }
+    DropReplica { blob: BLOB, node: NodeId(node), verified }.into()
 }
 
 pub(crate) fn samples() -> Vec<Command> {
     let verified = vec![(NodeId(2), SessionId(7))];
-    vec![Command::DropReplica { blob: BLOB, node: NodeId(1), verified }, Command::MemberFilled { node: NodeId(4) }]
+    vec![
+        Command::Contents(DropReplica { blob: BLOB, node: NodeId(1), verified }),
+        Command::Members(MemberFilled { node: NodeId(4) }),
+    ]
 }
 
 /// Five members and one blob. Each letter of `zones` is a member's zone; a hyphen is none.
@@ -38,8 +41,8 @@ fn outcome(state: &mut State, command: &Command) -> &'static str {
     assert_eq!(outcome.is_err(), state.digest() == before, "{command:?}");
     match outcome {
         Ok(_) => "dropped",
-        Err(Rejection::TooFewReplicas { .. }) => "copies",
-        Err(Rejection::TooFewZones { .. }) => "zones",
+        Err(Rejection::Contents(TooFewReplicas { .. })) => "copies",
+        Err(Rejection::Contents(TooFewZones { .. })) => "zones",
         Err(Rejection::ConditionFailed) => "no holder",
         Err(other) => panic!("{other}"),
     }
@@ -79,7 +82,7 @@ fn a_drop_is_refused_if_a_remaining_copy_was_overtaken() {
             let other = drop_copy(state, 2, &[1, 3]);
             state.apply(&other).unwrap();
         },
-        |state| apply(state, [Command::ReplicaLost { blob: BLOB, node: NodeId(2) }]),
+        |state| apply(state, [Command::Contents(ReplicaLost { blob: BLOB, node: NodeId(2) })]),
         |state| goes(state, 2),
         |state| apply(state, [started(2, 99)]),
         |state| leaves(state, 2),
@@ -123,7 +126,7 @@ fn a_full_member_that_joins_stored_contents_is_filling_until_it_reports() {
         join(&mut state, node, role);
     }
     assert_eq!(filling(&crate::limits::reloaded(&state)), [7, 8]);
-    let remove = Command::RemoveMember { node: NodeId(8), now_ms: CREATED_MS };
-    apply(&mut state, [Command::MemberFilled { node: NodeId(7) }, remove]);
+    let remove = Command::Members(RemoveMember { node: NodeId(8), now_ms: CREATED_MS });
+    apply(&mut state, [Command::Members(MemberFilled { node: NodeId(7) }), remove]);
     assert!(filling(&state).is_empty());
 }

@@ -15,24 +15,29 @@ fn publish_to(account: &str) -> Step {
 }
 
 fn remove_b() -> Command {
-    Command::RemoveAccount { name: name("b") }
+    RemoveAccount { name: name("b") }.into()
 }
 
 fn shared(steps: Vec<Step>) -> Command {
     let (kind, route) = (KindPattern::parse("file.received.all").unwrap(), Route { steps, ..Route::default() });
     let change =
         SharedRouteChange::Put { kind, route, groups: Vec::new(), accounts: vec![name("a")], expected_version: None };
-    Command::ChangeSharedRoutes { change, now_ms: CREATED_MS }
+    ChangeSharedRoutes { change, now_ms: CREATED_MS }.into()
 }
 
 fn integration(kind: &str, settings: &str) -> Command {
     let integration = Integration { kind: kind.to_owned(), settings: settings.to_owned(), ..Integration::default() };
-    Command::PutIntegration { name: name("other"), integration, expected_version: None, now_ms: CREATED_MS }
+    Command::Integrations(PutIntegration {
+        name: name("other"),
+        integration,
+        expected_version: None,
+        now_ms: CREATED_MS,
+    })
 }
 
 #[test]
 fn a_removal_is_refused_and_names_the_user() {
-    let site = || Command::RemoveIntegration { name: name("site"), expected_version: None };
+    let site = || Command::Integrations(RemoveIntegration { name: name("site"), expected_version: None });
     let variable = crate::account_settings::with("a", vec![StoredSetting::Variables(vec!["hub=site".to_owned()])]);
     let to_b = || step(ActionKind::Move, r#"{"account":"b"}"#);
     for (users, removal, named) in [
@@ -57,7 +62,7 @@ fn a_removal_is_refused_and_names_the_user() {
                 crate::account_settings::group("g", vec![]),
                 integration("directory", r#"{"partners":[{"group":"g"}]}"#),
             ],
-            Command::RemovePartnerGroup { name: name("g"), expected_version: None },
+            Command::Partners(RemovePartnerGroup { name: name("g"), expected_version: None }),
             "the integration other",
         ),
     ] {
@@ -86,8 +91,8 @@ fn a_reference_that_an_earlier_release_left_is_found() {
     apply(&mut state, [upgrade]);
     let password =
         Some(Password::Directory(DirectoryPerson { directory: name("corp"), id: "1".to_owned(), is_gone: false }));
-    let first_login = Command::PutAccount(PutAccount { password, ..PutAccount::new(name("b"), CREATED_MS) });
-    assert!(matches!(state.apply(&first_login), Err(Rejection::AccountNamed { .. })));
+    let first_login = Command::Partners(PutAccount(PutAccount { password, ..PutAccount::new(name("b"), CREATED_MS) }));
+    assert!(matches!(state.apply(&first_login), Err(Rejection::Partners(AccountNamed { .. }))));
 }
 
 #[test]

@@ -25,7 +25,7 @@ fn volume(files: u64, bytes: u64) -> Volume {
 
 /// An upload by `b`, which has no route.
 fn upload(file: &str, blob: u128, length: u64, protocol: Protocol) -> FileStored {
-    let Command::StoreFile(StoreFile { file: command, .. }) = stored("b", file, blob, 1) else { unreachable!() };
+    let Command::Files(StoreFile(StoreFile { file: command, .. })) = stored("b", file, blob, 1) else { unreachable!() };
     FileStored { length, protocol, ..command }
 }
 
@@ -35,7 +35,13 @@ fn store(state: &mut State, file: FileStored) -> Volume {
 }
 
 fn rename(from: &str, to: &str) -> Command {
-    Command::MoveFile { account: name("b"), from: path(from), to: path(to), overwrite: false, now_ms: CREATED_MS }
+    Command::Files(MoveFile {
+        account: name("b"),
+        from: path(from),
+        to: path(to),
+        overwrite: false,
+        now_ms: CREATED_MS,
+    })
 }
 
 #[test]
@@ -144,7 +150,7 @@ fn publishing_and_copying_to_another_account_count_on_both_sides() {
     let publish = Step::Publish { account: name("b"), folder: "in".to_owned(), replaces: false };
     let mut state = cluster(vec![publish, action(ActionKind::Copy), action(ActionKind::Copy)]);
     let event = arrives(&mut state, "x", 1);
-    let command = Command::PublishFile(PublishFile {
+    let command = Command::Runs(PublishFile(PublishFile {
         event,
         attempt: 1,
         node: NodeId(1),
@@ -152,7 +158,7 @@ fn publishing_and_copying_to_another_account_count_on_both_sides() {
         target_account: name("b"),
         target_path: path("in/x"),
         now_ms: CREATED_MS,
-    });
+    }));
     apply(&mut state, [command.clone(), command]);
     assert_eq!(figures(&state, "a").delivered, volume(1, 11));
     for account in [None, Some(name("b"))] {
@@ -197,8 +203,11 @@ fn the_oldest_month_is_dropped_first() {
 fn a_recreated_account_starts_at_zero() {
     let mut state = cluster(vec![Step::CHECKSUM]);
     let event = arrives(&mut state, "x", 1);
-    let remove = Command::RemoveFile { account: name("a"), path: path("x"), expected: None };
-    apply(&mut state, [remove, Command::RemoveAccount { name: name("a") }, account("a"), stored("a", "y", 2, 1)]);
+    let remove = Command::Files(RemoveFile { account: name("a"), path: path("x"), expected: None });
+    apply(
+        &mut state,
+        [remove, Command::Partners(RemoveAccount { name: name("a") }), account("a"), stored("a", "y", 2, 1)],
+    );
     ended(&mut state, event, failed());
     state.check_invariants().unwrap();
     assert_eq!(figures(&state, "a"), MonthlyFigures { received: volume(1, 12), ..MonthlyFigures::default() });

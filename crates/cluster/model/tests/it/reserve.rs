@@ -7,10 +7,10 @@ use crate::common::*;
 use crate::limits::reloaded;
 
 const RESERVE: NodeId = NodeId(4);
-const CLOSED: Result<Outcome, Rejection> = Err(Rejection::HandedOver { reserve: RESERVE });
+const CLOSED: Result<Outcome, Rejection> = Err(Rejection::Members(HandedOver { reserve: RESERVE }));
 
 fn change(change: ReserveChange) -> Command {
-    Command::ChangeReserve { change, now_ms: CREATED_MS }
+    ChangeReserve { change, now_ms: CREATED_MS }.into()
 }
 
 fn begin() -> Command {
@@ -27,10 +27,11 @@ pub(crate) fn samples() -> Vec<Command> {
 
 fn admit_reserve(state: &mut State, number: u64) -> Result<Outcome, Rejection> {
     let (secret_hash, expires_ms) = (Sha256([number as u8; 32]), CREATED_MS + 60_000);
-    let token = Command::CreateJoinToken { secret_hash, expires_ms, created_by: String::new(), now_ms: CREATED_MS };
+    let token =
+        Command::Members(CreateJoinToken { secret_hash, expires_ms, created_by: String::new(), now_ms: CREATED_MS });
     state.apply(&token).unwrap();
-    let Command::AdmitMember(member) = admit(number, Some(secret_hash)) else { unreachable!() };
-    state.apply(&Command::AdmitMember(AdmitMember { role: MemberRole::Reserve, ..member }))
+    let Command::Members(AdmitMember(member)) = admit(number, Some(secret_hash)) else { unreachable!() };
+    state.apply(&Command::Members(AdmitMember(AdmitMember { role: MemberRole::Reserve, ..member })))
 }
 
 fn with_reserve() -> State {
@@ -46,7 +47,9 @@ pub(crate) fn fill(state: &mut State) {
     let reserve = NodeId(5);
     admit_reserve(state, reserve.0).unwrap();
     answer(state, reserve, None);
-    state.apply(&Command::FinishRotation { fingerprint: "new".to_owned(), force: true, now_ms: CREATED_MS }).unwrap();
+    state
+        .apply(&Command::Trust(FinishRotation { fingerprint: "new".to_owned(), force: true, now_ms: CREATED_MS }))
+        .unwrap();
     state.apply(&change(ReserveChange::BeginHandOver { reserve })).unwrap();
 }
 
@@ -59,7 +62,7 @@ pub(crate) fn reopen(state: &mut State) {
 
 fn lose(state: &mut State, node: u64) {
     let (node, session) = (NodeId(node), SessionId(node));
-    state.apply(&Command::NodeLost { node, session, reason: String::new(), now_ms: CREATED_MS }).unwrap();
+    state.apply(&NodeLost { node, session, reason: String::new(), now_ms: CREATED_MS }.into()).unwrap();
 }
 
 fn answer(state: &mut State, node: NodeId, answer: Option<ReserveAnswer>) {
@@ -72,24 +75,24 @@ fn phase(state: &State) -> Option<HandOverPhase> {
 }
 
 fn remove(node: NodeId) -> Command {
-    attributed("password", &Command::RemoveMember { node, now_ms: CREATED_MS })
+    attributed("password", &Command::Members(RemoveMember { node, now_ms: CREATED_MS }))
 }
 
 #[test]
 fn a_reserve_counts_for_no_copy_no_quorum_and_no_work() {
     let mut state = with_reserve();
     assert_eq!(state.promotion_order(), [NodeId(1), NodeId(2), NodeId(3)]);
-    let Command::StoreFile(StoreFile { file, .. }) = stored("a", "f", 1, 1) else { unreachable!() };
+    let Command::Files(StoreFile(StoreFile { file, .. })) = stored("a", "f", 1, 1) else { unreachable!() };
     let on_reserve = Command::from(FileStored { holders: vec![NodeId(1), RESERVE], ..file });
-    assert_eq!(state.apply(&on_reserve), Err(Rejection::TooFewReplicas { copies: 1, needed: 2 }));
+    assert_eq!(state.apply(&on_reserve), Err(TooFewReplicas { copies: 1, needed: 2 }.into()));
     state.apply(&stored("b", "g", 2, 1)).unwrap();
-    let copied = Command::ReplicaAdded { blob: BlobId(2), node: RESERVE };
+    let copied = Command::Contents(ReplicaAdded { blob: BlobId(2), node: RESERVE });
     assert_eq!(state.apply(&copied), Err(Rejection::ConditionFailed));
     published(&mut state, "a", 4, vec![new_event("order.paid")]);
     assert_eq!(claimed(&mut state, 4, 1), []);
 
     lose(&mut state, 3);
-    let refused = Rejection::WouldLoseQuorum { node: NodeId(2), up: 1, members: 2 };
+    let refused = Rejection::Members(WouldLoseQuorum { node: NodeId(2), up: 1, members: 2 });
     assert_eq!(state.apply(&remove(NodeId(2))), Err(refused));
     lose(&mut state, 2);
     assert_eq!(state.needed_replicas(), 2, "unlike a witness, a reserve does not lower the number of copies");
@@ -118,7 +121,7 @@ fn a_change_without_an_audit_row_or_a_version_is_a_possible_loss() {
     let mut state = with_reserve();
     let data_digest = members::data_digest(&state);
     let report = ReserveReport { contact_ms: 5000, complete_ms: 5000, data_digest, ..Default::default() };
-    state.apply(&Command::MoveMember { node: NodeId(3), position: 0 }).unwrap();
+    state.apply(&MoveMember { node: NodeId(3), position: 0 }.into()).unwrap();
     assert_eq!(report.possible_loss_ms(&state, 7000), 2000);
 }
 
@@ -150,7 +153,7 @@ fn a_late_report_and_a_report_of_another_role_are_rejected() {
     };
     state.apply(&report(RESERVE, 9)).unwrap();
     assert_eq!(state.apply(&report(RESERVE, 8)), Err(Rejection::ConditionFailed));
-    assert_eq!(state.apply(&report(NodeId(1), 9)), Err(Rejection::NotReserve { node: NodeId(1) }));
+    assert_eq!(state.apply(&report(NodeId(1), 9)), Err(NotReserve { node: NodeId(1) }.into()));
     assert_eq!(reloaded(&state).members.reserve_report(RESERVE).unwrap().applied_index, 9);
 }
 
@@ -170,7 +173,7 @@ fn a_closed_site_rejects_changes_also_after_a_restart() {
             carried: Some(contents),
             command: EncodedCommand::new(&stored("b", "g", 2, 1)),
         },
-        Command::RemoveFile { account: name("b"), path: path("f"), expected: None },
+        Command::Files(RemoveFile { account: name("b"), path: path("f"), expected: None }),
         publish("a", 1, vec![new_event("order.paid")]),
         attributed("password", &account("c")),
         attributed("password", &set("Files.replicas", 1)),
@@ -206,7 +209,7 @@ fn the_reserve_is_ready_only_after_the_last_running_event() {
 fn a_cancellation_opens_the_site_only_when_that_reserve_confirms_it() {
     let mut state = with_reserve();
     admit_reserve(&mut state, 5).unwrap();
-    assert_eq!(state.apply(&cancel()), Err(Rejection::NoHandOver));
+    assert_eq!(state.apply(&cancel()), Err(NoHandOver.into()));
     state.apply(&begin()).unwrap();
     let first = state.members.hand_over().unwrap().number;
     state.apply(&cancel()).unwrap();

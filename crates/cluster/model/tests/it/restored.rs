@@ -28,7 +28,7 @@ pub(crate) fn at_work() -> State {
     }
     let claimed = claimed(&mut state, 1, 2);
     let (event, node, session) = (claimed[0], NodeId(1), SessionId(1));
-    let begun = Command::BeginStep { event, attempt: 1, node, session, step: WEBHOOK, now_ms: CREATED_MS };
+    let begun = Command::Queue(BeginStep { event, attempt: 1, node, session, step: WEBHOOK, now_ms: CREATED_MS });
     state.apply(&begun).unwrap();
     state
 }
@@ -106,7 +106,7 @@ fn steps_that_may_have_run_since_the_backup_are_identified() {
     let end = WorkEnd::OutcomeUnknown { step: WEBHOOK, reason: "it may have happened".to_owned() };
     let result = WorkResult { event: claimed, attempt: row.attempt, worker: WorkerId(1), steps: vec![report], end };
     let now_ms = state.clock_ms();
-    let complete = Command::Complete { node: NodeId(4), session: SessionId(4), results: vec![result], now_ms };
+    let complete = Command::Queue(Complete { node: NodeId(4), session: SessionId(4), results: vec![result], now_ms });
     state.apply(&complete).unwrap();
     assert!(!is_doubtful(&state, claimed));
 }
@@ -127,7 +127,7 @@ fn a_step_awaiting_a_retry_is_listed_immediately_and_only_once() {
     };
     let end = WorkEnd::Failed { reason: "the receiver is down".to_owned(), retryable: true };
     let results = vec![WorkResult { event: waiting, attempt: 1, worker: WorkerId(1), steps: vec![succeeded], end }];
-    state.apply(&Command::Complete { node: NodeId(1), session: SessionId(1), results, now_ms: CREATED_MS }).unwrap();
+    state.apply(&Complete { node: NodeId(1), session: SessionId(1), results, now_ms: CREATED_MS }.into()).unwrap();
     assert_eq!(state_name(&state, waiting), "waiting");
     let mut free = state.clone();
     free.settle(&home(true)).unwrap();

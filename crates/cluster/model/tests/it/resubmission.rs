@@ -4,7 +4,8 @@ use crate::common::*;
 use flotilla_model::*;
 
 fn resubmit(state: &mut State, transfer: u64) -> Result<EventId, Rejection> {
-    let command = Command::ResubmitTransfer { transfer: TransferId(transfer), node: NodeId(1), now_ms: CREATED_MS };
+    let command =
+        Command::Queue(ResubmitTransfer { transfer: TransferId(transfer), node: NodeId(1), now_ms: CREATED_MS });
     let outcome = state.apply(&attributed("password", &command));
     state.check_invariants().unwrap();
     match outcome? {
@@ -37,7 +38,7 @@ fn a_processed_file_gets_a_new_event_with_the_current_route() {
         (TransferState::InProgress, Some(EventId(2)), None)
     );
     // The transfer cannot be resubmitted while its event is active.
-    let refused = Rejection::WrongEventState { event: EventId(2), state: "ready".to_owned() };
+    let refused = Rejection::Queue(WrongEventState { event: EventId(2), state: "ready".to_owned() });
     assert_eq!(resubmit(&mut state, 1), Err(refused));
     claimed(&mut state, 1, 1);
     ended(&mut state, EventId(2), WorkEnd::Done);
@@ -51,7 +52,7 @@ fn a_new_event_replaces_a_dead_letter() {
     let mut state = worked_on(WorkEnd::Failed { reason: "gone".to_owned(), retryable: false });
     assert_eq!(state_name(&state, EventId(1)), "dead");
     // After this, only the event references the contents.
-    state.apply(&Command::RemoveFile { account: name("a"), path: path("x"), expected: None }).unwrap();
+    state.apply(&RemoveFile { account: name("a"), path: path("x"), expected: None }.into()).unwrap();
     assert_eq!(resubmit(&mut state, 1), Ok(EventId(2)));
     assert_eq!([1, 2].map(|event| state_name(&state, EventId(event))), ["ended", "ready"]);
     let transfer = state.transfers.get(&TransferId(1)).unwrap();
@@ -64,9 +65,9 @@ fn a_new_event_replaces_a_dead_letter() {
 #[test]
 fn resubmission_is_rejected_without_contents_or_a_route() {
     let mut state = worked_on(WorkEnd::Done);
-    assert_eq!(resubmit(&mut state, 9), Err(Rejection::NoSuchTransfer { transfer: TransferId(9) }));
-    state.apply(&Command::RemoveFile { account: name("a"), path: path("x"), expected: None }).unwrap();
-    assert_eq!(resubmit(&mut state, 1), Err(Rejection::ContentsGone { transfer: TransferId(1) }));
+    assert_eq!(resubmit(&mut state, 9), Err(NoSuchTransfer { transfer: TransferId(9) }.into()));
+    state.apply(&RemoveFile { account: name("a"), path: path("x"), expected: None }.into()).unwrap();
+    assert_eq!(resubmit(&mut state, 1), Err(ContentsGone { transfer: TransferId(1) }.into()));
     state.apply(&stored("b", "y", 2, 1)).unwrap();
-    assert_eq!(resubmit(&mut state, 2), Err(Rejection::NoRoute { account: name("b") }));
+    assert_eq!(resubmit(&mut state, 2), Err(NoRoute { account: name("b") }.into()));
 }

@@ -9,16 +9,16 @@ fn change(name: &str, value: Option<&str>, expected_version: Option<u64>) -> Par
 }
 
 fn set_all(changes: Vec<ParameterChange>) -> Command {
-    Command::SetParameters {
+    Command::Parameters(SetParameters {
         changes: ParameterChanges::Import(changes),
         changed_by: "ada".to_owned(),
         now_ms: CREATED_MS,
-    }
+    })
 }
 
 fn report(node: u64, certificates: Vec<CertificateRecord>) -> Command {
     let (node, session) = (NodeId(node), SessionId(node));
-    Command::ReportCertificates { node, session, certificates, now_ms: CREATED_MS }
+    ReportCertificates { node, session, certificates, now_ms: CREATED_MS }.into()
 }
 
 #[test]
@@ -30,7 +30,7 @@ fn bulk_parameter_changes_are_atomic() {
     let one_is_late = set_all(vec![change("b", Some("3"), None), change("a", Some("2"), Some(version + 1))]);
     assert!(matches!(state.apply(&one_is_late), Err(Rejection::VersionConflict { .. })));
     let one_is_unknown = set_all(vec![change("b", Some("3"), None), change("c", None, None)]);
-    assert!(matches!(state.apply(&one_is_unknown), Err(Rejection::NoSuchParameter { .. })));
+    assert!(matches!(state.apply(&one_is_unknown), Err(Rejection::Parameters(NoSuchParameter { .. }))));
     assert_eq!(state.digest(), before);
     state.apply(&set_all(vec![change("a", None, Some(version)), change("b", Some("3"), None)])).unwrap();
     assert!(state.parameters.effective("a", None).is_none());
@@ -42,21 +42,21 @@ fn bulk_parameter_changes_are_atomic() {
 #[test]
 fn a_ca_is_removed_when_nothing_needs_it() {
     let mut state = three_nodes();
-    let remove = |force| Command::DistrustAuthority { fingerprint: "ca2".to_owned(), force };
+    let remove = |force| Command::Trust(DistrustAuthority { fingerprint: "ca2".to_owned(), force });
     for force in [false, true] {
         let refused = state.apply(&remove(force));
-        assert!(matches!(refused, Err(Rejection::AuthorityOfMember { node: NodeId(2), .. })), "{refused:?}");
+        assert!(matches!(refused, Err(Rejection::Trust(AuthorityOfMember { node: NodeId(2), .. }))), "{refused:?}");
     }
     state
-        .apply(&Command::ReplaceAuthority { node: NodeId(2), authority: authority("new"), now_ms: CREATED_MS })
+        .apply(&Command::Trust(ReplaceAuthority { node: NodeId(2), authority: authority("new"), now_ms: CREATED_MS }))
         .unwrap();
     assert_eq!(state.members.get(&NodeId(2)).unwrap().authority, "new");
     state.apply(&report(2, vec![certificate("mesh", "ca2", CREATED_MS + 1)])).unwrap();
     let refused = state.apply(&remove(false));
-    assert!(matches!(refused, Err(Rejection::AuthorityInUse { node: NodeId(2), .. })), "{refused:?}");
+    assert!(matches!(refused, Err(Rejection::Trust(AuthorityInUse { node: NodeId(2), .. }))), "{refused:?}");
     state.apply(&report(2, vec![certificate("mesh", "ca2", CREATED_MS)])).unwrap();
     state.apply(&remove(false)).unwrap();
-    assert!(matches!(state.apply(&remove(false)), Err(Rejection::NoSuchAuthority { .. })));
+    assert!(matches!(state.apply(&remove(false)), Err(Rejection::Trust(NoSuchAuthority { .. }))));
     state.check_invariants().unwrap();
 }
 
@@ -71,31 +71,33 @@ fn a_certificate_report_replaces_the_previous_one_and_has_a_size_limit() {
     let mut long = certificate("z", "ca1", 1);
     long.chain_pem = "x".repeat(40_000);
     for many in [vec![certificate("x", "ca1", 1); 65], vec![long]] {
-        assert!(matches!(state.apply(&report(1, many)), Err(Rejection::TooManyCertificates { .. })));
+        assert!(matches!(state.apply(&report(1, many)), Err(Rejection::Trust(TooManyCertificates { .. }))));
     }
-    let old = Command::ReportCertificates {
+    let old = Command::Trust(ReportCertificates {
         node: NodeId(1),
         session: SessionId(9),
         certificates: vec![],
         now_ms: CREATED_MS,
-    };
-    assert!(matches!(state.apply(&old), Err(Rejection::StaleSession { .. })));
+    });
+    assert!(matches!(state.apply(&old), Err(Rejection::Members(StaleSession { .. }))));
 }
 
 #[test]
 fn a_revocation_is_kept_until_its_certificate_expires() {
     let mut state = three_nodes();
-    let revoke = |serial: &str, not_after_ms| Command::RevokeCertificate {
-        serial: serial.to_owned(),
-        subject: "CN=node".to_owned(),
-        reason: "stolen".to_owned(),
-        not_after_ms,
-        now_ms: CREATED_MS,
+    let revoke = |serial: &str, not_after_ms| {
+        Command::Trust(RevokeCertificate {
+            serial: serial.to_owned(),
+            subject: "CN=node".to_owned(),
+            reason: "stolen".to_owned(),
+            not_after_ms,
+            now_ms: CREATED_MS,
+        })
     };
     const DAY_MS: u64 = 86_400_000;
     state.apply(&revoke("a", CREATED_MS + 1_000)).unwrap();
     state.apply(&revoke("b", CREATED_MS + 5 * DAY_MS)).unwrap();
-    assert!(matches!(state.apply(&revoke("a", 0)), Err(Rejection::AlreadyRevoked { .. })));
+    assert!(matches!(state.apply(&revoke("a", 0)), Err(Rejection::Trust(AlreadyRevoked { .. }))));
     passes(&mut state, 2 * DAY_MS);
     assert_eq!(state.trust.revocations().iter().map(|(serial, _)| serial.as_str()).collect::<Vec<_>>(), ["b"]);
 }
@@ -103,28 +105,30 @@ fn a_revocation_is_kept_until_its_certificate_expires() {
 #[test]
 fn the_old_secret_is_retired_when_every_member_has_the_new_one() {
     let mut state = three_nodes();
-    let rotate = |fingerprint: &str| Command::RotateSecret {
-        fingerprint: fingerprint.to_owned(),
-        previous: "old".to_owned(),
-        sealed: Sealed(vec![7]),
-        now_ms: CREATED_MS,
+    let rotate = |fingerprint: &str| {
+        Command::Trust(RotateSecret {
+            fingerprint: fingerprint.to_owned(),
+            previous: "old".to_owned(),
+            sealed: Sealed(vec![7]),
+            now_ms: CREATED_MS,
+        })
     };
-    let finish = |force| Command::FinishRotation { fingerprint: "new".to_owned(), force, now_ms: CREATED_MS };
-    let adopted = |node| Command::SecretAdopted { node: NodeId(node), fingerprint: "new".to_owned() };
-    assert!(matches!(state.apply(&finish(true)), Err(Rejection::NoRotation { .. })));
+    let finish = |force| Command::Trust(FinishRotation { fingerprint: "new".to_owned(), force, now_ms: CREATED_MS });
+    let adopted = |node| Command::Trust(SecretAdopted { node: NodeId(node), fingerprint: "new".to_owned() });
+    assert!(matches!(state.apply(&finish(true)), Err(Rejection::Trust(NoRotation { .. }))));
     state.apply(&rotate("new")).unwrap();
-    assert!(matches!(state.apply(&rotate("other")), Err(Rejection::RotationUnderWay { .. })));
+    assert!(matches!(state.apply(&rotate("other")), Err(Rejection::Trust(RotationUnderWay { .. }))));
     for node in [3, 1, 3] {
         state.apply(&adopted(node)).unwrap();
     }
-    assert_eq!(state.apply(&finish(false)), Err(Rejection::SecretNotAdopted { node: NodeId(2) }));
+    assert_eq!(state.apply(&finish(false)), Err(SecretNotAdopted { node: NodeId(2) }.into()));
     let mut forced = state.clone();
     forced.apply(&finish(true)).unwrap();
     state.apply(&adopted(2)).unwrap();
     state.apply(&finish(false)).unwrap();
     let row = state.trust.secret_rotations().get(&"new".to_owned()).unwrap();
     assert_eq!((row.adopted.as_slice(), row.sealed.0.len()), (&[NodeId(1), NodeId(2), NodeId(3)][..], 0));
-    assert!(matches!(state.apply(&finish(false)), Err(Rejection::NoRotation { .. })));
+    assert!(matches!(state.apply(&finish(false)), Err(Rejection::Trust(NoRotation { .. }))));
     state.apply(&rotate("third")).unwrap();
     state.check_invariants().unwrap();
 }
@@ -133,10 +137,8 @@ fn the_old_secret_is_retired_when_every_member_has_the_new_one() {
 fn a_stopped_transaction_manager_gets_no_work() {
     let mut state = three_nodes();
     state.apply(&stored("a", "x", 1, 1)).unwrap();
-    let set_tm = |node: Option<u64>, is_stopped| Command::SetTransactionManager {
-        node: node.map(NodeId),
-        is_stopped,
-        now_ms: CREATED_MS,
+    let set_tm = |node: Option<u64>, is_stopped| {
+        Command::Members(SetTransactionManager { node: node.map(NodeId), is_stopped, now_ms: CREATED_MS })
     };
     state.apply(&set_tm(Some(1), true)).unwrap();
     assert_eq!(claimed(&mut state, 1, 5), []);
@@ -144,29 +146,31 @@ fn a_stopped_transaction_manager_gets_no_work() {
     assert_eq!([1, 2, 3].map(|node| state.members.is_tm_stopped(NodeId(node))), [true; 3]);
     state.apply(&set_tm(None, false)).unwrap();
     assert_eq!(claimed(&mut state, 1, 5), [EventId(1)]);
-    assert!(matches!(state.apply(&set_tm(Some(9), true)), Err(Rejection::NoSuchMember { .. })));
+    assert!(matches!(state.apply(&set_tm(Some(9), true)), Err(Rejection::Members(NoSuchMember { .. }))));
 }
 
 #[test]
 fn a_member_can_only_be_removed_if_a_majority_stays_up() {
     let mut state = three_nodes();
-    let remove = |node| Command::RemoveMember { node: NodeId(node), now_ms: CREATED_MS };
-    let lost = |node| Command::NodeLost {
-        node: NodeId(node),
-        session: SessionId(node),
-        reason: "test".to_owned(),
-        now_ms: CREATED_MS,
+    let remove = |node| Command::Members(RemoveMember { node: NodeId(node), now_ms: CREATED_MS });
+    let lost = |node| {
+        Command::Members(NodeLost {
+            node: NodeId(node),
+            session: SessionId(node),
+            reason: "test".to_owned(),
+            now_ms: CREATED_MS,
+        })
     };
     state.apply(&lost(3)).unwrap();
     let refused = state.apply(&remove(2));
-    assert_eq!(refused, Err(Rejection::WouldLoseQuorum { node: NodeId(2), up: 1, members: 2 }));
+    assert_eq!(refused, Err(WouldLoseQuorum { node: NodeId(2), up: 1, members: 2 }.into()));
     state.apply(&report(2, vec![certificate("mesh", "ca2", CREATED_MS)])).unwrap();
     state
-        .apply(&Command::SetTransactionManager { node: Some(NodeId(2)), is_stopped: true, now_ms: CREATED_MS })
+        .apply(&Command::Members(SetTransactionManager { node: Some(NodeId(2)), is_stopped: true, now_ms: CREATED_MS }))
         .unwrap();
     state.apply(&remove(3)).unwrap();
     state.apply(&remove(2)).unwrap();
-    assert_eq!(state.apply(&remove(1)), Err(Rejection::LastMember));
+    assert_eq!(state.apply(&remove(1)), Err(LastMember.into()));
     assert!(state.trust.certificates().is_empty() && state.members.values().all(|row| row.stopped_tm.is_none()));
     state.check_invariants().unwrap();
 }
@@ -175,33 +179,35 @@ fn a_member_can_only_be_removed_if_a_majority_stays_up() {
 fn a_cluster_in_disabled_mode_is_limited_to_one_node() {
     let mut state = three_nodes();
     let disable = set_all(vec![change("Cluster.mode", Some("disabled"), None)]);
-    assert_eq!(state.apply(&disable), Err(Rejection::NotAlone { members: 3 }));
-    let lost = |node| Command::NodeLost {
-        node: NodeId(node),
-        session: SessionId(node),
-        reason: "test".to_owned(),
-        now_ms: CREATED_MS,
+    assert_eq!(state.apply(&disable), Err(NotAlone { members: 3 }.into()));
+    let lost = |node| {
+        Command::Members(NodeLost {
+            node: NodeId(node),
+            session: SessionId(node),
+            reason: "test".to_owned(),
+            now_ms: CREATED_MS,
+        })
     };
     for node in [2, 3] {
         let mut own = change("Gateway.maxUploads", Some("7"), None);
         own.node = Some(NodeId(node));
         state.apply(&set_all(vec![own])).unwrap();
         state.apply(&lost(node)).unwrap();
-        state.apply(&Command::RemoveMember { node: NodeId(node), now_ms: CREATED_MS }).unwrap();
+        state.apply(&RemoveMember { node: NodeId(node), now_ms: CREATED_MS }.into()).unwrap();
     }
     assert_eq!(members::former_members(&state).collect::<Vec<_>>(), [NodeId(2), NodeId(3)]);
     state.check_invariants().unwrap();
     state.apply(&disable).unwrap();
     let token = Sha256([9; 32]);
     state
-        .apply(&Command::CreateJoinToken {
+        .apply(&Command::Members(CreateJoinToken {
             secret_hash: token,
             expires_ms: CREATED_MS + 60_000,
             created_by: "test".to_owned(),
             now_ms: CREATED_MS,
-        })
+        }))
         .unwrap();
-    assert_eq!(state.apply(&admit(4, Some(token))), Err(Rejection::ClusterDisabled));
+    assert_eq!(state.apply(&admit(4, Some(token))), Err(ClusterDisabled.into()));
     state.apply(&set_all(vec![change("Cluster.mode", Some("active"), None)])).unwrap();
     assert_eq!(state.apply(&admit(4, Some(token))), Ok(Outcome::MemberAdmitted { node: NodeId(4), again: false }));
 }
@@ -209,19 +215,20 @@ fn a_cluster_in_disabled_mode_is_limited_to_one_node() {
 #[test]
 fn files_are_copied_to_other_nodes_before_a_member_leaves() {
     let mut state = three_nodes();
-    let leave = |node, is_leaving| Command::SetMemberLeaving { node: NodeId(node), is_leaving, now_ms: CREATED_MS };
+    let leave =
+        |node, is_leaving| Command::Members(SetMemberLeaving { node: NodeId(node), is_leaving, now_ms: CREATED_MS });
     state.apply(&set("Files.replicas", 1)).unwrap();
     state.apply(&stored("a", "x", 1, 1)).unwrap();
-    state.apply(&Command::ReplicaLost { blob: BlobId(1), node: NodeId(2) }).unwrap();
+    state.apply(&ReplicaLost { blob: BlobId(1), node: NodeId(2) }.into()).unwrap();
     state.apply(&leave(1, true)).unwrap();
     assert_eq!(state.contents_only_on(NodeId(1)), 1);
     assert_eq!(claimed(&mut state, 1, 5), [], "it gets no new work");
 
     // A new file's copy on the leaving node does not count, but one on a remaining node does.
-    let Command::StoreFile(StoreFile {
+    let Command::Files(StoreFile(StoreFile {
         file: FileStored { account, path, sha256, protocol, remote, condition, .. },
         ..
-    }) = stored("a", "y", 2, 1)
+    })) = stored("a", "y", 2, 1)
     else {
         unreachable!()
     };
@@ -241,21 +248,21 @@ fn files_are_copied_to_other_nodes_before_a_member_leaves() {
             now_ms: CREATED_MS,
         })
     };
-    assert_eq!(state.apply(&new(&[1])), Err(Rejection::TooFewReplicas { copies: 0, needed: 1 }));
+    assert_eq!(state.apply(&new(&[1])), Err(TooFewReplicas { copies: 0, needed: 1 }.into()));
     state.apply(&new(&[1, 2])).unwrap();
 
     // The other members cannot all leave as well, because no node would remain to hold the files.
     state.apply(&leave(2, true)).unwrap();
-    assert_eq!(state.apply(&leave(3, true)), Err(Rejection::LastMember));
+    assert_eq!(state.apply(&leave(3, true)), Err(LastMember.into()));
     assert_eq!(state.contents_only_on(NodeId(1)), 2, "who leaves too is no one to rely on");
     state.apply(&leave(2, false)).unwrap();
-    let remove = Command::RemoveMember { node: NodeId(1), now_ms: CREATED_MS };
-    assert_eq!(state.apply(&remove), Err(Rejection::OnlyHolder { node: NodeId(1), contents: 1 }));
-    state.apply(&Command::ReplicaAdded { blob: BlobId(1), node: NodeId(3) }).unwrap();
+    let remove = Command::Members(RemoveMember { node: NodeId(1), now_ms: CREATED_MS });
+    assert_eq!(state.apply(&remove), Err(OnlyHolder { node: NodeId(1), contents: 1 }.into()));
+    state.apply(&ReplicaAdded { blob: BlobId(1), node: NodeId(3) }.into()).unwrap();
     assert_eq!(state.contents_only_on(NodeId(1)), 0);
     state.apply(&remove).unwrap();
     assert!(state.members.values().all(|row| row.leaving.is_none()));
-    assert!(matches!(state.apply(&leave(9, true)), Err(Rejection::NoSuchMember { .. })));
+    assert!(matches!(state.apply(&leave(9, true)), Err(Rejection::Members(NoSuchMember { .. }))));
     state.check_invariants().unwrap();
 }
 
@@ -264,10 +271,14 @@ fn a_copy_on_a_node_that_is_down_does_not_count() {
     let mut state = three_nodes();
     state.apply(&stored("a", "x", 1, 2)).unwrap();
     assert_eq!(state.contents_only_on(NodeId(3)), 0);
-    let lost =
-        Command::NodeLost { node: NodeId(2), session: SessionId(2), reason: "test".to_owned(), now_ms: CREATED_MS };
+    let lost = Command::Members(NodeLost {
+        node: NodeId(2),
+        session: SessionId(2),
+        reason: "test".to_owned(),
+        now_ms: CREATED_MS,
+    });
     state.apply(&lost).unwrap();
     assert_eq!(state.contents_only_on(NodeId(3)), 1);
-    state.apply(&Command::ReplicaAdded { blob: BlobId(1), node: NodeId(1) }).unwrap();
+    state.apply(&ReplicaAdded { blob: BlobId(1), node: NodeId(1) }.into()).unwrap();
     assert_eq!(state.contents_only_on(NodeId(3)), 0);
 }

@@ -30,7 +30,7 @@ fn names(state: &State, account: &str, folder: &str) -> Vec<String> {
 
 fn move_to(account: &str, from: &str, to: &str) -> Command {
     let (account, replaces) = (name(account), Replaces::FileOrFolder);
-    Command::MoveEntry(MoveEntry { account, from: path(from), to: path(to), replaces, now_ms: CREATED_MS })
+    Command::Files(MoveEntry(MoveEntry { account, from: path(from), to: path(to), replaces, now_ms: CREATED_MS }))
 }
 
 #[test]
@@ -83,11 +83,13 @@ fn an_existing_folder_hides_a_share_with_the_same_name() {
 #[test]
 fn a_shared_folder_cannot_be_moved_or_removed() {
     let mut state = sharing();
-    let remove = |account: &str, folder: &str| Command::RemoveFolder {
-        account: name(account),
-        path: path(folder),
-        with_contents: true,
-        now_ms: CREATED_MS,
+    let remove = |account: &str, folder: &str| {
+        Command::Files(RemoveFolder {
+            account: name(account),
+            path: path(folder),
+            with_contents: true,
+            now_ms: CREATED_MS,
+        })
     };
     state.apply(&sent("ann", "x/y", 1, 10)).unwrap();
     for refused in [
@@ -97,16 +99,16 @@ fn a_shared_folder_cannot_be_moved_or_removed() {
         move_to("ann", "prices", "mine"),
         move_to("bank", "out", "old"),
         move_to("ann", "x", "prices"),
-        Command::RemoveAccount { name: name("bank") },
+        Command::Partners(RemoveAccount { name: name("bank") }),
     ] {
         let refusal = state.apply(&refused).unwrap_err();
-        assert!(matches!(refusal, Rejection::FolderShared { .. }), "{refused:?}: {refusal}");
+        assert!(matches!(refusal, Rejection::Files(FolderShared { .. })), "{refused:?}: {refusal}");
     }
     // A folder cannot be moved into itself through another share either.
     state.apply(&sent("ann", "prices/sub/f", 2, 10)).unwrap();
     let folders = vec![shared("prices", "bank", "out/prices"), shared("all", "bank", "out")];
     state.apply(&group("dealers", vec![StoredSetting::SharedFolders(folders)])).unwrap();
-    assert_eq!(state.apply(&move_to("ann", "prices/sub", "all/prices/sub/below")), Err(Rejection::IntoItself));
+    assert_eq!(state.apply(&move_to("ann", "prices/sub", "all/prices/sub/below")), Err(IntoItself.into()));
     state.apply(&group("dealers", vec![StoredSetting::SharedFolders(Vec::new())])).unwrap();
     state.apply(&move_to("bank", "out", "old")).unwrap();
     state.check_invariants().unwrap();
@@ -136,22 +138,25 @@ fn a_lock_applies_to_all_members() {
         owner: "me".to_owned(),
         expires_ms: CREATED_MS + 60_000,
     };
-    let put = |account: &str, token, path| Command::LockEntry {
-        account: name(account),
-        token: LockToken(token),
-        lock: lock(path),
-        now_ms: CREATED_MS,
+    let put = |account: &str, token, path| {
+        Command::Files(LockEntry {
+            account: name(account),
+            token: LockToken(token),
+            lock: lock(path),
+            now_ms: CREATED_MS,
+        })
     };
     state.apply(&put("ann", 1, "prices/today")).unwrap();
-    assert!(matches!(state.apply(&put("bob", 2, "prices")), Err(Rejection::Locked { .. })));
+    assert!(matches!(state.apply(&put("bob", 2, "prices")), Err(Rejection::Files(Locked { .. }))));
     let seen = |state: &State, account: &str| -> Vec<String> {
         state.locks_of(&name(account)).map(|(_, lock)| lock.path.clone()).collect()
     };
     assert_eq!(seen(&state, "bob"), ["prices/today"]);
     assert_eq!(seen(&state, "bank"), ["out/prices/today"]);
-    let unlock = |account: &str| Command::Unlock { account: name(account), token: LockToken(1), now_ms: CREATED_MS };
+    let unlock =
+        |account: &str| Command::Files(Unlock { account: name(account), token: LockToken(1), now_ms: CREATED_MS });
     state.apply(&unlock("bob")).unwrap();
-    assert_eq!(state.apply(&unlock("ann")), Err(Rejection::NoSuchLock));
+    assert_eq!(state.apply(&unlock("ann")), Err(NoSuchLock.into()));
     state.apply(&put("bank", 3, "")).unwrap();
     assert_eq!(seen(&state, "ann"), ["prices"]);
 }
@@ -161,12 +166,12 @@ fn a_folder_that_cannot_be_shared_is_refused() {
     let mut state = sharing();
     state.apply(&sent("bank", "f", 1, 10)).unwrap();
     let put = |folder| group("others", vec![StoredSetting::SharedFolders(vec![folder])]);
-    let no_account = Err(Rejection::NoSuchAccount { name: name("x") });
+    let no_account = Err(Rejection::Partners(NoSuchAccount { name: name("x") }));
     assert_eq!(state.apply(&put(shared("a", "x", "a"))), no_account);
-    assert!(matches!(state.apply(&put(shared("a", "bank", "f"))), Err(Rejection::ParentIsFile { .. })));
-    assert!(matches!(state.apply(&put(shared("a", "bank", "f/g"))), Err(Rejection::ParentIsFile { .. })));
+    assert!(matches!(state.apply(&put(shared("a", "bank", "f"))), Err(Rejection::Files(ParentIsFile { .. }))));
+    assert!(matches!(state.apply(&put(shared("a", "bank", "f/g"))), Err(Rejection::Files(ParentIsFile { .. }))));
     // Ann cannot share a folder that belongs to the bank.
-    assert!(matches!(state.apply(&put(shared("a", "ann", "prices"))), Err(Rejection::NoSuchFolder { .. })));
+    assert!(matches!(state.apply(&put(shared("a", "ann", "prices"))), Err(Rejection::Files(NoSuchFolder { .. }))));
     let own = with("ann", vec![StoredSetting::SharedFolders(vec![shared("a", "bank", "a")])]);
     assert_eq!(state.apply(&own), Err(Rejection::NestedCommand));
 }

@@ -18,7 +18,7 @@ fn kind(text: &str) -> KindPattern {
 }
 
 fn changing(change: SharedRouteChange) -> Command {
-    Command::ChangeSharedRoutes { change, now_ms: CREATED_MS }
+    ChangeSharedRoutes { change, now_ms: CREATED_MS }.into()
 }
 
 fn share(of: &str, groups: &[&str], accounts: &[&str], steps: Vec<Step>) -> Command {
@@ -83,10 +83,10 @@ fn own_routes_come_first_and_shared_routes_follow_in_name_order() {
 fn a_used_group_stays_and_a_new_account_inherits_nothing_from_its_name() {
     let mut state = partners();
     apply(&mut state, [group("empty", vec![]), share(FILES, &["empty"], &["c"], vec![log("x")])]);
-    let refused = state.apply(&Command::RemovePartnerGroup { name: name("empty"), expected_version: None });
-    assert!(matches!(refused, Err(Rejection::GroupHasRoute { .. })), "{refused:?}");
+    let refused = state.apply(&RemovePartnerGroup { name: name("empty"), expected_version: None }.into());
+    assert!(matches!(refused, Err(Rejection::Partners(GroupHasRoute { .. }))), "{refused:?}");
     apply(&mut state, [attributed("password", &route("c", "file.received", vec![log("own")]))]);
-    apply(&mut state, [Command::RemoveAccount { name: name("c") }, account("c")]);
+    apply(&mut state, [Command::Partners(RemoveAccount { name: name("c") }), account("c")]);
     assert_eq!(last_step(&mut state, "c", "x", 1), None);
     assert!(state.routes.versions().is_empty());
 }
@@ -96,12 +96,14 @@ fn a_shared_schedule_fires_once_for_each_account_from_the_time_it_applies() {
     let mut state = partners();
     let nightly = |accounts: &[&str]| share(NIGHTLY, &["banks"], accounts, vec![action(ActionKind::Schedule)]);
     let settled = |state: &State, of: &str| state.schedule(&(name(of), kind(NIGHTLY))).map(|(row, _)| row.settled_ms);
-    let fire = |of: &str, after_ms| Command::FireSchedule {
-        account: name(of),
-        kind: kind(NIGHTLY),
-        firing: Firing::Due { after_ms, due_ms: after_ms + 5 },
-        node: NodeId(1),
-        now_ms: CREATED_MS,
+    let fire = |of: &str, after_ms| {
+        Command::Routes(FireSchedule {
+            account: name(of),
+            kind: kind(NIGHTLY),
+            firing: Firing::Due { after_ms, due_ms: after_ms + 5 },
+            node: NodeId(1),
+            now_ms: CREATED_MS,
+        })
     };
     apply(&mut state, [account("d"), nightly(&[])]);
     let start_ms = state.clock_ms();
@@ -109,7 +111,7 @@ fn a_shared_schedule_fires_once_for_each_account_from_the_time_it_applies() {
     assert_eq!(state.schedule_keys().count(), 2);
     apply(&mut state, [fire("a", start_ms), fire("b", start_ms)]);
     assert_eq!(state.apply(&fire("a", start_ms)), Err(Rejection::ConditionFailed));
-    assert!(matches!(state.apply(&fire("c", start_ms)), Err(Rejection::NoRoute { .. })));
+    assert!(matches!(state.apply(&fire("c", start_ms)), Err(Rejection::Routes(NoRoute { .. }))));
 
     // Neither a new member, a newly listed account nor a returning member has missed the earlier firings.
     let later_ms = start_ms + 1000;

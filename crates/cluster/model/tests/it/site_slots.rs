@@ -9,7 +9,7 @@ fn request(state: &State, node: u64, number: u64, [limit, kept, wanted]: [u32; 3
     let version = state.integrations.get(&name("site")).map_or(0, |row| row.version);
     let session = state.members.get(&NodeId(node)).unwrap().session.unwrap();
     let request = SlotRequest { node: NodeId(node), session, number, limit, kept, wanted };
-    Command::RequestSiteSlots { name: name("site"), version, request }
+    RequestSiteSlots { name: name("site"), version, request }.into()
 }
 
 fn with_site() -> State {
@@ -34,7 +34,7 @@ fn check(state: &mut State, cases: &[(u64, [u32; 3], [u32; 3])]) {
 
 pub(crate) fn samples() -> [Command; 1] {
     let request = SlotRequest { node: NodeId(2), session: SessionId(3), number: 9, limit: 4, kept: 1, wanted: 2 };
-    [Command::RequestSiteSlots { name: name("site"), version: 7, request }]
+    [Command::Integrations(RequestSiteSlots { name: name("site"), version: 7, request })]
 }
 
 pub(crate) fn fill(state: &mut State) {
@@ -94,10 +94,13 @@ fn slots_end_with_their_process_and_with_their_site() {
     let of_old_process = request(&state, 1, 9, [1, 1, 1]);
     apply(&mut state, [started(1, 77)]);
     assert_eq!(held(&state), [0, 1, 0]);
-    assert_eq!(state.apply(&of_old_process), Err(Rejection::StaleSession { node: NodeId(1) }));
+    assert_eq!(state.apply(&of_old_process), Err(StaleSession { node: NodeId(1) }.into()));
     let session = state.members.get(&NodeId(2)).unwrap().session.unwrap();
-    apply(&mut state, [Command::NodeLost { node: NodeId(2), session, reason: String::new(), now_ms: CREATED_MS }]);
+    apply(
+        &mut state,
+        [Command::Members(NodeLost { node: NodeId(2), session, reason: String::new(), now_ms: CREATED_MS })],
+    );
     assert_eq!(held(&state), [0, 0, 1]);
-    apply(&mut state, [Command::RemoveIntegration { name: name("site"), expected_version: None }]);
+    apply(&mut state, [Command::Integrations(RemoveIntegration { name: name("site"), expected_version: None })]);
     assert!(state.integrations.site_slots().is_empty());
 }

@@ -7,7 +7,13 @@ use crate::common::{CREATED_MS, name, started};
 
 fn news(state: &State, news: SiteNews, after_ms: u64) -> Command {
     let version = state.integrations.get(&name("site")).map_or(0, |row| row.version);
-    Command::NoteSite { name: name("site"), version, node: NodeId(2), news, now_ms: CREATED_MS + after_ms }
+    Command::Integrations(NoteSite {
+        name: name("site"),
+        version,
+        node: NodeId(2),
+        news,
+        now_ms: CREATED_MS + after_ms,
+    })
 }
 
 fn tell(state: &mut State, what: SiteNews, after_ms: u64) -> Result<SiteState, Rejection> {
@@ -20,7 +26,13 @@ fn rejected() -> SiteNews {
 }
 
 pub(crate) fn samples() -> [Command; 1] {
-    [Command::NoteSite { name: name("site"), version: 7, node: NodeId(2), news: rejected(), now_ms: CREATED_MS }]
+    [Command::Integrations(NoteSite {
+        name: name("site"),
+        version: 7,
+        node: NodeId(2),
+        news: rejected(),
+        now_ms: CREATED_MS,
+    })]
 }
 
 /// Adds a row to each table of snapshot version 18, and a login turn. Event 2 is leased.

@@ -65,27 +65,27 @@ fn further_rows(state: &State) -> Vec<Command> {
     vec![
         attributed("password", &set("EventQueue.maxRetryCount", 2)),
         attributed("password", &once),
-        Command::ReportCertificates {
+        Command::Trust(ReportCertificates {
             node: NodeId(1),
             session: SessionId(1),
             certificates: vec![certificate("mesh", "ca1", CREATED_MS + 1)],
             now_ms: CREATED_MS,
-        },
-        Command::RevokeCertificate {
+        }),
+        Command::Trust(RevokeCertificate {
             serial: "1b".to_owned(),
             subject: "CN=node".to_owned(),
             reason: "stolen".to_owned(),
             not_after_ms: CREATED_MS + 1000,
             now_ms: CREATED_MS,
-        },
-        Command::SetTransactionManager { node: Some(NodeId(2)), is_stopped: true, now_ms: CREATED_MS },
-        Command::RotateSecret {
+        }),
+        Command::Members(SetTransactionManager { node: Some(NodeId(2)), is_stopped: true, now_ms: CREATED_MS }),
+        Command::Trust(RotateSecret {
             fingerprint: "new".to_owned(),
             previous: "old".to_owned(),
             sealed: Sealed(vec![7]),
             now_ms: CREATED_MS,
-        },
-        Command::SetMemberLeaving { node: NodeId(3), is_leaving: true, now_ms: CREATED_MS },
+        }),
+        Command::Members(SetMemberLeaving { node: NodeId(3), is_leaving: true, now_ms: CREATED_MS }),
         api_token(1, "root", Administrator, None),
         open_session(1, "ada", ada, None),
         failed_logins("ada", 1),
@@ -95,17 +95,17 @@ fn further_rows(state: &State) -> Vec<Command> {
         open_upload("b", 1, "large", 10),
         append("b", 1, 0, 50, 5, 1),
         partner_session("b", 1, account_b),
-        Command::ChangeAcmeCertificate {
+        Command::Trust(ChangeAcmeCertificate {
             alias: "site".to_owned(),
             change: AcmeChange::Configure(crate::acme::settings(true)),
             now_ms: CREATED_MS,
-        },
-        Command::CreateJoinToken {
+        }),
+        Command::Members(CreateJoinToken {
             secret_hash: Sha256([9; 32]),
             expires_ms: CREATED_MS + 60_000,
             created_by: "root".to_owned(),
             now_ms: CREATED_MS,
-        },
+        }),
     ]
 }
 
@@ -116,36 +116,36 @@ fn filled_with_folders() -> State {
     let lock = Lock { path, is_deep: true, is_shared: false, owner, expires_ms: CREATED_MS + 500_000 };
     let (from, to) = (crate::common::path("d"), crate::common::path("e"));
     let copy = |to| {
-        Command::CopyEntry(CopyEntry {
+        Command::Files(CopyEntry(CopyEntry {
             account: name("b"),
             from: from.clone(),
             to,
             replaces: Replaces::Nothing,
             is_shallow: false,
             now_ms: CREATED_MS,
-        })
+        }))
     };
     let mut commands =
-        vec![begin(), Command::MakeFolder { account: name("b"), path: from.clone(), now_ms: CREATED_MS }];
+        vec![begin(), Command::Files(MakeFolder { account: name("b"), path: from.clone(), now_ms: CREATED_MS })];
     commands.extend((1000..1300).map(|blob| sent("b", &format!("d/{blob}"), blob, 10)));
     commands.push(copy(to));
     commands.push(copy(crate::common::path("f")));
-    commands.push(Command::LockEntry { account: name("b"), token: LockToken(7), lock, now_ms: CREATED_MS });
-    commands.push(Command::ChangeProperties(ChangeProperties {
+    commands.push(Command::Files(LockEntry { account: name("b"), token: LockToken(7), lock, now_ms: CREATED_MS }));
+    commands.push(Command::Files(ChangeProperties(ChangeProperties {
         account: name("b"),
         path: "d".to_owned(),
         client_modified_ms: Some(9),
         properties: vec![("{urn:x}colour".to_owned(), Some("red".to_owned()))],
         now_ms: CREATED_MS,
-    }));
+    })));
     let rows = vec![crate::activity::downloaded("b", "d/1000", 1000, CREATED_MS)];
-    commands.push(Command::RecordActivity { rows, now_ms: CREATED_MS });
+    commands.push(Command::Tracking(RecordActivity { rows, now_ms: CREATED_MS }));
     commands.push(crate::ssh::put_key("b", "SHA256:x", "laptop"));
     commands.push(crate::ssh::change("b", SshAccessChange::EnrolFactor { secret: Sealed(vec![8]) }));
     let change = SshHostKeyChange::Begin(vec![crate::ssh::host_key("ssh-ed25519", 9)]);
-    commands.push(Command::ChangeSshHostKeys { change, now_ms: CREATED_MS });
+    commands.push(Command::Trust(ChangeSshHostKeys { change, now_ms: CREATED_MS }));
     commands.push(crate::carried::small("small", 2000, b"abc", &[1, 2]));
-    commands.push(Command::ContentsWritten { node: NodeId(1), contents: vec![BlobId(2000)] });
+    commands.push(Command::Contents(ContentsWritten { node: NodeId(1), contents: vec![BlobId(2000)] }));
     commands.push(crate::integrations::put("corp"));
     commands.push(crate::integrations::refused("ann"));
     commands.push(crate::account_settings::group("banks", vec![StoredSetting::ExpiresMs(Some(9))]));

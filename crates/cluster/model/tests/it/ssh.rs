@@ -25,7 +25,7 @@ pub(crate) fn key(fingerprint: &str, label: &str) -> SshKey {
 }
 
 pub(crate) fn change(of: &str, change: SshAccessChange) -> Command {
-    Command::ChangeSshAccess { account: name(of), change, now_ms: CREATED_MS }
+    ChangeSshAccess { account: name(of), change, now_ms: CREATED_MS }.into()
 }
 
 pub(crate) fn put_key(of: &str, fingerprint: &str, label: &str) -> Command {
@@ -63,7 +63,7 @@ fn keys_are_scoped_to_their_account() {
         failure: None,
         at_ms: CREATED_MS + 5,
     };
-    state.apply(&Command::RecordActivity { rows: vec![login], now_ms: CREATED_MS + 5 }).unwrap();
+    state.apply(&RecordActivity { rows: vec![login], now_ms: CREATED_MS + 5 }.into()).unwrap();
     state.apply(&put_key("a", "one", "new label")).unwrap();
     let labels = |of: &str| {
         state.partners.ssh_keys_of(&name(of)).map(|key| (key.label.clone(), key.used_ms)).collect::<Vec<_>>()
@@ -71,16 +71,16 @@ fn keys_are_scoped_to_their_account() {
     let used = Some(CREATED_MS + 5);
     assert_eq!(labels("a"), [("new label".to_owned(), used), ("y".to_owned(), None)], "the time of its use stays");
     assert_eq!(labels("b"), [("z".to_owned(), None)]);
-    state.apply(&Command::RemoveAccount { name: name("a") }).unwrap();
+    state.apply(&RemoveAccount { name: name("a") }.into()).unwrap();
     assert_eq!(
         (state.partners.ssh_keys_of(&name("a")).count(), state.partners.ssh_keys_of(&name("b")).count()),
         (0, 1)
     );
     state.check_invariants().unwrap();
     let missing = change("b", SshAccessChange::RemoveKey { fingerprint: "two".to_owned() });
-    assert_eq!(state.apply(&missing), Err(Rejection::NoSuchSshKey { fingerprint: "two".to_owned() }));
+    assert_eq!(state.apply(&missing), Err(NoSuchSshKey { fingerprint: "two".to_owned() }.into()));
     let long = put_key("b", "three", &"x".repeat(9000));
-    assert!(matches!(state.apply(&long), Err(Rejection::SshKeyTooLong { .. })));
+    assert!(matches!(state.apply(&long), Err(Rejection::Partners(SshKeyTooLong { .. }))));
 }
 
 #[test]
@@ -94,12 +94,12 @@ fn a_code_works_only_once_and_the_first_one_confirms_the_factor() {
     assert!(state.partners.second_factor(&name("a")).is_none(), "not confirmed");
     state.apply(&spend(7)).unwrap();
     assert!(state.partners.second_factor(&name("a")).is_some());
-    assert_eq!(state.apply(&spend(7)), Err(Rejection::CodeUsed));
-    assert_eq!(state.apply(&spend(6)), Err(Rejection::CodeUsed));
+    assert_eq!(state.apply(&spend(7)), Err(CodeUsed.into()));
+    assert_eq!(state.apply(&spend(6)), Err(CodeUsed.into()));
     let again = change("a", SshAccessChange::EnrolFactor { secret: Sealed(vec![2]) });
-    assert_eq!(state.apply(&again), Err(Rejection::SecondFactorExists { name: name("a") }));
+    assert_eq!(state.apply(&again), Err(SecondFactorExists { name: name("a") }.into()));
     state.apply(&change("a", SshAccessChange::SealFactor { former: secret, secret: Sealed(vec![3]) })).unwrap();
-    assert_eq!(state.apply(&spend(8)), Err(Rejection::NoSecondFactor { name: name("a") }), "under the former secret");
+    assert_eq!(state.apply(&spend(8)), Err(NoSecondFactor { name: name("a") }.into()), "under the former secret");
     state.apply(&change("a", SshAccessChange::RemoveFactor)).unwrap();
     assert!(state.partners.second_factor(&name("a")).is_none());
 }
@@ -107,11 +107,11 @@ fn a_code_works_only_once_and_the_first_one_confirms_the_factor() {
 #[test]
 fn only_the_host_keys_from_the_first_node_are_kept() {
     let mut state = newest();
-    let mut change = |change| state.apply(&Command::ChangeSshHostKeys { change, now_ms: CREATED_MS });
+    let mut change = |change| state.apply(&ChangeSshHostKeys { change, now_ms: CREATED_MS }.into());
     change(SshHostKeyChange::Begin(vec![host_key("ssh-ed25519", 1)])).unwrap();
     change(SshHostKeyChange::Begin(vec![host_key("ssh-ed25519", 2), host_key("ssh-rsa", 2)])).unwrap();
     let remove = |algorithm: &str| SshHostKeyChange::Remove { algorithm: algorithm.to_owned() };
-    assert_eq!(change(remove("ssh-ed25519")), Err(Rejection::LastSshHostKey));
+    assert_eq!(change(remove("ssh-ed25519")), Err(LastSshHostKey.into()));
     change(SshHostKeyChange::Put(host_key("ssh-rsa", 3))).unwrap();
     change(SshHostKeyChange::Seal { former: Sealed(vec![3]), secret: Sealed(vec![4]) }).unwrap();
     change(remove("ssh-ed25519")).unwrap();

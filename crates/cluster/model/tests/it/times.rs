@@ -39,7 +39,7 @@ fn an_event_that_is_not_claimed_in_time_expires() {
     ended(&mut state, ids[0], WorkEnd::Failed { reason: "no".to_owned(), retryable: true });
     assert_eq!(end_of(&state, ids[0]), Some(EventEnd::Expired), "its next try would come too late");
     let refused = state.apply(&publish("a", 1, vec![short()]));
-    assert_eq!(refused, Ok(Outcome::Published(vec![Publication::Refused(Rejection::EventExpired)])));
+    assert_eq!(refused, Ok(Outcome::Published(vec![Publication::Refused(Rejection::Queue(EventExpired))])));
     state.check_invariants().unwrap();
 }
 
@@ -90,8 +90,12 @@ fn the_poison_limit_is_configurable() {
     state.apply(&set(parameter_names::POISON_LIMIT, 1)).unwrap();
     let id = published(&mut state, "a", 1, vec![new_event("order.a")])[0];
     claimed(&mut state, 1, 1);
-    let lost =
-        Command::NodeLost { node: NodeId(1), session: SessionId(1), reason: "test".to_owned(), now_ms: CREATED_MS };
+    let lost = Command::Members(NodeLost {
+        node: NodeId(1),
+        session: SessionId(1),
+        reason: "test".to_owned(),
+        now_ms: CREATED_MS,
+    });
     state.apply(&lost).unwrap();
     assert_eq!(state_name(&state, id), "dead");
 }
@@ -99,11 +103,13 @@ fn the_poison_limit_is_configurable() {
 #[test]
 fn one_wrong_clock_does_not_move_the_log_time() {
     let mut state = three_nodes();
-    let token = |now_ms| Command::CreateJoinToken {
-        secret_hash: Sha256([9; 32]),
-        expires_ms: now_ms + 1,
-        created_by: "ada".to_owned(),
-        now_ms,
+    let token = |now_ms| {
+        Command::Members(CreateJoinToken {
+            secret_hash: Sha256([9; 32]),
+            expires_ms: now_ms + 1,
+            created_by: "ada".to_owned(),
+            now_ms,
+        })
     };
     state.apply(&token(CREATED_MS + 12 * 3_600_000)).unwrap();
     assert_eq!(state.clock_ms(), CREATED_MS);
@@ -117,8 +123,8 @@ fn idempotency_keys_survive_a_pause_in_the_log_time() {
     let mut state = three_nodes();
     let event = |text| NewEvent { idempotency_key: key(text), ..new_event("order.a") };
     let publish_at = |text, now_ms| match publish("a", 1, vec![event(text)]) {
-        Command::PublishEvents { account, node, events, .. } => {
-            Command::PublishEvents { account, node, events, now_ms }
+        Command::Queue(PublishEvents { account, node, events, .. }) => {
+            Command::Queue(PublishEvents { account, node, events, now_ms })
         }
         other => other,
     };
@@ -147,13 +153,13 @@ fn a_node_whose_clock_is_ahead_does_not_keep_keys_or_leases_alive() {
         state.apply(&Command::Tick { now_ms }).unwrap();
         if passed_ms % 20_000 == 0 {
             let lead_ms = 40_000;
-            let command = Command::Claim {
+            let command = Command::Queue(Claim {
                 node: NodeId(2),
                 session: SessionId(2),
                 count: 1,
                 steal_after_ms: u64::MAX,
                 now_ms: now_ms + lead_ms,
-            };
+            });
             state.apply(&command).unwrap();
         }
     }

@@ -104,7 +104,7 @@ fn files_of_a_discarded_run_stay_failed_until_a_later_run_finishes_them() {
         let (account, kind) = (name("a"), KindPattern::parse(kind).unwrap());
         apply(
             &mut state,
-            [Command::FireSchedule { account, kind, firing: Firing::Now, node: NodeId(1), now_ms: CREATED_MS }],
+            [Command::Routes(FireSchedule { account, kind, firing: Firing::Now, node: NodeId(1), now_ms: CREATED_MS })],
         );
         let later = claimed(&mut state, 1, 1)[0];
         change(&mut state, later, RunChange::Select { files: vec![(path("1"), BlobId(1))], adds: false });
@@ -171,7 +171,7 @@ fn a_quarantined_file_counts_as_failed_even_if_its_route_succeeded() {
         assert_eq!(states(&state), [FailedSubtransmission]);
         end(&mut state, event, WorkEnd::Done);
         assert_eq!(story(&state, 1).last(), Some(&("failed", FailedSubtransmission)));
-        apply(&mut state, [Command::EndQuarantine { blob: BlobId(1), releases }]);
+        apply(&mut state, [Command::Files(EndQuarantine { blob: BlobId(1), releases })]);
         assert_eq!((states(&state), story(&state, 1).last().unwrap().1), (vec![expected], expected));
     }
 }

@@ -62,13 +62,13 @@ fn a_part_must_start_where_the_previous_one_ended() {
     let digest = state.digest();
     assert_eq!(state.apply(&append("b", 1, 0, 50, 10, 1)), Ok(Outcome::Done), "the same, again");
     for (command, rejection) in [
-        (append("b", 1, 0, 51, 10, 1), Rejection::UploadOffset { offset: 10 }),
-        (append("b", 1, 20, 51, 10, 1), Rejection::UploadOffset { offset: 10 }),
-        (append("b", 1, 10, 51, 21, 1), Rejection::UploadLength { length: 30 }),
-        (append("b", 1, 10, 51, 0, 1), Rejection::UploadLength { length: 30 }),
-        (append("b", 2, 0, 51, 10, 1), Rejection::NoSuchUpload { id: UploadId(2) }),
-        (append("a", 1, 0, 51, 10, 1), Rejection::NoSuchUpload { id: UploadId(1) }),
-        (finish_upload("b", 1, "x", 30, 60), Rejection::UploadOffset { offset: 10 }),
+        (append("b", 1, 0, 51, 10, 1), Rejection::Uploads(UploadOffset { offset: 10 })),
+        (append("b", 1, 20, 51, 10, 1), Rejection::Uploads(UploadOffset { offset: 10 })),
+        (append("b", 1, 10, 51, 21, 1), Rejection::Uploads(UploadLength { length: 30 })),
+        (append("b", 1, 10, 51, 0, 1), Rejection::Uploads(UploadLength { length: 30 })),
+        (append("b", 2, 0, 51, 10, 1), Rejection::Uploads(NoSuchUpload { id: UploadId(2) })),
+        (append("a", 1, 0, 51, 10, 1), Rejection::Uploads(NoSuchUpload { id: UploadId(1) })),
+        (finish_upload("b", 1, "x", 30, 60), Rejection::Uploads(UploadOffset { offset: 10 })),
         (finish_upload("b", 1, "y", 30, 60), Rejection::NestedCommand),
     ] {
         assert_eq!(state.apply(&command), Err(rejection), "{command:?}");
@@ -92,11 +92,13 @@ fn a_repeated_part_is_recognized_even_after_later_parts() {
 #[test]
 fn parts_count_towards_the_quota_until_they_become_the_file() {
     let mut state = three_nodes();
-    let quota =
-        Command::PutAccount(PutAccount { quota_bytes: Some(Some(25)), ..PutAccount::new(name("b"), CREATED_MS) });
+    let quota = Command::Partners(PutAccount(PutAccount {
+        quota_bytes: Some(Some(25)),
+        ..PutAccount::new(name("b"), CREATED_MS)
+    }));
     apply_all(&mut state, &[quota, open_upload("b", 1, "x", 20), append("b", 1, 0, 50, 20, 1)]);
-    assert_eq!(state.apply(&stored("b", "y", 1, 1)), Err(Rejection::QuotaBytes { limit: 25 }));
-    assert_eq!(state.apply(&open_upload("b", 2, "y", 10)), Err(Rejection::QuotaBytes { limit: 25 }));
+    assert_eq!(state.apply(&stored("b", "y", 1, 1)), Err(QuotaBytes { limit: 25 }.into()));
+    assert_eq!(state.apply(&open_upload("b", 2, "y", 10)), Err(QuotaBytes { limit: 25 }.into()));
     apply_all(&mut state, &[finish_upload("b", 1, "x", 20, 60)]);
     assert_eq!(state.files.usage(&name("b")).bytes, 20);
 }
@@ -105,16 +107,16 @@ fn parts_count_towards_the_quota_until_they_become_the_file() {
 fn the_expected_checksum_and_the_condition_are_checked_on_completion() {
     let mut state = three_nodes();
     let mut open = open_upload("b", 1, "x", 20);
-    if let Command::OpenUpload(OpenUpload { sha256, condition, .. }) = &mut open {
+    if let Command::Uploads(OpenUpload(OpenUpload { sha256, condition, .. })) = &mut open {
         (*sha256, *condition) = (Some(Sha256([60; 32])), PutCondition::MustNotExist);
     }
     apply_all(&mut state, &[open, append("b", 1, 0, 50, 10, 1), append("b", 1, 10, 51, 10, 1)]);
-    let wrong = Rejection::UploadChecksum { actual: Sha256([61; 32]) };
+    let wrong = Rejection::Uploads(UploadChecksum { actual: Sha256([61; 32]) });
     assert_eq!(state.apply(&finish_upload("b", 1, "x", 20, 61)), Err(wrong));
     apply_all(&mut state, &[stored("b", "x", 1, 1)]);
     assert_eq!(state.apply(&finish_upload("b", 1, "x", 20, 60)), Err(Rejection::ConditionFailed));
     assert_eq!(offset(&state, 1), Some(20), "the parts stay: the file may be removed");
-    let remove = Command::RemoveFile { account: name("b"), path: path("x"), expected: None };
+    let remove = Command::Files(RemoveFile { account: name("b"), path: path("x"), expected: None });
     apply_all(&mut state, &[remove, finish_upload("b", 1, "x", 20, 60)]);
 }
 
@@ -140,11 +142,11 @@ fn an_abandoned_upload_expires() {
 fn an_upload_can_be_cancelled_and_is_removed_with_its_account() {
     let mut state = three_nodes();
     apply_all(&mut state, &[open_upload("b", 1, "x", 20), append("b", 1, 0, 50, 10, 1)]);
-    let cancel = Command::CancelUpload { account: name("b"), id: UploadId(1) };
+    let cancel = Command::Uploads(CancelUpload { account: name("b"), id: UploadId(1) });
     apply_all(&mut state, std::slice::from_ref(&cancel));
     assert_eq!(state.contents.len(), 0);
-    assert_eq!(state.apply(&cancel), Err(Rejection::NoSuchUpload { id: UploadId(1) }));
-    let remove = Command::RemoveAccount { name: name("b") };
+    assert_eq!(state.apply(&cancel), Err(NoSuchUpload { id: UploadId(1) }.into()));
+    let remove = Command::Partners(RemoveAccount { name: name("b") });
     apply_all(&mut state, &[open_upload("b", 1, "x", 20), append("b", 1, 0, 50, 10, 1), remove]);
     assert_eq!((state.uploads.len(), state.contents.len()), (0, 0));
 }
@@ -156,7 +158,7 @@ fn open_and_finished_uploads_are_limited_in_number() {
         &mut state,
         &[set("Files.maxOpenUploads", 2), open_upload("b", 1, "x", 10), open_upload("b", 2, "y", 10)],
     );
-    assert_eq!(state.apply(&open_upload("b", 3, "z", 10)), Err(Rejection::TooManyUploads { limit: 2 }));
+    assert_eq!(state.apply(&open_upload("b", 3, "z", 10)), Err(TooManyUploads { limit: 2 }.into()));
     assert_eq!(state.apply(&open_upload("b", 2, "y", 10)), Ok(Outcome::Done), "the same, again");
     apply_all(
         &mut state,
@@ -191,14 +193,14 @@ fn a_recently_finished_upload_is_remembered() {
 
 fn piece(id: u8, length: u64) -> Command {
     let mut open = open_upload("b", id, "piece", length);
-    if let Command::OpenUpload(OpenUpload { condition, .. }) = &mut open {
+    if let Command::Uploads(OpenUpload(OpenUpload { condition, .. })) = &mut open {
         *condition = PutCondition::Never;
     }
     open
 }
 
 fn join(id: u8, pieces: &[u8]) -> Command {
-    Command::JoinUploads(JoinUploads {
+    Command::Uploads(JoinUploads(JoinUploads {
         account: name("b"),
         id: UploadId(id.into()),
         path: path("whole"),
@@ -207,7 +209,7 @@ fn join(id: u8, pieces: &[u8]) -> Command {
         condition: PutCondition::Any,
         expires_ms: CREATED_MS + 500_000,
         now_ms: CREATED_MS,
-    })
+    }))
 }
 
 #[test]
@@ -215,10 +217,13 @@ fn pieces_are_joined_into_one_upload_and_never_become_files_themselves() {
     let mut state = three_nodes();
     apply_all(&mut state, &[begin(), piece(1, 10), piece(2, 20), append("b", 1, 0, 50, 10, 1)]);
     assert_eq!(state.apply(&finish_upload("b", 1, "piece", 10, 50)), Err(Rejection::ConditionFailed));
-    assert_eq!(state.apply(&join(3, &[1, 2])), Err(Rejection::UploadOffset { offset: 0 }));
+    assert_eq!(state.apply(&join(3, &[1, 2])), Err(UploadOffset { offset: 0 }.into()));
     apply_all(&mut state, &[append("b", 2, 0, 51, 20, 2), open_upload("b", 4, "other", 1)]);
     for strangers in [&[1, 1][..], &[1, 4], &[7]] {
-        assert!(matches!(state.apply(&join(3, strangers)), Err(Rejection::NoSuchUpload { .. })), "{strangers:?}");
+        assert!(
+            matches!(state.apply(&join(3, strangers)), Err(Rejection::Uploads(NoSuchUpload { .. }))),
+            "{strangers:?}"
+        );
     }
     apply_all(&mut state, &[join(3, &[2, 1]), join(3, &[2, 1])]);
     let whole = state.uploads.upload(&name("b"), UploadId(3)).unwrap();
@@ -232,11 +237,11 @@ fn pieces_are_joined_into_one_upload_and_never_become_files_themselves() {
 #[test]
 fn a_length_can_be_declared_later_but_only_once() {
     let mut state = three_nodes();
-    let length = |length| Command::SetUploadLength { account: name("b"), id: UploadId(1), length };
+    let length = |length| Command::Uploads(SetUploadLength { account: name("b"), id: UploadId(1), length });
     apply_all(&mut state, &[begin(), open_upload("b", 1, "x", LENGTH_UNKNOWN), append("b", 1, 0, 50, 10, 1)]);
-    assert_eq!(state.apply(&length(5)), Err(Rejection::UploadLength { length: 10 }));
+    assert_eq!(state.apply(&length(5)), Err(UploadLength { length: 10 }.into()));
     apply_all(&mut state, &[length(20), length(20)]);
-    assert_eq!(state.apply(&length(30)), Err(Rejection::UploadLength { length: 10 }));
+    assert_eq!(state.apply(&length(30)), Err(UploadLength { length: 10 }.into()));
     apply_all(&mut state, &[append("b", 1, 10, 51, 10, 1), finish_upload("b", 1, "x", 20, 60)]);
     assert_eq!(state.file(&name("b"), &path("x")).unwrap().length, 20);
 }

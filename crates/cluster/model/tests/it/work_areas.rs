@@ -143,7 +143,7 @@ fn nothing_changes_if_a_result_cannot_be_kept() {
     makes(&mut state, event, &[("one", 2), ("one/two", 3)]);
     let ending = change_of(&state, event, conclude(OriginalFate::Deleted, Some(&["one", "one/two"]), Some(1000)));
     let digest = state.digest();
-    assert!(matches!(state.apply(&ending), Err(Rejection::ParentIsFile { .. })));
+    assert!(matches!(state.apply(&ending), Err(Rejection::Files(ParentIsFile { .. }))));
     assert_eq!(state.digest(), digest);
 }
 
@@ -201,7 +201,7 @@ fn a_result_is_held_for_its_scan_and_returns_from_the_quarantine_to_the_work_are
     change(&mut state, event, refused(2));
     ended(&mut state, event, failed());
     assert!(state.contents.is_held(BlobId(2)));
-    apply(&mut state, [Command::EndQuarantine { blob: BlobId(2), releases: true }]);
+    apply(&mut state, [Command::Files(EndQuarantine { blob: BlobId(2), releases: true })]);
     assert_eq!((names(&state, "a"), run_paths(&state, event)), (vec!["x".to_owned()], vec!["plain".to_owned()]));
     assert!(!state.contents.is_held(BlobId(2)));
 
@@ -218,7 +218,7 @@ fn a_renamed_original_returns_from_the_quarantine_under_its_own_name() {
     change(&mut state, event, refused(1));
     ended(&mut state, event, failed());
     assert!(names(&state, "a").is_empty());
-    apply(&mut state, [Command::EndQuarantine { blob: BlobId(1), releases: true }]);
+    apply(&mut state, [Command::Files(EndQuarantine { blob: BlobId(1), releases: true })]);
     assert_eq!((names(&state, "a"), run_paths(&state, event)), (vec!["x".to_owned()], vec!["y".to_owned()]));
 }
 

@@ -11,12 +11,16 @@ pub(crate) fn zone(text: &str) -> ZoneName {
 
 /// An empty name removes the zone.
 pub(crate) fn set_zone(node: u64, name: &str) -> Command {
-    Command::SetMemberZone { node: NodeId(node), zone: (!name.is_empty()).then(|| zone(name)), now_ms: CREATED_MS }
+    Command::Members(SetMemberZone {
+        node: NodeId(node),
+        zone: (!name.is_empty()).then(|| zone(name)),
+        now_ms: CREATED_MS,
+    })
 }
 
 fn admit_in_zone(number: u64, token: Option<Sha256>, name: &str) -> Command {
-    let Command::AdmitMember(member) = admit(number, token) else { unreachable!() };
-    Command::AdmitMember(AdmitMember { zone: Some(zone(name)), ..member })
+    let Command::Members(AdmitMember(member)) = admit(number, token) else { unreachable!() };
+    Command::Members(AdmitMember(AdmitMember { zone: Some(zone(name)), ..member }))
 }
 
 pub(crate) fn samples() -> Vec<Command> {
@@ -64,14 +68,14 @@ fn the_zone_rules_need_two_zones_and_a_zone_for_every_full_member() {
 
 #[test]
 fn a_leaving_member_does_not_count_and_its_zone_is_removed_with_it() {
-    let leave = || Command::SetMemberLeaving { node: NodeId(3), is_leaving: true, now_ms: CREATED_MS };
+    let leave = || Command::Members(SetMemberLeaving { node: NodeId(3), is_leaving: true, now_ms: CREATED_MS });
     for (names, spans) in [(["a", "b", ""], true), (["a", "a", "b"], false)] {
         let mut state = in_zones(names);
         apply(&mut state, [leave()]);
         assert_eq!(state.members.spans_zones(), spans, "{names:?}");
-        apply(&mut state, [Command::RemoveMember { node: NodeId(3), now_ms: CREATED_MS }]);
+        apply(&mut state, [Command::Members(RemoveMember { node: NodeId(3), now_ms: CREATED_MS })]);
         assert_eq!(state.members.values().filter(|row| row.zone.is_some()).count(), 2);
-        assert_eq!(state.apply(&set_zone(3, "a")), Err(Rejection::NoSuchMember { node: NodeId(3) }));
+        assert_eq!(state.apply(&set_zone(3, "a")), Err(NoSuchMember { node: NodeId(3) }.into()));
     }
 }
 
@@ -79,7 +83,10 @@ fn a_leaving_member_does_not_count_and_its_zone_is_removed_with_it() {
 fn a_member_gets_its_zone_with_its_admission() {
     let (mut state, token) = (in_zones(["a", "a", "b"]), Sha256([77; 32]));
     let (expires_ms, created_by) = (CREATED_MS + 60_000, "root".to_owned());
-    apply(&mut state, [Command::CreateJoinToken { secret_hash: token, expires_ms, created_by, now_ms: CREATED_MS }]);
+    apply(
+        &mut state,
+        [Command::Members(CreateJoinToken { secret_hash: token, expires_ms, created_by, now_ms: CREATED_MS })],
+    );
     let admitted = |again| Ok(Outcome::MemberAdmitted { node: NodeId(4), again });
     assert_eq!(state.apply(&admit_in_zone(4, Some(token), "b")), admitted(false));
     assert_eq!((state.members.zone_of(NodeId(4)), state.members.spans_zones()), (Some(&zone("b")), true));

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use flotilla_clock::now_ms;
-use flotilla_model::{Activity, Command, State};
+use flotilla_model::{Activity, Command, RecordActivity, State};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
@@ -108,7 +108,7 @@ impl RefusalLog {
             if rows.is_empty() {
                 return;
             }
-            match self.log.propose(Command::RecordActivity { rows: rows.clone(), now_ms: now_ms() }).await {
+            match self.log.propose(Command::Tracking(RecordActivity { rows: rows.clone(), now_ms: now_ms() })).await {
                 Ok(_) => {}
                 Err(ProposalError::Rejected(rejection)) => {
                     rows.iter().for_each(|row| log_only(row, &rejection.to_string()));
@@ -130,14 +130,19 @@ fn log_only(row: &Activity, cause: &str) {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::{Protocol, Release};
+    use flotilla_model::{CreateCluster, Protocol, Release};
 
     use super::*;
     use crate::{MemoryLog, View};
 
     fn cluster() -> (Arc<MemoryLog>, Arc<RefusalLog>) {
         let log = Arc::new(MemoryLog::new(View::default()));
-        log.apply(Command::CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 });
+        log.apply(Command::Members(CreateCluster {
+            id: 1,
+            name: "test".to_owned(),
+            parameters: Vec::new(),
+            now_ms: 1,
+        }));
         log.apply(log.state().use_formats(Release::newest(), "test", 1));
         (Arc::clone(&log), RefusalLog::new(log))
     }

@@ -165,7 +165,7 @@ impl RefusalCounts {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::{AccountName, Command, Protocol};
+    use flotilla_model::{AccountName, Command, Protocol, RecordActivity};
 
     use super::*;
     use crate::RefusalKind;
@@ -239,6 +239,8 @@ mod tests {
             let entry = entry(Name::Unknown(long.clone()), number);
             tally.add(RefusalKey { reason: long.clone(), detail: Some(long.clone()), ..entry }, now, 0);
         }
-        assert!(Command::RecordActivity { rows: tally.take(), now_ms: 0 }.encoded_bytes() <= Command::BYTES_MAX);
+        assert!(
+            Command::Tracking(RecordActivity { rows: tally.take(), now_ms: 0 }).encoded_bytes() <= Command::BYTES_MAX
+        );
     }
 }

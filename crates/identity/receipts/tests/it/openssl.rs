@@ -2,7 +2,7 @@
 
 use std::process::Command as Program;
 
-use flotilla_model::{AuditChange, AuditKey, Command, Sealed, State};
+use flotilla_model::{AuditChange, AuditKey, ChangeAuditLog, Command, Sealed, State};
 use flotilla_pki::{ClusterSecret, Purpose, SecretSet};
 use flotilla_receipts::{Reader, Signer, SigningError};
 use ring::rand::SystemRandom;
@@ -31,7 +31,7 @@ fn replace_key(scene: &mut Scene, secrets: &SecretSet) -> Signer {
     let public = Ed25519KeyPair::from_seed_unchecked(&seed).unwrap().public_key().as_ref().to_vec();
     let private = secrets.current().derive(Purpose::SealedValues).seal(AuditKey::SEALING_CONTEXT, &seed).unwrap();
     let change = AuditChange::ReplaceKey(AuditKey { public, private: Sealed(private), created_ms: NOW_MS });
-    scene.apply(Command::ChangeAuditLog { change, now_ms: NOW_MS });
+    scene.apply(Command::Audit(ChangeAuditLog { change, now_ms: NOW_MS }));
     Signer::open(&scene.state, secrets).unwrap()
 }
 

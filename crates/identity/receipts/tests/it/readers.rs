@@ -41,12 +41,12 @@ fn a_new_account_gets_nothing_of_an_earlier_one_with_its_name() {
     scene.store(upload("order.csv", 1));
     scene.record(download("ann"));
     assert_eq!(listed(&scene, &partner("ann")), [1, 1]);
-    scene.apply(Command::RemoveFile {
+    scene.apply(Command::Files(RemoveFile {
         account: name("ann"),
         path: FilePath::parse("order.csv").unwrap(),
         expected: None,
-    });
-    scene.apply(Command::RemoveAccount { name: name("ann") });
+    }));
+    scene.apply(Command::Partners(RemoveAccount { name: name("ann") }));
     scene.apply(Command::Tick { now_ms: NOW_MS + 1000 });
     scene.put_account("ann", Vec::new());
     assert_eq!(listed(&scene, &partner("ann")), [0, 0]);

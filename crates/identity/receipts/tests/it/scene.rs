@@ -73,8 +73,13 @@ impl Scene {
         let (mesh_address, admin_url, transfer_url) = ("node1:1".to_owned(), String::new(), String::new());
         let authority =
             Authority { fingerprint: "ca".to_owned(), certificate_pem: "PEM".to_owned(), node: None, added_ms: NOW_MS };
-        scene.apply(Command::CreateCluster { id: 7, name: "test".to_owned(), parameters: Vec::new(), now_ms: NOW_MS });
-        scene.apply(Command::AdmitMember(AdmitMember {
+        scene.apply(Command::Members(CreateCluster {
+            id: 7,
+            name: "test".to_owned(),
+            parameters: Vec::new(),
+            now_ms: NOW_MS,
+        }));
+        scene.apply(Command::Members(AdmitMember(AdmitMember {
             token: None,
             name: "node1".to_owned(),
             role: MemberRole::Full,
@@ -84,8 +89,8 @@ impl Scene {
             authority,
             zone: None,
             now_ms: NOW_MS,
-        }));
-        scene.apply(Command::NodeStarted(NodeStarted {
+        })));
+        scene.apply(Command::Members(NodeStarted(NodeStarted {
             node: NODE,
             session: SESSION,
             version: "1.2.3".to_owned(),
@@ -93,7 +98,7 @@ impl Scene {
             admin_url,
             transfer_url,
             now_ms: NOW_MS,
-        }));
+        })));
         let upgrade = scene.state.use_formats(Release::newest(), "test", NOW_MS);
         scene.apply(upgrade);
         scene.put_account("ann", Vec::new());
@@ -106,9 +111,22 @@ impl Scene {
         let mut scene = Self::new();
         let steps = vec![Step::Action { kind: ActionKind::Send, settings: "{}".to_owned() }];
         let (account, kind) = (name("ann"), KindPattern::parse("file.received").unwrap());
-        scene.apply(Command::PutKindRoute { account, kind, steps, lane: None, priority: None, expected_version: None });
+        scene.apply(Command::Routes(PutKindRoute {
+            account,
+            kind,
+            steps,
+            lane: None,
+            priority: None,
+            expected_version: None,
+        }));
         scene.store(upload("in/order.csv", 1));
-        scene.apply(Command::Claim { node: NODE, session: SESSION, count: 1, steal_after_ms: 0, now_ms: NOW_MS });
+        scene.apply(Command::Queue(Claim {
+            node: NODE,
+            session: SESSION,
+            count: 1,
+            steal_after_ms: 0,
+            now_ms: NOW_MS,
+        }));
         let paths = vec![FilePath::parse("inbox/A1").unwrap()];
         scene.change(RunChange::NameAtSite { site: "bank".to_owned(), first: 0, paths });
         scene
@@ -121,7 +139,11 @@ impl Scene {
     pub(crate) fn put_account(&mut self, account: &str, settings: Vec<StoredSetting>) {
         let password = Some(Password::Hash("$argon2id$".to_owned()));
         let now_ms = self.state.clock_ms();
-        self.apply(Command::PutAccount(PutAccount { password, settings, ..PutAccount::new(name(account), now_ms) }));
+        self.apply(Command::Partners(PutAccount(PutAccount {
+            password,
+            settings,
+            ..PutAccount::new(name(account), now_ms)
+        })));
     }
 
     pub(crate) fn store(&mut self, file: FileStored) {
@@ -129,7 +151,7 @@ impl Scene {
     }
 
     pub(crate) fn record(&mut self, row: Activity) -> Record {
-        self.apply(Command::RecordActivity { rows: vec![row], now_ms: NOW_MS });
+        self.apply(Command::Tracking(RecordActivity { rows: vec![row], now_ms: NOW_MS }));
         Record::Activity(*self.state.tracking.activity().last().unwrap().0)
     }
 
@@ -139,7 +161,15 @@ impl Scene {
 
     pub(crate) fn change(&mut self, change: RunChange) {
         let (event, attempt, node, session) = (EventId(1), self.attempt(), NODE, SESSION);
-        self.apply(Command::ChangeRun(ChangeRun { event, attempt, node, session, step: 0, change, now_ms: NOW_MS }));
+        self.apply(Command::Runs(ChangeRun(ChangeRun {
+            event,
+            attempt,
+            node,
+            session,
+            step: 0,
+            change,
+            now_ms: NOW_MS,
+        })));
     }
 
     pub(crate) fn deliver(&mut self) {
@@ -148,7 +178,7 @@ impl Scene {
 
     pub(crate) fn end(&mut self, steps: Vec<StepReport>, end: WorkEnd) {
         let results = vec![WorkResult { event: EventId(1), attempt: self.attempt(), worker: WorkerId(1), steps, end }];
-        self.apply(Command::Complete { node: NODE, session: SESSION, results, now_ms: NOW_MS });
+        self.apply(Command::Queue(Complete { node: NODE, session: SESSION, results, now_ms: NOW_MS }));
     }
 
     pub(crate) fn statement(&self, record: Record, reader: &Reader) -> Option<Statement> {

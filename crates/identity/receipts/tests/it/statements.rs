@@ -142,7 +142,7 @@ fn a_shortened_record_is_reported() {
         NOW_MS,
     ));
     assert!(!is_reported(&scene, "downloads-shortened"));
-    scene.apply(Command::RecordActivity { rows: vec![download("bob"); 101], now_ms: NOW_MS });
+    scene.apply(Command::Tracking(RecordActivity { rows: vec![download("bob"); 101], now_ms: NOW_MS }));
     assert!(is_reported(&scene, "downloads-shortened"));
 }
 
@@ -185,7 +185,11 @@ fn an_as2_receipt_is_offered_with_its_transfer() {
         receipt: Some(receipt),
     };
     let file = StoreFile { account_created_ms: None, client_modified_ms: None, file };
-    scene.apply(Command::StoreAs2Message(Box::new(StoreAs2Message { file, arrival, receipt_url: None })));
+    scene.apply(Command::As2(As2Command::StoreAs2Message(Box::new(StoreAs2Message {
+        file,
+        arrival,
+        receipt_url: None,
+    }))));
     let own = as2_exchanges(&scene.state, 1, &partner("ann"));
     assert_eq!((own[0].name.as_str(), own[0].receipt.as_deref()), ("in", Some(&b"the receipt"[..])));
     assert!(as2_exchanges(&scene.state, 1, &partner("bob")).is_empty());

@@ -7,7 +7,7 @@ use flotilla_clock::now_ms;
 use flotilla_file_space::admission::ReplicaPlan;
 use flotilla_file_space::new_id;
 use flotilla_files::{BlobDigest, ByteRange, Files, ReadRequest, UploadError, UploadRequest};
-use flotilla_model::{BlobId, Command, NodeId, StageLateContents};
+use flotilla_model::{BlobId, Command, NodeId, RecoveryCommand, StageLateContents};
 use flotilla_replicated_log::ReplicatedLog;
 use flotilla_rest::error::ApiError;
 use flotilla_rest::problems::Code;
@@ -46,7 +46,7 @@ impl ContentSource for Contents {
     async fn restore(&self, content: &NewContent, bytes: ContentStream) -> Result<u64, ApiError> {
         let (&NewContent { id, sha256, length }, state) = (content, self.log.latest().await?.state);
         if state.contents.clear_digest(id).is_some_and(|known| known != (length, sha256)) {
-            return Err(flotilla_model::Rejection::BlobTaken { blob: id }.into());
+            return Err(flotilla_model::Rejection::Contents(flotilla_model::BlobTaken { blob: id }).into());
         }
         // An id must never stand for two ciphertexts.
         let blob = if state.encryption.current_data_key().is_some() { BlobId(new_id()) } else { id };
@@ -63,6 +63,6 @@ impl ContentSource for Contents {
         let stored = self.files.upload(request, bytes).await.map_err(not_stored)?;
         let (encrypted, holders) = (stored.encryption.as_ref().map(|one| (blob, one.ciphertext)), stored.nodes.clone());
         let staged = StageLateContents { contents: id, length, sha256, encrypted, holders, now_ms: now_ms() };
-        Ok(self.log.propose(Command::StageLateContents(staged)).await?.index)
+        Ok(self.log.propose(Command::Recovery(RecoveryCommand::StageLateContents(staged))).await?.index)
     }
 }

@@ -102,13 +102,16 @@ mod tests {
     use std::sync::Arc;
 
     use flotilla_files::new_data_key;
-    use flotilla_model::{AccountName, Command, KindName, NewEvent, NodeId, Password, PutAccount, Release};
+    use flotilla_model::{
+        AccountName, ChangeEncryption, Command, CreateCluster, KindName, NewEvent, NodeId, Password, PublishEvents,
+        PutAccount, Release,
+    };
     use flotilla_pki::{ClusterSecret, SecretHandle, SecretSet};
 
     use super::*;
 
     fn apply(state: &mut State, change: EncryptionChange) {
-        let command = Command::ChangeEncryption { change, now_ms: 1 };
+        let command = Command::Encryption(ChangeEncryption { change, now_ms: 1 });
         assert!(command.encoded_bytes() <= Command::BYTES_MAX);
         state.apply(&command).unwrap();
     }
@@ -116,12 +119,16 @@ mod tests {
     /// A cluster that journals these events in clear and then switches encryption on.
     fn switched_on(data: &[Payload]) -> (State, Keyring) {
         let (mut state, account) = (State::default(), AccountName::parse("ann").unwrap());
-        state.apply(&Command::CreateCluster { id: 7, name: "test".to_owned(), parameters: vec![], now_ms: 1 }).unwrap();
+        state
+            .apply(&Command::Members(CreateCluster { id: 7, name: "test".to_owned(), parameters: vec![], now_ms: 1 }))
+            .unwrap();
         state.apply(&state.use_formats(Release::newest(), "", 1)).unwrap();
         let password = Some(Password::Hash("$argon2id$".to_owned()));
-        state.apply(&Command::PutAccount(PutAccount { password, ..PutAccount::new(account.clone(), 1) })).unwrap();
+        state
+            .apply(&Command::Partners(PutAccount(PutAccount { password, ..PutAccount::new(account.clone(), 1) })))
+            .unwrap();
         let events = data.iter().map(|data| NewEvent::new(KindName::parse("order").unwrap(), data.clone())).collect();
-        state.apply(&Command::PublishEvents { account, node: NodeId(1), events, now_ms: 1 }).unwrap();
+        state.apply(&Command::Queue(PublishEvents { account, node: NodeId(1), events, now_ms: 1 })).unwrap();
         let secrets = SecretHandle::new(SecretSet::new(ClusterSecret::generate().unwrap()));
         apply(&mut state, new_data_key(1, &secrets.current()).unwrap());
         let view = Arc::new(state.clone());

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use flotilla_actors::ports::ProposalError;
 use flotilla_clock::now_ms;
-use flotilla_model::{Command, EncryptionChange, Member, State, encryption};
+use flotilla_model::{ChangeEncryption, Command, EncryptionChange, Member, State, encryption};
 use parking_lot::Mutex;
 
 use super::{Automation, LOOK_EVERY};
@@ -61,6 +61,6 @@ impl Automation {
     }
 
     async fn change_encryption(&self, change: EncryptionChange, now_ms: u64) -> Result<(), ProposalError> {
-        self.log.propose(Command::ChangeEncryption { change, now_ms }).await.map(drop)
+        self.log.propose(Command::Encryption(ChangeEncryption { change, now_ms })).await.map(drop)
     }
 }

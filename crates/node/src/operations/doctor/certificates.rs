@@ -38,8 +38,8 @@ mod tests {
     use std::time::Duration;
 
     use flotilla_model::{
-        AdmitMember, Authority as TrustedAuthority, CertificateRecord, Command, MemberRole, NodeStarted, SessionId,
-        Sha256,
+        AdmitMember, Authority as TrustedAuthority, CertificateRecord, Command, CreateCluster, CreateJoinToken,
+        MemberRole, NodeStarted, ReportCertificates, SessionId, Sha256,
     };
     use flotilla_pki::{
         Authority, AuthorityParameters, CredentialsParts, IssueParameters, KeyAlgorithm, LocalCertificate,
@@ -74,12 +74,16 @@ mod tests {
     fn state(local: &LocalCertificate) -> State {
         let mut state = State::default();
         let parameters = flotilla_config::parameters::defaults();
-        state.apply(&Command::CreateCluster { id: 1, name: "harbour".to_owned(), parameters, now_ms: 1 }).unwrap();
+        state
+            .apply(&Command::Members(CreateCluster { id: 1, name: "harbour".to_owned(), parameters, now_ms: 1 }))
+            .unwrap();
         for node in 1..=2_u8 {
             let token = (node > 1).then_some(Sha256([node; 32]));
             if let Some(secret_hash) = token {
                 let created_by = "init".to_owned();
-                state.apply(&Command::CreateJoinToken { secret_hash, expires_ms: 9, created_by, now_ms: 1 }).unwrap();
+                state
+                    .apply(&Command::Members(CreateJoinToken { secret_hash, expires_ms: 9, created_by, now_ms: 1 }))
+                    .unwrap();
             }
             let authority = TrustedAuthority {
                 fingerprint: node.to_string().repeat(64),
@@ -90,7 +94,7 @@ mod tests {
             let (name, role) = (format!("ft{node}"), MemberRole::Full);
             let (mesh_address, admin_url) = (format!("{name}:44431"), format!("https://{name}:8444"));
             let transfer_url = format!("https://{name}:8443");
-            let admit = Command::AdmitMember(AdmitMember {
+            let admit = Command::Members(AdmitMember(AdmitMember {
                 token,
                 name,
                 role,
@@ -100,10 +104,10 @@ mod tests {
                 authority,
                 zone: None,
                 now_ms: 1,
-            });
+            }));
             state.apply(&admit).unwrap();
         }
-        let started = Command::NodeStarted(NodeStarted {
+        let started = Command::Members(NodeStarted(NodeStarted {
             node: NodeId(2),
             session: SessionId(7),
             version: "1".to_owned(),
@@ -111,7 +115,7 @@ mod tests {
             admin_url: "https://ft2:8444".to_owned(),
             transfer_url: "https://ft2:8443".to_owned(),
             now_ms: 1,
-        });
+        }));
         state.apply(&started).unwrap();
         let info = local.info().unwrap();
         let record = CertificateRecord {
@@ -126,7 +130,7 @@ mod tests {
             not_after_ms: info.not_after_ms,
         };
         let (node, session, certificates) = (NodeId(2), SessionId(7), vec![record]);
-        state.apply(&Command::ReportCertificates { node, session, certificates, now_ms: 1 }).unwrap();
+        state.apply(&Command::Trust(ReportCertificates { node, session, certificates, now_ms: 1 })).unwrap();
         state
     }
 

@@ -31,7 +31,7 @@ use flotilla_api::RebalancingStatus;
 use flotilla_clock::now_ms;
 use flotilla_config::parameters::RebalanceMode;
 use flotilla_files::BlobDigest;
-use flotilla_model::{BlobId, Command, NodeId, SessionId, State};
+use flotilla_model::{BlobId, Command, MemberFilled, NodeId, SessionId, State};
 use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 
@@ -105,7 +105,7 @@ impl Replication {
                     }
                 }
                 Planned::ReportFilled => {
-                    if self.consensus.propose(Command::MemberFilled { node: self.node }).await.is_ok() {
+                    if self.consensus.propose(Command::Members(MemberFilled { node: self.node })).await.is_ok() {
                         tracing::info!("this node has taken its share of the stored contents");
                     }
                 }

@@ -7,8 +7,9 @@ use flotilla_api::RebalancingStatus;
 use flotilla_config::parameters::RebalanceMode;
 use flotilla_files::BlobDigest;
 use flotilla_model::{
-    AccountName, BlobId, Command, NodeId, Password, PutAccount, Release, SessionId, Sha256, State, StoreFile, ZoneName,
-    contents,
+    AccountName, BlobId, Command, CreateCluster, CreateJoinToken, DropReplica, MemberFilled, NodeId, NodeLost,
+    Password, PutAccount, Release, ReplicaAdded, ReplicaLost, SessionId, SetMemberZone, Sha256, State, StoreFile,
+    ZoneName, contents,
 };
 
 use super::planner::{BatchKind, PlanInputs, Planned, Planner};
@@ -51,13 +52,18 @@ impl SimulatedCluster {
             planners: BTreeMap::new(),
         };
         let parameters = vec![("Files.replicas".to_owned(), replicas.to_string())];
-        cluster.apply(&Command::CreateCluster { id: 5, name: "zones".to_owned(), parameters, now_ms: LONG_AGO_MS });
+        cluster.apply(&Command::Members(CreateCluster {
+            id: 5,
+            name: "zones".to_owned(),
+            parameters,
+            now_ms: LONG_AGO_MS,
+        }));
         let formats = cluster.state.use_formats(Release::newest(), "ada", LONG_AGO_MS);
         cluster.apply(&formats);
-        cluster.apply(&Command::PutAccount(PutAccount {
+        cluster.apply(&Command::Partners(PutAccount(PutAccount {
             password: Some(Password::Hash("$argon2id$".to_owned())),
             ..PutAccount::new(AccountName::parse("ann").unwrap(), LONG_AGO_MS)
-        }));
+        })));
         zones.chars().for_each(|zone| cluster.join(zone, 100));
         cluster
     }
@@ -73,7 +79,7 @@ impl SimulatedCluster {
     pub(super) fn join(&mut self, zone: char, disk_gib: u64) {
         let node = NodeId(self.state.members.len() as u64 + 1);
         let (secret_hash, created_by, now_ms) = (Sha256([node.0 as u8; 32]), "ada".to_owned(), self.now_ms());
-        self.apply(&Command::CreateJoinToken { secret_hash, expires_ms: now_ms + 1_000, created_by, now_ms });
+        self.apply(&Command::Members(CreateJoinToken { secret_hash, expires_ms: now_ms + 1_000, created_by, now_ms }));
         self.apply(&admitted(node, Some(secret_hash)));
         self.set_zone(node.0, zone);
         self.start(node.0);
@@ -82,7 +88,7 @@ impl SimulatedCluster {
 
     pub(super) fn set_zone(&mut self, node: u64, zone: char) {
         let zone = ZoneName::parse(&zone.to_string()).ok();
-        self.apply(&Command::SetMemberZone { node: NodeId(node), zone, now_ms: self.now_ms() });
+        self.apply(&Command::Members(SetMemberZone { node: NodeId(node), zone, now_ms: self.now_ms() }));
     }
 
     pub(super) fn start(&mut self, node: u64) {
@@ -93,7 +99,7 @@ impl SimulatedCluster {
     pub(super) fn lose(&mut self, node: u64) {
         if self.planners.remove(&NodeId(node)).is_some() {
             let (session, reason) = (SessionId(node), "test".to_owned());
-            self.apply(&Command::NodeLost { node: NodeId(node), session, reason, now_ms: self.now_ms() });
+            self.apply(&Command::Members(NodeLost { node: NodeId(node), session, reason, now_ms: self.now_ms() }));
         }
     }
 
@@ -103,12 +109,12 @@ impl SimulatedCluster {
         for _ in 0..count {
             let blob = BlobId(self.state.contents.len() as u128 + 1);
             let mut command = stored(blob, BlobDigest { sha256: Sha256([0; 32]), length });
-            if let Command::StoreFile(StoreFile { file, .. }) = &mut command {
+            if let Command::Files(StoreFile(StoreFile { file, .. })) = &mut command {
                 file.holders.clone_from(&all);
             }
             self.apply(&command);
             for node in all.iter().filter(|node| !holders.contains(&node.0)) {
-                self.apply(&Command::ReplicaLost { blob, node: *node });
+                self.apply(&Command::Contents(ReplicaLost { blob, node: *node }));
             }
         }
     }
@@ -156,7 +162,7 @@ impl SimulatedCluster {
                     self.planners.get_mut(&node).unwrap().note(kind, done > 0, None);
                     has_proposed = true;
                 }
-                Planned::ReportFilled => self.apply(&Command::MemberFilled { node }),
+                Planned::ReportFilled => self.apply(&Command::Members(MemberFilled { node })),
                 Planned::Batch(..) | Planned::Nothing => {}
             }
         }
@@ -172,11 +178,11 @@ impl SimulatedCluster {
         }
         if kind != BatchKind::Drop {
             self.copied_bytes += row.length;
-            self.apply(&Command::ReplicaAdded { blob, node });
+            self.apply(&Command::Contents(ReplicaAdded { blob, node }));
             return true;
         }
         let before = self.safety(blob);
-        let is_dropped = self.state.apply(&Command::DropReplica { blob, node, verified }).is_ok();
+        let is_dropped = self.state.apply(&Command::Contents(DropReplica { blob, node, verified })).is_ok();
         assert_eq!(self.safety(blob), before, "node {node} dropped {blob}");
         is_dropped
     }

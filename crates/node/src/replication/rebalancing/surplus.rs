@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use flotilla_files::BlobDigest;
-use flotilla_model::{BlobId, Command, NodeId, SessionId, State};
+use flotilla_model::{BlobId, Command, DropReplica, NodeId, SessionId, State};
 use futures::future::join_all;
 
 use super::BatchResult;
@@ -33,10 +33,8 @@ impl Replication {
         for group in drops.chunks(DROPS_AT_ONCE) {
             let commands: Vec<Command> = group
                 .iter()
-                .map(|(blob, verified)| Command::DropReplica {
-                    blob: *blob,
-                    node: self.node,
-                    verified: verified.clone(),
+                .map(|(blob, verified)| {
+                    Command::Contents(DropReplica { blob: *blob, node: self.node, verified: verified.clone() })
                 })
                 .collect();
             match self.consensus.propose_many(&commands).await {

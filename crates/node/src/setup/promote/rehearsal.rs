@@ -14,7 +14,7 @@ use flotilla_clock::now_ms;
 use flotilla_config::NodeConfig;
 use flotilla_consensus::{Replayed, replay};
 use flotilla_files::{BlobDigest, FoundCopy, ReadOnlyStore};
-use flotilla_model::{BlobId, Command, EncodedCommand, Origin};
+use flotilla_model::{BlobId, Command, EncodedCommand, Origin, RecordOperation};
 use tokio::runtime::Handle;
 
 use super::reserve_data::{ReserveData, ReserveFolder};
@@ -167,12 +167,12 @@ fn copy_contents(
 
 fn audit_row(data: &ReserveData, findings: &PromotionFindings) -> Command {
     // The copy is recorded like a recovery, which it is for the state.
-    let noted = Command::RecordOperation {
+    let noted = Command::Audit(RecordOperation {
         operation: "cluster.recover".to_owned(),
         subject: format!("rehearsal of a promotion of cluster {}", findings.former_cluster_id),
         before: None,
         after: Some(data.summary(findings.is_forced, &findings.missing)),
-    };
+    });
     Command::Attributed {
         origin: Origin { who: data.folder.options.operator.clone(), remote: String::new() },
         credential: "folder".to_owned(),

@@ -3,7 +3,10 @@
 use std::ops::Range;
 
 use flotilla_consensus::Replayed;
-use flotilla_model::Command;
+use flotilla_model::{
+    As2Command, Command, CopyEntry, FinishUpload, MakeFolder, MoveEntry, MoveFile, PublishEvents, RemoveFile,
+    RemoveFolder, StoreFile,
+};
 use serde::Serialize;
 
 /// The nesting limit, which is far deeper than any command that the state accepts.
@@ -35,14 +38,14 @@ fn describe(mut command: Command) -> String {
     }
     let name = command.name();
     match &command {
-        Command::StoreFile(store) => format!("FileStored {} {}", store.file.account, store.file.path),
-        Command::MoveEntry(entry) => format!("{name} {} {} to {}", entry.account, entry.from, entry.to),
-        Command::CopyEntry(entry) => format!("{name} {} {} to {}", entry.account, entry.from, entry.to),
-        Command::MoveFile { account, from, to, .. } => format!("{name} {account} {from} to {to}"),
-        Command::RemoveFile { account, path, .. }
-        | Command::RemoveFolder { account, path, .. }
-        | Command::MakeFolder { account, path, .. } => format!("{name} {account} {path}"),
-        Command::PublishEvents { account, events, .. } => format!("{name} {account} ({})", events.len()),
+        Command::Files(StoreFile(store)) => format!("FileStored {} {}", store.file.account, store.file.path),
+        Command::Files(MoveEntry(entry)) => format!("{name} {} {} to {}", entry.account, entry.from, entry.to),
+        Command::Files(CopyEntry(entry)) => format!("{name} {} {} to {}", entry.account, entry.from, entry.to),
+        Command::Files(MoveFile { account, from, to, .. }) => format!("{name} {account} {from} to {to}"),
+        Command::Files(
+            RemoveFile { account, path, .. } | RemoveFolder { account, path, .. } | MakeFolder { account, path, .. },
+        ) => format!("{name} {account} {path}"),
+        Command::Queue(PublishEvents { account, events, .. }) => format!("{name} {account} ({})", events.len()),
         _ => name.to_owned(),
     }
 }
@@ -53,8 +56,8 @@ fn inner(command: &Command) -> Option<Command> {
         | Command::IfVersion { command, .. }
         | Command::Once { command, .. }
         | Command::WithContents { command, .. }
-        | Command::FinishUpload { file: command, .. } => command.decode(),
-        Command::StoreAs2Message(message) => Some(Command::StoreFile(message.file.clone())),
+        | Command::Uploads(FinishUpload { file: command, .. }) => command.decode(),
+        Command::As2(As2Command::StoreAs2Message(message)) => Some(Command::Files(StoreFile(message.file.clone()))),
         _ => None,
     }
 }

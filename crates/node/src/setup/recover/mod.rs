@@ -21,7 +21,7 @@ use std::sync::Arc;
 use flotilla_backup::Meter;
 use flotilla_clock::now_ms;
 use flotilla_consensus::{ReplayError, replay};
-use flotilla_model::{Command, EncodedCommand, Origin, State};
+use flotilla_model::{Command, EncodedCommand, Origin, RecordOperation, State};
 use flotilla_pki::{ClusterSecret, SecretSet, Store, StoreError};
 use tokio::runtime::Handle;
 
@@ -210,12 +210,12 @@ impl RecoveryPlan {
 
 fn audit_row(findings: &Findings) -> Command {
     let (entries, files) = (findings.left_out_entries.len(), findings.missing.len());
-    let noted = Command::RecordOperation {
+    let noted = Command::Audit(RecordOperation {
         operation: "cluster.recover".to_owned(),
         subject: format!("cluster {} at log index {}", findings.cluster_id, findings.log_index),
         before: None,
         after: Some(format!("log entries left out: {entries}, files without contents: {files}")),
-    };
+    });
     Command::Attributed {
         origin: Origin { who: "recover".to_owned(), remote: String::new() },
         credential: "folder".to_owned(),

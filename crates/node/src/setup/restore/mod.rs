@@ -26,7 +26,7 @@ use flotilla_config::parameters::TlsPort;
 use flotilla_consensus::disk::{DirectoryDisk, Disk};
 use flotilla_consensus::{BeginError, PeerAddress, begin_with_state};
 use flotilla_files::{OpenError, StoreError as FileStoreError};
-use flotilla_model::{Authority, BlobId, Command, NewHome, NodeId, Rejection, State};
+use flotilla_model::{Authority, BlobId, Command, NewHome, NodeId, Rejection, SetMemberZone, State};
 use flotilla_pki::{ClusterSecret, SecretFileError, Store, StoreError};
 use serde::Serialize;
 use tokio::runtime::Handle;
@@ -215,7 +215,7 @@ pub(super) fn settle(
         state.apply(&command)?;
     }
     if place.zone.is_some() {
-        state.apply(&Command::SetMemberZone { node, zone: place.zone.clone(), now_ms })?;
+        state.apply(&Command::Members(SetMemberZone { node, zone: place.zone.clone(), now_ms }))?;
     }
     state.give_up_contents(&absent);
     if let Some(row) = &audit_row {

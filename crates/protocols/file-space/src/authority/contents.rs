@@ -1,6 +1,6 @@
 //! Rules that depend on the files themselves: scanner holds, name conflicts, and the quota of a folder's owner.
 
-use flotilla_model::{AccountName, Entry, FilePath, FileRecord, Protocol, Rejection, State, routes};
+use flotilla_model::{AccountName, Entry, FilePath, FileRecord, NameTaken, Protocol, Rejection, State, routes};
 
 use super::operation::Operation;
 use crate::codes;
@@ -21,7 +21,9 @@ pub(super) fn check(state: &State, account: &AccountName, operation: &Operation)
         Operation::Write { path, length } | Operation::SendPiece { path, length } => {
             Ok(state.check_target(account, path, *length).map(drop)?)
         }
-        Operation::MakeFolder(path) if entry.is_some() => Err(Rejection::NameTaken { path: path.clone() }.into()),
+        Operation::MakeFolder(path) if entry.is_some() => {
+            Err(Rejection::Files(NameTaken { path: path.clone() }).into())
+        }
         Operation::Move { from, to, .. } | Operation::Copy { from, to, is_shallow: false, .. } => {
             check_scanned(state, account, from, to)
         }

@@ -1,9 +1,9 @@
 //! Tests each operation under each kind of rule. `tests/cluster/rules` combines the rules with the protocols.
 
 use flotilla_model::{
-    AccountName, AdmitMember, Authority, BlobId, Command, FilePath, FileStored, FolderRights, Lock, LockToken,
-    MemberRole, NodeId, Password, Protocol, PutAccount, PutCondition, Release, Replaces, Right, Sha256, State,
-    StoredSetting, parameter_names,
+    AccountName, AdmitMember, Authority, BlobId, Command, CreateCluster, FilePath, FileStored, FolderRights, Lock,
+    LockEntry, LockToken, MemberRole, NodeId, Password, Protocol, PutAccount, PutCondition, Release, Replaces, Right,
+    Sha256, State, StoredSetting, parameter_names,
 };
 
 use super::rights::Rights;
@@ -36,8 +36,8 @@ fn state(rules: &str) -> State {
         ..PutAccount::new(ann(), now_ms)
     };
     let mut commands = vec![
-        Command::CreateCluster { id: 7, name: "test".to_owned(), parameters, now_ms },
-        Command::AdmitMember(AdmitMember {
+        Command::Members(CreateCluster { id: 7, name: "test".to_owned(), parameters, now_ms }),
+        Command::Members(AdmitMember(AdmitMember {
             token: None,
             name: "one".to_owned(),
             role: MemberRole::Full,
@@ -52,11 +52,11 @@ fn state(rules: &str) -> State {
             },
             zone: None,
             now_ms,
-        }),
-        Command::PutAccount(PutAccount {
+        })),
+        Command::Partners(PutAccount(PutAccount {
             settings: vec![StoredSetting::Rights(rules.split_whitespace().map(rule).collect())],
             ..account
-        }),
+        })),
     ];
     commands.extend((1..).zip(["in/a", "in/a.tmp", "in/old/b", "out/c", "Vertr\u{e4}ge/d"]).map(|(blob, file)| {
         Command::from(FileStored {
@@ -172,7 +172,7 @@ fn a_lock_blocks_every_change_unless_its_token_is_supplied() {
     let (mut state, token) = (state(""), LockToken(1));
     let lock =
         Lock { path: "in/a".to_owned(), is_deep: false, is_shared: false, owner: String::new(), expires_ms: 9000 };
-    state.apply(&Command::LockEntry { account: ann(), token, lock, now_ms: 1000 }).unwrap();
+    state.apply(&Command::Files(LockEntry { account: ann(), token, lock, now_ms: 1000 })).unwrap();
     for change in
         ["write in/a", "date in/a", "remove in/a", "remove in", "move in x", "move out/c in/a", "copy out/c in/a"]
     {

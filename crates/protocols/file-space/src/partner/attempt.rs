@@ -6,8 +6,8 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use flotilla_model::{
-    AccountName, BlobId, Command, LENGTH_UNKNOWN, PartialUpload, PutCondition, Rejection, State, TransferId, UploadId,
-    uploads,
+    AccountName, BlobId, CancelUpload, Command, LENGTH_UNKNOWN, NoSuchUpload, PartialUpload, PutCondition, Rejection,
+    State, TransferId, UploadId, uploads,
 };
 use parking_lot::Mutex;
 
@@ -114,8 +114,9 @@ pub(super) async fn drop_rows(permit: &Permit, rows: impl IntoIterator<Item = Up
         if partners.state().uploads.upload(account, id).is_none() {
             continue;
         }
-        match commit(partners, Command::CancelUpload { account: account.clone(), id }, Repeat::Harmless).await {
-            Ok(_) | Err(CommitError::Rejected { rejection: Rejection::NoSuchUpload { .. }, .. }) => {}
+        match commit(partners, Command::Uploads(CancelUpload { account: account.clone(), id }), Repeat::Harmless).await
+        {
+            Ok(_) | Err(CommitError::Rejected { rejection: Rejection::Uploads(NoSuchUpload { .. }), .. }) => {}
             Err(error) => return Err(error.into()),
         }
     }

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use flotilla_model::{
-    ActivityKind, ChangeProperties, Command, CopyEntry, Lock, LockToken, MoveEntry, Outcome, Rejection, Sha256,
-    contents,
+    ActivityKind, ChangeProperties, Command, CopyEntry, Lock, LockEntry, LockToken, MakeFolder, MoveEntry, NotRouted,
+    Outcome, Rejection, RemoveFile, RemoveFolder, Sha256, contents,
 };
 use tokio::time::{Instant, sleep};
 
@@ -21,7 +21,8 @@ const REPAIR_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 impl Permit {
     pub async fn make_folder(&self) -> Result<(), Problem> {
         let Operation::MakeFolder(path) = self.operation() else { return Err(self.misused("make a folder")) };
-        let command = Command::MakeFolder { account: self.account().clone(), path: path.clone(), now_ms: now_ms() };
+        let command =
+            Command::Files(MakeFolder { account: self.account().clone(), path: path.clone(), now_ms: now_ms() });
         self.propose(command, Repeat::Never).await?;
         self.record(ActivityKind::MakeFolder, None);
         Ok(())
@@ -30,7 +31,7 @@ impl Permit {
     /// With `expected`, only a file with these contents is removed.
     pub async fn remove_file(&self, expected: Option<Sha256>) -> Result<(), Problem> {
         let Operation::Remove(path) = self.operation() else { return Err(self.misused("remove a file")) };
-        let command = Command::RemoveFile { account: self.account().clone(), path: path.clone(), expected };
+        let command = Command::Files(RemoveFile { account: self.account().clone(), path: path.clone(), expected });
         self.propose(command, Repeat::Never).await?;
         self.record(ActivityKind::Delete, None);
         Ok(())
@@ -41,7 +42,8 @@ impl Permit {
             return Err(self.misused("remove a folder"));
         };
         let (account, path) = (self.account().clone(), path.clone());
-        self.propose(Command::RemoveFolder { account, path, with_contents, now_ms: now_ms() }, Repeat::Never).await?;
+        self.propose(Command::Files(RemoveFolder { account, path, with_contents, now_ms: now_ms() }), Repeat::Never)
+            .await?;
         self.record(ActivityKind::Delete, None);
         Ok(())
     }
@@ -58,16 +60,19 @@ impl Permit {
         let (kind, command) = match *self.operation() {
             Operation::Copy { is_shallow, .. } => {
                 self.wait_for_copies(from.as_str(), is_shallow).await?;
-                (ActivityKind::Copy, Command::CopyEntry(CopyEntry { account, from, to, replaces, is_shallow, now_ms }))
+                (
+                    ActivityKind::Copy,
+                    Command::Files(CopyEntry(CopyEntry { account, from, to, replaces, is_shallow, now_ms })),
+                )
             }
-            _ => (ActivityKind::Rename, Command::MoveEntry(MoveEntry { account, from, to, replaces, now_ms })),
+            _ => (ActivityKind::Rename, Command::Files(MoveEntry(MoveEntry { account, from, to, replaces, now_ms }))),
         };
         let committed = self.propose(command, Repeat::Never).await.map_err(|error| match error {
             CommitError::Rejected { rejection: Rejection::ConditionFailed, .. } => {
                 Problem::new(&codes::PRECONDITION_FAILED, format!("the name /{target} already exists"))
             }
             // The rename was the last step of an upload, so it is recorded like a refused one.
-            CommitError::Rejected { rejection: rejection @ Rejection::NotRouted { .. }, .. } => {
+            CommitError::Rejected { rejection: rejection @ Rejection::Routes(NotRouted { .. }), .. } => {
                 let caller = self.caller();
                 caller.partners.activity.upload_failed(
                     caller.client,
@@ -110,7 +115,7 @@ impl Permit {
         let Operation::Annotate(path) = self.operation() else { return Err(self.misused("set properties")) };
         let (account, path) = (self.account().clone(), path.clone());
         let change = ChangeProperties { account, path, client_modified_ms, properties, now_ms: now_ms() };
-        self.propose(Command::ChangeProperties(change), Repeat::Harmless).await?;
+        self.propose(Command::Files(ChangeProperties(change)), Repeat::Harmless).await?;
         Ok(())
     }
 
@@ -119,7 +124,7 @@ impl Permit {
         if !matches!(self.operation(), Operation::Lock { path, .. } if *path == lock.path) {
             return Err(self.misused("lock"));
         }
-        let command = Command::LockEntry { account: self.account().clone(), token, lock, now_ms: now_ms() };
+        let command = Command::Files(LockEntry { account: self.account().clone(), token, lock, now_ms: now_ms() });
         self.propose(command, Repeat::Harmless).await?;
         Ok(())
     }

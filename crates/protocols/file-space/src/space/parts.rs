@@ -2,7 +2,8 @@
 
 use flotilla_files::StoredBlob;
 use flotilla_model::{
-    AccountName, AppendToUpload, BlobId, Command, JoinUploads, OpenUpload, PutCondition, Sha256, UploadId,
+    AccountName, AppendToUpload, BlobId, Command, JoinUploads, OpenUpload, PutCondition, SetUploadLength, Sha256,
+    UploadId,
 };
 
 use super::storage::record;
@@ -32,7 +33,7 @@ impl Permit {
         };
         let (account, expires_ms) = (self.account().clone(), expires_ms(&self.caller().partners));
         let open = OpenUpload { account, id, path, length, sha256, condition, expires_ms, now_ms };
-        self.propose(Command::OpenUpload(open), Repeat::Harmless).await?;
+        self.propose(Command::Uploads(OpenUpload(open)), Repeat::Harmless).await?;
         Ok(())
     }
 
@@ -42,14 +43,17 @@ impl Permit {
         let (account, path) = (self.account().clone(), self.target()?.clone());
         let expires_ms = expires_ms(&self.caller().partners);
         let join = JoinUploads { account, id, path, pieces, sha256, condition, expires_ms, now_ms };
-        self.propose(Command::JoinUploads(join), Repeat::Harmless).await?;
+        self.propose(Command::Uploads(JoinUploads(join)), Repeat::Harmless).await?;
         Ok(())
     }
 
     pub async fn set_upload_length(&self, id: UploadId, length: u64) -> Result<(), Problem> {
         self.check_upload()?;
-        self.propose(Command::SetUploadLength { account: self.account().clone(), id, length }, Repeat::Harmless)
-            .await?;
+        self.propose(
+            Command::Uploads(SetUploadLength { account: self.account().clone(), id, length }),
+            Repeat::Harmless,
+        )
+        .await?;
         Ok(())
     }
 
@@ -83,7 +87,17 @@ pub(crate) fn part(
 ) -> Command {
     let (account, holders, StoredBlob { length, sha256, .. }) = (account.clone(), stored.nodes.clone(), stored);
     let (length, sha256, now_ms) = (*length, *sha256, now_ms());
-    Command::AppendToUpload(AppendToUpload { account, id, offset, blob, length, sha256, holders, expires_ms, now_ms })
+    Command::Uploads(AppendToUpload(AppendToUpload {
+        account,
+        id,
+        offset,
+        blob,
+        length,
+        sha256,
+        holders,
+        expires_ms,
+        now_ms,
+    }))
 }
 
 pub(crate) fn expires_ms(partners: &Partners) -> u64 {

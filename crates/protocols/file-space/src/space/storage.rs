@@ -6,8 +6,8 @@ use std::net::SocketAddr;
 use bytes::Bytes;
 use flotilla_files::{StoredBlob, UploadError, UploadRequest};
 use flotilla_model::{
-    As2Arrival, BlobId, Command, EncodedCommand, FilePath, FileStored, PutCondition, Sha256, StoreAs2Message,
-    StoreFile, UploadId,
+    As2Arrival, As2Command, BlobId, Command, EncodedCommand, FilePath, FileStored, FinishUpload, PutCondition, Sha256,
+    StoreAs2Message, StoreFile, UploadId,
 };
 use flotilla_telemetry::{Upload, UploadSpan};
 use futures::Stream;
@@ -122,11 +122,11 @@ impl IncomingFile {
             now_ms: now_ms(),
         };
         if let Some(id) = self.finishes {
-            return Command::FinishUpload {
+            return Command::Uploads(FinishUpload {
                 account: account.clone(),
                 id,
                 file: EncodedCommand::new(&Command::from(file)),
-            };
+            });
         }
         if let Some(As2Addition { wanted, arrival, receipt_url }) = &self.as2 {
             // Only a file that replaces nothing may get another name than its permit has.
@@ -134,10 +134,10 @@ impl IncomingFile {
             let file = FileStored { path: path.clone(), ..file };
             let file = StoreFile { account_created_ms: Some(*created_ms), client_modified_ms: None, file };
             let (arrival, receipt_url) = (arrival.clone(), receipt_url.clone());
-            return Command::StoreAs2Message(Box::new(StoreAs2Message { file, arrival, receipt_url }));
+            return Command::As2(As2Command::StoreAs2Message(Box::new(StoreAs2Message { file, arrival, receipt_url })));
         }
         let client_modified_ms = self.client_modified_ms;
-        Command::StoreFile(StoreFile { account_created_ms: Some(*created_ms), client_modified_ms, file })
+        Command::Files(StoreFile(StoreFile { account_created_ms: Some(*created_ms), client_modified_ms, file }))
     }
 
     /// Creates a file from the single part of its upload. The part is kept if that fails.

@@ -4,7 +4,7 @@ use actix_web::HttpResponse;
 use flotilla_as2::{Document, Mic, ReceiptDraft};
 use flotilla_file_space::commit::{Repeat, commit};
 use flotilla_file_space::{Problem, add, codes};
-use flotilla_model::{As2Receipt, As2ReceiptDelivery, Command};
+use flotilla_model::{As2Receipt, As2ReceiptDelivery, Command, QueueAs2Receipt};
 use tokio::task::spawn_blocking;
 
 use super::message::IncomingMessage;
@@ -107,8 +107,12 @@ impl IncomingMessage<'_> {
         };
         let (account, node) = (self.caller.account.clone(), self.context.node);
         // A partner may get the same receipt twice in any case, because the event is retried.
-        commit(self.context, Command::QueueAs2Receipt { account, delivery, node, now_ms: now_ms() }, Repeat::Harmless)
-            .await?;
+        commit(
+            self.context,
+            Command::As2(QueueAs2Receipt { account, delivery, node, now_ms: now_ms() }),
+            Repeat::Harmless,
+        )
+        .await?;
         Ok(HttpResponse::Ok().finish())
     }
 }

@@ -168,7 +168,7 @@ impl BatchResults {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::{KindName, Payload, Rejection};
+    use flotilla_model::{KindName, Payload, QueueFull, Rejection};
 
     use super::*;
     use flotilla_file_space::codes;
@@ -201,7 +201,7 @@ mod tests {
         }
         let (events, unanswered) = batch.split();
         assert_eq!(events.len(), 3);
-        let full = Publication::Refused(Rejection::QueueFull { limit: 1 });
+        let full = Publication::Refused(Rejection::Queue(QueueFull { limit: 1 }));
         let answers = unanswered.answered(Ok(vec![Publication::New(EventId(5)), full, Publication::Again(EventId(4))]));
         let found = read(&answers);
         assert_eq!(answers.tally(), OutcomeCounts { published: 1, repeated: 1, refused: 5 });

@@ -2,10 +2,10 @@
 
 use actix_web::HttpResponse;
 use actix_web::http::header;
-use flotilla_model::DataKeySource;
 use flotilla_model::{
     AccountName, Command, EventAction, EventEnd, EventId, EventKind, EventRecord, EventState, Outcome,
 };
+use flotilla_model::{ChangeEvents, DataKeySource, NoSuchEvent};
 use flotilla_model::{JournalEntry, Rejection, State};
 use serde::Serialize;
 use serde_json::value::RawValue;
@@ -147,13 +147,13 @@ pub(crate) async fn cancel(context: &Context, head: RequestHead<'_>, id: EventId
     if queued(&state, &account, id).is_none() {
         return has_ended(&state, &account, id);
     }
-    let command = Command::ChangeEvents { events: vec![id], action: EventAction::Cancel, now_ms: now_ms() };
+    let command = Command::Queue(ChangeEvents { events: vec![id], action: EventAction::Cancel, now_ms: now_ms() });
     // Safe to repeat: ids are never reused, so a second cancellation finds nothing.
     match commit(context, command, Repeat::Harmless).await? {
         Outcome::EventsChanged { refused, .. } => match refused.into_iter().next() {
             None => Ok(HttpResponse::NoContent().finish()),
             // The event finished in the meantime, perhaps because of this same command, if its response was lost.
-            Some((_, Rejection::NoSuchEvent { .. })) => has_ended(&context.state(), &account, id),
+            Some((_, Rejection::Queue(NoSuchEvent { .. }))) => has_ended(&context.state(), &account, id),
             Some((_, rejection)) => Err(Problem::new(&codes::EVENT_BUSY, rejection)),
         },
         other => Err(Problem::new(&codes::INTERNAL, format!("unexpected outcome: {other:.100?}"))),

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use flotilla_model::{AccountName, Command, KindName, NewEvent, Outcome, Payload, Publication, State, queue};
+use flotilla_model::{
+    AccountName, Command, KindName, NewEvent, Outcome, Payload, Publication, PublishEvents, State, queue,
+};
 use flotilla_telemetry::{Publish, Trace};
 use tokio::time::sleep;
 
@@ -69,7 +71,7 @@ async fn propose(
         }
     }
     let count = events.len();
-    let command = Command::PublishEvents { account, node: context.node, events, now_ms: now_ms() };
+    let command = Command::Queue(PublishEvents { account, node: context.node, events, now_ms: now_ms() });
     match commit(context, command, repeat).await? {
         Outcome::Published(publications) if publications.len() == count => {
             traces.end(context, &publications);

@@ -8,7 +8,10 @@ use actix_web::web::Payload;
 use askama::Template;
 use flotilla_file_space::commit::{CommitError, Repeat, commit};
 use flotilla_file_space::{Problem, codes};
-use flotilla_model::{Command, EncodedCommand, Origin, Rejection, SshAccessChange, SshKey, State};
+use flotilla_model::{
+    ChangeSshAccess, Command, EncodedCommand, NoSuchSshKey, Origin, Rejection, SshAccessChange, SshKey, SshKeyTooLong,
+    State, TooManySshKeys,
+};
 use flotilla_ssh_keys::NewKeys;
 use serde::Deserialize;
 
@@ -110,7 +113,7 @@ async fn carry_out(
     } else {
         vec![SshAccessChange::RemoveKey { fingerprint: fields.remove }]
     };
-    let command = |change| Command::ChangeSshAccess { account: account.clone(), change, now_ms };
+    let command = |change| Command::Partners(ChangeSshAccess { account: account.clone(), change, now_ms });
     let commands: Vec<Command> = changes.into_iter().map(command).collect();
     // A refusal partway through would apply only some of the changes, so try them all on a copy of the state first.
     let mut trial = State::clone(&state);
@@ -165,12 +168,12 @@ fn has_same_settings(old: &SshKey, new: &SshKey) -> bool {
 
 fn refusal(rejection: Rejection) -> Problem {
     match rejection {
-        Rejection::TooManySshKeys { limit } => Problem::new(
+        Rejection::Partners(TooManySshKeys { limit }) => Problem::new(
             &codes::BAD_FORM,
             format!("an account may have at most {limit} keys: remove those that you do not need"),
         ),
-        Rejection::SshKeyTooLong { .. } => Problem::new(&codes::BAD_FORM, rejection),
-        Rejection::NoSuchSshKey { .. } => Problem::new(&codes::NOT_FOUND, "the account has no such key"),
+        Rejection::Partners(SshKeyTooLong { .. }) => Problem::new(&codes::BAD_FORM, rejection),
+        Rejection::Partners(NoSuchSshKey { .. }) => Problem::new(&codes::NOT_FOUND, "the account has no such key"),
         rejection => rejection.into(),
     }
 }

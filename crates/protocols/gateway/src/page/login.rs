@@ -6,7 +6,10 @@ use actix_web::http::header;
 use actix_web::web::{Payload, Query};
 use askama::Template;
 use flotilla_credentials::{BasicCredentials, random_bytes};
-use flotilla_model::{AccountName, Command, IntegrationName, OpenPartnerSession, Protocol, Rejection, State, partners};
+use flotilla_model::{
+    AccountName, Command, EndPartnerSession, IntegrationName, NoSuchLoginSession, OpenPartnerSession, Protocol,
+    Rejection, State, partners,
+};
 use flotilla_oidc::Side;
 use flotilla_sessions::{SITE_HEADER, SessionCookie, draw_id, is_from_other_site};
 use serde::Deserialize;
@@ -168,7 +171,7 @@ async fn store_session(
     let cookie = SessionCookie { id, csrf: random_bytes().map_err(internal)?, given_ms: now_ms };
     let header = cookie_kind(state, &account).set(&cookie, &context.secrets.current()).map_err(internal)?;
     let user_agent = head.headers.get(header::USER_AGENT).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let command = Command::OpenPartnerSession(OpenPartnerSession {
+    let command = Command::Partners(OpenPartnerSession(OpenPartnerSession {
         id,
         account_version: state.partners.accounts().get(&account).map_or(0, |row| row.version),
         account,
@@ -176,7 +179,7 @@ async fn store_session(
         remote: head.peer.map(|peer| peer.to_string()).unwrap_or_default(),
         user_agent: user_agent.to_owned(),
         now_ms,
-    });
+    }));
     match commit(context, command, Repeat::Harmless).await {
         Ok(_) => Ok(header),
         // The account changed between the password check and the commit.
@@ -197,8 +200,8 @@ pub(super) async fn log_out(
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {
     let EmptyForm {} = read_signed(context, head, &session, payload).await?;
-    match commit(context, Command::EndPartnerSession { id: session.cookie.id }, Repeat::Harmless).await {
-        Ok(_) | Err(CommitError::Rejected { rejection: Rejection::NoSuchLoginSession { .. }, .. }) => {}
+    match commit(context, Command::Partners(EndPartnerSession { id: session.cookie.id }), Repeat::Harmless).await {
+        Ok(_) | Err(CommitError::Rejected { rejection: Rejection::Administrators(NoSuchLoginSession { .. }), .. }) => {}
         Err(error) => return Err(error.into()),
     }
     // Also log out at the provider, or the next click on its button would log the partner in again.

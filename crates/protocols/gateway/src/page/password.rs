@@ -100,11 +100,11 @@ async fn set(context: &Context, head: RequestHead<'_>, session: &Session, fields
     context.passwords.check_unused(recent, &fields.password).await.map_err(not_hashed)?;
     let hash = context.passwords.hash(&fields.password).await.map_err(not_hashed)?;
     let now_ms = now_ms();
-    let change = Command::PutAccount(PutAccount {
+    let change = Command::Partners(PutAccount(PutAccount {
         expected_version: state.partners.accounts().get(&name).map(|row| row.version),
         password: Some(Password::Hash(hash)),
         ..PutAccount::new(name.clone(), now_ms)
-    });
+    }));
     let remote = head.peer.map(|peer| peer.to_string()).unwrap_or_default();
     let command = Command::Attributed {
         // The prefix keeps this name distinct from any administrator's.

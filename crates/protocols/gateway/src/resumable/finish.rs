@@ -4,7 +4,7 @@
 //! upload. If the node dies in the process, nothing is lost: the next request for the upload restarts this step.
 
 use flotilla_files::StoredBlob;
-use flotilla_model::{BlobId, Command, PartialUpload, UploadId};
+use flotilla_model::{BlobId, CancelUpload, Command, PartialUpload, UploadId};
 
 use crate::context::Context;
 use crate::files::record_failure;
@@ -38,7 +38,7 @@ pub(super) async fn finish(context: &Context, sender: &Sender, caller: &Caller, 
         Err(problem) => {
             if problem.is_of(&codes::DIGEST_MISMATCH) || problem.is_of(&codes::NOT_ROUTED) {
                 // Sending more bytes cannot fix the checksum or find a route, so cancel the upload.
-                let cancel = Command::CancelUpload { account: caller.account.clone(), id };
+                let cancel = Command::Uploads(CancelUpload { account: caller.account.clone(), id });
                 let _ = commit(context, cancel, Repeat::Harmless).await;
                 record_failure(caller, permit.path(), &problem);
             }

@@ -13,7 +13,7 @@ use std::time::Duration;
 use actix_web::web::Payload;
 use bytes::Bytes;
 use flotilla_files::{UploadError, UploadRequest};
-use flotilla_model::{BlobId, LENGTH_UNKNOWN, NodeId, PartialUpload, Rejection, UploadId};
+use flotilla_model::{BlobId, LENGTH_UNKNOWN, NoSuchUpload, NodeId, PartialUpload, Rejection, UploadId, UploadOffset};
 use futures::future::LocalBoxFuture;
 use futures::{FutureExt, Stream};
 use tokio::time::sleep;
@@ -169,8 +169,8 @@ impl Part {
         while uploads.changed().await.is_ok() {
             match self.context.state().uploads.upload(self.permit.account(), self.id).map(PartialUpload::offset) {
                 Some(offset) if offset == self.upload.offset() => {}
-                Some(offset) => return Rejection::UploadOffset { offset }.into(),
-                None => return Rejection::NoSuchUpload { id: self.id }.into(),
+                Some(offset) => return Rejection::Uploads(UploadOffset { offset }).into(),
+                None => return Rejection::Uploads(NoSuchUpload { id: self.id }).into(),
             }
         }
         // The gateway is stopping and lets parts finish.

@@ -5,7 +5,10 @@ use std::sync::Arc;
 use actix_web::HttpResponse;
 use actix_web::http::header;
 use actix_web::web::Payload;
-use flotilla_model::{Command, LENGTH_UNKNOWN, PartialUpload, PutCondition, Rejection, Right, UploadId};
+use flotilla_model::{
+    CancelUpload, Command, LENGTH_UNKNOWN, NoSuchUpload, PartialUpload, PutCondition, Rejection, Right, UploadId,
+    UploadOffset,
+};
 use flotilla_receipts::FileNotice;
 
 use crate::access::authenticate;
@@ -131,7 +134,7 @@ pub(super) async fn append(
     let active_part = context.parts.begin(&caller.account, id).await?;
     let (mut upload, permit) = find(&caller, id).await?;
     if upload.offset() != offset {
-        return Err(Rejection::UploadOffset { offset: upload.offset() }.into());
+        return Err(Rejection::Uploads(UploadOffset { offset: upload.offset() }).into());
     }
     if let Some(whole) = bytes(head, UPLOAD_LENGTH)?.filter(|_| upload.length == LENGTH_UNKNOWN) {
         check_size(context, permit.state(), Some(whole))?;
@@ -179,7 +182,7 @@ pub(super) async fn look(context: &Arc<Context>, head: RequestHead<'_>, id: Uplo
 
 pub(super) async fn cancel(context: &Context, head: RequestHead<'_>, id: UploadId) -> Result<HttpResponse, Problem> {
     let account = authenticate(context, head).await?.account;
-    commit(context, Command::CancelUpload { account, id }, Repeat::Never).await?;
+    commit(context, Command::Uploads(CancelUpload { account, id }), Repeat::Never).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
@@ -188,8 +191,12 @@ pub(super) async fn cancel(context: &Context, head: RequestHead<'_>, id: UploadI
 pub(super) async fn find(caller: &Caller, id: UploadId) -> Result<(PartialUpload, Permit), Problem> {
     let state = caller.partners.latest_or_refuse().await?;
     let is_of_tus = |row: &&PartialUpload| !matches!(row.condition, PutCondition::Attempt(_) | PutCondition::Lapsed(_));
-    let upload =
-        state.uploads.upload(&caller.account, id).filter(is_of_tus).cloned().ok_or(Rejection::NoSuchUpload { id })?;
+    let upload = state
+        .uploads
+        .upload(&caller.account, id)
+        .filter(is_of_tus)
+        .cloned()
+        .ok_or(Rejection::Uploads(NoSuchUpload { id }))?;
     let path = upload.path.clone();
     let operation = match upload.transfer {
         Some(_) => Operation::Inspect(path.to_string()),

@@ -8,7 +8,7 @@ use actix_web::HttpResponse;
 use actix_web::error::PayloadError;
 use actix_web::http::{StatusCode, header};
 use bytes::Bytes;
-use flotilla_model::{Command, Lock, LockToken};
+use flotilla_model::{Command, Lock, LockToken, Unlock};
 use futures::Stream;
 
 use super::body::{DAV, contents, parse, read};
@@ -88,7 +88,7 @@ pub(crate) async fn unlock(context: &Context, head: RequestHead<'_>) -> Result<H
     if !state.locks_of(&account).any(|(own, lock)| own == token && lock.covers(path)) {
         return Err(no_such_lock());
     }
-    commit(context, Command::Unlock { account, token, now_ms: now_ms() }, Repeat::Never).await?;
+    commit(context, Command::Files(Unlock { account, token, now_ms: now_ms() }), Repeat::Never).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 

@@ -1,6 +1,6 @@
 //! XML, times and responses at and beyond their limits.
 
-use flotilla_model::{ChangeProperties, Command, Lock, LockToken};
+use flotilla_model::{ChangeProperties, Command, Lock, LockEntry, LockToken};
 use reqwest::Response;
 use roxmltree::Document;
 use serde_json::{Value, json};
@@ -59,7 +59,12 @@ async fn repeated_names_and_many_locks_do_not_inflate_a_response() {
     let (owner, expires_ms) = ("o".repeat(4000), now_ms + 600_000);
     let lock = Lock { path: "a".to_owned(), is_deep: true, is_shared: true, owner, expires_ms };
     for token in 1..=100 {
-        rig.log.apply(Command::LockEntry { account: name("ann"), token: LockToken(token), lock: lock.clone(), now_ms });
+        rig.log.apply(Command::Files(LockEntry {
+            account: name("ann"),
+            token: LockToken(token),
+            lock: lock.clone(),
+            now_ms,
+        }));
     }
     for request in [body("PROPFIND", "u}&lt;", &"<n:a/><lockdiscovery/>".repeat(100)), String::new()] {
         let text = send(&rig, "PROPFIND", "/files/a", request).await.text().await.unwrap();
@@ -83,13 +88,13 @@ async fn out_of_range_times_are_refused_and_stored_ones_are_clamped() {
     // Only release 0.8 stores such times.
     rig.log.set("Cluster.formats", "0.8");
     for path in ["in", "in/a"] {
-        rig.log.apply(Command::ChangeProperties(ChangeProperties {
+        rig.log.apply(Command::Files(ChangeProperties(ChangeProperties {
             account: name("ann"),
             path: path.to_owned(),
             client_modified_ms: Some(u64::MAX),
             properties: Default::default(),
             now_ms: 1,
-        }));
+        })));
     }
     let latest = "Thu, 30 Dec 9999 00:00:00 GMT";
     assert_eq!(header(&rig.ask("GET", "/files/in/a").send().await.unwrap(), "last-modified"), latest);

@@ -26,7 +26,7 @@ impl TestLog {
     /// The number of events in each proposal so far, whether answered or not.
     pub(crate) fn published(&self) -> Vec<usize> {
         let events = |command: &Command| match command {
-            Command::PublishEvents { events, .. } => Some(events.len()),
+            Command::Queue(PublishEvents { events, .. }) => Some(events.len()),
             _ => None,
         };
         self.proposed().iter().flatten().filter_map(events).collect()
@@ -76,34 +76,35 @@ impl TestLog {
         enabled: bool,
         quota: (Option<u64>, Option<u64>),
     ) {
-        self.apply(Command::PutAccount(PutAccount {
+        self.apply(Command::Partners(PutAccount(PutAccount {
             password: hash.map(str::to_owned).map(Password::Hash),
             enabled: Some(enabled),
             quota_bytes: Some(quota.0),
             quota_files: Some(quota.1),
             ..PutAccount::new(name(account), 1)
-        }));
+        })));
     }
 }
 
 impl TestLog {
     /// Adds a route for an account's events of one kind.
     pub(crate) fn route(&self, account: &str, kind: &str) {
-        self.apply(Command::PutKindRoute {
+        self.apply(Command::Routes(PutKindRoute {
             account: name(account),
             kind: KindPattern::parse(kind).unwrap(),
             steps: vec![Step::CHECKSUM],
             lane: None,
             priority: None,
             expected_version: None,
-        });
+        }));
     }
 
     /// Publishes events for an account, bypassing the gateway. Returns the last id.
     pub(crate) fn publish(&self, account: &str, kind: &str, count: usize) -> u64 {
         let event = NewEvent::new(KindName::parse(kind).unwrap(), Payload::new(b"{\"by\":\"test\"}"));
         let events = vec![event; count];
-        let outcome = self.apply(Command::PublishEvents { account: name(account), node: NodeId(2), events, now_ms: 1 });
+        let outcome =
+            self.apply(Command::Queue(PublishEvents { account: name(account), node: NodeId(2), events, now_ms: 1 }));
         match outcome {
             Outcome::Published(publications) => match publications.last() {
                 Some(Publication::New(id)) => id.0,
@@ -116,11 +117,11 @@ impl TestLog {
     /// Claims and completes an event, as a worker does.
     pub(crate) fn work_off(&self) -> EventId {
         let (node, session) = (NodeId(1), SessionId(1));
-        let claim = Command::Claim { node, session, count: 1, steal_after_ms: 0, now_ms: 2 };
+        let claim = Command::Queue(Claim { node, session, count: 1, steal_after_ms: 0, now_ms: 2 });
         let Outcome::Claimed { leases, .. } = self.apply(&claim) else { panic!("not claimed") };
         let (event, attempt) = leases[0];
         let results = vec![WorkResult { event, attempt, worker: WorkerId(1), end: WorkEnd::Done, steps: vec![] }];
-        self.apply(Command::Complete { node, session, results, now_ms: 3 });
+        self.apply(Command::Queue(Complete { node, session, results, now_ms: 3 }));
         event
     }
 }
@@ -132,12 +133,12 @@ pub(crate) fn name(text: &str) -> AccountName {
 /// A cluster with three running members.
 pub(crate) fn three_nodes() -> TestLog {
     let log = TestLog::default();
-    log.apply(Command::CreateCluster { id: 7, name: "test".to_owned(), parameters: vec![], now_ms: 1 });
+    log.apply(Command::Members(CreateCluster { id: 7, name: "test".to_owned(), parameters: vec![], now_ms: 1 }));
     for number in 1..=3_u8 {
         let token = (number > 1).then_some(Sha256([number; 32]));
         if let Some(secret_hash) = token {
             let created_by = "admin".to_owned();
-            log.apply(Command::CreateJoinToken { secret_hash, expires_ms: 1000, created_by, now_ms: 1 });
+            log.apply(Command::Members(CreateJoinToken { secret_hash, expires_ms: 1000, created_by, now_ms: 1 }));
         }
         let (mesh_address, admin_url, transfer_url) = (format!("node{number}:1"), String::new(), String::new());
         let authority = Authority {
@@ -146,7 +147,7 @@ pub(crate) fn three_nodes() -> TestLog {
             node: None,
             added_ms: 1,
         };
-        log.apply(Command::AdmitMember(AdmitMember {
+        log.apply(Command::Members(AdmitMember(AdmitMember {
             token,
             name: format!("node{number}"),
             role: MemberRole::Full,
@@ -156,8 +157,8 @@ pub(crate) fn three_nodes() -> TestLog {
             authority,
             zone: None,
             now_ms: 1,
-        }));
-        log.apply(Command::NodeStarted(NodeStarted {
+        })));
+        log.apply(Command::Members(NodeStarted(NodeStarted {
             node: NodeId(number.into()),
             session: SessionId(number.into()),
             version: "1".to_owned(),
@@ -165,7 +166,7 @@ pub(crate) fn three_nodes() -> TestLog {
             admin_url,
             transfer_url,
             now_ms: 1,
-        }));
+        })));
     }
     log.set("Cluster.formats", &Release::newest().to_string());
     // The gateway's times are compared with the log's time, which follows the primary's ticks.
@@ -174,5 +175,5 @@ pub(crate) fn three_nodes() -> TestLog {
 }
 
 pub(crate) fn lost(node: u64) -> Command {
-    Command::NodeLost { node: NodeId(node), session: SessionId(node), reason: "test".to_owned(), now_ms: 1 }
+    Command::Members(NodeLost { node: NodeId(node), session: SessionId(node), reason: "test".to_owned(), now_ms: 1 })
 }

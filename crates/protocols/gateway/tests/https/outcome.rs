@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
-use flotilla_model::{Command, FilePath, OpenUpload, PutCondition, UploadId};
+use flotilla_model::{Command, FilePath, OpenUpload, PutCondition, RemoveFile, UploadId};
 use flotilla_replicated_log::ProposalFault;
 
 use crate::log::name;
@@ -33,7 +33,7 @@ async fn the_log_decides_whether_a_file_is_new() {
     rig.log.lag();
     for path in ["a", "b"] {
         let path = FilePath::parse(path).unwrap();
-        rig.log.apply(Command::RemoveFile { account: name("ann"), path, expected: None });
+        rig.log.apply(Command::Files(RemoveFile { account: name("ann"), path, expected: None }));
     }
     let created = rig.put("/files/a", "new").await;
     assert_eq!((created.status().as_u16(), header(&created, "location")), (201, "/files/a"));
@@ -94,7 +94,7 @@ async fn a_partitioned_node_does_not_report_not_found() {
     let hash = rig.passwords.hash("a new one").await.unwrap();
     rig.log.put_account("bob", Some(&hash), true, (None, None));
     let id = UploadId(7);
-    rig.log.apply(Command::OpenUpload(OpenUpload {
+    rig.log.apply(Command::Uploads(OpenUpload(OpenUpload {
         account: name("ann"),
         id,
         path: FilePath::parse("new").unwrap(),
@@ -103,7 +103,7 @@ async fn a_partitioned_node_does_not_report_not_found() {
         condition: PutCondition::Any,
         expires_ms: 1 << 42,
         now_ms: 1,
-    }));
+    })));
     assert_eq!(rig.get("/files/old").await, "hello", "what it knows it gives");
     for (method, path) in [
         ("GET", "/files/new"),

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
-use flotilla_model::{ActivityKind, Command, FilePath};
+use flotilla_model::{ActivityKind, ChangeSshAccess, Command, FilePath, MoveFile};
 use futures::{StreamExt, stream};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::{RequestBuilder, Response, StatusCode};
@@ -231,7 +231,7 @@ async fn a_hostile_name_is_displayed_harmlessly() {
     let path = FilePath::parse(hostile).unwrap();
     rig.put("/files/x", "<script>alert(1)</script>").await;
     let (from, to) = (FilePath::parse("x").unwrap(), path);
-    rig.log.apply(Command::MoveFile { account: name("ann"), from, to, overwrite: false, now_ms: 1 });
+    rig.log.apply(Command::Files(MoveFile { account: name("ann"), from, to, overwrite: false, now_ms: 1 }));
     let visit = visit(&rig).await;
     let page = visit.page(&rig, "/web/files/").await;
     assert!(!page.contains("<img src=x") && !page.contains("\" onmouseover"), "{page}");
@@ -427,7 +427,7 @@ async fn pasting_a_key_again_keeps_the_limits_set_by_an_administrator() {
     };
     let key = limited.read().unwrap().remove(0);
     let change = flotilla_model::SshAccessChange::PutKey(key.clone());
-    rig.log.apply(Command::ChangeSshAccess { account: name("ann"), change, now_ms: 1 });
+    rig.log.apply(Command::Partners(ChangeSshAccess { account: name("ann"), change, now_ms: 1 }));
     for (options, label, status, kept_label) in [
         ("", "", StatusCode::SEE_OTHER, "desk"),
         ("", "laptop", StatusCode::SEE_OTHER, "laptop"),

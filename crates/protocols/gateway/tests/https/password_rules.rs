@@ -88,7 +88,7 @@ async fn the_page_refuses_a_recent_password() {
 async fn replacing_an_imported_hash_does_not_extend_the_password() {
     let rig = rig().await;
     let password = Some(Password::Hash("$5$saltsalt$myjXcpMpE2Ofk7fj9hqyNYSn6lmWG4Mqnjx.KIRRr4/".to_owned()));
-    rig.log.apply(Command::PutAccount(PutAccount { password, ..PutAccount::new(name("ann"), 1) }));
+    rig.log.apply(Command::Partners(PutAccount(PutAccount { password, ..PutAccount::new(name("ann"), 1) })));
     expire_after(&rig, 20);
     assert_eq!(status(&rig, "ann", PASSWORD).await, 403);
     let state = rig.log.state();

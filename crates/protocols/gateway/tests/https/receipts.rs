@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
-use flotilla_model::{ActivityKind, AuditChange, AuditKey, Command, Sealed};
+use flotilla_model::{ActivityKind, AuditChange, AuditKey, ChangeAuditLog, Command, Sealed};
 use flotilla_pki::Purpose;
 use serde_json::Value;
 
@@ -16,7 +16,7 @@ fn add_key(rig: &Rig) {
     let sealing = SECRETS.current().current().derive(Purpose::SealedValues);
     let private = Sealed(sealing.seal(AuditKey::SEALING_CONTEXT, &[7; 32]).unwrap());
     let change = AuditChange::CreateKey(AuditKey { public: vec![7], private, created_ms: 1 });
-    rig.log.apply(Command::ChangeAuditLog { change, now_ms: 1 });
+    rig.log.apply(Command::Audit(ChangeAuditLog { change, now_ms: 1 }));
 }
 
 #[tokio::test(flavor = "multi_thread")]

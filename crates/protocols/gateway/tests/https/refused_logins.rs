@@ -58,7 +58,7 @@ async fn a_password_without_its_code_does_not_count_as_a_login() {
     let rig = rig().await;
     let account = PutAccount::new(name("ann"), 1);
     let settings = vec![StoredSetting::CodeProtocols(vec![Protocol::Https])];
-    rig.log.apply(Command::PutAccount(PutAccount { settings, ..account }));
+    rig.log.apply(Command::Partners(PutAccount(PutAccount { settings, ..account })));
     assert_eq!(status(&rig, "ann", PASSWORD).await, 403);
     let post = async |path: &str, body: String| {
         let request = rig.client.post(rig.url(path)).header("content-type", "application/x-www-form-urlencoded");

@@ -8,7 +8,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use flotilla_model::{
-    AppendToUpload, Command, EncodedCommand, FilePath, FileStored, NodeId, OpenUpload, Protocol, PutCondition, UploadId,
+    AppendToUpload, Command, EncodedCommand, FilePath, FileStored, FinishUpload, NodeId, OpenUpload, Protocol,
+    PutCondition, UploadId,
 };
 use flotilla_replicated_log::ProposalFault;
 use futures::stream;
@@ -283,7 +284,7 @@ async fn another_node_finishes_an_upload_if_the_first_dies_after_the_last_byte()
     };
     let source = stream::iter([Ok::<_, std::io::Error>(bytes.slice(500..))]);
     let stored = elsewhere.upload(request, source).await.unwrap();
-    rig.log.apply(Command::AppendToUpload(AppendToUpload {
+    rig.log.apply(Command::Uploads(AppendToUpload(AppendToUpload {
         account: name("ann"),
         id,
         offset: 500,
@@ -293,7 +294,7 @@ async fn another_node_finishes_an_upload_if_the_first_dies_after_the_last_byte()
         holders: stored.nodes,
         expires_ms: 1 << 42,
         now_ms: 1,
-    }));
+    })));
     assert_eq!(offset(&rig, &at).await, "1000");
     assert_eq!(rig.get("/files/x").await, bytes);
 }
@@ -351,7 +352,7 @@ async fn a_late_response_does_not_remove_a_file_that_another_node_assembled() {
         started_ms: 1,
         now_ms: 1,
     });
-    rig.log.apply(Command::FinishUpload { account: name("ann"), id, file: EncodedCommand::new(&file) });
+    rig.log.apply(Command::Uploads(FinishUpload { account: name("ann"), id, file: EncodedCommand::new(&file) }));
     rig.log.trouble_always(None);
     problem(appended.await.unwrap().unwrap(), 409, "upload-offset").await;
     assert_eq!(offset(&rig, &at).await, "1000");
@@ -431,7 +432,7 @@ async fn an_upload_does_not_expire_while_its_client_is_sending() {
     // Caches the password, since the first check is slow on a busy machine.
     create(&rig, "other", 1).await;
     let (id, now_ms) = (UploadId(7), rig.log.state().clock_ms());
-    rig.log.apply(Command::OpenUpload(OpenUpload {
+    rig.log.apply(Command::Uploads(OpenUpload(OpenUpload {
         account: name("ann"),
         id,
         path: FilePath::parse("x").unwrap(),
@@ -440,7 +441,7 @@ async fn an_upload_does_not_expire_while_its_client_is_sending() {
         condition: PutCondition::Any,
         expires_ms: now_ms + 5000,
         now_ms,
-    }));
+    })));
     let at = format!("/uploads/{id}");
     let mut sending = unfinished(&rig, &at, 0, bytes_of(1000, 1), "").await;
     assert_eq!(sending.status().await, 503, "the client is asked to resume before the upload expires");

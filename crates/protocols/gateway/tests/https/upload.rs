@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
-use flotilla_model::Command;
+use flotilla_model::{Command, RemoveAccount};
 use futures::stream;
 use serde_json::Value;
 
@@ -261,7 +261,7 @@ async fn an_upload_to_a_removed_account_does_not_reach_a_recreated_account() {
     let running = || rig.metrics.shared.uploads_in_flight.load(Ordering::Relaxed) == 1;
     wait_until("the upload runs", running).await;
     let hash = rig.passwords.hash("of somebody else").await.unwrap();
-    rig.log.apply(Command::RemoveAccount { name: name("ann") });
+    rig.log.apply(Command::Partners(RemoveAccount { name: name("ann") }));
     rig.log.put_account("ann", Some(&hash), true, (None, None));
     raw.write("hello").await;
     assert_eq!(raw.status().await, 403);

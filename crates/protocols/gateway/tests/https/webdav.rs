@@ -1,6 +1,6 @@
 //! WebDAV, with direct requests and with the public `litmus` suite, which must be on the `PATH`.
 
-use flotilla_model::{BlobId, Command, FilePath, FileStored, NodeId, Protocol, PutCondition, Sha256};
+use flotilla_model::{BlobId, Command, FilePath, FileStored, MakeFolder, NodeId, Protocol, PutCondition, Sha256};
 use reqwest::Response;
 use roxmltree::Document;
 
@@ -161,7 +161,11 @@ async fn different_spellings_of_a_name_address_the_same_file() {
     assert_eq!(rig.get(long).await, "linux");
     assert_eq!(entries(find(&rig, "/files/", "1").await).await[1].0, "/files/%C3%BC/");
     // The form in which an earlier release stored the name.
-    rig.log.apply(Command::MakeFolder { account: name("ann"), path: FilePath::parse("o\u{308}").unwrap(), now_ms: 1 });
+    rig.log.apply(Command::Files(MakeFolder {
+        account: name("ann"),
+        path: FilePath::parse("o\u{308}").unwrap(),
+        now_ms: 1,
+    }));
     rig.put("/files/%C3%B6/x", "old").await;
     assert_eq!(rig.get("/files/o%CC%88/x").await, "old");
 }

@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use flotilla_model::{Command, SharedRouteChange, Step, StoredSetting};
+use flotilla_model::{
+    ChangeSharedRoutes, Command, PutKindRoute, PutPartnerGroup, RemoveAccount, RemoveExpectation, RemoveIntegration,
+    RemovePartnerGroup, SharedRouteChange, Step, StoredSetting,
+};
 
 use super::errors::FileError;
 use super::item::{Item, Section};
@@ -41,7 +44,7 @@ impl Planner<'_> {
         for item in absent.iter().filter(|item| item.section == Section::Groups) {
             let put =
                 typed_name(&item.name).map(|name| put_group(name, vec![StoredSetting::SharedFolders(Vec::new())]));
-            let result = put.and_then(|put| self.put(item, Command::PutPartnerGroup(put), Vec::new()));
+            let result = put.and_then(|put| self.put(item, Command::Partners(PutPartnerGroup(put)), Vec::new()));
             self.note_refusal(item, result);
         }
         for item in absent.iter().rev() {
@@ -91,26 +94,28 @@ impl Planner<'_> {
         let command = match item.section {
             Section::Parameters => return self.set_parameter(item, None),
             Section::Services(_) | Section::As2Partners => {
-                Command::RemoveIntegration { name: typed_name(&item.name)?, expected_version }
+                Command::Integrations(RemoveIntegration { name: typed_name(&item.name)?, expected_version })
             }
-            Section::Groups => Command::RemovePartnerGroup { name: typed_name(&item.name)?, expected_version },
-            Section::Accounts => Command::RemoveAccount { name: typed_name(&item.name)? },
+            Section::Groups => {
+                Command::Partners(RemovePartnerGroup { name: typed_name(&item.name)?, expected_version })
+            }
+            Section::Accounts => Command::Partners(RemoveAccount { name: typed_name(&item.name)? }),
             Section::Expectations | Section::GroupExpectations => {
-                Command::RemoveExpectation { key: item.expectation_key()?, expected_version }
+                Command::Expectations(RemoveExpectation { key: item.expectation_key()?, expected_version })
             }
             Section::Routes | Section::Schedules | Section::SharedRoutes | Section::SharedSchedules => {
                 match item.route_key()? {
-                    (Some(account), kind) => Command::PutKindRoute {
+                    (Some(account), kind) => Command::Routes(PutKindRoute {
                         account,
                         kind,
                         steps: Vec::new(),
                         lane: None,
                         priority: None,
                         expected_version,
-                    },
+                    }),
                     (None, kind) => {
                         let change = SharedRouteChange::Remove { kind, expected_version };
-                        Command::ChangeSharedRoutes { change, now_ms: now_ms() }
+                        Command::Routes(ChangeSharedRoutes { change, now_ms: now_ms() })
                     }
                 }
             }

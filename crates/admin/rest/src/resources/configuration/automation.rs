@@ -4,7 +4,9 @@ use std::slice::from_ref;
 use std::sync::Arc;
 
 use flotilla_api::{ExpectationSettings, KeyChange, Password, StepChange};
-use flotilla_model::{Command, Route, RouteVersion, Sealed, SharedRouteChange, Step};
+use flotilla_model::{
+    ChangeSharedRoutes, Command, PutExpectation, PutKindRoute, Route, RouteVersion, Sealed, SharedRouteChange, Step,
+};
 use flotilla_pki::Purpose;
 use flotilla_routes::WEBHOOK_KEY_CONTEXT;
 use serde::Deserialize;
@@ -102,11 +104,11 @@ impl Planner<'_> {
             }
             Some(account) => {
                 let Route { steps, lane, priority, version: _ } = route;
-                Command::PutKindRoute { account, kind, steps, lane, priority, expected_version: None }
+                Command::Routes(PutKindRoute { account, kind, steps, lane, priority, expected_version: None })
             }
             None => {
                 let change = SharedRouteChange::Put { kind, route, groups, accounts, expected_version: None };
-                Command::ChangeSharedRoutes { change, now_ms: now_ms() }
+                Command::Routes(ChangeSharedRoutes { change, now_ms: now_ms() })
             }
         };
         self.put_entry(entry, command, list.secrets)
@@ -164,7 +166,8 @@ impl Planner<'_> {
         let settings = self.typed(entry, "", entry.fields.clone(), parse::<ExpectationSettings>);
         let checked = expectations::checked(&self.state, &key, &settings.filter(|_| entry.unread.is_empty())?);
         let expectation = Box::new(self.check(entry, checked)?);
-        let command = Command::PutExpectation { key, expectation, expected_version: None, now_ms: now_ms() };
+        let command =
+            Command::Expectations(PutExpectation { key, expectation, expected_version: None, now_ms: now_ms() });
         self.put_entry(entry, command, Vec::new())
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use flotilla_api::{ALL_ITEMS, ConfigurationRequest, ManualChangeView, from_ms};
-use flotilla_model::{Command, ConfigurationItem, ManualReview, State, Stated};
+use flotilla_model::{Command, ConfigurationItem, ManualReview, SettleItems, State, Stated};
 
 use super::item::Item;
 use super::reader::Entry;
@@ -86,7 +86,7 @@ pub(super) fn note_undone(settlement: &mut [Command], after: &State, changes: &[
         undone.entry(change.item.as_str()).or_default().push(change.in_words());
     }
     for command in settlement.iter_mut().filter(|_| !undone.is_empty()) {
-        let Command::SettleItems { items } = command else { continue };
+        let Command::Configuration(SettleItems { items }) = command else { continue };
         for settled in items {
             let words = Item::of(&settled.item, after).and_then(|name| undone.get(name.to_string().as_str()));
             // The limit keeps the command within one part of a batch.

@@ -4,8 +4,8 @@ use flotilla_api::account_settings::{HasSettings, ValueKind, use_stored_spelling
 use flotilla_api::{AccountChange, GroupChange, to_ms};
 use flotilla_credentials::{check_hash, is_of_other_kind};
 use flotilla_model::{
-    AccountName, Command, GroupName, Integration, Password, PutAccount, PutPartnerGroup, SshAccessChange, SshKey,
-    StoredSetting, administrators,
+    AccountName, ChangeSshAccess, Command, GroupName, Integration, Password, PutAccount, PutIntegration,
+    PutPartnerGroup, SshAccessChange, SshKey, StoredSetting, administrators,
 };
 use flotilla_ssh_keys::NewKeys;
 use serde::Deserialize;
@@ -60,14 +60,14 @@ impl Planner<'_> {
         let (shares, settings) = settings.into_iter().partition(|one| matches!(one, StoredSetting::SharedFolders(_)));
         let (quota_bytes, quota_files) = (Some(change.quota_bytes.flatten()), Some(change.quota_files.flatten()));
         let put = PutPartnerGroup { quota_bytes, quota_files, ..put_group(name, settings) };
-        self.put_entry(entry, Command::PutPartnerGroup(put), Vec::new())?;
+        self.put_entry(entry, Command::Partners(PutPartnerGroup(put)), Vec::new())?;
         Some(shares)
     }
 
     pub(super) fn shared_folders(&mut self, entry: &Entry, mut shares: Vec<StoredSetting>) {
         let Ok(name) = entry.item.name.parse() else { return };
         let spelled = use_stored_spelling(&self.state, &mut shares).map_err(Into::into);
-        let put = Command::PutPartnerGroup(put_group(name, shares));
+        let put = Command::Partners(PutPartnerGroup(put_group(name, shares)));
         if let Err(error) = spelled.and_then(|()| self.put(&entry.item, put, Vec::new())) {
             self.fail::<()>(entry, "shared_folders", in_words(error));
         }
@@ -99,7 +99,7 @@ impl Planner<'_> {
             settings,
             ..PutAccount::new(name.clone(), now_ms())
         };
-        self.put_entry(entry, Command::PutAccount(put), secrets)?;
+        self.put_entry(entry, Command::Partners(PutAccount(put)), secrets)?;
         match keys {
             Some(keys) => self.replace_keys(entry, &name, keys?),
             None if self.request.prune => self.replace_keys(entry, &name, Vec::new()),
@@ -209,7 +209,7 @@ impl Planner<'_> {
         changes.into_iter().try_for_each(|change| {
             self.put_entry(
                 entry,
-                Command::ChangeSshAccess { account: name.clone(), change, now_ms: now_ms() },
+                Command::Partners(ChangeSshAccess { account: name.clone(), change, now_ms: now_ms() }),
                 Vec::new(),
             )
         })
@@ -219,16 +219,18 @@ impl Planner<'_> {
     pub(super) fn stand_in(&mut self, item: &Item) {
         let (settings, now_ms) = (vec![StoredSetting::KeysOnly(true)], now_ms());
         let command = match item.section {
-            Section::Groups => item.name.parse().map(|name| Command::PutPartnerGroup(put_group(name, settings))),
+            Section::Groups => {
+                item.name.parse().map(|name| Command::Partners(PutPartnerGroup(put_group(name, settings))))
+            }
             Section::Accounts => item
                 .name
                 .parse()
-                .map(|name| Command::PutAccount(PutAccount { settings, ..PutAccount::new(name, now_ms) })),
+                .map(|name| Command::Partners(PutAccount(PutAccount { settings, ..PutAccount::new(name, now_ms) }))),
             Section::Services(_) | Section::As2Partners => item.name.parse().map(|name| {
                 let kind = item.section.integration_kind().unwrap_or_default();
                 let settings = json!({ kind: {} }).to_string();
                 let integration = Integration { kind: kind.to_owned(), settings, ..Integration::default() };
-                Command::PutIntegration { name, integration, expected_version: Some(0), now_ms }
+                Command::Integrations(PutIntegration { name, integration, expected_version: Some(0), now_ms })
             }),
             _ => return,
         };

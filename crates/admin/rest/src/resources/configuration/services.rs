@@ -6,7 +6,7 @@ use std::sync::Arc;
 use flotilla_api::{IntegrationRequest, Password, SecretChanges, SecretPart};
 use flotilla_config::parameters;
 use flotilla_integrations::SecretParts;
-use flotilla_model::{Command, Integration, IntegrationName, ParameterChange, parameter_names};
+use flotilla_model::{Command, Integration, IntegrationName, ParameterChange, PutIntegration, parameter_names};
 use serde_json::{Value, json};
 
 use super::errors::KeyError;
@@ -78,7 +78,7 @@ impl Planner<'_> {
         }
         self.put_entry(
             entry,
-            Command::PutIntegration { name, integration, expected_version: None, now_ms: now_ms() },
+            Command::Integrations(PutIntegration { name, integration, expected_version: None, now_ms: now_ms() }),
             given,
         )
     }

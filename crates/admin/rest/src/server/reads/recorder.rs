@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use flotilla_api::from_ms;
-use flotilla_model::{AuditRecord, Command, EncodedCommand, Feature, Origin};
+use flotilla_model::{AuditRecord, Command, EncodedCommand, Feature, Origin, RecordOperation};
 use flotilla_replicated_log::{ProposalError, ReplicatedLog};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
@@ -110,7 +110,7 @@ impl ReadRecorder {
         let [first, last] = [first, last].map(|time| format!("{time:.0}"));
         let after =
             Some(if first == last { format!("read at {first}") } else { format!("read from {first} to {last}") });
-        let read = Command::RecordOperation { operation, subject: row.subject(), before: None, after };
+        let read = Command::Audit(RecordOperation { operation, subject: row.subject(), before: None, after });
         loop {
             let (origin, command) = (Origin { who: who.clone(), remote: remote.clone() }, EncodedCommand::new(&read));
             match self

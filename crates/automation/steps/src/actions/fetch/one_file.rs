@@ -9,7 +9,7 @@ use flotilla_clock::now_ms;
 use flotilla_file_space::CARRIED_MAX_BYTES;
 use flotilla_file_space::admission::may_be_carried;
 use flotilla_files::StoredBlob;
-use flotilla_model::{BlobId, FilePath, Rejection};
+use flotilla_model::{AccountDisabled, BlobId, FilePath, ParentIsFile, PathIsFolder, Rejection};
 use flotilla_sites::{Download, Presence, RemoteFile, Session, SiteError, readable};
 use futures::{StreamExt, TryStreamExt};
 
@@ -101,7 +101,7 @@ impl Downloaded<'_> {
 pub(super) fn refusal(rejection: Rejection) -> StepFailure {
     match rejection {
         // The partner or an administrator may remove the obstacle.
-        Rejection::PathIsFolder { .. } | Rejection::ParentIsFile { .. } | Rejection::AccountDisabled { .. } => {
+        Rejection::Files(PathIsFolder { .. } | ParentIsFile { .. }) | Rejection::Partners(AccountDisabled { .. }) => {
             StepFailure::retryable(rejection)
         }
         rejection => ProposalError::Rejected(rejection).into(),

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::command::{Command, PutAccount, PutPartnerGroup};
+use crate::command::Command;
 use crate::expectations::ExpectationKey;
 use crate::ids::NodeId;
 use crate::names::{AccountName, GroupName, IntegrationName, KindPattern, LaneName};
@@ -12,6 +12,10 @@ use crate::partners::SshAccessChange;
 use crate::routes::SharedRouteChange;
 use crate::state::State;
 use crate::table::row_digest;
+use crate::{
+    ChangeSharedRoutes, ChangeSshAccess, PutAccount, PutExpectation, PutIntegration, PutKindRoute, PutPartnerGroup,
+    RemoveAccount, RemoveExpectation, RemoveIntegration, RemovePartnerGroup, SetLane, SetParameters,
+};
 
 /// Something that is changed as a whole. Persisted: variants are only added, at the end.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -48,27 +52,33 @@ impl Command {
     pub fn configuration_items(&self) -> Vec<ConfigurationItem> {
         use ConfigurationItem as Item;
         let item = match self {
-            Self::SetParameters { changes, .. } => {
+            Self::Parameters(SetParameters { changes, .. }) => {
                 return changes.iter().map(|change| Item::Parameter(change.name.clone(), change.node)).collect();
             }
-            Self::PutIntegration { name, .. } | Self::RemoveIntegration { name, .. } => Item::Integration(name.clone()),
-            Self::PutPartnerGroup(PutPartnerGroup { name, .. }) | Self::RemovePartnerGroup { name, .. } => {
+            Self::Integrations(PutIntegration { name, .. } | RemoveIntegration { name, .. }) => {
+                Item::Integration(name.clone())
+            }
+            Self::Partners(PutPartnerGroup(PutPartnerGroup { name, .. }) | RemovePartnerGroup { name, .. }) => {
                 Item::Group(name.clone())
             }
-            Self::PutAccount(PutAccount { name, .. })
-            | Self::RemoveAccount { name }
-            | Self::ChangeSshAccess {
-                account: name,
-                change: SshAccessChange::PutKey(_) | SshAccessChange::RemoveKey { .. },
-                ..
-            } => Item::Account(name.clone()),
-            Self::PutKindRoute { account, kind, .. } => Item::Route(Some(account.clone()), kind.clone()),
-            Self::ChangeSharedRoutes {
+            Self::Partners(
+                PutAccount(PutAccount { name, .. })
+                | RemoveAccount { name }
+                | ChangeSshAccess {
+                    account: name,
+                    change: SshAccessChange::PutKey(_) | SshAccessChange::RemoveKey { .. },
+                    ..
+                },
+            ) => Item::Account(name.clone()),
+            Self::Routes(PutKindRoute { account, kind, .. }) => Item::Route(Some(account.clone()), kind.clone()),
+            Self::Routes(ChangeSharedRoutes {
                 change: SharedRouteChange::Put { kind, .. } | SharedRouteChange::Remove { kind, .. },
                 ..
-            } => Item::Route(None, kind.clone()),
-            Self::PutExpectation { key, .. } | Self::RemoveExpectation { key, .. } => Item::Expectation(key.clone()),
-            Self::SetLane { lane, .. } => Item::Lane(lane.clone()),
+            }) => Item::Route(None, kind.clone()),
+            Self::Expectations(PutExpectation { key, .. } | RemoveExpectation { key, .. }) => {
+                Item::Expectation(key.clone())
+            }
+            Self::Queue(SetLane { lane, .. }) => Item::Lane(lane.clone()),
             _ => return Vec::new(),
         };
         vec![item]

@@ -15,6 +15,7 @@ use crate::formats::Feature;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 use crate::table::row_digest;
+use crate::{BatchRefused, PutAccount, SettleItems, StageBatch};
 
 /// The former values that are kept for one field: the first one, and the latest ones.
 const FORMER_VALUES_MAX: usize = 8;
@@ -24,7 +25,7 @@ const ENTRIES_MAX: usize = 20_000;
 /// Beyond this many items, a twentieth of them is forgotten, so that the search for the oldest ones is rare.
 const ITEMS_MAX: usize = 200_000;
 const AUTHOR_BYTES_MAX: usize = 128;
-/// The items of one [`Command::SettleItems`], which has to fit in one part of a batch.
+/// The items of one [`crate::ConfigurationCommand::SettleItems`], which has to fit in one part of a batch.
 const SETTLED_MAX: usize = 100;
 
 /// The fields whose author matters even if the change is older than the record.
@@ -168,7 +169,7 @@ pub(crate) fn noting_manual_changes(
     apply: impl FnOnce(&mut State) -> Result<Outcome, Rejection>,
 ) -> Result<Outcome, Rejection> {
     // A login replaces a weak hash with another one of the same password.
-    let is_same_password = matches!(command, Command::PutAccount(put) if put.is_same_password);
+    let is_same_password = matches!(command, Command::Partners(PutAccount(put)) if put.is_same_password);
     let mut items = command.configuration_items();
     if is_same_password || (!items.is_empty() && !state.formats().has(Feature::GuardedApply)) {
         items.clear();
@@ -229,7 +230,7 @@ pub fn settlement(
             settled.push(FileItem { item, stated, seen, overwrites: None, undoes: None });
         }
     }
-    settled.chunks(SETTLED_MAX).map(|items| Command::SettleItems { items: items.to_vec() }).collect()
+    settled.chunks(SETTLED_MAX).map(|items| Command::Configuration(SettleItems { items: items.to_vec() })).collect()
 }
 
 /// The emergencies that an open request for approval would undo, in words.
@@ -237,9 +238,9 @@ pub fn undone_by_request(state: &State, request: u64) -> Vec<String> {
     let stored = state.approvals.commands().range((request, 0)..=(request, u32::MAX));
     let mut undone = Vec::new();
     for part in stored.filter_map(|(_, part)| part.decode()) {
-        let Command::StageBatch { commands, .. } = part else { continue };
+        let Command::Configuration(StageBatch { commands, .. }) = part else { continue };
         for command in commands.iter().filter_map(crate::EncodedCommand::decode) {
-            let Command::SettleItems { items } = command else { continue };
+            let Command::Configuration(SettleItems { items }) = command else { continue };
             undone.extend(items.into_iter().filter_map(|item| item.undoes));
         }
     }
@@ -253,7 +254,7 @@ pub(crate) fn settle_item(state: &mut State, before: &State, settled: &FileItem)
     let planned = overwrites.as_deref().unwrap_or_default();
     if overwritten_digests(before, item, &old, &new).iter().any(|lost| !planned.contains(lost)) {
         let reason = format!("{item} was changed by hand after the file was compared with it: apply the file again");
-        return Err(Rejection::BatchRefused { reason });
+        return Err(BatchRefused { reason }.into());
     }
     let row = before.configuration.manual_changes.get(item).cloned().unwrap_or_default();
     // An approval can leave a change out, and the item then differs from the file.

@@ -13,11 +13,15 @@ mod users;
 
 use serde_json::Value;
 
-use crate::command::{Command, EncodedCommand, EventAction};
+use crate::command::{Command, EncodedCommand};
 use crate::expectations::{Expectation, ExpectationOwner};
 use crate::integrations::Integration;
 use crate::partners::{AccountSettings, StoredSetting};
 use crate::routes::{ActionKind, NamingFields, SharedRouteChange, Step};
+use crate::{
+    ChangeEvents, ChangeSharedRoutes, ChangeSshAccess, EventAction, PutAccount, PutAdministrator, PutExpectation,
+    PutIntegration, PutKindRoute, PutPartnerGroup, RemoveAccount, StageBatch,
+};
 
 pub(crate) use later_accounts::has_lost_references;
 pub use later_accounts::{is_later_account, later_accounts_of};
@@ -154,25 +158,27 @@ impl Command {
     pub(crate) fn references(&self) -> Vec<Reference> {
         let of_steps = |steps: &[Step]| steps.iter().flat_map(Step::references).collect::<Vec<_>>();
         let (accounts, mut all) = match self {
-            Self::PutKindRoute { account, steps, .. } => (vec![account], of_steps(steps)),
-            Self::ChangeSharedRoutes { change: SharedRouteChange::Put { route, accounts, .. }, .. } => {
+            Self::Routes(PutKindRoute { account, steps, .. }) => (vec![account], of_steps(steps)),
+            Self::Routes(ChangeSharedRoutes { change: SharedRouteChange::Put { route, accounts, .. }, .. }) => {
                 (accounts.iter().collect(), of_steps(&route.steps))
             }
-            Self::ChangeEvents { action: EventAction::Retry { steps: Some(steps) }, .. } => {
+            Self::Queue(ChangeEvents { action: EventAction::Retry { steps: Some(steps) }, .. }) => {
                 (Vec::new(), of_steps(steps))
             }
-            Self::PutAccount(put) => (vec![&put.name], of_settings(&put.settings)),
-            Self::PutPartnerGroup(put) => (Vec::new(), of_settings(&put.settings)),
-            Self::PutIntegration { integration, .. } => (Vec::new(), integration.references()),
-            Self::PutAdministrator { accounts: Some(accounts), .. } => (accounts.iter().collect(), Vec::new()),
-            Self::ChangeSshAccess { account, .. } | Self::RemoveAccount { name: account } => {
+            Self::Partners(PutAccount(put)) => (vec![&put.name], of_settings(&put.settings)),
+            Self::Partners(PutPartnerGroup(put)) => (Vec::new(), of_settings(&put.settings)),
+            Self::Integrations(PutIntegration { integration, .. }) => (Vec::new(), integration.references()),
+            Self::Administrators(PutAdministrator { accounts: Some(accounts), .. }) => {
+                (accounts.iter().collect(), Vec::new())
+            }
+            Self::Partners(ChangeSshAccess { account, .. } | RemoveAccount { name: account }) => {
                 (vec![account], Vec::new())
             }
-            Self::PutExpectation { key, expectation, .. } => match &key.owner {
+            Self::Expectations(PutExpectation { key, expectation, .. }) => match &key.owner {
                 ExpectationOwner::Account(account) => (vec![account], of_expectation(expectation).collect()),
                 ExpectationOwner::Group(_) => (Vec::new(), of_expectation(expectation).collect()),
             },
-            Self::StageBatch { commands, .. } => (
+            Self::Configuration(StageBatch { commands, .. }) => (
                 Vec::new(),
                 commands.iter().filter_map(EncodedCommand::decode).flat_map(|one| one.references()).collect(),
             ),

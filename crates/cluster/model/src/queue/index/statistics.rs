@@ -6,12 +6,12 @@ use super::scheduling::open_to;
 use crate::ids::{EventId, LaneId, NodeId};
 use crate::names::{AccountName, LaneName};
 use crate::outcome::Rejection;
-use crate::parameter_names;
 use crate::parameters::Parameters;
 use crate::queue::Queue;
 use crate::queue::event::{EventRecord, EventState};
 use crate::queue::lane::{Lane, LaneCounts};
 use crate::state::State;
+use crate::{QueueBytesFull, QueueFull, parameter_names};
 
 /// The maximum number of (lane, node) pairs that are examined to find the oldest event overall.
 const LOOKED_AT_MAX: usize = 1024;
@@ -87,10 +87,10 @@ impl Queue {
     /// Checks that there is room for one more event with `data_bytes` of data, after `arriving` others in the same command.
     pub(crate) fn check_room(&self, bounds: QueueBounds, arriving: usize, data_bytes: u64) -> Result<(), Rejection> {
         if (self.events.len() + arriving) as u64 >= bounds.events {
-            return Err(Rejection::QueueFull { limit: bounds.events });
+            return Err(QueueFull { limit: bounds.events }.into());
         }
         if self.index.bytes + data_bytes > bounds.bytes {
-            return Err(Rejection::QueueBytesFull { limit: bounds.bytes });
+            return Err(QueueBytesFull { limit: bounds.bytes }.into());
         }
         Ok(())
     }

@@ -8,13 +8,16 @@ use crate::people_of_accounts::add_certificate;
 const CERTIFICATE: &str = "certificate 01010101010101010101010101010101";
 
 fn token(number: u8, owner: &str, creator: &str) -> Command {
-    let Command::CreateApiToken(token) = api_token(number, owner, Admin, None) else { unreachable!() };
-    Command::CreateApiToken(CreateApiToken { created_by: creator.to_owned(), ..token })
+    let Command::Administrators(CreateApiToken(token)) = api_token(number, owner, Admin, None) else { unreachable!() };
+    Command::Administrators(CreateApiToken(CreateApiToken { created_by: creator.to_owned(), ..token }))
 }
 
 fn certificate(owner: &str, creator: &str) -> Command {
-    let Command::AddAdministratorCertificate(add) = add_certificate(1, owner) else { unreachable!() };
-    Command::AddAdministratorCertificate(AddAdministratorCertificate { created_by: creator.to_owned(), ..add })
+    let Command::Administrators(AddAdministratorCertificate(add)) = add_certificate(1, owner) else { unreachable!() };
+    Command::Administrators(AddAdministratorCertificate(AddAdministratorCertificate {
+        created_by: creator.to_owned(),
+        ..add
+    }))
 }
 
 /// Makes these changes before four eyes is switched on.
@@ -117,7 +120,7 @@ fn a_token_from_a_host_needs_two_approvers_and_uses_no_grant_of_its_owner() {
 
     let request = held_with(&mut state, planted, &account("c"));
     // Revoking needs no approval, and must not erase the trace.
-    made(&mut state, "ada", &Command::RevokeApiToken { name: name("token1") });
+    made(&mut state, "ada", &Command::Administrators(RevokeApiToken { name: name("token1") }));
     state.apply(&token(1, "bob", "bob")).unwrap();
     approve(&mut state, "ada", request).unwrap();
     assert_eq!(status(&state, request), ApprovalStatus::Waiting);
@@ -128,19 +131,19 @@ fn a_token_from_a_host_needs_two_approvers_and_uses_no_grant_of_its_owner() {
 #[test]
 fn a_new_name_does_not_make_a_new_person() {
     let renamed = |state: &mut State, new: &str| {
-        state.apply(&Command::RemoveAdministrator { name: name("ada") }).unwrap();
+        state.apply(&Command::Administrators(RemoveAdministrator { name: name("ada") })).unwrap();
         let (password, now_ms) = (Some(Password::Hash("own".to_owned())), CREATED_MS + 5);
         for who in [new, "ada"] {
             let (name, password, role) = (name(who), password.clone(), Some(Admin));
             state
-                .apply(&Command::PutAdministrator {
+                .apply(&Command::Administrators(PutAdministrator {
                     name,
                     password,
                     role,
                     accounts: None,
                     must_change_password: false,
                     now_ms,
-                })
+                }))
                 .unwrap();
         }
     };
@@ -160,9 +163,9 @@ fn a_new_name_does_not_make_a_new_person() {
 fn switching_on_ends_the_unused_join_tokens() {
     let secret_hash = Sha256([9; 32]);
     let (expires_ms, created_by) = (CREATED_MS + 60_000, "ada".to_owned());
-    let token = Command::CreateJoinToken { secret_hash, expires_ms, created_by, now_ms: CREATED_MS };
+    let token = Command::Members(CreateJoinToken { secret_hash, expires_ms, created_by, now_ms: CREATED_MS });
     let mut state = guarded_after(&[(("ada", "password"), token)]);
-    assert_eq!(state.apply(&crate::common::admit(4, Some(secret_hash))), Err(Rejection::TokenExpired));
+    assert_eq!(state.apply(&crate::common::admit(4, Some(secret_hash))), Err(Rejection::Members(TokenExpired)));
 }
 
 #[test]

@@ -100,7 +100,7 @@ fn every_command_waits_with_accounts_or_has_a_reason_to_pass() {
 #[test]
 fn every_way_into_an_account_waits_as_a_change_of_accounts() {
     let mut state = guarded(&[ChangeKind::Accounts]);
-    let trust = Command::TrustAuthority { authority: authority("mine") };
+    let trust = Command::Trust(TrustAuthority { authority: authority("mine") });
     assert!(!waits(&state, &trust));
     state.apply(&integration("directory", "ldaps://corp", 1)).unwrap();
     let authorities = ParameterChange {
@@ -116,14 +116,14 @@ fn every_way_into_an_account_waits_as_a_change_of_accounts() {
         change("a", SshAccessChange::EnrolFactor { secret: Sealed(vec![1]) }),
         delegate("dora", &["a"]),
         set("Sftp.certificateAuthorities", 1),
-        Command::SetParameters {
+        Command::Parameters(SetParameters {
             changes: ParameterChanges::Import(vec![authorities]),
             changed_by: String::new(),
             now_ms: CREATED_MS,
-        },
+        }),
         set("Gateway.allowedOrigins", 1),
         set("Unknown.parameter", 1),
-        Command::RemoveIntegration { name: name("core"), expected_version: None },
+        Command::Integrations(RemoveIntegration { name: name("core"), expected_version: None }),
         operation("reserve.restore-late-files", ""),
         trust,
     ] {
@@ -149,13 +149,19 @@ fn every_chosen_kind_holds_its_changes() {
         (K::Integrations, integration("site", "sftp://x", 1)),
         (K::Routes, kind_route("a", "x", None)),
         (K::Keys, integration("pgp-key", "", 1)),
-        (K::Keys, Command::ChangeEncryption { change: EncryptionChange::RetireKey { number: 1 }, now_ms: CREATED_MS }),
+        (
+            K::Keys,
+            Command::Encryption(ChangeEncryption {
+                change: EncryptionChange::RetireKey { number: 1 },
+                now_ms: CREATED_MS,
+            }),
+        ),
         (K::Accounts, account("c")),
         (K::Tokens, api_token(1, "root", Admin, None)),
         (K::Parameters, set("Files.replicas", 1)),
-        (K::Cluster, Command::RemoveMember { node: NodeId(3), now_ms: CREATED_MS }),
+        (K::Cluster, Command::Members(RemoveMember { node: NodeId(3), now_ms: CREATED_MS })),
         (K::Backups, operation("cluster.backup", "")),
-        (K::Files, Command::EndQuarantine { blob: BlobId(1), releases: true }),
+        (K::Files, Command::Files(EndQuarantine { blob: BlobId(1), releases: true })),
     ] {
         let others: Vec<_> = K::ALL.into_iter().filter(|other| *other != kind).collect();
         assert!(waits(&guarded(&[kind]), &command) && !waits(&guarded(&others), &command), "{command:?}");

@@ -9,7 +9,7 @@ use crate::ssh::{change, key, put_key};
 fn put(change: impl FnOnce(&mut PutAccount)) -> Command {
     let mut put = PutAccount::new(name("c"), CREATED_MS);
     change(&mut put);
-    Command::PutAccount(put)
+    Command::Partners(PutAccount(put))
 }
 
 fn remove_key(fingerprint: &str) -> Command {
@@ -17,7 +17,7 @@ fn remove_key(fingerprint: &str) -> Command {
 }
 
 fn disable(who: &str) -> Command {
-    Command::SetAdministratorEnabled { name: name(who), is_enabled: false, now_ms: CREATED_MS }
+    Command::Administrators(SetAdministratorEnabled { name: name(who), is_enabled: false, now_ms: CREATED_MS })
 }
 
 /// The account c has the keys `one` and `two`.
@@ -59,7 +59,7 @@ fn nothing_that_a_partner_can_do_prevents_the_partners_lock_out() {
     let version = with_partner().partners.accounts().get(&name("c")).map(|row| row.version);
     let lock_outs: [(Command, Check); 4] = [
         (put(|put| (put.enabled, put.expected_version) = (Some(false), version)), is_shut),
-        (Command::RemoveAccount { name: name("c") }, is_shut),
+        (Command::Partners(RemoveAccount { name: name("c") }), is_shut),
         (remove_key("one"), |state| keys(state).iter().all(|(fingerprint, _)| fingerprint != "one")),
         (put(|put| put.password = Some(Password::Hash("reset".to_owned()))), |state| {
             state.partners.accounts().get(&name("c")).unwrap().password.hash() == Some("reset")
@@ -103,7 +103,7 @@ fn an_approval_keeps_the_partners_newer_password_files_and_removals() {
     assert_eq!(state.partners.accounts().get(&name("c")).unwrap().password.hash(), Some("own"));
 
     state.apply(&put(|put| put.enabled = Some(true))).unwrap();
-    let request = held(&mut state, "ada", &Command::RemoveAccount { name: name("c") });
+    let request = held(&mut state, "ada", &Command::Partners(RemoveAccount { name: name("c") }));
     state.apply(&stored("c", "late", 9, 1)).unwrap();
     approve(&mut state, "bob", request).unwrap();
     assert!(note(&state, request).contains("disabled instead of removed") && state.files.usage(&name("c")).files == 1);
@@ -111,7 +111,7 @@ fn an_approval_keeps_the_partners_newer_password_files_and_removals() {
 
 #[test]
 fn a_lock_out_is_stale_after_another_administrators_change_and_spares_a_later_account() {
-    let again = [Command::RemoveAccount { name: name("c") }, account("c"), put_key("c", "one", "old")];
+    let again = [Command::Partners(RemoveAccount { name: name("c") }), account("c"), put_key("c", "one", "old")];
     let disabling = put(|put| put.enabled = Some(false));
     let quota = [put(|put| put.quota_files = Some(Some(7)))];
     for (command, meanwhile) in [(&disabling, &again[..]), (&remove_key("one"), &again[..]), (&disabling, &quota[..])] {
@@ -154,15 +154,17 @@ fn nothing_that_an_administrator_can_do_prevents_their_lock_out() {
     type Check = fn(Option<&Administrator>) -> bool;
     let lock_outs: [(Command, Check); 4] = [
         (disable("cy"), |row| !row.unwrap().enabled),
-        (Command::RemoveAdministrator { name: name("cy") }, |row| row.is_none()),
+        (Command::Administrators(RemoveAdministrator { name: name("cy") }), |row| row.is_none()),
         (role("cy", Operator), |row| row.is_some_and(|row| row.role == Operator && row.must_change_password)),
         (password("cy", "reset"), |row| row.unwrap().password.hash() == Some("reset")),
     ];
     for (lock_out, holds) in lock_outs {
         let mut state = guarded(&[ChangeKind::Accounts]);
         // cy has set up a token for ada on a host.
-        let Command::CreateApiToken(token) = api_token(1, "ada", Admin, None) else { unreachable!() };
-        state.apply(&Command::CreateApiToken(CreateApiToken { created_by: "local".to_owned(), ..token })).unwrap();
+        let Command::Administrators(CreateApiToken(token)) = api_token(1, "ada", Admin, None) else { unreachable!() };
+        state
+            .apply(&Command::Administrators(CreateApiToken(CreateApiToken { created_by: "local".to_owned(), ..token })))
+            .unwrap();
         let planted = ("ada", "token token1");
         made(&mut state, "cy", &policy(&[ChangeKind::Accounts], 60));
         let request = held(&mut state, "ada", &lock_out);
@@ -176,20 +178,20 @@ fn nothing_that_an_administrator_can_do_prevents_their_lock_out() {
         for (who, command) in [("bob", &rejection), ("ada", &withdrawal)] {
             made(&mut state.clone(), who, command);
         }
-        let temporary = Command::PutAdministrator {
+        let temporary = Command::Administrators(PutAdministrator {
             name: name("cy"),
             password: Some(Password::Hash("own".to_owned())),
             role: None,
             accounts: None,
             must_change_password: true,
             now_ms: CREATED_MS,
-        };
+        });
         for command in [temporary, enrol("cy"), api_token(2, "cy", Admin, None)] {
             made(&mut state, "cy", &command);
         }
         let (fingerprint, previous) = ("new".to_owned(), "old".to_owned());
         state
-            .apply(&Command::RotateSecret { fingerprint, previous, sealed: Sealed(vec![1]), now_ms: CREATED_MS })
+            .apply(&Command::Trust(RotateSecret { fingerprint, previous, sealed: Sealed(vec![1]), now_ms: CREATED_MS }))
             .unwrap();
         passes(&mut state, 30 * 60_000);
         approve(&mut state, "bob", request).unwrap();
@@ -203,8 +205,12 @@ fn a_password_reset_ends_the_credentials_that_are_newer_than_its_request_and_nam
     made(&mut state, "cy", &api_token(1, "cy", Admin, None));
     passes(&mut state, 1000);
     let request = held(&mut state, "ada", &password("cy", "reset"));
-    let Command::CreateApiToken(token) = api_token(2, "cy", Admin, None) else { unreachable!() };
-    made(&mut state, "cy", &Command::CreateApiToken(CreateApiToken { now_ms: CREATED_MS + 2000, ..token }));
+    let Command::Administrators(CreateApiToken(token)) = api_token(2, "cy", Admin, None) else { unreachable!() };
+    made(
+        &mut state,
+        "cy",
+        &Command::Administrators(CreateApiToken(CreateApiToken { now_ms: CREATED_MS + 2000, ..token })),
+    );
     assert_eq!(
         approvals::remarks_on_request(&state, request)[1],
         "of the credentials of cy, these stay valid: token token1"

@@ -34,12 +34,17 @@ fn cluster() -> State {
 }
 
 fn put_integration(called: &str, integration: Integration) -> Command {
-    Command::PutIntegration { name: name(called), integration, expected_version: None, now_ms: CREATED_MS }
+    Command::Integrations(PutIntegration {
+        name: name(called),
+        integration,
+        expected_version: None,
+        now_ms: CREATED_MS,
+    })
 }
 
 fn put_route(account: &str, kind: &str, Route { steps, lane, priority, .. }: Route) -> Command {
     let (account, kind) = (name(account), KindPattern::parse(kind).unwrap());
-    Command::PutKindRoute { account, kind, steps, lane, priority, expected_version: None }
+    PutKindRoute { account, kind, steps, lane, priority, expected_version: None }.into()
 }
 
 fn share(kind: &str, route: Route, groups: Vec<GroupName>, accounts: Vec<AccountName>) -> Command {
@@ -50,7 +55,7 @@ fn share(kind: &str, route: Route, groups: Vec<GroupName>, accounts: Vec<Account
         accounts,
         expected_version: None,
     };
-    Command::ChangeSharedRoutes { change, now_ms: CREATED_MS }
+    ChangeSharedRoutes { change, now_ms: CREATED_MS }.into()
 }
 
 /// Applies a user's command, and returns the newest row.
@@ -110,50 +115,59 @@ fn partners_and_administrators(state: &State) {
         "name": "ann", "password": {"hash": "$argon2id$"}, "is_same_password": false, "enabled": true, "quota_bytes": 51,
         "quota_files": 61, "settings": settings("shared_folders"), "expected_version": null, "now_ms": CREATED_MS,
     });
-    Sample::changed(state, account).except(&["name"]).check(Command::PutAccount);
+    Sample::changed(state, account).except(&["name"]).check(|fields| Command::Partners(PutAccount(fields)));
     let group = json!({
         "name": "all", "quota_bytes": 51, "quota_files": 61, "settings": settings("groups"), "expected_version": null, "now_ms": CREATED_MS,
     });
-    Sample::changed(state, group).except(&["name"]).check(Command::PutPartnerGroup);
+    Sample::changed(state, group).except(&["name"]).check(|fields| Command::Partners(PutPartnerGroup(fields)));
     let key = json!(SshKey { expires_ms: Some(2_000_000), ..crate::ssh::key("SHA256:k", "laptop") });
     let put_key = |key| crate::ssh::change("b", SshAccessChange::PutKey(key));
     // The fingerprint stands for the public key, and the row itself names its author and its time.
     Sample::changed(state, key).except(&["public", "added_by", "added_ms", "used_ms"]).check(put_key);
 
     Sample::changed(state, json!([{"hash": "$argon2id$"}, "operator", true])).check(
-        |(password, role, must_change_password)| Command::PutAdministrator {
-            name: name("olga"),
-            password,
-            role,
-            accounts: None,
-            must_change_password,
-            now_ms: CREATED_MS,
+        |(password, role, must_change_password)| {
+            Command::Administrators(PutAdministrator {
+                name: name("olga"),
+                password,
+                role,
+                accounts: None,
+                must_change_password,
+                now_ms: CREATED_MS,
+            })
         },
     );
     Sample::changed(state, json!([{"hash": "$argon2id$"}, true, ["b"]])).check(
-        |(password, must_change_password, accounts)| Command::PutAdministrator {
-            name: name("dora"),
-            password,
-            role: Some(AdministratorRole::Delegate),
-            accounts: Some(accounts),
-            must_change_password,
-            now_ms: CREATED_MS,
+        |(password, must_change_password, accounts)| {
+            Command::Administrators(PutAdministrator {
+                name: name("dora"),
+                password,
+                role: Some(AdministratorRole::Delegate),
+                accounts: Some(accounts),
+                must_change_password,
+                now_ms: CREATED_MS,
+            })
         },
     );
-    Sample::changed(state, json!(true)).check(|is_enabled| Command::SetAdministratorEnabled {
-        name: name("root"),
-        is_enabled,
-        now_ms: CREATED_MS,
+    Sample::changed(state, json!(true)).check(|is_enabled| {
+        Command::Administrators(SetAdministratorEnabled { name: name("root"), is_enabled, now_ms: CREATED_MS })
     });
-    let Command::CreateApiToken(token) = api_token(1, "root", AdministratorRole::Auditor, Some(2_000_000)) else {
-        unreachable!()
-    };
-    Sample::added(state, json!(token)).except(&["secret_hash", "name"]).check(Command::CreateApiToken);
-    let Command::AddAdministratorCertificate(certificate) = crate::people_of_accounts::add_certificate(1, "root")
+    let Command::Administrators(CreateApiToken(token)) =
+        api_token(1, "root", AdministratorRole::Auditor, Some(2_000_000))
     else {
         unreachable!()
     };
-    Sample::added(state, json!(certificate)).except(&["fingerprint"]).check(Command::AddAdministratorCertificate);
+    Sample::added(state, json!(token))
+        .except(&["secret_hash", "name"])
+        .check(|fields| Command::Administrators(CreateApiToken(fields)));
+    let Command::Administrators(AddAdministratorCertificate(certificate)) =
+        crate::people_of_accounts::add_certificate(1, "root")
+    else {
+        unreachable!()
+    };
+    Sample::added(state, json!(certificate))
+        .except(&["fingerprint"])
+        .check(|fields| Command::Administrators(AddAdministratorCertificate(fields)));
     Sample::added(state, json!({"kinds": ["access"], "lifetime_s": 7200}))
         .check(|policy| Command::ChangeApprovals(ApprovalChange::SetPolicy(Some(policy))));
 }
@@ -170,10 +184,12 @@ fn routes_and_integrations(state: &State) {
     failed.apply(&stored("a", "payment", 1, 1)).unwrap();
     let event = claimed(&mut failed, 1, 1)[0];
     ended(&mut failed, event, WorkEnd::Failed { reason: "no".to_owned(), retryable: false });
-    Sample::added(&failed, steps()).check(|steps| Command::ChangeEvents {
-        events: vec![event],
-        action: EventAction::Retry { steps: Some(steps) },
-        now_ms: CREATED_MS,
+    Sample::added(&failed, steps()).check(|steps| {
+        Command::Queue(ChangeEvents {
+            events: vec![event],
+            action: EventAction::Retry { steps: Some(steps) },
+            now_ms: CREATED_MS,
+        })
     });
 
     let expectation = json!({
@@ -187,7 +203,7 @@ fn routes_and_integrations(state: &State) {
     });
     Sample::changed(state, expectation).except(&["first_version", "changed_ms"]).check(|expectation| {
         let key = ExpectationKey { owner: ExpectationOwner::Account(name("b")), name: name("daily") };
-        Command::PutExpectation { key, expectation, expected_version: None, now_ms: CREATED_MS }
+        Command::Expectations(PutExpectation { key, expectation, expected_version: None, now_ms: CREATED_MS })
     });
     let site = json!({
         "kind": "site", "urls": ["sftp://bank.example/in"], "authorities_pem": "CA", "secret": [1],
@@ -206,51 +222,42 @@ fn cluster_and_keys(state: &State) {
     });
     Sample::changed(state, json!(["1", "2"])).check(|(all, own)| {
         let changes = vec![parameter(None, all), parameter(Some(NodeId(2)), own)];
-        Command::SetParameters { changes: ParameterChanges::Import(changes), changed_by: String::new(), now_ms }
+        Command::Parameters(SetParameters {
+            changes: ParameterChanges::Import(changes),
+            changed_by: String::new(),
+            now_ms,
+        })
     });
-    Sample::changed(state, json!([71, true])).check(|(weight, is_paused)| Command::SetLane {
-        lane: LaneName::parse("a").unwrap(),
-        weight,
-        is_paused,
-        now_ms,
+    Sample::changed(state, json!([71, true])).check(|(weight, is_paused)| {
+        Command::Queue(SetLane { lane: LaneName::parse("a").unwrap(), weight, is_paused, now_ms })
     });
-    Sample::changed(state, json!("east")).check(|zone| Command::SetMemberZone { node: NodeId(1), zone, now_ms });
-    Sample::changed(state, json!(true)).check(|is_leaving| Command::SetMemberLeaving {
-        node: NodeId(3),
-        is_leaving,
-        now_ms,
+    Sample::changed(state, json!("east"))
+        .check(|zone| Command::Members(SetMemberZone { node: NodeId(1), zone, now_ms }));
+    Sample::changed(state, json!(true))
+        .check(|is_leaving| Command::Members(SetMemberLeaving { node: NodeId(3), is_leaving, now_ms }));
+    Sample::changed(state, json!(true))
+        .check(|is_stopped| Command::Members(SetTransactionManager { node: None, is_stopped, now_ms }));
+    Sample::added(state, json!([2_000_000, "root"])).check(|(expires_ms, created_by)| {
+        Command::Members(CreateJoinToken { secret_hash: Sha256([9; 32]), expires_ms, created_by, now_ms })
     });
-    Sample::changed(state, json!(true)).check(|is_stopped| Command::SetTransactionManager {
-        node: None,
-        is_stopped,
-        now_ms,
-    });
-    Sample::added(state, json!([2_000_000, "root"])).check(|(expires_ms, created_by)| Command::CreateJoinToken {
-        secret_hash: Sha256([9; 32]),
-        expires_ms,
-        created_by,
-        now_ms,
-    });
-    Sample::changed(state, json!(crate::acme::settings(true))).check(|settings| Command::ChangeAcmeCertificate {
-        alias: "site".to_owned(),
-        change: AcmeChange::Configure(settings),
-        now_ms,
+    Sample::changed(state, json!(crate::acme::settings(true))).check(|settings| {
+        Command::Trust(ChangeAcmeCertificate {
+            alias: "site".to_owned(),
+            change: AcmeChange::Configure(settings),
+            now_ms,
+        })
     });
     Sample::added(state, json!(authority("other")))
         .except(&["added_ms"])
-        .check(|authority| Command::TrustAuthority { authority });
+        .check(|authority| Command::Trust(TrustAuthority { authority }));
     Sample::added(state, json!(["1b", "CN=node", "stolen", 2_000_000])).check(
-        |(serial, subject, reason, not_after_ms)| Command::RevokeCertificate {
-            serial,
-            subject,
-            reason,
-            not_after_ms,
-            now_ms,
+        |(serial, subject, reason, not_after_ms)| {
+            Command::Trust(RevokeCertificate { serial, subject, reason, not_after_ms, now_ms })
         },
     );
     Sample::changed(state, json!(crate::ssh::host_key("ssh-ed25519", 1)))
         .except(&["algorithm", "public", "private", "added_by", "added_ms"])
-        .check(|key| Command::ChangeSshHostKeys { change: SshHostKeyChange::Put(key), now_ms });
+        .check(|key| Command::Trust(ChangeSshHostKeys { change: SshHostKeyChange::Put(key), now_ms }));
 }
 
 #[test]
@@ -272,8 +279,8 @@ fn every_command_of_a_user_has_a_description() {
             command,
             C::IfVersion { .. }
                 | C::Once { .. }
-                | C::CommitBatch { .. }
-                | C::ImportAccounts { .. }
+                | C::Configuration(CommitBatch { .. })
+                | C::Partners(ImportAccounts { .. })
                 | C::Tick { .. }
                 | C::SetClockBack { .. }
                 | C::ChangeApprovals(ApprovalChange::Approve { .. })

@@ -30,7 +30,7 @@ fn sentences(state: &mut State, command: &Command) -> Vec<String> {
 
 fn read(state: &mut State) -> AuditRecord {
     let (operation, subject) = (AuditRecord::READ.to_owned(), "the data of event 1".to_owned());
-    row_of(state, &Command::RecordOperation { operation, subject, before: None, after: None })
+    row_of(state, &Command::Audit(RecordOperation { operation, subject, before: None, after: None }))
 }
 
 fn switch_four_eyes_on(state: &mut State) {
@@ -81,7 +81,10 @@ fn a_retry_with_other_steps_names_the_file_and_the_former_steps() {
     ended(&mut state, event, WorkEnd::Failed { reason: "no".to_owned(), retryable: false });
     let action = EventAction::Retry { steps: Some(vec![send("sitex")]) };
     assert_eq!(
-        sentences(&mut state, &Command::ChangeEvents { events: vec![event, EventId(99)], action, now_ms: CREATED_MS }),
+        sentences(
+            &mut state,
+            &Command::Queue(ChangeEvents { events: vec![event, EventId(99)], action, now_ms: CREATED_MS })
+        ),
         [
             "Step 1 of event 1 (send): site changes from site to sitex.",
             "event 1 (payment of a) changes from dead to ready.",
@@ -95,7 +98,7 @@ fn a_retry_with_other_steps_names_the_file_and_the_former_steps() {
 fn a_removal_names_what_goes_with_the_account() {
     let mut state = cluster();
     apply(&mut state, [account("ann"), crate::ssh::put_key("ann", "SHA256:k", ""), kind_route("ann", "order.*", None)]);
-    let row = row_of(&mut state, &Command::RemoveAccount { name: name("ann") });
+    let row = row_of(&mut state, &Command::Partners(RemoveAccount { name: name("ann") }));
     assert_eq!((row.changes[0].heading(), row.after), ("Removes account ann.".to_owned(), None));
     assert_eq!(row.before.unwrap(), "enabled: true; password: (secret); routes: order.*; ssh_keys: SHA256:k");
 }

@@ -1,6 +1,8 @@
 //! The ways an upload ends: the file is created, the received bytes are kept, or the upload fails.
 
-use flotilla_model::{BlobId, FilePath, LENGTH_UNKNOWN, Outcome, PutCondition, Rejection, Replaces, UploadId, uploads};
+use flotilla_model::{
+    BlobId, FilePath, LENGTH_UNKNOWN, Outcome, PutCondition, QuotaBytes, Rejection, Replaces, UploadId, uploads,
+};
 
 use super::{Received, Upload};
 use crate::authority::Operation;
@@ -141,7 +143,7 @@ impl Upload {
         let (state, permit) = (self.partner.partners.state(), &self.permit);
         let mut rows = self.rows_besides(kept);
         let Some(path) = permit.target().ok().filter(|_| !rows.is_empty()) else { return };
-        if !matches!(state.check_target(permit.account(), path, length), Err(Rejection::QuotaBytes { .. })) {
+        if !matches!(state.check_target(permit.account(), path, length), Err(Rejection::Files(QuotaBytes { .. }))) {
             return;
         }
         let is_noted = match &self.attempt {

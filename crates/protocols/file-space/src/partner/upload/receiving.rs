@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use flotilla_files::ChunkStream;
-use flotilla_model::{BlobId, PartialUpload, PutCondition, Rejection, UploadId, files, partners, uploads};
+use flotilla_model::{BlobId, FileHeld, PartialUpload, PutCondition, Rejection, UploadId, files, partners, uploads};
 use futures::{Stream, StreamExt, TryStreamExt, stream};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -104,7 +104,7 @@ impl Upload {
                 let state = partners.state();
                 // With a scanner, the extended file will be held too.
                 if state.contents.is_held(file.blob) && partners::scanner_of(&state, permit.account()).is_none() {
-                    return Err(Rejection::FileHeld { path: permit.target()?.clone() }.into());
+                    return Err(Rejection::Files(FileHeld { path: permit.target()?.clone() }).into());
                 }
                 Ok(open_even_if_held(partners, permit.state(), file, 0..*length).await?.chunks)
             }

@@ -1,6 +1,6 @@
 //! `GET` and `DELETE /events/{id}`.
 
-use flotilla_model::{Command, NodeId, SessionId, Step, Webhook};
+use flotilla_model::{BeginStep, Claim, Command, NodeId, PutKindRoute, SessionId, Step, Webhook};
 use flotilla_replicated_log::ProposalFault;
 use reqwest::Response;
 use serde_json::{Value, json};
@@ -75,18 +75,18 @@ async fn an_event_can_be_cancelled_only_once() {
 async fn an_event_cannot_be_cancelled_during_a_non_repeatable_step() {
     let rig = rig().await;
     let (url, timeout_ms) = ("https://example.org".to_owned(), 1000);
-    rig.log.apply(Command::PutKindRoute {
+    rig.log.apply(Command::Routes(PutKindRoute {
         account: name("ann"),
         kind: flotilla_model::KindPattern::parse("a").unwrap(),
         steps: vec![Step::Webhook(Webhook { url, key: None, timeout_ms, idempotent: false, authorities_pem: None })],
         lane: None,
         priority: None,
         expected_version: None,
-    });
+    }));
     let id = rig.log.publish("ann", "a", 1);
     let (node, session, event) = (NodeId(1), SessionId(1), flotilla_model::EventId(id));
-    rig.log.apply(Command::Claim { node, session, count: 1, steal_after_ms: 0, now_ms: 2 });
-    rig.log.apply(Command::BeginStep { event, attempt: 1, node, session, step: 0, now_ms: 2 });
+    rig.log.apply(Command::Queue(Claim { node, session, count: 1, steal_after_ms: 0, now_ms: 2 }));
+    rig.log.apply(Command::Queue(BeginStep { event, attempt: 1, node, session, step: 0, now_ms: 2 }));
     assert_eq!(get(&rig, id).await["state"], "leased");
     problem(delete(&rig, id).await, 409, "event-busy").await;
 }

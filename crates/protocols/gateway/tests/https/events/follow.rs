@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
-use flotilla_model::{Command, EventId, PayloadFile};
+use flotilla_model::{Command, EventId, PayloadFile, RemoveAccount};
 use serde_json::json;
 
 use crate::events::client::Follower;
@@ -67,7 +67,7 @@ async fn a_recreated_account_does_not_see_events_of_its_predecessor() {
     rig.log.route("ann", "queued");
     rig.log.publish("ann", "queued", 1);
     let hash = rig.log.state().partners.accounts().get(&name("ann")).unwrap().password.hash().unwrap().to_owned();
-    rig.log.apply(Command::RemoveAccount { name: name("ann") });
+    rig.log.apply(Command::Partners(RemoveAccount { name: name("ann") }));
     rig.log.put_account("ann", Some(&hash), true, (None, None));
     rig.log.publish("ann", "order.created", 1);
     let mut follower = Follower::open(&rig, "?after=0", None).await;

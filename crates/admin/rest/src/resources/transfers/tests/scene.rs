@@ -35,20 +35,25 @@ impl Scene {
     /// The route has these steps after its `when`.
     pub(super) fn new(steps: Vec<Step>) -> Self {
         let mut scene = Self { state: State::default(), node: NodeId(1), last_blob: 0 };
-        scene.apply(Command::CreateCluster { id: 7, name: "test".to_owned(), parameters: Vec::new(), now_ms: NOW_MS });
+        scene.apply(Command::Members(CreateCluster {
+            id: 7,
+            name: "test".to_owned(),
+            parameters: Vec::new(),
+            now_ms: NOW_MS,
+        }));
         scene.admit(1, MemberRole::Full, None);
         scene.apply(scene.state.use_formats(Release::newest(), "test", NOW_MS));
         scene.set("bob", Vec::new());
         let folder =
             SharedFolder { name: path("shared"), owner: name("bob"), folder: path("out"), rights: Right::ALL.into() };
-        scene.apply(Command::PutPartnerGroup(PutPartnerGroup {
+        scene.apply(Command::Partners(PutPartnerGroup(PutPartnerGroup {
             name: name("partners"),
             settings: vec![StoredSetting::SharedFolders(vec![folder])],
             quota_bytes: None,
             quota_files: None,
             expected_version: None,
             now_ms: NOW_MS,
-        }));
+        })));
         scene.set("ann", vec![StoredSetting::Groups(vec![name("partners")])]);
         let selector = Box::new(Selector { names: vec!["pay.csv".to_owned()], ..Selector::default() });
         scene.put_route("file.received", [vec![Step::When { selector, settings: "{}".to_owned() }], steps].concat());
@@ -56,7 +61,7 @@ impl Scene {
             let files = ExpectedFiles { names: vec!["pay.csv".to_owned()], count: 9, ..ExpectedFiles::default() };
             let expectation = Box::new(Expectation { files, ..Expectation::default() });
             let (key, expected_version) = (key(account), None);
-            scene.apply(Command::PutExpectation { key, expectation, expected_version, now_ms: NOW_MS });
+            scene.apply(Command::Expectations(PutExpectation { key, expectation, expected_version, now_ms: NOW_MS }));
         }
         scene
     }
@@ -68,12 +73,12 @@ impl Scene {
         let (mesh_address, admin_url, transfer_url) = (format!("{name}:1"), String::new(), String::new());
         let member =
             AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, zone: None, now_ms };
-        self.apply(Command::AdmitMember(member));
+        self.apply(Command::Members(AdmitMember(member)));
         self.start(NodeId(number));
     }
 
     fn start(&mut self, node: NodeId) {
-        self.apply(Command::NodeStarted(NodeStarted {
+        self.apply(Command::Members(NodeStarted(NodeStarted {
             node,
             session: SessionId(node.0),
             version: "1.2.3".to_owned(),
@@ -81,7 +86,7 @@ impl Scene {
             admin_url: String::new(),
             transfer_url: String::new(),
             now_ms: self.now_ms(),
-        }));
+        })));
     }
 
     pub(super) fn now_ms(&self) -> u64 {
@@ -100,16 +105,23 @@ impl Scene {
 
     pub(super) fn set(&mut self, account: &str, settings: Vec<StoredSetting>) {
         let password = Some(Password::Hash("$argon2id$".to_owned()));
-        self.apply(Command::PutAccount(PutAccount {
+        self.apply(Command::Partners(PutAccount(PutAccount {
             password,
             settings,
             ..PutAccount::new(name(account), self.now_ms())
-        }));
+        })));
     }
 
     pub(super) fn put_route(&mut self, kind: &str, steps: Vec<Step>) {
         let (account, kind) = (name("ann"), KindPattern::parse(kind).unwrap());
-        self.apply(Command::PutKindRoute { account, kind, steps, lane: None, priority: None, expected_version: None });
+        self.apply(Command::Routes(PutKindRoute {
+            account,
+            kind,
+            steps,
+            lane: None,
+            priority: None,
+            expected_version: None,
+        }));
     }
 
     pub(super) fn limit_log(&mut self, rows: u64) {
@@ -156,7 +168,7 @@ impl Scene {
 
     pub(super) fn renaming(&self, from: &str, to: &str) -> Command {
         let (from, to, now_ms) = (path(from), path(to), self.now_ms());
-        Command::MoveEntry(MoveEntry { account: name("ann"), from, to, replaces: Replaces::File, now_ms })
+        Command::Files(MoveEntry(MoveEntry { account: name("ann"), from, to, replaces: Replaces::File, now_ms }))
     }
 
     pub(super) fn rename(&mut self, from: &str, to: &str) {
@@ -165,14 +177,14 @@ impl Scene {
 
     pub(super) fn copy(&mut self, from: &str, to: &str) {
         let (from, to, replaces, now_ms) = (path(from), path(to), Replaces::File, self.now_ms());
-        self.apply(Command::CopyEntry(CopyEntry {
+        self.apply(Command::Files(CopyEntry(CopyEntry {
             account: name("ann"),
             from,
             to,
             replaces,
             is_shallow: false,
             now_ms,
-        }));
+        })));
     }
 
     /// Opens an upload in parts, and sends its only part.
@@ -181,10 +193,10 @@ impl Scene {
         let (path, expires_ms) = (file.path.clone(), now_ms + HOUR_MS);
         let open =
             OpenUpload { account: account.clone(), id, path, length, sha256: None, condition, expires_ms, now_ms };
-        self.apply(Command::OpenUpload(open));
+        self.apply(Command::Uploads(OpenUpload(open)));
         let FileStored { blob, length, sha256, holders, .. } = file.clone();
         let part = AppendToUpload { account, id, offset: 0, blob, length, sha256, holders, expires_ms, now_ms };
-        self.apply(Command::AppendToUpload(part));
+        self.apply(Command::Uploads(AppendToUpload(part)));
         id
     }
 
@@ -193,7 +205,11 @@ impl Scene {
         let message_id = format!("{}@shop", self.last_blob);
         let arrival = As2Arrival { partner: name("shop"), message_id, protection: String::new(), receipt: None };
         let file = StoreFile { account_created_ms: None, client_modified_ms: None, file };
-        self.apply(Command::StoreAs2Message(Box::new(StoreAs2Message { file, arrival, receipt_url: None })));
+        self.apply(Command::As2(As2Command::StoreAs2Message(Box::new(StoreAs2Message {
+            file,
+            arrival,
+            receipt_url: None,
+        }))));
         self.state.last_transfer()
     }
 
@@ -201,7 +217,13 @@ impl Scene {
     pub(super) fn fire(&mut self, steps: Vec<Step>) -> EventId {
         self.put_route("file.scheduled.s", [vec![action(ActionKind::Schedule, "{}")], steps].concat());
         let (kind, now_ms) = (KindPattern::parse("file.scheduled.s").unwrap(), self.now_ms());
-        self.apply(Command::FireSchedule { account: name("ann"), kind, firing: Firing::Now, node: self.node, now_ms });
+        self.apply(Command::Routes(FireSchedule {
+            account: name("ann"),
+            kind,
+            firing: Firing::Now,
+            node: self.node,
+            now_ms,
+        }));
         self.claim().unwrap()
     }
 
@@ -216,7 +238,7 @@ impl Scene {
 
     pub(super) fn claim(&mut self) -> Option<EventId> {
         let (node, session, now_ms) = (self.node, SessionId(self.node.0), self.now_ms());
-        let outcome = self.apply(Command::Claim { node, session, count: 1, steal_after_ms: 0, now_ms });
+        let outcome = self.apply(Command::Queue(Claim { node, session, count: 1, steal_after_ms: 0, now_ms }));
         let Outcome::Claimed { leases, .. } = outcome else { panic!("{outcome:?}") };
         leases.first().map(|(event, _)| *event)
     }
@@ -227,7 +249,7 @@ impl Scene {
 
     pub(super) fn change(&mut self, event: EventId, step: u32, change: RunChange) {
         let ((attempt, node, session), now_ms) = (self.lease(event), self.now_ms());
-        self.apply(Command::ChangeRun(ChangeRun { event, attempt, node, session, step, change, now_ms }));
+        self.apply(Command::Runs(ChangeRun(ChangeRun { event, attempt, node, session, step, change, now_ms })));
     }
 
     /// Runs the route's `publish` step on the next file.
@@ -235,7 +257,7 @@ impl Scene {
         let event = self.claim().unwrap();
         let ((attempt, node, session), now_ms) = (self.lease(event), self.now_ms());
         let (target_account, target_path) = (name("bob"), path("out/pay.csv"));
-        self.apply(Command::PublishFile(PublishFile {
+        self.apply(Command::Runs(PublishFile(PublishFile {
             event,
             attempt,
             node,
@@ -243,7 +265,7 @@ impl Scene {
             target_account,
             target_path,
             now_ms,
-        }));
+        })));
         self.end(event, WorkEnd::Done);
     }
 
@@ -257,7 +279,7 @@ impl Scene {
         let done = self.state.queue.events().get(&event).unwrap().route.steps.iter().filter(|_| end == WorkEnd::Done);
         let steps = (0..).zip(done).map(report).collect();
         let results = vec![WorkResult { event, attempt, worker, steps, end }];
-        self.apply(Command::Complete { node, session, results, now_ms });
+        self.apply(Command::Queue(Complete { node, session, results, now_ms }));
     }
 
     /// Lets every ready event succeed.
@@ -270,7 +292,12 @@ impl Scene {
     pub(super) fn hold_for_scanner(&mut self) {
         let integration = Integration { kind: "scanner".to_owned(), ..Integration::default() };
         let (expected_version, now_ms) = (None, self.now_ms());
-        self.apply(Command::PutIntegration { name: name("scanner"), integration, expected_version, now_ms });
+        self.apply(Command::Integrations(PutIntegration {
+            name: name("scanner"),
+            integration,
+            expected_version,
+            now_ms,
+        }));
         self.set("ann", vec![StoredSetting::HoldUntilScanned(Some(name("scanner")))]);
     }
 
@@ -278,7 +305,7 @@ impl Scene {
     pub(super) fn restore_after<R>(&mut self, late: impl FnOnce(&mut Self) -> R) -> R {
         let (secret_hash, now_ms, reserve) = (Sha256([2; 32]), self.now_ms(), NodeId(2));
         let (expires_ms, created_by) = (now_ms + HOUR_MS, "test".to_owned());
-        self.apply(Command::CreateJoinToken { secret_hash, expires_ms, created_by, now_ms });
+        self.apply(Command::Members(CreateJoinToken { secret_hash, expires_ms, created_by, now_ms }));
         self.admit(2, MemberRole::Reserve, Some(secret_hash));
         let (base, mut old) = (self.state.clone(), self.clone());
         let promotion = Promotion {
@@ -310,10 +337,14 @@ impl Scene {
             for (contents, length, sha256) in change.contents() {
                 let staged =
                     StageLateContents { contents, length, sha256, encrypted: None, holders: vec![reserve], now_ms };
-                self.apply(Command::StageLateContents(staged));
+                self.apply(Command::Recovery(RecoveryCommand::StageLateContents(staged)));
             }
-            let restore =
-                Command::RestoreLateFiles { cluster: 7, node: reserve, changes: LateChanges(vec![change]), now_ms };
+            let restore = Command::Recovery(RestoreLateFiles {
+                cluster: 7,
+                node: reserve,
+                changes: LateChanges(vec![change]),
+                now_ms,
+            });
             assert_eq!(self.apply(restore), Outcome::LateFilesRestored { refused: Vec::new() });
         }
         answer
@@ -333,13 +364,13 @@ impl Scene {
             after_ms: 0,
             times,
         });
-        self.apply(Command::AdvanceDeadlines {
+        self.apply(Command::Expectations(AdvanceDeadlines {
             account: name(account),
             key: key.clone(),
             plan,
             node: self.node,
             now_ms,
-        });
+        }));
         let next = self.state.expectations.watches().get(&(name(account), key)).unwrap().next.as_ref().unwrap();
         next.files.iter().filter_map(|file| file.transfer).collect()
     }

@@ -55,7 +55,7 @@ fn a_file_needs_no_route_in_a_mailbox_or_where_another_run_collects_it() {
 #[test]
 fn an_account_can_refuse_a_file_at_its_start_at_its_end_and_at_its_rename() {
     let mut scene = with_fate(UnroutedFiles::Refuse);
-    let refusal = Rejection::NotRouted { path: path("a.txt"), reason: REASON.to_owned() };
+    let refusal = Rejection::Routes(NotRouted { path: path("a.txt"), reason: REASON.to_owned() });
     let early = |text: &str| routes::check_routable(&scene.state, &name("ann"), &path(text), 0);
     assert_eq!(["a.txt", "a.tmp", "pay.csv"].map(early), [Err(refusal.clone()), Ok(()), Ok(())]);
     scene.upload("a.tmp");
@@ -82,7 +82,7 @@ fn a_failed_file_without_a_route_recovers_when_it_is_resubmitted() {
     let found = receipt(&scene.state, Record::Transfer(id.0), &Reader::Partner(name("ann")));
     assert_eq!((&found["outcome"], &found["reason"]), (&json!("failed"), &json!(REASON)));
     scene.put_route("file.received", vec![Step::CHECKSUM]);
-    scene.apply(Command::ResubmitTransfer { transfer: id, node: NodeId(1), now_ms: scene.now_ms() });
+    scene.apply(Command::Queue(ResubmitTransfer { transfer: id, node: NodeId(1), now_ms: scene.now_ms() }));
     scene.settle();
     assert_eq!(counts(&scene), [0; 4]);
 }
@@ -95,7 +95,7 @@ fn a_waiting_file_is_listed_after_its_row_has_left_the_log_until_it_is_deleted()
     let ids = ["a.txt", "b.tmp", "c.txt"].map(|text| scene.upload(text));
     let listed = |scene: &Scene| search(&scene.state, Scope::All, json!({"state": "undelivered"}));
     assert_eq!(listed(&scene).iter().rev().map(|view| view.id).collect::<Vec<_>>(), ids);
-    scene.apply(Command::RemoveFile { account: name("ann"), path: path("a.txt"), expected: None });
+    scene.apply(Command::Files(RemoveFile { account: name("ann"), path: path("a.txt"), expected: None }));
     assert_eq!((listed(&scene).len(), transfers::waiting_files(&scene.state).count()), (2, 2));
 }
 
@@ -141,7 +141,7 @@ fn a_retry_that_leaves_out_the_delivery_is_not_completed() {
             let event = scene.claim().unwrap();
             scene.end(event, WorkEnd::Failed { reason: "down".to_owned(), retryable: false });
             let (action, now_ms) = (EventAction::Retry { steps: Some(steps) }, scene.now_ms());
-            scene.apply(Command::ChangeEvents { events: vec![event], action, now_ms });
+            scene.apply(Command::Queue(ChangeEvents { events: vec![event], action, now_ms }));
         }
         scene.settle();
         assert_eq!(
@@ -180,7 +180,12 @@ fn a_published_file_counts_as_delivered_unless_the_account_also_sends() {
         let files = ExpectedFiles { kind: ExpectationKind::Deliver, count: 1, ..ExpectedFiles::default() };
         let key = ExpectationKey { owner: ExpectationOwner::Account(name("ann")), name: name("outgoing") };
         let (expectation, now_ms) = (Box::new(Expectation { files, ..Expectation::default() }), scene.now_ms());
-        scene.apply(Command::PutExpectation { key: key.clone(), expectation, expected_version: None, now_ms });
+        scene.apply(Command::Expectations(PutExpectation {
+            key: key.clone(),
+            expectation,
+            expected_version: None,
+            now_ms,
+        }));
         scene.upload("pay.csv");
         scene.publish_next();
         assert_eq!(scene.state.expectations.watches().contains(&(name("ann"), key)), !sends);
@@ -207,7 +212,7 @@ fn a_file_is_unfinished_until_the_route_of_its_trigger_takes_it() {
     scene.end(event, WorkEnd::Done);
     assert_eq!(ids.map(|id| outcome(&scene, id)), ["completed", "undelivered", "undelivered"]);
     scene.upload("in/c");
-    scene.apply(Command::RemoveFile { account: name("ann"), path: path("in/c"), expected: None });
+    scene.apply(Command::Files(RemoveFile { account: name("ann"), path: path("in/c"), expected: None }));
     let gone = search(&scene.state, Scope::All, json!({"state": "awaits-run"}));
     assert_eq!(gone[0].awaits_run.as_deref(), Some("the file was replaced or deleted before a run took it"));
 }
@@ -240,7 +245,11 @@ fn a_partner_is_still_told_the_fault_of_its_file_after_a_discard() {
     let (id, event) = (scene.upload("pay.csv"), scene.claim().unwrap());
     scene.change(event, 0, RunChange::NoteFault { fault: FileFault::NotEncrypted });
     scene.end(event, WorkEnd::Failed { reason: "no message".to_owned(), retryable: false });
-    scene.apply(Command::ChangeEvents { events: vec![event], action: EventAction::Discard, now_ms: scene.now_ms() });
+    scene.apply(Command::Queue(ChangeEvents {
+        events: vec![event],
+        action: EventAction::Discard,
+        now_ms: scene.now_ms(),
+    }));
     let found = receipt(&scene.state, Record::Transfer(id.0), &Reader::Partner(name("ann")));
     assert_eq!(found["reason"], FileFault::NotEncrypted.sentence());
 }

@@ -184,7 +184,7 @@ fn final_names() -> Vec<Row> {
     };
     let by_old_command = |scene: &mut Scene| {
         let (from, to, now_ms) = (path("a.tmp"), path("pay.csv"), scene.now_ms());
-        scene.apply(Command::MoveFile { account: name("ann"), from, to, overwrite: true, now_ms });
+        scene.apply(Command::Files(MoveFile { account: name("ann"), from, to, overwrite: true, now_ms }));
     };
     vec![
         row("final name", after("a.tmp", |scene| scene.rename("a.tmp", "pay.csv"))),
@@ -213,7 +213,7 @@ fn releases() -> Vec<Row> {
             scene.change(event, 0, RunChange::Scanned { refused });
             if is_infected {
                 scene.end(event, WorkEnd::Failed { reason: "infected".to_owned(), retryable: false });
-                scene.apply(Command::EndQuarantine { blob, releases: true });
+                scene.apply(Command::Files(EndQuarantine { blob, releases: true }));
             } else {
                 scene.end(event, WorkEnd::Done);
             }
@@ -241,7 +241,11 @@ fn folder_moved_to_the_route(scene: &mut Scene) -> TransferId {
 fn in_parts(scene: &mut Scene, text: &str) -> TransferId {
     let file = scene.file(text);
     let id = scene.send_part(&file, file.length, PutCondition::Any);
-    scene.apply(Command::FinishUpload { account: name("ann"), id, file: EncodedCommand::new(&Command::from(file)) });
+    scene.apply(Command::Uploads(FinishUpload {
+        account: name("ann"),
+        id,
+        file: EncodedCommand::new(&Command::from(file)),
+    }));
     scene.state.last_transfer()
 }
 

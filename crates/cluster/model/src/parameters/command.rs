@@ -1,11 +1,28 @@
-//! The fields of the command that sets parameters.
+//! The commands that concern parameters, and the rule that applies each.
 
 use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
 
-use super::Command;
-use crate::ids::NodeId;
+use crate::{Command, NodeId, Outcome, Rejection, State};
+
+/// A command that concerns parameters.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub enum ParameterCommand {
+    /// Sets all of these parameters, or none.
+    SetParameters { changes: ParameterChanges, changed_by: String, now_ms: u64 },
+}
+
+impl ParameterCommand {
+    pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
+        match self {
+            Self::SetParameters { changes, changed_by, now_ms } => {
+                super::set_parameters(state, changes, changed_by, *now_ms)
+            }
+        }
+    }
+}
 
 /// The new value of one parameter.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,6 +55,6 @@ impl Deref for ParameterChanges {
 
 impl Command {
     pub fn set_parameter(change: ParameterChange, changed_by: String, now_ms: u64) -> Self {
-        Self::SetParameters { changes: ParameterChanges::One(change), changed_by, now_ms }
+        Self::Parameters(ParameterCommand::SetParameters { changes: ParameterChanges::One(change), changed_by, now_ms })
     }
 }

@@ -1,12 +1,83 @@
-//! The fields of the larger partner and administrator commands.
+//! The commands that concern partners' accounts, groups and logins, and the rule that applies each.
 
 use serde::{Deserialize, Serialize};
 
-use crate::administrators::{AdministratorRole, FactorProof, LoginSessionId};
-use crate::ids::Sha256;
-use crate::names::{AccountName, GroupName};
-use crate::partners::{SshKey, StoredSetting};
-use crate::password::Password;
+use crate::{
+    AccountName, GroupName, LoginSessionId, Outcome, Password, Rejection, SshAccessChange, SshKey, State,
+    StoredSetting, backlog,
+};
+
+/// A command that concerns partners' accounts, groups and logins.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub enum PartnerCommand {
+    PutAccount(PutAccount),
+    /// Removes an account. Rejected while it has files.
+    RemoveAccount {
+        name: AccountName,
+    },
+    OpenPartnerSession(OpenPartnerSession),
+    EndPartnerSession {
+        id: LoginSessionId,
+    },
+    /// Changes a partner's keys or second factor.
+    ChangeSshAccess {
+        account: AccountName,
+        change: SshAccessChange,
+        now_ms: u64,
+    },
+    PutPartnerGroup(PutPartnerGroup),
+    /// Rejected while the group has accounts.
+    RemovePartnerGroup {
+        name: GroupName,
+        expected_version: Option<u64>,
+    },
+    /// Records that a directory has accepted or rejected the password of one of its users.
+    DirectoryAnswered {
+        name: AccountName,
+        was_right: bool,
+        now_ms: u64,
+    },
+    /// Stages one part of an import until [`crate::PartnerCommand::ImportAccounts`]. No account is created yet.
+    StageAccounts {
+        import: u128,
+        /// Counted from 0.
+        part: u32,
+        accounts: Vec<NewAccount>,
+        now_ms: u64,
+    },
+    /// Inside `Attributed`: creates the accounts from all staged parts, or none of them.
+    ImportAccounts {
+        import: u128,
+        parts: u32,
+    },
+}
+
+impl PartnerCommand {
+    pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
+        match self {
+            Self::PutAccount(command) => super::put_account(state, command),
+            Self::StageAccounts { import, part, accounts, now_ms } => {
+                backlog::stage_part(state, *import, *part, accounts, *now_ms)
+            }
+            Self::RemoveAccount { name } => super::remove_account(state, name),
+            Self::PutPartnerGroup(command) => super::put_partner_group(state, command),
+            Self::RemovePartnerGroup { name, expected_version } => {
+                super::remove_partner_group(state, name, *expected_version)
+            }
+            Self::DirectoryAnswered { name, was_right, now_ms } => {
+                super::directory_answered(state, name, *was_right, *now_ms)
+            }
+            // Only valid inside `Attributed`, which writes to the audit log.
+            Self::ImportAccounts { .. } => Err(Rejection::NestedCommand),
+            Self::OpenPartnerSession(command) => super::open_partner_session(state, command),
+            Self::EndPartnerSession { id } => state.partners.end_session(*id),
+            Self::ChangeSshAccess { account, change, now_ms } => {
+                super::change_ssh_access(state, account, change, *now_ms)
+            }
+        }
+    }
+}
 
 /// Creates or updates an account. `None` keeps the current value.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -89,45 +160,5 @@ pub struct OpenPartnerSession {
     pub expires_ms: u64,
     pub remote: String,
     pub user_agent: String,
-    pub now_ms: u64,
-}
-
-/// Opens a session for an administrator whose password and code were correct.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OpenLoginSession {
-    pub id: LoginSessionId,
-    pub administrator: AccountName,
-    /// The version of the administrator row against which the password was checked.
-    pub administrator_version: u64,
-    pub expires_ms: u64,
-    pub remote: String,
-    pub user_agent: String,
-    pub proof: Option<FactorProof>,
-    pub now_ms: u64,
-}
-
-/// Stores the hash of an API token's secret.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CreateApiToken {
-    pub secret_hash: Sha256,
-    pub name: AccountName,
-    pub owner: AccountName,
-    pub role: AdministratorRole,
-    pub description: String,
-    pub created_by: String,
-    pub expires_ms: Option<u64>,
-    pub now_ms: u64,
-}
-
-/// Registers a client certificate that authenticates its holder as the administrator.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AddAdministratorCertificate {
-    pub administrator: AccountName,
-    pub fingerprint: Sha256,
-    pub subject: String,
-    pub description: String,
-    pub not_before_ms: u64,
-    pub not_after_ms: u64,
-    pub created_by: String,
     pub now_ms: u64,
 }

@@ -1,10 +1,25 @@
-//! The fields of the larger commands that route steps propose.
+//! The commands that concern runs of routes, and the rule that applies each.
 
 use serde::{Deserialize, Serialize};
 
-use crate::ids::{EventId, NodeId, SessionId};
-use crate::names::{AccountName, FilePath};
-use crate::runs::RunChange;
+use crate::{AccountName, EventId, FilePath, NodeId, Outcome, Rejection, RunChange, SessionId, State, queue};
+
+/// A command that concerns runs of routes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub enum RunCommand {
+    PublishFile(PublishFile),
+    ChangeRun(ChangeRun),
+}
+
+impl RunCommand {
+    pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
+        match self {
+            Self::PublishFile(command) => queue::publish_file(state, command),
+            Self::ChangeRun(command) => super::change_run(state, command),
+        }
+    }
+}
 
 /// The `publish` step of a leased event, which makes the file visible in `target_account` as well.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

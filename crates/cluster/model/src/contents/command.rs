@@ -1,0 +1,49 @@
+//! The commands that concern contents and their copies, and the rule that applies each.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{BlobId, NodeId, ObjectChange, Outcome, Rejection, SessionId, State};
+
+/// A command that concerns contents and their copies.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub enum ContentCommand {
+    /// A node has made a verified copy.
+    ReplicaAdded {
+        blob: BlobId,
+        node: NodeId,
+    },
+    /// A node's copy is damaged or gone.
+    ReplicaLost {
+        blob: BlobId,
+        node: NodeId,
+    },
+    /// Records that a node has synced carried contents to its disk.
+    ContentsWritten {
+        node: NodeId,
+        contents: Vec<BlobId>,
+    },
+    ChangeObject {
+        blob: BlobId,
+        change: ObjectChange,
+        now_ms: u64,
+    },
+    /// A node gives up a surplus copy. Only the holders in `verified`, whose copies were just read and found intact, count as remaining.
+    DropReplica {
+        blob: BlobId,
+        node: NodeId,
+        verified: Vec<(NodeId, SessionId)>,
+    },
+}
+
+impl ContentCommand {
+    pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
+        match self {
+            Self::ReplicaAdded { blob, node } => super::replica_added(state, *blob, *node),
+            Self::ReplicaLost { blob, node } => super::replica_lost(state, *blob, *node),
+            Self::DropReplica { blob, node, verified } => super::drop_replica(state, *blob, *node, verified),
+            Self::ContentsWritten { node, contents } => super::contents_written(state, *node, contents),
+            Self::ChangeObject { blob, change, now_ms } => super::change_object(state, *blob, change, *now_ms),
+        }
+    }
+}

@@ -1,0 +1,181 @@
+//! The commands that concern files and folders, and the rule that applies each.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    AccountName, BlobId, Command, FilePath, Lock, LockToken, NodeId, Outcome, Protocol, Rejection, Sha256, State,
+};
+
+/// A command that concerns files and folders.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub enum FileCommand {
+    /// Removes a file. If `expected` is set, the contents must match it.
+    RemoveFile {
+        account: AccountName,
+        path: FilePath,
+        expected: Option<Sha256>,
+    },
+    /// Only in old logs: unlike `MoveEntry`, it moves no folder, and has another outcome.
+    MoveFile {
+        account: AccountName,
+        from: FilePath,
+        to: FilePath,
+        overwrite: bool,
+        now_ms: u64,
+    },
+    StoreFile(StoreFile),
+    MakeFolder {
+        account: AccountName,
+        path: FilePath,
+        now_ms: u64,
+    },
+    RemoveFolder {
+        account: AccountName,
+        path: FilePath,
+        /// If not set, only an empty folder can be removed.
+        with_contents: bool,
+        now_ms: u64,
+    },
+    MoveEntry(MoveEntry),
+    CopyEntry(CopyEntry),
+    ChangeProperties(ChangeProperties),
+    /// Locks a file or folder. Repeating it with the same token extends the lock to the new time.
+    LockEntry {
+        account: AccountName,
+        token: LockToken,
+        lock: Lock,
+        now_ms: u64,
+    },
+    Unlock {
+        account: AccountName,
+        token: LockToken,
+        now_ms: u64,
+    },
+    /// Takes a file out of quarantine: either it returns to its folder and its route continues, or it is deleted.
+    EndQuarantine {
+        blob: BlobId,
+        releases: bool,
+    },
+}
+
+impl FileCommand {
+    pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
+        match self {
+            Self::RemoveFile { account, path, expected } => super::remove_file(state, account, path, *expected),
+            Self::MoveFile { account, from, to, overwrite, now_ms } => {
+                super::move_file(state, account, from, to, *overwrite, *now_ms)
+            }
+            Self::StoreFile(command) => super::store_file(state, command),
+            Self::MakeFolder { account, path, now_ms } => super::make_folder(state, account, path, *now_ms),
+            Self::RemoveFolder { account, path, with_contents, now_ms } => {
+                super::remove_folder(state, account, path, *with_contents, *now_ms)
+            }
+            Self::MoveEntry(command) => super::move_entry(state, command),
+            Self::CopyEntry(command) => super::copy_entry(state, command),
+            Self::ChangeProperties(command) => super::change_properties(state, command),
+            Self::LockEntry { account, token, lock, now_ms } => {
+                super::lock_entry(state, account, *token, lock, *now_ms)
+            }
+            Self::Unlock { account, token, now_ms } => super::unlock(state, account, *token, *now_ms),
+            Self::EndQuarantine { blob, releases } => super::end_quarantine(state, *blob, *releases),
+        }
+    }
+}
+
+/// The condition that an existing file must meet for a new file to replace it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum PutCondition {
+    Any,
+    MustNotExist,
+    MustExist,
+    MustMatch(Sha256),
+    /// The upload never becomes a file, because it is a piece of a larger upload.
+    Never,
+    /// The upload row belongs to an SFTP or FTPS attempt. Holds the contents that the name referred to when the attempt started, if any.
+    Attempt(Option<BlobId>),
+    /// The upload row represents an expired attempt to replace these contents.
+    Lapsed(BlobId),
+    /// The new file appends to these contents, or to nothing if `None`. The name must still refer to them, and no attempt may be
+    /// replacing them.
+    Extends(Option<Sha256>),
+    /// The new file completes the attempt that began at this time. That attempt must still be the current one.
+    Continues(u64),
+    /// The client sends the file in blocks, each as an upload. This one extends these contents, or is the first and replaces any file.
+    Block(Option<Sha256>),
+}
+
+/// The kinds of existing entry that a file or folder may replace.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Replaces {
+    Nothing,
+    File,
+    FileOrFolder,
+}
+
+/// A file whose bytes are synced on `holders`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FileStored {
+    pub account: AccountName,
+    pub path: FilePath,
+    pub blob: BlobId,
+    pub length: u64,
+    pub sha256: Sha256,
+    pub holders: Vec<NodeId>,
+    pub node: NodeId,
+    pub protocol: Protocol,
+    pub remote: String,
+    pub condition: PutCondition,
+    pub started_ms: u64,
+    pub now_ms: u64,
+}
+
+/// Records a file, together with its follow-up event. Repeating the command with the same blob returns the same result and changes nothing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct StoreFile {
+    /// The [incarnation](Account::incarnation) of the intended account: another account with the same name does not get the file.
+    pub account_created_ms: Option<u64>,
+    /// The modification time reported by the client.
+    pub client_modified_ms: Option<u64>,
+    pub file: FileStored,
+}
+
+impl From<FileStored> for Command {
+    fn from(file: FileStored) -> Self {
+        Self::Files(FileCommand::StoreFile(StoreFile { account_created_ms: None, client_modified_ms: None, file }))
+    }
+}
+
+/// Moves or renames a file or folder, including everything below it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MoveEntry {
+    pub account: AccountName,
+    pub from: FilePath,
+    pub to: FilePath,
+    pub replaces: Replaces,
+    pub now_ms: u64,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CopyEntry {
+    pub account: AccountName,
+    pub from: FilePath,
+    pub to: FilePath,
+    pub replaces: Replaces,
+    /// For a folder: copy it without its contents.
+    pub is_shallow: bool,
+    pub now_ms: u64,
+}
+
+/// Sets a client's properties and modification time on a file or folder.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangeProperties {
+    pub account: AccountName,
+    /// Empty for the top folder.
+    pub path: String,
+    pub client_modified_ms: Option<u64>,
+    /// Values by name; `None` removes a property.
+    pub properties: Vec<(String, Option<String>)>,
+    pub now_ms: u64,
+}

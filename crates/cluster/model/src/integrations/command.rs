@@ -1,0 +1,62 @@
+//! The commands that concern integrations and sites, and the rule that applies each.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Integration, IntegrationName, NodeId, Outcome, Rejection, Sealed, SiteNews, SlotRequest, State};
+
+/// A command that concerns integrations and sites.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub enum IntegrationCommand {
+    /// Creates or updates an integration. The state machine assigns its version.
+    PutIntegration {
+        name: IntegrationName,
+        integration: Integration,
+        expected_version: Option<u64>,
+        now_ms: u64,
+    },
+    RemoveIntegration {
+        name: IntegrationName,
+        expected_version: Option<u64>,
+    },
+    /// During a rotation of the cluster secret: the same value, sealed under the new key.
+    SealIntegration {
+        name: IntegrationName,
+        former: Sealed,
+        secret: Sealed,
+    },
+    /// Ignored unless the site still has the settings of `version`.
+    NoteSite {
+        name: IntegrationName,
+        version: u64,
+        node: NodeId,
+        news: SiteNews,
+        now_ms: u64,
+    },
+    /// The request's limit counts only if the site still has the settings of `version`.
+    RequestSiteSlots {
+        name: IntegrationName,
+        version: u64,
+        request: SlotRequest,
+    },
+}
+
+impl IntegrationCommand {
+    pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
+        match self {
+            Self::PutIntegration { name, integration, expected_version, now_ms } => {
+                super::put_integration(state, name, integration, *expected_version, *now_ms)
+            }
+            Self::RemoveIntegration { name, expected_version } => {
+                super::remove_integration(state, name, *expected_version)
+            }
+            Self::SealIntegration { name, former, secret } => state.integrations.seal_integration(name, former, secret),
+            Self::RequestSiteSlots { name, version, request } => {
+                super::request_site_slots(state, name, *version, request)
+            }
+            Self::NoteSite { name, version, node, news, now_ms } => {
+                super::note_site(state, name, *version, *node, news, *now_ms)
+            }
+        }
+    }
+}

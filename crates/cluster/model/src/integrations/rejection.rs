@@ -1,0 +1,18 @@
+//! The rejections that concern integrations and sites.
+
+use serde::{Deserialize, Serialize};
+
+use crate::IntegrationName;
+
+/// A rejection that concerns integrations and sites.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+pub enum IntegrationRejection {
+    #[error("there is no integration {name}")]
+    NoSuchIntegration { name: IntegrationName },
+    #[error("the settings, addresses and CAs exceed {limit} bytes in total")]
+    IntegrationTooLong { limit: u64 },
+    #[error("the limit of {limit} integrations has been reached: remove those that are not needed")]
+    TooManyIntegrations { limit: u64 },
+    #[error("{name} is in use: {by}")]
+    IntegrationInUse { name: IntegrationName, by: String },
+}

@@ -1,0 +1,48 @@
+//! The rejections that concern the cluster and its members.
+
+use serde::{Deserialize, Serialize};
+
+use crate::NodeId;
+
+/// A rejection that concerns the cluster and its members.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+pub enum MemberRejection {
+    #[error("the cluster has already been created")]
+    ClusterExists,
+    #[error("the join token is not known: create a new one with 'flotilla token create'")]
+    TokenUnknown,
+    #[error("the join token has expired: create a new one with 'flotilla token create'")]
+    TokenExpired,
+    #[error("the join token has already been used: create a new one with 'flotilla token create'")]
+    TokenUsed,
+    #[error("a member named {name:?} already exists: give the node another name, or remove the old member first")]
+    MemberNameTaken { name: String },
+    #[error("the cluster has reached its limit of {limit} members")]
+    TooManyMembers { limit: u64 },
+    #[error("there is no member {node}")]
+    NoSuchMember { node: NodeId },
+    #[error("the last member that holds files cannot be removed")]
+    LastMember,
+    #[error("the session of node {node} has ended: the node was declared lost, or has restarted")]
+    StaleSession { node: NodeId },
+    #[error(
+        "the only copies of {contents} files are on node {node}: use 'flotilla servers remove --wait' to wait for more copies"
+    )]
+    OnlyHolder { node: NodeId, contents: u64 },
+    #[error(
+        "without node {node} only {up} of {members} members would be up, leaving no majority: bring another node back first"
+    )]
+    WouldLoseQuorum { node: NodeId, up: u64, members: u64 },
+    #[error("Cluster.mode is disabled, which allows only one node: set it to active first")]
+    ClusterDisabled,
+    #[error("this site is closed, because it is being handed over to the reserve, node {reserve}")]
+    HandedOver { reserve: NodeId },
+    #[error("node {node} is not a reserve: 'flotilla reserve status' lists the reserves")]
+    NotReserve { node: NodeId },
+    #[error("no hand-over is in progress")]
+    NoHandOver,
+    #[error(
+        "{contents} files would be left in one zone without node {node}: hand them over with 'flotilla servers remove {node} --wait'"
+    )]
+    OnlyHolderInZone { node: NodeId, contents: u64 },
+}

@@ -1,0 +1,89 @@
+//! The commands that concern events and lanes, and the rule that applies each.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    AccountName, EventId, LaneName, NewEvent, NodeId, Outcome, Rejection, SessionId, State, Step, TransferId,
+    WorkResult,
+};
+
+/// A command that concerns events and lanes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub enum QueueCommand {
+    /// Claims up to `count` events. Events that arrived through `node` are available immediately, and others once they have been ready for
+    /// `steal_after_ms`.
+    Claim { node: NodeId, session: SessionId, count: u32, steal_after_ms: u64, now_ms: u64 },
+    /// A worker is about to run a step that must not be repeated.
+    BeginStep { event: EventId, attempt: u32, node: NodeId, session: SessionId, step: u32, now_ms: u64 },
+    /// Extends leases whose work is still in progress.
+    RenewLeases { node: NodeId, session: SessionId, leases: Vec<(EventId, u32)>, now_ms: u64 },
+    /// Reports the results of one node's leases.
+    Complete { node: NodeId, session: SessionId, results: Vec<WorkResult>, now_ms: u64 },
+    /// Publishes an application's events. Each is accepted or rejected individually.
+    PublishEvents {
+        account: AccountName,
+        /// The node that received the events.
+        node: NodeId,
+        events: Vec<NewEvent>,
+        now_ms: u64,
+    },
+    /// Applies an operator's action to several events. Each is changed or rejected individually.
+    ChangeEvents { events: Vec<EventId>, action: EventAction, now_ms: u64 },
+    /// Sets a lane's weight, or pauses or resumes it. `None` keeps the current value.
+    SetLane { lane: LaneName, weight: Option<u32>, is_paused: Option<bool>, now_ms: u64 },
+    /// Runs the account's route on a received file again, from the beginning. `node` may claim the event first.
+    ResubmitTransfer { transfer: TransferId, node: NodeId, now_ms: u64 },
+}
+
+impl QueueCommand {
+    pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
+        match self {
+            Self::Claim { node, session, count, steal_after_ms, now_ms } => {
+                super::claim(state, *node, *session, *count, *steal_after_ms, *now_ms)
+            }
+            Self::BeginStep { event, attempt, node, session, step, now_ms } => {
+                super::begin_step(state, (*event, *attempt, *node, *session), *step, *now_ms)
+            }
+            Self::RenewLeases { node, session, leases, now_ms } => {
+                super::renew_leases(state, *node, *session, leases, *now_ms)
+            }
+            Self::Complete { node, session, results, now_ms } => {
+                super::complete(state, *node, *session, results, *now_ms)
+            }
+            Self::PublishEvents { account, node, events, now_ms } => {
+                super::publish_events(state, account, *node, events, *now_ms)
+            }
+            Self::ChangeEvents { events, action, now_ms } => super::change_events(state, events, action, *now_ms),
+            Self::SetLane { lane, weight, is_paused, now_ms } => {
+                super::set_lane(state, lane, *weight, *is_paused, *now_ms)
+            }
+            Self::ResubmitTransfer { transfer, node, now_ms } => {
+                super::resubmit_transfer(state, *transfer, *node, *now_ms)
+            }
+        }
+    }
+}
+
+/// An operator's verdict on a step whose outcome is unknown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum ResolveAnswer {
+    Happened,
+    DoItAgain,
+}
+
+/// An operator's action on waiting events.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub enum EventAction {
+    /// Resumes a dead or waiting event from its failed step. If `steps` is given, those steps are run from the beginning instead.
+    Retry { steps: Option<Vec<Step>> },
+    /// Discards a dead event, or one whose outcome is unknown.
+    Discard,
+    /// Cancels an event that has not ended.
+    Cancel,
+    /// Declares either that the step with the unknown outcome took effect, or that it must be run again.
+    Resolve(ResolveAnswer),
+    /// Retries with the current route: from the failed step if the steps before it are unchanged, otherwise from the beginning.
+    RetryWithCurrentRoute,
+}

@@ -1,0 +1,30 @@
+//! The commands that concern the restore of late files, and the rule that applies each.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{LateChanges, NodeId, Outcome, Rejection, StageLateContents, State};
+
+/// A command that concerns the restore of late files.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub enum RecoveryCommand {
+    StageLateContents(StageLateContents),
+    /// Makes changes of the old site `cluster` that its promoted reserve has missed. `node` may claim their events first.
+    RestoreLateFiles {
+        cluster: u128,
+        node: NodeId,
+        changes: LateChanges,
+        now_ms: u64,
+    },
+}
+
+impl RecoveryCommand {
+    pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
+        match self {
+            Self::StageLateContents(command) => super::stage_late_contents(state, command),
+            Self::RestoreLateFiles { cluster, node, changes, now_ms } => {
+                super::restore_late_files(state, (*cluster, *node), &changes.0, *now_ms)
+            }
+        }
+    }
+}

@@ -1,0 +1,25 @@
+//! The rejections that concern runs of routes.
+
+use serde::{Deserialize, Serialize};
+
+use crate::EventId;
+
+/// A rejection that concerns runs of routes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+pub enum RunRejection {
+    #[error("event {event} has no file to publish")]
+    NoFile { event: EventId },
+    #[error("a route run can work on at most {limit} files")]
+    TooManyFiles { limit: u64 },
+    #[error(
+        "the paths of a run can have at most {names} components and {bytes} bytes in total: use fewer files or shorter paths"
+    )]
+    RunPathsTooLong { names: u64, bytes: u64 },
+    #[error("no route applies to event {event} now: set one, or retry the event with its own steps")]
+    NoCurrentRoute { event: EventId },
+    #[error(
+        "the route has changed before the failed step of event {event}, and starting again would repeat the delivery of step {number}: \
+         retry the event with its own steps or with the remaining ones, or resubmit its transfer"
+    )]
+    WouldDeliverAgain { event: EventId, number: u64 },
+}
