@@ -78,7 +78,7 @@ pub enum Publication {
     Refused(Rejection),
 }
 
-/// Why a command was rejected. A rejected command changes nothing.
+/// Why a command was rejected. A rejected command changes nothing. The table in `rejection_numbers` decides how each variant is written.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[serde(remote = "Self")]
 pub enum Rejection {

@@ -23,7 +23,8 @@ use crate::{
 
 pub use encoding::{EncodedCommand, EncodingError};
 
-/// One change to the state. A command of a subject is written as if it were a variant of this enum; see `numbers`.
+/// One change to the state. A command of a subject is written as if it were a variant of this enum. Serde skips the subjects,
+/// because the table in `numbers` stands in for them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self", deny_unknown_fields)]
 pub enum Command {

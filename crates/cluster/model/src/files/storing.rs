@@ -290,6 +290,7 @@ pub(crate) fn remove_file(
     Ok(Outcome::Done)
 }
 
+/// Only replays old logs; nodes propose `MoveEntry`.
 pub(crate) fn move_file(
     state: &mut State,
     account: &AccountName,
