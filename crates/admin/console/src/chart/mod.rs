@@ -4,10 +4,10 @@
 mod period;
 mod scale;
 
-use std::fmt::Write;
-
 use askama::Template;
 use flotilla_api::{from_ms, to_ms};
+use flotilla_charts::path;
+use flotilla_charts::scale::Scale;
 use jiff::Timestamp;
 
 use super::filters;
@@ -94,7 +94,7 @@ impl Chart {
         let mut below = vec![0.0; subject.period.steps()];
         let drawn = lines.iter().zip(&steps).map(|(line, values)| RenderedLine {
             name: line.name.clone(),
-            path: if is_bars { bar_path(values, &mut below, end) } else { line_path(values, end) },
+            path: path_of(values, kind, &mut below, end),
             last: told(values, is_bars).map(|value| subject.unit.text(value)),
             most: most_of(values).unwrap_or(0.0),
         });
@@ -154,34 +154,18 @@ enum Kind {
     Bars,
 }
 
-fn line_path(values: &[Option<f64>], end: f64) -> String {
-    let (mut path, mut is_drawing) = (String::new(), false);
-    let width = WIDTH / values.len() as f64;
-    for (step, value) in values.iter().enumerate() {
-        let Some(value) = value else {
-            is_drawing = false;
-            continue;
-        };
-        let (x, y) = ((step as f64 + 0.5) * width, HEIGHT - value / end * HEIGHT);
-        // A single point is drawn as a zero-length line, visible through its round caps. Writing to a String cannot fail.
-        let _ = if is_drawing { write!(path, "L{x:.1} {y:.1}") } else { write!(path, "M{x:.1} {y:.1}h0") };
-        is_drawing = true;
-    }
-    path
-}
-
 /// `below` holds the height of the bars already drawn in each step.
-fn bar_path(values: &[Option<f64>], below: &mut [f64], end: f64) -> String {
-    let mut path = String::new();
-    let width = WIDTH / values.len() as f64;
-    for (step, value) in values.iter().enumerate() {
-        let Some(value) = value.filter(|value| *value > 0.0) else { continue };
-        let (x, y) = (step as f64 * width + width * 0.1, HEIGHT - below[step] / end * HEIGHT);
-        let (wide, high) = (width * 0.8, value / end * HEIGHT);
-        let _ = write!(path, "M{x:.1} {y:.1}v-{high:.1}h{wide:.1}v{high:.1}z");
-        below[step] += value;
+fn path_of(values: &[Option<f64>], kind: Kind, below: &mut [f64], end: f64) -> String {
+    let (x, y) = (Scale::from_zero(values.len() as f64, 0.0, WIDTH), Scale::from_zero(end, HEIGHT, 0.0));
+    let points: Vec<_> =
+        values.iter().enumerate().map(|(step, y)| path::Point { x: step as f64 + 0.5, y: *y }).collect();
+    if kind == Kind::Bars {
+        return path::stacked_bars(&points, below, &x, &y);
     }
-    path
+    // A single point is drawn as a zero-length line, visible through its round caps.
+    let mut drawn = path::line(&points, &x, &y);
+    drawn.extend(path::alone(&points, &x, &y).into_iter().map(|(x, y)| format!("M{x} {y}h0")));
+    drawn
 }
 
 /// Steps are aligned to round times, so that the bars do not change as time passes.
@@ -244,7 +228,7 @@ mod tests {
         assert_eq!(chart.rows.len(), 60);
         let ends: Vec<_> = chart.rows.iter().rev().take(4).map(|(_, cells)| cells.join(" ")).collect();
         assert_eq!(ends, ["20 –", "– –", "30 –", "10 –"]);
-        assert_eq!(chart.lines[0].path, "M565.0 90.0h0L575.0 30.0M595.0 60.0h0", "broken where nothing was seen");
+        assert_eq!(chart.lines[0].path, "M565 90L575 30M595 60h0", "broken where nothing was seen");
         let page = chart.render().unwrap();
         assert!(page.contains("ft2") && page.contains("<path class=\"line-1\""), "{page}");
         assert!(Chart::lines(subject(), Vec::new()).is_empty());

@@ -1,5 +1,7 @@
 //! The upper end of a chart's scale, and the formatting of its values.
 
+use flotilla_charts::scale::halvable_end;
+
 /// The unit of a chart's values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Unit {
@@ -39,14 +41,9 @@ impl Unit {
         }
     }
 
-    /// The upper end of a scale that includes `most`: 1, 2, 4, 5 or 8 times a power of ten, so that the midpoint is also a round number.
+    /// The upper end of a scale that includes `most`.
     pub(super) fn end(self, most: f64) -> f64 {
-        let most = most.max(self.least());
-        let power = 10_f64.powf(most.log10().floor());
-        let steps = [1.0, 2.0, 4.0, 5.0, 8.0, 10.0];
-        // Rounding errors can put a sum of floats slightly above the exact step.
-        let step = steps.into_iter().find(|step| step * power >= most * 0.999_999);
-        step.unwrap_or(10.0) * power
+        halvable_end(most.max(self.least()))
     }
 }
 

@@ -2,9 +2,10 @@
 
 use std::fmt::Write;
 
+use flotilla_charts::path::pixel;
+
 use super::super::super::run::{Mark, Run};
 use super::super::text;
-use super::curve::pixel;
 use super::draw::Drawing;
 use super::{LANE_HEIGHT, TOP};
 

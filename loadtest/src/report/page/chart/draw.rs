@@ -2,11 +2,13 @@
 
 use std::fmt::Write;
 
+use flotilla_charts::path::{alone, band, line, pixel};
+use flotilla_charts::scale::{Scale, linear, logarithmic, logarithmic_ends, times};
+
 use super::super::super::units::{duration, moment};
 use super::super::text;
 use super::backdrop::{Label, place};
-use super::curve::{alone, band, line, pixel, reduced, width_s};
-use super::scale::{Scale, linear, logarithmic, logarithmic_ends, times};
+use super::reduction::{reduced, width_s};
 use super::{
     BOTTOM, Chart, Frame, HorizontalAxis, LANE_HEIGHT, LEFT, Line, Point, RIGHT, RIGHT_WITH_LABELS, TOP, hover,
 };
@@ -57,11 +59,8 @@ impl<'a> Drawing<'a> {
         let needs_room =
             chart.lines.iter().any(|line| line.has_end_label) || matches!(chart.across, HorizontalAxis::Nines { .. });
         let right = frame.width - if needs_room { RIGHT_WITH_LABELS } else { RIGHT };
-        let (from, to) = match chart.across {
-            HorizontalAxis::Time { span_s } => (0.0, span_s),
-            HorizontalAxis::Nines { to } => (0.0, to),
-        };
-        let x = Scale { is_logarithmic: false, from, to, start: LEFT, end: right };
+        let (HorizontalAxis::Time { span_s: to } | HorizontalAxis::Nines { to }) = chart.across;
+        let x = Scale::from_zero(to, LEFT, right);
         let marks = chart.backdrop.map_or(&[][..], |backdrop| &backdrop.marks);
         let texts =
             marks.iter().map(|mark| (x.position(mark.at_s), frame.has_mark_texts.then_some(mark.text.as_str())));

@@ -1,8 +1,8 @@
 //! The data that the script needs to show the values under the pointer.
 
+use flotilla_charts::scale::Scale;
 use serde::Serialize;
 
-use super::scale::Scale;
 use super::{Chart, HorizontalAxis, Line, Point};
 
 #[derive(Serialize)]

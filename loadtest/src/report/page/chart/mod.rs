@@ -4,15 +4,13 @@
 //! |---|---|
 //! | `draw` | one drawing: axes, lines and their names |
 //! | `backdrop` | warm-up, drain and the marks behind the lines |
-//! | `scale` | mapping values to pixels, and round values for the axes |
-//! | `curve` | converting points to a path, reduced to the visible detail |
+//! | `reduction` | merging points down to the visible detail |
 //! | `hover` | data for the script |
 
 mod backdrop;
-mod curve;
 mod draw;
 mod hover;
-mod scale;
+mod reduction;
 
 use std::fmt::Write;
 
@@ -21,7 +19,8 @@ use super::text;
 use draw::drawing;
 
 pub(super) use backdrop::Backdrop;
-pub(super) use curve::Reduction;
+pub(super) use flotilla_charts::path::Point;
+pub(super) use reduction::Reduction;
 
 /// The number of colours in `style.css`. They are distinguishable for all readers, on light and dark backgrounds. Further lines are dashed.
 const COLOURS: usize = 5;
@@ -65,23 +64,6 @@ pub(super) struct Line {
     pub(super) reduction: Reduction,
     /// Whether the name is also shown at the right end of the line.
     pub(super) has_end_label: bool,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Point {
-    pub(super) x: f64,
-    /// `None` for a gap.
-    pub(super) y: Option<f64>,
-}
-
-impl Point {
-    pub(super) fn new(x: f64, y: f64) -> Self {
-        Self { x, y: Some(y) }
-    }
-
-    pub(super) fn gap(x: f64) -> Self {
-        Self { x, y: None }
-    }
 }
 
 /// The CSS classes of the load or node with this index. They are the same in all charts and tables.

@@ -1,19 +1,24 @@
 //! Maps values to pixels, and picks round values for axes.
 
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Scale {
-    pub(super) is_logarithmic: bool,
+pub struct Scale {
+    pub is_logarithmic: bool,
     /// The values at the two ends. They must differ, and must be positive on a logarithmic scale.
-    pub(super) from: f64,
-    pub(super) to: f64,
+    pub from: f64,
+    pub to: f64,
     /// The pixel positions of the two ends.
-    pub(super) start: f64,
-    pub(super) end: f64,
+    pub start: f64,
+    pub end: f64,
 }
 
 impl Scale {
+    /// A linear scale from 0 at pixel `start` to `to` at pixel `end`.
+    pub fn from_zero(to: f64, start: f64, end: f64) -> Self {
+        Self { is_logarithmic: false, from: 0.0, to, start, end }
+    }
+
     /// The pixel position of a value, clamped to the ends of the scale.
-    pub(super) fn position(&self, value: f64) -> f64 {
+    pub fn position(&self, value: f64) -> f64 {
         let share = if self.is_logarithmic {
             (value / self.from).ln() / (self.to / self.from).ln()
         } else {
@@ -23,7 +28,7 @@ impl Scale {
     }
 
     /// A logarithmic scale can only show positive values.
-    pub(super) fn can_show(&self, value: f64) -> bool {
+    pub fn can_show(&self, value: f64) -> bool {
         value.is_finite() && (!self.is_logarithmic || value > 0.0)
     }
 }
@@ -46,13 +51,22 @@ fn round_below(value: f64) -> i32 {
 }
 
 /// About `wanted` ticks, from 0 to the first round value at or above `highest`.
-pub(super) fn linear(highest: f64, wanted: usize) -> Vec<f64> {
+pub fn linear(highest: f64, wanted: usize) -> Vec<f64> {
     let highest = if highest.is_finite() && highest > 0.0 { highest } else { 1.0 };
     let least = highest / wanted.max(1) as f64;
     let below = round_below(least);
     let step = if round_value(below) < least { round_value(below + 1) } else { round_value(below) };
     let steps = (highest / step - 1e-9).ceil().max(1.0) as u32;
     (0..=steps).map(|index| f64::from(index) * step).collect()
+}
+
+/// The end of an axis that includes `most`, which is positive: 1, 2, 4, 5 or 8 times a power of ten, so that its half is also round.
+pub fn halvable_end(most: f64) -> f64 {
+    let power = 10_f64.powf(most.log10().floor());
+    let steps = [1.0, 2.0, 4.0, 5.0, 8.0, 10.0];
+    // Rounding errors can put a sum of floats slightly above the exact step.
+    let step = steps.into_iter().find(|step| step * power >= most * 0.999_999);
+    step.unwrap_or(10.0) * power
 }
 
 const MINUTE: f64 = 60.0;
@@ -82,7 +96,7 @@ const TIME_STEPS: [f64; 21] = [
 ];
 
 /// At most `wanted` time ticks, from 0 to `span_s`.
-pub(super) fn times(span_s: f64, wanted: usize) -> Vec<f64> {
+pub fn times(span_s: f64, wanted: usize) -> Vec<f64> {
     let fits = |step: &f64| span_s / step <= wanted as f64;
     // Use whole days for runs that last weeks.
     let days = || (span_s / wanted.max(1) as f64 / (24.0 * HOUR)).ceil() * 24.0 * HOUR;
@@ -91,7 +105,7 @@ pub(super) fn times(span_s: f64, wanted: usize) -> Vec<f64> {
 }
 
 /// The ends of a logarithmic axis for these positive values. They are round and always differ.
-pub(super) fn logarithmic_ends(lowest: f64, highest: f64) -> (f64, f64) {
+pub fn logarithmic_ends(lowest: f64, highest: f64) -> (f64, f64) {
     let (low, mut high) = (round_below(lowest), round_below(highest));
     if round_value(high) < highest || high == low {
         high += 1;
@@ -100,7 +114,7 @@ pub(super) fn logarithmic_ends(lowest: f64, highest: f64) -> (f64, f64) {
 }
 
 /// About `wanted` ticks between two round ends, including the ends if there is room.
-pub(super) fn logarithmic(from: f64, to: f64, wanted: usize) -> Vec<f64> {
+pub fn logarithmic(from: f64, to: f64, wanted: usize) -> Vec<f64> {
     let all: Vec<i32> = (round_below(from)..=round_below(to)).collect();
     let is_power = |index: &&i32| index.rem_euclid(3) == 0;
     let powers = all.iter().filter(is_power).count();
