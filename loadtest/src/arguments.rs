@@ -1,6 +1,7 @@
 //! Flags that several measurements share.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use clap::{Args, ValueEnum};
@@ -86,6 +87,12 @@ impl Binary {
         let beside = std::env::current_exe()?.with_file_name("flotilla");
         ensure!(beside.exists(), "{} is missing: build it, or name it with --binary", beside.display());
         Ok(beside)
+    }
+}
+
+impl RunArguments {
+    pub(crate) fn duration(&self) -> Duration {
+        Duration::from_secs(self.seconds)
     }
 }
 

@@ -1,11 +1,12 @@
 //! Measures the cost of encryption. Two clusters, one with and one without, take turns, so that a change in the machine affects both.
 
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Result;
 
 use crate::arguments::{ClusterArguments, RunArguments};
-use crate::collector::{Collector, progress};
+use crate::collector::{Collector, in_pairs};
 use crate::figures::{download_large, remove_large, upload_files_of, upload_large};
 use crate::meter::Meter;
 use crate::testbed::Testbed;
@@ -19,7 +20,7 @@ const SMALL_KIB: [usize; 2] = [4, 64];
 #[derive(Debug, clap::Args)]
 pub(crate) struct EncryptionArguments {
     #[command(flatten)]
-    cluster: ClusterArguments,
+    pub(crate) cluster: ClusterArguments,
     #[command(flatten)]
     run: RunArguments,
     /// Size of the large upload in MiB.
@@ -37,21 +38,20 @@ struct Measurement {
     cost: f64,
 }
 
-pub(crate) async fn run(arguments: &EncryptionArguments) -> Result<()> {
-    let ((dir, _temporary), binary) = (arguments.cluster.folder()?, arguments.cluster.binary()?);
+pub(crate) async fn run(arguments: &EncryptionArguments, dir: &Path, collector: &mut Collector) -> Result<()> {
+    let binary = arguments.cluster.binary()?;
     let clear = Testbed::start_unencrypted(&binary, &dir.join("clear")).await?;
     let mut testbeds = [clear, Testbed::start(&binary, &dir.join("encrypted")).await?];
-    let mut collector = Collector::default();
 
     let runs =
         in_turns(&testbeds, arguments.run.runs, async |testbed| large(testbed, arguments.large_mib).await).await?;
     for (index, direction) in ["upload", "download"].into_iter().enumerate() {
-        report(&mut collector, &format!("large {direction}"), ["MB/s", "s/GB"], &runs, |run| &run[index]);
+        report(collector, &format!("large {direction}"), ["MB/s", "s/GB"], &runs, |run| &run[index]);
     }
     for kib in SMALL_KIB {
-        let duration = Duration::from_secs(arguments.run.seconds);
+        let duration = arguments.run.duration();
         let runs = in_turns(&testbeds, arguments.run.runs, async |testbed| small(testbed, kib, duration).await).await?;
-        report(&mut collector, &format!("uploads of {kib} KiB"), ["/s", "µs"], &runs, |run| run);
+        report(collector, &format!("uploads of {kib} KiB"), ["/s", "µs"], &runs, |run| run);
     }
     let [clear, encrypted] = &mut testbeds;
     clear.cluster.stop().await?;
@@ -59,31 +59,17 @@ pub(crate) async fn run(arguments: &EncryptionArguments) -> Result<()> {
         let peak = peak_mib(encrypted, mib).await?;
         collector.add_of(format!("peak growth of memory, file of {mib} MiB"), "MiB", &[peak], |peak| *peak);
     }
-    encrypted.cluster.stop().await?;
-    if arguments.cluster.json {
-        collector.print_json()?;
-    }
-    Ok(())
+    encrypted.cluster.stop().await
 }
 
 /// Returns pairs of runs, the unencrypted one first. The clusters alternate in going first, and the first pair only warms them up.
 async fn in_turns<T>(
-    [clear, encrypted]: &[Testbed; 2],
+    testbeds: &[Testbed; 2],
     runs: u32,
     measure: impl AsyncFn(&Testbed) -> Result<T>,
 ) -> Result<Vec<[T; 2]>> {
-    let mut pairs = Vec::new();
-    for run in 0..=runs {
-        progress(format!("run {run} of {runs}"));
-        let pair = if run % 2 == 0 {
-            [measure(clear).await?, measure(encrypted).await?]
-        } else {
-            let second = measure(encrypted).await?;
-            [measure(clear).await?, second]
-        };
-        pairs.extend((run > 0).then_some(pair));
-    }
-    Ok(pairs)
+    let measure = async |testbed: &Testbed, _: u64| measure(testbed).await;
+    Ok(in_pairs(testbeds.each_ref(), 0..=u64::from(runs), |run| run % 2 == 1, measure).await?.split_off(1))
 }
 
 fn report<T>(
@@ -121,8 +107,8 @@ async fn free_disk(testbed: &Testbed) -> Result<()> {
 
 async fn small(testbed: &Testbed, kib: usize, duration: Duration) -> Result<Measurement> {
     let meter = Meter::start(testbed.process_ids())?;
-    let (rate, latencies) = upload_files_of(testbed, kib << 10, SMALL_CLIENTS, duration).await?;
-    Ok(Measurement { rate, cost: meter.stop()?.nodes_us_each(latencies.len()) })
+    let uploads = upload_files_of(testbed, kib << 10, SMALL_CLIENTS, duration).await?;
+    Ok(Measurement { rate: uploads.rate, cost: meter.stop()?.nodes_us_each(uploads.latencies.len()) })
 }
 
 /// The most that a restarted node grows while one file is uploaded, and downloaded through every node.

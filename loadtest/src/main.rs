@@ -6,11 +6,12 @@
 //! | `drill` | the loss of a zone, with a report for auditors |
 //! | `histories` | the model-based test of puts, appends and resumes |
 //! | `figures`, `events`, `encryption`, `growth`, `partners`, `flames`, `compare` | measurements |
-//! | `testbed`, `partner`, `publisher`, `sink`, `daemon` | the cluster under test, its clients, and other servers |
-//! | `arguments`, `collector`, `meter`, `statistics`, `terminal` | flags, figures and their output |
+//! | `testbed`, `clients`, `partner`, `publisher`, `sink`, `daemon` | the cluster under test, its clients, and other servers |
+//! | `arguments`, `collector`, `meter`, `statistics`, `terminal` | flags, runs, figures and their output |
 
 mod arguments;
 mod chaos;
+mod clients;
 mod collector;
 mod compare;
 mod daemon;
@@ -38,6 +39,8 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, anyhow};
 use clap::{Parser, Subcommand};
 use tokio::signal::unix::{SignalKind, signal};
+
+use crate::collector::collect;
 
 /// Load tests for a Flotilla cluster.
 #[derive(Debug, Parser)]
@@ -123,11 +126,11 @@ fn carry_out(cli: Cli) -> Result<()> {
         Command::Drill(arguments) => runtime.block_on(drill::run(&arguments)),
         Command::Histories(arguments) => runtime.block_on(unless_ended(histories::run(&arguments))),
         Command::Scenarios { name } => run::list(name.as_deref()),
-        Command::Figures(arguments) => runtime.block_on(unless_ended(figures::run(&arguments))),
-        Command::Events(arguments) => runtime.block_on(unless_ended(events::run(&arguments))),
-        Command::Encryption(arguments) => runtime.block_on(unless_ended(encryption::run(&arguments))),
-        Command::Growth(arguments) => runtime.block_on(unless_ended(growth::run(&arguments))),
-        Command::Partners(arguments) => runtime.block_on(unless_ended(partners::run(&arguments))),
+        Command::Figures(flags) => runtime.block_on(unless_ended(collect(&flags.cluster, &flags, figures::run))),
+        Command::Events(flags) => runtime.block_on(unless_ended(collect(&flags.cluster, &flags, events::run))),
+        Command::Encryption(flags) => runtime.block_on(unless_ended(collect(&flags.cluster, &flags, encryption::run))),
+        Command::Growth(flags) => runtime.block_on(unless_ended(collect(&flags.cluster, &flags, growth::run))),
+        Command::Partners(flags) => runtime.block_on(unless_ended(collect(&flags.cluster, &flags, partners::run))),
         Command::Flames(arguments) => runtime.block_on(unless_ended(flames::run(&arguments))),
         Command::Compare(arguments) => runtime.block_on(unless_ended(compare::run(&arguments))),
         Command::Report(arguments) => report::run(&arguments),

@@ -5,6 +5,11 @@ use bytes::Bytes;
 
 use crate::testbed::{PASSWORD, Testbed};
 
+/// The contents of a file that is uploaded many times.
+pub(crate) fn contents(bytes: usize) -> Bytes {
+    (0..bytes).map(|at| (at * 31 % 251) as u8).collect()
+}
+
 #[derive(Clone)]
 pub(crate) struct Partner {
     client: reqwest::Client,
@@ -16,6 +21,11 @@ impl Partner {
     /// Connects through the node with this index, wrapping around after the last node.
     pub(crate) fn of(testbed: &Testbed, index: usize, account: &str) -> Result<Self> {
         Ok(Self { client: testbed.client()?, base: testbed.node(index).transfer_url(), account: account.to_owned() })
+    }
+
+    /// Partners of one account, spread over the nodes.
+    pub(crate) fn many(testbed: &Testbed, count: usize, account: &str) -> Vec<Result<Self>> {
+        (0..count).map(|index| Self::of(testbed, index, account)).collect()
     }
 
     /// Another account that shares this partner's connections.

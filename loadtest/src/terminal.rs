@@ -14,6 +14,10 @@ pub(crate) fn print(text: &str) -> Result<()> {
     }
 }
 
+pub(crate) fn print_json(value: &impl serde::Serialize) -> Result<()> {
+    print(&format!("{}\n", serde_json::to_string_pretty(value)?))
+}
+
 /// Escapes control characters, so that external text such as a name or a check's finding cannot control the terminal.
 pub(crate) fn printable(text: &str) -> String {
     let is_harmless = |c: char| !c.is_control() || c == '\n';

@@ -4,19 +4,29 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use flotilla_api::{ClusterStatus, NodeRole};
+use flotilla_api::{AccountChange, ClusterStatus, NodeRole};
 use flotilla_client::{Client, LocalToken, Login};
+use flotilla_credentials::{Limits, Passwords};
 use flotilla_local_cluster::{
     LocalCluster, LocalNode, NodeNetwork, free_base_port, https_client, tls_client_config, wait_until,
 };
 
+use crate::clients::share_out;
 use crate::meter::process_cpu_s;
+use crate::statistics::Figure;
 
 pub(crate) const ACCOUNT: &str = "load";
 /// An account whose uploads trigger no events.
 pub(crate) const PLAIN_ACCOUNT: &str = "plain";
 pub(crate) const PASSWORD: &str = "load-test-password";
 const DEADLINE: Duration = Duration::from_secs(60);
+/// Each change needs a commit. Concurrent clients let several changes share one.
+const ADMINISTRATORS: usize = 32;
+
+/// A hash of [`PASSWORD`] for many accounts, because 100,000 hashes would take half an hour.
+pub(crate) async fn password_hash() -> Result<String> {
+    Ok(Passwords::new(Limits::default())?.hash(PASSWORD).await?)
+}
 
 /// Three running nodes.
 pub(crate) struct Testbed {
@@ -51,12 +61,33 @@ impl Testbed {
     async fn with_accounts(cluster: LocalCluster) -> Result<Self> {
         let testbed = Self { cluster };
         testbed.settled().await?;
-        let password = format!("{PASSWORD}\n");
-        for account in [ACCOUNT, PLAIN_ACCOUNT] {
-            testbed.cluster.command_with_input(0, &["account", "add", account, "--password-stdin"], &password).await?;
-        }
+        testbed.add_account(ACCOUNT).await?;
+        testbed.add_account(PLAIN_ACCOUNT).await?;
         testbed.cluster.command(0, &["route", "set", ACCOUNT, "--step", "checksum"]).await?;
         Ok(testbed)
+    }
+
+    pub(crate) async fn add_account(&self, name: &str) -> Result<()> {
+        let words = ["account", "add", name, "--password-stdin"];
+        self.cluster.command_with_input(0, &words, &format!("{PASSWORD}\n")).await.map(drop)
+    }
+
+    /// Creates numbered accounts through all nodes. `describe` returns the name of each, and its settings apart from the password.
+    pub(crate) async fn add_accounts(
+        &self,
+        count: u64,
+        describe: fn(u64) -> Result<(String, AccountChange)>,
+    ) -> Result<()> {
+        let hash = password_hash().await?;
+        share_out("accounts", count, self.administrators(), move |client, number| {
+            let password_hash = Some(hash.clone());
+            async move {
+                let (name, change) = describe(number)?;
+                client.put_account(&name, &AccountChange { password_hash, ..change }, None).await?;
+                Ok(())
+            }
+        })
+        .await
     }
 
     /// Waits until every node is a voter, one is the primary, and all running nodes agree. A node that was disconnected or frozen may still
@@ -116,6 +147,11 @@ impl Testbed {
         Ok(Client::new(&node.admin_url(), tls, Login::Local(LocalToken::load(&node.dir)?))?)
     }
 
+    /// Clients for many changes at once, spread over the nodes.
+    pub(crate) fn administrators(&self) -> Vec<Result<Client>> {
+        (0..ADMINISTRATORS).map(|index| self.administrator(index)).collect()
+    }
+
     /// Restarts each node gracefully in turn, and returns the seconds that each needed to report ready.
     pub(crate) async fn restart_each(&mut self) -> Result<Vec<f64>> {
         let mut seconds = Vec::new();
@@ -132,6 +168,12 @@ impl Testbed {
 
     pub(crate) fn resident_mib(&self, index: usize) -> Result<f64> {
         self.memory_mib(index, "VmRSS:")
+    }
+
+    /// Resident memory of each node, in the nodes' order.
+    pub(crate) fn memory_figure(&self, name: &str) -> Result<Figure> {
+        let nodes = (0..self.cluster.nodes.len()).map(|index| self.resident_mib(index));
+        Ok(Figure::of(name, "MiB", nodes.collect::<Result<_>>()?))
     }
 
     /// The most resident memory that a node has had since its start or [`Self::reset_peak_mib`].

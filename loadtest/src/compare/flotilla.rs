@@ -1,7 +1,6 @@
 //! One round of Flotilla on a fresh cluster.
 
 use std::path::Path;
-use std::time::Duration;
 
 use anyhow::{Context, Result};
 use flotilla_local_cluster::NodeNetwork;
@@ -10,7 +9,7 @@ use super::contender::Group;
 use super::own_work::{as2, ftps_sites, import, schedules, sites};
 use super::rounds::ComparisonSetup;
 use super::{CompareArguments, RoundResult, Values, files};
-use crate::events::{self, Driver, Queue, end_to_end, latency, publish};
+use crate::events::{self, EventLoad, end_to_end, latency, publish};
 use crate::figures;
 use crate::statistics::percentile_ms;
 use crate::testbed::Testbed;
@@ -58,12 +57,12 @@ pub(super) async fn measure(
 }
 
 async fn of_events(testbed: &Testbed, arguments: &CompareArguments) -> Result<Values> {
-    let (stream, duration) = (&arguments.stream, Duration::from_secs(arguments.run.seconds));
+    let (stream, duration) = (&arguments.stream, arguments.run.duration());
     events::prepare(testbed, stream).await?;
-    let (queue, driver) = (Queue::of(testbed)?, Driver::new(testbed, stream).await?);
+    let load = EventLoad::of(testbed, stream).await?;
     let mut values = Values::new();
     for window in &stream.windows {
-        let run = publish::run(&queue, &driver, stream, *window, duration).await?;
+        let run = publish::run(&load, *window, duration).await?;
         for (end, value) in [
             ("per_s", run.rate),
             ("p50_ms", run.p50_ms),
@@ -74,8 +73,8 @@ async fn of_events(testbed: &Testbed, arguments: &CompareArguments) -> Result<Va
             values.insert(format!("write_{window}_{end}"), value);
         }
     }
-    values.insert("process_per_s".to_owned(), end_to_end::run(&queue, &driver, stream, duration).await?.rate);
-    let paced = latency::run(&queue, &driver, stream, duration).await?;
+    values.insert("process_per_s".to_owned(), end_to_end::run(&load, duration).await?.rate);
+    let paced = latency::run(&load, duration).await?;
     values.insert("pace_p50_ms".to_owned(), paced.p50_ms);
     values.insert("pace_p99_ms".to_owned(), paced.p99_ms);
     Ok(values)
@@ -84,7 +83,7 @@ async fn of_events(testbed: &Testbed, arguments: &CompareArguments) -> Result<Va
 async fn of_parameters(testbed: &Testbed, arguments: &CompareArguments) -> Result<Values> {
     let mut values = Values::new();
     for writers in &arguments.stream.windows {
-        let duration = Duration::from_secs(arguments.run.seconds);
+        let duration = arguments.run.duration();
         let written = figures::write_parameters(testbed, *writers as usize, duration).await?;
         for (end, value) in [
             ("per_s", written.rate),

@@ -1,11 +1,9 @@
 //! Measures a queue with a large backlog: memory, rates while the backlog exists, and restart time.
 
-use std::time::Duration;
-
 use anyhow::{Result, ensure};
 
-use super::driver::{Driver, Pace};
-use super::{END_TO_END_WINDOW, KIND, Queue, end_to_end, publish};
+use super::driver::Pace;
+use super::{END_TO_END_WINDOW, EventLoad, KIND, Queue, end_to_end, publish};
 use crate::arguments::{RunArguments, StreamArguments};
 use crate::collector::{Collector, progress};
 use crate::publisher::{EventLines, StopCondition};
@@ -32,23 +30,22 @@ pub(super) async fn measure(
     stream: &StreamArguments,
     collector: &mut Collector,
 ) -> Result<()> {
-    let (queue, driver) = (Queue::of(testbed)?, Driver::new(testbed, stream).await?);
-    collector.add(queue.resident_mib("backlog: resident memory of each node before it")?);
-    let empty = rates(&queue, &driver, run, stream).await?;
-    let before = queue.statistics().await?.queue.waiting;
-    fill(&queue, &driver, backlog, collector).await?;
-    let waiting = queue.statistics().await?.queue.waiting;
+    let load = EventLoad::of(testbed, stream).await?;
+    collector.add(testbed.memory_figure("backlog: resident memory of each node before it")?);
+    let empty = rates(&load, run).await?;
+    let before = load.queue.statistics().await?.queue.waiting;
+    fill(testbed, &load, backlog, collector).await?;
+    let waiting = load.queue.statistics().await?.queue.waiting;
     // Each connection's warm-up events are queued too.
     ensure!(waiting - before >= backlog.count, "{} events are queued instead of {}", waiting - before, backlog.count);
-    collector.add(queue.resident_mib(&format!("backlog: the same with {} events", backlog.count))?);
-    let full = rates(&queue, &driver, run, stream).await?;
-    collector.add(queue.resident_mib("backlog: the same after the rates on top of it")?);
+    collector.add(testbed.memory_figure(&format!("backlog: the same with {} events", backlog.count))?);
+    let full = rates(&load, run).await?;
+    collector.add(testbed.memory_figure("backlog: the same after the rates on top of it")?);
     compare(empty, full, collector);
     collector.add(Figure::of("backlog: start of each node until it is ready", "s", testbed.restart_each().await?));
-    let queue = Queue::of(testbed)?;
-    let after = queue.statistics().await?.queue.waiting;
+    let after = Queue::of(testbed)?.statistics().await?.queue.waiting;
     ensure!(after == waiting, "{after} events are queued after the restarts instead of {waiting}");
-    collector.add(queue.resident_mib("backlog: resident memory of each node after its restart")?);
+    collector.add(testbed.memory_figure("backlog: resident memory of each node after its restart")?);
     Ok(())
 }
 
@@ -58,12 +55,12 @@ struct Rates {
     end_to_end: Vec<f64>,
 }
 
-async fn rates(queue: &Queue<'_>, driver: &Driver, run: &RunArguments, stream: &StreamArguments) -> Result<Rates> {
-    let duration = Duration::from_secs(run.seconds);
+async fn rates(load: &EventLoad<'_>, run: &RunArguments) -> Result<Rates> {
+    let duration = run.duration();
     let mut rates = Rates { publish: Vec::new(), end_to_end: Vec::new() };
     for _ in 0..run.runs {
-        rates.publish.push(publish::run(queue, driver, stream, END_TO_END_WINDOW, duration).await?.rate);
-        rates.end_to_end.push(end_to_end::run(queue, driver, stream, duration).await?.rate);
+        rates.publish.push(publish::run(load, END_TO_END_WINDOW, duration).await?.rate);
+        rates.end_to_end.push(end_to_end::run(load, duration).await?.rate);
     }
     Ok(rates)
 }
@@ -81,15 +78,16 @@ fn compare(empty: Rates, full: Rates, collector: &mut Collector) {
     }
 }
 
-async fn fill(queue: &Queue<'_>, driver: &Driver, backlog: Backlog, collector: &mut Collector) -> Result<()> {
+async fn fill(testbed: &Testbed, load: &EventLoad<'_>, backlog: Backlog, collector: &mut Collector) -> Result<()> {
     let lines = EventLines::new(KIND, backlog.data_bytes as usize, Some(NOT_BEFORE));
     let (mut done, mut rates) = (0, Vec::new());
     while done < backlog.count {
         let count = PORTION.min(backlog.count - done);
-        let driven = driver.run(&lines, Pace::Window { size: FILL_WINDOW, until: StopCondition::Count(count) }).await?;
+        let driven =
+            load.driver.run(&lines, Pace::Window { size: FILL_WINDOW, until: StopCondition::Count(count) }).await?;
         done += count;
         rates.push(driven.published.rate());
-        let memory = queue.resident_mib("")?;
+        let memory = testbed.memory_figure("")?;
         progress(format!(
             "{done} events queued; the latest were published at {:.0}/s; resident MiB: {:.0?}",
             driven.published.rate(),

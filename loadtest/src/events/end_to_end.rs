@@ -4,11 +4,10 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use super::driver::{Driver, Pace};
-use super::{DRAIN_DEADLINE, END_TO_END_WINDOW, KIND, Queue};
-use crate::arguments::StreamArguments;
+use super::driver::Pace;
+use super::{END_TO_END_WINDOW, EventLoad};
 use crate::collector::Collector;
-use crate::publisher::{EventLines, StopCondition};
+use crate::publisher::StopCondition;
 
 pub(crate) struct EndToEnd {
     /// Events completed per second.
@@ -18,17 +17,9 @@ pub(crate) struct EndToEnd {
     pub(crate) others_percent: f64,
 }
 
-pub(crate) async fn run(
-    queue: &Queue<'_>,
-    driver: &Driver,
-    arguments: &StreamArguments,
-    duration: Duration,
-) -> Result<EndToEnd> {
-    let lines = EventLines::new(KIND, arguments.data_bytes as usize, None);
-    let before = queue.statistics().await?;
+pub(crate) async fn run(load: &EventLoad<'_>, duration: Duration) -> Result<EndToEnd> {
     let pace = Pace::Window { size: END_TO_END_WINDOW, until: StopCondition::Elapsed(duration) };
-    let driven = driver.run(&lines, pace).await?;
-    queue.wait_completed(before.completed_total + driven.acknowledged, DRAIN_DEADLINE).await?;
+    let driven = load.publish_and_complete(pace).await?;
     let elapsed = driven.begun.elapsed();
     Ok(EndToEnd {
         rate: driven.published.count as f64 / elapsed.as_secs_f64(),

@@ -4,11 +4,9 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use super::driver::{Driver, Pace};
-use super::{DRAIN_DEADLINE, KIND, Queue};
-use crate::arguments::StreamArguments;
+use super::EventLoad;
+use super::driver::Pace;
 use crate::collector::Collector;
-use crate::publisher::EventLines;
 use crate::statistics::percentile_ms;
 
 const RATE: u64 = 200;
@@ -20,17 +18,9 @@ pub(crate) struct Paced {
 }
 
 /// The events are processed during the run.
-pub(crate) async fn run(
-    queue: &Queue<'_>,
-    driver: &Driver,
-    arguments: &StreamArguments,
-    duration: Duration,
-) -> Result<Paced> {
-    let lines = EventLines::new(KIND, arguments.data_bytes as usize, None);
-    let before = queue.statistics().await?;
+pub(crate) async fn run(load: &EventLoad<'_>, duration: Duration) -> Result<Paced> {
     let pace = Pace::Fixed { period: Duration::from_secs(1) / RATE as u32, count: RATE * duration.as_secs() };
-    let driven = driver.run(&lines, pace).await?;
-    queue.wait_completed(before.completed_total + driven.acknowledged, DRAIN_DEADLINE).await?;
+    let driven = load.publish_and_complete(pace).await?;
     Ok(Paced {
         p50_ms: percentile_ms(&driven.published.histogram, 0.5),
         p99_ms: percentile_ms(&driven.published.histogram, 0.99),

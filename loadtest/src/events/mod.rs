@@ -3,26 +3,28 @@
 //! | file | subject |
 //! |---|---|
 //! | `publish`, `latency`, `end_to_end`, `workers`, `backlog` | one measurement each |
-//! | `driver`, `queue` | publishing, and the queue under test |
+//! | `load`, `driver`, `queue` | what all measurements share: publishing, and the queue under test |
 
 mod backlog;
 mod driver;
 pub(crate) mod end_to_end;
 pub(crate) mod latency;
+mod load;
 pub(crate) mod publish;
 mod queue;
 mod workers;
 
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use clap::{Args, ValueEnum};
 
-pub(crate) use driver::Driver;
+pub(crate) use load::EventLoad;
 pub(crate) use queue::Queue;
 
 use crate::arguments::{ClusterArguments, RunArguments, StreamArguments};
-use crate::collector::Collector;
+use crate::collector::{Collector, repeat};
 use crate::testbed::Testbed;
 
 /// An event kind whose route is the cheapest available step.
@@ -41,7 +43,7 @@ pub(crate) struct EventsArguments {
     #[arg(value_enum)]
     measurements: Vec<Measurement>,
     #[command(flatten)]
-    cluster: ClusterArguments,
+    pub(crate) cluster: ClusterArguments,
     #[command(flatten)]
     run: RunArguments,
     #[command(flatten)]
@@ -78,36 +80,22 @@ impl EventsArguments {
 }
 
 /// Runs the selected measurements on a fresh cluster.
-pub(crate) async fn run(arguments: &EventsArguments) -> Result<()> {
+pub(crate) async fn run(arguments: &EventsArguments, dir: &Path, collector: &mut Collector) -> Result<()> {
     for workers in &arguments.workers {
         ensure!(workers % 3 == 0, "{workers} workers cannot be divided evenly among three nodes");
     }
-    let (dir, _temporary) = arguments.cluster.folder()?;
-    let mut testbed = Testbed::start(&arguments.cluster.binary()?, &dir).await?;
-    let mut collector = Collector::default();
+    let mut testbed = Testbed::start(&arguments.cluster.binary()?, dir).await?;
     prepare(&testbed, &arguments.stream).await?;
     let (run, stream) = (&arguments.run, &arguments.stream);
-    if arguments.wants(Measurement::Publish) {
-        publish_figures(&testbed, run, stream, &mut collector).await?;
-    }
-    if arguments.wants(Measurement::EndToEnd) {
-        end_to_end_figures(&testbed, run, stream, &mut collector).await?;
-    }
-    if arguments.wants(Measurement::Paced) {
-        paced_figures(&testbed, run, stream, &mut collector).await?;
-    }
+    rate_figures(&testbed, run, stream, |measurement| arguments.wants(measurement), collector).await?;
     if arguments.wants(Measurement::Workers) {
-        workers_figures(&testbed, arguments, &mut collector).await?;
+        workers_figures(&testbed, arguments, collector).await?;
     }
     if arguments.wants(Measurement::Backlog) {
         let backlog = backlog::Backlog { count: arguments.backlog_events, data_bytes: arguments.backlog_data_bytes };
-        backlog::measure(&mut testbed, backlog, run, stream, &mut collector).await?;
+        backlog::measure(&mut testbed, backlog, run, stream, collector).await?;
     }
-    testbed.cluster.stop().await?;
-    if arguments.cluster.json {
-        collector.print_json()?;
-    }
-    Ok(())
+    testbed.cluster.stop().await
 }
 
 /// Measures the event figures for a release: the publish rate, the end-to-end rate and the paced latency.
@@ -118,9 +106,7 @@ pub(crate) async fn stream_figures(
     collector: &mut Collector,
 ) -> Result<()> {
     prepare(testbed, stream).await?;
-    publish_figures(testbed, run, stream, collector).await?;
-    end_to_end_figures(testbed, run, stream, collector).await?;
-    paced_figures(testbed, run, stream, collector).await?;
+    rate_figures(testbed, run, stream, |_| true, collector).await?;
     Queue::of(testbed)?.reset_workers().await
 }
 
@@ -132,61 +118,38 @@ pub(crate) async fn prepare(testbed: &Testbed, stream: &StreamArguments) -> Resu
     queue.set_workers(stream.threads).await
 }
 
-async fn publish_figures(
+async fn rate_figures(
     testbed: &Testbed,
     run: &RunArguments,
     stream: &StreamArguments,
+    wants: impl Fn(Measurement) -> bool,
     collector: &mut Collector,
 ) -> Result<()> {
-    let (queue, driver) = (Queue::of(testbed)?, Driver::new(testbed, stream).await?);
-    for window in &stream.windows {
-        let mut runs = Vec::new();
-        for _ in 0..run.runs {
-            runs.push(publish::run(&queue, &driver, stream, *window, Duration::from_secs(run.seconds)).await?);
+    if wants(Measurement::Publish) {
+        let load = EventLoad::of(testbed, stream).await?;
+        for window in &stream.windows {
+            let runs = repeat(run, async |duration| publish::run(&load, *window, duration).await).await?;
+            publish::collect(collector, *window, &runs);
         }
-        publish::collect(collector, *window, &runs);
     }
-    Ok(())
-}
-
-async fn end_to_end_figures(
-    testbed: &Testbed,
-    run: &RunArguments,
-    stream: &StreamArguments,
-    collector: &mut Collector,
-) -> Result<()> {
-    let (queue, driver, mut runs) = (Queue::of(testbed)?, Driver::new(testbed, stream).await?, Vec::new());
-    for _ in 0..run.runs {
-        runs.push(end_to_end::run(&queue, &driver, stream, Duration::from_secs(run.seconds)).await?);
+    if wants(Measurement::EndToEnd) {
+        let load = EventLoad::of(testbed, stream).await?;
+        end_to_end::collect(collector, &repeat(run, async |duration| end_to_end::run(&load, duration).await).await?);
     }
-    end_to_end::collect(collector, &runs);
-    Ok(())
-}
-
-async fn paced_figures(
-    testbed: &Testbed,
-    run: &RunArguments,
-    stream: &StreamArguments,
-    collector: &mut Collector,
-) -> Result<()> {
-    let (queue, driver, mut runs) = (Queue::of(testbed)?, Driver::new(testbed, stream).await?, Vec::new());
-    for _ in 0..run.runs {
-        runs.push(latency::run(&queue, &driver, stream, Duration::from_secs(run.seconds)).await?);
+    if wants(Measurement::Paced) {
+        let load = EventLoad::of(testbed, stream).await?;
+        latency::collect(collector, &repeat(run, async |duration| latency::run(&load, duration).await).await?);
     }
-    latency::collect(collector, &runs);
     Ok(())
 }
 
 async fn workers_figures(testbed: &Testbed, arguments: &EventsArguments, collector: &mut Collector) -> Result<()> {
-    let (queue, driver) = (Queue::of(testbed)?, Driver::new(testbed, &arguments.stream).await?);
-    let (processes, duration) = (testbed.process_ids(), Duration::from_secs(arguments.run.seconds));
+    let (load, processes) = (EventLoad::of(testbed, &arguments.stream).await?, testbed.process_ids());
     for workers in &arguments.workers {
-        queue.set_workers(workers / testbed.cluster.nodes.len() as u64).await?;
-        let mut runs = Vec::new();
-        for _ in 0..arguments.run.runs {
-            runs.push(workers::run(&queue, &driver, &arguments.stream, *workers, &processes, duration).await?);
-        }
+        load.queue.set_workers(workers / testbed.cluster.nodes.len() as u64).await?;
+        let runs =
+            repeat(&arguments.run, async |duration| workers::run(&load, *workers, &processes, duration).await).await?;
         workers::collect(collector, *workers, &runs);
     }
-    queue.set_workers(arguments.stream.threads).await
+    load.queue.set_workers(arguments.stream.threads).await
 }

@@ -4,9 +4,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
-use super::driver::{Driver, Pace};
-use super::{DRAIN_DEADLINE, KIND, Queue, UNROUTED_KIND};
-use crate::arguments::{HoldMethod, StreamArguments};
+use super::driver::Pace;
+use super::{DRAIN_DEADLINE, EventLoad, KIND, UNROUTED_KIND};
+use crate::arguments::HoldMethod;
 use crate::collector::Collector;
 use crate::publisher::{EventLines, StopCondition};
 use crate::statistics::percentile_ms;
@@ -24,13 +24,8 @@ pub(crate) struct Publishing {
 }
 
 /// One run with the given window. All events are processed before this returns.
-pub(crate) async fn run(
-    queue: &Queue<'_>,
-    driver: &Driver,
-    arguments: &StreamArguments,
-    window: u64,
-    duration: Duration,
-) -> Result<Publishing> {
+pub(crate) async fn run(load: &EventLoad<'_>, window: u64, duration: Duration) -> Result<Publishing> {
+    let EventLoad { queue, driver, arguments } = load;
     let held = arguments.hold == HoldMethod::Lane;
     let lines = EventLines::new(if held { KIND } else { UNROUTED_KIND }, arguments.data_bytes as usize, None);
     let before = queue.statistics().await?;

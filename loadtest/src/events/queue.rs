@@ -9,7 +9,6 @@ use flotilla_api::EventStatistics;
 use flotilla_client::Client;
 use flotilla_local_cluster::{wait_closely, wait_until};
 
-use crate::statistics::Figure;
 use crate::testbed::{ACCOUNT, Testbed};
 
 const WORKERS: &str = "Cluster.ThreadPools.ThreadPool.GeneralMessageProcessing.maxThreads";
@@ -100,11 +99,5 @@ impl<'a> Queue<'a> {
         ensure!(after.queue.outcome_unknown == 0, "{} events have an unknown outcome", after.queue.outcome_unknown);
         ensure!(after.completed_total == goal, "{} events were completed instead of {goal}", after.completed_total);
         Ok(())
-    }
-
-    /// Resident memory of each node, in the nodes' order.
-    pub(crate) fn resident_mib(&self, name: &str) -> Result<Figure> {
-        let nodes = (0..self.clients.len()).map(|index| self.testbed.resident_mib(index)).collect::<Result<_>>()?;
-        Ok(Figure::of(name, "MiB", nodes))
     }
 }

@@ -4,9 +4,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 
-use super::driver::{Driver, Pace};
-use super::{DRAIN_DEADLINE, Queue, WEBHOOK_KIND};
-use crate::arguments::StreamArguments;
+use super::driver::Pace;
+use super::{DRAIN_DEADLINE, EventLoad, WEBHOOK_KIND};
 use crate::collector::Collector;
 use crate::meter::Meter;
 use crate::publisher::{EventLines, StopCondition};
@@ -31,13 +30,12 @@ pub(crate) struct WorkerFigures {
 
 /// One run with `workers` in the whole cluster.
 pub(crate) async fn run(
-    queue: &Queue<'_>,
-    driver: &Driver,
-    arguments: &StreamArguments,
+    load: &EventLoad<'_>,
     workers: u64,
     processes: &[u32],
     duration: Duration,
 ) -> Result<WorkerFigures> {
+    let EventLoad { queue, driver, arguments } = load;
     let sink = Sink::start(STEP)?;
     // The receiver keeps no state, so it can safely be declared idempotent.
     queue.set_route(WEBHOOK_KIND, &format!("webhook={}", sink.url), &["--webhook-idempotent"]).await?;

@@ -19,7 +19,7 @@ pub(super) async fn measure(testbed: &Testbed, arguments: &FiguresArguments, col
             before.push(testbed.process_cpu_s(index)?);
         }
         let begun = Instant::now();
-        tokio::time::sleep(Duration::from_secs(arguments.run.seconds)).await;
+        tokio::time::sleep(arguments.run.duration()).await;
         for (index, before) in before.into_iter().enumerate() {
             cpu.push((testbed.process_cpu_s(index)? - before) / begun.elapsed().as_secs_f64() * 100.0);
             memory.push(testbed.resident_mib(index)?);

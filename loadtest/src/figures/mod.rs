@@ -23,15 +23,17 @@ pub(crate) use parameters::write_parameters;
 pub(crate) use uploads::{download_large, remove_large, upload_files_of, upload_large, upload_small_files};
 
 use crate::arguments::{ClusterArguments, RunArguments, StreamArguments};
+use crate::clients::Requests;
 use crate::collector::{Collector, progress};
 use crate::events;
+use crate::statistics::percentile_ms;
 use crate::testbed::Testbed;
 
 /// Options for measuring the figures.
 #[derive(Debug, clap::Args)]
 pub(crate) struct FiguresArguments {
     #[command(flatten)]
-    cluster: ClusterArguments,
+    pub(crate) cluster: ClusterArguments,
     #[command(flatten)]
     run: RunArguments,
     #[command(flatten)]
@@ -54,6 +56,12 @@ impl FiguresArguments {
     }
 }
 
+fn add_requests(collector: &mut Collector, name: String, runs: &[Requests]) {
+    collector.add_of(name, "/s", runs, |run| run.rate);
+    collector.add_of("  … p50", "ms", runs, |run| percentile_ms(&run.latencies, 0.5));
+    collector.add_of("  … p99", "ms", runs, |run| percentile_ms(&run.latencies, 0.99));
+}
+
 /// Uses a separate cluster, which needs root. Without root it is skipped, unless `--only` selects it.
 async fn cuts(arguments: &FiguresArguments, dir: &Path, collector: &mut Collector) -> Result<()> {
     if arguments.only.is_none() && !rustix::process::geteuid().is_root() {
@@ -64,44 +72,39 @@ async fn cuts(arguments: &FiguresArguments, dir: &Path, collector: &mut Collecto
 }
 
 /// Runs the selected measurements.
-pub(crate) async fn run(arguments: &FiguresArguments) -> Result<()> {
-    let (dir, _temporary) = arguments.cluster.folder()?;
-    let mut collector = Collector::default();
-    let mut testbed = Testbed::start(&arguments.cluster.binary()?, &dir).await?;
+pub(crate) async fn run(arguments: &FiguresArguments, dir: &Path, collector: &mut Collector) -> Result<()> {
+    let mut testbed = Testbed::start(&arguments.cluster.binary()?, dir).await?;
     // Measure idle cost first, before any load. Kill nodes last, because that disturbs the other measurements.
     if arguments.wants("idle") {
-        idle::measure(&testbed, arguments, &mut collector).await?;
+        idle::measure(&testbed, arguments, collector).await?;
     }
     if arguments.wants("uploads") {
-        uploads::small_files(&testbed, arguments, &mut collector).await?;
+        uploads::small_files(&testbed, arguments, collector).await?;
     }
     if arguments.wants("large") {
-        uploads::large_file(&testbed, arguments, &mut collector).await?;
+        uploads::large_file(&testbed, arguments, collector).await?;
     }
     if arguments.wants("parameters") {
-        parameters::measure(&testbed, arguments, &mut collector).await?;
+        parameters::measure(&testbed, arguments, collector).await?;
     }
     if arguments.wants("events") {
-        events::stream_figures(&testbed, &arguments.run, &arguments.stream, &mut collector).await?;
+        events::stream_figures(&testbed, &arguments.run, &arguments.stream, collector).await?;
     }
     if arguments.wants("upload-events") {
-        upload_events::measure(&testbed, arguments, &mut collector).await?;
+        upload_events::measure(&testbed, arguments, collector).await?;
     }
     if arguments.wants("hand-over") {
-        hand_over::measure(&testbed, arguments, &mut collector).await?;
+        hand_over::measure(&testbed, arguments, collector).await?;
     }
     if arguments.wants("failover") {
-        failover::measure(&mut testbed, arguments, &mut collector).await?;
+        failover::measure(&mut testbed, arguments, collector).await?;
     }
     if arguments.wants("start") {
-        idle::start_up(&mut testbed, arguments, &mut collector).await?;
+        idle::start_up(&mut testbed, arguments, collector).await?;
     }
     testbed.cluster.stop().await?;
     if arguments.wants("cut") {
-        cuts(arguments, &dir, &mut collector).await?;
-    }
-    if arguments.cluster.json {
-        collector.print_json()?;
+        cuts(arguments, dir, collector).await?;
     }
     Ok(())
 }

@@ -7,6 +7,7 @@ use anyhow::Result;
 use bytes::Bytes;
 
 use super::FiguresArguments;
+use crate::clients::repeat_for;
 use crate::collector::Collector;
 use crate::events::Queue;
 use crate::partner::Partner;
@@ -26,7 +27,7 @@ pub(super) async fn measure(testbed: &Testbed, arguments: &FiguresArguments, col
     for run in 0..arguments.run.runs {
         let before = queue.statistics().await?;
         let begun = Instant::now();
-        let count = publish_for(testbed, run, Duration::from_secs(arguments.run.seconds)).await?;
+        let count = publish_for(testbed, run, arguments.run.duration()).await?;
         published.push(count as f64 / begun.elapsed().as_secs_f64());
         queue.wait_completed(before.completed_total + count, DRAIN_DEADLINE).await?;
         completed.push(count as f64 / begun.elapsed().as_secs_f64());
@@ -39,28 +40,16 @@ pub(super) async fn measure(testbed: &Testbed, arguments: &FiguresArguments, col
 
 async fn publish_for(testbed: &Testbed, run: u32, duration: Duration) -> Result<u64> {
     let body = Bytes::from(vec![b'e'; 1024]);
-    let start = Arc::new(tokio::sync::Barrier::new(PUBLISHERS + 1));
-    let mut tasks = Vec::new();
-    for index in 0..PUBLISHERS {
-        let (partner, body, start) = (Partner::of(testbed, index, ACCOUNT)?, body.clone(), Arc::clone(&start));
-        tasks.push(tokio::spawn(async move {
-            let first = partner.warm_up().await;
-            // Wait at the barrier before checking the result. A client that returned early would block the others forever.
-            start.wait().await;
-            first?;
-            let end = Instant::now() + duration;
-            let mut count = 0u64;
-            while Instant::now() < end {
-                partner.put(&format!("{run}/{index}/{count}"), body.clone()).await?;
-                count += 1;
+    let partners = (0..PUBLISHERS).map(|index| Partner::of(testbed, index, ACCOUNT).map(|partner| (index, partner)));
+    let upload = move |publisher: Arc<(usize, Partner)>, turn: u64| {
+        let body = body.clone();
+        async move {
+            let (index, partner) = &*publisher;
+            match turn.checked_sub(1) {
+                None => partner.warm_up().await,
+                Some(count) => partner.put(&format!("{run}/{index}/{count}"), body).await,
             }
-            anyhow::Ok(count)
-        }));
-    }
-    start.wait().await;
-    let mut total = 0;
-    for task in tasks {
-        total += task.await??;
-    }
-    Ok(total)
+        }
+    };
+    Ok(repeat_for(duration, testbed.process_ids(), partners, upload).await?.latencies.len())
 }

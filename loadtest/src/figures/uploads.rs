@@ -7,13 +7,13 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
 use futures::stream;
-use hdrhistogram::Histogram;
 use reqwest::{Method, RequestBuilder};
 
-use super::FiguresArguments;
-use crate::collector::Collector;
-use crate::partner::Partner;
-use crate::statistics::{Figure, latencies, percentile_ms};
+use super::{FiguresArguments, add_requests};
+use crate::clients::{Requests, repeat_for};
+use crate::collector::{Collector, repeat};
+use crate::partner::{Partner, contents};
+use crate::statistics::Figure;
 use crate::testbed::{PASSWORD, PLAIN_ACCOUNT, Testbed};
 
 const SMALL_BYTES: usize = 64 * 1024;
@@ -34,27 +34,14 @@ pub(super) async fn small_files(
     collector: &mut Collector,
 ) -> Result<()> {
     for clients in [1usize, 32] {
-        let (mut rates, mut medians, mut tails) = (Vec::new(), Vec::new(), Vec::new());
-        for _ in 0..arguments.run.runs {
-            let (rate, histogram) =
-                upload_small_files(testbed, clients, Duration::from_secs(arguments.run.seconds)).await?;
-            rates.push(rate);
-            medians.push(percentile_ms(&histogram, 0.5));
-            tails.push(percentile_ms(&histogram, 0.99));
-        }
-        collector.add(Figure::of(format!("uploads of 64 KiB, {clients} clients"), "/s", rates));
-        collector.add(Figure::of("  … p50", "ms", medians));
-        collector.add(Figure::of("  … p99", "ms", tails));
+        let runs =
+            repeat(&arguments.run, async |duration| upload_small_files(testbed, clients, duration).await).await?;
+        add_requests(collector, format!("uploads of 64 KiB, {clients} clients"), &runs);
     }
     Ok(())
 }
 
-/// Returns uploads per second and their latencies.
-pub(crate) async fn upload_small_files(
-    testbed: &Testbed,
-    clients: usize,
-    duration: Duration,
-) -> Result<(f64, Histogram<u64>)> {
+pub(crate) async fn upload_small_files(testbed: &Testbed, clients: usize, duration: Duration) -> Result<Requests> {
     upload_files_of(testbed, SMALL_BYTES, clients, duration).await
 }
 
@@ -64,35 +51,13 @@ pub(crate) async fn upload_files_of(
     bytes: usize,
     clients: usize,
     duration: Duration,
-) -> Result<(f64, Histogram<u64>)> {
-    let body = Bytes::from((0..bytes).map(|at| (at * 31 % 251) as u8).collect::<Vec<u8>>());
-    let mut tasks = Vec::new();
-    let start = Arc::new(tokio::sync::Barrier::new(clients + 1));
-    for index in 0..clients {
-        let (partner, body, start) = (Partner::of(testbed, index, PLAIN_ACCOUNT)?, body.clone(), Arc::clone(&start));
-        tasks.push(tokio::spawn(async move {
-            // The first upload opens the connection and is not counted.
-            let first = partner.put(&next_name(), body.clone()).await;
-            // Wait at the barrier before checking the result. A client that returned early would block the others forever.
-            start.wait().await;
-            first?;
-            let end = Instant::now() + duration;
-            let mut histogram = latencies();
-            while Instant::now() < end {
-                let begun = Instant::now();
-                partner.put(&next_name(), body.clone()).await?;
-                histogram.record(begun.elapsed().as_micros() as u64)?;
-            }
-            anyhow::Ok(histogram)
-        }));
-    }
-    start.wait().await;
-    let begun = Instant::now();
-    let mut all = latencies();
-    for task in tasks {
-        all.add(task.await??)?;
-    }
-    Ok((all.len() as f64 / begun.elapsed().as_secs_f64(), all))
+) -> Result<Requests> {
+    let (body, partners) = (contents(bytes), Partner::many(testbed, clients, PLAIN_ACCOUNT));
+    repeat_for(duration, testbed.process_ids(), partners, move |partner: Arc<Partner>, _| {
+        let body = body.clone();
+        async move { partner.put(&next_name(), body).await }
+    })
+    .await
 }
 
 /// Uploads one large file and downloads it through another node.

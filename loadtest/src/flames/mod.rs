@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use crate::arguments::{ClusterArguments, StreamArguments};
 use crate::collector::progress;
-use crate::events::{self, Driver, Queue, publish};
+use crate::events::{self, EventLoad, publish};
 use crate::figures;
 use crate::terminal;
 use crate::testbed::Testbed;
@@ -75,8 +75,8 @@ impl Load {
         match self {
             Self::Publish => {
                 events::prepare(testbed, stream).await?;
-                let (queue, driver) = (Queue::of(testbed)?, Driver::new(testbed, stream).await?);
-                publish::run(&queue, &driver, stream, window(stream), duration).await?;
+                let load = EventLoad::of(testbed, stream).await?;
+                publish::run(&load, window(stream), duration).await?;
             }
             Self::SmallFiles => {
                 figures::upload_small_files(testbed, UPLOADERS, duration).await?;
@@ -108,7 +108,7 @@ pub(crate) async fn run(arguments: &FlamesArguments) -> Result<()> {
         pictures.push(FlameGraph { load: name, samples, file });
     }
     if arguments.cluster.json {
-        terminal::print(&format!("{}\n", serde_json::to_string_pretty(&pictures)?))?;
+        terminal::print_json(&pictures)?;
     }
     Ok(())
 }

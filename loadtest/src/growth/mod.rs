@@ -1,17 +1,14 @@
 //! Measures whether operations get slower as data accumulates. One cluster grows, another stays small, and they are measured alternately.
 
-mod accounts;
 mod files;
-mod shares;
 
-use std::time::Duration;
+use std::path::Path;
 
 use anyhow::Result;
-
-pub(crate) use shares::share_out;
+use flotilla_api::AccountChange;
 
 use crate::arguments::{ClusterArguments, RunArguments};
-use crate::collector::{Collector, progress};
+use crate::collector::{Collector, in_pairs};
 use crate::statistics::Figure;
 use crate::testbed::Testbed;
 
@@ -23,7 +20,7 @@ const FEW_ACCOUNTS: u64 = 10;
 #[derive(Debug, clap::Args)]
 pub(crate) struct GrowthArguments {
     #[command(flatten)]
-    cluster: ClusterArguments,
+    pub(crate) cluster: ClusterArguments,
     #[command(flatten)]
     run: RunArguments,
     /// Number of files in the large cluster; the small one has 1,000.
@@ -34,66 +31,37 @@ pub(crate) struct GrowthArguments {
     accounts: u64,
 }
 
-/// A cluster and how many files it was given.
-struct PopulatedCluster {
-    testbed: Testbed,
-    files: u64,
-    uploads: Vec<f64>,
-    downloads: Vec<f64>,
+async fn start_with(binary: &Path, dir: &Path, files: u64, accounts: u64) -> Result<Testbed> {
+    let testbed = Testbed::start(binary, dir).await?;
+    testbed.add_accounts(accounts, |number| Ok((format!("partner-{number}"), AccountChange::default()))).await?;
+    files::add(&testbed, files).await?;
+    Ok(testbed)
 }
 
-impl PopulatedCluster {
-    async fn make(testbed: Testbed, files: u64, accounts: u64) -> Result<Self> {
-        accounts::add(&testbed, accounts).await?;
-        files::add(&testbed, files).await?;
-        Ok(Self { testbed, files, uploads: Vec::new(), downloads: Vec::new() })
+pub(crate) async fn run(arguments: &GrowthArguments, dir: &Path, collector: &mut Collector) -> Result<()> {
+    let (binary, duration) = (arguments.cluster.binary()?, arguments.run.duration());
+    let mut small = start_with(&binary, &dir.join("small"), FEW_FILES, FEW_ACCOUNTS).await?;
+    let mut large = start_with(&binary, &dir.join("large"), arguments.files, arguments.accounts).await?;
+    let sides = [(&small, FEW_FILES), (&large, arguments.files)];
+    let pairs = in_pairs(
+        sides.each_ref(),
+        1..=u64::from(arguments.run.runs),
+        |_| false,
+        async |side, _| {
+            Ok([files::upload_for(side.0, duration).await?, files::download_for(side.0, side.1, duration).await?])
+        },
+    )
+    .await?;
+    for (index, what) in ["uploads of 1 KiB, 32 clients", "downloads of 1 KiB, 32 clients"].into_iter().enumerate() {
+        let rates: Vec<(f64, f64)> = pairs.iter().map(|[few, many]| (few[index], many[index])).collect();
+        collector.add_of(format!("{what}, few"), "/s", &rates, |(few, _)| *few);
+        collector.add_of(format!("{what}, many"), "/s", &rates, |(_, many)| *many);
+        collector.add_of(format!("{what}, share of the rate with few"), "%", &rates, |(few, many)| many / few * 100.0);
     }
-
-    async fn measure(&mut self, duration: Duration) -> Result<()> {
-        self.uploads.push(files::upload_for(&self.testbed, duration).await?);
-        self.downloads.push(files::download_for(&self.testbed, self.files, duration).await?);
-        Ok(())
-    }
-
-    fn resident_mib(&self, name: &str) -> Result<Figure> {
-        let nodes = 0..self.testbed.cluster.nodes.len();
-        Ok(Figure::of(name, "MiB", nodes.map(|index| self.testbed.resident_mib(index)).collect::<Result<_>>()?))
-    }
-}
-
-pub(crate) async fn run(arguments: &GrowthArguments) -> Result<()> {
-    let (dir, _temporary) = arguments.cluster.folder()?;
-    let binary = arguments.cluster.binary()?;
-    let mut collector = Collector::default();
-    let mut small =
-        PopulatedCluster::make(Testbed::start(&binary, &dir.join("small")).await?, FEW_FILES, FEW_ACCOUNTS).await?;
-    let mut large =
-        PopulatedCluster::make(Testbed::start(&binary, &dir.join("large")).await?, arguments.files, arguments.accounts)
-            .await?;
-    let duration = Duration::from_secs(arguments.run.seconds);
-    for run in 1..=arguments.run.runs {
-        progress(format!("run {run} of {}", arguments.run.runs));
-        small.measure(duration).await?;
-        large.measure(duration).await?;
-    }
-    compare("uploads of 1 KiB, 32 clients", &small.uploads, &large.uploads, &mut collector);
-    compare("downloads of 1 KiB, 32 clients", &small.downloads, &large.downloads, &mut collector);
-    collector.add(small.resident_mib("resident memory of each node, few")?);
-    collector.add(large.resident_mib("resident memory of each node, many")?);
-    small.testbed.cluster.stop().await?;
-    collector.add(Figure::of("start of each node until it is ready, many", "s", large.testbed.restart_each().await?));
-    collector.add(large.resident_mib("resident memory of each node after its restart, many")?);
-    large.testbed.cluster.stop().await?;
-    if arguments.cluster.json {
-        collector.print_json()?;
-    }
-    Ok(())
-}
-
-fn compare(what: &str, few: &[f64], many: &[f64], collector: &mut Collector) {
-    collector.add(Figure::of(format!("{what}, few"), "/s", few.to_vec()));
-    collector.add(Figure::of(format!("{what}, many"), "/s", many.to_vec()));
-    // Each ratio compares two runs that were measured back to back.
-    let shares = few.iter().zip(many).map(|(few, many)| many / few * 100.0).collect();
-    collector.add(Figure::of(format!("{what}, share of the rate with few"), "%", shares));
+    collector.add(small.memory_figure("resident memory of each node, few")?);
+    collector.add(large.memory_figure("resident memory of each node, many")?);
+    small.cluster.stop().await?;
+    collector.add(Figure::of("start of each node until it is ready, many", "s", large.restart_each().await?));
+    collector.add(large.memory_figure("resident memory of each node after its restart, many")?);
+    large.cluster.stop().await
 }

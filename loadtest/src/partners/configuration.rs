@@ -5,14 +5,13 @@ use std::time::Instant;
 
 use anyhow::{Result, ensure};
 use flotilla_api::{ConfigurationExport, ConfigurationReport};
-use flotilla_credentials::{Limits, Passwords};
 
 use super::deadlines::{EXPECTATION, distant_deadline};
 use super::setup::SHARED_ROUTE;
 use super::{GROUP, account};
 use crate::collector::Collector;
 use crate::statistics::Figure;
-use crate::testbed::{PASSWORD, Testbed};
+use crate::testbed::{Testbed, password_hash};
 
 fn file_for(accounts: u64) -> String {
     let step = r#"{ type = "rename", name = "{partner.number}-{name}" }"#;
@@ -36,7 +35,7 @@ pub(super) async fn apply_and_export(
     dir: &Path,
     collector: &mut Collector,
 ) -> Result<()> {
-    let hash = Passwords::new(Limits::default())?.hash(PASSWORD).await?;
+    let hash = password_hash().await?;
     let [file, values] = ["partners.toml", "values.toml"].map(|name| dir.join(name).display().to_string());
     std::fs::write(&file, file_for(accounts))?;
     std::fs::write(&values, format!("HASH = \"{hash}\"\n"))?;

@@ -7,10 +7,9 @@ use flotilla_api::{DeadlineView, DeadlinesQuery, ExpectationOwnerQuery, Expectat
 use flotilla_local_cluster::wait_until;
 use jiff::{SignedDuration, Timestamp};
 
-use super::setup::administrators;
 use super::{PartnersArguments, account};
+use crate::clients::share_out;
 use crate::collector::{Collector, progress};
-use crate::growth::share_out;
 use crate::statistics::Figure;
 use crate::testbed::Testbed;
 
@@ -21,7 +20,7 @@ const PAGE_ROWS: usize = 1000;
 async fn set_all(testbed: &Testbed, accounts: u64, cron: String) -> Result<()> {
     let (folder, names, time_zone) = (Some("in".to_owned()), vec!["*.csv".to_owned()], Some("UTC".to_owned()));
     let settings = ExpectationSettings { folder, names, time_zone, cron: Some(cron), ..ExpectationSettings::default() };
-    share_out("expectations", accounts, administrators(testbed), move |client, number| {
+    share_out("expectations", accounts, testbed.administrators(), move |client, number| {
         let (owner, settings) =
             (ExpectationOwnerQuery { account: Some(account(number)), group: None }, settings.clone());
         async move {

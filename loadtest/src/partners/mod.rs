@@ -9,6 +9,8 @@ mod pages;
 mod setup;
 mod uploads;
 
+use std::path::Path;
+
 use anyhow::{Result, ensure};
 use flotilla_local_cluster::{NodeNetwork, free_base_port};
 
@@ -24,7 +26,7 @@ const COUNTED_MAX: u64 = 100;
 #[derive(Debug, clap::Args)]
 pub(crate) struct PartnersArguments {
     #[command(flatten)]
-    cluster: ClusterArguments,
+    pub(crate) cluster: ClusterArguments,
     /// Number of accounts, of expectations and of sites.
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u64).range(1..=10_000))]
     accounts: u64,
@@ -60,29 +62,23 @@ fn account(number: u64) -> String {
     format!("partner-{number:05}")
 }
 
-pub(crate) async fn run(arguments: &PartnersArguments) -> Result<()> {
+pub(crate) async fn run(arguments: &PartnersArguments, dir: &Path, collector: &mut Collector) -> Result<()> {
     ensure!(arguments.files_of_each() <= COUNTED_MAX, "a deadline counts {COUNTED_MAX} files: lower --files or --runs");
-    let (dir, _temporary) = arguments.cluster.folder()?;
     let binary = arguments.cluster.binary()?;
     let start = async |name: &str, offset: u16| {
         let port = arguments.base_port.map_or_else(|| free_base_port(3), |port| Ok(port + offset))?;
         Testbed::start_on(NodeNetwork::Loopback, &binary, &dir.join(name), port).await
     };
-    let mut collector = Collector::default();
     let (mut baseline, mut shared) = (start("baseline", 0).await?, start("shared", 100).await?);
     progress("setting up the accounts");
     setup::with_own_routes(&baseline, arguments).await?;
-    configuration::apply_and_export(&shared, arguments.accounts, &dir, &mut collector).await?;
+    configuration::apply_and_export(&shared, arguments.accounts, dir, collector).await?;
     deadlines::wait_until_planned(&shared, arguments).await?;
-    uploads::compare([&baseline, &shared], arguments, &mut collector).await?;
+    uploads::compare([&baseline, &shared], arguments, collector).await?;
     baseline.cluster.stop().await?;
     deadlines::check_counted(&shared, arguments).await?;
     setup::add_sites_and_schedule(&shared, arguments).await?;
-    pages::measure(&shared, arguments, &mut collector).await?;
-    deadlines::check_judged(&shared, arguments, &mut collector).await?;
-    shared.cluster.stop().await?;
-    if arguments.cluster.json {
-        collector.print_json()?;
-    }
-    Ok(())
+    pages::measure(&shared, arguments, collector).await?;
+    deadlines::check_judged(&shared, arguments, collector).await?;
+    shared.cluster.stop().await
 }

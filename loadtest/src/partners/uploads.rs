@@ -7,9 +7,9 @@ use anyhow::{Result, ensure};
 use bytes::Bytes;
 
 use super::{PartnersArguments, account};
-use crate::collector::{Collector, progress};
+use crate::clients::share_out;
+use crate::collector::{Collector, in_pairs, progress};
 use crate::events::Queue;
-use crate::growth::share_out;
 use crate::meter::Meter;
 use crate::partner::Partner;
 use crate::statistics::Figure;
@@ -44,9 +44,8 @@ fn contents(number: u64, file: u64) -> Bytes {
 
 impl<'a> Uploaders<'a> {
     fn of(testbed: &'a Testbed, arguments: &PartnersArguments) -> Result<Self> {
-        let connect = |_| -> Result<Vec<Partner>> {
-            (0..testbed.cluster.nodes.len()).map(|node| Partner::of(testbed, node, PLAIN_ACCOUNT)).collect()
-        };
+        let nodes = testbed.cluster.nodes.len();
+        let connect = |_| Partner::many(testbed, nodes, PLAIN_ACCOUNT).into_iter().collect::<Result<Vec<_>>>();
         let clients = (0..CLIENTS).map(connect).collect::<Result<_>>()?;
         Ok(Self { testbed, clients, numbers: Arc::new(arguments.uploader_numbers()), files: arguments.files })
     }
@@ -89,40 +88,34 @@ pub(super) async fn compare(
     collector: &mut Collector,
 ) -> Result<()> {
     let sides = [Uploaders::of(clusters[0], arguments)?, Uploaders::of(clusters[1], arguments)?];
-    let mut costs = [Vec::new(), Vec::new()];
     progress("logging in");
     for side in &sides {
         side.run(0).await?;
     }
-    for run in 1..=arguments.runs {
-        progress(format!("run {run} of {}", arguments.runs));
-        // The order alternates, so that a machine that slows down favours neither cluster.
-        for side in if run % 2 == 1 { [0, 1] } else { [1, 0] } {
-            costs[side].push(sides[side].run(run).await?);
-        }
-    }
+    // The order alternates, so that a machine that slows down favours neither cluster.
+    let costs = in_pairs(
+        sides.each_ref(),
+        1..=arguments.runs,
+        |run| run.is_multiple_of(2),
+        async |side, run| side.run(run).await,
+    )
+    .await?;
     for side in &sides {
         side.check_renamed(arguments.files_of_each() - 1).await?;
     }
     report("time of an upload", &costs, |cost| cost.elapsed_us, collector);
     report("processor time of an upload", &costs, |cost| cost.processor_us, collector);
-    collector.add_of("other processes, baseline", "%", &costs[0], |cost| cost.others_percent);
-    collector.add_of("other processes, shared", "%", &costs[1], |cost| cost.others_percent);
+    collector.add_of("other processes, baseline", "%", &costs, |[cost, _]| cost.others_percent);
+    collector.add_of("other processes, shared", "%", &costs, |[_, cost]| cost.others_percent);
     let completed = Queue::of(clusters[1])?.statistics().await?.completed_total;
     collector.add(Figure::of("runs of the shared route", "", vec![completed as f64]));
     Ok(())
 }
 
-fn report(
-    what: &str,
-    [baseline, shared]: &[Vec<UploadCost>; 2],
-    value: fn(&UploadCost) -> f64,
-    collector: &mut Collector,
-) {
-    collector.add_of(format!("{what}, baseline"), "µs", baseline, value);
-    collector.add_of(format!("{what}, shared"), "µs", shared, value);
-    let extra: Vec<f64> =
-        baseline.iter().zip(shared).map(|(one, other)| (value(other) / value(one) - 1.0) * 100.0).collect();
+fn report(what: &str, pairs: &[[UploadCost; 2]], value: fn(&UploadCost) -> f64, collector: &mut Collector) {
+    collector.add_of(format!("{what}, baseline"), "µs", pairs, |[cost, _]| value(cost));
+    collector.add_of(format!("{what}, shared"), "µs", pairs, |[_, cost]| value(cost));
+    let extra: Vec<f64> = pairs.iter().map(|[one, other]| (value(other) / value(one) - 1.0) * 100.0).collect();
     let (mean, error) = mean_and_error(&extra);
     collector.add(Figure::of(format!("{what}, extra in each pair"), "%", extra));
     collector.add(Figure::of("  … mean", "%", vec![mean]));

@@ -112,7 +112,7 @@ pub(crate) async fn run(arguments: &RunScenarioArguments) -> Result<()> {
 
 fn print_answer(arguments: &RunScenarioArguments, run: &Run, dir: &std::path::Path) -> Result<()> {
     match arguments.json {
-        true => terminal::print(&format!("{}\n", serde_json::to_string_pretty(run)?)),
+        true => terminal::print_json(run),
         false => terminal::print(&summary::text(run, Some(dir))),
     }
 }

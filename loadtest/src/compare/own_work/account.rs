@@ -8,7 +8,7 @@ use flotilla_local_cluster::wait_closely;
 
 use super::{DEADLINE, Spent, timed};
 use crate::partner::Partner;
-use crate::testbed::{PASSWORD, Testbed};
+use crate::testbed::Testbed;
 
 const SCHEDULE: &str = "measured";
 
@@ -20,8 +20,7 @@ pub(super) struct CaseAccount<'a> {
 
 impl<'a> CaseAccount<'a> {
     pub(super) async fn add(testbed: &'a Testbed, name: &'a str) -> Result<Self> {
-        let password = format!("{PASSWORD}\n");
-        testbed.cluster.command_with_input(0, &["account", "add", name, "--password-stdin"], &password).await?;
+        testbed.add_account(name).await?;
         Ok(Self { testbed, name, partner: Partner::of(testbed, 0, name)? })
     }
 

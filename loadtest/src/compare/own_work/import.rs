@@ -7,16 +7,15 @@ use std::time::Instant;
 
 use anyhow::{Result, ensure};
 use bytes::Bytes;
-use flotilla_credentials::{Limits, Passwords};
 
 use super::timed;
 use crate::compare::Values;
 use crate::compare::sizes::Sizes;
 use crate::partner::Partner;
-use crate::testbed::{PASSWORD, Testbed};
+use crate::testbed::{Testbed, password_hash};
 
 pub(in crate::compare) async fn measure(testbed: &Testbed, dir: &Path, sizes: &Sizes) -> Result<Values> {
-    let hash = Passwords::new(Limits::default())?.hash(PASSWORD).await?;
+    let hash = password_hash().await?;
     let mut text = "name,password_hash\n".to_owned();
     for number in 0..sizes.accounts {
         writeln!(text, "partner-{number},\"{hash}\"")?;

@@ -19,9 +19,9 @@ use serde_json::json;
 use super::account::failed_attempts;
 use super::distant_site::DistantSite;
 use super::{DEADLINE, timed};
+use crate::clients::share_out;
 use crate::compare::Values;
 use crate::compare::sizes::Sizes;
-use crate::growth::share_out;
 use crate::statistics::Figure;
 use crate::testbed::{PASSWORD, Testbed};
 

@@ -27,7 +27,7 @@ pub(crate) struct DifferenceArguments {
 pub(crate) fn run(arguments: &DifferenceArguments) -> Result<()> {
     let difference = compare::difference(&files::read(&arguments.before)?, &files::read(&arguments.after)?);
     if arguments.json {
-        return terminal::print(&format!("{}\n", serde_json::to_string_pretty(&difference)?));
+        return terminal::print_json(&difference);
     }
     terminal::print(&show::text(&difference))
 }

@@ -1,12 +1,16 @@
-//! Distributes numbered work items among clients.
+//! Drives concurrent clients, for a number of work items or for a time. Each waits for an answer before its next request.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use futures::future::try_join_all;
+use hdrhistogram::Histogram;
 
 use crate::collector::progress;
+use crate::meter::{Meter, Usage};
+use crate::statistics::latencies;
 
 /// Number of progress messages printed during long-running work.
 const WORDS: u64 = 20;
@@ -49,6 +53,49 @@ where
     Ok(())
 }
 
+/// The counted requests of all clients.
+pub(crate) struct Requests {
+    /// Answers per second.
+    pub(crate) rate: f64,
+    pub(crate) latencies: Histogram<u64>,
+    pub(crate) usage: Usage,
+}
+
+/// Each client repeats `request` for this time, with its own turn number. Turn 0 opens the connection and is not counted.
+pub(crate) async fn repeat_for<C, W>(
+    duration: Duration,
+    processes: Vec<u32>,
+    clients: impl IntoIterator<Item = Result<C>>,
+    request: impl Fn(Arc<C>, u64) -> W + Clone + Send + 'static,
+) -> Result<Requests>
+where
+    C: Send + Sync + 'static,
+    W: Future<Output = Result<()>> + Send,
+{
+    let clients = clients.into_iter().map(|client| client.map(Arc::new)).collect::<Result<Vec<_>>>()?;
+    try_join_all(clients.iter().map(|client| request(Arc::clone(client), 0))).await?;
+    let mut all = latencies();
+    // A stall of more than a minute is a result, and must not end the measurement.
+    all.auto(true);
+    let histograms = vec![all.clone(); clients.len()];
+    let (meter, begun, mut tasks) = (Meter::start(processes)?, Instant::now(), Vec::new());
+    for (client, mut histogram) in clients.into_iter().zip(histograms) {
+        let request = request.clone();
+        tasks.push(tokio::spawn(async move {
+            while begun.elapsed() < duration {
+                let sent = Instant::now();
+                request(Arc::clone(&client), histogram.len() + 1).await?;
+                histogram.record(sent.elapsed().as_micros() as u64)?;
+            }
+            anyhow::Ok(histogram)
+        }));
+    }
+    for task in tasks {
+        all.add(task.await??)?;
+    }
+    Ok(Requests { rate: all.len() as f64 / begun.elapsed().as_secs_f64(), latencies: all, usage: meter.stop()? })
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
@@ -74,6 +121,19 @@ mod tests {
         let done = done.lock();
         let (numbers, clients): (BTreeSet<u64>, BTreeSet<usize>) = done.iter().copied().unzip();
         assert_eq!((done.len(), numbers.len(), clients.len()), (100, 100, 4));
+    }
+
+    #[tokio::test]
+    async fn the_first_request_of_each_client_is_not_counted() {
+        let sent = Arc::new(AtomicU64::new(0));
+        let request = |sent: Arc<Arc<AtomicU64>>, _| async move {
+            tokio::task::yield_now().await;
+            sent.fetch_add(1, Ordering::Relaxed);
+            Ok(())
+        };
+        let clients = (0..3).map(|_| Ok(Arc::clone(&sent)));
+        let requests = repeat_for(Duration::from_millis(20), Vec::new(), clients, request).await.unwrap();
+        assert_eq!(requests.latencies.len() + 3, sent.load(Ordering::Relaxed));
     }
 
     #[tokio::test]
