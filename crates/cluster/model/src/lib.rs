@@ -75,6 +75,44 @@ pub mod transfers;
 pub mod trust;
 pub mod uploads;
 
+pub use AdministratorCommand::*;
+pub use AdministratorRejection::*;
+pub use As2Command::*;
+pub use AuditCommand::*;
+pub use AuditRejection::*;
+pub use ConfigurationCommand::*;
+pub use ConfigurationRejection::*;
+pub use ContentCommand::*;
+pub use ContentRejection::*;
+pub use EncryptionCommand::*;
+pub use EncryptionRejection::*;
+pub use ExpectationCommand::*;
+pub use ExpectationRejection::*;
+pub use FileCommand::*;
+pub use FileRejection::*;
+pub use IntegrationCommand::*;
+pub use IntegrationRejection::*;
+pub use MemberCommand::*;
+pub use MemberRejection::*;
+pub use ParameterCommand::*;
+pub use ParameterRejection::*;
+pub use PartnerCommand::*;
+pub use PartnerRejection::*;
+pub use QueueCommand::*;
+pub use QueueRejection::*;
+pub use RecoveryCommand::*;
+pub use RecoveryRejection::*;
+pub use RouteCommand::*;
+pub use RouteRejection::*;
+pub use RunCommand::*;
+pub use RunRejection::*;
+pub use TrackingCommand::*;
+pub use TransferRejection::*;
+pub use TrustCommand::*;
+pub use TrustRejection::*;
+pub use UploadCommand::*;
+pub use UploadRejection::*;
+
 pub use added::Added;
 pub use administrators::{
     AddAdministratorCertificate, Administrator, AdministratorCertificate, AdministratorCommand, AdministratorRejection,
@@ -104,8 +142,8 @@ pub use configuration::{
     OverwrittenChange, Reference, RouteInUse, Stated, Users,
 };
 pub use contents::{
-    CarriedContent, ContentCommand, ContentRejection, Contents, EncryptedBlob, Holding, ObjectChange, StoredObject,
-    ZONES_WANTED,
+    BlobRecord, CarriedContent, ContentCommand, ContentRejection, Contents, EncryptedBlob, Holding, ObjectChange,
+    StoredObject, ZONES_WANTED,
 };
 pub use encryption::{
     CONVERSIONS_MAX, Ciphertext, Conversion, DATA_KEYS_MAX, DataKeyRow, Encryption, EncryptionChange,
@@ -119,9 +157,9 @@ pub use expectations::{
 };
 pub use failure_text::FailureText;
 pub use files::{
-    ArrivalNotes, BlobRecord, ChangeProperties, CopyEntry, Entry, FileCommand, FileRecord, FileRejection, FileStored,
-    FileTree, Files, Folder, FolderRecord, Lock, LockToken, Locks, MoveEntry, Properties, PutCondition,
-    QuarantinedFile, Receiver, Replaces, SharedFolder, StoreFile, TIME_MAX_MS, TemporaryNames, Usage, WayIn,
+    ArrivalNotes, ChangeProperties, CopyEntry, Entry, FileCommand, FileRecord, FileRejection, FileStored, FileTree,
+    Files, Folder, FolderRecord, Lock, LockToken, Locks, MoveEntry, Properties, PutCondition, QuarantinedFile,
+    Receiver, Replaces, SharedFolder, StoreFile, TIME_MAX_MS, TemporaryNames, Usage, WayIn,
 };
 pub use formats::{Feature, Release};
 pub use ids::{BlobId, EventId, LaneId, NodeId, SessionId, Sha256, TransferId, WorkerId};
@@ -133,9 +171,9 @@ pub use invariants::Violation;
 pub use legacy::{LegacyRunChange, SnapshotHead};
 pub use limits::Limits;
 pub use members::{
-    AdmitMember, Authority, Cluster, HandOver, HandOverPhase, JoinToken, Leaving, Member, MemberCommand,
-    MemberRejection, MemberRole, Members, NodeStarted, RESERVE_SILENCE_MS, ReserveAnswer, ReserveChange, ReserveReport,
-    StoppedTm, ZoneName, ZoneNameError,
+    AdmitMember, Cluster, HandOver, HandOverPhase, JoinToken, Leaving, Member, MemberCommand, MemberRejection,
+    MemberRole, Members, NodeStarted, RESERVE_SILENCE_MS, ReserveAnswer, ReserveChange, ReserveReport, StoppedTm,
+    ZoneName, ZoneNameError,
 };
 pub use named::NamedError;
 pub use names::{
@@ -189,7 +227,8 @@ pub use transfers::{
 };
 pub use trust::{
     AcmeAnswer, AcmeCertificate, AcmeChallenge, AcmeChange, AcmeExternalAccount, AcmeFailure, AcmeIssue, AcmeSettings,
-    CertificateRecord, Revocation, SecretRotation, SshHostKey, SshHostKeyChange, Trust, TrustCommand, TrustRejection,
+    Authority, CertificateRecord, Revocation, SecretRotation, SshHostKey, SshHostKeyChange, Trust, TrustCommand,
+    TrustRejection,
 };
 pub use uploads::{
     AppendToUpload, JoinUploads, LENGTH_UNKNOWN, OpenUpload, PartialUpload, UPLOAD_PARTS_MAX, UploadCommand, UploadId,
@@ -198,12 +237,3 @@ pub use uploads::{
 
 // The variants are exported too, so a use names its subject only once: `Rejection::Files(NoSuchFile { path })`. If a variant holds a
 // struct of the same name, that name stands for both.
-pub use {
-    AdministratorCommand::*, AdministratorRejection::*, As2Command::*, AuditCommand::*, AuditRejection::*,
-    ConfigurationCommand::*, ConfigurationRejection::*, ContentCommand::*, ContentRejection::*, EncryptionCommand::*,
-    EncryptionRejection::*, ExpectationCommand::*, ExpectationRejection::*, FileCommand::*, FileRejection::*,
-    IntegrationCommand::*, IntegrationRejection::*, MemberCommand::*, MemberRejection::*, ParameterCommand::*,
-    ParameterRejection::*, PartnerCommand::*, PartnerRejection::*, QueueCommand::*, QueueRejection::*,
-    RecoveryCommand::*, RecoveryRejection::*, RouteCommand::*, RouteRejection::*, RunCommand::*, RunRejection::*,
-    TrackingCommand::*, TransferRejection::*, TrustCommand::*, TrustRejection::*, UploadCommand::*, UploadRejection::*,
-};

@@ -181,8 +181,8 @@ impl Subject<'_> {
             (Some(kind), None) => {
                 state.schedule(&(account.clone(), kind.clone())).map(|(_, route)| (kind.as_str(), route))
             }
-            (Some(kind), Some(_)) => routes::file_routes(&state, account).find(|(own, _)| *own == kind.as_str()),
-            (None, arrival) => arrival.and_then(|arrival| routes::matching_route(&state, account, &arrival)),
+            (Some(kind), Some(_)) => routes::file_routes(state, account).find(|(own, _)| *own == kind.as_str()),
+            (None, arrival) => arrival.and_then(|arrival| routes::matching_route(state, account, &arrival)),
         };
         let (kind, route) = found.ok_or_else(|| {
             let wanted = kind.map_or("this file", KindPattern::as_str);
@@ -205,7 +205,7 @@ impl Subject<'_> {
         let Some(arrival) = self.arrival() else { return Vec::new() };
         let mut remarks = Vec::new();
         let taken =
-            routes::matching_route(&state, account, &arrival).filter(|(_, route)| !Arc::ptr_eq(route, &chosen.route));
+            routes::matching_route(state, account, &arrival).filter(|(_, route)| !Arc::ptr_eq(route, &chosen.route));
         if !self.meets_conditions(&chosen.route) {
             remarks.push("This file would not take the route. The test ran the steps anyway.".to_owned());
         } else if let Some((kind, _)) = taken.filter(|(kind, _)| chosen.is_saved || *kind != chosen.kind) {
@@ -221,7 +221,7 @@ impl Subject<'_> {
                 state.file(account, path).map(|_| format!("The sample took the place of {path} in the copy."));
             remarks.extend(replaced);
             remarks.extend(
-                partners::scanner_of(&state, account).map(|scanner| {
+                partners::scanner_of(state, account).map(|scanner| {
                     format!("A real upload is first scanned by {scanner}. The test left out that scan.")
                 }),
             );

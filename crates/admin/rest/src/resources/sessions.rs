@@ -157,7 +157,7 @@ fn told(
             record("the administrator was changed during the login");
             bad_credentials()
         }
-        ProposalError::Rejected(rejection @ (Rejection::Administrators(CodeUsed | SecondFactorMissing { .. }))) => {
+        ProposalError::Rejected(rejection @ Rejection::Administrators(CodeUsed | SecondFactorMissing { .. })) => {
             admin.login_guard().refused(row.name.as_str(), Some(&row.name), remote, &rejection.to_string());
             // Treat a used recovery code like an unknown one, even on a node that has not seen its use yet.
             let is_gone = matches!(proof, Some(FactorProof::RecoveryCode { .. }));

@@ -55,7 +55,7 @@ pub fn outlook(admin: &Admin, statuses: &[NodeStatus]) -> ZonesView {
             is_leaving: !state.members.keeps_contents(member.id),
             has_run: member.has_run(),
             is_running: member.is_up() && !is_down,
-            has_store_fault: contents::store_fault(&state, member.id).is_some(),
+            has_store_fault: contents::store_fault(state, member.id).is_some(),
             is_voter: own.consensus.voters.contains(&member.id),
             is_restored: status.is_some_and(|status| status.consensus.is_restored),
             free_bytes: disk.map(|files| files.disk_free_bytes.saturating_sub(FilesStatus::KEPT_FREE_BYTES)),

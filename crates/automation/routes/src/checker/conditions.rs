@@ -29,7 +29,7 @@ fn problem_of(key: &str, value: &str) -> Option<String> {
 pub(super) fn unmeetable(state: Option<&State>, settings: &Value) -> Vec<SettingError> {
     let Ok(StepChange::When(step)) = serde_json::from_value(settings.clone()) else { return Vec::new() };
     let mut errors = Vec::new();
-    for name in step.names.iter().filter(|name| state.is_some_and(|state| files::temporary_names(&state).contain(name)))
+    for name in step.names.iter().filter(|name| state.is_some_and(|state| files::temporary_names(state).contain(name)))
     {
         let message = format!("{name:?} is a temporary name (Files.temporaryNames), and such files start no route");
         errors.push(SettingError::new("names", message));

@@ -44,7 +44,7 @@ impl StepRun<'_> {
             let (there, gone): (Vec<&WorkFile>, Vec<&WorkFile>) =
                 originals.iter().partition(|one| is_in_folder(state, one));
             let is_placed =
-                |one: &&WorkFile| runs::is_placed(&state, event.id, &one.account, &one.file.path, one.file.blob);
+                |one: &&WorkFile| runs::is_placed(state, event.id, &one.account, &one.file.path, one.file.blob);
             let (placed, settled): (Vec<&WorkFile>, Vec<&WorkFile>) = there.into_iter().partition(is_placed);
             let mut targets = Vec::new();
             let (fate, words) = match step.kept_in() {

@@ -32,13 +32,13 @@ impl Remains {
                 .get(&blob)
                 .into_iter()
                 .flatten()
-                .any(|own| runs::is_same_place(&after, (account, own), (owner, path)))
+                .any(|own| runs::is_same_place(after, (account, own), (owner, path)))
         };
         let stays =
             owners.iter().flat_map(|owner| after.files.files_after(Some(owner), None)).filter(|(owner, path, row)| {
                 // An earlier run may have given the same contents other names.
                 blobs.contains(&row.blob)
-                    && (!runs::is_in_folder(&before, owner, path, row.blob) || is_original(owner, path, row.blob))
+                    && (!runs::is_in_folder(before, owner, path, row.blob) || is_original(owner, path, row.blob))
             });
         let former = owners.iter().flat_map(|owner| before.files.files_after(Some(owner), None));
         let removed = former.filter(|(owner, path, row)| match after.file(owner, path) {

@@ -86,7 +86,7 @@ pub struct Delegation {
 }
 
 impl Administrators {
-    pub(crate) fn revoke_api_token(&mut self, name: &AccountName) -> Result<Outcome, Rejection> {
+    pub(super) fn revoke_api_token(&mut self, name: &AccountName) -> Result<Outcome, Rejection> {
         let hash = self.api_token_hash(name).ok_or_else(|| NoSuchApiToken { name: name.clone() })?;
         self.api_tokens.remove(&hash);
         Ok(Outcome::Done)
@@ -119,7 +119,7 @@ impl Administrators {
         self.api_tokens.values().find(|token| token.name == *name)
     }
 
-    pub(crate) fn remove_certificate(
+    pub(super) fn remove_certificate(
         &mut self,
         administrator: &AccountName,
         fingerprint: &Sha256,
@@ -163,7 +163,7 @@ impl Administrators {
     }
 }
 
-pub(crate) fn create_api_token(state: &mut State, command: &CreateApiToken) -> Result<Outcome, Rejection> {
+pub(super) fn create_api_token(state: &mut State, command: &CreateApiToken) -> Result<Outcome, Rejection> {
     let CreateApiToken { secret_hash, name, owner, role, description, created_by, expires_ms, now_ms } = command;
     let row = state.administrators.get(owner).ok_or_else(|| NoSuchAdministrator { name: owner.clone() })?;
     if !row.role.includes(*role) {
@@ -189,7 +189,7 @@ pub(crate) fn create_api_token(state: &mut State, command: &CreateApiToken) -> R
     Ok(Outcome::Done)
 }
 
-pub(crate) fn add_administrator_certificate(
+pub(super) fn add_administrator_certificate(
     state: &mut State,
     command: &AddAdministratorCertificate,
 ) -> Result<Outcome, Rejection> {
@@ -228,7 +228,7 @@ pub(crate) fn add_administrator_certificate(
 }
 
 /// Creates or updates a delegate. The delegate loses all accounts that are not listed.
-pub(crate) fn put_delegate(
+pub(super) fn put_delegate(
     state: &mut State,
     name: &AccountName,
     password: Option<&Password>,

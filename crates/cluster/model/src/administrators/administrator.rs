@@ -89,7 +89,7 @@ impl Administrators {
     }
 }
 
-pub(crate) fn put_administrator(
+pub(super) fn put_administrator(
     state: &mut State,
     name: &AccountName,
     password: Option<&Password>,
@@ -129,7 +129,7 @@ pub(crate) fn put_administrator(
     Ok(Outcome::Version(version))
 }
 
-pub(crate) fn set_administrator_enabled(
+pub(super) fn set_administrator_enabled(
     state: &mut State,
     name: &AccountName,
     is_enabled: bool,
@@ -153,7 +153,7 @@ pub(crate) fn set_administrator_enabled(
     Ok(Outcome::Version(version))
 }
 
-pub(crate) fn remove_administrator(state: &mut State, name: &AccountName) -> Result<Outcome, Rejection> {
+pub(super) fn remove_administrator(state: &mut State, name: &AccountName) -> Result<Outcome, Rejection> {
     let row = state.administrators.rows.get(name).ok_or_else(|| NoSuchAdministrator { name: name.clone() })?;
     if state.administrators.is_last_administrator(row) {
         return Err(LastAdministrator.into());

@@ -2,6 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::access::{add_administrator_certificate, create_api_token, put_delegate};
+use super::administrator::{put_administrator, remove_administrator, set_administrator_enabled};
+use super::login_changes::{confirm_second_factor, enrol_second_factor, open_login_session, record_failed_logins};
 use crate::{
     AccountName, AdministratorRole, FactorProof, FailedLogins, LoginSessionId, Outcome, Password, Rejection, Sealed,
     Sha256, State,
@@ -80,28 +83,28 @@ impl AdministratorCommand {
         match self {
             Self::PutAdministrator {
                 name, password, accounts: Some(accounts), must_change_password, now_ms, ..
-            } => super::put_delegate(state, name, password.as_ref(), *must_change_password, accounts, *now_ms),
+            } => put_delegate(state, name, password.as_ref(), *must_change_password, accounts, *now_ms),
             Self::PutAdministrator { name, password, role, accounts: None, must_change_password, now_ms } => {
-                super::put_administrator(state, name, password.as_ref(), *role, *must_change_password, *now_ms)
+                put_administrator(state, name, password.as_ref(), *role, *must_change_password, *now_ms)
             }
-            Self::RemoveAdministrator { name } => super::remove_administrator(state, name),
-            Self::CreateApiToken(command) => super::create_api_token(state, command),
+            Self::RemoveAdministrator { name } => remove_administrator(state, name),
+            Self::CreateApiToken(command) => create_api_token(state, command),
             Self::RevokeApiToken { name } => state.administrators.revoke_api_token(name),
-            Self::OpenLoginSession(command) => super::open_login_session(state, command),
+            Self::OpenLoginSession(command) => open_login_session(state, command),
             Self::EndLoginSession { id } => state.administrators.end_login_session(*id),
-            Self::RecordFailedLogins { failed, now_ms } => super::record_failed_logins(state, failed, *now_ms),
+            Self::RecordFailedLogins { failed, now_ms } => record_failed_logins(state, failed, *now_ms),
             Self::UnlockAdministrator { name } => state.administrators.unlock_administrator(name),
             Self::EnrolSecondFactor { name, secret, recovery_codes, now_ms } => {
-                super::enrol_second_factor(state, name, secret, recovery_codes, *now_ms)
+                enrol_second_factor(state, name, secret, recovery_codes, *now_ms)
             }
             Self::ConfirmSecondFactor { name, secret, step, now_ms } => {
-                super::confirm_second_factor(state, name, secret, *step, *now_ms)
+                confirm_second_factor(state, name, secret, *step, *now_ms)
             }
             Self::RemoveSecondFactor { name } => state.administrators.remove_second_factor(name),
             Self::SetAdministratorEnabled { name, is_enabled, now_ms } => {
-                super::set_administrator_enabled(state, name, *is_enabled, *now_ms)
+                set_administrator_enabled(state, name, *is_enabled, *now_ms)
             }
-            Self::AddAdministratorCertificate(command) => super::add_administrator_certificate(state, command),
+            Self::AddAdministratorCertificate(command) => add_administrator_certificate(state, command),
             Self::RemoveAdministratorCertificate { administrator, fingerprint } => {
                 state.administrators.remove_certificate(administrator, fingerprint)
             }

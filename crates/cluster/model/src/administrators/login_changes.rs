@@ -21,7 +21,7 @@ use crate::{
 const SYSTEM: &str = "system";
 
 impl Administrators {
-    pub(crate) fn end_login_session(&mut self, id: LoginSessionId) -> Result<Outcome, Rejection> {
+    pub(super) fn end_login_session(&mut self, id: LoginSessionId) -> Result<Outcome, Rejection> {
         self.login_sessions
             .remove(&id)
             .map(|_| Outcome::Done)
@@ -58,7 +58,7 @@ impl Administrators {
         });
     }
 
-    pub(crate) fn unlock_administrator(&mut self, name: &AccountName) -> Result<Outcome, Rejection> {
+    pub(super) fn unlock_administrator(&mut self, name: &AccountName) -> Result<Outcome, Rejection> {
         if !self.rows.contains(name) {
             return Err(NoSuchAdministrator { name: name.clone() }.into());
         }
@@ -71,13 +71,13 @@ impl Administrators {
         self.login_failures.get(name).and_then(|row| row.locked_until_ms).filter(|end_ms| *end_ms > now_ms)
     }
 
-    pub(crate) fn remove_second_factor(&mut self, name: &AccountName) -> Result<Outcome, Rejection> {
+    pub(super) fn remove_second_factor(&mut self, name: &AccountName) -> Result<Outcome, Rejection> {
         let removed = self.second_factors.remove(name);
         removed.map(|_| Outcome::Done).ok_or_else(|| Rejection::Administrators(NoSecondFactor { name: name.clone() }))
     }
 
     /// Reseals the secret under a new key, unless it has changed in the meantime.
-    pub(crate) fn seal_second_factor(
+    pub(super) fn seal_second_factor(
         &mut self,
         name: &AccountName,
         former: &Sealed,
@@ -95,7 +95,7 @@ impl Administrators {
     }
 }
 
-pub(crate) fn open_login_session(state: &mut State, command: &OpenLoginSession) -> Result<Outcome, Rejection> {
+pub(super) fn open_login_session(state: &mut State, command: &OpenLoginSession) -> Result<Outcome, Rejection> {
     let OpenLoginSession { id, administrator, administrator_version, expires_ms, remote, user_agent, proof, now_ms } =
         command;
     let no_such = || Rejection::Administrators(NoSuchAdministrator { name: administrator.clone() });
@@ -128,7 +128,7 @@ pub(crate) fn open_login_session(state: &mut State, command: &OpenLoginSession) 
 }
 
 /// Records the failed logins that one node has seen. Unknown names are not counted, because their number is unbounded.
-pub(crate) fn record_failed_logins(
+pub(super) fn record_failed_logins(
     state: &mut State,
     failed: &[FailedLogins],
     now_ms: u64,
@@ -186,7 +186,7 @@ pub(crate) fn forget_logins(state: &mut State) {
 }
 
 /// Enrols a second factor. Until it is confirmed, it is not required at login and can be enrolled again.
-pub(crate) fn enrol_second_factor(
+pub(super) fn enrol_second_factor(
     state: &mut State,
     name: &AccountName,
     secret: &Sealed,
@@ -215,7 +215,7 @@ pub(crate) fn enrol_second_factor(
 }
 
 /// `secret` is the secret that the code was checked against; another may have been enrolled in the meantime.
-pub(crate) fn confirm_second_factor(
+pub(super) fn confirm_second_factor(
     state: &mut State,
     name: &AccountName,
     secret: &Sealed,

@@ -28,15 +28,11 @@ use crate::names::AccountName;
 use crate::table::Table;
 
 pub use access::{AdministratorCertificate, ApiToken, Delegation};
-pub(crate) use access::{add_administrator_certificate, create_api_token, put_delegate};
 pub use administrator::{Administrator, AdministratorRole};
-pub(crate) use administrator::{put_administrator, remove_administrator, set_administrator_enabled};
 pub use command::{AddAdministratorCertificate, AdministratorCommand, CreateApiToken, OpenLoginSession};
 pub use login::{FactorProof, FailedLogins, LoginFailures, LoginSession, LoginSessionId, SecondFactor};
 pub(crate) use login::{SESSIONS_MAX, USER_AGENT_MAX_BYTES};
-pub(crate) use login_changes::{
-    confirm_second_factor, enrol_second_factor, forget_logins, open_login_session, record_failed_logins,
-};
+pub(crate) use login_changes::forget_logins;
 pub use login_policy::{
     PasswordExpiry, PasswordRecord, account_password_expiry, password_expiry, recent_account_passwords,
     recent_administrator_passwords, remembers_passwords,

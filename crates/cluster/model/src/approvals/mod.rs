@@ -1,4 +1,4 @@
-//! Four eyes: changes that wait until a second administrator approves them. `approvals/gate.rs` enforces the rules.
+//! Four eyes: changes that wait until a second administrator approves them. `gate.rs` enforces the rules.
 //!
 //! | file | subject |
 //! |---|---|

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::receiving::{queue_as2_receipt, store_as2_message};
+use super::sending::record_as2_receipt;
 use crate::{
     AccountName, As2Answer, As2DispatchId, As2ReceiptDelivery, NodeId, Outcome, Rejection, State, StoreAs2Message,
 };
@@ -28,11 +30,11 @@ pub enum As2Command {
 impl As2Command {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
-            Self::StoreAs2Message(command) => super::store_as2_message(state, command),
+            Self::StoreAs2Message(command) => store_as2_message(state, command),
             Self::QueueAs2Receipt { account, delivery, node, now_ms } => {
-                super::queue_as2_receipt(state, account, delivery, *node, *now_ms)
+                queue_as2_receipt(state, account, delivery, *node, *now_ms)
             }
-            Self::RecordAs2Receipt { id, answer } => super::record_as2_receipt(state, *id, answer),
+            Self::RecordAs2Receipt { id, answer } => record_as2_receipt(state, *id, answer),
         }
     }
 }

@@ -25,10 +25,9 @@ pub(crate) use outbox::as2_outbox_violation;
 pub use outbox::{
     As2Answer, As2Change, As2Dispatch, As2DispatchId, As2Envelope, As2Next, As2Result, As2Sealed, As2Wait,
 };
-pub(crate) use receiving::{REMOVED_PER_TICK, queue_as2_receipt, store_as2_message, trim_inbox};
+pub(crate) use receiving::{REMOVED_PER_TICK, trim_inbox};
 pub(crate) use sending::{
-    change_as2_dispatch, close_as2_dispatches, forget_as2_dispatches, name_delivery_in_doubt, record_as2_receipt,
-    rerun_for_as2_receipt,
+    change_as2_dispatch, close_as2_dispatches, forget_as2_dispatches, name_delivery_in_doubt, rerun_for_as2_receipt,
 };
 
 /// The AS2 messages that were received and sent.

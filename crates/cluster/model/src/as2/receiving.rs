@@ -63,7 +63,7 @@ impl As2 {
     }
 }
 
-pub(crate) fn store_as2_message(state: &mut State, command: &StoreAs2Message) -> Result<Outcome, Rejection> {
+pub(super) fn store_as2_message(state: &mut State, command: &StoreAs2Message) -> Result<Outcome, Rejection> {
     let StoreAs2Message { file: store, arrival, receipt_url } = command;
     let file = &store.file;
     if state.transfers.by_blob().contains(&file.blob) {
@@ -108,7 +108,7 @@ pub(crate) fn store_as2_message(state: &mut State, command: &StoreAs2Message) ->
     Ok(outcome)
 }
 
-pub(crate) fn queue_as2_receipt(
+pub(super) fn queue_as2_receipt(
     state: &mut State,
     account: &AccountName,
     delivery: &As2ReceiptDelivery,

@@ -2,7 +2,7 @@
 
 use super::As2;
 use super::outbox::{As2Answer, As2Change, As2Dispatch, As2DispatchId};
-use crate::files::BlobRecord;
+use crate::contents::{self, BlobRecord};
 use crate::ids::{EventId, TransferId};
 use crate::outcome::{Outcome, Rejection};
 use crate::parameters::Parameters;
@@ -11,7 +11,7 @@ use crate::runs::{self, DeliveryState};
 use crate::state::State;
 use crate::table::Table;
 use crate::transfers::{self, DeliveryId};
-use crate::{BlobTaken, contents, parameter_names};
+use crate::{BlobTaken, parameter_names};
 
 /// The closed messages that one new message may remove. If the limit was lowered, the table then shrinks gradually.
 const REMOVED_PER_MESSAGE: usize = 8;
@@ -92,7 +92,7 @@ pub(crate) fn change_as2_dispatch(
 }
 
 /// Records an asynchronous receipt, and continues the run that waits for it. Repeating the command changes nothing.
-pub(crate) fn record_as2_receipt(
+pub(super) fn record_as2_receipt(
     state: &mut State,
     id: As2DispatchId,
     answer: &As2Answer,

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::evidence_changes::change_audit_log;
 use crate::{AuditChange, Outcome, Rejection, State};
 
 /// A command that concerns the audit log.
@@ -19,7 +20,7 @@ impl AuditCommand {
         match self {
             // Only valid inside `Attributed`, which writes to the audit log.
             Self::RecordOperation { .. } => Err(Rejection::NestedCommand),
-            Self::ChangeAuditLog { change, now_ms } => super::change_audit_log(state, change, *now_ms),
+            Self::ChangeAuditLog { change, now_ms } => change_audit_log(state, change, *now_ms),
         }
     }
 }

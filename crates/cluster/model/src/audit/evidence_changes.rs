@@ -43,7 +43,7 @@ impl Audit {
     }
 }
 
-pub(crate) fn change_audit_log(state: &mut State, change: &AuditChange, now_ms: u64) -> Result<Outcome, Rejection> {
+pub(super) fn change_audit_log(state: &mut State, change: &AuditChange, now_ms: u64) -> Result<Outcome, Rejection> {
     state.advance_clock(now_ms);
     match change {
         AuditChange::CreateKey(_) if state.audit.key().is_some() => {}

@@ -34,7 +34,6 @@ pub use command::AuditCommand;
 pub use evidence::{
     AuditChange, AuditKey, AuditLowering, AuditShortening, AuditSignature, EarlyRemovals, is_signature_due,
 };
-pub(crate) use evidence_changes::change_audit_log;
 pub use evidence_changes::is_shortening_due;
 pub(crate) use operations::action_of;
 use record::AuditIndex;

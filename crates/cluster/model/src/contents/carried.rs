@@ -57,7 +57,7 @@ pub(crate) fn with_contents(
     Ok(outcome)
 }
 
-pub(crate) fn contents_written(state: &mut State, node: NodeId, contents: &[BlobId]) -> Result<Outcome, Rejection> {
+pub(super) fn contents_written(state: &mut State, node: NodeId, contents: &[BlobId]) -> Result<Outcome, Rejection> {
     state.members.check_may_hold_contents(node)?;
     for blob in contents {
         state.contents.note_written(*blob, node);

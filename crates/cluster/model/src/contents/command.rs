@@ -2,6 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::carried::contents_written;
+use super::copies::{replica_added, replica_lost};
+use super::object_store::change_object;
+use super::rebalancing::drop_replica;
 use crate::{BlobId, NodeId, ObjectChange, Outcome, Rejection, SessionId, State};
 
 /// A command that concerns contents and their copies.
@@ -39,11 +43,11 @@ pub enum ContentCommand {
 impl ContentCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
-            Self::ReplicaAdded { blob, node } => super::replica_added(state, *blob, *node),
-            Self::ReplicaLost { blob, node } => super::replica_lost(state, *blob, *node),
-            Self::DropReplica { blob, node, verified } => super::drop_replica(state, *blob, *node, verified),
-            Self::ContentsWritten { node, contents } => super::contents_written(state, *node, contents),
-            Self::ChangeObject { blob, change, now_ms } => super::change_object(state, *blob, change, *now_ms),
+            Self::ReplicaAdded { blob, node } => replica_added(state, *blob, *node),
+            Self::ReplicaLost { blob, node } => replica_lost(state, *blob, *node),
+            Self::DropReplica { blob, node, verified } => drop_replica(state, *blob, *node, verified),
+            Self::ContentsWritten { node, contents } => contents_written(state, *node, contents),
+            Self::ChangeObject { blob, change, now_ms } => change_object(state, *blob, change, *now_ms),
         }
     }
 }

@@ -1,9 +1,9 @@
 //! The copies of contents: recording new and lost ones, and counting the contents that have too few.
 
 use super::Contents;
+use super::blob::BlobRecord;
 use super::carried::carry_while_needed;
 use super::zones::loses_zone_without;
-use crate::files::BlobRecord;
 use crate::ids::{BlobId, NodeId};
 use crate::members::Member;
 use crate::outcome::{Outcome, Rejection};
@@ -120,7 +120,7 @@ pub(crate) fn check_holders(state: &State, holders: &[NodeId]) -> Result<Vec<Nod
     Ok(copies)
 }
 
-pub(crate) fn replica_added(state: &mut State, blob: BlobId, node: NodeId) -> Result<Outcome, Rejection> {
+pub(super) fn replica_added(state: &mut State, blob: BlobId, node: NodeId) -> Result<Outcome, Rejection> {
     state.members.check_may_hold_contents(node)?;
     let add = |holders: &mut Vec<NodeId>| {
         if let Err(at) = holders.binary_search(&node) {
@@ -132,7 +132,7 @@ pub(crate) fn replica_added(state: &mut State, blob: BlobId, node: NodeId) -> Re
     Ok(Outcome::Done)
 }
 
-pub(crate) fn replica_lost(state: &mut State, blob: BlobId, node: NodeId) -> Result<Outcome, Rejection> {
+pub(super) fn replica_lost(state: &mut State, blob: BlobId, node: NodeId) -> Result<Outcome, Rejection> {
     backlog::drop_former_holders(state, blob);
     // The last holder stays listed even though its copy may be damaged, because an operator may still salvage part of it.
     let remove = |holders: &mut Vec<NodeId>| {

@@ -6,8 +6,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::Contents;
+use super::blob::BlobRecord;
 use crate::encryption::{Ciphertext, Conversion, KeyUsage};
-use crate::files::BlobRecord;
 use crate::ids::{BlobId, NodeId, Sha256};
 use crate::ordered_map::OrderedMap;
 use crate::table::Table;
@@ -110,7 +110,7 @@ impl Contents {
     }
 
     /// Records that a new blob, whose row still has the clear values, stores this ciphertext.
-    pub(crate) fn note_encrypted(&mut self, blob: BlobId, ciphertext: Ciphertext) {
+    pub(super) fn note_encrypted(&mut self, blob: BlobId, ciphertext: Ciphertext) {
         if let Some(clear) = self.rows.get(&blob).cloned() {
             let row = EncryptedBlob { key: ciphertext.key, length: clear.length, sha256: clear.sha256, contents: None };
             self.insert_encrypted(blob, row, ciphertext, (clear.holders, clear.references));
@@ -138,7 +138,7 @@ impl Contents {
     }
 
     /// Takes over the table from a snapshot.
-    pub(crate) fn set_encrypted(&mut self, rows: Table<BlobId, EncryptedBlob>) {
+    pub(super) fn set_encrypted(&mut self, rows: Table<BlobId, EncryptedBlob>) {
         self.encrypted = self.indexed(rows);
     }
 

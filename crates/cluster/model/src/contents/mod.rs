@@ -9,6 +9,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `command`, `rejection` | the commands, and why they are rejected |
+//! | `blob` | the rows |
 //! | `copies`, `replicas`, `zones` | the copies that exist, and those that are required |
 //! | `placement`, `rebalancing`, `store_faults` | where copies go |
 //! | `holds` | contents that are held for a scanner, and the transfers that wait with their contents |
@@ -18,6 +19,7 @@
 //! | `recount` | deferred reference counting |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
+mod blob;
 mod carried;
 mod command;
 mod copies;
@@ -39,23 +41,21 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::apply::Correction;
-use crate::files::BlobRecord;
 use crate::ids::{BlobId, NodeId};
 use crate::ordered_map::OrderedMap;
 use crate::queue::Payload;
 use crate::table::Table;
 use crate::transfers::WaitingTransfers;
 
-pub(crate) use carried::{contents_written, with_contents};
+pub use blob::BlobRecord;
+pub(crate) use carried::with_contents;
 pub use command::ContentCommand;
-pub(crate) use copies::{check_holders, contents_held_by_none_but, replica_added, replica_lost};
+pub(crate) use copies::{check_holders, contents_held_by_none_but};
 pub use copies::{is_short_of_copies, is_written_enough, written_holders};
 pub use encrypted::EncryptedBlob;
 use encrypted::EncryptedBlobs;
-pub(crate) use object_store::change_object;
 pub use object_store::{ObjectChange, StoredObject};
 pub use placement::{ZONES_WANTED, needed_zones, sort_for_reading, would_lose_zone};
-pub(crate) use rebalancing::drop_replica;
 pub use rebalancing::lasting_replicas;
 use recount::Recount;
 pub(crate) use recount::{
@@ -195,7 +195,7 @@ impl Contents {
     }
 
     /// Keeps the bytes of a new blob in the state.
-    pub(crate) fn carry(&mut self, id: BlobId, bytes: Payload) {
+    fn carry(&mut self, id: BlobId, bytes: Payload) {
         if let Some(row) = self.rows.get(&id) {
             let awaited = row.holders.clone();
             self.put_carried(id, CarriedContent { bytes, awaited });
@@ -208,7 +208,7 @@ impl Contents {
         self.carried.insert(id, content);
     }
 
-    pub(crate) fn carry_no_more(&mut self, id: BlobId) {
+    fn carry_no_more(&mut self, id: BlobId) {
         if let Some(content) = self.carried.remove(&id) {
             self.carried_bytes -= content.bytes.len() as u64;
         }
@@ -219,7 +219,7 @@ impl Contents {
     }
 
     /// Records that a node has written its copy, and makes it a holder if it was not one.
-    pub(crate) fn note_written(&mut self, id: BlobId, node: NodeId) {
+    fn note_written(&mut self, id: BlobId, node: NodeId) {
         if !self.carried.contains(&id) {
             return;
         }

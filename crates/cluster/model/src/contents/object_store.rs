@@ -44,7 +44,7 @@ impl Contents {
     }
 }
 
-pub(crate) fn change_object(
+pub(super) fn change_object(
     state: &mut State,
     blob: BlobId,
     change: &ObjectChange,

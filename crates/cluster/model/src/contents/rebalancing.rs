@@ -1,4 +1,4 @@
-//! Drops surplus copies, and tracks which new members still have to take their share of the stored contents.
+//! Drops surplus copies.
 //!
 //! A copy moves in two commands: `ReplicaAdded` and `DropReplica`. Nodes decide on drops independently and from views that may be stale,
 //! so the log checks each drop against the holders that remain when it is applied.
@@ -20,7 +20,7 @@ pub fn lasting_replicas(state: &State) -> usize {
     state.parameters.wanted_replicas().min(members).max(least)
 }
 
-pub(crate) fn drop_replica(
+pub(super) fn drop_replica(
     state: &mut State,
     blob: BlobId,
     node: NodeId,

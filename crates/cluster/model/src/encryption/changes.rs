@@ -26,7 +26,7 @@ impl Encryption {
     }
 }
 
-pub(crate) fn change_encryption(
+pub(super) fn change_encryption(
     state: &mut State,
     change: &EncryptionChange,
     now_ms: u64,

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::changes::change_encryption;
+use super::erasure::change_erasure;
 use crate::{EncryptionChange, ErasureChange, Outcome, Rejection, State};
 
 /// A command that concerns encryption and erasure.
@@ -15,8 +17,8 @@ pub enum EncryptionCommand {
 impl EncryptionCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
-            Self::ChangeEncryption { change, now_ms } => super::change_encryption(state, change, *now_ms),
-            Self::ChangeErasure { change, now_ms } => super::change_erasure(state, change, *now_ms),
+            Self::ChangeEncryption { change, now_ms } => change_encryption(state, change, *now_ms),
+            Self::ChangeErasure { change, now_ms } => change_erasure(state, change, *now_ms),
         }
     }
 }

@@ -102,7 +102,7 @@ pub fn was_committed(state: &State, blob: BlobId) -> bool {
     state.transfers.by_blob().contains(&blob)
 }
 
-pub(crate) fn change_erasure(state: &mut State, change: &ErasureChange, now_ms: u64) -> Result<Outcome, Rejection> {
+pub(super) fn change_erasure(state: &mut State, change: &ErasureChange, now_ms: u64) -> Result<Outcome, Rejection> {
     let mut row = state.encryption.erasure();
     match change {
         ErasureChange::Report { number, .. } | ErasureChange::ObjectsDeleted { number } if *number > row.number => {

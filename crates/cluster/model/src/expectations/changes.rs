@@ -25,7 +25,7 @@ const MAIL_LANE: &str = "expected-files";
 
 impl Expectations {
     /// The primary removes the deadlines afterwards, because a group can have thousands.
-    pub(crate) fn remove_expectation(
+    pub(super) fn remove_expectation(
         &mut self,
         key: &ExpectationKey,
         expected_version: Option<u64>,
@@ -69,7 +69,7 @@ pub(super) fn check_expectation_owner(state: &State, owner: &ExpectationOwner) -
     }
 }
 
-pub(crate) fn put_expectation(
+pub(super) fn put_expectation(
     state: &mut State,
     key: &ExpectationKey,
     expectation: &Expectation,
@@ -101,7 +101,7 @@ pub(crate) fn put_expectation(
 }
 
 /// Repeating the command changes nothing, so two primaries cannot both report a state.
-pub(crate) fn advance_deadlines(
+pub(super) fn advance_deadlines(
     state: &mut State,
     key: WatchKey,
     plan: Option<&DeadlinePlan>,

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::changes::{advance_deadlines, put_expectation};
 use crate::{AccountName, DeadlinePlan, Expectation, ExpectationKey, NodeId, Outcome, Rejection, State};
 
 /// A command that concerns expected files.
@@ -33,13 +34,13 @@ impl ExpectationCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
             Self::PutExpectation { key, expectation, expected_version, now_ms } => {
-                super::put_expectation(state, key, expectation, *expected_version, *now_ms)
+                put_expectation(state, key, expectation, *expected_version, *now_ms)
             }
             Self::RemoveExpectation { key, expected_version } => {
                 state.expectations.remove_expectation(key, *expected_version)
             }
             Self::AdvanceDeadlines { account, key, plan, node, now_ms } => {
-                super::advance_deadlines(state, (account.clone(), key.clone()), plan.as_ref(), *node, *now_ms)
+                advance_deadlines(state, (account.clone(), key.clone()), plan.as_ref(), *node, *now_ms)
             }
         }
     }

@@ -24,7 +24,6 @@ use std::ops::Deref;
 use crate::apply::Correction;
 use crate::table::Table;
 
-pub(crate) use changes::{advance_deadlines, put_expectation};
 pub use command::ExpectationCommand;
 pub(crate) use counting::{
     count_expected_arrival, count_expected_deliveries, count_expected_download, count_expected_placement,

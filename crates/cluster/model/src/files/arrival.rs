@@ -1,4 +1,4 @@
-//! The ways in which a file gets a name, and what its transfer records about them. `files/arrivals.rs` has the reactions.
+//! The ways in which a file gets a name, and what its transfer records about them. `arrivals.rs` has the reactions.
 
 use serde::{Deserialize, Serialize};
 

@@ -2,6 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::entries::{change_properties, copy_entry, move_entry};
+use super::lock::{lock_entry, unlock};
+use super::quarantine::end_quarantine;
+use super::storing::{move_file, remove_file};
 use crate::{
     AccountName, BlobId, Command, FilePath, Lock, LockToken, NodeId, Outcome, Protocol, Rejection, Sha256, State,
 };
@@ -62,23 +66,21 @@ pub enum FileCommand {
 impl FileCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
-            Self::RemoveFile { account, path, expected } => super::remove_file(state, account, path, *expected),
+            Self::RemoveFile { account, path, expected } => remove_file(state, account, path, *expected),
             Self::MoveFile { account, from, to, overwrite, now_ms } => {
-                super::move_file(state, account, from, to, *overwrite, *now_ms)
+                move_file(state, account, from, to, *overwrite, *now_ms)
             }
             Self::StoreFile(command) => super::store_file(state, command),
             Self::MakeFolder { account, path, now_ms } => super::make_folder(state, account, path, *now_ms),
             Self::RemoveFolder { account, path, with_contents, now_ms } => {
                 super::remove_folder(state, account, path, *with_contents, *now_ms)
             }
-            Self::MoveEntry(command) => super::move_entry(state, command),
-            Self::CopyEntry(command) => super::copy_entry(state, command),
-            Self::ChangeProperties(command) => super::change_properties(state, command),
-            Self::LockEntry { account, token, lock, now_ms } => {
-                super::lock_entry(state, account, *token, lock, *now_ms)
-            }
-            Self::Unlock { account, token, now_ms } => super::unlock(state, account, *token, *now_ms),
-            Self::EndQuarantine { blob, releases } => super::end_quarantine(state, *blob, *releases),
+            Self::MoveEntry(command) => move_entry(state, command),
+            Self::CopyEntry(command) => copy_entry(state, command),
+            Self::ChangeProperties(command) => change_properties(state, command),
+            Self::LockEntry { account, token, lock, now_ms } => lock_entry(state, account, *token, lock, *now_ms),
+            Self::Unlock { account, token, now_ms } => unlock(state, account, *token, *now_ms),
+            Self::EndQuarantine { blob, releases } => end_quarantine(state, *blob, *releases),
         }
     }
 }

@@ -129,7 +129,7 @@ pub(super) fn let_go_of(state: &mut State, entry: &Entry) {
     }
 }
 
-pub(crate) fn move_entry(state: &mut State, command: &MoveEntry) -> Result<Outcome, Rejection> {
+pub(super) fn move_entry(state: &mut State, command: &MoveEntry) -> Result<Outcome, Rejection> {
     let MoveEntry { account, from, to, replaces, now_ms } = command;
     let entry = state.entry(account, from.as_str()).cloned();
     let entry = entry.ok_or_else(|| NoSuchFile { path: from.clone() })?;
@@ -160,7 +160,7 @@ pub(crate) fn move_entry(state: &mut State, command: &MoveEntry) -> Result<Outco
     Ok(Outcome::Placed { replaced })
 }
 
-pub(crate) fn copy_entry(state: &mut State, command: &CopyEntry) -> Result<Outcome, Rejection> {
+pub(super) fn copy_entry(state: &mut State, command: &CopyEntry) -> Result<Outcome, Rejection> {
     let CopyEntry { account, from, to, replaces, is_shallow, now_ms } = command;
     state.partners.check_open(account)?;
     let entry = state.entry(account, from.as_str()).cloned();
@@ -300,7 +300,7 @@ pub(crate) fn check_room_of(state: &State, at: &OwnedPath<'_>, entry: &Entry) ->
     check_budget(state, at, Footprint::of(entry))
 }
 
-pub(crate) fn change_properties(state: &mut State, command: &ChangeProperties) -> Result<Outcome, Rejection> {
+pub(super) fn change_properties(state: &mut State, command: &ChangeProperties) -> Result<Outcome, Rejection> {
     let ChangeProperties { account, path, client_modified_ms, properties, now_ms } = command;
     state.partners.check_open(account)?;
     let former = match state.entry(account, path) {

@@ -2,10 +2,13 @@
 
 use std::ops::Bound;
 
+use serde::{Deserialize, Serialize};
+
 use super::storing::drop_file;
-use crate::ids::EventId;
+use crate::ids::{BlobId, EventId};
+use crate::names::{AccountName, FilePath};
 use crate::outcome::{Outcome, Rejection};
-use crate::runs::{self, ExpiryKey, FileExpiry, WorkFile};
+use crate::runs::{self, WorkFile};
 use crate::state::State;
 use crate::tracking::{self, Activity, ActivityKind};
 use crate::transfers::Protocol;
@@ -14,6 +17,16 @@ use crate::transfers::Protocol;
 const EXPIRED_MAX: usize = 256;
 /// The number of rows examined for each new one. Rows of files that were deleted early are thus removed faster than they can be added.
 const EXAMINED_ROWS: usize = 3;
+
+/// The time at which a kept file is due, and its name. Contents are part of the key, so that a newer file has a row of its own.
+pub(crate) type ExpiryKey = (u64, BlobId, AccountName, FilePath);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct FileExpiry {
+    /// Tells the kept file from a later copy of the same contents under the same name.
+    pub(crate) arrived_ms: u64,
+    pub(crate) event: EventId,
+}
 
 pub(crate) fn expire_after(state: &mut State, event: EventId, one: &WorkFile, keep_ms: u64) {
     let Some(arrived_ms) = runs::record_of(state, one).map(|row| row.arrived_ms) else { return };

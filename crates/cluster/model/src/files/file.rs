@@ -1,11 +1,11 @@
-//! An account's files, and the contents that they refer to.
+//! The rows of an account's files.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::ids::{BlobId, NodeId, Sha256, TransferId};
+use crate::ids::{BlobId, Sha256, TransferId};
 
 /// The latest time that a file or folder may have: 9999-12-30 00:00 UTC. HTTP, FTP and JSON dates cannot express much later ones.
 pub const TIME_MAX_MS: u64 = 253_402_128_000_000;
@@ -45,18 +45,6 @@ pub type Properties = Option<Arc<BTreeMap<String, String>>>;
 
 pub(crate) fn property_bytes(properties: &Properties) -> u64 {
     properties.iter().flat_map(|all| all.iter()).map(|(name, value)| (name.len() + value.len()) as u64).sum()
-}
-
-/// The stored bytes of a blob, which may be [encrypted](crate::EncryptedBlob), and the nodes that hold a complete, synced copy.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct BlobRecord {
-    pub length: u64,
-    pub sha256: Sha256,
-    /// Nodes with a copy, in ascending order. A removed member stays listed until the backlog has been processed.
-    pub holders: Vec<NodeId>,
-    /// The number of files, unfinished events and multipart uploads that refer to the blob. At 0, the row is removed and the nodes sweep
-    /// the bytes.
-    pub references: u32,
 }
 
 /// The storage used by an account or a folder.

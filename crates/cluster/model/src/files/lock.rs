@@ -146,7 +146,7 @@ impl Files {
     }
 }
 
-pub(crate) fn lock_entry(
+pub(super) fn lock_entry(
     state: &mut State,
     account: &AccountName,
     token: LockToken,
@@ -189,7 +189,7 @@ fn check_lock_limits(state: &State, account: &AccountName, token: LockToken, loc
     Ok(())
 }
 
-pub(crate) fn unlock(
+pub(super) fn unlock(
     state: &mut State,
     account: &AccountName,
     token: LockToken,

@@ -36,7 +36,6 @@ use std::sync::Arc;
 
 use crate::apply::Correction;
 use crate::ids::BlobId;
-use crate::runs::{ExpiryKey, FileExpiry};
 use crate::table::Table;
 
 pub(crate) use arrival::path_before_numbering;
@@ -45,25 +44,23 @@ pub(crate) use arrivals::{Arrival, arrive};
 pub(crate) use budget::{check_growth, check_time};
 pub use command::{ChangeProperties, CopyEntry, FileCommand, FileStored, MoveEntry, PutCondition, Replaces, StoreFile};
 pub(crate) use entries::{
-    change_properties, check_new_folder, check_room_of, copy_entry, keeping, make_folder, move_entry, note_download,
-    remove_folder, replace,
+    check_new_folder, check_room_of, keeping, make_folder, note_download, remove_folder, replace,
 };
-pub(crate) use expiries::{expire_after, expire_files, restore_expiry};
-pub use file::{BlobRecord, FileRecord, Properties, TIME_MAX_MS, Usage};
+pub(crate) use expiries::{ExpiryKey, FileExpiry, expire_after, expire_files, restore_expiry};
+pub use file::{FileRecord, Properties, TIME_MAX_MS, Usage};
 pub use folder::{Entry, Folder, FolderRecord};
 pub(crate) use folder::{Extent, FolderMode, OwnedBlobWalk, Walk};
+pub(crate) use lock::forget_locks;
 pub use lock::{Lock, LockToken, Locks};
-pub(crate) use lock::{forget_locks, lock_entry, unlock};
 pub use numbering::free_name;
 pub(crate) use numbering::{NUMBERED_MAX, Numbering, free_number, unused_name};
 pub use quarantine::QuarantinedFile;
-pub(crate) use quarantine::{end_quarantine, expire_quarantine, quarantine_late_file, quarantine_unscanned, scanned};
+pub(crate) use quarantine::{expire_quarantine, quarantine_late_file, quarantine_unscanned, scanned};
 pub use rejection::FileRejection;
 pub(crate) use shared_folder::{OwnedPath, check_unshared};
 pub use shared_folder::{SharedFolder, has_same_place, shows_digest};
 pub(crate) use storing::{
-    EMPTY_FILE_DELAY_MS, check_file, check_target_besides, drop_file, drop_file_at, move_file, record_file,
-    remove_file, store_file,
+    EMPTY_FILE_DELAY_MS, check_file, check_target_besides, drop_file, drop_file_at, record_file, store_file,
 };
 pub use temporary_names::{TemporaryNames, temporary_names};
 pub use tree::FileTree;

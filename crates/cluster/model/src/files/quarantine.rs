@@ -195,7 +195,7 @@ fn rename_in_runs(state: &mut State, renamed: &mut Renamed) -> Result<(), Reject
     Ok(())
 }
 
-pub(crate) fn end_quarantine(state: &mut State, blob: BlobId, releases: bool) -> Result<Outcome, Rejection> {
+pub(super) fn end_quarantine(state: &mut State, blob: BlobId, releases: bool) -> Result<Outcome, Rejection> {
     let row = state.files.quarantine.get(&blob).ok_or(NoSuchBlob)?;
     let event = state.queue.events().get(&row.event).cloned();
     if let Some(event) = event.as_ref().filter(|event| !matches!(event.state, EventState::Dead { .. })) {

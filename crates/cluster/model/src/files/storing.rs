@@ -6,11 +6,12 @@ use super::arrival::{WayIn, has_arrivals};
 use super::arrivals::{Arrival, arrive};
 use super::budget::{Footprint, check_budget, check_extent, check_time};
 use super::entries::{arrive_renamed, check_place, check_room_of, replace};
-use super::file::{BlobRecord, FileRecord};
+use super::file::FileRecord;
 use super::folder::Entry;
 use super::shared_folder::OwnedPath;
 use super::temporary_names::temporary_names;
 use crate::added::Added;
+use crate::contents::{self, BlobRecord};
 use crate::ids::{EventId, NodeId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath, IntegrationName};
 use crate::outcome::{Outcome, Rejection};
@@ -20,7 +21,7 @@ use crate::state::State;
 use crate::transfers::{self, NameBound, Transfer, TransferState, Undelivered};
 use crate::{
     AccountDisabled, BlobTaken, FileStored, NoSuchAccount, NoSuchFile, PathIsFolder, PutCondition, QuotaBytes,
-    QuotaFiles, StoreFile, contents, legacy, partners, uploads,
+    QuotaFiles, StoreFile, legacy, partners, uploads,
 };
 
 /// Some clients create an empty file before sending its contents. Processing of an empty upload waits this long for the contents.
@@ -276,7 +277,7 @@ pub(crate) fn drop_file_at(state: &mut State, at: &OwnedPath<'_>) {
     state.files.drop_locks_within(at);
 }
 
-pub(crate) fn remove_file(
+pub(super) fn remove_file(
     state: &mut State,
     account: &AccountName,
     path: &FilePath,
@@ -291,7 +292,7 @@ pub(crate) fn remove_file(
 }
 
 /// Only replays old logs; nodes propose `MoveEntry`.
-pub(crate) fn move_file(
+pub(super) fn move_file(
     state: &mut State,
     account: &AccountName,
     from: &FilePath,

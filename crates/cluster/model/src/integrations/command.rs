@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::integration::{note_site, put_integration, remove_integration};
+use super::site_slots::request_site_slots;
 use crate::{Integration, IntegrationName, NodeId, Outcome, Rejection, Sealed, SiteNews, SlotRequest, State};
 
 /// A command that concerns integrations and sites.
@@ -45,17 +47,13 @@ impl IntegrationCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
             Self::PutIntegration { name, integration, expected_version, now_ms } => {
-                super::put_integration(state, name, integration, *expected_version, *now_ms)
+                put_integration(state, name, integration, *expected_version, *now_ms)
             }
-            Self::RemoveIntegration { name, expected_version } => {
-                super::remove_integration(state, name, *expected_version)
-            }
+            Self::RemoveIntegration { name, expected_version } => remove_integration(state, name, *expected_version),
             Self::SealIntegration { name, former, secret } => state.integrations.seal_integration(name, former, secret),
-            Self::RequestSiteSlots { name, version, request } => {
-                super::request_site_slots(state, name, *version, request)
-            }
+            Self::RequestSiteSlots { name, version, request } => request_site_slots(state, name, *version, request),
             Self::NoteSite { name, version, node, news, now_ms } => {
-                super::note_site(state, name, *version, *node, news, *now_ms)
+                note_site(state, name, *version, *node, news, *now_ms)
             }
         }
     }

@@ -79,7 +79,7 @@ impl Integration {
 }
 
 impl Integrations {
-    pub(crate) fn seal_integration(
+    pub(super) fn seal_integration(
         &mut self,
         name: &IntegrationName,
         former: &Sealed,
@@ -92,7 +92,7 @@ impl Integrations {
     }
 }
 
-pub(crate) fn put_integration(
+pub(super) fn put_integration(
     state: &mut State,
     name: &IntegrationName,
     integration: &Integration,
@@ -126,7 +126,7 @@ pub(crate) fn put_integration(
     Ok(Outcome::Version(version))
 }
 
-pub(crate) fn remove_integration(
+pub(super) fn remove_integration(
     state: &mut State,
     name: &IntegrationName,
     expected_version: Option<u64>,
@@ -162,7 +162,7 @@ fn retire_integration(state: &mut State, name: &IntegrationName) -> Result<(), R
     Ok(())
 }
 
-pub(crate) fn note_site(
+pub(super) fn note_site(
     state: &mut State,
     name: &IntegrationName,
     version: u64,

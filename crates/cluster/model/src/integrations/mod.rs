@@ -23,9 +23,7 @@ use crate::table::Table;
 
 pub use command::IntegrationCommand;
 pub use integration::Integration;
-pub(crate) use integration::{note_site, put_integration, remove_integration};
 pub use rejection::IntegrationRejection;
-pub(crate) use site_slots::request_site_slots;
 pub use site_slots::{SiteSlots, SlotRequest, SlotShare};
 pub use site_state::{LoginTurn, SiteFailure, SiteNews, SiteState};
 

@@ -124,7 +124,7 @@ impl Integrations {
     }
 }
 
-pub(crate) fn request_site_slots(
+pub(super) fn request_site_slots(
     state: &mut State,
     name: &IntegrationName,
     version: u64,

@@ -110,18 +110,6 @@ pub struct Leaving {
     pub since_ms: u64,
 }
 
-/// A CA that the cluster trusts for traffic between its nodes.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Authority {
-    /// SHA-256 of the DER form, in lower-case hexadecimal.
-    pub fingerprint: String,
-    pub certificate_pem: String,
-    /// The member that contributed the CA.
-    pub node: Option<NodeId>,
-    pub added_ms: u64,
-}
-
 /// A one-time permission to join. Only the hash of its secret is kept.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

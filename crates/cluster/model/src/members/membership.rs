@@ -49,7 +49,7 @@ impl Members {
     }
 }
 
-pub(crate) fn create_cluster(
+pub(super) fn create_cluster(
     state: &mut State,
     id: u128,
     name: &str,
@@ -67,7 +67,7 @@ pub(crate) fn create_cluster(
     Ok(Outcome::Done)
 }
 
-pub(crate) fn admit_member(state: &mut State, command: &AdmitMember) -> Result<Outcome, Rejection> {
+pub(super) fn admit_member(state: &mut State, command: &AdmitMember) -> Result<Outcome, Rejection> {
     let AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, zone, now_ms } = command;
     // Only the first member joins without a token: `init` proposes it as the cluster's second command.
     if token.is_none() && !state.members.rows.is_empty() {
@@ -125,7 +125,7 @@ pub(crate) fn admit_member(state: &mut State, command: &AdmitMember) -> Result<O
     Ok(Outcome::MemberAdmitted { node, again: false })
 }
 
-pub(crate) fn set_member_zone(
+pub(super) fn set_member_zone(
     state: &mut State,
     node: NodeId,
     zone: Option<&ZoneName>,
@@ -139,7 +139,7 @@ pub(crate) fn set_member_zone(
     Ok(Outcome::Done)
 }
 
-pub(crate) fn remove_member(state: &mut State, node: NodeId, now_ms: u64) -> Result<Outcome, Rejection> {
+pub(super) fn remove_member(state: &mut State, node: NodeId, now_ms: u64) -> Result<Outcome, Rejection> {
     let member = state.members.rows.get(&node).cloned().ok_or(NoSuchMember { node })?;
     state.members.check_others_serve(node)?;
     state.members.check_quorum_without(&member)?;
@@ -166,7 +166,7 @@ pub(crate) fn remove_member(state: &mut State, node: NodeId, now_ms: u64) -> Res
     Ok(Outcome::Done)
 }
 
-pub(crate) fn move_member(state: &mut State, node: NodeId, position: u32) -> Result<Outcome, Rejection> {
+pub(super) fn move_member(state: &mut State, node: NodeId, position: u32) -> Result<Outcome, Rejection> {
     let servers = &mut state.header.servers;
     let from = servers.iter().position(|other| *other == node).ok_or(NoSuchMember { node })?;
     servers.remove(from);
@@ -174,7 +174,7 @@ pub(crate) fn move_member(state: &mut State, node: NodeId, position: u32) -> Res
     Ok(Outcome::Done)
 }
 
-pub(crate) fn node_started(state: &mut State, command: &NodeStarted) -> Result<Outcome, Rejection> {
+pub(super) fn node_started(state: &mut State, command: &NodeStarted) -> Result<Outcome, Rejection> {
     let NodeStarted { node, session, version, mesh_address, admin_url, transfer_url, now_ms } = command;
     let member = state.members.rows.get(node).ok_or(NoSuchMember { node: *node })?;
     let same = member.session == Some(*session);
@@ -197,7 +197,7 @@ pub(crate) fn node_started(state: &mut State, command: &NodeStarted) -> Result<O
     Ok(Outcome::Done)
 }
 
-pub(crate) fn node_lost(
+pub(super) fn node_lost(
     state: &mut State,
     node: NodeId,
     session: SessionId,
@@ -215,7 +215,7 @@ pub(crate) fn node_lost(
     Ok(Outcome::Done)
 }
 
-pub(crate) fn set_member_leaving(
+pub(super) fn set_member_leaving(
     state: &mut State,
     node: NodeId,
     is_leaving: bool,

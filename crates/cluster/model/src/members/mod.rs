@@ -29,17 +29,12 @@ use crate::table::Table;
 
 pub use command::{AdmitMember, MemberCommand, NodeStarted};
 pub use hand_over::{HandOver, HandOverPhase, ReserveAnswer, is_closed_for};
+pub(crate) use join_tokens::expire_join_tokens;
 pub use join_tokens::usable_join_tokens;
-pub(crate) use join_tokens::{create_join_token, expire_join_tokens};
-pub use member::{Authority, Cluster, JoinToken, Leaving, Member, MemberRole, StoppedTm, former_members};
-pub(crate) use membership::{
-    admit_member, create_cluster, move_member, node_lost, node_started, remove_member, set_member_leaving,
-    set_member_zone,
-};
+pub use member::{Cluster, JoinToken, Leaving, Member, MemberRole, StoppedTm, former_members};
 pub use rejection::MemberRejection;
-pub(crate) use reserve::change_reserve;
 pub use reserve::{RESERVE_SILENCE_MS, ReserveChange, ReserveReport, data_digest, reserve_delaying_conversion};
-pub(crate) use roles::{drop_member, make_only_server, set_transaction_manager};
+pub(crate) use roles::{drop_member, make_only_server};
 pub use zone::{ZoneName, ZoneNameError, running_zones};
 
 /// The members of the cluster, readable as a table.

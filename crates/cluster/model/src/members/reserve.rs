@@ -160,7 +160,7 @@ pub fn data_digest(state: &State) -> u64 {
     data.digest()
 }
 
-pub(crate) fn change_reserve(state: &mut State, change: &ReserveChange, now_ms: u64) -> Result<Outcome, Rejection> {
+pub(super) fn change_reserve(state: &mut State, change: &ReserveChange, now_ms: u64) -> Result<Outcome, Rejection> {
     match change {
         ReserveChange::BeginHandOver { reserve } => begin_hand_over(state, *reserve, now_ms),
         ReserveChange::CancelHandOver => state.members.cancel_hand_over(),

@@ -1,11 +1,12 @@
 //! The duties of a member: its place in the order of promotion, its Transaction Manager, and its share of the contents.
 
 use super::Members;
-use super::member::{Authority, Member, MemberRole, StoppedTm};
+use super::member::{Member, MemberRole, StoppedTm};
 use crate::ids::NodeId;
 use crate::outcome::{Outcome, Rejection};
 use crate::parameters::Parameters;
 use crate::state::State;
+use crate::trust::Authority;
 use crate::{legacy, parameter_names};
 
 impl State {
@@ -28,7 +29,7 @@ impl Parameters {
 }
 
 impl Members {
-    pub(crate) fn member_filled(&mut self, node: NodeId) -> Result<Outcome, Rejection> {
+    pub(super) fn member_filled(&mut self, node: NodeId) -> Result<Outcome, Rejection> {
         self.check_member(node)?;
         self.rows.update(&node, |member| member.filling_since_ms = None);
         Ok(Outcome::Done)
@@ -44,7 +45,7 @@ impl Members {
     }
 }
 
-pub(crate) fn set_transaction_manager(
+pub(super) fn set_transaction_manager(
     state: &mut State,
     node: Option<NodeId>,
     is_stopped: bool,

@@ -4,6 +4,7 @@ use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
 
+use super::parameter::set_parameters;
 use crate::{Command, NodeId, Outcome, Rejection, State};
 
 /// A command that concerns parameters.
@@ -17,9 +18,7 @@ pub enum ParameterCommand {
 impl ParameterCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
-            Self::SetParameters { changes, changed_by, now_ms } => {
-                super::set_parameters(state, changes, changed_by, *now_ms)
-            }
+            Self::SetParameters { changes, changed_by, now_ms } => set_parameters(state, changes, changed_by, *now_ms),
         }
     }
 }

@@ -20,8 +20,8 @@ use crate::recovery::FormerCluster;
 use crate::table::Table;
 
 pub use command::{ParameterChange, ParameterChanges, ParameterCommand};
+pub(crate) use parameter::set_without_history;
 pub use parameter::{Parameter, ParameterVersion};
-pub(crate) use parameter::{set_parameters, set_without_history};
 pub use rejection::ParameterRejection;
 
 /// The parameters that have been set, readable as a table.

@@ -92,7 +92,7 @@ impl Parameters {
 }
 
 /// Sets all parameters or none, and returns the version of the last one.
-pub(crate) fn set_parameters(
+pub(super) fn set_parameters(
     state: &mut State,
     changes: &[ParameterChange],
     changed_by: &str,

@@ -26,7 +26,7 @@ impl Partners {
     }
 }
 
-pub(crate) fn put_account(state: &mut State, command: &PutAccount) -> Result<Outcome, Rejection> {
+pub(super) fn put_account(state: &mut State, command: &PutAccount) -> Result<Outcome, Rejection> {
     let PutAccount { name, password, enabled, quota_bytes, quota_files, settings, expected_version, now_ms, .. } =
         command;
     let old = state.partners.accounts.get(name).cloned();
@@ -96,7 +96,7 @@ pub(super) fn password_unless_keys_only(
     password.or_else(none).ok_or(Rejection::Partners(PasswordMissing))
 }
 
-pub(crate) fn remove_account(state: &mut State, name: &AccountName) -> Result<Outcome, Rejection> {
+pub(super) fn remove_account(state: &mut State, name: &AccountName) -> Result<Outcome, Rejection> {
     if !state.partners.accounts.contains(name) {
         return Err(NoSuchAccount { name: name.clone() }.into());
     }

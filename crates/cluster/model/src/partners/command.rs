@@ -2,6 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::account_changes::{put_account, remove_account};
+use super::directory_refusals::directory_answered;
+use super::group::{put_partner_group, remove_partner_group};
+use super::session::open_partner_session;
+use super::ssh::change_ssh_access;
 use crate::{
     AccountName, GroupName, LoginSessionId, Outcome, Password, Rejection, SshAccessChange, SshKey, State,
     StoredSetting, backlog,
@@ -56,25 +61,19 @@ pub enum PartnerCommand {
 impl PartnerCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
-            Self::PutAccount(command) => super::put_account(state, command),
+            Self::PutAccount(command) => put_account(state, command),
             Self::StageAccounts { import, part, accounts, now_ms } => {
                 backlog::stage_part(state, *import, *part, accounts, *now_ms)
             }
-            Self::RemoveAccount { name } => super::remove_account(state, name),
-            Self::PutPartnerGroup(command) => super::put_partner_group(state, command),
-            Self::RemovePartnerGroup { name, expected_version } => {
-                super::remove_partner_group(state, name, *expected_version)
-            }
-            Self::DirectoryAnswered { name, was_right, now_ms } => {
-                super::directory_answered(state, name, *was_right, *now_ms)
-            }
+            Self::RemoveAccount { name } => remove_account(state, name),
+            Self::PutPartnerGroup(command) => put_partner_group(state, command),
+            Self::RemovePartnerGroup { name, expected_version } => remove_partner_group(state, name, *expected_version),
+            Self::DirectoryAnswered { name, was_right, now_ms } => directory_answered(state, name, *was_right, *now_ms),
             // Only valid inside `Attributed`, which writes to the audit log.
             Self::ImportAccounts { .. } => Err(Rejection::NestedCommand),
-            Self::OpenPartnerSession(command) => super::open_partner_session(state, command),
+            Self::OpenPartnerSession(command) => open_partner_session(state, command),
             Self::EndPartnerSession { id } => state.partners.end_session(*id),
-            Self::ChangeSshAccess { account, change, now_ms } => {
-                super::change_ssh_access(state, account, change, *now_ms)
-            }
+            Self::ChangeSshAccess { account, change, now_ms } => change_ssh_access(state, account, change, *now_ms),
         }
     }
 }

@@ -38,7 +38,7 @@ impl Partners {
     }
 }
 
-pub(crate) fn directory_answered(
+pub(super) fn directory_answered(
     state: &mut State,
     name: &AccountName,
     was_right: bool,

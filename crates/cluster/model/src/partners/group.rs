@@ -82,7 +82,7 @@ fn check_partner_integration(state: &State, setting: &StoredSetting) -> Result<(
     Err(NoSuchPartnerIntegration { kind: kind.to_owned(), name: name.clone() }.into())
 }
 
-pub(crate) fn put_partner_group(state: &mut State, command: &PutPartnerGroup) -> Result<Outcome, Rejection> {
+pub(super) fn put_partner_group(state: &mut State, command: &PutPartnerGroup) -> Result<Outcome, Rejection> {
     let PutPartnerGroup { name, settings, quota_bytes, quota_files, expected_version, now_ms } = command;
     let mut group = state.partners.groups.get(name).cloned().unwrap_or_default();
     check_version(*expected_version, group.version)?;
@@ -131,7 +131,7 @@ fn make_shared_folder(state: &mut State, shared: &SharedFolder) {
     }
 }
 
-pub(crate) fn remove_partner_group(
+pub(super) fn remove_partner_group(
     state: &mut State,
     name: &GroupName,
     expected_version: Option<u64>,

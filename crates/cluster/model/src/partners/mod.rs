@@ -30,22 +30,19 @@ use crate::names::{AccountName, GroupName};
 use crate::table::Table;
 
 pub use account::{Account, Accounts};
-pub(crate) use account_changes::{check_same_account, check_version, put_account, remove_account};
+pub(crate) use account_changes::{check_same_account, check_version};
 pub(crate) use account_import::import_accounts;
 pub use account_import::with_accounts;
 pub use account_settings::{AccountSettings, StoredSetting, asks_for_code, scanner_of};
 pub use command::{NewAccount, OpenPartnerSession, PartnerCommand, PutAccount, PutPartnerGroup};
 pub use directory_refusals::DirectoryRefusals;
-pub(crate) use directory_refusals::directory_answered;
 pub(crate) use folder_rights::in_words;
 pub use folder_rights::{FolderRights, Right};
 pub use group::PartnerGroup;
-pub(crate) use group::{put_partner_group, remove_partner_group};
 pub use rejection::PartnerRejection;
-pub(crate) use session::open_partner_session;
 pub use session::{PartnerSession, PartnerSessions};
+pub(crate) use ssh::action_for_access;
 pub use ssh::{PartnerFactor, SshAccessChange, SshKey};
-pub(crate) use ssh::{action_for_access, change_ssh_access};
 
 /// The partners' accounts, groups, keys and sessions.
 #[derive(Clone, Default)]

@@ -87,7 +87,7 @@ impl Deref for PartnerSessions {
 }
 
 impl Partners {
-    pub(crate) fn end_session(&mut self, id: LoginSessionId) -> Result<Outcome, Rejection> {
+    pub(super) fn end_session(&mut self, id: LoginSessionId) -> Result<Outcome, Rejection> {
         self.sessions.remove(id).map(|()| Outcome::Done).ok_or(Rejection::Administrators(NoSuchLoginSession { id }))
     }
 
@@ -108,7 +108,7 @@ impl Partners {
     }
 }
 
-pub(crate) fn open_partner_session(state: &mut State, command: &OpenPartnerSession) -> Result<Outcome, Rejection> {
+pub(super) fn open_partner_session(state: &mut State, command: &OpenPartnerSession) -> Result<Outcome, Rejection> {
     let OpenPartnerSession { id, account, account_version, expires_ms, remote, user_agent, now_ms } = command;
     let row = state.partners.accounts.get(account).ok_or_else(|| NoSuchAccount { name: account.clone() })?;
     if !row.enabled {

@@ -106,7 +106,7 @@ impl Partners {
     }
 }
 
-pub(crate) fn change_ssh_access(
+pub(super) fn change_ssh_access(
     state: &mut State,
     account: &AccountName,
     change: &SshAccessChange,

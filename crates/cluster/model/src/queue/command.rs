@@ -2,6 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::leases::{begin_step, claim, complete, renew_leases};
+use super::operations::{change_events, resubmit_transfer, set_lane};
+use super::publish::publish_events;
 use crate::{
     AccountName, EventId, LaneName, NewEvent, NodeId, Outcome, Rejection, SessionId, State, Step, TransferId,
     WorkResult,
@@ -40,27 +43,21 @@ impl QueueCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
             Self::Claim { node, session, count, steal_after_ms, now_ms } => {
-                super::claim(state, *node, *session, *count, *steal_after_ms, *now_ms)
+                claim(state, *node, *session, *count, *steal_after_ms, *now_ms)
             }
             Self::BeginStep { event, attempt, node, session, step, now_ms } => {
-                super::begin_step(state, (*event, *attempt, *node, *session), *step, *now_ms)
+                begin_step(state, (*event, *attempt, *node, *session), *step, *now_ms)
             }
             Self::RenewLeases { node, session, leases, now_ms } => {
-                super::renew_leases(state, *node, *session, leases, *now_ms)
+                renew_leases(state, *node, *session, leases, *now_ms)
             }
-            Self::Complete { node, session, results, now_ms } => {
-                super::complete(state, *node, *session, results, *now_ms)
-            }
+            Self::Complete { node, session, results, now_ms } => complete(state, *node, *session, results, *now_ms),
             Self::PublishEvents { account, node, events, now_ms } => {
-                super::publish_events(state, account, *node, events, *now_ms)
+                publish_events(state, account, *node, events, *now_ms)
             }
-            Self::ChangeEvents { events, action, now_ms } => super::change_events(state, events, action, *now_ms),
-            Self::SetLane { lane, weight, is_paused, now_ms } => {
-                super::set_lane(state, lane, *weight, *is_paused, *now_ms)
-            }
-            Self::ResubmitTransfer { transfer, node, now_ms } => {
-                super::resubmit_transfer(state, *transfer, *node, *now_ms)
-            }
+            Self::ChangeEvents { events, action, now_ms } => change_events(state, events, action, *now_ms),
+            Self::SetLane { lane, weight, is_paused, now_ms } => set_lane(state, lane, *weight, *is_paused, *now_ms),
+            Self::ResubmitTransfer { transfer, node, now_ms } => resubmit_transfer(state, *transfer, *node, *now_ms),
         }
     }
 }

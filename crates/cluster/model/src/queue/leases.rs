@@ -46,7 +46,7 @@ impl Queue {
     }
 }
 
-pub(crate) fn claim(
+pub(super) fn claim(
     state: &mut State,
     node: NodeId,
     session: SessionId,
@@ -90,7 +90,7 @@ pub(crate) fn claim(
     Ok(Outcome::Claimed { leases, more: state.queue.ready_count() > 0 })
 }
 
-pub(crate) fn begin_step(
+pub(super) fn begin_step(
     state: &mut State,
     (event, attempt, node, session): (EventId, u32, NodeId, SessionId),
     step: u32,
@@ -106,7 +106,7 @@ pub(crate) fn begin_step(
     Ok(Outcome::Done)
 }
 
-pub(crate) fn renew_leases(
+pub(super) fn renew_leases(
     state: &mut State,
     node: NodeId,
     session: SessionId,
@@ -255,7 +255,7 @@ fn was_published_after(
     }
 }
 
-pub(crate) fn complete(
+pub(super) fn complete(
     state: &mut State,
     node: NodeId,
     session: SessionId,

@@ -57,14 +57,11 @@ pub(crate) use journal::drop_journal_entries;
 pub use journal::{EventEnd, Journal, JournalEntry, JournalHeader};
 pub(crate) use lane::lane_or_new;
 pub use lane::{Lane, LaneCounts, LaneTotals, Priority};
-pub(crate) use leases::{
-    MAX_REPORTS, begin_step, came_after, claim, complete, keep_reports, publish_file, record_reports, renew_leases,
-    take_result,
-};
+pub(crate) use leases::{MAX_REPORTS, came_after, keep_reports, publish_file, record_reports, take_result};
 pub use new_event::NewEvent;
-pub(crate) use operations::{change_events, resubmit_transfer, revive_event, set_lane};
+pub(crate) use operations::revive_event;
 pub use payload::{Payload, PayloadFile, WeakPayload};
-pub(crate) use publish::{add_event, announce, announce_file, publish_events};
+pub(crate) use publish::{add_event, announce, announce_file};
 pub use rejection::QueueRejection;
 pub(crate) use timers::run_timers;
 pub use work::{StepReport, StepResult, WorkEnd, WorkItem, WorkResult};

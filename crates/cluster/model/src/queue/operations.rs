@@ -22,7 +22,7 @@ use crate::{
 /// The maximum number of events that one command changes.
 pub(crate) const MAX_CHANGED: usize = 1024;
 
-pub(crate) fn change_events(
+pub(super) fn change_events(
     state: &mut State,
     events: &[EventId],
     action: &EventAction,
@@ -141,7 +141,7 @@ fn only_for_these(steps: &[Step]) -> Arc<Route> {
     Arc::new(Route { steps: steps.to_vec(), ..Route::default() })
 }
 
-pub(crate) fn set_lane(
+pub(super) fn set_lane(
     state: &mut State,
     name: &LaneName,
     weight: Option<u32>,
@@ -165,7 +165,7 @@ pub(crate) fn set_lane(
 
 /// Creates a new event if the contents still exist, so that webhook receivers do not mistake it for a retry of the old one. An existing
 /// dead letter is discarded.
-pub(crate) fn resubmit_transfer(
+pub(super) fn resubmit_transfer(
     state: &mut State,
     id: TransferId,
     node: NodeId,

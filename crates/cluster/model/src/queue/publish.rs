@@ -74,7 +74,7 @@ impl Queue {
     }
 }
 
-pub(crate) fn publish_events(
+pub(super) fn publish_events(
     state: &mut State,
     account: &AccountName,
     node: NodeId,

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::late_changes::{restore_late_files, stage_late_contents};
 use crate::{LateChanges, NodeId, Outcome, Rejection, StageLateContents, State};
 
 /// A command that concerns the restore of late files.
@@ -21,9 +22,9 @@ pub enum RecoveryCommand {
 impl RecoveryCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
-            Self::StageLateContents(command) => super::stage_late_contents(state, command),
+            Self::StageLateContents(command) => stage_late_contents(state, command),
             Self::RestoreLateFiles { cluster, node, changes, now_ms } => {
-                super::restore_late_files(state, (*cluster, *node), &changes.0, *now_ms)
+                restore_late_files(state, (*cluster, *node), &changes.0, *now_ms)
             }
         }
     }

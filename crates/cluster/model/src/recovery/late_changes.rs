@@ -10,8 +10,9 @@ use super::late_files::{
 };
 use super::late_runs::{doubt_steps, end_late_run, put_late_run, start_late_run};
 use super::promotion::{promotion_from, promotions};
+use crate::contents::{self, BlobRecord};
 use crate::encryption::Conversion;
-use crate::files::{self, Arrival, BlobRecord, Entry, WayIn};
+use crate::files::{self, Arrival, Entry, WayIn};
 use crate::ids::{BlobId, NodeId, TransferId, WorkerId};
 use crate::outcome::{Outcome, Rejection};
 use crate::queue::{EventState, StepReport, StepResult};
@@ -20,8 +21,7 @@ use crate::state::State;
 use crate::tracking::{self, TransferChange};
 use crate::transfers::{self, Transfer};
 use crate::{
-    BlobTaken, FileHeld, LateRunMissing, NameTaken, NoSuchBlob, NotTheOldSite, TooManyFiles, contents, expectations,
-    runs,
+    BlobTaken, FileHeld, LateRunMissing, NameTaken, NoSuchBlob, NotTheOldSite, TooManyFiles, expectations, runs,
 };
 
 /// The kind of the entry among a transfer's steps that marks its restore.
@@ -39,7 +39,7 @@ pub fn site_replaced_by_force(state: &State, cluster: u128) -> Result<FormerClus
     former.ok_or(Rejection::Recovery(NotTheOldSite))
 }
 
-pub(crate) fn stage_late_contents(state: &mut State, command: &StageLateContents) -> Result<Outcome, Rejection> {
+pub(super) fn stage_late_contents(state: &mut State, command: &StageLateContents) -> Result<Outcome, Rejection> {
     let StageLateContents { contents, length, sha256, encrypted, .. } = *command;
     let (known, from) = (state.contents.clear_digest(contents), state.contents.blob_of(contents));
     if known.is_some_and(|known| known != (length, sha256)) || (known.is_none() && state.contents.contains(&contents)) {
@@ -87,7 +87,7 @@ fn unstage(state: &mut State, contents: BlobId) {
     }
 }
 
-pub(crate) fn restore_late_files(
+pub(super) fn restore_late_files(
     state: &mut State,
     (cluster, node): (u128, NodeId),
     changes: &[LateChange],

@@ -26,8 +26,8 @@ pub(crate) mod snapshot;
 pub use command::RecoveryCommand;
 pub use former_cluster::{FormerCluster, ROUND_IDS, former_cluster_of, may_have_happened_before, waits_after_restore};
 pub use isolation::{Isolated, check_contact, end_of_isolation, isolated_since_ms};
+pub(crate) use late_changes::expire_staged_contents;
 pub use late_changes::{RESTORE_KIND, site_replaced_by_force};
-pub(crate) use late_changes::{expire_staged_contents, restore_late_files, stage_late_contents};
 pub use late_files::{
     LATE_CHANGES_MAX, LateChange, LateChanges, LateDelivery, LateDeliveryState, LateItem, LateKey, LatePlan,
     LateRecord, LateRemark, LateTables, LateVerdict, OldSiteState, StageLateContents,

@@ -12,10 +12,11 @@ use super::restored::{forget_outdated_rows, hold_pending_work, leave_behind};
 use crate::audit::Origin;
 use crate::command::{Command, EncodedCommand};
 use crate::ids::{BlobId, EventId, NodeId};
-use crate::members::{self, Authority, Member};
+use crate::members::{self, Member};
 use crate::outcome::Rejection;
 use crate::state::State;
 use crate::table::Table;
+use crate::trust::Authority;
 use crate::{RecordOperation, encryption, parameter_names};
 
 /// Describes the promotion of a reserve node.

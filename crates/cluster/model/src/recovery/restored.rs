@@ -11,12 +11,13 @@ use super::restore_point::note_restore_point;
 use crate::audit::Origin;
 use crate::command::{Command, EncodedCommand};
 use crate::ids::{EventId, NodeId, WorkerId};
-use crate::members::{self, Authority, Member, MemberRole};
+use crate::members::{self, Member, MemberRole};
 use crate::outcome::{Outcome, Rejection};
 use crate::queue::{self, EventRecord, EventState, StepReport, StepResult, WorkEnd, WorkResult};
 use crate::state::{Header, State};
 use crate::table::Table;
-use crate::{AdmitMember, RecordOperation, parameter_names, runs, trust};
+use crate::trust::{self, Authority};
+use crate::{AdmitMember, RecordOperation, parameter_names, runs};
 
 /// An upper bound on the number of ids of one kind that a cluster can assign per millisecond.
 const IDS_PER_MS: u64 = 100;

@@ -44,7 +44,7 @@ impl Routes {
 }
 
 /// Stores a route. An empty list of steps removes it.
-pub(crate) fn put_kind_route(
+pub(super) fn put_kind_route(
     state: &mut State,
     (account, kind): (&AccountName, &KindPattern),
     steps: &[Step],

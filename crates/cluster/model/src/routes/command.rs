@@ -2,6 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::changes::put_kind_route;
+use super::schedules::fire_schedule;
+use super::shared_route::change_shared_routes;
 use crate::{
     AccountName, Firing, KindPattern, LaneName, NodeId, Outcome, Priority, Rejection, SharedRouteChange, State, Step,
 };
@@ -28,12 +31,12 @@ pub enum RouteCommand {
 impl RouteCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
-            Self::ChangeSharedRoutes { change, now_ms } => super::change_shared_routes(state, change, *now_ms),
+            Self::ChangeSharedRoutes { change, now_ms } => change_shared_routes(state, change, *now_ms),
             Self::PutKindRoute { account, kind, steps, lane, priority, expected_version } => {
-                super::put_kind_route(state, (account, kind), steps, lane.as_ref(), *priority, *expected_version)
+                put_kind_route(state, (account, kind), steps, lane.as_ref(), *priority, *expected_version)
             }
             Self::FireSchedule { account, kind, firing, node, now_ms } => {
-                super::fire_schedule(state, (account.clone(), kind.clone()), *firing, *node, *now_ms)
+                fire_schedule(state, (account.clone(), kind.clone()), *firing, *node, *now_ms)
             }
         }
     }

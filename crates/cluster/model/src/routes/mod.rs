@@ -30,20 +30,19 @@ use crate::table::Table;
 
 pub use action::ActionKind;
 pub(crate) use action::NamingFields;
-pub(crate) use changes::{check_steps, put_kind_route};
+pub(crate) use changes::check_steps;
 pub use command::RouteCommand;
 pub use rejection::RouteRejection;
 pub use route::{Route, Step, Webhook};
 pub(crate) use routing::{
     RoutePlan, Routing, check_plan, hand_over_mark, plan_new_name, plan_route, plan_to_wait, start_route,
 };
-pub(crate) use schedules::fire_schedule;
 pub use schedules::{Firing, Schedule, ScheduleRun, active_run};
 pub use selector::{RouteInput, Selector, TimeWindow, file_routes, matches_pattern, matching_route};
+pub(crate) use shared_route::settle_shared_schedule;
 pub use shared_route::{
     SHARED_ROUTE_NAMES_MAX, SHARED_ROUTES_MAX, SharedRoute, SharedRouteChange, accounts_of_route, shared_routes_of,
 };
-pub(crate) use shared_route::{change_shared_routes, settle_shared_schedule};
 pub use unrouted::{UnroutedFiles, check_routable};
 pub(crate) use unrouted::{all_routes_of, passing_steps, why_never_routed, why_unrouted};
 pub(crate) use version::changed_route;

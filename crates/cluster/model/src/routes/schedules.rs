@@ -73,7 +73,7 @@ pub fn active_run<'a>(state: &'a State, schedule: &Schedule) -> Option<&'a Event
     (!matches!(event.state, EventState::Dead { .. } | EventState::OutcomeUnknown { .. })).then_some(event)
 }
 
-pub(crate) fn fire_schedule(
+pub(super) fn fire_schedule(
     state: &mut State,
     key: (AccountName, KindPattern),
     firing: Firing,

@@ -168,7 +168,7 @@ pub fn accounts_of_route<'a>(state: &'a State, row: &'a SharedRoute) -> impl Ite
     state.partners.accounts().values().filter(applies).map(|account| &account.name)
 }
 
-pub(crate) fn change_shared_routes(
+pub(super) fn change_shared_routes(
     state: &mut State,
     change: &SharedRouteChange,
     now_ms: u64,

@@ -8,30 +8,21 @@ use super::Runs;
 use super::deliveries::report_deliveries;
 use super::fetched::{note_downloads, store_fetched};
 use super::lost_reports::keep_spare_report;
-use super::run::{Inputs, RouteRun, RunChange, RunFailure, StepProgress, WorkFile, reservations};
+use super::results::{hold_result, release_results};
+use super::run::{RouteRun, RunChange, RunFailure, StepProgress, WorkFile, reservations};
 use super::work_area::Placement;
-use super::work_area_changes::{
-    conclude, remember_placements, remove_unless_copy, rename_in_work_area, with_distinct_names,
-};
-use crate::files::{self, Arrival, BlobRecord, Extent, FileRecord, Numbering, WayIn};
-use crate::ids::{BlobId, EventId, NodeId};
+use super::work_area_changes::{conclude, remember_placements, remove_unless_copy, rename_in_work_area};
+use super::work_files::{Naming, check_run_paths, drop_work_files, give_name, record_of, remove_name, set_work_files};
+use crate::files::{self, WayIn};
+use crate::ids::{BlobId, EventId};
 use crate::legacy::{self, LegacyRunChange};
-use crate::limits::Limits;
 use crate::names::{AccountName, FilePath};
 use crate::outcome::{Outcome, Rejection};
 use crate::queue::{self, EventRecord, EventState, FileSubject};
 use crate::recovery::LateRun;
-use crate::routes::{Routing, Step};
+use crate::routes::Step;
 use crate::state::State;
-use crate::{BlobTaken, ChangeRun, RunPathsTooLong, TooManyFiles, as2, contents, partners, transfers};
-
-/// Tracks the names that one command assigns to files.
-#[derive(Default)]
-pub(crate) struct Naming {
-    numbering: Numbering,
-    /// The receiving accounts. Their budgets are checked at the end, because a step that moves files does not increase the total.
-    owners: BTreeSet<AccountName>,
-}
+use crate::{ChangeRun, as2, partners, transfers};
 
 impl Runs {
     fn begin_uploads(&mut self, event: EventId, step: u32, generation: u32) -> Result<(), Rejection> {
@@ -77,7 +68,7 @@ impl Runs {
     }
 }
 
-pub(crate) fn change_run(state: &mut State, command: &ChangeRun) -> Result<Outcome, Rejection> {
+pub(super) fn change_run(state: &mut State, command: &ChangeRun) -> Result<Outcome, Rejection> {
     let ChangeRun { event, attempt, node, session, step, change, now_ms } = command;
     let event = state.queue.check_lease(*event, *attempt, *node, *session)?.0.clone();
     if event.next_step > *step {
@@ -180,62 +171,6 @@ fn apply_run_change(
     Ok(())
 }
 
-fn hold_result(state: &mut State, event: EventId, result: &WorkFile, holders: &[NodeId]) -> Result<(), Rejection> {
-    let FileSubject { blob, length, sha256, .. } = result.file;
-    let last = state.runs.results.range((event, 0)..=(event, u32::MAX)).next_back();
-    if state.contents.has_contents(blob) {
-        let is_repeated = last.is_some_and(|(_, last)| last == result);
-        return if is_repeated { Ok(()) } else { Err(BlobTaken { blob }.into()) };
-    }
-    let index = last.map_or(0, |((_, index), _)| index + 1);
-    check_run_files(state, index as usize + 1)?;
-    let holders = contents::check_holders(state, holders)?;
-    state.contents.insert(blob, BlobRecord { length, sha256, holders, references: 1 });
-    state.runs.results.insert((event, index), result.clone());
-    Ok(())
-}
-
-fn release_results(
-    state: &mut State,
-    event: &EventRecord,
-    step: u32,
-    inputs: Inputs,
-    naming: &mut Naming,
-) -> Result<(), Rejection> {
-    let (mut files, has_work_area) = (state.runs.work_files(event), event.route.has_work_area());
-    let had_files = !files.is_empty();
-    if inputs == Inputs::Removed && !has_work_area {
-        files.iter().for_each(|one| remove_name(state, one));
-    }
-    if inputs != Inputs::Included {
-        files.clear();
-    }
-    let results = state.runs.results.range((event.id, 0)..=(event.id, u32::MAX));
-    let results: Vec<_> = results.map(|(_, result)| result.clone()).collect();
-    check_run_paths(state, files.iter().chain(&results).map(|one| &one.file.path))?;
-    let kept = files.len();
-    for result in results {
-        if let Some(Step::Scan { scanner }) = event.route.steps.get(step as usize + 1) {
-            state.contents.hold(result.file.blob, scanner.clone());
-        }
-        files.push(if has_work_area {
-            result
-        } else {
-            give_name(state, (WayIn::Step, Some(event)), result, None, false, naming)?
-        });
-    }
-    if has_work_area {
-        files = with_distinct_names(files);
-    }
-    if had_files && files.is_empty() {
-        transfers::note_nothing_left(state, event, step);
-    }
-    transfers::note_results(state, event, &files[kept..], inputs != Inputs::Included);
-    set_work_files(state, event.id, files)?;
-    drop_results(state, event.id);
-    Ok(())
-}
-
 fn place_files(
     state: &mut State,
     (way, event): (WayIn, &EventRecord),
@@ -319,21 +254,6 @@ fn reserve(state: &mut State, event: EventId, files: &[WorkFile]) -> Result<(), 
     Ok(())
 }
 
-fn check_run_files(state: &State, files: usize) -> Result<(), Rejection> {
-    let limit = state.limits.run_files;
-    if files > limit { Err(TooManyFiles { limit: limit as u64 }.into()) } else { Ok(()) }
-}
-
-pub(crate) fn check_run_paths<'a>(state: &State, paths: impl Iterator<Item = &'a FilePath>) -> Result<(), Rejection> {
-    let extents = paths.map(|path| Extent::of(path.as_str()));
-    let (names, bytes) = extents.fold((0, 0), |sum, one| (sum.0 + one.names as usize, sum.1 + one.bytes as usize));
-    let Limits { run_path_names, run_path_bytes, .. } = state.limits;
-    if (names > run_path_names || bytes > run_path_bytes) && legacy::has_limits(state) {
-        return Err(RunPathsTooLong { names: run_path_names as u64, bytes: run_path_bytes as u64 }.into());
-    }
-    Ok(())
-}
-
 /// Each file of a set may have started its own run of the same waiting route. One run takes over the set, and the others end without
 /// files.
 fn take_over(state: &mut State, event: &EventRecord, file: &FileSubject) -> Result<(), Rejection> {
@@ -351,82 +271,6 @@ fn take_over(state: &mut State, event: &EventRecord, file: &FileSubject) -> Resu
     match other.filter(is_twin).map(|other| other.id) {
         Some(other) if waits_first => set_work_files(state, other, Vec::new()),
         _ => Ok(()),
-    }
-}
-
-pub(crate) fn record_of<'a>(state: &'a State, one: &WorkFile) -> Option<&'a FileRecord> {
-    state.file(&one.account, &one.file.path).filter(|row| row.blob == one.file.blob)
-}
-
-/// Removes a file's name, unless a newer file now has it.
-pub(crate) fn remove_name(state: &mut State, one: &WorkFile) {
-    if record_of(state, one).is_some() {
-        files::drop_file(state, &one.account, &one.file.path);
-    }
-}
-
-/// Makes a file visible under a name. If the name is taken and the existing file may not be replaced, a number is added to the name.
-pub(crate) fn give_name(
-    state: &mut State,
-    (way, run): (WayIn, Option<&EventRecord>),
-    mut one: WorkFile,
-    original: Option<FileRecord>,
-    replaces: bool,
-    naming: &mut Naming,
-) -> Result<WorkFile, Rejection> {
-    let FileSubject { blob, length, sha256, transfer, .. } = one.file;
-    let sent_as = one.file.path.clone();
-    if !replaces {
-        one.file.path = files::unused_name(state, &mut naming.numbering, (&one.account, &one.file.path), blob)?;
-    }
-    files::check_target_besides(state, &one.account, &one.file.path, length, 0)?;
-    naming.owners.insert(state.owner_of(&one.account, one.file.path.as_str()));
-    let (client_modified_ms, properties) =
-        original.map(|row| (row.client_modified_ms, row.properties)).unwrap_or_default();
-    let arrived_ms = state.header.clock_ms;
-    let record =
-        FileRecord { blob, length, sha256, arrived_ms, transfer, client_modified_ms, fetched_ms: None, properties };
-    let sender = run.map_or(&one.account, |run| &run.account);
-    let arrival = Arrival::new(way, &one.account, &one.file.path, record, arrived_ms);
-    files::arrive(state, &Arrival { sender, run, sent_as: &sent_as, ..arrival }, Routing::None);
-    Ok(one)
-}
-
-pub(crate) fn set_work_files(state: &mut State, event: EventId, files: Vec<WorkFile>) -> Result<(), Rejection> {
-    check_run_files(state, files.len())?;
-    let blob = |one: &WorkFile| one.file.blob;
-    let is_same = |former: &Vec<WorkFile>| former.iter().map(blob).eq(files.iter().map(blob));
-    if !(state.runs.files.get(&event).is_some_and(is_same) && legacy::has_limits(state)) {
-        files.iter().for_each(|one| state.contents.refer_to(one.file.blob));
-        drop_work_files(state, event);
-    }
-    state.runs.update_run(event, |_| ());
-    state.runs.files.insert(event, files);
-    Ok(())
-}
-
-fn drop_work_files(state: &mut State, event: EventId) {
-    if let Some(files) = state.runs.files.remove(&event) {
-        contents::release_contents(state, files.iter().map(|one| one.file.blob).collect());
-    }
-}
-
-/// Drops the results, which belong to the attempt that produced them.
-pub(crate) fn drop_results(state: &mut State, event: EventId) {
-    let results = state.runs.results.range((event, 0)..=(event, u32::MAX));
-    let (keys, blobs): (Vec<_>, Vec<_>) = results.map(|(key, one)| (*key, one.file.blob)).unzip();
-    keys.iter().for_each(|key| drop(state.runs.results.remove(key)));
-    contents::release_contents(state, blobs);
-}
-
-pub(crate) fn forget_run(state: &mut State, event: EventId) {
-    if state.runs.rows.remove(&event).is_some() {
-        drop_results(state, event);
-        drop_work_files(state, event);
-        state.runs.placements.remove(&event);
-        state.runs.forget_deliveries(event, 0);
-        as2::close_as2_dispatches(state, event);
-        state.runs.downloads.remove(&event);
     }
 }
 

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::changes::change_run;
 use crate::{AccountName, EventId, FilePath, NodeId, Outcome, Rejection, RunChange, SessionId, State, queue};
 
 /// A command that concerns runs of routes.
@@ -16,7 +17,7 @@ impl RunCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
             Self::PublishFile(command) => queue::publish_file(state, command),
-            Self::ChangeRun(command) => super::change_run(state, command),
+            Self::ChangeRun(command) => change_run(state, command),
         }
     }
 }

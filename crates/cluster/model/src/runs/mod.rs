@@ -4,6 +4,8 @@
 //! |---|---|
 //! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `run`, `changes` | the state of a run, and the changes that its steps make |
+//! | `work_files` | the files that a run works on |
+//! | `results` | the results of a step, until it ends |
 //! | `deliveries` | steps that have several files in flight |
 //! | `work_area`, `work_area_changes` | files that exist only in a run |
 //! | `fetched` | files fetched from sites |
@@ -20,21 +22,20 @@ mod fetched;
 mod file_fault;
 mod lost_reports;
 mod rejection;
+mod results;
 mod run;
 pub(crate) mod snapshot;
 mod test_runs;
 mod work_area;
 mod work_area_changes;
+mod work_files;
 
 use crate::apply::Correction;
 use crate::ids::{EventId, Sha256};
 use crate::names::AccountName;
 use crate::table::Table;
 
-pub(crate) use changes::{
-    Naming, begin_failure_branch, change_run, check_run_paths, drop_results, end_failure_branch, forget_run, give_name,
-    record_of, remove_name, set_work_files,
-};
+pub(crate) use changes::{begin_failure_branch, end_failure_branch};
 pub use command::{ChangeRun, PublishFile, RunCommand};
 pub use current_route::is_current_route_of;
 pub(crate) use current_route::retry_with_current_route;
@@ -43,15 +44,17 @@ pub(crate) use deliveries::{report_deliveries, resolve_deliveries};
 pub use file_fault::{FileFault, failure_for_partner, file_fault};
 pub(crate) use lost_reports::record_spare_reports;
 pub use rejection::RunRejection;
+pub(crate) use results::drop_results;
 pub(crate) use run::RouteRun;
 pub use run::{
     DOWNLOADS_MAX, FetchedFile, Inputs, RUN_FILES_MAX, RemoteFate, RunChange, RunFailure, StepProgress, WorkFile,
     reserved_files,
 };
 pub use test_runs::TestSubject;
+pub(crate) use work_area::RunPlacements;
 pub use work_area::{Conclusion, Original, OriginalFate, is_in_folder, is_placed, is_same_place, pending_expiries};
-pub(crate) use work_area::{ExpiryKey, FileExpiry, RunPlacements};
 pub(crate) use work_area_changes::files_for_quarantine;
+pub(crate) use work_files::{Naming, check_run_paths, forget_run, give_name, record_of, remove_name, set_work_files};
 
 /// The state of each run between its steps, and the counters and fetched files that outlast a run.
 #[derive(Clone, Default)]

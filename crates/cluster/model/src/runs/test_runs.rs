@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
-use super::changes::{begin_failure_branch, drop_results};
-use crate::files::{self, Arrival, BlobRecord, FileRecord, WayIn};
+use super::changes::begin_failure_branch;
+use super::results::drop_results;
+use crate::contents::BlobRecord;
+use crate::files::{self, Arrival, FileRecord, WayIn};
 use crate::ids::{EventId, NodeId, SessionId, TransferId};
 use crate::names::{AccountName, KindPattern, LaneName};
 use crate::outcome::Rejection;

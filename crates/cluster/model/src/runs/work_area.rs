@@ -57,16 +57,6 @@ pub struct Conclusion {
     pub keep_ms: Option<u64>,
 }
 
-/// The time at which a kept file is due, and its name. Contents are part of the key, so that a newer file has a row of its own.
-pub(crate) type ExpiryKey = (u64, BlobId, AccountName, FilePath);
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct FileExpiry {
-    /// Tells the kept file from a later copy of the same contents under the same name.
-    pub(crate) arrived_ms: u64,
-    pub(crate) event: EventId,
-}
-
 impl Step {
     pub fn is_afterwards(&self) -> bool {
         matches!(self, Self::Action { kind: ActionKind::Afterwards, .. })

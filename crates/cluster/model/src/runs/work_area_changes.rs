@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Runs;
-use super::changes::{Naming, check_run_paths, give_name, record_of, remove_name, set_work_files};
 use super::run::WorkFile;
 use super::work_area::{
     Conclusion, Original, OriginalFate, Placement, RunPlacements, is_placed, is_same_place, placement, placement_key,
 };
+use super::work_files::{Naming, check_run_paths, give_name, record_of, remove_name, set_work_files};
 use crate::files::{self, FileRecord, WayIn};
 use crate::ids::{BlobId, EventId};
 use crate::names::FilePath;

@@ -117,7 +117,7 @@ impl Tracking {
         self.feed.last().map_or(0, |(position, _)| *position)
     }
 
-    pub(crate) fn feed_read(
+    pub(super) fn feed_read(
         &mut self,
         reader: &IntegrationName,
         position: u64,

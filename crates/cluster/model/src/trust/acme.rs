@@ -132,7 +132,7 @@ impl AcmeCertificate {
     }
 }
 
-pub(crate) fn change_acme_certificate(
+pub(super) fn change_acme_certificate(
     state: &mut State,
     alias: &String,
     change: &AcmeChange,

@@ -1,10 +1,12 @@
 //! The CAs that the cluster trusts, the certificates of its nodes, and revocations.
 
+use std::hash::Hash;
+
 use serde::{Deserialize, Serialize};
 
 use super::Trust;
 use crate::ids::{NodeId, SessionId};
-use crate::members::{Authority, Member};
+use crate::members::Member;
 use crate::outcome::{Outcome, Rejection};
 use crate::sealed::Sealed;
 use crate::state::State;
@@ -71,8 +73,20 @@ pub struct SecretRotation {
     pub finished_ms: Option<u64>,
 }
 
+/// A CA that the cluster trusts for traffic between its nodes.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Authority {
+    /// SHA-256 of the DER form, in lower-case hexadecimal.
+    pub fingerprint: String,
+    pub certificate_pem: String,
+    /// The member that contributed the CA.
+    pub node: Option<NodeId>,
+    pub added_ms: u64,
+}
+
 impl Trust {
-    pub(crate) fn trust_authority(&mut self, authority: &Authority) -> Result<Outcome, Rejection> {
+    pub(super) fn trust_authority(&mut self, authority: &Authority) -> Result<Outcome, Rejection> {
         self.check_room_for(authority)?;
         self.authorities.insert(authority.fingerprint.clone(), authority.clone());
         Ok(Outcome::Done)
@@ -117,7 +131,7 @@ impl Trust {
     }
 }
 
-pub(crate) fn replace_authority(
+pub(super) fn replace_authority(
     state: &mut State,
     node: NodeId,
     authority: &Authority,
@@ -131,7 +145,7 @@ pub(crate) fn replace_authority(
     Ok(Outcome::Done)
 }
 
-pub(crate) fn distrust_authority(state: &mut State, fingerprint: &str, force: bool) -> Result<Outcome, Rejection> {
+pub(super) fn distrust_authority(state: &mut State, fingerprint: &str, force: bool) -> Result<Outcome, Rejection> {
     let fingerprint = fingerprint.to_owned();
     if !state.trust.authorities.contains(&fingerprint) {
         return Err(NoSuchAuthority { fingerprint }.into());
@@ -169,7 +183,7 @@ pub(crate) fn forget_trust_of(state: &mut State, member: &Member) {
     state.trust.forget_adoption_of(member.id);
 }
 
-pub(crate) fn report_certificates(
+pub(super) fn report_certificates(
     state: &mut State,
     node: NodeId,
     session: SessionId,
@@ -193,7 +207,7 @@ pub(crate) fn report_certificates(
     Ok(Outcome::Done)
 }
 
-pub(crate) fn revoke_certificate(
+pub(super) fn revoke_certificate(
     state: &mut State,
     serial: &String,
     subject: &str,

@@ -2,6 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::acme::change_acme_certificate;
+use super::certificates::{distrust_authority, replace_authority, report_certificates, revoke_certificate};
+use super::host_keys::change_ssh_host_keys;
+use super::secret::{finish_rotation, rotate_secret, secret_adopted};
 use crate::{
     AcmeChange, Authority, CertificateRecord, NodeId, Outcome, Rejection, Sealed, SessionId, SshHostKeyChange, State,
 };
@@ -38,26 +42,22 @@ impl TrustCommand {
         match self {
             Self::TrustAuthority { authority } => state.trust.trust_authority(authority),
             Self::ReportCertificates { node, session, certificates, now_ms } => {
-                super::report_certificates(state, *node, *session, certificates, *now_ms)
+                report_certificates(state, *node, *session, certificates, *now_ms)
             }
             Self::RevokeCertificate { serial, subject, reason, not_after_ms, now_ms } => {
-                super::revoke_certificate(state, serial, subject, reason, *not_after_ms, *now_ms)
+                revoke_certificate(state, serial, subject, reason, *not_after_ms, *now_ms)
             }
-            Self::ReplaceAuthority { node, authority, now_ms } => {
-                super::replace_authority(state, *node, authority, *now_ms)
-            }
-            Self::DistrustAuthority { fingerprint, force } => super::distrust_authority(state, fingerprint, *force),
+            Self::ReplaceAuthority { node, authority, now_ms } => replace_authority(state, *node, authority, *now_ms),
+            Self::DistrustAuthority { fingerprint, force } => distrust_authority(state, fingerprint, *force),
             Self::RotateSecret { fingerprint, previous, sealed, now_ms } => {
-                super::rotate_secret(state, fingerprint, previous, sealed, *now_ms)
+                rotate_secret(state, fingerprint, previous, sealed, *now_ms)
             }
-            Self::SecretAdopted { node, fingerprint } => super::secret_adopted(state, *node, fingerprint),
-            Self::FinishRotation { fingerprint, force, now_ms } => {
-                super::finish_rotation(state, fingerprint, *force, *now_ms)
-            }
+            Self::SecretAdopted { node, fingerprint } => secret_adopted(state, *node, fingerprint),
+            Self::FinishRotation { fingerprint, force, now_ms } => finish_rotation(state, fingerprint, *force, *now_ms),
             Self::ChangeAcmeCertificate { alias, change, now_ms } => {
-                super::change_acme_certificate(state, alias, change, *now_ms)
+                change_acme_certificate(state, alias, change, *now_ms)
             }
-            Self::ChangeSshHostKeys { change, now_ms } => super::change_ssh_host_keys(state, change, *now_ms),
+            Self::ChangeSshHostKeys { change, now_ms } => change_ssh_host_keys(state, change, *now_ms),
         }
     }
 }

@@ -43,7 +43,7 @@ pub enum SshHostKeyChange {
     },
 }
 
-pub(crate) fn change_ssh_host_keys(
+pub(super) fn change_ssh_host_keys(
     state: &mut State,
     change: &SshHostKeyChange,
     now_ms: u64,

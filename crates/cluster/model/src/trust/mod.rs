@@ -19,22 +19,17 @@ pub(crate) mod snapshot;
 
 use crate::apply::Correction;
 use crate::ids::NodeId;
-use crate::members::Authority;
 use crate::table::Table;
 
-pub(crate) use acme::change_acme_certificate;
 pub use acme::{
     AcmeAnswer, AcmeCertificate, AcmeChallenge, AcmeChange, AcmeExternalAccount, AcmeFailure, AcmeIssue, AcmeSettings,
 };
-pub use certificates::{CertificateRecord, Revocation, SecretRotation, authorities_gone_with};
-pub(crate) use certificates::{
-    distrust_authority, forget_trust_of, replace_authority, report_certificates, revoke_certificate,
-};
+pub(crate) use certificates::forget_trust_of;
+pub use certificates::{Authority, CertificateRecord, Revocation, SecretRotation, authorities_gone_with};
 pub use command::TrustCommand;
+pub(crate) use host_keys::action_for_host_keys;
 pub use host_keys::{SshHostKey, SshHostKeyChange};
-pub(crate) use host_keys::{action_for_host_keys, change_ssh_host_keys};
 pub use rejection::TrustRejection;
-pub(crate) use secret::{finish_rotation, rotate_secret, secret_adopted};
 
 /// The CAs, certificates and keys by which nodes and clients recognise the cluster.
 #[derive(Clone, Default)]

@@ -17,7 +17,7 @@ impl Trust {
     }
 }
 
-pub(crate) fn rotate_secret(
+pub(super) fn rotate_secret(
     state: &mut State,
     fingerprint: &str,
     previous: &str,
@@ -47,7 +47,7 @@ pub(crate) fn rotate_secret(
     Ok(Outcome::Done)
 }
 
-pub(crate) fn secret_adopted(state: &mut State, node: NodeId, fingerprint: &String) -> Result<Outcome, Rejection> {
+pub(super) fn secret_adopted(state: &mut State, node: NodeId, fingerprint: &String) -> Result<Outcome, Rejection> {
     state.members.check_member(node)?;
     let adopted = state.trust.secret_rotations.update(fingerprint, |row| {
         if let Err(position) = row.adopted.binary_search(&node) {
@@ -57,7 +57,7 @@ pub(crate) fn secret_adopted(state: &mut State, node: NodeId, fingerprint: &Stri
     adopted.map(|()| Outcome::Done).ok_or_else(|| Rejection::Trust(NoRotation { fingerprint: fingerprint.clone() }))
 }
 
-pub(crate) fn finish_rotation(
+pub(super) fn finish_rotation(
     state: &mut State,
     fingerprint: &String,
     force: bool,

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::parts::{append_to_upload, cancel_upload, finish_upload, join_uploads, open_upload, set_upload_length};
 use crate::{
     AccountName, BlobId, EncodedCommand, FilePath, NodeId, Outcome, PutCondition, Rejection, Sha256, State, UploadId,
 };
@@ -36,12 +37,12 @@ pub enum UploadCommand {
 impl UploadCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
-            Self::OpenUpload(command) => super::open_upload(state, command),
-            Self::AppendToUpload(command) => super::append_to_upload(state, command),
-            Self::FinishUpload { account, id, file } => super::finish_upload(state, account, *id, file),
-            Self::CancelUpload { account, id } => super::cancel_upload(state, account, *id),
-            Self::SetUploadLength { account, id, length } => super::set_upload_length(state, account, *id, *length),
-            Self::JoinUploads(command) => super::join_uploads(state, command),
+            Self::OpenUpload(command) => open_upload(state, command),
+            Self::AppendToUpload(command) => append_to_upload(state, command),
+            Self::FinishUpload { account, id, file } => finish_upload(state, account, *id, file),
+            Self::CancelUpload { account, id } => cancel_upload(state, account, *id),
+            Self::SetUploadLength { account, id, length } => set_upload_length(state, account, *id, *length),
+            Self::JoinUploads(command) => join_uploads(state, command),
         }
     }
 }

@@ -26,10 +26,7 @@ pub use attempt::{attempt_rows, is_being_replaced, is_free_or_has};
 pub(crate) use attempt::{cancel_for_administrator, end_attempts};
 pub use command::{AppendToUpload, JoinUploads, OpenUpload, UploadCommand};
 pub use parts::has_spare_uploads;
-pub(crate) use parts::{
-    append_to_upload, cancel_upload, drop_uploads_of, expire_uploads, finish_upload, join_uploads, open_upload,
-    set_upload_length,
-};
+pub(crate) use parts::{drop_uploads_of, expire_uploads};
 pub use rejection::UploadRejection;
 pub use upload::{LENGTH_UNKNOWN, PartialUpload, UPLOAD_PARTS_MAX, UploadId, UploadPart, shared_partial_bytes};
 

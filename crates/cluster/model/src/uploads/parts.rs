@@ -4,14 +4,15 @@ use super::Uploads;
 use super::attempt::{check_marks, lapsed};
 use super::upload::{FINISHED_UPLOADS_MAX, LENGTH_UNKNOWN, PartialUpload, UPLOAD_PARTS_MAX, UploadId, UploadPart};
 use crate::command::EncodedCommand;
-use crate::files::{self, BlobRecord, WayIn};
+use crate::contents::{self, BlobRecord};
+use crate::files::{self, WayIn};
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::parameters::Parameters;
 use crate::state::State;
 use crate::{
     AppendToUpload, BlobTaken, FileStored, JoinUploads, NoSuchUpload, OpenUpload, PutCondition, TooManyParts,
-    TooManyUploads, UploadChecksum, UploadLength, UploadOffset, contents, legacy, parameter_names,
+    TooManyUploads, UploadChecksum, UploadLength, UploadOffset, legacy, parameter_names,
 };
 
 /// The maximum number of uploads that one command expires. Any others are expired by later ticks.
@@ -42,7 +43,7 @@ impl Uploads {
     }
 }
 
-pub(crate) fn open_upload(state: &mut State, command: &OpenUpload) -> Result<Outcome, Rejection> {
+pub(super) fn open_upload(state: &mut State, command: &OpenUpload) -> Result<Outcome, Rejection> {
     let OpenUpload { account, id, path, length, sha256, condition, expires_ms, now_ms } = command;
     if let Some(row) = state.uploads.upload(account, *id) {
         // A long-running attempt renews its row.
@@ -79,7 +80,7 @@ pub fn has_spare_uploads(state: &State, account: &AccountName) -> bool {
     open < limit / 2
 }
 
-pub(crate) fn append_to_upload(state: &mut State, command: &AppendToUpload) -> Result<Outcome, Rejection> {
+pub(super) fn append_to_upload(state: &mut State, command: &AppendToUpload) -> Result<Outcome, Rejection> {
     let AppendToUpload { account, id, offset, blob, length, sha256, holders, expires_ms, now_ms } = command;
     let row = state.uploads.upload(account, *id).ok_or(NoSuchUpload { id: *id })?;
     let here = row.offset();
@@ -122,7 +123,7 @@ pub(crate) fn append_to_upload(state: &mut State, command: &AppendToUpload) -> R
 }
 
 /// Completes an upload: atomically records the file and removes the parts.
-pub(crate) fn finish_upload(
+pub(super) fn finish_upload(
     state: &mut State,
     account: &AccountName,
     id: UploadId,
@@ -180,7 +181,7 @@ pub(crate) fn finish_upload(
     Ok(outcome)
 }
 
-pub(crate) fn cancel_upload(state: &mut State, account: &AccountName, id: UploadId) -> Result<Outcome, Rejection> {
+pub(super) fn cancel_upload(state: &mut State, account: &AccountName, id: UploadId) -> Result<Outcome, Rejection> {
     if !state.uploads.contains(&(account.clone(), id)) {
         return Err(NoSuchUpload { id }.into());
     }
@@ -243,7 +244,7 @@ fn drop_parts(state: &mut State, account: &AccountName, parts: &[UploadPart]) {
     }
 }
 
-pub(crate) fn set_upload_length(
+pub(super) fn set_upload_length(
     state: &mut State,
     account: &AccountName,
     id: UploadId,
@@ -263,7 +264,7 @@ pub(crate) fn set_upload_length(
 }
 
 /// Moves the parts to the joined upload. No bytes are copied, and the quota counts them as before.
-pub(crate) fn join_uploads(state: &mut State, command: &JoinUploads) -> Result<Outcome, Rejection> {
+pub(super) fn join_uploads(state: &mut State, command: &JoinUploads) -> Result<Outcome, Rejection> {
     let JoinUploads { account, id, path, pieces, sha256, condition, expires_ms, now_ms } = command;
     if state.uploads.upload(account, *id).is_some() {
         return Ok(Outcome::Done);

@@ -85,7 +85,7 @@ impl Rights<'_> {
     fn move_from(self, from: &FilePath, to: &FilePath) -> Result<(), Problem> {
         let (source, is_file) = (from.as_str(), self.state.file(self.account, from).is_some());
         // Many clients upload under a temporary name, so the rename counts as part of the upload.
-        if is_file && stays(from, to) && files::temporary_names(&self.state).contain(from.file_name()) {
+        if is_file && stays(from, to) && files::temporary_names(self.state).contain(from.file_name()) {
             self.within(Right::Write, source).or_else(|_| self.take_away(Right::Rename, from))?;
         } else {
             self.take_away(Right::Rename, from)?;

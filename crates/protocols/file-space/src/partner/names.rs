@@ -114,7 +114,7 @@ impl Partner {
             sent != path
                 && sent.folders().last() == path.folders().last()
                 && sent.file_name().contains(path.file_name())
-                && files::temporary_names(&state).contain(sent.file_name())
+                && files::temporary_names(state).contain(sent.file_name())
                 && state.file(&self.account, sent).is_some()
         };
         if memory.last_stored.as_ref().is_some_and(is_successor) { Ok(()) } else { Err(refusal) }

@@ -49,7 +49,7 @@ impl Frame {
 
 fn password_warning(session: &Session) -> Option<String> {
     let (state, now_ms) = (&session.state, now_ms());
-    let expiry = administrators::account_password_expiry(&state, state.partners.accounts().get(&session.account)?)?;
+    let expiry = administrators::account_password_expiry(state, state.partners.accounts().get(&session.account)?)?;
     if expiry.is_over(now_ms) {
         return Some(format!("Your password expired on {expiry}. Choose a new one to continue."));
     }

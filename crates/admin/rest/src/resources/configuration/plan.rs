@@ -71,7 +71,7 @@ pub(super) fn plan(
     report.manual_changes = manual::overwritten(state, &after, changed, &request.allow_undo);
     report.warnings.extend(given::mismatches(&entries, &request.values));
     report.warnings.extend(manual::needless_permissions(&report.manual_changes, &request.allow_undo));
-    let mut settlement = configuration::settlement(&state, &after, &commands, manual::stated_items(&entries, request));
+    let mut settlement = configuration::settlement(state, &after, &commands, manual::stated_items(&entries, request));
     manual::note_undone(&mut settlement, &after, &report.manual_changes);
     commands.extend(settlement);
     Ok((commands, report))

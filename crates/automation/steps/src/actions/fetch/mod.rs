@@ -188,7 +188,7 @@ impl Fetching<'_> {
             let chosen = values.patterns(&step.names).map(|names| {
                 let archive = step.move_to.as_deref().map(archive_of).filter(|_| step.recursive);
                 let choice =
-                    Choice { step: &step, names, temporary: files::temporary_names(&state), known: &known, archive };
+                    Choice { step: &step, names, temporary: files::temporary_names(state), known: &known, archive };
                 choice.among(&listing, &mut counted)
             });
             Ok((known.news(&listing), chosen, counted))

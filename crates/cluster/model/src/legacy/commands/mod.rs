@@ -10,10 +10,11 @@ use crate::administrators::AdministratorRole;
 use crate::command::EncodedCommand;
 use crate::encryption::Ciphertext;
 use crate::ids::{EventId, Sha256};
-use crate::members::{Authority, MemberRole, ZoneName};
+use crate::members::{MemberRole, ZoneName};
 use crate::names::{AccountName, GroupName, IntegrationName, KindPattern, LaneName};
 use crate::partners::StoredSetting;
 use crate::queue::{Payload, Priority};
+use crate::trust::Authority;
 use crate::{FileStored, ParameterChange, ResolveAnswer};
 
 pub(crate) use conversion::CommandForm;

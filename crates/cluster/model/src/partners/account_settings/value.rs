@@ -16,7 +16,7 @@ pub trait SettingValue: Default + PartialEq {
     /// `value` is `None` if neither the account nor its groups have the setting.
     fn view(value: Option<&Self>) -> Self::View<'_>;
 
-    /// The size that counts towards [`crate::partners::SETTINGS_MAX_BYTES`].
+    /// The size that counts towards [`super::SETTINGS_MAX_BYTES`].
     fn text_bytes(&self) -> usize {
         0
     }

@@ -1,4 +1,4 @@
-//! The order in which lanes are served at each node, using stride scheduling (see [`crate::queue::lane`]).
+//! The order in which lanes are served at each node, using stride scheduling (see [`Lane`](crate::Lane)).
 //!
 //! A node processes the events that arrived through it, so each node has its own waiting line: the service that a lane got at one node must
 //! not count against it at another. A lane leaves the line when it runs out of events. When it returns, it waits for one stride, so it

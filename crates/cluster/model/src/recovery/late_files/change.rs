@@ -41,7 +41,7 @@ pub struct LateChanges(pub Vec<LateChange>);
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LateChange {
     pub key: LateKey,
-    /// [`LateRecord::source`](crate::recovery::LateRecord::source).
+    /// [`LateRecord::source`](crate::LateRecord::source).
     pub(crate) source: u64,
     /// [`digest_of_targets`] in the state for which the change was planned.
     pub(crate) targets: u64,

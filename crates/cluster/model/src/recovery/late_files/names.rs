@@ -87,7 +87,7 @@ impl<'a> Names<'a> {
                 && (replaced.contains(&(owner.clone(), path.clone())) || sites.is_used_up_at_old(owner, &path, file));
             if is_replaced || !sites.is_named_at_new(owner, &path, file) {
                 // Such a file stays until its successor is in place. A delivered one must not wait for that.
-                let is_overwritten = own_file(&old, owner, &path)
+                let is_overwritten = own_file(old, owner, &path)
                     .is_some_and(|successor| sites.old.is_late(successor.transfer))
                     && !with_files.contains_key(&file.transfer)
                     && !sites.old.may_have_delivered(file.transfer);

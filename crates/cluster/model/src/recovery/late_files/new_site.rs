@@ -119,7 +119,7 @@ impl<'a> Sites<'a> {
             return true;
         }
         if let Some(base) = &self.old.base {
-            return own_file(&base, owner, path).is_none_or(|former| former.blob != file.blob);
+            return own_file(base, owner, path).is_none_or(|former| former.blob != file.blob);
         }
         let rows = self.old.state.transfers.get(&file.transfer).zip(self.new.transfers.get(&file.transfer));
         let has_name = |row: &Transfer| self.has_had_name(row, owner, path);

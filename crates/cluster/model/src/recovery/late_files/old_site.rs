@@ -116,7 +116,7 @@ impl OldSiteState {
             return self.is_late(file.transfer);
         }
         if let Some(base) = &self.base {
-            return own_file(&base, owner, path).is_none_or(|former| former.blob != file.blob);
+            return own_file(base, owner, path).is_none_or(|former| former.blob != file.blob);
         }
         file.arrived_ms > self.promotion.left_ms
             || self.finally_named.contains(&file.transfer)

@@ -149,7 +149,7 @@ fn listed(old: &OldSiteState, options: &LateFilesOptions) -> Vec<LateFile> {
             is_in_account: true,
             has_contents: true,
             is_quarantined: false,
-            has_temporary_name: files::temporary_names(&state).contain(path.file_name()),
+            has_temporary_name: files::temporary_names(state).contain(path.file_name()),
             deliveries: old.deliveries_of(file.transfer),
             exported_to: None,
             export_failure: None,

@@ -166,7 +166,7 @@ impl Upload {
         let attempt = match &start {
             Start::Replace => Some(UploadAttempt::new(permit)),
             Start::Resume(part, _) => Some(UploadAttempt::resumed(permit, part)),
-            Start::Append(_) if uploads::is_being_replaced(&permit.state(), permit.account(), permit.target()?) => {
+            Start::Append(_) if uploads::is_being_replaced(permit.state(), permit.account(), permit.target()?) => {
                 let detail = "an earlier upload to replace this file has not finished: send the whole file";
                 return Err(Problem::new(&codes::PARTIAL_PUT, detail));
             }

@@ -77,7 +77,7 @@ impl Upload {
 
     /// The condition under which the log accepts the file.
     fn condition(&self) -> PutCondition {
-        let is_block = self.mode.is_block && files::has_arrivals(&self.permit.state());
+        let is_block = self.mode.is_block && files::has_arrivals(self.permit.state());
         match &self.start {
             _ if self.mode.is_exclusive => PutCondition::MustNotExist,
             Some(Start::Replace) if is_block => PutCondition::Block(None),

@@ -69,7 +69,7 @@ impl Cell<'_> {
         assert_eq!(view.shown_state(), self.row.undelivered.map_or("Processed", UndeliveredKind::title));
         assert_eq!(self.found(Scope::All, json!({"state": "undelivered"})).is_some(), self.row.undelivered.is_some());
         assert_eq!(
-            transfers::waiting_files(&self.state).any(|(row, _)| row.id == self.id),
+            transfers::waiting_files(self.state).any(|(row, _)| row.id == self.id),
             self.row.undelivered.is_some()
         );
     }
