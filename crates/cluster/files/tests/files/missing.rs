@@ -101,7 +101,7 @@ fn every_reference_to_an_unrecorded_blob_is_listed() {
 fn blobs_without_a_holder_are_counted_and_the_first_ten_are_listed() {
     let mut state = cluster();
     (1..=20).for_each(|blob| store(&mut state, blob));
-    state.members = Table::default();
+    state.members = Members::default();
     let found = lost(&state);
     assert_eq!((found.count, found.names.len()), (40, 10));
     assert!(found.to_string().ends_with(" and 30 more"), "{found}");
