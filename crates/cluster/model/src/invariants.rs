@@ -37,8 +37,8 @@ impl State {
         check_runs(self)?;
         check_owners(self)?;
         expectations::expectation_violation(self).map_or(Ok(()), |text| Err(Violation(text)))?;
-        as2::as2_inbox_violation(self).map_or(Ok(()), |text| Err(Violation(text)))?;
-        as2::as2_outbox_violation(self).map_or(Ok(()), |text| Err(Violation(text)))?;
+        as2::inbox_violation(self).map_or(Ok(()), |text| Err(Violation(text)))?;
+        as2::outbox_violation(self).map_or(Ok(()), |text| Err(Violation(text)))?;
         transfers::check_reports(self)?;
         check_transfers(self)
     }

@@ -93,7 +93,7 @@ impl AdministratorCommand {
             Self::OpenLoginSession(command) => open_login_session(state, command),
             Self::EndLoginSession { id } => state.administrators.end_login_session(*id),
             Self::RecordFailedLogins { failed, now_ms } => record_failed_logins(state, failed, *now_ms),
-            Self::UnlockAdministrator { name } => state.administrators.unlock_administrator(name),
+            Self::UnlockAdministrator { name } => state.administrators.unlock(name),
             Self::EnrolSecondFactor { name, secret, recovery_codes, now_ms } => {
                 enrol_second_factor(state, name, secret, recovery_codes, *now_ms)
             }

@@ -58,7 +58,7 @@ impl Administrators {
         });
     }
 
-    pub(super) fn unlock_administrator(&mut self, name: &AccountName) -> Result<Outcome, Rejection> {
+    pub(super) fn unlock(&mut self, name: &AccountName) -> Result<Outcome, Rejection> {
         if !self.rows.contains(name) {
             return Err(NoSuchAdministrator { name: name.clone() }.into());
         }
@@ -158,7 +158,7 @@ fn count_failed_logins(state: &mut State, failures: &FailedLogins) {
         let origin = Origin { who: SYSTEM.to_owned(), remote: failures.remote.clone() };
         let after = format!("{} failures, locked for {} s", row.count, lock_ms / 1000);
         if let Some(audit_action) = audit_action("administrator.lock", &failures.name) {
-            audit::write_audit(state, (&origin, "none"), audit_action, [None, Some(after)]);
+            audit::write_record(state, (&origin, "none"), audit_action, [None, Some(after)]);
         }
     }
 }

@@ -42,7 +42,7 @@ impl State {
         self.administrators.forget_api_tokens(self.header.clock_ms);
         administrators::forget_logins(self);
         self.partners.forget_sessions(self.header.clock_ms);
-        uploads::expire_uploads(self);
+        uploads::expire_old(self);
         files::forget_locks(self);
         self.administrators.forget_requests(self.header.clock_ms);
         approvals::expire_requests(self, self.header.clock_ms, None);

@@ -1,4 +1,4 @@
-//! The effect of each command. A rejected command changes nothing, because all checks precede the first change.
+//! Passes each command to its subject, and keeps the log's time. A rejected command changes nothing, because all checks precede the first change.
 //!
 //! | file | subject |
 //! |---|---|
@@ -32,7 +32,7 @@ impl State {
             if is_tick {
                 recovery::expire_staged_contents(self);
             }
-            backlog::work_off_backlog(self, is_tick);
+            backlog::work_off(self, is_tick);
         }
         self.queue.write_tally();
         answer

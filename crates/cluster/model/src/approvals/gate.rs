@@ -226,7 +226,7 @@ fn note_emergency(state: &mut State, by: Author<'_>, change: &HeldChange) {
     let (operation, subject) = change.title();
     let change = shortened(format!("{operation} {subject}").trim_end().to_owned());
     if let Some(action) = audit_action("four-eyes.emergency", &change) {
-        audit::write_audit(state, by, action, [None, Some("made without approval".to_owned())]);
+        audit::write_record(state, by, action, [None, Some("made without approval".to_owned())]);
     }
     let last = EmergencyChange { at_ms: state.header.clock_ms, credential: shortened(by.1.to_owned()), change };
     state.approvals.change_four_eyes(|row| {
@@ -281,6 +281,6 @@ pub(super) fn audit_request(
     let Some(row) = state.approvals.requests.get(&request) else { return };
     let subject = format!("request {request}: {} {}", row.operation, row.subject);
     if let Some(action) = audit_action(operation, subject.trim_end()) {
-        audit::write_audit(state, by, action, values);
+        audit::write_record(state, by, action, values);
     }
 }

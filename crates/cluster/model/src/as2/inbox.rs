@@ -195,7 +195,7 @@ impl As2 {
     }
 }
 
-pub(crate) fn as2_inbox_violation(state: &State) -> Option<String> {
+pub(crate) fn inbox_violation(state: &State) -> Option<String> {
     let As2Inbox { messages, arrivals, by_message_id, message_shares, arrival_shares } = &state.as2.inbox;
     let is_found = |(transfer, row): (&TransferId, &As2Message)| {
         state.as2.message(&row.partner, &row.message_id).is_some_and(|(found, _)| found == *transfer)

@@ -18,16 +18,16 @@ use crate::apply::Correction;
 
 pub use command::As2Command;
 use inbox::As2Inbox;
-pub(crate) use inbox::as2_inbox_violation;
+pub(crate) use inbox::inbox_violation;
 pub use inbox::{As2Arrival, As2Message, As2Receipt, As2ReceiptDelivery, StoreAs2Message};
 use outbox::As2Outbox;
-pub(crate) use outbox::as2_outbox_violation;
+pub(crate) use outbox::outbox_violation;
 pub use outbox::{
     As2Answer, As2Change, As2Dispatch, As2DispatchId, As2Envelope, As2Next, As2Result, As2Sealed, As2Wait,
 };
 pub(crate) use receiving::{REMOVED_PER_TICK, trim_inbox};
 pub(crate) use sending::{
-    change_as2_dispatch, close_as2_dispatches, forget_as2_dispatches, name_delivery_in_doubt, rerun_for_as2_receipt,
+    change_dispatch, close_dispatches, forget_dispatches, name_delivery_in_doubt, rerun_for_receipt,
 };
 
 /// The AS2 messages that were received and sent.

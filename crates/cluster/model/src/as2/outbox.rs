@@ -310,7 +310,7 @@ impl As2 {
     }
 }
 
-pub(crate) fn as2_outbox_violation(state: &State) -> Option<String> {
+pub(crate) fn outbox_violation(state: &State) -> Option<String> {
     let As2Outbox { messages, unseen, open, by_transfer, closed_shares } = &state.as2.outbox;
     let open_rows = || messages.iter().filter(|(_, row)| row.envelope.is_some());
     let is_indexed = |(id, row): (&As2DispatchId, &As2Dispatch)| {

@@ -30,7 +30,7 @@ impl As2 {
     }
 }
 
-pub(crate) fn change_as2_dispatch(
+pub(crate) fn change_dispatch(
     state: &mut State,
     event: &EventRecord,
     step: u32,
@@ -152,7 +152,7 @@ pub(crate) fn name_delivery_in_doubt(state: &State, event: &EventRecord) -> Stri
 }
 
 /// Runs the step again, instead of letting it wait, if a receipt arrived during its attempt. Returns whether it did so.
-pub(crate) fn rerun_for_as2_receipt(state: &mut State, event: EventId, step: u32) -> bool {
+pub(crate) fn rerun_for_receipt(state: &mut State, event: EventId, step: u32) -> bool {
     let has_unseen = state.as2.outbox.unseen.remove(&event).is_some_and(|noted| *noted == step);
     if has_unseen {
         make_ready(state, event);
@@ -166,7 +166,7 @@ fn make_ready(state: &mut State, event: EventId) {
 }
 
 /// Releases the envelopes of a run that has ended or failed.
-pub(crate) fn close_as2_dispatches(state: &mut State, event: EventId) {
+pub(crate) fn close_dispatches(state: &mut State, event: EventId) {
     state.as2.outbox.unseen.remove(&event);
     for id in state.as2.outbox.open_of(event) {
         close_as2_dispatch(state, id);
@@ -187,7 +187,7 @@ fn has_transfer_of(state: &State, row: &As2Dispatch) -> bool {
 }
 
 /// Removes the closed messages whose last transfer has left the transfer log.
-pub(crate) fn forget_as2_dispatches(state: &mut State, removed: TransferId) {
+pub(crate) fn forget_dispatches(state: &mut State, removed: TransferId) {
     let rows = state.as2.dispatches(removed).filter(|(_, row)| row.envelope.is_none() && !has_transfer_of(state, row));
     for id in rows.map(|(id, _)| id).collect::<Vec<_>>() {
         state.as2.outbox.remove(id);

@@ -58,7 +58,7 @@ pub(crate) fn attributed(
             if operation == AuditRecord::READ && describes_changes(state) =>
         {
             state.advance_clock(now_ms);
-            write_audit(state, by, AuditAction { operation, subject }, [None, after]);
+            write_record(state, by, AuditAction { operation, subject }, [None, after]);
             Ok(Outcome::Done)
         }
         command @ (Command::Tick { .. } | Command::SetClockBack { .. }) if describes_changes(state) => {
@@ -118,7 +118,7 @@ pub(crate) fn carried_out_with(
     }
     state.advance_clock(now_ms);
     if let Some(changed) = changed_route {
-        state.routes.keep_route_version(changed, &by.0.who, state.header.clock_ms);
+        state.routes.keep_version(changed, &by.0.who, state.header.clock_ms);
     }
     note_lowered_limits(state, by, lowered);
     let (mut values, changes) = effect_since(state, &former, command, describer);
@@ -153,7 +153,7 @@ pub(crate) fn effect_since(
 }
 
 /// Writes a row that has no description.
-pub(crate) fn write_audit(state: &mut State, by: Author<'_>, action: AuditAction, values: [Option<String>; 2]) {
+pub(crate) fn write_record(state: &mut State, by: Author<'_>, action: AuditAction, values: [Option<String>; 2]) {
     write_described(state, by, action, values, Vec::new());
 }
 

@@ -1,7 +1,7 @@
 //! Keeps the audit log's key and signature, removes rows by age, and records every way in which the log gets shorter.
 
 use super::Audit;
-use super::attributed::{AuditAction, Author, audit_action, write_audit};
+use super::attributed::{AuditAction, Author, audit_action, write_record};
 use super::evidence::{
     AuditChange, AuditLowering, AuditShortening, AuditSignature, DAY_MS, EarlyRemovals, RETENTION_DEFAULT_S,
     ROWS_DEFAULT,
@@ -100,7 +100,7 @@ fn shorten_audit_log(state: &mut State) {
     let after = format!("{} rows removed so far, {} before their time", record.removed_rows, record.early_rows());
     if let Some(action) = audit_action(SHORTEN_OPERATION, format!("row {first}")) {
         let origin = Origin { who: SYSTEM.0.to_owned(), remote: String::new() };
-        write_audit(state, (&origin, SYSTEM.1), action, [None, Some(after)]);
+        write_record(state, (&origin, SYSTEM.1), action, [None, Some(after)]);
     }
     // Rows that the new row has displaced count as noted. Otherwise a full log would replace its rows with notes.
     let clock_ms = state.header.clock_ms;

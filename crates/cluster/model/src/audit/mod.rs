@@ -27,7 +27,7 @@ use crate::table::Table;
 
 pub(crate) use attributed::{
     AuditAction, Author, attributed, audit_action, carried_out, carried_out_with, describes_changes, effect_since,
-    repeats_key, write_audit, write_described,
+    repeats_key, write_described, write_record,
 };
 pub use chain::{ChainCheck, ChainError};
 pub use command::AuditCommand;
@@ -40,8 +40,8 @@ use record::AuditIndex;
 pub use record::{AuditId, AuditRecord, Origin};
 pub(crate) use record::{SYSTEM, shortened, shortened_to};
 pub use rejection::AuditRejection;
-pub(crate) use retention::check_audit_keeps_rows_since;
 pub use retention::check_holds;
+pub(crate) use retention::check_keeps_rows_since;
 
 /// The audit log, readable as a table, and its key and signature.
 #[derive(Clone, Default)]

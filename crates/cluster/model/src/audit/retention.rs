@@ -75,7 +75,7 @@ pub(super) fn add_audit_row(state: &mut State, row: AuditRecord) {
 }
 
 /// Fails if the log has already dropped rows that were added since `earlier`, because the change has more rows than the log holds.
-pub(crate) fn check_audit_keeps_rows_since(state: &State, earlier: &State) -> Result<(), Rejection> {
+pub(crate) fn check_keeps_rows_since(state: &State, earlier: &State) -> Result<(), Rejection> {
     let first = AuditId(earlier.audit.last().map_or(1, |(id, _)| id.0 + 1));
     if !state.formats().has(Feature::DescribedChanges) || state.audit.first().is_none_or(|(oldest, _)| *oldest <= first)
     {

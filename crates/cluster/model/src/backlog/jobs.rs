@@ -60,7 +60,7 @@ impl Backlog {
     }
 }
 
-pub(crate) fn work_off_backlog(state: &mut State, is_tick: bool) {
+pub(crate) fn work_off(state: &mut State, is_tick: bool) {
     if !state.has_backlog() {
         return;
     }

@@ -12,7 +12,7 @@ mod staging;
 
 use crate::table::Table;
 
-pub(crate) use jobs::{Job, drop_former_holders, queue_job, queue_names_of, work_off_backlog};
+pub(crate) use jobs::{Job, drop_former_holders, queue_job, queue_names_of, work_off};
 pub(crate) use staging::{PART_BYTES_MAX, Stageable, StagedPart, in_parts, stage_part};
 
 /// The work that later commands finish.

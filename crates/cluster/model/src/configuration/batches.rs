@@ -201,14 +201,14 @@ pub(crate) fn commit_batch(
     }
     settled.iter().try_for_each(|item| settle_item(&mut next, state, item))?;
     if let Some(action) = audit_action("configuration.apply", format!("{} changes", commands.len())) {
-        audit::write_audit(&mut next, by, action, [None, None]);
+        audit::write_record(&mut next, by, action, [None, None]);
     }
     for FileItem { item, undoes, .. } in settled.into_iter().filter(|item| item.undoes.is_some()) {
         if let Some(action) = audit_action("configuration.undo", item) {
-            audit::write_audit(&mut next, by, action, [undoes, None]);
+            audit::write_record(&mut next, by, action, [undoes, None]);
         }
     }
-    audit::check_audit_keeps_rows_since(&next, state)?;
+    audit::check_keeps_rows_since(&next, state)?;
     *state = next;
     Ok(Outcome::Done)
 }

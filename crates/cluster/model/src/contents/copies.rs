@@ -75,7 +75,7 @@ impl Contents {
         self.get(&blob).is_none_or(|row| row.holders.is_empty() && !self.objects.contains(&blob))
     }
 
-    pub(crate) fn take_over_contents(&mut self, node: NodeId, is_forced: bool) {
+    pub(crate) fn take_over(&mut self, node: NodeId, is_forced: bool) {
         self.drop_all_carried();
         // After a forced promotion, the old site may have deleted an object. The node keeps its copy until the object is verified again.
         let stays_evicted =
@@ -107,7 +107,7 @@ pub fn is_short_of_copies(state: &State, content: &BlobRecord) -> bool {
 }
 
 /// Counts the blobs that no other member holds, running or not.
-pub(crate) fn contents_held_by_none_but(state: &State, node: NodeId) -> u64 {
+pub(crate) fn count_held_only_by(state: &State, node: NodeId) -> u64 {
     let is_other = |holder: &NodeId| *holder != node && state.members.contains(holder);
     state.contents.count(|holders| holders.contains(&node) && !holders.iter().any(is_other))
 }

@@ -50,7 +50,7 @@ use crate::transfers::WaitingTransfers;
 pub use blob::BlobRecord;
 pub(crate) use carried::with_contents;
 pub use command::ContentCommand;
-pub(crate) use copies::{check_holders, contents_held_by_none_but};
+pub(crate) use copies::{check_holders, count_held_only_by};
 pub use copies::{is_short_of_copies, is_written_enough, written_holders};
 pub use encrypted::EncryptedBlob;
 use encrypted::EncryptedBlobs;

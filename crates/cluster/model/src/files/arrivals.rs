@@ -75,12 +75,12 @@ pub(super) fn arrive_moved(state: &mut State, arrival: &Arrival<'_>, routing: Ro
     // A log that is full of unfinished transfers drops the new row. Release 0.9 does so before expectations have read it.
     let prunes_first = is_new && !has_arrivals(state);
     if prunes_first {
-        transfers::prune_transfers(state);
+        transfers::prune(state);
     }
     count_for_sender(state, arrival);
     tell_receiver(state, arrival);
     if is_new && !prunes_first {
-        transfers::prune_transfers(state);
+        transfers::prune(state);
     }
     event
 }

@@ -143,7 +143,7 @@ pub(super) fn remove_member(state: &mut State, node: NodeId, now_ms: u64) -> Res
     let member = state.members.rows.get(&node).cloned().ok_or(NoSuchMember { node })?;
     state.members.check_others_serve(node)?;
     state.members.check_quorum_without(&member)?;
-    let alone = contents::contents_held_by_none_but(state, node);
+    let alone = contents::count_held_only_by(state, node);
     if alone > 0 {
         return Err(OnlyHolder { node, contents: alone }.into());
     }
@@ -153,7 +153,7 @@ pub(super) fn remove_member(state: &mut State, node: NodeId, now_ms: u64) -> Res
     state.integrations.release_sites_of(node);
     state.members.rows.remove(&node);
     state.header.servers.retain(|other| *other != node);
-    trust::forget_trust_of(state, &member);
+    trust::forget_member(state, &member);
     state.parameters.forget_values_of(node);
     state.members.forget_reserve(node);
     if legacy::has_limits(state) {

@@ -36,7 +36,7 @@ impl Members {
     }
 
     /// Records the CA that issues the member's certificates.
-    pub(crate) fn set_member_authority(&mut self, node: NodeId, authority: &Authority) {
+    pub(crate) fn set_authority(&mut self, node: NodeId, authority: &Authority) {
         self.rows.update(&node, |member| member.authority.clone_from(&authority.fingerprint));
     }
 

@@ -119,7 +119,7 @@ pub(super) fn remove_account(state: &mut State, name: &AccountName) -> Result<Ou
         }
     }
     state.partners.accounts.remove(name);
-    uploads::drop_uploads_of(state, name);
+    uploads::drop_all_of(state, name);
     state.files.drop_locks_within(&top);
     state.files.drop_folders_of(name);
     state.partners.end_sessions(name);

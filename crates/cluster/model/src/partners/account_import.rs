@@ -100,7 +100,7 @@ pub(crate) fn import_accounts(
     }
     imported.backlog.unstage_change::<NewAccount>(import);
     accounts.iter().for_each(|account| audit_new_account(&mut imported, by, state, account));
-    audit::check_audit_keeps_rows_since(&imported, state)?;
+    audit::check_keeps_rows_since(&imported, state)?;
     *state = imported;
     accounts.iter().for_each(|account| configuration::note_manual_account(state, &account.name, &by.0.who));
     Ok(Outcome::Done)

@@ -224,7 +224,7 @@ pub(super) fn let_event_wait(state: &mut State, id: EventId, reason: &str, delay
         .events
         .get(&id)
         .map(|event| event.next_step)
-        .is_some_and(|step| as2::rerun_for_as2_receipt(state, id, step))
+        .is_some_and(|step| as2::rerun_for_receipt(state, id, step))
     {
         return;
     }
@@ -253,7 +253,7 @@ fn give_up(state: &mut State, id: EventId, reason: &str) {
 
 /// Moves the event to the dead letters.
 pub(crate) fn bury_event(state: &mut State, id: EventId, reason: &str) {
-    as2::close_as2_dispatches(state, id);
+    as2::close_dispatches(state, id);
     let since_ms = state.header.clock_ms;
     state.header.totals.events_failed += 1;
     state.queue.set_event_state(id, |event| event.state = EventState::Dead { since_ms, reason: reason.to_owned() });
@@ -266,7 +266,7 @@ pub(crate) fn bury_event(state: &mut State, id: EventId, reason: &str) {
 
 /// Holds the event until an operator resolves it.
 pub(crate) fn hold_event(state: &mut State, id: EventId, step: u32, reason: &str) {
-    if as2::rerun_for_as2_receipt(state, id, step) {
+    if as2::rerun_for_receipt(state, id, step) {
         return;
     }
     state.recovery.forget_late_doubt(id, step);

@@ -146,7 +146,7 @@ fn make_late_change(state: &mut State, origin: &LateOrigin, change: &LateChange)
         remarks: change.remarks.clone(),
     };
     state.recovery.late.restored.insert(change.key, record);
-    transfers::prune_transfers(state);
+    transfers::prune(state);
     Ok(())
 }
 

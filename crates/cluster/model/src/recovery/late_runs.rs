@@ -76,7 +76,7 @@ pub(super) fn put_late_run(state: &mut State, origin: &LateOrigin, late: &LateRu
         state.runs.update_run(id, |row| row.clone_from(run));
     }
     if let Some((transfers, row)) = marked {
-        state.runs.change_run_notes(id, |notes| notes.transfers.extend(transfers.into_iter().chain(row)));
+        state.runs.change_notes(id, |notes| notes.transfers.extend(transfers.into_iter().chain(row)));
     }
     if let Some(files) = &late.files {
         runs::set_work_files(state, id, files.clone())?;

@@ -61,7 +61,7 @@ impl State {
         write_list(self, parameter_names::PROMOTIONS, &notices);
         let old_nodes = [old_nodes(self), site.old_nodes.clone()].concat();
         write_list(self, parameter_names::OLD_NODES, &old_nodes);
-        self.contents.take_over_contents(node, is_forced);
+        self.contents.take_over(node, is_forced);
         self.give_up_contents(&site.absent);
         self.apply(&Command::Tick { now_ms })?;
         if is_forced {

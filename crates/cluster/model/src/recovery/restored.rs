@@ -151,7 +151,7 @@ pub(super) fn leave_behind(state: &mut State, member: &Member, reason: &str) {
         }
     }
     members::drop_member(state, member.id);
-    trust::forget_trust_of(state, member);
+    trust::forget_member(state, member);
     state.parameters.forget_values_of(member.id);
 }
 

@@ -186,7 +186,7 @@ pub(super) fn change_shared_routes(
             state.routes.shared_routes.remove(kind);
         }
         SharedRouteChange::Seal { account, kind, former, secret } => {
-            state.routes.seal_route_versions(account.as_ref(), kind, former, secret);
+            state.routes.seal_versions(account.as_ref(), kind, former, secret);
         }
         SharedRouteChange::Forget { account, kind } => {
             let key = (account.clone(), kind.clone());

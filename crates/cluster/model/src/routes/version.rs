@@ -84,7 +84,7 @@ impl Routes {
     }
 
     /// Call this after the change.
-    pub(crate) fn keep_route_version(&mut self, changed: ChangedRoute, by: &str, now_ms: u64) {
+    pub(crate) fn keep_version(&mut self, changed: ChangedRoute, by: &str, now_ms: u64) {
         let ChangedRoute { account, kind, mut versions } = changed;
         let saved = self.route_in_use(account.as_ref(), &kind);
         let is_removed = saved.is_none();
@@ -130,7 +130,7 @@ impl Routes {
         }
     }
 
-    pub(super) fn seal_route_versions(
+    pub(super) fn seal_versions(
         &mut self,
         account: Option<&AccountName>,
         kind: &KindPattern,

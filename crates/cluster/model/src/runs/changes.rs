@@ -129,7 +129,7 @@ fn apply_run_change(
         RunChange::Conclude(conclusion) => conclude(state, event, conclusion, naming)?,
         RunChange::Select { files, adds } => select_files(state, (event, step), files, *adds)?,
         RunChange::Deliveries { files } => return report_deliveries(state, event, step, files),
-        RunChange::As2 { id, change } => return as2::change_as2_dispatch(state, event, step, *id, change),
+        RunChange::As2 { id, change } => return as2::change_dispatch(state, event, step, *id, change),
         RunChange::BeginUploads { generation } => state.runs.begin_uploads(event.id, step, *generation)?,
         RunChange::NoteFault { fault } => state.runs.set_file_fault(event.id, Some(*fault)),
         RunChange::Progress { done, is_in_doubt } if (*done, *is_in_doubt) > (progress.done, progress.is_in_doubt) => {

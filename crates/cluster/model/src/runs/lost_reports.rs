@@ -29,7 +29,7 @@ impl Runs {
         };
         let mut all: Vec<_> = reports.iter().chain(spare.iter().filter(|spare| !is_reported(spare))).cloned().collect();
         all.sort_by_key(|report| (report.attempt, report.step));
-        self.change_run_notes(event, |notes| notes.unreported.clear());
+        self.change_notes(event, |notes| notes.unreported.clear());
         all.into()
     }
 }
@@ -61,7 +61,7 @@ pub(super) fn keep_spare_report(state: &mut State, event: &EventRecord, command:
         duration_us: 0,
         result: StepResult::Succeeded { detail: format!("{verb} {files}; the worker's own report was lost") },
     };
-    state.runs.change_run_notes(event.id, |notes| notes.unreported.push(report));
+    state.runs.change_notes(event.id, |notes| notes.unreported.push(report));
 }
 
 /// Records the spare reports when the event's lease ends without a result.

@@ -243,7 +243,7 @@ impl Runs {
         self.rows.get(&event)?.notes.get()
     }
 
-    pub(crate) fn change_run_notes(&mut self, event: EventId, change: impl FnOnce(&mut RunNotes)) {
+    pub(crate) fn change_notes(&mut self, event: EventId, change: impl FnOnce(&mut RunNotes)) {
         self.update_run(event, |run| run.notes.change(change));
     }
 

@@ -71,7 +71,7 @@ impl Transfers {
 }
 
 /// Keeps the transfer log within its limit by removing the oldest finished transfers.
-pub(crate) fn prune_transfers(state: &mut State) {
+pub(crate) fn prune(state: &mut State) {
     let limit = state.parameters.number(parameter_names::MAX_TRANSFERS, 200_000) as usize;
     // Remove up to two transfers per command. If the limit was lowered, the log then shrinks gradually, without a long pause.
     for _ in 0..2 {
@@ -83,7 +83,7 @@ pub(crate) fn prune_transfers(state: &mut State) {
         };
         state.transfers.by_blob.remove(&row.blob);
         state.as2.forget_arrival(row.id);
-        as2::forget_as2_dispatches(state, row.id);
+        as2::forget_dispatches(state, row.id);
         keep_if_waiting(state, row);
     }
 }

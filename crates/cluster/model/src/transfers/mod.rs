@@ -36,7 +36,7 @@ use crate::table::Table;
 pub(crate) use counting::{DROPPED_PER_TICK, count_delivery, count_final_name, count_new_transfer};
 pub(crate) use file_names::NameBound;
 pub use file_names::{DeliveryId, KnownName, NameScope};
-pub(crate) use log::{add_late_arrival, note_wait, prune_transfers, report_to_transfer};
+pub(crate) use log::{add_late_arrival, note_wait, prune, report_to_transfer};
 pub(crate) use marks::{
     clear_marks_of_selected, keep_fault, note_nothing_left, note_replaced_steps, owed_steps, return_to_log,
 };

@@ -25,7 +25,7 @@ pub(crate) fn note_name(state: &mut State, id: TransferId, account: &AccountName
 /// Records that the run now works on the selected files.
 pub(crate) fn note_selection(state: &mut State, event: EventId, files: &[WorkFile], adds: bool) {
     if legacy::has_full_records(state) {
-        state.runs.change_run_notes(event, |notes| {
+        state.runs.change_notes(event, |notes| {
             notes.transfers.extend(files.iter().map(|one| one.file.transfer));
             if !adds {
                 notes.merged = None;
@@ -47,7 +47,7 @@ pub(crate) fn note_results(state: &mut State, event: &EventRecord, results: &[Wo
         let mut all: BTreeSet<_> = inputs.iter().flat_map(|input| carried_by(state, event.id, *input)).collect();
         all.remove(&carrier);
         if !all.is_empty() {
-            state.runs.change_run_notes(event.id, |notes| notes.merged = Some((carrier, all)));
+            state.runs.change_notes(event.id, |notes| notes.merged = Some((carrier, all)));
         }
     }
     note_placed(state, event.id, results);

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use super::counting::count_run;
-use super::log::prune_transfers;
+use super::log::prune;
 use super::notes::{TransferNote, send_notes};
 use super::status::OtherRun;
 use super::transfer::{Protocol, Transfer, TransferState};
@@ -81,7 +81,7 @@ pub(crate) fn spread_state(
     transfers.retain(|transfer| state.transfers.contains(transfer));
     let row = if transfers.is_empty() && transfer_state.is_failure() { add_row_of_run(state, &event) } else { None };
     transfers.extend(row);
-    state.runs.change_run_notes(id, |notes| {
+    state.runs.change_notes(id, |notes| {
         notes.reason = failure.map(str::to_owned);
         notes.row = row.or(notes.row);
         // A run that started before the upgrade has not recorded its files.
@@ -127,14 +127,14 @@ pub(crate) fn restart_run(state: &mut State, event: &EventRecord) {
     abandon_transfers(state, event, reason.as_deref().unwrap_or("the run was started again"), row);
     runs::forget_run(state, event.id);
     if row.is_some() {
-        state.runs.change_run_notes(event.id, |notes| notes.row = row);
+        state.runs.change_notes(event.id, |notes| notes.row = row);
     }
 }
 
 fn add_row_of_run(state: &mut State, event: &EventRecord) -> Option<TransferId> {
     let EventKind::Scheduled { kind, .. } = &event.kind else { return None };
     let path = FilePath::parse(&format!("(schedule {})", kind.schedule_name()?)).ok()?;
-    prune_transfers(state);
+    prune(state);
     state.header.last_transfer += 1;
     let (id, now_ms) = (TransferId(state.header.last_transfer), state.header.clock_ms);
     // Every row needs a blob id. Real ids start with their timestamp, so none is this high.

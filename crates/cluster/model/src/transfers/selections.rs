@@ -34,7 +34,7 @@ pub(crate) fn note_selecting_step(state: &mut State, event: &EventRecord, step: 
         return;
     }
     let transfers = files.iter().map(|one| one.file.transfer).collect();
-    state.runs.change_run_notes(event.id, |notes| notes.selections.change(|all| all.push((step, transfers))));
+    state.runs.change_notes(event.id, |notes| notes.selections.change(|all| all.push((step, transfers))));
 }
 
 /// Groups the transfers of a run's files by the reports that concern them.

@@ -141,7 +141,7 @@ pub(super) fn replace_authority(
     state.trust.check_room_for(authority)?;
     state.advance_clock(now_ms);
     state.trust.trust_authority_of(node, authority);
-    state.members.set_member_authority(node, authority);
+    state.members.set_authority(node, authority);
     Ok(Outcome::Done)
 }
 
@@ -175,7 +175,7 @@ pub fn authorities_gone_with(state: &State, member: &Member) -> Vec<String> {
     its.filter(|fingerprint| !is_others(fingerprint)).collect()
 }
 
-pub(crate) fn forget_trust_of(state: &mut State, member: &Member) {
+pub(crate) fn forget_member(state: &mut State, member: &Member) {
     for fingerprint in authorities_gone_with(state, member) {
         state.trust.authorities.remove(&fingerprint);
     }

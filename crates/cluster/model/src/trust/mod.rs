@@ -24,7 +24,7 @@ use crate::table::Table;
 pub use acme::{
     AcmeAnswer, AcmeCertificate, AcmeChallenge, AcmeChange, AcmeExternalAccount, AcmeFailure, AcmeIssue, AcmeSettings,
 };
-pub(crate) use certificates::forget_trust_of;
+pub(crate) use certificates::forget_member;
 pub use certificates::{Authority, CertificateRecord, Revocation, SecretRotation, authorities_gone_with};
 pub use command::TrustCommand;
 pub(crate) use host_keys::action_for_host_keys;

@@ -26,7 +26,7 @@ pub use attempt::{attempt_rows, is_being_replaced, is_free_or_has};
 pub(crate) use attempt::{cancel_for_administrator, end_attempts};
 pub use command::{AppendToUpload, JoinUploads, OpenUpload, UploadCommand};
 pub use parts::has_spare_uploads;
-pub(crate) use parts::{drop_uploads_of, expire_uploads};
+pub(crate) use parts::{drop_all_of, expire_old};
 pub use rejection::UploadRejection;
 pub use upload::{LENGTH_UNKNOWN, PartialUpload, UPLOAD_PARTS_MAX, UploadId, UploadPart, shared_partial_bytes};
 

@@ -189,7 +189,7 @@ pub(super) fn cancel_upload(state: &mut State, account: &AccountName, id: Upload
     Ok(Outcome::Done)
 }
 
-pub(crate) fn expire_uploads(state: &mut State) {
+pub(crate) fn expire_old(state: &mut State) {
     let clock_ms = state.header.clock_ms;
     let due = state.uploads.expiries.iter().take_while(|(at_ms, ..)| *at_ms <= clock_ms).take(EXPIRED_MAX);
     let due: Vec<_> = due.map(|(_, account, id)| (account.clone(), *id)).collect();
@@ -207,7 +207,7 @@ pub(crate) fn expire_uploads(state: &mut State) {
     }
 }
 
-pub(crate) fn drop_uploads_of(state: &mut State, account: &AccountName) {
+pub(crate) fn drop_all_of(state: &mut State, account: &AccountName) {
     let own: Vec<UploadId> = state.uploads.of_account(account).map(|(id, _)| id).collect();
     for id in own {
         drop_upload(state, account, id);
