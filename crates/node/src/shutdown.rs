@@ -84,12 +84,8 @@ pub(crate) async fn stop(node: Node, is_fatal: bool, is_removed: bool) {
     if !is_fatal {
         phase("leadership", LEADERSHIP_BUDGET, leave_leadership(&consensus, id)).await;
         phase("farewell", FAREWELL_BUDGET, async {
-            let lost = Command::Members(NodeLost {
-                node: id,
-                session,
-                reason: "stopped in order".to_owned(),
-                now_ms: now_ms(),
-            });
+            let reason = "stopped in order".to_owned();
+            let lost = Command::Members(NodeLost { node: id, session, reason, now_ms: now_ms() });
             if let Err(error) = log.propose_many(&[lost]).await {
                 tracing::info!(%error, "the stop was not recorded; the other nodes will detect it themselves");
             }
