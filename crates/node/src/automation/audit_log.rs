@@ -40,11 +40,45 @@ impl Automation {
 fn next_change(state: &State, secrets: &SecretSet, now_ms: u64) -> Result<Option<AuditChange>, AuditSigningError> {
     if state.audit.key().is_none() {
         Ok(Some(AuditChange::CreateKey(new_audit_key(secrets, now_ms)?)))
-    } else if audit::is_shortening_due(state) {
+    } else if audit::is_shortening_due(state) && !state.has_raised_formats() {
+        // After formats were raised, the administrator has until the end of the upgrade to export old rows or to raise the retention.
         Ok(Some(AuditChange::Shorten))
     } else if audit::is_signature_due(state, now_ms) {
         sign_audit_log(state, secrets, now_ms)
     } else {
         Ok(None)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use flotilla_model::{CreateCluster, EncodedCommand, Origin, Release};
+    use flotilla_pki::ClusterSecret;
+
+    use super::*;
+
+    #[test]
+    fn old_rows_outlast_raised_formats_until_the_upgrade_is_finished() {
+        let (mut state, secrets) = (State::default(), SecretSet::new(ClusterSecret::generate().unwrap()));
+        let create = CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 };
+        state.apply(&Command::Members(create)).unwrap();
+        for command in state.raising_commands(2) {
+            state.apply(&command).unwrap();
+        }
+        let key = AuditChange::ReplaceKey(new_audit_key(&secrets, 3).unwrap());
+        let by_ada = Command::Attributed {
+            origin: Origin { who: "ada".to_owned(), remote: String::new() },
+            credential: "password".to_owned(),
+            command: EncodedCommand::new(&Command::Audit(ChangeAuditLog { change: key, now_ms: 3 })),
+            now_ms: 3,
+        };
+        state.apply(&by_ada).unwrap();
+        let now_ms = 500 * 86_400_000;
+        state.apply(&Command::Tick { now_ms }).unwrap();
+        let next = |state: &State| next_change(state, &secrets, now_ms).unwrap();
+        assert!(audit::is_shortening_due(&state));
+        assert!(!matches!(next(&state), Some(AuditChange::Shorten)));
+        state.apply(&state.use_formats(Release::newest(), "ada", now_ms)).unwrap();
+        assert!(matches!(next(&state), Some(AuditChange::Shorten)));
     }
 }

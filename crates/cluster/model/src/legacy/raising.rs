@@ -3,14 +3,14 @@
 //! The target is the previous release rather than this one, so that the remaining step is an ordinary upgrade: it waits for all members,
 //! and the administrator decides when the new behaviour begins.
 
-use crate::ParameterChange;
-use crate::command::Command;
+use crate::command::{Command, EncodedCommand};
 use crate::formats::Release;
-use crate::parameter_names::QUOTED_KEYS_FROM;
+use crate::parameter_names::{FORMATS, QUOTED_KEYS_FROM};
 use crate::state::State;
+use crate::{Origin, ParameterChange};
 
-/// The author of the commands.
-const CLUSTER: &str = "cluster";
+/// The author of the commands. No administrator can have this name.
+const AUTHOR: &str = "first start";
 /// The snapshot version of the previous release. Earlier versions belong to earlier formats.
 const PREVIOUS_SNAPSHOT_VERSION: u32 = 24;
 
@@ -23,6 +23,11 @@ impl State {
         self.cluster().id != 0 && self.formats() < Release::PREVIOUS
     }
 
+    /// Whether the formats were raised without an administrator's decision, and the upgrade is not finished yet.
+    pub fn has_raised_formats(&self) -> bool {
+        self.parameters.effective(FORMATS, None).is_some_and(|row| row.changed_by == AUTHOR)
+    }
+
     /// Whether a snapshot that begins with `head` has a version from before the previous release.
     pub fn is_outdated_snapshot(head: SnapshotHead) -> bool {
         let [.., first, second, third, fourth] = head;
@@ -31,7 +36,12 @@ impl State {
 
     /// The commands that raise outdated formats; usually none. Propose them as one entry, from a state that has all earlier entries.
     pub fn raising_commands(&self, now_ms: u64) -> Vec<Command> {
-        let formats = self.is_outdated().then(|| self.use_formats(Release::PREVIOUS, CLUSTER, now_ms));
+        let formats = self.is_outdated().then(|| Command::Attributed {
+            origin: Origin { who: AUTHOR.to_owned(), remote: String::new() },
+            credential: "folder".to_owned(),
+            command: EncodedCommand::new(&self.use_formats(Release::PREVIOUS, AUTHOR, now_ms)),
+            now_ms,
+        });
         let is_unmarked = self.cluster().id != 0 && self.parameters.effective(QUOTED_KEYS_FROM, None).is_none();
         formats.into_iter().chain(is_unmarked.then(|| begin_quoting(self, now_ms))).collect()
     }
@@ -50,5 +60,5 @@ fn begin_quoting(state: &State, now_ms: u64) -> Command {
     let (name, value) = (QUOTED_KEYS_FROM.to_owned(), Some(first.to_string()));
     // The parameter must not exist yet, so if two primaries propose this, only one succeeds.
     let change = ParameterChange { name, node: None, value, expected_version: Some(0) };
-    Command::set_parameter(change, CLUSTER.to_owned(), now_ms)
+    Command::set_parameter(change, AUTHOR.to_owned(), now_ms)
 }

@@ -110,10 +110,12 @@ fn outdated_formats_are_raised_to_those_of_the_previous_release() {
         assert_eq!((state.is_outdated(), state.formats()), (false, Release::PREVIOUS));
         assert_eq!(state.parameters.effective(parameter_names::QUOTED_KEYS_FROM, None).unwrap().value, quoted_from);
         assert!(state.raising_commands(CREATED_MS + 2).is_empty() && state.folder_exists(&name("a"), "in"));
+        assert!(state.has_raised_formats());
+        assert_eq!(state.audit.rows().last().unwrap().1.origin.who, "first start");
         state.check_invariants().unwrap();
         // A second primary may propose the same commands after the upgrade is finished.
         state.apply(&state.use_formats(Release::newest(), "ada", CREATED_MS + 2)).unwrap();
         assert!(commands.iter().all(|command| state.apply(command).is_err()));
-        assert_eq!(state.formats(), Release::newest());
+        assert_eq!((state.formats(), state.has_raised_formats()), (Release::newest(), false));
     }
 }
