@@ -101,7 +101,7 @@ mod tests {
         let own = store.create_authority(&authority("ca")).unwrap();
         assert!(own_credentials(&store).is_err(), "there is none");
         let alias = issued(&store, &own, "mesh", 1);
-        let ports = PortCredentials::new(&store, own_credentials(&store).unwrap());
+        let ports = PortCredentials::new(own_credentials(&store).unwrap());
         let ended = || assemble(&store, &alias, store.load_trust().unwrap(), RevokedSerials::default()).is_err();
         let deadline = Instant::now() + Duration::from_secs(10);
         while !ended() {
@@ -129,7 +129,7 @@ mod tests {
         let store = Store::open(folder.path()).unwrap();
         let own = store.create_authority(&authority("ca")).unwrap();
         issued(&store, &own, "mesh", 3600);
-        let ports = PortCredentials::new(&store, own_credentials(&store).unwrap());
+        let ports = PortCredentials::new(own_credentials(&store).unwrap());
         // Add a certificate whose alias sorts before "mesh".
         issued(&store, &own, "company", 3600);
         replace_untimely(&store, &ports).unwrap();

@@ -25,12 +25,15 @@ pub(crate) struct Change<'a> {
 
 impl PortCredentials {
     /// Initially, all ports present the same certificate.
-    pub(crate) fn new(store: &Store, credentials: Credentials) -> Self {
+    pub(crate) fn new(credentials: Credentials) -> Self {
         let credentials = Arc::new(credentials);
         let handle = || CredentialsHandle::new(Arc::clone(&credentials));
-        let ports = Self { cluster: handle(), administration: handle(), partners: handle(), changing: Arc::default() };
-        ports.tell(store, &credentials);
-        ports
+        Self { cluster: handle(), administration: handle(), partners: handle(), changing: Arc::default() }
+    }
+
+    /// Saves the admin port's first certificate for the command line on this host.
+    pub(crate) fn tell_first(&self, store: &Store) {
+        self.tell(store, &self.administration.current());
     }
 
     pub(crate) fn of(&self, port: TlsPort) -> &CredentialsHandle {
@@ -116,7 +119,7 @@ mod tests {
             let trust = store.load_trust().unwrap();
             Credentials::new(CredentialsParts { local, trust, revoked: RevokedSerials::default() }).unwrap()
         });
-        let (ports, wanted) = (PortCredentials::new(&store, first), Arc::new(wanted));
+        let (ports, wanted) = (PortCredentials::new(first), Arc::new(wanted));
         let alias_of = |_port| wanted.alias().to_string();
         let (done, is_done) = mpsc::channel();
         std::thread::scope(|scope| {

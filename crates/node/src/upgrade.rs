@@ -34,10 +34,12 @@ pub(crate) async fn follow(consensus: Consensus, mesh: Mesh) {
         let formats = state.formats();
         // A node with an earlier release would not respect the isolation.
         mesh.set_oldest_release(if state.is_isolated() { Release::newest() } else { formats.max(Release::PREVIOUS) });
-        let is_finished_now = known.replace(formats).is_some_and(|former| former != formats);
-        // Take a new snapshot, so that the previous release fails early with a clear error instead of reaching unreadable log entries.
-        if is_finished_now && let Err(error) = consensus.trigger_snapshot().await {
-            tracing::warn!(%error, "cannot take a snapshot in the new formats yet");
+        if let Some(former) = known.replace(formats).filter(|former| *former != formats) {
+            tracing::info!(%former, %formats, "the cluster has switched its formats; earlier releases can no longer run");
+            // Take a new snapshot, so that an earlier release fails early with a clear error instead of reaching unreadable log entries.
+            if let Err(error) = consensus.trigger_snapshot().await {
+                tracing::warn!(%error, "cannot take a snapshot in the new formats yet");
+            }
         }
         let is_held_back = state.is_outdated() && mesh.links().iter().any(is_to_earlier_release);
         if is_held_back && !std::mem::replace(&mut has_warned, true) {

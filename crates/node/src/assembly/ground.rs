@@ -67,7 +67,7 @@ impl Ground {
         let cluster_id = cluster_id.ok_or_else(|| Damaged("identity.json contains no cluster id".to_owned()))?;
         let pki = open_at_start(&dir, config.node.root_key.as_ref())?;
         let secrets = SecretHandle::new(pki.load_secrets()?);
-        let ports = PortCredentials::new(&pki, own_credentials(&pki)?);
+        let ports = PortCredentials::new(own_credentials(&pki)?);
         let session = SessionId(random_number().context("the system's random number generator failed")? as u64);
         let receivers = ReceiverTrust::new(ports.cluster.clone());
         Ok(Self { config, node_file, dir, identity, cluster_id, session, pki, secrets, ports, receivers, lock })

@@ -204,7 +204,8 @@ pub enum HandshakeError {
     },
     /// The node missed an upgrade that the cluster has completed.
     #[error(
-        "node {claimed:?} runs {version}, but the cluster uses the formats of {oldest}: install that release on it"
+        "node {claimed} runs {version}, but the cluster needs {oldest} or later: install the release of the other nodes on it, and keep \
+         its folder"
     )]
     OldRelease {
         claimed: NodeId,
