@@ -6,7 +6,7 @@
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::Command;
-use crate::legacy::{CommandForm, OldCommand};
+use crate::legacy::{CommandForm, NamedTwin, OldCommand};
 use crate::named::{self, NamedError};
 use crate::numbered::Numbered;
 use crate::runs::RunChange;
@@ -82,7 +82,11 @@ impl Command {
         Ok(match CommandForm::of(self) {
             CommandForm::Positional => postcard::to_extend(&Fields(self), bytes)?,
             CommandForm::Old(old) => old.encode(bytes)?,
-            CommandForm::Named => postcard::to_extend(&(NAMED, named::encode(&Fields(self))?), bytes)?,
+            CommandForm::Named => {
+                let json =
+                    NamedTwin::of(self).map_or_else(|| named::encode(&Fields(self)), |twin| named::encode(&twin))?;
+                postcard::to_extend(&(NAMED, json), bytes)?
+            }
         })
     }
 
@@ -91,7 +95,11 @@ impl Command {
         let (number, fields) = postcard::take_from_bytes(bytes)?;
         if number == NAMED {
             let (json, rest) = postcard::take_from_bytes(fields)?;
-            return Ok((named::decode::<Fields<Self>>(json)?.0, rest));
+            let command = match named::decode::<Fields<Self>>(json) {
+                Ok(Fields(command)) => command,
+                Err(error) => named::decode::<NamedTwin>(json).map_err(|_| error)?.into(),
+            };
+            return Ok((command, rest));
         }
         if let Some((old, rest)) = OldCommand::decode(number, fields)? {
             return Ok((old.into(), rest));

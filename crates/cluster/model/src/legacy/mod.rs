@@ -35,7 +35,7 @@ use crate::routes::Route;
 
 pub(crate) use audit_rows::{audit_text, cut_audit_row};
 pub use commands::LegacyRunChange;
-pub(crate) use commands::{CommandForm, OldCommand};
+pub(crate) use commands::{CommandForm, NamedTwin, OldCommand};
 pub use raising::SnapshotHead;
 pub(crate) use raising::unrecorded_formats;
 pub(crate) use request_values::{OldValues, changed_values_in_words};

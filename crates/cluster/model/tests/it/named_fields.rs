@@ -38,6 +38,24 @@ fn a_command_without_an_old_form_is_written_with_named_fields() {
 }
 
 #[test]
+fn the_named_twins_of_the_previous_release_are_read() {
+    let route = r#"{"version":1,"value":{"PutRoute":{"account":"a","steps":[{"command":{"program":"p","timeout_ms":5,"returns_files":true}}],"expected_version":null}}}"#;
+    assert_eq!(Command::decode(&named_command(route)).unwrap().0, route_with_named_fields());
+
+    let delegate = r#"{"version":1,"value":{"PutDelegate":{"name":"dora","password":{"hash":"$directory$corp$1"},"must_change_password":false,"accounts":["a"],"now_ms":1}}}"#;
+    let command = Command::Administrators(PutAdministrator {
+        name: name("dora"),
+        password: Some(Password::Hash("$directory$corp$1".to_owned())),
+        role: Some(AdministratorRole::Delegate),
+        accounts: Some(vec![name("a")]),
+        must_change_password: false,
+        now_ms: 1,
+    });
+    assert_eq!(command.encode(Vec::new()).unwrap(), named_command(delegate));
+    assert_eq!(Command::decode(&named_command(delegate)).unwrap().0, command);
+}
+
+#[test]
 fn named_fields_distinguish_removing_a_quota_from_keeping_it() {
     let password = Some(Password::Hash("$directory$corp$1".to_owned()));
     let put = Command::Partners(PutAccount(PutAccount {

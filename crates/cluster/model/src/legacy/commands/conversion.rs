@@ -1,12 +1,10 @@
 //! Chooses the form in which a command is written, and converts commands to their old forms and back.
 
-use super::{OldAdmitMember, OldCommand, OldEventAction, OldPutAccount, Wrapped};
-use crate::administrators::AdministratorRole;
+use super::{NamedTwin, OldAdmitMember, OldCommand, OldEventAction, OldPutAccount, Wrapped};
 use crate::command::Command;
 use crate::integrations::Integration;
 use crate::legacy::HasOldForm;
 use crate::members::ZoneName;
-use crate::names::KindPattern;
 use crate::partners::StoredSetting;
 use crate::password::Password;
 use crate::{
@@ -190,27 +188,17 @@ impl From<OldCommand> for Command {
                 })
             }
             OldCommand::PutDelegate { name, password_hash, must_change_password, accounts, now_ms } => {
-                let (password, role) = (password(password_hash), Some(AdministratorRole::Delegate));
-                Self::Administrators(AdministratorCommand::PutAdministrator {
+                NamedTwin::PutDelegate {
                     name,
-                    password,
-                    role,
-                    accounts: Some(accounts),
+                    password: password(password_hash),
                     must_change_password,
+                    accounts,
                     now_ms,
-                })
+                }
+                .into()
             }
-            // Only read. It is older than the audit log, so no row has its former subject.
             OldCommand::PutRoute { account, steps, expected_version } => {
-                let (kind, steps) = (KindPattern::of_files(), Vec::from_old(steps));
-                Self::Routes(RouteCommand::PutKindRoute {
-                    account,
-                    kind,
-                    steps,
-                    lane: None,
-                    priority: None,
-                    expected_version,
-                })
+                NamedTwin::PutRoute { account, steps: Vec::from_old(steps), expected_version }.into()
             }
             OldCommand::PutKindRoute { account, kind, steps, lane, priority, expected_version } => {
                 Self::Routes(RouteCommand::PutKindRoute {

@@ -1,6 +1,7 @@
 //! The old forms of commands that have gained fields. Most additions were twins of an earlier command, or wrapped one.
 
 mod conversion;
+mod named_twins;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 
@@ -18,6 +19,7 @@ use crate::trust::Authority;
 use crate::{FileStored, ParameterChange, ResolveAnswer};
 
 pub(crate) use conversion::CommandForm;
+pub(crate) use named_twins::NamedTwin;
 
 /// The changes of a run that only old logs contain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
