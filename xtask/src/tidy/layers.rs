@@ -32,7 +32,17 @@ const NARROW: &[(&str, &[&str])] = &[
     ("crates/security/as2", &["crates/base/ber"]),
     (MODEL, &["crates/security/cipher"]),
     ("crates/automation/text", &[]),
-    ("crates/automation/routes", &["config", MODEL, "crates/automation/text", "crates/automation/timetable"]),
+    (
+        "crates/automation/routes",
+        &[
+            "config",
+            "crates/base/clock",
+            MODEL,
+            "crates/automation/settings",
+            "crates/automation/text",
+            "crates/automation/timetable",
+        ],
+    ),
     ("crates/local-cluster", &["crates/base/http-client"]),
 ];
 
@@ -88,7 +98,7 @@ fn breaches<'a>(
     if level(folder).is_none() && narrow.is_none() {
         return vec!["the crate belongs to no group; see xtask/src/tidy/layers.rs".to_owned()];
     }
-    let is_above = |other: &str| level(other) > level(folder);
+    let is_above = |other: &str| level(folder).is_some_and(|own| level(other) > Some(own));
     let is_allowed = |other: &str| {
         let reserved = RESERVED.iter().find(|(reserved, _)| is_in(other, reserved));
         level(other).is_some()
