@@ -45,8 +45,8 @@ pub(crate) async fn follow(consensus: Consensus, mesh: Mesh) {
         if is_held_back && !std::mem::replace(&mut has_warned, true) {
             tracing::warn!(
                 %formats,
-                "this node does not serve or work until it has the formats of release {}: if the cluster still uses older ones, run \
-                 'flotilla upgrade finish' on a node of that release",
+                "this node does not serve or work until it has the formats of release {}: if it does not catch up, install this \
+                 node's release on the nodes that run an earlier one",
                 Release::PREVIOUS
             );
         }
