@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use flotilla_clock::now_ms;
 use flotilla_config::parameters::Parameters;
 use flotilla_consensus::Role;
+use flotilla_mesh::Mesh;
 use flotilla_model::{Command, NodeId, NodeLost};
 
 use crate::assembly::{Actors, Node};
@@ -96,19 +97,20 @@ pub(crate) async fn stop(node: Node, is_fatal: bool, is_removed: bool) {
     phase("administration", PART_BUDGET, node.admin.stop()).await;
     phase("contents", PART_BUDGET, node.store.close()).await;
     phase("log", PART_BUDGET, consensus.shutdown()).await;
-    phase("mesh", PART_BUDGET, async {
-        if let Err(error) = actors.mesh_listener.stop(ACTOR_BUDGET).await {
-            tracing::warn!(%error, "an actor was cut off");
-        }
-        mesh.shutdown().await;
-    })
-    .await;
+    phase("mesh", PART_BUDGET, stop_mesh(&actors, &mesh)).await;
     phase("supervision", PART_BUDGET, async {
         if let Err(leaked) = node.supervisor.shutdown().await {
             tracing::warn!(%leaked, "some actors were still running");
         }
     })
     .await;
+}
+
+async fn stop_mesh(actors: &Actors, mesh: &Mesh) {
+    if let Err(error) = actors.mesh_listener.stop(ACTOR_BUDGET).await {
+        tracing::warn!(%error, "an actor was cut off");
+    }
+    mesh.shutdown().await;
 }
 
 /// Stops all actors except the mesh listener. The pool has already stopped, unless the failure is fatal.
