@@ -30,7 +30,7 @@ pub enum HttpPeer {
 impl HttpPeer {
     fn follows_proxy_variables(self) -> bool {
         match self {
-            Self::Service => true,
+            Self::Service => !excepts_all_hosts(),
             Self::LocalVault | Self::Site | Self::FeedReader | Self::Node => false,
         }
     }
@@ -43,6 +43,12 @@ impl HttpPeer {
         let port = uri.port_u16().unwrap_or(if uri.scheme_str() == Some("https") { 443 } else { 80 });
         Some((uri.host()?.trim_matches(['[', ']']).to_owned(), port))
     }
+}
+
+/// Whether `NO_PROXY` has the entry `*`. The library applies that entry to names, but not to addresses.
+fn excepts_all_hosts() -> bool {
+    let exceptions = std::env::var("NO_PROXY").or_else(|_| std::env::var("no_proxy"));
+    exceptions.is_ok_and(|exceptions| exceptions.split(',').any(|entry| entry.trim() == "*"))
 }
 
 /// Begins a client that trusts only what `tls` trusts. The caller sets the time limit of its requests.

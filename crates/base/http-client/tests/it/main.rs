@@ -68,6 +68,7 @@ async fn only_services_use_the_proxy_of_the_environment() -> Result<()> {
         ("https", "ALL_PROXY", "", true),
         ("http", "HTTPS_PROXY", "", false),
         ("https", "HTTPS_PROXY", "example.org,127.0.0.0/8", false),
+        ("http", "ALL_PROXY", "*", false),
     ] {
         let proxied = proxied_peers(&server, scheme, &[(variable, address.as_str()), ("NO_PROXY", exceptions)]).await?;
         let expected = PEERS.map(|peer| is_proxied && peer == HttpPeer::Service);
