@@ -27,7 +27,8 @@ fn store(log: &MemoryLog, name: &str, number: u64) {
         account: account(name),
         path: FilePath::parse(&format!("in/{number}.csv")).unwrap(),
         blob: BlobId(u128::from(number) + 1),
-        length: 10 * number,
+        // The event of an empty upload would wait for its contents.
+        length: 10 * number.max(1),
         sha256: Sha256([3; 32]),
         holders: vec![NodeId(1), NodeId(2)],
         node: NodeId(2),
