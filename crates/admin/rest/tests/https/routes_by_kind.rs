@@ -3,6 +3,7 @@
 use crate::harness::{Harness, code};
 use crate::queue::{account, add_account};
 use flotilla_api::{ChecksumStep, PublishStep, RouteChange, StepChange, WebhookStep};
+use flotilla_model::{Command, KindPattern, PutKindRoute, Step};
 
 fn webhook() -> StepChange {
     StepChange::Webhook(WebhookStep { timeout_ms: 1000, idempotent: true, ..WebhookStep::new("https://example.org/") })
@@ -81,8 +82,15 @@ async fn invalid_routes_are_refused_with_the_field_name() {
         let error = client.put_route("ann", kind, &change, None).await.unwrap_err();
         assert_eq!(error.problem().unwrap().field.as_deref(), Some(field), "{kind:?} {change:?}: {error}");
     }
-    for number in 0..64 {
-        client.put_route("ann", Some(&format!("k{number}")), &change(), None).await.unwrap();
+    for number in 0..1000 {
+        harness.log.apply(Command::Routes(PutKindRoute {
+            account: account("ann"),
+            kind: KindPattern::parse(&format!("k{number}")).unwrap(),
+            steps: vec![Step::Log { message: "seen".to_owned() }],
+            lane: None,
+            priority: None,
+            expected_version: None,
+        }));
     }
     let error = client.put_route("ann", Some("one.more"), &change(), None).await.unwrap_err();
     assert_eq!(error.problem().unwrap().field.as_deref(), Some("kind"), "{error}");
