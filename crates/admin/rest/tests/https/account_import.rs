@@ -93,9 +93,11 @@ async fn the_dry_run_shows_the_limits_that_the_import_sets() {
 async fn an_interrupted_import_creates_nothing_and_can_be_repeated() {
     let harness = upgraded().await;
     let (client, request) = (harness.local(), import(&many(), false));
-    harness.log.trouble_next(&[ProposalFault::AnswerLost]);
+    // The node proposes a part up to three times.
+    harness.log.trouble_next(&[ProposalFault::AnswerLost; 3]);
     assert_eq!(code(client.import_accounts(&request).await), "unavailable");
     assert!(harness.log.state().partners.accounts().is_empty());
+    harness.log.trouble_next(&[ProposalFault::AnswerLost; 2]);
     client.import_accounts(&request).await.unwrap();
     let state = harness.log.state();
     assert_eq!((state.partners.accounts().len(), state.partners.ssh_keys().len()), (800, 800));
