@@ -134,8 +134,7 @@ impl Fault {
     }
 }
 
-/// Returns the faults in `only`, or else all applicable faults. With a previous binary, clusters start on release 0.1, which detects
-/// neither a truncated log nor a restored older copy.
+/// Returns the faults in `only`, or else all applicable faults. Rounds with a previous binary damage no logs.
 pub(super) fn choose(only: &[Fault], has_previous: bool) -> Vec<Fault> {
     let can = |fault: &Fault| if has_previous { !fault.damages_log() } else { *fault != Fault::Upgrade };
     let chosen = if only.is_empty() { Fault::value_variants() } else { only };

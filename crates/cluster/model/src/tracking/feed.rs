@@ -42,7 +42,7 @@ pub enum FeedFact {
         change: TransferChange,
         row: Arc<Transfer>,
     },
-    /// `number` is the key in [`crate::State::activity`].
+    /// `number` is the key in the table of activity.
     Activity {
         number: u64,
         row: Arc<Activity>,
