@@ -68,7 +68,7 @@ async fn an_earlier_release_is_refused_once_the_cluster_uses_newer_formats() {
     *new.oldest.lock() = Release::parse("0.2");
     let (told, refused) = meet(&old, &new, 2).await;
     let (told, refused) = (refusal(told), refusal(refused));
-    assert!(refused.to_string().contains("runs 0.1.0, but the cluster uses the formats of 0.2"), "{refused}");
+    assert!(refused.to_string().contains("runs 0.1.0, but the cluster needs 0.2 or later"), "{refused}");
     assert!(matches!(told, HandshakeError::RefusedByPeer(RefusalCode::Version)), "{told}");
     let (refused, told) = meet(&new, &old, 1).await;
     assert!(matches!(refusal(refused), HandshakeError::OldRelease { .. }));
