@@ -147,7 +147,7 @@ impl Testbed {
         Ok(Client::new(&node.admin_url(), tls, Login::Local(LocalToken::load(&node.dir)?))?)
     }
 
-    /// Clients for many changes at once, spread over the nodes.
+    /// Admin clients for concurrent changes, spread over the nodes.
     pub(crate) fn administrators(&self) -> Vec<Result<Client>> {
         (0..ADMINISTRATORS).map(|index| self.administrator(index)).collect()
     }

@@ -10,7 +10,7 @@
 //! | `budget` | limits on an account's share of the state |
 //! | `lock` | WebDAV locks |
 //! | `expiries` | files that are kept for a limited time |
-//! | `quarantine` | files that wait for a scanner, or that it has rejected |
+//! | `quarantine` | files that await a scan, and rejected files |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod arrival;

@@ -1,7 +1,7 @@
 //! Contents that are held for a scanner, and the quarantine for contents that it rejects.
 //!
-//! The hold applies to the contents rather than the name, so a client can still stat, rename and set the time of a file that it has just
-//! sent.
+//! The hold applies to the contents rather than the name, so a client can still stat, rename and set the time of a newly uploaded
+//! file.
 
 use std::collections::{BTreeMap, HashMap};
 

@@ -1,4 +1,4 @@
-//! Propagates a run's state to the transfers of all files that it has selected. A scheduled run that fails without a file gets its own row.
+//! Propagates a run's state to the transfers of its selected files. A scheduled run that fails without a file gets its own row.
 
 use std::borrow::Cow;
 

@@ -112,9 +112,9 @@ mod tests {
                 prop_assert_eq!(&found, &set.iter().copied().collect::<Vec<_>>());
                 prop_assert_eq!(runs.len(), set.len() as u64);
                 prop_assert_eq!(runs.ids().collect::<Vec<_>>(), set.iter().map(|(_, id)| *id).collect::<Vec<_>>());
-                let mut anew = EventSets::default();
-                set.iter().for_each(|(key, id)| anew.insert(*key, Run::one(*id)));
-                prop_assert_eq!(&anew, &runs, "the same set is the same runs");
+                let mut fresh = EventSets::default();
+                set.iter().for_each(|(key, id)| fresh.insert(*key, Run::one(*id)));
+                prop_assert_eq!(&fresh, &runs, "the same set is the same runs");
             }
         }
     }
