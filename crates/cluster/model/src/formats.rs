@@ -49,6 +49,22 @@ pub enum Feature {
     TwoPeople,
     /// Marks that tell changes by a configuration file from changes by hand.
     GuardedApply,
+    /// Values that a route reads from a file, and the conditions and placeholders that use them.
+    FileValues,
+    /// A `publish` step that finds its receiver by a value, or starts the receiver's route.
+    FoundReceivers,
+    /// The `guard` step, and what it remembers of earlier files.
+    Guards,
+    /// Files that are held until a person decides, and the steps `hold` and `fail`.
+    Holds,
+    /// A step with several destinations, each with its own state.
+    Destinations,
+    /// The archive of received and sent files, and resubmissions that need approval.
+    Archive,
+    /// Sites that are paused or down, and the files that wait for them.
+    SiteOutages,
+    /// Commands, data set names, trigger files and character sets for mainframes.
+    Mainframes,
 }
 
 /// Each feature, the release that introduced it, and its user-facing name.
@@ -63,6 +79,14 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     (Feature::DescribedChanges, Release::new(0, 10), "audit rows with every changed field, and rows for reading data"),
     (Feature::TwoPeople, Release::new(0, 10), "stricter rules for the second administrator"),
     (Feature::GuardedApply, Release::new(0, 10), "configuration files that leave changes by hand alone"),
+    (Feature::FileValues, Release::new(0, 10), "values that routes read from files"),
+    (Feature::FoundReceivers, Release::new(0, 10), "receivers that a route finds by a value"),
+    (Feature::Guards, Release::new(0, 10), "guards against duplicate and unusual files"),
+    (Feature::Holds, Release::new(0, 10), "files that are held for a decision"),
+    (Feature::Destinations, Release::new(0, 10), "steps with several destinations"),
+    (Feature::Archive, Release::new(0, 10), "the archive, and approval of resubmissions"),
+    (Feature::SiteOutages, Release::new(0, 10), "pauses and maintenance windows of sites"),
+    (Feature::Mainframes, Release::new(0, 10), "settings for mainframes"),
 ];
 
 impl Release {
