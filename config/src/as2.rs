@@ -112,6 +112,17 @@ pub struct As2PartnerSettings {
     pub login_without_tls: bool,
     /// Maximum time without progress. Default: 2m.
     pub timeout: Option<TimeSpan>,
+    /// Sending: while the partner is down, files wait this long for it, and use up no retries. Default: files are retried like other steps.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub retry_for: Option<TimeSpan>,
+    /// Sending: times at which files wait, such as `Sun 02:00-04:00`, `Mon-Fri 23:30-00:15` or `2027-01-09 22:00-2027-01-11 06:00`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(format = "parsed")]
+    pub maintenance: Vec<String>,
+    /// The time zone of `maintenance`, such as `Europe/Berlin`. Default: UTC.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(format = "time-zone")]
+    pub time_zone: Option<String>,
     /// HTTP proxy for all requests to the partner, such as `http://proxy.example.org:3128`. The environment's variables are ignored.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(format = "address")]

@@ -61,6 +61,17 @@ pub struct SiteSettings {
     pub max_rate: Option<Size>,
     /// Maximum time without progress. Default: 30s.
     pub timeout: Option<TimeSpan>,
+    /// While the site is down, files wait this long for it, and use up no retries. Default: files are retried like other steps.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub retry_for: Option<TimeSpan>,
+    /// Times at which `send` and `fetch` wait, such as `Sun 02:00-04:00`, `Mon-Fri 23:30-00:15` or `2027-01-09 22:00-2027-01-11 06:00`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(format = "parsed")]
+    pub maintenance: Vec<String>,
+    /// The time zone of `maintenance`, such as `Europe/Berlin`. Default: UTC.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(format = "time-zone")]
+    pub time_zone: Option<String>,
     /// Do not read a sent file back to compare its checksum. For servers that do not allow downloads, or serve each file only once.
     pub skip_checksum: bool,
     /// Write files under their final name. For servers that do not allow renames, or collect every file immediately.

@@ -8,6 +8,7 @@
 //! | `cron` | the local times that a line matches |
 //! | `dialects` | lines of other schedulers that are ambiguous, or need another setting |
 //! | `zone`, `holidays` | time zones, and days without firings |
+//! | `windows` | maintenance windows |
 
 mod cron;
 mod days;
@@ -16,9 +17,10 @@ mod field;
 mod holidays;
 mod line;
 mod timetable;
+mod windows;
 mod zone;
 
-pub use self::{dialects::CronAmbiguity, holidays::Holidays, timetable::Timetable, zone::Zone};
+pub use self::{dialects::CronAmbiguity, holidays::Holidays, timetable::Timetable, windows::Windows, zone::Zone};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TimetableError {
@@ -45,4 +47,11 @@ pub enum TimetableError {
     InvalidInterval,
     #[error("the schedule never fires; check its days, months and holidays")]
     NeverFires,
+    #[error(
+        "{0:?} is not a valid window; write a start and a later end, as in `Sun 02:00-04:00`, `Mon-Fri 23:30-00:15`, \
+         `daily 00:00-01:00`, `Sat 22:00-Mon 06:00` or `2027-01-09 22:00-2027-01-11 06:00`"
+    )]
+    InvalidWindow(String),
+    #[error("there can be at most {0} windows; remove those that are over")]
+    TooManyWindows(usize),
 }

@@ -164,8 +164,8 @@ pub use files::{
 pub use formats::{Feature, Release};
 pub use ids::{BlobId, EventId, LaneId, NodeId, SessionId, Sha256, TransferId, WorkerId};
 pub use integrations::{
-    Integration, IntegrationCommand, IntegrationRejection, Integrations, LoginTurn, SiteFailure, SiteNews, SiteSlots,
-    SiteState, SlotRequest, SlotShare,
+    Integration, IntegrationCommand, IntegrationRejection, Integrations, LoginTurn, OutageMail, OutageNews, SiteChange,
+    SiteFailure, SiteNews, SiteOutage, SitePause, SiteSlots, SiteState, SiteWait, SlotRequest, SlotShare,
 };
 pub use invariants::Violation;
 pub use legacy::{LegacyRunChange, SnapshotHead};

@@ -80,6 +80,9 @@ impl Correction {
         // Before the first attempt, only an application can make an event without a file wait, and it may have meant that very time.
         let is_own_delay = event.attempt > 0 || event.file().is_some();
         self.redate(&mut event.created_ms);
+        if event.site_wait().is_some() {
+            event.change_site_wait(|wait| wait.iter_mut().for_each(|wait| self.redate(&mut wait.since_ms)));
+        }
         for report in event.options.iter_mut().flat_map(|options| &mut options.steps) {
             self.redate(&mut report.started_ms);
         }

@@ -244,6 +244,7 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
         C::Queue(ChangeEvents { .. } | SetLane { .. } | ResubmitTransfer { .. })
         | C::Members(SetTransactionManager { .. } | SetMemberLeaving { .. })
         | C::Routes(FireSchedule { .. })
+        | C::Integrations(crate::PauseSite { .. })
         | C::Uploads(CancelUpload { .. }) => None,
         // Logins, and shutting out a stolen credential. Unlocking cannot wait, because the locked user may be the only approver.
         C::Administrators(

@@ -59,6 +59,8 @@ pub(crate) fn action_of(command: &Command) -> Option<AuditAction> {
         C::Partners(PutPartnerGroup(PutPartnerGroup { name, .. })) => audit_action("group.put", name),
         C::Partners(RemovePartnerGroup { name, .. }) => audit_action("group.remove", name),
         C::Integrations(PutIntegration { name, .. }) => audit_action("integration.put", name),
+        C::Integrations(crate::PauseSite { name, reason: Some(_), .. }) => audit_action("integration.pause", name),
+        C::Integrations(crate::PauseSite { name, .. }) => audit_action("integration.resume", name),
         C::Integrations(RemoveIntegration { name, .. }) => audit_action("integration.remove", name),
         C::Partners(RemoveAccount { name }) => audit_action("account.remove", name.as_str()),
         C::Administrators(PutAdministrator { name, .. }) => audit_action("administrator.put", name.as_str()),

@@ -33,6 +33,10 @@ pub(crate) fn brief(state: &State, command: &Command) -> Option<String> {
             let members = state.servers().iter().filter_map(|node| state.members.get(node));
             Some(members.map(|row| row.name.as_str()).collect::<Vec<_>>().join(", "))
         }
+        C::Integrations(crate::PauseSite { name, .. }) => state.integrations.contains(name).then(|| {
+            let pause = state.integrations.site_states().get(name).and_then(|row| row.pause.as_ref());
+            pause.map_or_else(|| "not paused".to_owned(), |pause| format!("paused: {}", pause.reason))
+        }),
         C::Queue(SetLane { lane, .. }) => state
             .queue
             .lane(lane)

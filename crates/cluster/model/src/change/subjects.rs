@@ -290,6 +290,7 @@ impl Lookup<'_> {
             }
             C::Members(SetMemberLeaving { node, .. }) => self.brief(format!("node {node}")),
             C::Members(SetTransactionManager { .. }) => self.brief("the Transaction Managers"),
+            C::Integrations(crate::PauseSite { name, .. }) => self.brief(format!("integration {name}")),
             C::Queue(SetLane { lane, .. }) => {
                 let row = state.queue.lane(lane).map(|(_, row)| Row::of(row, &["name", "totals"]));
                 self.brief_with(format!("lane {lane}"), row)

@@ -140,6 +140,7 @@ numbered! {
         SealIntegration = 90,
         NoteSite = 99,
         RequestSiteSlots = 116,
+        PauseSite = 124,
     }
     Tracking(TrackingCommand) {
         RecordActivity = 78,

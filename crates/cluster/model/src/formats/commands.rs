@@ -28,6 +28,8 @@ impl Command {
                 route.steps.iter().find_map(Step::feature)
             }
             Self::Configuration(SettleItems { .. }) => Some(Feature::GuardedApply),
+            Self::Integrations(crate::PauseSite { .. } | crate::NoteSite { news: crate::SiteNews::Outage(_), .. })
+            | Self::Runs(ChangeRun(ChangeRun { change: RunChange::AtSite { .. }, .. })) => Some(Feature::SiteOutages),
             Self::SetClockBack { .. } => Some(Feature::ClockCorrection),
             Self::Runs(ChangeRun(ChangeRun { change: RunChange::NoteFault { .. }, .. })) => {
                 Some(Feature::CheckedReferences)

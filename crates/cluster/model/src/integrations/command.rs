@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::integration::{note_site, put_integration, remove_integration};
+use super::outages::pause_site;
 use super::site_slots::request_site_slots;
 use crate::{Integration, IntegrationName, NodeId, Outcome, Rejection, Sealed, SiteNews, SlotRequest, State};
 
@@ -41,6 +42,13 @@ pub enum IntegrationCommand {
         version: u64,
         request: SlotRequest,
     },
+    /// Pauses a site or an AS2 partner for a reason, or resumes it if `reason` is `None`.
+    PauseSite {
+        name: IntegrationName,
+        reason: Option<String>,
+        by: String,
+        now_ms: u64,
+    },
 }
 
 impl IntegrationCommand {
@@ -52,6 +60,9 @@ impl IntegrationCommand {
             Self::RemoveIntegration { name, expected_version } => remove_integration(state, name, *expected_version),
             Self::SealIntegration { name, former, secret } => state.integrations.seal_integration(name, former, secret),
             Self::RequestSiteSlots { name, version, request } => request_site_slots(state, name, *version, request),
+            Self::PauseSite { name, reason, by, now_ms } => {
+                pause_site(state, name, (reason.as_deref(), by.as_str()), *now_ms)
+            }
             Self::NoteSite { name, version, node, news, now_ms } => {
                 note_site(state, name, *version, *node, news, *now_ms)
             }

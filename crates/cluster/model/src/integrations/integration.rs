@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Integrations;
+use super::outages::{OutageNews, note_outage, restart_site};
 use super::site_state::{LoginTurn, SiteFailure, SiteNews, SiteState};
 use crate::audit::shortened_to;
 use crate::ids::NodeId;
@@ -120,7 +121,7 @@ pub(super) fn put_integration(
     }
     state.advance_clock(now_ms);
     let version = state.next_version();
-    state.integrations.site_states.remove(name);
+    restart_site(state, name);
     state.integrations.login_turns.remove(name);
     state.integrations.rows.insert(name.clone(), Integration { version, ..integration.clone() });
     Ok(Outcome::Version(version))
@@ -170,7 +171,14 @@ pub(super) fn note_site(
     news: &SiteNews,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
-    if !state.integrations.get(name).is_some_and(|row| row.kind == Integration::SITE && row.version == version) {
+    let is_current =
+        state.integrations.get(name).is_some_and(|row| row.is_site_or_as2_partner() && row.version == version);
+    // The events that wait for a removed site are released too.
+    if !is_current && !matches!(news, SiteNews::Outage(OutageNews::Release { .. })) {
+        return Ok(Outcome::Done);
+    }
+    if let SiteNews::Outage(news) = news {
+        note_outage(state, name, news, now_ms);
         return Ok(Outcome::Done);
     }
     if let SiteNews::LoginAbandoned { requested_ms } = *news
@@ -195,8 +203,11 @@ pub(super) fn note_site(
             row.turn_until_ms = at_ms.saturating_add(SiteState::TURN_MS);
             state.integrations.login_turns.insert(name.clone(), LoginTurn { node, requested_ms: now_ms });
         }
-        SiteNews::LoginAbandoned { .. } => {}
-        SiteNews::Answered => row = SiteState { answered_ms: at_ms, ..SiteState::default() },
+        SiteNews::LoginAbandoned { .. } | SiteNews::Outage(_) => {}
+        SiteNews::Answered => {
+            row = SiteState { answered_ms: at_ms, ..row.without_logins() };
+            row.end_outage(at_ms);
+        }
         SiteNews::Failed { reason } => row.failure = failure(reason),
         SiteNews::LoginRejected { reason } => {
             (row.failure, row.rejected_ms) = (failure(reason), at_ms);

@@ -5,14 +5,17 @@
 //! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `integration` | the rows; saving and removing them |
 //! | `site_state` | the outcome of logins to a site |
+//! | `outages`, `site_wait` | pauses and outages of sites, and the events that wait for their end |
 //! | `site_slots` | a site's connection limit, divided among the nodes |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod command;
 mod integration;
+mod outages;
 mod rejection;
 mod site_slots;
 mod site_state;
+mod site_wait;
 pub(crate) mod snapshot;
 
 use std::ops::Deref;
@@ -23,9 +26,12 @@ use crate::table::Table;
 
 pub use command::IntegrationCommand;
 pub use integration::Integration;
+pub use outages::{OutageMail, OutageNews, SiteOutage, SitePause};
 pub use rejection::IntegrationRejection;
 pub use site_slots::{SiteSlots, SlotRequest, SlotShare};
 pub use site_state::{LoginTurn, SiteFailure, SiteNews, SiteState};
+pub use site_wait::{SiteChange, SiteWait};
+pub(crate) use site_wait::{SiteLines, change_at_site};
 
 /// The integrations, readable as a table, and the state of the sites among them.
 #[derive(Clone, Default)]
@@ -50,6 +56,9 @@ impl Integrations {
             by.shift(&mut row.turn_until_ms);
             let failed = row.failure.as_mut().map(|failure| &mut failure.at_ms);
             [&mut row.answered_ms, &mut row.rejected_ms].into_iter().chain(failed).for_each(|at_ms| by.redate(at_ms));
+            by.redate(&mut row.resumed_ms);
+            row.pause.iter_mut().for_each(|pause| by.redate(&mut pause.since_ms));
+            row.outage.iter_mut().for_each(|outage| outage.redate(by));
         });
     }
 }

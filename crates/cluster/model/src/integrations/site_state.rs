@@ -3,17 +3,21 @@
 //! Partners lock an account after a few wrong passwords, regardless of which node sends them. So nodes take turns until a login has
 //! succeeded, and a rejected login pauses the site on all nodes.
 
+use std::hash::{Hash, Hasher};
+
 use serde::{Deserialize, Serialize};
 
+use super::outages::{OutageNews, SiteOutage, SitePause};
 use crate::ids::NodeId;
+use crate::named::{self, is_default};
 
 /// The pause after the first rejected login, whose cause may be transient.
 const FIRST_PAUSE_MS: u64 = 30 * 60_000;
 /// The pause after each further rejected login.
 const LATER_PAUSE_MS: u64 = 24 * 3_600_000;
 
-/// The row for a site that has been used with its current settings. Changing the settings removes it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+/// The row for a site or an AS2 partner that has been used or paused. Changing the settings clears what is known about logins.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SiteState {
     /// The time of the last recorded success; 0 if there was none.
@@ -25,6 +29,26 @@ pub struct SiteState {
     /// The number of rejected logins since the last success.
     pub rejected_logins: u32,
     pub rejected_ms: u64,
+    #[serde(default, skip_serializing_if = "is_default", with = "named::only")]
+    pub pause: Option<SitePause>,
+    /// The end of the last pause; 0 if there was none.
+    #[serde(default, skip_serializing_if = "is_default", with = "named::only")]
+    pub resumed_ms: u64,
+    /// The current or the last outage.
+    #[serde(default, skip_serializing_if = "is_default", with = "named::only")]
+    pub outage: Option<SiteOutage>,
+}
+
+/// The later fields count only if they are set, so that older rows keep their digests.
+impl Hash for SiteState {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        let Self { answered_ms, turn_until_ms, failure, rejected_logins, rejected_ms, pause, resumed_ms, outage } =
+            self;
+        (answered_ms, turn_until_ms, failure, rejected_logins, rejected_ms).hash(hasher);
+        if pause.is_some() || *resumed_ms != 0 || outage.is_some() {
+            (pause, resumed_ms, outage).hash(hasher);
+        }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -53,6 +77,8 @@ pub enum SiteNews {
     LoginAbandoned {
         requested_ms: u64,
     },
+    /// Leaves the turn and the record of logins as they are.
+    Outage(OutageNews),
 }
 
 /// The owner of the login in progress.

@@ -290,7 +290,7 @@ pub(crate) fn hold_event(state: &mut State, id: EventId, step: u32, reason: &str
 impl EventRecord {
     /// Whether the event has no file, transfer or ordering key, so that only its row, its journal entry and its lane's count refer to it.
     pub(super) fn is_plain(&self) -> bool {
-        matches!(self.kind, EventKind::Own(_)) && self.ordering_key().is_none()
+        matches!(self.kind, EventKind::Own(_)) && self.ordering_key().is_none() && self.site_wait().is_none()
     }
 
     /// The step that a worker has started, if that step is not safe to repeat.

@@ -124,6 +124,7 @@ pub(crate) fn revive_event(state: &mut State, event: &EventRecord, next_step: u3
         row.next_step = next_step;
         row.failures = 0;
         row.lost_leases = 0;
+        row.forget_site_wait();
         row.state = EventState::Ready { since_ms };
     });
     transfers::spread_state(state, event.id, (TransferState::InProgress, TransferChange::Resumed), None);

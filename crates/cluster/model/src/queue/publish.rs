@@ -65,7 +65,7 @@ impl Queue {
                 ordering_key: new.ordering_key.clone(),
                 expires_ms: new.expires_ms,
                 trace_id: new.trace_id,
-                steps: Vec::new(),
+                ..EventOptions::default()
             }));
         }
         self.count_in_lane(event.lane, |lane| lane.published += 1);

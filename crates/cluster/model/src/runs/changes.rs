@@ -131,6 +131,7 @@ fn apply_run_change(
         RunChange::Deliveries { files } => return report_deliveries(state, event, step, files),
         RunChange::As2 { id, change } => return as2::change_dispatch(state, event, step, *id, change),
         RunChange::BeginUploads { generation } => state.runs.begin_uploads(event.id, step, *generation)?,
+        RunChange::AtSite { site, change } => crate::integrations::change_at_site(state, (event, step), site, change),
         RunChange::NoteFault { fault } => state.runs.set_file_fault(event.id, Some(*fault)),
         RunChange::Progress { done, is_in_doubt } if (*done, *is_in_doubt) > (progress.done, progress.is_in_doubt) => {
             transfers::note_sent(state, event, step, progress.done..*done);

@@ -166,6 +166,8 @@ pub enum RunChange {
     BeginUploads { generation: u32 },
     /// The step is about to fail permanently, because of this fault of the partner's file.
     NoteFault { fault: crate::FileFault },
+    /// Reports on a site that the step cannot use.
+    AtSite { site: crate::IntegrationName, change: crate::SiteChange },
     #[serde(skip)]
     Legacy(LegacyRunChange),
 }
@@ -174,6 +176,7 @@ numbered! {
     RunChange {
         HoldResult = 0, ReleaseResults = 1, Place = 2, Delete = 3, Select = 4, Progress = 5, TakeNumbers = 7, Scanned = 8, Fetched = 9,
         SeenAtSite = 10, NameAtSite = 12, Conclude = 13, Downloading = 14, Deliveries = 15, As2 = 16, BeginUploads = 17, NoteFault = 18,
+        AtSite = 19,
     }
     Legacy(LegacyRunChange) { NotDelivered = 6, DownloadingOne = 11, }
 }

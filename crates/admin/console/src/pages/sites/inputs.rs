@@ -50,6 +50,11 @@ const GROUPS: &[(&str, &[Entry])] = &[
         Entry("proxy_user", Line, "Proxy user", ""),
         Entry("proxy_password", Secret, "Proxy password", ""),
     ]),
+    ("Outages and maintenance", &[
+        Entry("retry_for", Line, "While the site is down, let files wait for", "Such as 12h. Default: files are retried like other steps, and then fail."),
+        Entry("maintenance", Line, "Maintenance windows", "Such as Sun 02:00-04:00 or 2027-01-09 22:00-06:00, separated by commas. Files wait until a window ends."),
+        Entry("time_zone", Line, "Time zone of the windows", "Such as Europe/Berlin. Default: UTC."),
+    ]),
     ("Limits", &[
         Entry("passive_ports", Line, "Ports of the server for data connections", "Such as 50000-50100. Default: 1024-65535."),
         Entry("max_connections", Line, "Connections of the whole cluster", "Default: 4 for each node."),

@@ -64,6 +64,7 @@ pub(crate) struct QueueIndex {
     pub(crate) outcome_unknown: OrderedSet<EventId>,
     /// Events with an ordering key, in order.
     pub(crate) ordered: OrderedSet<(AccountName, EventKey, EventId)>,
+    pub(crate) site_lines: crate::integrations::SiteLines,
     pub(crate) lanes: OrderedMap<LaneId, LaneIndex>,
     /// The total size of all event data, before encryption.
     pub(crate) bytes: u64,
@@ -93,7 +94,10 @@ impl QueueIndex {
         if let Some(key) = event.ordering_key() {
             self.ordered.insert((event.account.clone(), key.clone(), event.id));
         }
-        if !matches!(event.state, EventState::Ready { .. }) || event.expires_ms().is_some() {
+        if !matches!(event.state, EventState::Ready { .. })
+            || event.expires_ms().is_some()
+            || event.site_wait().is_some()
+        {
             return self.place(event);
         }
         let key = ready_key(event);
@@ -131,6 +135,7 @@ impl QueueIndex {
 
     /// Adds an event to the index for its state.
     fn place(&mut self, event: &EventRecord) {
+        self.site_lines.add(event);
         if let Some(expires_ms) = expiry(event) {
             self.expiries.insert((expires_ms, event.id));
         }
@@ -163,6 +168,7 @@ impl QueueIndex {
 
     /// Removes an event from the index for its state.
     fn displace(&mut self, event: &EventRecord) {
+        self.site_lines.remove(event);
         if let Some(expires_ms) = expiry(event) {
             self.expiries.remove(&(expires_ms, event.id));
         }

@@ -113,6 +113,8 @@ impl<'a> Sites<'a> {
             _ if has_files && progress.doubts.contains(&progress.step) => {
                 unknown(&self.reason_for_doubt(old, progress.step))
             }
+            // The run has no place in a line of the new site.
+            EventState::Waiting { .. } if old.awaited_site().is_some() => RunStart::Ready,
             EventState::Waiting { not_before_ms } => RunStart::Waiting { not_before_ms: *not_before_ms },
             _ => RunStart::Ready,
         };
