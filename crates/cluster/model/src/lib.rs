@@ -205,14 +205,15 @@ pub use recovery::{
     StageLateContents,
 };
 pub use routes::{
-    ActionKind, Firing, REMOVED_ROUTES_MAX, ROUTE_VERSIONS_MAX, Route, RouteCommand, RouteInput, RouteRejection,
-    RouteVersion, RouteVersionKey, Routes, SHARED_ROUTE_NAMES_MAX, SHARED_ROUTES_MAX, Schedule, ScheduleRun, Selector,
-    SharedRoute, SharedRouteChange, Step, TimeWindow, UnroutedFiles, Webhook, matches_pattern,
+    ActionKind, Firing, NameRegex, NameRegexError, REMOVED_ROUTES_MAX, ROUTE_VERSIONS_MAX, Route, RouteCommand,
+    RouteInput, RouteRejection, RouteVersion, RouteVersionKey, Routes, SHARED_ROUTE_NAMES_MAX, SHARED_ROUTES_MAX,
+    Schedule, ScheduleRun, Selector, SharedRoute, SharedRouteChange, Step, TimeWindow, UnroutedFiles, Webhook,
+    matches_pattern,
 };
 pub use runs::{
     ChangeRun, Conclusion, DELIVERIES_MAX, DOWNLOADS_MAX, Deliveries, DeliveryState, FetchedFile, FileFault, Inputs,
-    Original, OriginalFate, PublishFile, RUN_FILES_MAX, RemoteFate, RunChange, RunCommand, RunFailure, RunRejection,
-    Runs, StepProgress, TestSubject, WorkFile,
+    NamedValues, Original, OriginalFate, PublishFile, RUN_FILES_MAX, RemoteFate, RunChange, RunCommand, RunFailure,
+    RunRejection, RunValues, Runs, StepProgress, TestSubject, WorkFile,
 };
 pub use sealed::Sealed;
 pub use snapshot::{PlacePayload, SnapshotError};

@@ -31,6 +31,9 @@ impl Command {
             Self::Integrations(crate::PauseSite { .. } | crate::NoteSite { news: crate::SiteNews::Outage(_), .. })
             | Self::Runs(ChangeRun(ChangeRun { change: RunChange::AtSite { .. }, .. })) => Some(Feature::SiteOutages),
             Self::SetClockBack { .. } => Some(Feature::ClockCorrection),
+            Self::Runs(ChangeRun(ChangeRun { change: RunChange::SetValues(_) | RunChange::SkipSteps, .. })) => {
+                Some(Feature::FileValues)
+            }
             Self::Runs(ChangeRun(ChangeRun { change: RunChange::NoteFault { .. }, .. })) => {
                 Some(Feature::CheckedReferences)
             }

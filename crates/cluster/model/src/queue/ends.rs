@@ -91,7 +91,10 @@ pub(crate) fn finish_event(state: &mut State, id: EventId, end: EventEnd, failur
         files::quarantine_unscanned(state, &event);
     }
     match end {
-        EventEnd::Completed => transfers::spread_success(state, &event),
+        EventEnd::Completed => {
+            transfers::note_unmet_conditions(state, &event);
+            transfers::spread_success(state, &event);
+        }
         _ => transfers::abandon_transfers(state, &event, failure.unwrap_or("discarded"), None),
     }
     if let Some(file) = event.file().filter(|_| !is_resubmitted) {

@@ -78,6 +78,7 @@ action_kinds! {
     Afterwards "afterwards";
     /// Sends our receipt for an AS2 message. Only the cluster creates this step.
     As2Receipt "as2-receipt";
+    Read "read", feature: Some(Feature::FileValues);
 }
 
 /// Applications cannot publish kinds that begin with `file.`, so they cannot start these routes.

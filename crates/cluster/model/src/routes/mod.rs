@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `route`, `action`, `selector` | routes, their steps, and the files that they take |
+//! | `name_regex` | regular expressions on file names |
 //! | `changes` | saving and removing the routes of an account |
 //! | `shared_route` | routes for many accounts |
 //! | `version` | saved versions |
@@ -14,6 +15,7 @@
 mod action;
 mod changes;
 mod command;
+mod name_regex;
 mod rejection;
 mod route;
 mod routing;
@@ -32,6 +34,7 @@ pub use action::ActionKind;
 pub(crate) use action::NamingFields;
 pub(crate) use changes::check_steps;
 pub use command::RouteCommand;
+pub use name_regex::{NameRegex, NameRegexError};
 pub use rejection::RouteRejection;
 pub use route::{Route, Step, Webhook};
 pub(crate) use routing::{

@@ -67,7 +67,7 @@ pub enum Step {
         kind: ActionKind,
         settings: String,
     },
-    /// As the first step, selects the files that take this route. `settings` is the step as the user wrote it.
+    /// As the first step, selects the files that take this route. After a `read` step, tests values. `settings` is the step as the user wrote it.
     When {
         selector: Box<Selector>,
         settings: String,
@@ -131,7 +131,11 @@ impl Step {
 
     /// The cluster feature that the step requires.
     pub(crate) fn feature(&self) -> Option<Feature> {
-        if let Self::Action { kind, .. } = self { kind.facts().feature } else { None }
+        match self {
+            Self::Action { kind, .. } => kind.facts().feature,
+            Self::When { selector, .. } => selector.regex.as_ref().map(|_| Feature::FileValues),
+            _ => None,
+        }
     }
 
     /// Whether the step works on the files of a run.

@@ -1,11 +1,13 @@
 //! Selects the route that handles a file.
 
+use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 
+use super::name_regex::NameRegex;
 use super::route::{Route, Step};
 use super::shared_route::shared_routes_of;
 use crate::files::Properties;
@@ -15,7 +17,7 @@ use crate::state::State;
 use crate::transfers::Protocol;
 
 /// Conditions on a file. All must be met; an empty condition always matches.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Selector {
     /// The file is in this folder or below it. No leading or trailing slashes.
@@ -27,6 +29,20 @@ pub struct Selector {
     /// Keys of [`RouteInput::metadata`], each with a pattern for its value.
     pub metadata: Vec<(String, String)>,
     pub window: Option<TimeWindow>,
+    /// The whole name matches this [`NameRegex`].
+    #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
+    pub regex: Option<String>,
+}
+
+/// Without a regular expression, the hash is that of earlier releases.
+impl Hash for Selector {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        let Self { folder, names, min_bytes, max_bytes, metadata, window, regex } = self;
+        (folder, names, min_bytes, max_bytes, metadata, window).hash(hasher);
+        if let Some(regex) = regex {
+            regex.hash(hasher);
+        }
+    }
 }
 
 /// The days and hours during which a file must arrive to match.
@@ -113,8 +129,10 @@ impl Selector {
     }
 
     pub(crate) fn matches_path(&self, path: &FilePath) -> bool {
+        let fits = |text: &str| NameRegex::stored(text).is_some_and(|regex| regex.matches(path.file_name()));
         self.matches_folder(path)
             && (self.names.is_empty() || self.names.iter().any(|name| matches_pattern(name, path.file_name())))
+            && self.regex.as_deref().is_none_or(fits)
     }
 
     pub fn matches(&self, file: &RouteInput<'_>) -> bool {

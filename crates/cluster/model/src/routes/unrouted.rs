@@ -148,6 +148,7 @@ impl Selector {
     fn in_words(&self) -> String {
         let parts = [
             Some(if self.names.is_empty() { "files".to_owned() } else { self.names.join(" or ") }),
+            self.regex.as_ref().map(|regex| format!("with a name like {regex}")),
             (!self.folder.is_empty()).then(|| format!("in /{}", self.folder)),
             self.min_bytes.map(|least| format!("of at least {least} bytes")),
             self.max_bytes.map(|most| format!("of at most {most} bytes")),

@@ -95,7 +95,10 @@ pub(super) fn change_run(state: &mut State, command: &ChangeRun) -> Result<Outco
     if ends_step {
         keep_spare_report(state, &event, command);
     }
-    let next_step = step.saturating_add(u32::from(ends_step));
+    let next_step = match change {
+        RunChange::SkipSteps => super::governed_steps(&event.route.steps, *step as usize).end as u32,
+        _ => step.saturating_add(u32::from(ends_step)),
+    };
     state.queue.continue_at_step(event.id, next_step);
     Ok(Outcome::Done)
 }
@@ -132,6 +135,8 @@ fn apply_run_change(
         RunChange::As2 { id, change } => return as2::change_dispatch(state, event, step, *id, change),
         RunChange::BeginUploads { generation } => state.runs.begin_uploads(event.id, step, *generation)?,
         RunChange::AtSite { site, change } => crate::integrations::change_at_site(state, (event, step), site, change),
+        RunChange::SetValues(values) => state.runs.set_values(event.id, values.clone()),
+        RunChange::SkipSteps => state.runs.note_unmet_condition(event, step)?,
         RunChange::NoteFault { fault } => state.runs.set_file_fault(event.id, Some(*fault)),
         RunChange::Progress { done, is_in_doubt } if (*done, *is_in_doubt) > (progress.done, progress.is_in_doubt) => {
             transfers::note_sent(state, event, step, progress.done..*done);

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::changes::end_failure_branch;
+use super::conditions::is_condition;
 use super::run::StepProgress;
 use crate::ids::TransferId;
 use crate::names::AccountName;
@@ -13,8 +14,10 @@ use crate::state::State;
 use crate::{NoCurrentRoute, NoSuchTransfer, WouldDeliverAgain, partners, transfers};
 
 /// Whether `current` can be skipped because `former` has already run.
-fn is_same_work(former: &Step, current: &Step) -> bool {
+fn is_same_work(former: &Step, current: &Step, is_condition: bool) -> bool {
     match (former.webhook(), current.webhook()) {
+        // Another condition might have excluded the steps that have run, or admitted those that have not.
+        _ if is_condition => former == current,
         // The sealed form of a key changes each time the key is re-entered, so compare only the URL.
         (Some(former), Some(current)) => former.url == current.url,
         _ => former == current || (former.kind() == current.kind() && matches!(former.kind(), "when" | "schedule")),
@@ -33,8 +36,9 @@ pub(crate) fn retry_with_current_route(state: &mut State, event: &EventRecord) -
     let failed = state.runs.run_failure(event.id).map(|failure| failure.progress);
     let progress = failed.unwrap_or_else(|| state.runs.step_progress(event.id, event.next_step));
     let (at, steps) = (progress.step as usize, &event.route.steps);
-    let is_kept =
-        |(index, former): (usize, &Step)| route.steps.get(index).is_some_and(|step| is_same_work(former, step));
+    let is_kept = |(index, former): (usize, &Step)| {
+        route.steps.get(index).is_some_and(|step| is_same_work(former, step, is_condition(steps, index)))
+    };
     let (former, current) = (steps.get(at), route.steps.get(at));
     // A new step of the same kind may have been inserted before the failed one.
     let is_moved = former != current && route.steps.iter().skip(at + 1).any(|later| Some(later) == former);
@@ -46,7 +50,10 @@ pub(crate) fn retry_with_current_route(state: &mut State, event: &EventRecord) -
         route.has_work_area() != event.route.has_work_area() && state.runs.files.contains(&event.id);
     if are_files_elsewhere || !steps.iter().take(at).enumerate().all(is_kept) || (has_begun_to_deliver && !is_same_step)
     {
-        if let Some(step) = steps.iter().take(at + usize::from(has_begun_to_deliver)).position(delivers) {
+        let has_delivered = |(index, step): (usize, &Step)| delivers(step) && !state.runs.is_excluded(event, index);
+        if let Some(step) =
+            steps.iter().enumerate().take(at + usize::from(has_begun_to_deliver)).position(has_delivered)
+        {
             return Err(WouldDeliverAgain { event: event.id, number: step as u64 + 1 }.into());
         }
         queue::revive_event(state, event, 0, Some(&route));

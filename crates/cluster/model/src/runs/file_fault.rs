@@ -31,6 +31,8 @@ pub enum FileFault {
     UnfitText,
     Infected,
     IncompleteSet,
+    UnexpectedName,
+    UnexpectedContents,
 }
 
 impl FileFault {
@@ -61,6 +63,8 @@ impl FileFault {
             Self::UnfitText => "The file does not have the agreed character set or record length.",
             Self::Infected => "The virus scanner has rejected the file.",
             Self::IncompleteSet => "A file that belongs with this one has not arrived in time.",
+            Self::UnexpectedName => "The name of the file does not have the agreed form.",
+            Self::UnexpectedContents => "The file does not have the agreed format, or lacks an agreed field.",
         }
     }
 }

@@ -5,6 +5,7 @@
 //! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `run`, `changes` | the state of a run, and the changes that its steps make |
 //! | `work_files` | the files that a run works on |
+//! | `values`, `conditions` | the values that `read` has found, and the steps that `when` excludes |
 //! | `results` | the results of a step, until it ends |
 //! | `deliveries` | steps that have several files in flight |
 //! | `work_area`, `work_area_changes` | files that exist only in a run |
@@ -16,6 +17,7 @@
 
 mod changes;
 mod command;
+mod conditions;
 mod current_route;
 mod deliveries;
 mod fetched;
@@ -26,6 +28,7 @@ mod results;
 mod run;
 pub(crate) mod snapshot;
 mod test_runs;
+mod values;
 mod work_area;
 mod work_area_changes;
 mod work_files;
@@ -37,6 +40,7 @@ use crate::table::Table;
 
 pub(crate) use changes::{begin_failure_branch, end_failure_branch};
 pub use command::{ChangeRun, PublishFile, RunCommand};
+pub use conditions::{condition_of, governed_steps, is_condition, skips_every_delivery};
 pub use current_route::is_current_route_of;
 pub(crate) use current_route::retry_with_current_route;
 pub use deliveries::{DELIVERIES_MAX, Deliveries, DeliveryState};
@@ -51,6 +55,7 @@ pub use run::{
     reserved_files,
 };
 pub use test_runs::TestSubject;
+pub use values::{NamedValues, RunValues};
 pub(crate) use work_area::RunPlacements;
 pub use work_area::{Conclusion, Original, OriginalFate, is_in_folder, is_placed, is_same_place, pending_expiries};
 pub(crate) use work_area_changes::files_for_quarantine;

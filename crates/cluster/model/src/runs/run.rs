@@ -77,11 +77,22 @@ pub(crate) struct RunNotes {
     pub(crate) fault: Added<Option<crate::FileFault>>,
     /// The transfers that each step has selected, if the route works on several sets of files.
     pub(crate) selections: Added<Vec<(u32, BTreeSet<TransferId>)>>,
+    pub(crate) additions: Added<RunAdditions>,
+}
+
+/// The run fields introduced with release 0.10.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct RunAdditions {
+    /// `None` while the values follow from the event.
+    pub(crate) values: Option<crate::RunValues>,
+    /// The positions of the `when` steps whose conditions the files have not met.
+    pub(crate) unmet_conditions: Vec<u32>,
 }
 
 impl Serialize for RunNotes {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { transfers, merged, row, reason, unreported, fault, selections } = self;
+        let Self { additions, transfers, merged, row, reason, unreported, fault, selections } = self;
+        let merged = additions.stored_with(merged);
         (transfers, merged, fault.stored_with(row), selections.stored_with(reason), unreported).serialize(serializer)
     }
 }
@@ -89,9 +100,10 @@ impl Serialize for RunNotes {
 impl<'de> Deserialize<'de> for RunNotes {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let (transfers, merged, row, reason, unreported) = Deserialize::deserialize(deserializer)?;
+        let (merged, additions) = OptionWith::split(merged);
         let (row, fault) = OptionWith::split(row);
         let (reason, selections) = OptionWith::split(reason);
-        Ok(Self { transfers, merged, row, reason, unreported, fault, selections })
+        Ok(Self { additions, transfers, merged, row, reason, unreported, fault, selections })
     }
 }
 
@@ -168,6 +180,10 @@ pub enum RunChange {
     NoteFault { fault: crate::FileFault },
     /// Reports on a site that the step cannot use.
     AtSite { site: crate::IntegrationName, change: crate::SiteChange },
+    /// Replaces the values of the run's files.
+    SetValues(crate::RunValues),
+    /// The files do not meet the condition of this `when`. Ends the step, and those that it governs.
+    SkipSteps,
     #[serde(skip)]
     Legacy(LegacyRunChange),
 }
@@ -177,6 +193,7 @@ numbered! {
         HoldResult = 0, ReleaseResults = 1, Place = 2, Delete = 3, Select = 4, Progress = 5, TakeNumbers = 7, Scanned = 8, Fetched = 9,
         SeenAtSite = 10, NameAtSite = 12, Conclude = 13, Downloading = 14, Deliveries = 15, As2 = 16, BeginUploads = 17, NoteFault = 18,
         AtSite = 19,
+        SetValues = 20, SkipSteps = 21,
     }
     Legacy(LegacyRunChange) { NotDelivered = 6, DownloadingOne = 11, }
 }

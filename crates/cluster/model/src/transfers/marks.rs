@@ -96,6 +96,20 @@ pub(crate) fn note_nothing_left(state: &mut State, event: &EventRecord, step: u3
     }
 }
 
+/// Marks the files of a completed run whose conditions have excluded every delivery. Call this while the run still exists.
+pub(crate) fn note_unmet_conditions(state: &mut State, event: &EventRecord) {
+    // A run without files has found none, or has left them to another run.
+    if !state.runs.has_excluded_every_delivery(event) || state.runs.work_files(event).is_empty() {
+        return;
+    }
+    let note = TransferNote::Skipped { event: event.id, mark: Undelivered::ConditionsNotMet };
+    let others = other_transfers(state, event);
+    send_notes(state, vec![(others, note)]);
+    if let Some(file) = event.file() {
+        state.transfers.mark_transfer(file.transfer, Some(Undelivered::ConditionsNotMet));
+    }
+}
+
 /// Records the deliveries that are lost because `steps` replace the rest of a run. Call this before the run changes.
 pub(crate) fn note_replaced_steps(state: &mut State, event: &EventRecord, steps: &[Step]) {
     if !files::has_arrivals(state) {

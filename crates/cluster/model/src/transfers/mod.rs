@@ -38,7 +38,8 @@ pub(crate) use file_names::NameBound;
 pub use file_names::{DeliveryId, KnownName, NameScope};
 pub(crate) use log::{add_late_arrival, note_wait, prune, report_to_transfer};
 pub(crate) use marks::{
-    clear_marks_of_selected, keep_fault, note_nothing_left, note_replaced_steps, owed_steps, return_to_log,
+    clear_marks_of_selected, keep_fault, note_nothing_left, note_replaced_steps, note_unmet_conditions, owed_steps,
+    return_to_log,
 };
 pub use notes::has_waiting_notes;
 pub(crate) use notes::{AddressedNote, TransferNote, take_note, track_if_changed, work_on_notes};

@@ -25,7 +25,8 @@ pub enum UndeliveredKind {
     NoRoute,
     /// The file waits for its sender to rename it.
     TemporaryName,
-    /// A failed run was repeated with steps that leave out a delivery, or a step has left nothing to deliver.
+    /// A failed run was repeated with steps that leave out a delivery, a step has left nothing to deliver, or conditions have
+    /// excluded every delivery.
     DeliverySkipped,
 }
 
@@ -70,6 +71,8 @@ pub(crate) enum Undelivered {
     ContinuedBy(TransferId),
     /// A step has turned the file into no file at all, before a step that delivers.
     NothingLeft,
+    /// The file has met the condition of no step that delivers.
+    ConditionsNotMet,
 }
 
 /// Why a file is not delivered, as shown to users. Partners may read the reason, so it names no site, route or other account.
@@ -84,7 +87,9 @@ impl Undelivered {
         match self {
             Self::NoRoute { .. } => Some(UndeliveredKind::NoRoute),
             Self::TemporaryName => Some(UndeliveredKind::TemporaryName),
-            Self::DeliverySkipped(_) | Self::NothingLeft => Some(UndeliveredKind::DeliverySkipped),
+            Self::DeliverySkipped(_) | Self::NothingLeft | Self::ConditionsNotMet => {
+                Some(UndeliveredKind::DeliverySkipped)
+            }
             Self::AwaitsRun { .. } | Self::ContinuedBy(_) => None,
         }
     }
@@ -97,6 +102,7 @@ impl Undelivered {
                 format!("after a failure, the run was repeated without its {} step", kinds.join(" and "))
             }
             Self::NothingLeft => "a step has found nothing to deliver in the file, as in an empty archive".to_owned(),
+            Self::ConditionsNotMet => "the file meets none of the conditions for a delivery".to_owned(),
             Self::AwaitsRun { .. } | Self::ContinuedBy(_) => return None,
         };
         Some(NotDelivered { kind: self.kind()?, reason })

@@ -196,6 +196,11 @@ fn steps_and_work_ends_keep_their_encoding() {
     keeps(RunChange::BeginUploads { generation: 300 }, "11ac02");
     keeps(RunChange::NoteFault { fault: flotilla_model::FileFault::NotOpenPgp }, "1200");
     keeps(RunChange::NoteFault { fault: flotilla_model::FileFault::IncompleteSet }, "1210");
+    let values = flotilla_model::NamedValues::from([("a".to_owned(), "b".to_owned())]);
+    let values = flotilla_model::RunValues::new(values.clone(), vec![(flotilla_model::BlobId(7), values)]);
+    keeps([RunChange::SetValues(values), RunChange::SkipSteps], "1401016101620107010161016215");
+    keeps([flotilla_model::FileFault::UnexpectedName, flotilla_model::FileFault::UnexpectedContents], "1112");
+    keeps_step(Step::Action { kind: ActionKind::Read, settings: "{}".to_owned() }, "0813027b7d");
     keeps([OriginalFate::Kept, OriginalFate::Deleted], "0001");
     keeps_step(Step::Action { kind: ActionKind::Afterwards, settings: "{}".to_owned() }, "0811027b7d");
     keeps_step(Step::Action { kind: ActionKind::As2Receipt, settings: "{}".to_owned() }, "0812027b7d");

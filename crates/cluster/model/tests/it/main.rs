@@ -61,6 +61,7 @@ mod erasure;
 mod event_encryption;
 mod expectations;
 mod file_names;
+mod file_values;
 mod files;
 mod folders;
 mod formats;

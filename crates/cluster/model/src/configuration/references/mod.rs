@@ -34,6 +34,26 @@ pub use users::{
 /// The start of every placeholder for a partner's value.
 const PARTNER: &str = "{partner.";
 
+/// The text before the calendar in a placeholder such as `{date-1wd(target)}`.
+const BEFORE_CALENDAR: &str = "wd(";
+
+/// The calendars that the placeholders of a text name.
+fn calendars_in(text: &str) -> Vec<&str> {
+    let (mut calendars, mut rest) = (Vec::new(), text);
+    while let Some((_, behind)) = rest.split_once('{') {
+        if let Some(behind) = behind.strip_prefix('{') {
+            rest = behind;
+            continue;
+        }
+        let (placeholder, behind) = behind.split_once('}').unwrap_or_default();
+        let offset = placeholder.strip_prefix("date").and_then(|rest| rest.strip_prefix(['+', '-']));
+        let unit = offset.map(|offset| offset.trim_start_matches(|digit: char| digit.is_ascii_digit()));
+        calendars.extend(unit.and_then(|unit| Some(unit.strip_prefix(BEFORE_CALENDAR)?.split_once(')')?.0)));
+        rest = behind;
+    }
+    calendars
+}
+
 /// An account or an integration that a setting names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reference {
@@ -66,7 +86,12 @@ impl Reference {
             let names = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
             names.iter().filter_map(Value::as_str).map(move |name| Self { field, name: name.to_owned(), kind })
         };
-        naming_fields(kind).iter().flat_map(of_field).collect()
+        let mut all: Vec<_> = naming_fields(kind).iter().flat_map(of_field).collect();
+        let values = settings.as_object().into_iter().flat_map(|fields| fields.values());
+        let texts = values.flat_map(|value| value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice));
+        let calendars = texts.filter_map(Value::as_str).flat_map(calendars_in);
+        all.extend(calendars.map(|name| Self::to_integration("calendar", Integration::CALENDAR, &name)));
+        all
     }
 
     /// The `NAME` of a reference that is written as `{partner.NAME}`.
@@ -91,6 +116,9 @@ impl Step {
             Self::Action { kind, settings } if !kind.facts().names.is_empty() => {
                 Reference::all_in(kind.name(), &serde_json::from_str(settings).unwrap_or_default())
             }
+            Self::Action { settings, .. } | Self::When { settings, .. } if settings.contains(BEFORE_CALENDAR) => {
+                Reference::all_in(self.kind(), &serde_json::from_str(settings).unwrap_or_default())
+            }
             _ => Vec::new(),
         }
     }
@@ -100,7 +128,7 @@ impl Step {
         match self {
             Self::Publish { account, .. } => account.as_str().contains(text),
             Self::Scan { scanner } => scanner.as_str().contains(text),
-            Self::Action { settings, .. } => settings.contains(text),
+            Self::Action { settings, .. } | Self::When { settings, .. } => settings.contains(text),
             _ => false,
         }
     }
