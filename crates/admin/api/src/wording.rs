@@ -47,7 +47,7 @@ mod tests {
     #[test]
     fn an_event_state_can_be_typed_as_it_is_shown_and_as_its_value() {
         let words = EventState::NAMES.map(event_state);
-        assert_eq!(words, ["ready", "waiting", "blocked", "in progress", "failed", "outcome unknown"]);
+        assert_eq!(words, ["ready", "waiting", "blocked", "in progress", "held", "failed", "outcome unknown"]);
         assert_eq!(words.map(event_state_value), EventState::NAMES);
         assert_eq!(EventState::NAMES.map(event_state_value), EventState::NAMES);
         assert_eq!(["in-progress", "Failed", "done"].map(event_state_value), ["leased", "dead", "done"]);
@@ -56,7 +56,7 @@ mod tests {
     #[test]
     fn a_transfer_fails_under_the_same_words_as_its_event() {
         let words = TransferState::ALL.map(TransferState::name).map(transfer_state);
-        assert_eq!(words, ["In progress", "Processed", "Failed", "Failed", "Outcome unknown"]);
+        assert_eq!(words, ["In progress", "Processed", "Failed", "Failed", "Outcome unknown", "Held"]);
         assert_eq!(["outcome-unknown", "paused", "failed"].map(transfer_state_value), ["Paused", "paused", "failed"]);
     }
 }

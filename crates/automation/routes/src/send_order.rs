@@ -40,6 +40,7 @@ pub fn wait_before_send(state: &State, event: &EventRecord, site: &str, now_ms: 
     let advice = match first.state {
         EventState::Dead { .. } => "; that event has failed: retry or discard it",
         EventState::OutcomeUnknown { .. } => "; its outcome is unknown: resolve it",
+        EventState::Held { .. } => "; that event is held: release or reject it",
         _ => "",
     };
     Some(SendWait {
@@ -71,6 +72,7 @@ fn expected_pause_ms(first: &EventState, now_ms: u64) -> u64 {
         EventState::Leased(lease) => now_ms.saturating_sub(lease.granted_ms) / 10,
         EventState::Ready { since_ms }
         | EventState::Blocked { since_ms, .. }
+        | EventState::Held { since_ms }
         | EventState::Dead { since_ms, .. }
         | EventState::OutcomeUnknown { since_ms, .. } => now_ms.saturating_sub(*since_ms) / 10,
     }

@@ -31,8 +31,19 @@ pub fn check_tracker(urls: &[String], settings: &TrackingSettings) -> Result<(),
 
 fn known_types() -> Vec<String> {
     use TransferChange::*;
-    let changes =
-        [Received, Renamed, Retrying, Waiting, Processed, Failed, OutcomeUnknown, Resumed, Quarantined, Undelivered];
+    let changes = [
+        Received,
+        Renamed,
+        Retrying,
+        Waiting,
+        Processed,
+        Failed,
+        OutcomeUnknown,
+        Resumed,
+        Quarantined,
+        Held,
+        Undelivered,
+    ];
     let changes =
         changes.iter().map(TransferChange::name).chain(["step.ended", "sent"]).map(|name| format!("transfer.{name}"));
     let kinds = ActivityKind::ALL.map(|kind| format!("activity.{}", kind.name()));

@@ -288,6 +288,11 @@ fn check_events(state: &State) -> Result<(), Violation> {
     for event in state.queue.events().values() {
         let id = event.id;
         ensure(id.0 <= state.header.last_event, || format!("event id {id} was never assigned"))?;
+        let has_hold = state.runs.hold(id).is_some();
+        let is_in_between = matches!(event.state, EventState::Leased(_)) || event.awaits_late_files();
+        ensure(is_in_between || has_hold == matches!(event.state, EventState::Held { .. }), || {
+            format!("event {id} and its run disagree on whether it is held")
+        })?;
         if let EventState::Leased(lease) = &event.state {
             let session = state.members.get(&lease.node).and_then(|member| member.session);
             ensure(session == Some(lease.session), || format!("event {id} is leased to a process that is gone"))?;

@@ -12,6 +12,7 @@
 //! | `integrations`, `configuration` | other systems and sites; batches, references and changes by hand |
 //! | `files`, `uploads`, `contents`, `encryption` | the namespace; unfinished uploads; stored bytes and their copies; data keys and erasure |
 //! | `queue`, `routes`, `runs` | events and leases; routes and schedules; the state of a run |
+//! | `holds` | files that wait for a person to release or reject them |
 //! | `transfers`, `tracking`, `audit` | the transfer log and monthly figures; activity and the feed; the audit log |
 //! | `expectations`, `as2` | expected files; AS2 messages |
 //! | `recovery`, `backlog` | restores and promotions; work that is spread over several commands |
@@ -42,6 +43,7 @@ pub mod expectations;
 mod failure_text;
 pub mod files;
 mod formats;
+pub mod holds;
 mod ids;
 mod integrations;
 mod interned;
@@ -162,6 +164,7 @@ pub use files::{
     Receiver, Replaces, SharedFolder, StoreFile, TIME_MAX_MS, TemporaryNames, Usage, WayIn,
 };
 pub use formats::{Feature, Release};
+pub use holds::{DecisionRequest, Hold, HoldDecision, HoldRequest};
 pub use ids::{BlobId, EventId, LaneId, NodeId, SessionId, Sha256, TransferId, WorkerId};
 pub use integrations::{
     Integration, IntegrationCommand, IntegrationRejection, Integrations, LoginTurn, OutageMail, OutageNews, SiteChange,

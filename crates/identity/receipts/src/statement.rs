@@ -112,6 +112,8 @@ pub(crate) enum Outcome {
     Unconfirmed,
     /// The file is stored, but no route takes it, or a retry has skipped its delivery.
     Undelivered,
+    /// The file waits for a person to release or reject it.
+    Held,
 }
 
 impl Outcome {
@@ -124,6 +126,7 @@ impl Outcome {
             Self::InDoubt => "in-doubt",
             Self::Unconfirmed => "unconfirmed",
             Self::Undelivered => "undelivered",
+            Self::Held => "held",
         }
     }
 }

@@ -82,6 +82,9 @@ pub(crate) fn outcome(state: &State, row: &Transfer, reader: &Reader) -> (Outcom
     let because = |outcome, reason: &str| (outcome, Some(reason.to_owned()));
     match (standing.state, undelivered) {
         (TransferState::Paused, _) => (Outcome::InDoubt, failure),
+        (TransferState::Held, _) => {
+            (Outcome::Held, failure.or_else(|| Some(flotilla_model::Hold::FOR_PARTNER.to_owned())))
+        }
         (TransferState::InProgress, _) => (Outcome::Unfinished, failure),
         (TransferState::Failed | TransferState::FailedSubtransmission, undelivered) => {
             let own = undelivered.map(|why| why.reason).filter(|reason| standing.failure == Some(reason.as_str()));

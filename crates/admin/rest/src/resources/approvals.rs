@@ -89,8 +89,10 @@ pub async fn set_policy(
     }
     let state = admin.fresh_view().await?.state;
     let old = state.approvals.policy();
-    let kinds =
-        change.kinds.or_else(|| old.map(ApprovalPolicy::held_kinds)).unwrap_or_else(|| ChangeKind::ALL.to_vec());
+    let kinds = change
+        .kinds
+        .or_else(|| old.map(ApprovalPolicy::held_kinds))
+        .unwrap_or_else(|| ChangeKind::usual(state.formats()));
     let lifetime_s = change.lifetime_s.or(old.map(|old| old.lifetime_s)).unwrap_or(ApprovalPolicy::LIFETIME_S_DEFAULT);
     let new = change.enabled.then(|| ApprovalPolicy { kinds: kinds.into_iter().collect(), lifetime_s });
     if new.as_ref() != old {

@@ -223,6 +223,8 @@ fn name(action: &EventAction) -> &'static str {
         EventAction::RetryWithCurrentRoute => "retry with the current route",
         EventAction::Discard => "discard",
         EventAction::Cancel => "cancel",
+        EventAction::Release(_) => "release",
+        EventAction::Reject(_) => "reject",
         EventAction::Resolve(ResolveAnswer::Happened) => "resolve: it happened",
         EventAction::Resolve(ResolveAnswer::DoItAgain) => "resolve: do it again",
     }

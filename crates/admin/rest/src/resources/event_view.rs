@@ -75,6 +75,7 @@ pub(super) fn state_ms(state: &EventState) -> u64 {
         EventState::Leased(lease) => lease.granted_ms,
         EventState::Ready { since_ms }
         | EventState::Blocked { since_ms, .. }
+        | EventState::Held { since_ms }
         | EventState::Dead { since_ms, .. }
         | EventState::OutcomeUnknown { since_ms, .. } => *since_ms,
     }

@@ -38,6 +38,9 @@ pub(super) fn queue(registry: &mut Registry, state: &State) {
     gauge(registry, "queue_leased", "Events in progress", queue.leased);
     gauge(registry, "queue_dead", "Failed events that wait for an operator", queue.dead);
     gauge(registry, "queue_outcome_unknown", "Events that need attention", queue.outcome_unknown);
+    gauge(registry, "queue_held", "Held events that wait for a release or a rejection", queue.held);
+    let held_s = queue.oldest_held_age_ms as f64 / 1000.0;
+    gauge(registry, "queue_oldest_held_age_seconds", "Time for which the oldest held event has waited", held_s);
     let age_s = queue.oldest_ready_age_ms as f64 / 1000.0;
     gauge(registry, "queue_oldest_ready_age_seconds", "Age of the oldest ready event", age_s);
     gauge(registry, "queue_events_max", "Maximum number of events in the queue", bounds.events);
@@ -103,12 +106,13 @@ fn deepest(mut lanes: Vec<Row<'_>>, count: usize) -> (Vec<Row<'_>>, Vec<Row<'_>>
 }
 
 fn set_depth(family: &Family<DepthLabels, Gauge>, lane: &str, counts: LaneCounts) {
-    let LaneCounts { ready, waiting, blocked, leased, dead, outcome_unknown } = counts;
+    let LaneCounts { ready, waiting, blocked, leased, dead, outcome_unknown, held } = counts;
     for (state, count) in [
         ("ready", ready),
         ("waiting", waiting),
         ("blocked", blocked),
         ("leased", leased),
+        ("held", held),
         ("dead", dead),
         ("outcome-unknown", outcome_unknown),
     ] {
@@ -124,6 +128,7 @@ fn add(a: LaneCounts, b: LaneCounts) -> LaneCounts {
         leased: a.leased + b.leased,
         dead: a.dead + b.dead,
         outcome_unknown: a.outcome_unknown + b.outcome_unknown,
+        held: a.held + b.held,
     }
 }
 

@@ -97,6 +97,7 @@ impl Correction {
                 self.redate_with(since_ms, is_own_delay.then_some(not_before_ms));
             }
             EventState::Ready { since_ms }
+            | EventState::Held { since_ms }
             | EventState::Dead { since_ms, .. }
             | EventState::OutcomeUnknown { since_ms, .. } => self.redate(since_ms),
         }
@@ -107,6 +108,7 @@ impl Correction {
         let times = [&mut row.started_ms, &mut row.stored_ms].into_iter().chain(&mut row.ended_ms).chain(steps);
         times.for_each(|at_ms| self.redate(at_ms));
         row.arrival.change(|notes| notes.receivers.iter_mut().for_each(|receiver| self.redate(&mut receiver.at_ms)));
+        row.holds.change(|holds| holds.iter_mut().for_each(|hold| hold.redate(self)));
         row.notes.change(|notes| {
             notes.runs.iter_mut().for_each(|run| self.redate(&mut run.since_ms));
             for name in &mut notes.names {

@@ -39,6 +39,13 @@ pub(super) fn approved_credential(credential: &str, request: u64, row: &Approval
     format!("{credential}, request {request} approved by {}", row.approved_by.join(" and "))
 }
 
+/// The approvers that [`approved_credential`] has added. The credential of an emergency ends with a free text, and has none.
+pub(crate) fn approvers_in(credential: &str) -> Option<&str> {
+    let (_, request) =
+        credential.rsplit_once(", request ").filter(|_| !credential.starts_with(EMERGENCY_CREDENTIAL))?;
+    request.split_once(" approved by ").map(|(_, names)| names)
+}
+
 impl Approvals {
     pub(super) fn new_expiry_ms(&self, now_ms: u64) -> u64 {
         let lifetime_s = self.policy().map_or(0, |policy| policy.lifetime_s);

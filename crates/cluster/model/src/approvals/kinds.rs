@@ -47,10 +47,12 @@ pub enum ChangeKind {
     Cluster,
     Backups,
     Files,
+    HeldFiles,
+    Resubmissions,
 }
 
 impl ChangeKind {
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 12] = [
         Self::Access,
         Self::Integrations,
         Self::Routes,
@@ -61,7 +63,24 @@ impl ChangeKind {
         Self::Cluster,
         Self::Backups,
         Self::Files,
+        Self::HeldFiles,
+        Self::Resubmissions,
     ];
+
+    /// The kinds that wait if four eyes is switched on without a list. Resubmissions are left out, because scripts rely on them.
+    pub fn usual(formats: crate::Release) -> Vec<Self> {
+        let is_usual = |kind: &Self| *kind != Self::Resubmissions && kind.feature().is_none_or(|one| formats.has(one));
+        Self::ALL.into_iter().filter(is_usual).collect()
+    }
+
+    /// Set while nodes of the previous release cannot read a policy with this kind.
+    pub(crate) fn feature(self) -> Option<Feature> {
+        match self {
+            Self::HeldFiles => Some(Feature::Holds),
+            Self::Resubmissions => Some(Feature::Archive),
+            _ => None,
+        }
+    }
 
     pub fn name(self) -> &'static str {
         self.words().0
@@ -100,6 +119,8 @@ impl ChangeKind {
                 "removing and reordering nodes, and their zones; hand-overs to a reserve; certificates and CAs",
             ),
             Self::Backups => ("backups", "backups, and exports of certificates with their keys"),
+            Self::HeldFiles => ("held-files", "releasing or rejecting a held file, and resubmitting a rejected one"),
+            Self::Resubmissions => ("resubmissions", "resubmitting a file, or sending it again from the archive"),
             Self::Files => ("files", "deleting partners' files or the history of events, and ending a quarantine"),
         }
     }
@@ -240,8 +261,17 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
         C::Encryption(ChangeErasure { change: ErasureChange::Request { .. }, .. }) => None,
         C::Files(RemoveFile { .. } | EndQuarantine { .. }) | C::Encryption(ChangeErasure { .. }) => Some(K::Files),
 
+        // A decision about no held event is refused, and is not worth an approver's time.
+        C::Queue(ChangeEvents { events, action: EventAction::Release(_) | EventAction::Reject(_), .. }) => {
+            events.iter().any(|event| state.runs.hold(*event).is_some()).then_some(K::HeldFiles)
+        }
+        C::Queue(ResubmitTransfer { transfer, .. }) => {
+            let is_rejected = state.transfer(*transfer).is_some_and(crate::Transfer::is_rejected);
+            return is_rejected.then_some(K::HeldFiles).into_iter().chain([K::Resubmissions]).collect();
+        }
+
         // Daily operation, which runs only what has been approved.
-        C::Queue(ChangeEvents { .. } | SetLane { .. } | ResubmitTransfer { .. })
+        C::Queue(ChangeEvents { .. } | SetLane { .. })
         | C::Members(SetTransactionManager { .. } | SetMemberLeaving { .. })
         | C::Routes(FireSchedule { .. })
         | C::Integrations(crate::PauseSite { .. })

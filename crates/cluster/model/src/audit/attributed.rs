@@ -111,6 +111,9 @@ pub(crate) fn carried_out_with(
     let outcome = match command {
         Command::Audit(RecordOperation { .. }) => Outcome::Done,
         Command::Uploads(CancelUpload { account, id }) => uploads::cancel_for_administrator(state, account, *id)?,
+        Command::Queue(ChangeEvents { events, action, now_ms }) => {
+            crate::queue::change_events(state, events, action, Some(by), *now_ms)?
+        }
         command => state.dispatch(command)?,
     };
     if matches!(outcome, Outcome::EventsChanged { changed: 0, .. }) {

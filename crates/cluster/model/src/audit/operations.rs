@@ -26,6 +26,8 @@ fn action_name(action: &EventAction) -> &'static str {
         EventAction::Discard => "event.discard",
         EventAction::Cancel => "event.cancel",
         EventAction::Resolve(_) => "event.resolve",
+        EventAction::Release(_) => "event.release",
+        EventAction::Reject(_) => "event.reject",
     }
 }
 

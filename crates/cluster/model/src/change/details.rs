@@ -26,6 +26,9 @@ pub(crate) fn details_of(command: &Command) -> Fields {
             "answer",
             if *answer == ResolveAnswer::Happened { "the step took effect" } else { "repeat the step" },
         ),
+        C::Queue(ChangeEvents { action: EventAction::Release(request) | EventAction::Reject(request), .. }) => {
+            row.with("comment", &request.comment)
+        }
         C::Administrators(CreateApiToken(token)) => {
             let lifetime_s = token.expires_ms.map(|end_ms| end_ms.saturating_sub(token.now_ms) / 1000);
             row.with("lifetime", lifetime_s.map_or_else(|| "unlimited".to_owned(), |seconds| format!("{seconds} s")))

@@ -4,9 +4,12 @@ use super::partners::Owners;
 use super::rows::{self, Row};
 use super::subjects::Subject;
 use crate::ids::EventId;
-use crate::queue::EventRecord;
+use crate::queue::{EventAction, EventRecord};
 use crate::routes::Route;
 use crate::state::State;
+
+/// The number of a held run's files that its description names.
+const NAMED_FILES_MAX: usize = 20;
 
 /// Formats numbers as ranges, such as `3, 7-12`.
 pub fn in_ranges(numbers: impl IntoIterator<Item = u64>) -> String {
@@ -35,7 +38,7 @@ pub(super) fn sides(before: &State, after: &State, events: &[EventId]) -> [Subje
             continue;
         }
         let name = event_in_words(former);
-        old = old.with(&name, former.state.name());
+        old = old.with(&name, hold_in_words(before, former).unwrap_or_else(|| former.state.name().to_owned()));
         new = new.with(&name, current.map_or("ended", |event| event.state.name()));
         owners.accounts.insert(former.account.clone());
         let Some(current) = current.filter(|event| event.route.steps != former.route.steps) else { continue };
@@ -55,4 +58,28 @@ pub(super) fn sides(before: &State, after: &State, events: &[EventId]) -> [Subje
 fn event_in_words(event: &EventRecord) -> String {
     let what = event.file().map_or_else(|| event.kind.name().to_owned(), |file| file.path.to_string());
     format!("event {} ({what} of {})", event.id, event.account)
+}
+
+/// The holds that a decision answers. A request for approval is stale once one of them has ended or was followed by another.
+pub(super) fn decided_holds(state: &State, events: &[EventId], action: &EventAction) -> Option<Row> {
+    let with_hold = |row: Row, id: &EventId| row.with(&id.to_string(), state.runs.hold(*id).map(|hold| hold.attempt));
+    matches!(action, EventAction::Release(_) | EventAction::Reject(_))
+        .then(|| events.iter().fold(Row::default(), with_hold))
+}
+
+/// The facts that a decision rests on: the reason, the earlier file, and the files that the event's name does not tell.
+fn hold_in_words(state: &State, event: &EventRecord) -> Option<String> {
+    let hold = state.runs.hold(event.id)?;
+    let mut words = format!("held: {}", hold.reason);
+    if let Some(id) = hold.earlier {
+        // The readers of this description may not see the files of another account.
+        let own = state.transfer(id).filter(|row| row.account == event.account);
+        let path = own.map(|row| format!(" ({})", row.path)).unwrap_or_default();
+        words = format!("{words}; earlier file: transfer {id}{path}");
+    }
+    let files = state.runs.work_files(event);
+    let named =
+        files.iter().take(NAMED_FILES_MAX).map(|one| format!("{} (transfer {})", one.file.path, one.file.transfer));
+    let more = files.len().checked_sub(NAMED_FILES_MAX).filter(|more| *more > 0).map(|more| format!("{more} more"));
+    Some(format!("{words}; files: {}", named.chain(more).collect::<Vec<_>>().join(", ")))
 }

@@ -190,7 +190,9 @@ impl Lookup<'_> {
                 let owners = Owners::accounts(account.and_then(|name| AccountName::parse(name).ok()));
                 Subject::new(format!("{} {name}", stored.map_or("integration", |row| &row.kind)), row).of(owners)
             }
-            C::Queue(ChangeEvents { events, .. }) => Subject::new(events::name_of(events), None),
+            C::Queue(ChangeEvents { events, action, .. }) => {
+                Subject::new(events::name_of(events), events::decided_holds(state, events, action))
+            }
             C::Files(RemoveFile { account, path, .. }) => {
                 self.brief(format!("file {path} of {account}")).of(Owners::account(account))
             }

@@ -6,22 +6,16 @@ use super::Expectations;
 use super::expectation::{Expectation, ExpectationKey, ExpectationOwner, ExpectedFiles, WatchKey, watched_expectation};
 use super::results::record_deadline_result;
 use super::watch::{Deadline, DeadlineChange, DeadlinePlan, DeadlineState, DeadlineWatch};
-use crate::failure_text::FailureText;
-use crate::ids::{EventId, NodeId};
-use crate::names::{AccountName, KindPattern, LaneName};
+use crate::ids::NodeId;
 use crate::outcome::{Outcome, Rejection};
 use crate::partners::check_version;
-use crate::queue::{self, EventKind, Subject};
-use crate::routes::Route;
+use crate::queue::{self, MailKind};
 use crate::state::State;
 use crate::table::Table;
 use crate::tracking::{self, FeedFact};
 use crate::{ExpectationTooLarge, NoSuchAccount, NoSuchExpectation, NoSuchGroup, TooManyExpectations};
 
-/// The kind of the events that send mail.
-const MAIL_KIND: &str = "file.expected";
-/// Mail has its own lane, because the account's lane may be the reason why files are late.
-const MAIL_LANE: &str = "expected-files";
+const MAIL: MailKind = MailKind { kind: "file.expected", lane: "expected-files" };
 
 impl Expectations {
     /// The primary removes the deadlines afterwards, because a group can have thousands.
@@ -151,7 +145,7 @@ fn report_deadline(
     let has_partner_text = state.formats().has(crate::Feature::PartnerOptions);
     let mail = expectation.mail_route(key, deadline, has_partner_text).map(|route| {
         let data = serde_json::json!({ "expectation": key.1.name, "state": deadline.state.name(), "due_ms": due_ms });
-        queue_mail(state, (&key.0, due_ms), data.to_string(), route, node)
+        queue::queue_mail(state, MAIL, (&key.0, due_ms), data.to_string(), route, node)
     });
     deadline.mail = mail.clone().or(deadline.mail.take());
     tracking::add_to_feed(
@@ -167,23 +161,4 @@ fn report_deadline(
             mail,
         })),
     );
-}
-
-/// A full queue does not hold back the state, which is needed most at such a time. The deadline then records why there is no mail.
-fn queue_mail(
-    state: &mut State,
-    (account, due_ms): (&AccountName, u64),
-    data: String,
-    route: Route,
-    node: NodeId,
-) -> Result<EventId, FailureText> {
-    let kind = KindPattern::parse(MAIL_KIND).map_err(FailureText::of)?;
-    let lane = LaneName::parse(MAIL_LANE).map_err(FailureText::of)?;
-    let room = state
-        .queue
-        .check_room(state.parameters.queue_bounds(), 0, data.len() as u64)
-        .and_then(|()| state.queue.check_lane(&lane));
-    room.map_err(FailureText::of)?;
-    let subject = (EventKind::Scheduled { kind, due_ms }, Subject::Data(bytes::Bytes::from(data).into()));
-    Ok(queue::announce(state, account, subject, (node, None), Arc::new(route), &lane))
 }

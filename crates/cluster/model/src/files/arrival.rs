@@ -134,6 +134,7 @@ impl Transfer {
             failure: None,
             notes: Added::default(),
             arrival: Added::default(),
+            holds: Added::default(),
         };
         let is_own = |name: &&KnownName| matches!(&name.place, NameScope::Account(owner) if *owner == receiver.account);
         row.add_names(&self.names().iter().filter(is_own).cloned().collect::<Vec<_>>(), NameBound::OF_STEPS);

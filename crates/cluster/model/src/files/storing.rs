@@ -355,5 +355,6 @@ fn new_transfer(command: &FileStored, id: TransferId, replicas: Vec<NodeId>) -> 
         failure: None,
         notes: Added::default(),
         arrival: Added::default(),
+        holds: Added::default(),
     }
 }

@@ -27,6 +27,13 @@ impl Command {
             Self::Routes(ChangeSharedRoutes { change: SharedRouteChange::Put { route, .. }, .. }) => {
                 route.steps.iter().find_map(Step::feature)
             }
+            Self::Runs(ChangeRun(ChangeRun { change: RunChange::Hold(_), .. }))
+            | Self::Queue(ChangeEvents { action: EventAction::Release(_) | EventAction::Reject(_), .. }) => {
+                Some(Feature::Holds)
+            }
+            Self::ChangeApprovals(crate::ApprovalChange::SetPolicy(Some(policy))) => {
+                policy.kinds.iter().find_map(|kind| kind.feature())
+            }
             Self::Configuration(SettleItems { .. }) => Some(Feature::GuardedApply),
             Self::Integrations(crate::PauseSite { .. } | crate::NoteSite { news: crate::SiteNews::Outage(_), .. })
             | Self::Runs(ChangeRun(ChangeRun { change: RunChange::AtSite { .. }, .. })) => Some(Feature::SiteOutages),

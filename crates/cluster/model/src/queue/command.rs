@@ -55,7 +55,7 @@ impl QueueCommand {
             Self::PublishEvents { account, node, events, now_ms } => {
                 publish_events(state, account, *node, events, *now_ms)
             }
-            Self::ChangeEvents { events, action, now_ms } => change_events(state, events, action, *now_ms),
+            Self::ChangeEvents { events, action, now_ms } => change_events(state, events, action, None, *now_ms),
             Self::SetLane { lane, weight, is_paused, now_ms } => set_lane(state, lane, *weight, *is_paused, *now_ms),
             Self::ResubmitTransfer { transfer, node, now_ms } => resubmit_transfer(state, *transfer, *node, *now_ms),
         }
@@ -83,4 +83,8 @@ pub enum EventAction {
     Resolve(ResolveAnswer),
     /// Retries with the current route: from the failed step if the steps before it are unchanged, otherwise from the beginning.
     RetryWithCurrentRoute,
+    /// Lets a held event continue after the step that has held it.
+    Release(crate::DecisionRequest),
+    /// Ends a held event as failed. Its files stay.
+    Reject(crate::DecisionRequest),
 }

@@ -62,8 +62,16 @@ pub(super) fn lose_lease(state: &mut State, id: EventId, loss: LeaseLoss) {
     state.header.totals.leases_lost += 1;
     runs::record_spare_reports(state, &event);
     runs::drop_results(state, id);
+    if crate::holds::await_decision(state, id) {
+        return;
+    }
     if let Some(step) = event.doubtful_step() {
-        hold_event(state, id, step, &format!("the step was begun on node {} and {}", lease.node, loss.in_words()));
+        mark_outcome_unknown(
+            state,
+            id,
+            step,
+            &format!("the step was begun on node {} and {}", lease.node, loss.in_words()),
+        );
         return;
     }
     if loss == LeaseLoss::NotRenewed {
@@ -245,7 +253,7 @@ fn give_up(state: &mut State, id: EventId, reason: &str) {
     if let Some(event) = state.queue.events.get(&id).filter(|event| state.runs.is_delivery_in_doubt(event)) {
         let file = as2::name_delivery_in_doubt(state, event);
         let reason = format!("{file} may have been delivered, and the site cannot be asked: {reason}");
-        return hold_event(state, id, event.next_step, &reason);
+        return mark_outcome_unknown(state, id, event.next_step, &reason);
     }
     match runs::end_failure_branch(state, id) {
         Some(first) => bury_event(state, id, &both_reasons(&first, reason)),
@@ -267,8 +275,8 @@ pub(crate) fn bury_event(state: &mut State, id: EventId, reason: &str) {
     transfers::spread_state(state, id, (TransferState::FailedSubtransmission, TransferChange::Failed), Some(reason));
 }
 
-/// Holds the event until an operator resolves it.
-pub(crate) fn hold_event(state: &mut State, id: EventId, step: u32, reason: &str) {
+/// Stops the event until an operator resolves it.
+pub(crate) fn mark_outcome_unknown(state: &mut State, id: EventId, step: u32, reason: &str) {
     if as2::rerun_for_receipt(state, id, step) {
         return;
     }

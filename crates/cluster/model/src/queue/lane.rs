@@ -67,12 +67,13 @@ pub struct LaneCounts {
     pub leased: u64,
     pub dead: u64,
     pub outcome_unknown: u64,
+    pub held: u64,
 }
 
 impl LaneCounts {
     /// The total across all states.
     pub fn all(&self) -> u64 {
-        self.ready + self.waiting + self.blocked + self.leased + self.dead + self.outcome_unknown
+        self.ready + self.waiting + self.blocked + self.leased + self.dead + self.outcome_unknown + self.held
     }
 }
 

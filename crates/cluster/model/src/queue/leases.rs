@@ -2,7 +2,7 @@
 
 use super::Queue;
 use super::delay::Cause;
-use super::ends::{bury_event, fail_event, finish_event, finish_plain_events, hold_event, let_event_wait};
+use super::ends::{bury_event, fail_event, finish_event, finish_plain_events, let_event_wait, mark_outcome_unknown};
 use super::event::{EventRecord, EventState, FileSubject, Lease, Run};
 use super::index::choose;
 use super::journal::EventEnd;
@@ -320,7 +320,7 @@ pub(crate) fn take_result(state: &mut State, node: NodeId, result: &WorkResult) 
     let reports = state.runs.with_spare_reports(result.event, &result.steps);
     record_reports(state, &event, (node, result.worker), &reports);
     runs::drop_results(state, result.event);
-    if result.end == WorkEnd::Done {
+    if result.end == WorkEnd::Done && state.runs.hold(result.event).is_none() {
         return match runs::end_failure_branch(state, result.event) {
             Some(reason) => bury_event(state, result.event, &reason),
             None => finish_event(state, result.event, EventEnd::Completed, None),
@@ -334,6 +334,9 @@ pub(crate) fn take_result(state: &mut State, node: NodeId, result: &WorkResult) 
             keep_reports(&mut row.options.get_or_insert_default().steps, &reports, MAX_OWN_REPORTS);
         }
     });
+    if crate::holds::await_decision(state, result.event) {
+        return;
+    }
     match &result.end {
         WorkEnd::Done => {}
         WorkEnd::Failed { reason, retryable } => fail_event(state, result.event, reason, *retryable, Cause::Step),
@@ -341,7 +344,7 @@ pub(crate) fn take_result(state: &mut State, node: NodeId, result: &WorkResult) 
         WorkEnd::Postponed { reason, delay_ms } => {
             fail_event(state, result.event, reason, true, Cause::Postponed { delay_ms: *delay_ms });
         }
-        WorkEnd::OutcomeUnknown { step, reason } => hold_event(state, result.event, *step, reason),
+        WorkEnd::OutcomeUnknown { step, reason } => mark_outcome_unknown(state, result.event, *step, reason),
         WorkEnd::Waiting { reason, delay_ms } => let_event_wait(state, result.event, reason, *delay_ms),
         WorkEnd::Returned => {
             let since_ms = state.header.clock_ms;

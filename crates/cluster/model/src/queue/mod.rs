@@ -10,6 +10,7 @@
 //! | `work`, `leases`, `timers` | work on events: granting, renewing and ending leases |
 //! | `ends`, `delay` | completed, failed and lost work |
 //! | `operations` | operator actions on events and lanes |
+//! | `mail` | events that send the cluster's own mail |
 //! | `event_data` | moving the data of events to another key |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
@@ -23,6 +24,7 @@ mod index;
 mod journal;
 mod lane;
 mod leases;
+mod mail;
 mod new_event;
 mod operations;
 mod payload;
@@ -41,7 +43,7 @@ use crate::table::Table;
 pub use command::{EventAction, QueueCommand, ResolveAnswer};
 pub use deduplication::{RememberedKey, remembers_keys_for_ms};
 pub(crate) use deduplication::{forget_keys, forget_keys_of};
-pub(crate) use ends::{bury_event, finish_event, hold_event, return_leases};
+pub(crate) use ends::{bury_event, finish_event, mark_outcome_unknown, return_leases};
 pub(crate) use event::EventRow;
 pub use event::{
     DataKeySource, EventHeader, EventKind, EventOptions, EventRecord, EventState, EventTable, FileSubject,
@@ -58,8 +60,9 @@ pub use journal::{EventEnd, Journal, JournalEntry, JournalHeader};
 pub(crate) use lane::lane_or_new;
 pub use lane::{Lane, LaneCounts, LaneTotals, Priority};
 pub(crate) use leases::{MAX_REPORTS, came_after, keep_reports, publish_file, record_reports, take_result};
+pub(crate) use mail::{MailKind, queue_mail};
 pub use new_event::NewEvent;
-pub(crate) use operations::revive_event;
+pub(crate) use operations::{change_events, revive_event};
 pub use payload::{Payload, PayloadFile, WeakPayload};
 pub(crate) use publish::{add_event, announce, announce_file};
 pub use rejection::QueueRejection;

@@ -7,6 +7,8 @@ use super::event::{EventKind, EventRecord, EventState, FileSubject};
 use super::journal::EventEnd;
 use super::lane::{Lane, lane_or_new};
 use super::publish::announce_file;
+use crate::audit::Author;
+use crate::holds;
 use crate::ids::{EventId, NodeId, TransferId};
 use crate::names::LaneName;
 use crate::outcome::{Outcome, Rejection};
@@ -22,10 +24,12 @@ use crate::{
 /// The maximum number of events that one command changes.
 pub(crate) const MAX_CHANGED: usize = 1024;
 
-pub(super) fn change_events(
+/// `by` is the user, if the command has passed the audit log.
+pub(crate) fn change_events(
     state: &mut State,
     events: &[EventId],
     action: &EventAction,
+    by: Option<Author<'_>>,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     if events.len() > MAX_CHANGED {
@@ -42,14 +46,14 @@ pub(super) fn change_events(
     };
     let (mut changed, mut refused) = (0, Vec::new());
     let mut ended_files = 0;
-    for id in events {
+    for (position, id) in events.iter().enumerate() {
         let files = state.runs.files().get(id).map_or(0, Vec::len);
         let files = files.max(state.runs.run_notes(*id).map_or(0, |notes| notes.transfers.len()));
         if files > 0 && ended_files >= state.limits.ended_run_files && legacy::has_limits(state) {
             refused.push((*id, Rejection::BacklogFull));
             continue;
         }
-        match change_event(state, *id, action, route.as_ref()) {
+        match change_event(state, (position, *id), action, route.as_ref(), by) {
             Ok(()) => {
                 changed += 1;
                 // With transfer notes, every change to a run also updates the transfers of its files.
@@ -64,12 +68,22 @@ pub(super) fn change_events(
 
 fn change_event(
     state: &mut State,
-    id: EventId,
+    (position, id): (usize, EventId),
     action: &EventAction,
     route: Option<&Arc<Route>>,
+    by: Option<Author<'_>>,
 ) -> Result<(), Rejection> {
     use EventState as S;
     let event = state.queue.events.get(&id).cloned().ok_or(NoSuchEvent { event: id })?;
+    match action {
+        EventAction::Release(request) => return holds::decide(state, &event, (request, position), true, by),
+        EventAction::Reject(_) => {}
+        // No other action may end a hold, not even in the moment before the worker reports it.
+        _ if state.runs.hold(id).is_some() => {
+            return Err(WrongEventState { event: id, state: S::HELD.to_owned() }.into());
+        }
+        _ => {}
+    }
     // Only another attempt, or an operator who has been shown the unknown outcome, may end the event.
     let is_told = matches!(event.state, S::OutcomeUnknown { .. });
     if state.runs.is_delivery_in_doubt(&event) && !is_told && *action != (EventAction::Retry { steps: None }) {
@@ -102,12 +116,17 @@ fn change_event(
             let next_step = runs::resolve_deliveries(state, &event, *step, *answer == ResolveAnswer::Happened);
             revive_event(state, &event, next_step, None);
         }
+        (EventAction::Reject(request), _) => holds::decide(state, &event, (request, position), false, by)?,
         (_, event_state) => return Err(WrongEventState { event: id, state: event_state.name().to_owned() }.into()),
     }
     Ok(())
 }
 
 pub(crate) fn revive_event(state: &mut State, event: &EventRecord, next_step: u32, route: Option<&Arc<Route>>) {
+    // A restore of late files also revives the runs that the old site had held.
+    if holds::await_decision(state, event.id) {
+        return;
+    }
     state.runs.set_file_fault(event.id, None);
     if let Some(route) = route {
         transfers::note_replaced_steps(state, event, &route.steps);

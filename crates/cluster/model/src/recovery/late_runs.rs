@@ -151,7 +151,7 @@ pub(super) fn start_late_run(state: &mut State, id: EventId, start: &RunStart) -
             state.queue.set_event_state(id, |event| event.state = EventState::Waiting { not_before_ms });
         }
         RunStart::OutcomeUnknown { reason } => {
-            queue::hold_event(state, id, event.next_step, reason);
+            queue::mark_outcome_unknown(state, id, event.next_step, reason);
             reopen_transfer_of(state, id);
         }
         RunStart::Dead { reason } => queue::bury_event(state, id, reason),

@@ -141,9 +141,12 @@ pub(super) fn leave_behind(state: &mut State, member: &Member, reason: &str) {
     let leased: Vec<EventId> = state.queue.leased_to(member.id).map(|event| event.id).collect();
     for id in leased {
         runs::drop_results(state, id);
+        if crate::holds::await_decision(state, id) {
+            continue;
+        }
         let step = state.queue.events().get(&id).and_then(|event| event.doubtful_step());
         match step {
-            Some(step) => queue::hold_event(state, id, step, reason),
+            Some(step) => queue::mark_outcome_unknown(state, id, step, reason),
             None => {
                 let since_ms = state.header.clock_ms;
                 state.queue.set_event_state(id, |event| event.state = EventState::Ready { since_ms });

@@ -79,6 +79,8 @@ action_kinds! {
     /// Sends our receipt for an AS2 message. Only the cluster creates this step.
     As2Receipt "as2-receipt";
     Read "read", feature: Some(Feature::FileValues);
+    Hold "hold", feature: Some(Feature::Holds);
+    Fail "fail", feature: Some(Feature::Holds);
 }
 
 /// Applications cannot publish kinds that begin with `file.`, so they cannot start these routes.

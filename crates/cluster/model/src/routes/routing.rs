@@ -84,6 +84,10 @@ pub(crate) fn plan_new_name(
         let is_held = state.contents.is_held(file.blob);
         return if is_held { Err(FileHeld { path: from.clone() }.into()) } else { Ok(Routing::None) };
     };
+    // A new name must not start a route that would deliver the file without a release.
+    if crate::holds::is_withheld(state, row.id, None) {
+        return Ok(Routing::None);
+    }
     let names = files::temporary_names(state);
     // A file that a step has made or handed over has the same transfer, but is not the upload.
     let is_upload = row.blob == file.blob && (row.account == *account || names.contain(row.path.file_name()));

@@ -70,7 +70,8 @@ impl Routes {
 /// A schedule's last run, if it is in progress or queued. Runs of the same schedule do not overlap.
 pub fn active_run<'a>(state: &'a State, schedule: &Schedule) -> Option<&'a EventRecord> {
     let event = state.queue.events().get(&schedule.last_run.as_ref()?.event)?;
-    (!matches!(event.state, EventState::Dead { .. } | EventState::OutcomeUnknown { .. })).then_some(event)
+    (!matches!(event.state, EventState::Dead { .. } | EventState::OutcomeUnknown { .. } | EventState::Held { .. }))
+        .then_some(event)
 }
 
 pub(super) fn fire_schedule(

@@ -71,8 +71,12 @@ impl Runs {
 pub(super) fn change_run(state: &mut State, command: &ChangeRun) -> Result<Outcome, Rejection> {
     let ChangeRun { event, attempt, node, session, step, change, now_ms } = command;
     let event = state.queue.check_lease(*event, *attempt, *node, *session)?.0.clone();
-    if event.next_step > *step {
+    let held_at = state.runs.hold(event.id).map(|hold| hold.step);
+    if event.next_step > *step || held_at == Some(*step) {
         return Ok(Outcome::Done);
+    }
+    if held_at.is_some() {
+        return Err(crate::StaleLease { event: event.id }.into());
     }
     // Whether a file fits depends on the files before it, so not all checks can be done up front.
     let before = state.clone();
@@ -137,6 +141,7 @@ fn apply_run_change(
         RunChange::AtSite { site, change } => crate::integrations::change_at_site(state, (event, step), site, change),
         RunChange::SetValues(values) => state.runs.set_values(event.id, values.clone()),
         RunChange::SkipSteps => state.runs.note_unmet_condition(event, step)?,
+        RunChange::Hold(request) => crate::holds::hold_run(state, event, step, request),
         RunChange::NoteFault { fault } => state.runs.set_file_fault(event.id, Some(*fault)),
         RunChange::Progress { done, is_in_doubt } if (*done, *is_in_doubt) > (progress.done, progress.is_in_doubt) => {
             transfers::note_sent(state, event, step, progress.done..*done);
@@ -231,6 +236,7 @@ fn select_files(
     let mut own: BTreeSet<_> = files.iter().map(|one| (one.file.path.clone(), one.file.blob)).collect();
     for key @ (path, blob) in wanted.iter().filter(|one| own.insert((*one).clone())) {
         let row = state.file(&event.account, path).filter(|row| row.blob == *blob && !reserved.contains(key));
+        let row = row.filter(|row| !crate::holds::is_withheld(state, row.transfer, Some(&event.route)));
         let file = row.map(|row| row.subject(path.clone()));
         if adds {
             take_over(state, event, file.as_ref().ok_or(Rejection::ConditionFailed)?)?;

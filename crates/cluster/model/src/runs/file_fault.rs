@@ -33,6 +33,8 @@ pub enum FileFault {
     IncompleteSet,
     UnexpectedName,
     UnexpectedContents,
+    /// A `fail` step or a person has refused the file.
+    Refused,
 }
 
 impl FileFault {
@@ -62,6 +64,7 @@ impl FileFault {
             Self::TooLarge => "The unpacked file is too large, or contains too many files.",
             Self::UnfitText => "The file does not have the agreed character set or record length.",
             Self::Infected => "The virus scanner has rejected the file.",
+            Self::Refused => "The file has not passed our checks. Please contact us before you send it again.",
             Self::IncompleteSet => "A file that belongs with this one has not arrived in time.",
             Self::UnexpectedName => "The name of the file does not have the agreed form.",
             Self::UnexpectedContents => "The file does not have the agreed format, or lacks an agreed field.",

@@ -114,5 +114,9 @@ impl Runs {
 
     pub(crate) fn redate(&mut self, by: Correction) {
         self.fetched.change_all(|row| by.redate(&mut row.since_ms));
+        self.rows.change_all(|run| {
+            run.notes
+                .change(|notes| notes.additions.change(|added| added.hold.iter_mut().for_each(|hold| hold.redate(by))));
+        });
     }
 }

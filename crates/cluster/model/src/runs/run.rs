@@ -87,6 +87,8 @@ pub(crate) struct RunAdditions {
     pub(crate) values: Option<crate::RunValues>,
     /// The positions of the `when` steps whose conditions the files have not met.
     pub(crate) unmet_conditions: Vec<u32>,
+    /// See [`Runs::hold`](crate::Runs::hold).
+    pub(crate) hold: Option<crate::Hold>,
 }
 
 impl Serialize for RunNotes {
@@ -184,6 +186,8 @@ pub enum RunChange {
     SetValues(crate::RunValues),
     /// The files do not meet the condition of this `when`. Ends the step, and those that it governs.
     SkipSteps,
+    /// Stops the run until a person decides. The run accepts no further change until then.
+    Hold(crate::HoldRequest),
     #[serde(skip)]
     Legacy(LegacyRunChange),
 }
@@ -194,6 +198,7 @@ numbered! {
         SeenAtSite = 10, NameAtSite = 12, Conclude = 13, Downloading = 14, Deliveries = 15, As2 = 16, BeginUploads = 17, NoteFault = 18,
         AtSite = 19,
         SetValues = 20, SkipSteps = 21,
+        Hold = 22,
     }
     Legacy(LegacyRunChange) { NotDelivered = 6, DownloadingOne = 11, }
 }

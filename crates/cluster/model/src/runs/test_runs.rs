@@ -56,6 +56,13 @@ impl State {
         lease_test_run(self, id, node).ok_or(Rejection::ConditionFailed)
     }
 
+    /// Ends the hold of a test run, as a release would, and returns its reason.
+    pub fn release_test_run(&mut self, event: EventId) -> Option<String> {
+        let reason = self.runs.hold(event)?.reason.clone();
+        self.runs.set_hold(event, None);
+        Some(reason)
+    }
+
     /// Continues a test run with its failure steps, as after a permanent failure. Returns `None` if the route has none.
     pub fn fail_test_run(&mut self, work: &WorkItem, reason: &str) -> Option<WorkItem> {
         let id = work.event.id;

@@ -72,6 +72,8 @@ pub enum TransferChange {
     Sent(Box<SentFile>),
     /// Precedes `Processed` if no route takes the file, or if its delivery was skipped.
     Undelivered,
+    /// A step has stopped the file for a decision. `Resumed` or `Failed` follows.
+    Held,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -89,6 +91,7 @@ impl TransferChange {
             TransferState::Processed => Self::Processed,
             TransferState::Failed | TransferState::FailedSubtransmission => Self::Failed,
             TransferState::Paused => Self::OutcomeUnknown,
+            TransferState::Held => Self::Held,
         }
     }
 
@@ -107,6 +110,7 @@ impl TransferChange {
             Self::Quarantined => "quarantined",
             Self::Sent(_) => "sent",
             Self::Undelivered => "undelivered",
+            Self::Held => "held",
         }
     }
 }

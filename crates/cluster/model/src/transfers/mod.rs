@@ -52,7 +52,7 @@ pub(crate) use run_names::{
 };
 pub use run_states::reason_of;
 pub(crate) use run_states::{
-    abandon_transfers, both_reasons, other_transfers, restart_run, spread_state, spread_success,
+    abandon_transfers, both_reasons, other_transfers, restart_run, spread_decision, spread_state, spread_success,
 };
 pub(crate) use selections::{note_selecting_step, reports_by_transfers};
 pub use status::{TransferNotes, TransferStatus};

@@ -38,6 +38,8 @@ pub(crate) enum TransferNote {
         event: EventId,
         mark: Undelivered,
     },
+    /// A run is held, or a person has decided about it.
+    Hold(Box<crate::Hold>),
 }
 
 /// A note, and the transfers that it applies to.
@@ -99,6 +101,10 @@ pub(crate) fn take_note(state: &mut State, id: TransferId, note: &TransferNote) 
         }
         TransferNote::Skipped { event, mark } => {
             row.mark_as_skipped_by(*event, mark);
+            None
+        }
+        TransferNote::Hold(hold) => {
+            row.note_hold(hold);
             None
         }
         TransferNote::Names(names) => {

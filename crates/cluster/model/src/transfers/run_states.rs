@@ -29,6 +29,9 @@ pub(crate) fn both_reasons(first: &str, second: &str) -> String {
 
 /// Why an event needs an operator, why its last attempt failed, or what it is waiting for.
 pub fn reason_of<'a>(state: &'a State, event: &'a EventRecord) -> Option<Cow<'a, str>> {
+    if let Some(hold) = state.runs.hold(event.id) {
+        return Some(hold.reason.as_str().into());
+    }
     let latest = match (&event.state, event.file()) {
         (EventState::Dead { reason, .. } | EventState::OutcomeUnknown { reason, .. }, _) => {
             return Some(reason.into());
@@ -79,7 +82,12 @@ pub(crate) fn spread_state(
     }
     let mut transfers = other_transfers(state, &event);
     transfers.retain(|transfer| state.transfers.contains(transfer));
-    let row = if transfers.is_empty() && transfer_state.is_failure() { add_row_of_run(state, &event) } else { None };
+    let hold = state.runs.hold(id).cloned().map(|hold| TransferNote::Hold(Box::new(hold)));
+    let row = if transfers.is_empty() && (transfer_state.is_failure() || hold.is_some()) {
+        add_row_of_run(state, &event)
+    } else {
+        None
+    };
     transfers.extend(row);
     state.runs.change_notes(id, |notes| {
         notes.reason = failure.map(str::to_owned);
@@ -88,7 +96,17 @@ pub(crate) fn spread_state(
         notes.transfers.extend(&transfers);
     });
     let run = other_run(state, &event, transfer_state, failure);
-    send_notes(state, vec![(transfers, TransferNote::Run { run, change: Some(change) })]);
+    let notes = hold.into_iter().chain([TransferNote::Run { run, change: Some(change) }]);
+    send_notes(state, notes.map(|note| (transfers.clone(), note)).collect());
+}
+
+/// Records a decision in all transfers of a held run, before the run continues or ends.
+pub(crate) fn spread_decision(state: &mut State, event: &EventRecord, hold: &crate::Hold) {
+    if let Some(file) = event.file() {
+        state.transfers.change(file.transfer, |row| row.note_hold(hold));
+    }
+    let transfers = other_transfers(state, event);
+    send_notes(state, vec![(transfers, TransferNote::Hold(Box::new(hold.clone())))]);
 }
 
 fn other_run(state: &State, event: &EventRecord, transfer_state: TransferState, failure: Option<&str>) -> OtherRun {
@@ -160,6 +178,7 @@ fn add_row_of_run(state: &mut State, event: &EventRecord) -> Option<TransferId> 
         failure: None,
         notes: Added::default(),
         arrival: Added::default(),
+        holds: Added::default(),
     };
     row.notes.change(|notes| notes.is_run = true);
     count_run(state, &event.account, id);

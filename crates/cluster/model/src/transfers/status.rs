@@ -60,7 +60,8 @@ impl TransferState {
             Self::Processed => 0,
             Self::InProgress => 1,
             Self::Failed | Self::FailedSubtransmission => 2,
-            Self::Paused => 3,
+            Self::Held => 3,
+            Self::Paused => 4,
         }
     }
 }

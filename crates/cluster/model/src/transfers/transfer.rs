@@ -51,11 +51,13 @@ pub enum TransferState {
     #[serde(rename = "Failed subtransmission")]
     FailedSubtransmission,
     Paused,
+    /// A step has stopped the file until a person releases or rejects it.
+    Held,
 }
 
 impl TransferState {
-    pub const ALL: [Self; 5] =
-        [Self::InProgress, Self::Processed, Self::Failed, Self::FailedSubtransmission, Self::Paused];
+    pub const ALL: [Self; 6] =
+        [Self::InProgress, Self::Processed, Self::Failed, Self::FailedSubtransmission, Self::Paused, Self::Held];
 
     /// The user-facing name.
     pub fn name(self) -> &'static str {
@@ -65,6 +67,7 @@ impl TransferState {
             Self::Failed => "Failed",
             Self::FailedSubtransmission => "Failed subtransmission",
             Self::Paused => "Paused",
+            Self::Held => "Held",
         }
     }
 }
@@ -99,6 +102,7 @@ pub struct Transfer {
     pub failure: Option<String>,
     pub notes: Added<TransferNotes>,
     pub arrival: Added<ArrivalNotes>,
+    pub holds: Added<Vec<crate::Hold>>,
 }
 
 /// The field order defines the format. The tuples add no bytes.
@@ -107,7 +111,8 @@ impl Serialize for Transfer {
         let Self { id, account, path, protocol, remote, length, sha256, blob, node, replicas, .. } = self;
         let Self { started_ms, stored_ms, ended_ms, state, event, worker, steps, failure, notes, arrival, .. } = self;
         let file = (id, account, path, protocol, remote, length, sha256, blob, node, replicas);
-        let work = (started_ms, stored_ms, ended_ms, state, arrival.stored_with(event), worker, steps);
+        let work =
+            (started_ms, stored_ms, ended_ms, state, arrival.stored_with(event), self.holds.stored_with(worker), steps);
         (file, work, notes.stored_with(failure)).serialize(serializer)
     }
 }
@@ -121,6 +126,7 @@ impl<'de> Deserialize<'de> for Transfer {
         ) = Deserialize::deserialize(deserializer)?;
         let (failure, notes) = OptionWith::split(last);
         let (event, arrival) = OptionWith::split(event);
+        let (worker, holds) = OptionWith::split(worker);
         Ok(Self {
             id,
             account,
@@ -142,6 +148,7 @@ impl<'de> Deserialize<'de> for Transfer {
             failure,
             notes,
             arrival,
+            holds,
         })
     }
 }

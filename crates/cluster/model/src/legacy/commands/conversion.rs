@@ -259,6 +259,8 @@ impl HasOldForm for EventAction {
             Self::Cancel => OldEventAction::Cancel,
             Self::Resolve(answer) => OldEventAction::Resolve(*answer),
             Self::RetryWithCurrentRoute => OldEventAction::RetryWithCurrentRoute,
+            // A decision has no old form. This one does not fit, so the command is written with named fields.
+            Self::Release(_) | Self::Reject(_) => OldEventAction::Cancel,
         }
     }
 

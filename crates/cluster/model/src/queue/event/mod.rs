@@ -92,11 +92,16 @@ pub enum EventState {
     OutcomeUnknown { since_ms: u64, step: u32, reason: String },
     /// Waiting until the earlier events with the same ordering key have ended.
     Blocked { since_ms: u64, not_before_ms: u64 },
+    /// A step has stopped the run until a person releases or rejects it. The run has the [reason](crate::Runs::hold).
+    Held { since_ms: u64 },
 }
 
 impl EventState {
     /// All state names, in display order.
-    pub const NAMES: [&str; 6] = ["ready", "waiting", "blocked", "leased", "dead", "outcome-unknown"];
+    pub const NAMES: [&str; 7] = ["ready", "waiting", "blocked", "leased", Self::HELD, "dead", "outcome-unknown"];
+    pub const HELD: &str = "held";
+    /// The state in the refusal of a decision that was meant for an earlier hold.
+    pub const HELD_AGAIN: &str = "held again";
 
     /// The user-facing name.
     pub fn name(&self) -> &'static str {
@@ -107,6 +112,7 @@ impl EventState {
             Self::Dead { .. } => "dead",
             Self::OutcomeUnknown { .. } => "outcome-unknown",
             Self::Blocked { .. } => "blocked",
+            Self::Held { .. } => Self::HELD,
         }
     }
 }

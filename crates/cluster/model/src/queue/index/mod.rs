@@ -42,7 +42,7 @@ pub(crate) type ReadyKey = (LaneId, NodeId, u8);
 #[derive(Debug, Default)]
 pub(crate) struct Arrivals(Option<(ReadyKey, Run)>);
 
-/// The queue's indexes. Each event is in exactly one of `ready`, `waiting`, `leased`, `blocked`, `dead` and `outcome_unknown`.
+/// The queue's indexes. Each event is in exactly one of `ready`, `waiting`, `leased`, `blocked`, `held`, `dead` and `outcome_unknown`.
 #[derive(Clone, Default, PartialEq)]
 pub(crate) struct QueueIndex {
     ready: EventSets<ReadyKey>,
@@ -62,6 +62,9 @@ pub(crate) struct QueueIndex {
     /// Dead events, by the time they became dead letters.
     pub(crate) dead_since: OrderedSet<(u64, EventId)>,
     pub(crate) outcome_unknown: OrderedSet<EventId>,
+    held: OrderedSet<EventId>,
+    /// Held events, by the time of their hold.
+    held_since: OrderedSet<(u64, EventId)>,
     /// Events with an ordering key, in order.
     pub(crate) ordered: OrderedSet<(AccountName, EventKey, EventId)>,
     pub(crate) site_lines: crate::integrations::SiteLines,
@@ -163,6 +166,11 @@ impl QueueIndex {
                 counts.blocked += 1;
                 self.blocked += 1;
             }
+            EventState::Held { since_ms } => {
+                counts.held += 1;
+                self.held.insert(event.id);
+                self.held_since.insert((*since_ms, event.id));
+            }
         }
     }
 
@@ -195,6 +203,11 @@ impl QueueIndex {
             EventState::Blocked { .. } => {
                 counts.blocked -= 1;
                 self.blocked -= 1;
+            }
+            EventState::Held { since_ms } => {
+                counts.held -= 1;
+                self.held.remove(&event.id);
+                self.held_since.remove(&(*since_ms, event.id));
             }
         }
     }
@@ -291,7 +304,10 @@ fn ready_key(event: &EventRecord) -> ReadyKey {
 fn expiry(event: &EventRecord) -> Option<u64> {
     match event.state {
         EventState::Ready { .. } | EventState::Waiting { .. } | EventState::Blocked { .. } => event.expires_ms(),
-        EventState::Leased(_) | EventState::Dead { .. } | EventState::OutcomeUnknown { .. } => None,
+        EventState::Leased(_)
+        | EventState::Dead { .. }
+        | EventState::OutcomeUnknown { .. }
+        | EventState::Held { .. } => None,
     }
 }
 

@@ -25,6 +25,9 @@ pub struct QueueStatistics {
     pub leased: u64,
     pub dead: u64,
     pub outcome_unknown: u64,
+    pub held: u64,
+    /// Age of the oldest hold by the log's time, in milliseconds.
+    pub oldest_held_age_ms: u64,
     /// The total size of application event data.
     pub data_bytes: u64,
     /// Age of the oldest ready event by the log's time, in milliseconds; paused lanes do not count.
@@ -41,6 +44,11 @@ impl State {
             leased: queue.leased.len(),
             dead: queue.dead.len() as u64,
             outcome_unknown: queue.outcome_unknown.len() as u64,
+            held: queue.held.len() as u64,
+            oldest_held_age_ms: queue
+                .held_since
+                .first()
+                .map_or(0, |(since_ms, _)| self.clock_ms().saturating_sub(*since_ms)),
             data_bytes: queue.bytes,
             oldest_ready_age_ms: oldest_ready_age_ms(self),
         }
@@ -108,6 +116,11 @@ impl Queue {
     /// Events with an unknown outcome, starting at `from`, in id order.
     pub fn doubtful_events(&self, from: EventId) -> impl Iterator<Item = &EventRecord> {
         self.index.outcome_unknown.range(from..).filter_map(|id| self.events.get(id))
+    }
+
+    /// Held events starting at `from`, in id order.
+    pub fn held_events(&self, from: EventId) -> impl Iterator<Item = &EventRecord> {
+        self.index.held.range(from..).filter_map(|id| self.events.get(id))
     }
 
     /// Leased events, by node.

@@ -384,6 +384,7 @@ fn merged(new_row: &Transfer, old_row: &Transfer, is_continued: bool) -> Transfe
         row = Transfer { path, event, state, ended_ms, failure, ..row };
         row.set_mark(old_row.mark().cloned());
     }
+    old_row.holds().iter().for_each(|hold| row.note_hold(hold));
     old_row.receivers().iter().for_each(|receiver| row.add_receiver(receiver));
     // The new site's row may have dropped the oldest reports.
     let is_full = new_row.steps.len() >= Transfer::STEPS_MAX;

@@ -40,10 +40,12 @@ impl<'a> Sites<'a> {
         let is_dead = matches!(new.state, EventState::Dead { .. });
         let is_refused_here =
             self.new.runs.work_files(new).iter().any(|one| self.new.files.quarantine().contains(&one.file.blob));
+        let is_held_here = self.new.runs.hold(id).is_some_and(|hold| hold.since_ms >= self.promoted_ms());
         let keeps = old.route.steps != new.route.steps
             || new.next_step > step
             || (is_dead && new.next_step == step)
             || is_refused_here
+            || is_held_here
             || self.has_tried_delivery(new, step);
         Some(if keeps { RunMerge::Keep { old, new } } else { RunMerge::Take(old) })
     }
@@ -108,6 +110,8 @@ impl<'a> Sites<'a> {
         let has_files = !self.old.state.runs.files().get(&old.id).is_some_and(Vec::is_empty);
         let unknown = |reason: &str| RunStart::OutcomeUnknown { reason: reason.to_owned() };
         let start = match &old.state {
+            // The restored run has the hold, and so waits for its decision again.
+            _ if self.old.state.runs.hold(old.id).is_some() => RunStart::Ready,
             EventState::Dead { reason, .. } => RunStart::Dead { reason: reason.clone() },
             EventState::OutcomeUnknown { reason, .. } => unknown(&format!("at the old site: {reason}")),
             _ if has_files && progress.doubts.contains(&progress.step) => {

@@ -1,0 +1,118 @@
+//! A hold and its decision, as the run and the transfers of its files store them.
+
+use serde::{Deserialize, Serialize};
+
+use crate::apply::Correction;
+use crate::ids::{EventId, TransferId};
+use crate::runs::Runs;
+use crate::transfers::{Transfer, TransferState};
+
+/// The number of holds that a transfer records. The oldest are dropped first; the audit log keeps their decisions.
+const RECORDED_MAX: usize = 16;
+
+/// A step's request to hold its run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HoldRequest {
+    /// For operators. Partners never see it.
+    pub reason: String,
+    /// The file that this one seems to repeat, or should have followed.
+    pub earlier: Option<TransferId>,
+    /// The step has not done its work, so a release continues with it and not after it.
+    pub repeats_step: bool,
+}
+
+/// One stop of a run for a person's decision.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Hold {
+    pub event: EventId,
+    /// The attempt that was stopped. A later hold of the same run has a higher one.
+    pub attempt: u32,
+    pub step: u32,
+    /// The step at which a release continues.
+    pub continues_at: u32,
+    pub reason: String,
+    /// The row may have left the transfer log.
+    pub earlier: Option<TransferId>,
+    pub since_ms: u64,
+    pub decision: Option<HoldDecision>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct HoldDecision {
+    pub is_release: bool,
+    pub by: String,
+    /// The second administrator, under four eyes.
+    pub approved_by: Option<String>,
+    pub comment: String,
+    pub at_ms: u64,
+}
+
+impl Hold {
+    /// A longer reason is cut, and then ends with `…`.
+    pub const REASON_BYTES_MAX: usize = 2000;
+    pub const COMMENT_BYTES_MAX: usize = 1000;
+    /// The sentence that a partner gets in place of the reason.
+    pub const FOR_PARTNER: &str = "The file has arrived and is being reviewed. Please do not send it again.";
+
+    pub(crate) fn redate(&mut self, by: Correction) {
+        by.redate(&mut self.since_ms);
+        self.decision.iter_mut().for_each(|decision| by.redate(&mut decision.at_ms));
+    }
+}
+
+impl HoldDecision {
+    /// `released` or `rejected`.
+    pub fn name(&self) -> &'static str {
+        if self.is_release { "released" } else { "rejected" }
+    }
+}
+
+impl Runs {
+    /// The open hold of a run. It exists from the step's command on, shortly before the event becomes [held](crate::EventState::Held).
+    pub fn hold(&self, event: EventId) -> Option<&Hold> {
+        self.run_notes(event)?.additions.get()?.hold.as_ref()
+    }
+
+    pub(crate) fn set_hold(&mut self, event: EventId, hold: Option<Hold>) {
+        self.change_notes(event, |notes| notes.additions.change(|added| added.hold = hold));
+    }
+}
+
+impl Transfer {
+    /// The holds of the runs that have worked on the file, oldest first.
+    pub fn holds(&self) -> &[Hold] {
+        self.holds.get().map_or(&[], Vec::as_slice)
+    }
+
+    /// The hold for which the file's [standing](Transfer::standing) is [`TransferState::Held`].
+    pub fn open_hold(&self) -> Option<&Hold> {
+        let latest_first = self.holds.get()?.iter().rev();
+        let standing = self.standing();
+        let mut of_run = latest_first.filter(|_| standing.state == TransferState::Held);
+        of_run.find(|hold| Some(hold.event) == standing.event)
+    }
+
+    /// Whether a run holds the file, even if the standing shows a worse state of another run.
+    pub fn is_held(&self) -> bool {
+        let mut runs = self.notes.get().into_iter().flat_map(|notes| &notes.runs);
+        self.state == TransferState::Held || runs.any(|run| run.state == TransferState::Held)
+    }
+
+    /// Whether a person has rejected the file, and no run has processed it since.
+    pub fn is_rejected(&self) -> bool {
+        let decision = self.holds().last().and_then(|hold| hold.decision.as_ref());
+        decision.is_some_and(|decision| !decision.is_release) && self.standing().state.is_failure()
+    }
+
+    /// Adds a hold, or its decision. A decision is never replaced.
+    pub(crate) fn note_hold(&mut self, hold: &Hold) {
+        self.holds.change(|holds| {
+            match holds.iter_mut().find(|known| (known.event, known.attempt) == (hold.event, hold.attempt)) {
+                Some(known) if known.decision.is_some() => {}
+                Some(known) => known.clone_from(hold),
+                None => holds.push(hold.clone()),
+            }
+            holds.drain(..holds.len().saturating_sub(RECORDED_MAX));
+        });
+    }
+}

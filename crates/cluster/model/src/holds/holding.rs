@@ -1,0 +1,88 @@
+//! Stops a run for a decision, and keeps other runs from its files.
+//!
+//! The step's command stores the hold, but leaves the lease alone, so that the worker can still report its steps. However the attempt
+//! then ends, the event becomes held.
+
+use super::hold::{Hold, HoldRequest};
+use super::mail::queue_hold_mail;
+use crate::WrongEventState;
+use crate::audit::shortened_to;
+use crate::ids::{EventId, TransferId};
+use crate::outcome::Rejection;
+use crate::queue::{EventRecord, EventState};
+use crate::routes::{Route, passing_steps};
+use crate::state::State;
+use crate::tracking::{self, TransferChange};
+use crate::transfers::{self, TransferState};
+
+/// A text may contain values from a partner's file, which must not forge further lines in a log or a list.
+pub(super) fn one_line(text: &str, bytes_max: usize) -> String {
+    shortened_to(text.trim().replace(char::is_control, " "), bytes_max)
+}
+
+/// Holds a leased event at one of its steps. A run that is already held keeps its first reason.
+pub(crate) fn hold_run(state: &mut State, event: &EventRecord, step: u32, request: &HoldRequest) {
+    if state.runs.hold(event.id).is_some() {
+        return;
+    }
+    let mut reason = one_line(&request.reason, Hold::REASON_BYTES_MAX);
+    if let Err(failure) = queue_hold_mail(state, event) {
+        reason = format!("{reason} (no mail was sent: {failure})");
+    }
+    let hold = Hold {
+        event: event.id,
+        attempt: event.attempt,
+        step,
+        continues_at: step.saturating_add(u32::from(!request.repeats_step)),
+        reason,
+        earlier: request.earlier,
+        since_ms: state.header.clock_ms,
+        decision: None,
+    };
+    state.runs.set_hold(event.id, Some(hold));
+}
+
+/// Makes the event wait for a decision if its run has a hold. Call this wherever an attempt ends or an event is revived.
+pub(crate) fn await_decision(state: &mut State, id: EventId) -> bool {
+    let Some(hold) = state.runs.hold(id).cloned() else { return false };
+    state.queue.set_event_state(id, |event| {
+        event.forget_site_wait();
+        (event.next_step, event.state) = (hold.continues_at, EventState::Held { since_ms: hold.since_ms });
+    });
+    if let Some(transfer) = state.queue.events().get(&id).and_then(EventRecord::file).map(|file| file.transfer) {
+        state.transfers.change(transfer, |row| {
+            (row.state, row.ended_ms, row.failure) = (TransferState::Held, None, Some(hold.reason.clone()));
+            row.note_hold(&hold);
+        });
+        state.transfers.prevent_eviction(transfer);
+        tracking::track(state, transfer, TransferChange::Held);
+    }
+    transfers::spread_state(state, id, (TransferState::Held, TransferChange::Held), Some(&hold.reason));
+    true
+}
+
+/// The transfers that a decision about this event concerns. The event's own comes first.
+pub fn transfers_held_by(state: &State, event: &EventRecord) -> Vec<TransferId> {
+    event.file().map(|file| file.transfer).into_iter().chain(transfers::other_transfers(state, event)).collect()
+}
+
+/// Refuses new work on a file that any run holds.
+pub fn check_not_held(state: &State, transfer: TransferId) -> Result<(), Rejection> {
+    let Some(row) = state.transfer(transfer) else { return Ok(()) };
+    match row.event.into_iter().chain(row.open_runs()).find(|event| state.runs.hold(*event).is_some()) {
+        Some(event) => Err(WrongEventState { event, state: EventState::HELD.to_owned() }.into()),
+        None => Ok(()),
+    }
+}
+
+/// Whether a run of `route` has to leave a file alone, whatever name the file has by now.
+///
+/// No run takes a held file. A rejected file is left to routes that clean up, and to routes that judge it again.
+pub fn is_withheld(state: &State, transfer: TransferId, route: Option<&Route>) -> bool {
+    let Some(row) = state.transfer(transfer) else { return false };
+    let delivers_unjudged = |route: &Route| {
+        let first_judge = route.steps.iter().position(|step| matches!(step.kind(), "hold" | "guard"));
+        passing_steps(&route.steps[..first_judge.unwrap_or(route.steps.len())]).next().is_some()
+    };
+    row.is_held() || (row.is_rejected() && route.is_none_or(delivers_unjudged))
+}

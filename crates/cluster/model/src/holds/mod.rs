@@ -1,0 +1,24 @@
+//! Held files: runs that a step has stopped until a person releases or rejects them.
+//!
+//! The subject has no table. A run stores its open hold, and the transfers of its files keep each hold with its decision. Contents that
+//! wait for a virus scanner (`contents`), steps with an unknown outcome (`queue`) and changes that wait for an approval (`approvals`) are
+//! other subjects.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `hold` | a hold and its decision, in the run and in the transfers |
+//! | `holding` | stopping a run, and keeping other runs from its files |
+//! | `decisions` | releasing and rejecting |
+//! | `mail` | the mail about a new hold |
+
+mod decisions;
+mod hold;
+mod holding;
+mod mail;
+
+pub use decisions::DecisionRequest;
+pub(crate) use decisions::decide;
+pub use hold::{Hold, HoldDecision, HoldRequest};
+pub(crate) use holding::{await_decision, hold_run};
+pub use holding::{check_not_held, is_withheld, transfers_held_by};
+pub use mail::announced_hold;

@@ -1,0 +1,40 @@
+//! Events that send the cluster's own mail. They run ordinary `notify` steps, which brings retries and failed events with it.
+
+use std::sync::Arc;
+
+use super::event::{EventKind, Subject};
+use super::publish::announce;
+use crate::failure_text::FailureText;
+use crate::ids::{EventId, NodeId};
+use crate::names::{AccountName, KindPattern, LaneName};
+use crate::routes::Route;
+use crate::state::State;
+
+/// The events of one subject's mail.
+#[derive(Clone, Copy)]
+pub(crate) struct MailKind {
+    /// Begins with `file.`, so that no application can publish it.
+    pub(crate) kind: &'static str,
+    /// Mail has its own lane, because the account's lane may be the cause of the trouble that it reports.
+    pub(crate) lane: &'static str,
+}
+
+/// A full queue does not hold back the state, which is needed most at such a time. The caller then records why there is no mail.
+pub(crate) fn queue_mail(
+    state: &mut State,
+    mail: MailKind,
+    (account, due_ms): (&AccountName, u64),
+    data: String,
+    route: Route,
+    node: NodeId,
+) -> Result<EventId, FailureText> {
+    let kind = KindPattern::parse(mail.kind).map_err(FailureText::of)?;
+    let lane = LaneName::parse(mail.lane).map_err(FailureText::of)?;
+    let room = state
+        .queue
+        .check_room(state.parameters.queue_bounds(), 0, data.len() as u64)
+        .and_then(|()| state.queue.check_lane(&lane));
+    room.map_err(FailureText::of)?;
+    let subject = (EventKind::Scheduled { kind, due_ms }, Subject::Data(bytes::Bytes::from(data).into()));
+    Ok(announce(state, account, subject, (node, None), Arc::new(route), &lane))
+}
