@@ -89,6 +89,22 @@ pub struct SiteSettings {
     pub skip_epsv: bool,
     /// FTPS: use only TLS 1.2. For servers whose transfers fail with TLS 1.3.
     pub skip_tls13: bool,
+    /// FTPS: the server is z/OS, and names are those of data sets, members and generations. A path in the address is a prefix, such as
+    /// `PROD.SEPA`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub data_sets: bool,
+    /// FTPS: commands to send before each upload, such as `SITE RECFM=FB LRECL=80`. Supports placeholders.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(format = "commands-before")]
+    pub before_send: Vec<String>,
+    /// FTPS: commands to send for each file that has arrived, such as `SITE CHMOD 640 /in/{name}`. Supports placeholders.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(format = "commands-after")]
+    pub after_send: Vec<String>,
+    /// FTPS: commands to send before each download of `fetch`, such as `SITE RDW`. Supports placeholders.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(format = "commands-before")]
+    pub before_fetch: Vec<String>,
 }
 
 /// A virus scanner that uses ICAP or the clamd protocol.

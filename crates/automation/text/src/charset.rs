@@ -3,7 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
-use crate::{eastern_tables, tables};
+use crate::decoder::Decoder;
+use crate::{TextProblem, eastern_tables, japanese_ebcdic, tables};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Encoding {
@@ -15,6 +16,8 @@ pub(crate) enum Encoding {
     SingleByte(&'static [u16; 256]),
     /// A Japanese set with one to three bytes for a character, and no shift states.
     MultiByte(&'static encoding_rs::Encoding),
+    /// A Japanese set of EBCDIC, with the table of its single bytes.
+    Shifted(&'static [u16; 256]),
 }
 
 /// A character set. `FromStr` accepts the usual spellings of its name.
@@ -73,6 +76,11 @@ static ALL: &[Charset] = &[
     single_byte("IBM1025", 1025, &eastern_tables::IBM1025),
     Charset { name: "Windows-31J", number: 932, encoding: Encoding::MultiByte(&encoding_rs::SHIFT_JIS_INIT) },
     Charset { name: "EUC-JP", number: 954, encoding: Encoding::MultiByte(&encoding_rs::EUC_JP_INIT) },
+    single_byte("IBM1153", 1153, &eastern_tables::IBM1153),
+    single_byte("IBM1154", 1154, &eastern_tables::IBM1154),
+    single_byte("KOI8-U", 1168, &eastern_tables::KOI8_U),
+    Charset { name: "IBM930", number: 930, encoding: Encoding::Shifted(&japanese_ebcdic::IBM930) },
+    Charset { name: "IBM939", number: 939, encoding: Encoding::Shifted(&japanese_ebcdic::IBM939) },
 ];
 
 /// The number of sets at the start of `ALL` that release 0.9 has.
@@ -135,9 +143,22 @@ impl Charset {
         matches!(self.number, 1140..=1149)
     }
 
-    /// `None` unless this is a single-byte set that defines the byte.
+    /// Reads a field or a record that stands for itself: it must neither begin nor end inside a character or a double-byte text.
+    pub fn decode(self, bytes: &[u8]) -> Result<String, TextProblem> {
+        let (mut decoder, mut text) = (Decoder::new(self), String::with_capacity(bytes.len()));
+        for byte in bytes {
+            text.extend(decoder.push(*byte)?);
+        }
+        match decoder.pending() {
+            [] if decoder.is_shifted() => Err(TextProblem::MissingShiftIn),
+            [] => Ok(text),
+            pending => Err(TextProblem::SplitCharacter { bytes: pending.to_vec() }),
+        }
+    }
+
+    /// `None` unless the set has a table of single bytes that defines the byte.
     pub(crate) fn character_of(self, byte: u8) -> Option<char> {
-        let Encoding::SingleByte(table) = self.encoding else { return None };
+        let (Encoding::SingleByte(table) | Encoding::Shifted(table)) = self.encoding else { return None };
         char::from_u32(u32::from(table[usize::from(byte)])).filter(|_| table[usize::from(byte)] != tables::NONE)
     }
 
@@ -146,7 +167,7 @@ impl Charset {
     }
 
     pub(crate) fn is_ebcdic(self) -> bool {
-        matches!(self.encoding, Encoding::SingleByte(table) if table[0x40] == 0x20)
+        matches!(self.encoding, Encoding::SingleByte(table) | Encoding::Shifted(table) if table[0x40] == 0x20)
     }
 
     pub(crate) fn is_unicode(self) -> bool {

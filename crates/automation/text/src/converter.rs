@@ -137,7 +137,10 @@ impl<'a> Converter<'a> {
 
     fn read_byte(&mut self, byte: u8) -> Result<(), TextError> {
         self.read_bytes += 1;
-        self.survey.push(byte);
+        // Many double-byte characters of EBCDIC look like two letters of ASCII.
+        if !self.decoder.is_shifted() {
+            self.survey.push(byte);
+        }
         if self.first_bytes.len() < SIGNATURE_BYTES_MAX {
             self.first_bytes.push(byte);
             if let Some(problem) = contradiction(&self.first_bytes, self.conversion.from) {
@@ -238,8 +241,11 @@ impl<'a> Converter<'a> {
         if !self.decoder.pending().is_empty() {
             return Err(self.failure(TextProblem::SplitCharacter { bytes: self.decoder.pending().to_vec() }));
         }
+        if self.decoder.is_shifted() {
+            return Err(self.failure(TextProblem::MissingShiftIn));
+        }
         self.output.end_line(self.position)?;
-        (self.record_start, self.held_spaces) = (self.read_bytes, 0);
+        (self.record_start, self.position.offset_bytes, self.held_spaces) = (self.read_bytes, self.read_bytes, 0);
         (self.position.line, self.position.column) = (self.position.line + 1, 1);
         Ok(())
     }
@@ -305,6 +311,9 @@ impl<'a> Converter<'a> {
         if !self.decoder.pending().is_empty() {
             let (bytes, charset) = (self.decoder.pending().to_vec(), self.conversion.from);
             return Err(self.failure(TextProblem::Truncated { bytes, charset }));
+        }
+        if self.decoder.is_shifted() {
+            return Err(self.failure(TextProblem::MissingShiftIn));
         }
         self.remarks.extend(self.held_ctrl_z.map(|_| TextRemark::CtrlZLeftOut));
         let EndingCounts { lf, cr, nl, pairs } = self.endings;

@@ -1,6 +1,7 @@
 //! Turns bytes into characters. The decoder takes one byte at a time, so the boundaries of chunks cannot affect it.
 
 use crate::charset::{Charset, Encoding};
+use crate::japanese_ebcdic::{self, SHIFT_IN, SHIFT_OUT};
 use crate::{TextProblem, tables};
 
 pub(crate) struct Decoder {
@@ -9,11 +10,17 @@ pub(crate) struct Decoder {
     encoding: Encoding,
     /// At most four bytes.
     pending: Vec<u8>,
+    is_shifted: bool,
 }
 
 impl Decoder {
     pub(crate) fn new(charset: Charset) -> Self {
-        Self { charset, encoding: charset.encoding, pending: Vec::new() }
+        Self { charset, encoding: charset.encoding, pending: Vec::new(), is_shifted: false }
+    }
+
+    /// Whether a shift-out has begun a double-byte text, which no shift-in has ended yet.
+    pub(crate) fn is_shifted(&self) -> bool {
+        self.is_shifted
     }
 
     /// The bytes of an incomplete character.
@@ -27,13 +34,20 @@ impl Decoder {
             Encoding::Utf8 | Encoding::MultiByte(_) if byte.is_ascii() && self.pending.is_empty() => {
                 return Ok(Some(char::from(byte)));
             }
-            Encoding::SingleByte(table) if table[usize::from(byte)] != tables::NONE => {
+            Encoding::Shifted(_) if matches!(byte, SHIFT_OUT | SHIFT_IN) && self.pending.is_empty() => {
+                self.is_shifted = byte == SHIFT_OUT;
+                return Ok(None);
+            }
+            Encoding::SingleByte(table) | Encoding::Shifted(table)
+                if !self.is_shifted && table[usize::from(byte)] != tables::NONE =>
+            {
                 return Ok(char::from_u32(u32::from(table[usize::from(byte)])));
             }
             _ => self.pending.push(byte),
         }
         let character = match self.encoding {
-            Encoding::SingleByte(_) => return Err(self.unreadable()),
+            Encoding::Shifted(_) if self.is_shifted => self.double_byte()?,
+            Encoding::SingleByte(_) | Encoding::Shifted(_) => return Err(self.unreadable()),
             Encoding::Utf8 => self.utf_8()?,
             Encoding::MultiByte(encoding) => self.multi_byte(encoding)?,
             Encoding::Utf16 => self.byte_order_mark()?,
@@ -60,6 +74,11 @@ impl Decoder {
             (encoding_rs::DecoderResult::InputEmpty, _) => Ok(text.chars().next()),
             _ => Err(self.unreadable()),
         }
+    }
+
+    fn double_byte(&self) -> Result<Option<char>, TextProblem> {
+        let [first, second] = self.pending[..] else { return Ok(None) };
+        japanese_ebcdic::character_of([first, second]).map(Some).ok_or_else(|| self.unreadable())
     }
 
     fn byte_order_mark(&mut self) -> Result<Option<char>, TextProblem> {

@@ -70,6 +70,8 @@ pub enum TextProblem {
     BreakInRecord { character: char },
     #[error("the record ends inside a character, after {}; `from_record_length` counts bytes", hexadecimal(.bytes))]
     SplitCharacter { bytes: Vec<u8> },
+    #[error("a double-byte text has no shift-in (0x0F) at its end; check the character set and the record length")]
+    MissingShiftIn,
     #[error("{doubt}; {}, or set `skips_checks`", .doubt.remedy())]
     Doubt { doubt: TextDoubt },
 }

@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `charset`, `tables`, `eastern_tables` | the character sets and their names |
+//! | `charset`, `tables`, `eastern_tables`, `japanese_ebcdic` | the character sets and their names |
 //! | `conversion` | the settings, and the combinations that are refused |
 //! | `decoder`, `encoder` | bytes to characters, and characters to bytes |
 //! | `signature` | first bytes that contradict the settings |
@@ -20,6 +20,7 @@ mod doubt;
 mod eastern_tables;
 mod encoder;
 mod error;
+mod japanese_ebcdic;
 mod markup;
 mod output;
 mod signature;

@@ -4,6 +4,7 @@ use std::io::Write;
 use std::mem;
 
 use crate::encoder::Encoder;
+use crate::japanese_ebcdic::{SHIFT_IN, SHIFT_OUT};
 use crate::{BYTE_ORDER_MARK, Conversion, LineEnding, NL, TextError, TextPosition, TextProblem};
 
 const BUFFER_BYTES: usize = 64 << 10;
@@ -17,12 +18,14 @@ pub(crate) struct TextOutput<'a> {
     /// The mark precedes the first character, so an empty text stays empty.
     owes_mark: bool,
     line_bytes: u64,
+    /// The last character has two bytes in EBCDIC, so a shift-in is still to be written.
+    is_shifted: bool,
 }
 
 impl<'a> TextOutput<'a> {
     pub(crate) fn new(conversion: Conversion, sink: &'a mut dyn Write) -> Self {
         let (encoder, owes_mark) = (Encoder::new(conversion.to), conversion.starts_with_mark());
-        Self { conversion, encoder, sink, buffer: Vec::new(), owes_mark, line_bytes: 0 }
+        Self { conversion, encoder, sink, buffer: Vec::new(), owes_mark, line_bytes: 0, is_shifted: false }
     }
 
     pub(crate) fn put(&mut self, character: char, position: TextPosition) -> Result<(), TextError> {
@@ -38,8 +41,13 @@ impl<'a> TextOutput<'a> {
             };
             return Err(TextError::Input { position, problem });
         }
+        if self.encoder.needs_shift(self.buffer.len() - before) != self.is_shifted {
+            self.is_shifted = !self.is_shifted;
+            self.buffer.insert(before, if self.is_shifted { SHIFT_OUT } else { SHIFT_IN });
+        }
         self.line_bytes += (self.buffer.len() - before) as u64;
-        if let Some(length) = self.conversion.to_record_length.filter(|length| self.line_bytes > u64::from(*length)) {
+        let needed_bytes = self.line_bytes + u64::from(self.is_shifted);
+        if let Some(length) = self.conversion.to_record_length.filter(|length| needed_bytes > u64::from(*length)) {
             return Err(TextError::Input { position, problem: TextProblem::TooLong { character, length } });
         }
         if self.buffer.len() >= BUFFER_BYTES {
@@ -49,7 +57,15 @@ impl<'a> TextOutput<'a> {
         Ok(())
     }
 
+    fn shift_in(&mut self) {
+        if mem::take(&mut self.is_shifted) {
+            self.buffer.push(SHIFT_IN);
+            self.line_bytes += 1;
+        }
+    }
+
     pub(crate) fn end_line(&mut self, position: TextPosition) -> Result<(), TextError> {
+        self.shift_in();
         if let Some(length) = self.conversion.to_record_length {
             while self.line_bytes < u64::from(length) {
                 self.put(' ', position)?;
@@ -67,6 +83,7 @@ impl<'a> TextOutput<'a> {
         if self.conversion.to_record_length.is_some() && self.line_bytes > 0 {
             self.end_line(position)?;
         }
+        self.shift_in();
         Ok(self.sink.write_all(&self.buffer)?)
     }
 }

@@ -216,7 +216,7 @@ pub use routes::{
 pub use runs::{
     ChangeRun, Conclusion, DELIVERIES_MAX, DOWNLOADS_MAX, Deliveries, DeliveryState, FetchedFile, FileFault, Inputs,
     NamedValues, Original, OriginalFate, PublishFile, RUN_FILES_MAX, RemoteFate, RunChange, RunCommand, RunFailure,
-    RunRejection, RunValues, Runs, StepProgress, TestSubject, WorkFile,
+    RunRejection, RunValues, Runs, SendFollowUp, StepProgress, TestSubject, WorkFile,
 };
 pub use sealed::Sealed;
 pub use snapshot::{PlacePayload, SnapshotError};

@@ -3,6 +3,7 @@
 
 mod cases;
 mod doubts;
+mod japanese;
 mod references;
 mod streams;
 

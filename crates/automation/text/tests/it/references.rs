@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 use flotilla_text::{Charset, Conversion};
 
 use self::Reference::{Glibc, Icu};
+use crate::japanese::SHIFTED;
 use crate::{between, converted};
 
 const EURO_PAIRS: [(&str, &str); 10] = [
@@ -55,14 +56,14 @@ const MACRON: char = '¯';
 const SEPARATOR: char = 'A';
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Reference {
+pub(crate) enum Reference {
     Glibc,
     Icu,
 }
 
 impl Reference {
     /// Leaves out what cannot be converted.
-    fn convert(self, from: &str, to: &str, input: &[u8]) -> Vec<u8> {
+    pub(crate) fn convert(self, from: &str, to: &str, input: &[u8]) -> Vec<u8> {
         let (program, options): (_, &[&str]) = match self {
             Glibc => ("iconv", &["-c"]),
             Icu => ("uconv", &["-c", "-i", "--no-fallback"]),
@@ -111,9 +112,11 @@ impl Reference {
 }
 
 fn single_byte_sets() -> Vec<String> {
-    let is_single_byte = |name: &String| !name.starts_with("UTF") && !JAPANESE.contains(&name.as_str());
+    let is_single_byte = |name: &String| {
+        !name.starts_with("UTF") && !SHIFTED.contains(&name.as_str()) && !JAPANESE.contains(&name.as_str())
+    };
     let names: Vec<_> = Charset::all().iter().map(Charset::to_string).filter(is_single_byte).collect();
-    assert_eq!(names.len(), 36);
+    assert_eq!(names.len(), 39);
     names
 }
 
@@ -167,6 +170,10 @@ fn every_character_is_written_or_refused_as_by_both_programs_apart_from_the_exce
             // glibc writes the overline in these sets, so files that contain it are converted. ICU refuses it.
             if reference == Icu && (set == "IBM285" || EURO_PAIRS.iter().any(|(_, euro)| *euro == set)) {
                 assert_eq!(expected.remove(&OVERLINE), Some(ours[&MACRON]), "{set}");
+            }
+            // glibc substitutes the Croatian letter for the Icelandic one.
+            if (reference, set.as_str()) == (Glibc, "IBM1153") {
+                expected.insert('\u{D0}', ours[&'\u{110}']);
             }
             expected.retain(|character, byte| {
                 !exceptions.contains_key(byte) && (reference, set.as_str(), (*byte, *character)) != GAP

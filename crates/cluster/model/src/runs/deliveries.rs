@@ -14,10 +14,36 @@ use crate::outcome::Rejection;
 use crate::queue::EventRecord;
 use crate::routes::{ActionKind, Step};
 use crate::state::State;
-use crate::{TooManyFiles, transfers};
+use crate::{Feature, TooManyFiles, transfers};
 
 /// The maximum number of files in one report, and therefore of the files that a crash can leave in doubt.
 pub const DELIVERIES_MAX: usize = 64;
+
+/// Work that a `send` step does for a file once all its files have arrived. Like a delivery it must happen once, so it has a position and
+/// a [`DeliveryState`]. These positions follow those of the files, and count as no delivery.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SendFollowUp {
+    Trigger = 1,
+    Commands = 2,
+}
+
+impl SendFollowUp {
+    /// The position for the file at `index`, in a step with this many files.
+    pub fn position(self, index: u32, files: u32) -> u32 {
+        self as u32 * files + index
+    }
+}
+
+/// The number of positions for which the step may report a state.
+fn positions_of(state: &State, event: &EventRecord, step: u32) -> u32 {
+    let files = state.runs.files().get(&event.id).map_or(usize::from(event.file().is_some()), Vec::len) as u32;
+    let is_send = matches!(event.route.steps.get(step as usize), Some(Step::Action { kind: ActionKind::Send, .. }));
+    if is_send && state.formats().has(Feature::Mainframes) {
+        SendFollowUp::Commands.position(files, files)
+    } else {
+        files
+    }
+}
 
 /// The state of one file of a step. A report only moves a file down this list, so that a delayed duplicate of an earlier command cannot undo
 /// a later one. The exception is `NotDelivered`, which ends `InDoubt`.
@@ -135,8 +161,11 @@ pub(crate) fn report_deliveries(
         return Err(TooManyFiles { limit: DELIVERIES_MAX as u64 }.into());
     }
     let mut deliveries = state.runs.deliveries(event.id, step);
+    let positions = positions_of(state, event, step);
     for &(position, delivery_state) in files {
-        transfers::transfer_at(state, event, position).ok_or(Rejection::ConditionFailed)?;
+        if position >= positions {
+            return Err(Rejection::ConditionFailed);
+        }
         let former = deliveries.state_of(position);
         if delivery_state > former || (former, delivery_state) == (DeliveryState::InDoubt, DeliveryState::NotDelivered)
         {

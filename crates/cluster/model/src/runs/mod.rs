@@ -43,7 +43,7 @@ pub use command::{ChangeRun, PublishFile, RunCommand};
 pub use conditions::{condition_of, governed_steps, is_condition, skips_every_delivery};
 pub use current_route::is_current_route_of;
 pub(crate) use current_route::retry_with_current_route;
-pub use deliveries::{DELIVERIES_MAX, Deliveries, DeliveryState};
+pub use deliveries::{DELIVERIES_MAX, Deliveries, DeliveryState, SendFollowUp};
 pub(crate) use deliveries::{report_deliveries, resolve_deliveries};
 pub use file_fault::{FileFault, failure_for_partner, file_fault};
 pub(crate) use lost_reports::record_spare_reports;

@@ -51,9 +51,22 @@ fn a_delayed_duplicate_undoes_no_later_report() {
         assert_eq!(states(&state, event), [Delivered, AwaitsOperator, Delivered, NotDelivered]);
     }
     assert_eq!(sent(&state), [1, 0, 1, 0]);
-    let beyond = RunChange::Deliveries { files: vec![(3, Delivered), (4, Delivered)] };
+    let beyond = RunChange::Deliveries { files: vec![(3, Delivered), (12, Delivered)] };
     assert_eq!(state.apply(&change_of(&state, event, beyond)), Err(Rejection::ConditionFailed));
     assert_eq!(sent(&state), [1, 0, 1, 0]);
+}
+
+#[test]
+fn a_trigger_in_doubt_waits_for_an_operator_and_counts_as_no_delivery() {
+    let (mut state, event) = four_in_doubt();
+    let (trigger, commands) = (SendFollowUp::Trigger.position(0, 4), SendFollowUp::Commands.position(3, 4));
+    report(&mut state, event, &[0, 1, 2, 3, commands].map(|position| (position, Delivered)));
+    report(&mut state, event, &[(trigger, InDoubt)]);
+    ended(&mut state, event, failed());
+    assert_eq!(state_name(&state, event), "outcome-unknown");
+    apply(&mut state, [operate(event, EventAction::Resolve(ResolveAnswer::Happened))]);
+    let delivered: Vec<_> = reloaded(&state).runs.deliveries(event, STEP).delivered().collect();
+    assert_eq!((delivered, sent(&state)), (vec![0, 1, 2, 3, 4, 11], [1; 4]));
 }
 
 #[test]

@@ -94,7 +94,7 @@ impl OldSiteState {
             let may_have_passed = match one {
                 Step::OnFailure | Step::Publish { .. } | Step::Command { returns_files: true, .. } => false,
                 Step::Action { kind: ActionKind::Send, .. } => {
-                    self.state.runs.deliveries(event.id, index).delivered().count() == files
+                    self.state.runs.deliveries(event.id, index).delivered().count() >= files
                 }
                 Step::Action { kind: ActionKind::Notify, .. } | Step::Webhook(_) | Step::Command { .. } => {
                     let may_have_run = one.is_idempotent() || begun == Some(index);
