@@ -1,8 +1,8 @@
 //! The ways in which a file gets a name, and what its transfer records about them. `arrivals.rs` has the reactions.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::added::Added;
+use crate::added::{Added, OptionWith};
 use crate::formats::Feature;
 use crate::ids::{Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
@@ -46,7 +46,7 @@ ways_in! {
     Rename,
     /// Any other copy by a partner.
     Copy,
-    /// A `publish` step, or a `copy` or `move` step that names another account.
+    /// A `publish` step, or a `copy` or `move` step that names another account. Only `publish` can start the receiver's route.
     Publish,
     /// Any other name that a step gives to a file or to a result.
     Step,
@@ -59,7 +59,7 @@ ways_in! {
 }
 
 /// The transfer fields introduced with [`Feature::Arrivals`].
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ArrivalNotes {
     /// The name that the sender used, if it was taken and the file got a number.
     pub(crate) sent_as: Option<FilePath>,
@@ -69,6 +69,31 @@ pub struct ArrivalNotes {
     pub(crate) receivers: Vec<Receiver>,
     /// The fault of the file with which its run had failed when an operator ended it.
     pub(crate) fault: Option<FileFault>,
+    pub(crate) provenance: Added<Provenance>,
+}
+
+impl Serialize for ArrivalNotes {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self { sent_as, kept_bytes, undelivered, receivers, fault, provenance } = self;
+        (provenance.stored_with(sent_as), kept_bytes, undelivered, receivers, fault).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for ArrivalNotes {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let (sent_as, kept_bytes, undelivered, receivers, fault) = Deserialize::deserialize(deserializer)?;
+        let (sent_as, provenance) = OptionWith::split(sent_as);
+        Ok(Self { sent_as, kept_bytes, undelivered, receivers, fault, provenance })
+    }
+}
+
+/// The origin of a transfer that a `publish` step has begun for its receiver.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct Provenance {
+    /// The sender's transfer.
+    pub(crate) transfer: TransferId,
+    /// The account and the route's version of each run that has passed the file on, oldest first.
+    pub(crate) runs: Vec<(AccountName, u64)>,
 }
 
 /// The first file of a transfer that came into the folders of another account. Steps may have changed its contents.
@@ -98,6 +123,20 @@ impl Transfer {
     /// The other accounts that have received the file, oldest first.
     pub fn receivers(&self) -> &[Receiver] {
         self.arrival.get().map_or(&[], |notes| &notes.receivers)
+    }
+
+    /// The sender's transfer, if a `publish` step has begun this one. Both have the same contents, unless a step has changed them.
+    pub fn published_from(&self) -> Option<TransferId> {
+        Some(self.arrival.get()?.provenance.get()?.transfer)
+    }
+
+    pub(crate) fn publishing_runs(&self) -> &[(AccountName, u64)] {
+        self.arrival.get().and_then(|notes| notes.provenance.get()).map_or(&[], |provenance| &provenance.runs)
+    }
+
+    /// Whether the contents came with this transfer. Only such a row can be found by its contents.
+    pub(crate) fn brought_contents(&self) -> bool {
+        self.protocol != Protocol::Publish
     }
 
     /// The fault that the partner was told of, after the failed run has been discarded.

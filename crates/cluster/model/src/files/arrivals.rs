@@ -32,13 +32,15 @@ pub(crate) struct Arrival<'a> {
     /// The name as sent. `path` differs if it has got a number.
     pub(crate) sent_as: &'a FilePath,
     pub(crate) file: FileRecord,
+    /// The sender's transfer, if the receiver gets a transfer of its own.
+    pub(crate) given_as: Option<TransferId>,
     pub(crate) at_ms: u64,
 }
 
 impl<'a> Arrival<'a> {
     /// An arrival by the account's own action, under the requested name.
     pub(crate) fn new(way: WayIn, account: &'a AccountName, path: &'a FilePath, file: FileRecord, at_ms: u64) -> Self {
-        Self { way, sender: account, run: None, account, path, sent_as: path, file, at_ms }
+        Self { way, sender: account, run: None, account, path, sent_as: path, file, given_as: None, at_ms }
     }
 }
 
@@ -78,7 +80,8 @@ pub(super) fn arrive_moved(state: &mut State, arrival: &Arrival<'_>, routing: Ro
         transfers::prune(state);
     }
     count_for_sender(state, arrival);
-    tell_receiver(state, arrival);
+    let given = arrival.given_as.map(|transfer| Arrival { file: FileRecord { transfer, ..file.clone() }, ..*arrival });
+    tell_receiver(state, given.as_ref().unwrap_or(arrival));
     if is_new && !prunes_first {
         transfers::prune(state);
     }
@@ -101,19 +104,17 @@ pub(super) fn arrive_released(state: &mut State, id: TransferId) {
 
 /// Updates the monthly figures. Call this while the name still has its former file.
 fn count_in_report(state: &mut State, arrival: &Arrival<'_>, routing: &Routing) {
-    match (routing, arrival.run) {
-        (Routing::NewTransfer { row, .. }, _) => {
-            transfers::count_new_transfer(state, row, arrival.way == WayIn::Append)
-        }
-        (Routing::FinalName { .. }, _) => {
+    match routing {
+        Routing::NewTransfer { row, .. } => transfers::count_new_transfer(state, row, arrival.way == WayIn::Append),
+        Routing::FinalName { .. } => {
             transfers::return_to_log(state, arrival.file.transfer);
             transfers::count_final_name(state, arrival.file.transfer);
         }
-        (Routing::None, Some(run)) if arrival.way == WayIn::Publish => {
-            let volume = Volume::of_file(arrival.file.length);
-            transfers::count_delivery(state, (&run.account, run.created_ms), Some(arrival.account), volume);
-        }
-        (Routing::None, _) => {}
+        Routing::None => {}
+    }
+    if let Some(run) = arrival.run.filter(|_| arrival.way == WayIn::Publish) {
+        let volume = Volume::of_file(arrival.file.length);
+        transfers::count_delivery(state, (&run.account, run.created_ms), Some(arrival.account), volume);
     }
 }
 

@@ -1,5 +1,6 @@
 //! The accounts of partners.
 
+use std::collections::BTreeSet;
 use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
@@ -64,9 +65,11 @@ pub struct Accounts {
     settings_digest: u64,
     /// Each name after its lower-case form.
     by_folded_name: OrderedSet<(String, AccountName)>,
+    /// Each name after each of the account's [hashes](Account::receiver_hashes).
+    by_receiver_hash: OrderedSet<(u64, AccountName)>,
 }
 
-fn folded(name: &AccountName) -> String {
+pub(super) fn folded(name: &AccountName) -> String {
     name.as_str().to_ascii_lowercase()
 }
 
@@ -76,13 +79,31 @@ impl Accounts {
         let former = self.rows.get(&account.name).map_or(0, Account::settings_digest);
         self.settings_digest = self.settings_digest.wrapping_sub(former).wrapping_add(account.settings_digest());
         self.by_folded_name.insert((folded(&account.name), account.name.clone()));
+        self.index_receiver(&account.name, &account.receiver_hashes());
         self.rows.insert(account.name.clone(), account);
     }
 
     pub(crate) fn remove(&mut self, name: &AccountName) {
         self.by_folded_name.remove(&(folded(name), name.clone()));
+        self.index_receiver(name, &BTreeSet::new());
         let former = self.rows.remove(name).map_or(0, |account| account.settings_digest());
         self.settings_digest = self.settings_digest.wrapping_sub(former);
+    }
+
+    /// Call this while the table still has the account's former row.
+    fn index_receiver(&mut self, name: &AccountName, hashes: &BTreeSet<u64>) {
+        let former = self.rows.get(name).map(Account::receiver_hashes).unwrap_or_default();
+        for hash in former.difference(hashes) {
+            self.by_receiver_hash.remove(&(*hash, name.clone()));
+        }
+        for hash in hashes.difference(&former) {
+            self.by_receiver_hash.insert((*hash, name.clone()));
+        }
+    }
+
+    pub(super) fn with_receiver_hash(&self, hash: u64) -> impl Iterator<Item = &Account> {
+        let names = self.by_receiver_hash.range((hash, AccountName::lowest())..);
+        names.take_while(move |(other, _)| *other == hash).filter_map(|(_, name)| self.rows.get(name))
     }
 
     pub(crate) fn settings_digest(&self) -> u64 {

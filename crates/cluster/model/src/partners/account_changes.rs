@@ -4,6 +4,7 @@ use super::Partners;
 use super::account::Account;
 use super::account_settings::{AccountSettings, StoredSetting};
 use super::group::changed_settings;
+use super::vacancies::note_vacancies;
 use crate::files::{self, OwnedPath};
 use crate::formats::Feature;
 use crate::names::AccountName;
@@ -118,6 +119,7 @@ pub(super) fn remove_account(state: &mut State, name: &AccountName) -> Result<Ou
             return Err(AccountNamed { name: name.clone(), by: users.to_string() }.into());
         }
     }
+    note_vacancies(state, name, None);
     state.partners.accounts.remove(name);
     uploads::drop_all_of(state, name);
     state.files.drop_locks_within(&top);
@@ -147,6 +149,7 @@ pub(crate) fn check_same_account(state: &State, name: &AccountName, since_ms: u6
 /// Stores an account. If it joins a group, the group's schedules apply from now on, and their earlier firings do not count as missed.
 fn insert_account(state: &mut State, account: Account) {
     let name = account.name.clone();
+    note_vacancies(state, &name, Some(&account));
     let groups = crate::AccountSettings::own(&account.settings).groups();
     if !state.partners.accounts.contains(&name) || state.settings_of(&name).groups() == groups {
         return state.partners.accounts.insert(account);

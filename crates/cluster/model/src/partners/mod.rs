@@ -7,6 +7,7 @@
 //! | `account_import` | many new accounts in one step |
 //! | `account_settings`, `folder_rights` | settings, and how an account inherits them |
 //! | `group` | groups |
+//! | `receivers`, `vacancies` | the account that has a name or a variable; the names and variables that accounts have given up |
 //! | `session` | logins with a browser |
 //! | `ssh` | keys and second factors |
 //! | `directory_refusals` | wrong passwords of directory users |
@@ -20,10 +21,12 @@ mod command;
 mod directory_refusals;
 mod folder_rights;
 mod group;
+mod receivers;
 mod rejection;
 mod session;
 pub(crate) mod snapshot;
 mod ssh;
+mod vacancies;
 
 use crate::apply::Correction;
 use crate::names::{AccountName, GroupName};
@@ -39,6 +42,7 @@ pub use directory_refusals::DirectoryRefusals;
 pub(crate) use folder_rights::in_words;
 pub use folder_rights::{FolderRights, Right};
 pub use group::PartnerGroup;
+pub use receivers::{ReceiverError, ReceiverKey};
 pub use rejection::PartnerRejection;
 pub use session::{PartnerSession, PartnerSessions};
 pub(crate) use ssh::action_for_access;
@@ -53,6 +57,8 @@ pub struct Partners {
     ssh_keys: Table<(AccountName, String), SshKey>,
     second_factors: Table<AccountName, PartnerFactor>,
     directory_refusals: Table<AccountName, DirectoryRefusals>,
+    /// By [`Account::receiver_hashes`].
+    vacancies: Table<u64, vacancies::Vacancy>,
 }
 
 impl Partners {
@@ -89,5 +95,6 @@ impl Partners {
         sessions.change_all(|row| by.redate_with(&mut row.created_ms, Some(&mut row.expires_ms)));
         self.sessions = sessions.into();
         self.directory_refusals.change_all(|row| by.redate(&mut row.first_ms));
+        self.vacancies.change_all(|row| row.redate(by));
     }
 }

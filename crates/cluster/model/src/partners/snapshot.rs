@@ -19,6 +19,7 @@ pub(crate) const SSH_KEYS: Part = table_part!(named, |state| state.partners.ssh_
 pub(crate) const FACTORS: Part = table_part!(named, |state| state.partners.second_factors);
 pub(crate) const GROUPS: Part = table_part!(edited, |state| state.partners.groups);
 pub(crate) const DIRECTORY_REFUSALS: Part = table_part!(named, |state| state.partners.directory_refusals);
+pub(crate) const VACANCIES: Part = table_part!(always_named, |state| state.partners.vacancies);
 
 fn read_accounts(state: &mut State, reader: &mut Reader<'_, '_>) -> Result<(), SnapshotError> {
     for _ in 0..reader.count()? {

@@ -80,6 +80,22 @@ pub(super) fn remember_placements(state: &mut State, event: &EventRecord, placed
     }
 }
 
+/// Like [`remember_placements`], for some of the run's files, each with its published copy. The run can delete only the copies that lie at
+/// the place of their source or in the folders of its own account.
+pub(super) fn remember_publication(state: &mut State, event: &EventRecord, files: &[(WorkFile, WorkFile)]) {
+    let is_within_reach = |(source, copy): &&(WorkFile, WorkFile)| {
+        is_same_place(state, (&source.account, &source.file.path), (&copy.account, &copy.file.path))
+            || (event.route.has_work_area() && state.owner_of(&copy.account, copy.file.path.as_str()) == event.account)
+    };
+    let key = |(_, copy): &(WorkFile, WorkFile)| placement_key(state, &copy.account, &copy.file.path, copy.file.blob);
+    let keys: Vec<u64> = files.iter().filter(is_within_reach).map(key).collect();
+    if !keys.is_empty() {
+        state
+            .runs
+            .change_placements(event.id, |row| row.names.extend(keys.into_iter().map(|key| (key, Placement::Copied))));
+    }
+}
+
 /// Removes the name of a run's file, unless that name is a copy that the run has made.
 pub(super) fn remove_unless_copy(state: &mut State, event: EventId, one: &WorkFile) {
     if placement(state, event, &one.account, &one.file.path, one.file.blob) != Some(Placement::Copied) {

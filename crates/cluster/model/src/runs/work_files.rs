@@ -57,8 +57,23 @@ pub(crate) fn give_name(
     replaces: bool,
     naming: &mut Naming,
 ) -> Result<WorkFile, Rejection> {
-    let FileSubject { blob, length, sha256, transfer, .. } = one.file;
     let sent_as = one.file.path.clone();
+    let record = choose_name(state, &mut one, original, replaces, naming)?;
+    let sender = run.map_or(&one.account, |run| &run.account);
+    let arrival = Arrival::new(way, &one.account, &one.file.path, record, state.header.clock_ms);
+    files::arrive(state, &Arrival { sender, run, sent_as: &sent_as, ..arrival }, Routing::None);
+    Ok(one)
+}
+
+/// Gives `one` the path under which it can arrive, and returns the entry for that path.
+pub(super) fn choose_name(
+    state: &State,
+    one: &mut WorkFile,
+    original: Option<FileRecord>,
+    replaces: bool,
+    naming: &mut Naming,
+) -> Result<FileRecord, Rejection> {
+    let FileSubject { blob, length, sha256, transfer, .. } = one.file;
     if !replaces {
         one.file.path = files::unused_name(state, &mut naming.numbering, (&one.account, &one.file.path), blob)?;
     }
@@ -67,12 +82,7 @@ pub(crate) fn give_name(
     let (client_modified_ms, properties) =
         original.map(|row| (row.client_modified_ms, row.properties)).unwrap_or_default();
     let arrived_ms = state.header.clock_ms;
-    let record =
-        FileRecord { blob, length, sha256, arrived_ms, transfer, client_modified_ms, fetched_ms: None, properties };
-    let sender = run.map_or(&one.account, |run| &run.account);
-    let arrival = Arrival::new(way, &one.account, &one.file.path, record, arrived_ms);
-    files::arrive(state, &Arrival { sender, run, sent_as: &sent_as, ..arrival }, Routing::None);
-    Ok(one)
+    Ok(FileRecord { blob, length, sha256, arrived_ms, transfer, client_modified_ms, fetched_ms: None, properties })
 }
 
 pub(crate) fn set_work_files(state: &mut State, event: EventId, files: Vec<WorkFile>) -> Result<(), Rejection> {

@@ -66,8 +66,10 @@ impl Transfers {
 /// Counts an upload or a fetched file. Call this while the name still has its former file.
 pub(crate) fn count_new_transfer(state: &mut State, row: &Transfer, is_append: bool) {
     let Transfer { id, account, path, length, protocol, stored_ms, .. } = row;
-    let volume = if files::temporary_names(state).contain(path.file_name()) || may_be_placeholder(*protocol, *length) {
-        // The row is still needed, because the transfer can fail or get its final name.
+    let is_unfinished =
+        files::temporary_names(state).contain(path.file_name()) || may_be_placeholder(*protocol, *length);
+    let volume = if is_unfinished || !row.brought_contents() {
+        // The row is still needed, because the transfer can fail or get its final name. A published file counts as provided.
         Volume::default()
     } else if row.brought_bytes() < *length {
         Volume { files: 0, bytes: row.brought_bytes() }

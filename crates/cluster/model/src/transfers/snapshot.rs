@@ -14,7 +14,8 @@ pub(crate) const LATER_FIGURES: Part = Part { write: write_later_figures, read: 
 pub(crate) const REPORT_START: Part = table_part!(named, |state| state.transfers.report_starts);
 
 fn index_transfers(state: &mut State) {
-    state.transfers.by_blob = state.transfers.rows.iter().map(|(id, transfer)| (transfer.blob, *id)).collect();
+    let bringing = state.transfers.rows.values().filter(|row| row.brought_contents());
+    state.transfers.by_blob = bringing.map(|row| (row.blob, row.id)).collect();
     state.transfers.ended =
         state.transfers.rows.iter().filter(|(_, row)| row.is_finished()).map(|(id, _)| *id).collect();
 }

@@ -110,6 +110,11 @@ pub fn users_of_group(state: &State, name: &GroupName) -> Users {
     for (kind, _) in state.routes.shared_routes().iter().filter(|(_, row)| row.groups.contains_key(name)) {
         users.add(|| format!("the {} applies to the group {name}", kind.shared_in_words()));
     }
+    for (owner, kind, route) in routes_in_use(state) {
+        if route.steps.iter().any(|step| step.receiver_group().as_ref() == Some(name)) {
+            users.add(|| format!("{} finds its receivers in it", Route::title(owner, kind)));
+        }
+    }
     for (integration, _) in state.integrations.iter().filter(|(_, row)| row.maps_to(name.as_str())) {
         users.add(|| format!("the integration {integration} puts partners into it"));
     }

@@ -1,0 +1,109 @@
+//! Finds the account of a group that has a name or a variable, for a `publish` step whose receiver depends on the file.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use super::Partners;
+use super::account::{Account, folded};
+use super::account_settings::AccountSettings;
+use crate::names::{AccountName, GroupName};
+use crate::table::row_digest;
+
+/// The number of accounts that a message about an ambiguous receiver names.
+const NAMED_MAX: usize = 3;
+
+/// The text by which a step looks for its receiver.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ReceiverKey {
+    /// Case is ignored, as at a login.
+    Name(String),
+    /// An entry `NAME=VALUE`, compared exactly.
+    Variable(String),
+}
+
+/// Why a file has no receiver.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ReceiverError {
+    #[error("no account of the group {group} has {key}")]
+    Unknown { group: GroupName, key: ReceiverKey },
+    #[error("several accounts of the group {group} have {key}: {accounts}")]
+    Ambiguous { group: GroupName, key: ReceiverKey, accounts: String },
+    #[error("the account {account}, which has {key}, is disabled")]
+    Disabled { account: AccountName, key: ReceiverKey },
+    #[error(
+        "another account had {key} before {account}, and the file may be meant for that one: if it is meant for {account}, upload it again"
+    )]
+    TakenOver { account: AccountName, key: ReceiverKey },
+}
+
+impl fmt::Display for ReceiverKey {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Name(name) => write!(formatter, "the name {name:?}"),
+            Self::Variable(entry) => write!(formatter, "the variable {entry:?}"),
+        }
+    }
+}
+
+impl ReceiverKey {
+    fn hash_in(&self, group: &GroupName) -> u64 {
+        match self {
+            Self::Name(name) => name_hash(group, &name.to_ascii_lowercase()),
+            Self::Variable(entry) => variable_hash(group, entry),
+        }
+    }
+
+    fn is_of(&self, account: &Account) -> bool {
+        match self {
+            Self::Name(name) => account.name.as_str().eq_ignore_ascii_case(name),
+            Self::Variable(entry) => AccountSettings::own(&account.settings).variables().contains(entry),
+        }
+    }
+}
+
+fn name_hash(group: &GroupName, folded_name: &str) -> u64 {
+    row_digest(&group.as_str(), &(0_u8, folded_name))
+}
+
+fn variable_hash(group: &GroupName, entry: &str) -> u64 {
+    row_digest(&group.as_str(), &(1_u8, entry))
+}
+
+impl Account {
+    /// A hash for each key that finds the account, in each of its groups. Vacancies are stored under these hashes.
+    pub(super) fn receiver_hashes(&self) -> BTreeSet<u64> {
+        let (own, mut hashes) = (AccountSettings::own(&self.settings), BTreeSet::new());
+        for group in own.groups() {
+            hashes.insert(name_hash(group, &folded(&self.name)));
+            hashes.extend(own.variables().iter().map(|entry| variable_hash(group, entry)));
+        }
+        hashes
+    }
+}
+
+impl Partners {
+    /// The receiver of a file that has been in the cluster since `since_ms`. The cost does not grow with the number of accounts.
+    pub fn find_receiver(
+        &self,
+        group: &GroupName,
+        key: &ReceiverKey,
+        since_ms: u64,
+    ) -> Result<&Account, ReceiverError> {
+        let hash = key.hash_in(group);
+        let is_meant = |row: &&Account| key.is_of(row) && AccountSettings::own(&row.settings).groups().contains(group);
+        let found: Vec<_> = self.accounts.with_receiver_hash(hash).filter(is_meant).take(NAMED_MAX + 1).collect();
+        match found.as_slice() {
+            [] => Err(ReceiverError::Unknown { group: group.clone(), key: key.clone() }),
+            [row] if self.was_taken_over(hash, row, since_ms) => {
+                Err(ReceiverError::TakenOver { account: row.name.clone(), key: key.clone() })
+            }
+            [row] if !row.enabled => Err(ReceiverError::Disabled { account: row.name.clone(), key: key.clone() }),
+            [row] => Ok(*row),
+            several => {
+                let names: Vec<_> = several.iter().take(NAMED_MAX).map(|row| row.name.as_str()).collect();
+                let accounts = names.join(", ") + if several.len() > NAMED_MAX { " and more" } else { "" };
+                Err(ReceiverError::Ambiguous { group: group.clone(), key: key.clone(), accounts })
+            }
+        }
+    }
+}

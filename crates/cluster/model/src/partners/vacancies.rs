@@ -1,0 +1,81 @@
+//! Remembers when accounts gave up their names and variables, so that a waiting file does not reach the next account that has them.
+//!
+//! The age of the receiver cannot decide this: a new partner may get its account after its first file, and an old account may get the
+//! number of a partner that has left.
+
+use serde::{Deserialize, Serialize};
+
+use super::Partners;
+use super::account::Account;
+use crate::apply::Correction;
+use crate::formats::Feature;
+use crate::names::AccountName;
+use crate::state::State;
+use crate::table::row_digest;
+
+/// The last time at which a name or a variable lost an account of a group. The row holds no name, so nothing has to be erased.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Vacancy {
+    at_ms: u64,
+    /// The [identity](Account::identity) of the account that has taken nothing over at that time: the one that also had the key, or
+    /// else the one that gave it up.
+    exempt: u64,
+    /// The last such time that also counts against the exempt account.
+    earlier_ms: Option<u64>,
+}
+
+impl Vacancy {
+    /// The last time at which the account may have succeeded another one.
+    fn time_against(&self, identity: u64) -> Option<u64> {
+        if identity == self.exempt { self.earlier_ms } else { Some(self.at_ms) }
+    }
+
+    pub(super) fn redate(&mut self, by: Correction) {
+        by.redate(&mut self.at_ms);
+        if let Some(earlier_ms) = &mut self.earlier_ms {
+            by.redate(earlier_ms);
+        }
+    }
+}
+
+impl Account {
+    /// Differs from that of every other account, also of earlier ones with this name.
+    fn identity(&self) -> u64 {
+        row_digest(&self.name.as_str(), &self.incarnation())
+    }
+}
+
+impl Partners {
+    /// Whether the key with this hash may have passed from another account to `receiver` since `since_ms`.
+    pub(super) fn was_taken_over(&self, hash: u64, receiver: &Account, since_ms: u64) -> bool {
+        let Some(row) = self.vacancies.get(&hash) else { return false };
+        // A successor is often created before its predecessor is removed.
+        let is_newer = receiver.created_ms > since_ms;
+        let at_ms = if is_newer { Some(row.at_ms) } else { row.time_against(receiver.identity()) };
+        at_ms.is_some_and(|at_ms| at_ms >= since_ms)
+    }
+}
+
+/// Call this before the account changes. `next` is `None` for a removal.
+pub(super) fn note_vacancies(state: &mut State, name: &AccountName, next: Option<&Account>) {
+    let Some(former) = state.partners.accounts.get(name) else { return };
+    let kept = next.map(Account::receiver_hashes).unwrap_or_default();
+    let lost: Vec<u64> = former.receiver_hashes().difference(&kept).copied().collect();
+    if lost.is_empty() || !state.formats().has(Feature::FoundReceivers) {
+        return;
+    }
+    let (identity, at_ms) = (former.identity(), state.header.clock_ms);
+    for hash in lost {
+        let others = state.partners.accounts.with_receiver_hash(hash).filter(|row| row.name != *name);
+        let others: Vec<u64> = others.take(2).map(Account::identity).collect();
+        let exempt = match others.as_slice() {
+            [] => identity,
+            [heir] => *heir,
+            // The key stays ambiguous, so it finds no account.
+            _ => continue,
+        };
+        let earlier_ms = state.partners.vacancies.get(&hash).and_then(|row| row.time_against(exempt));
+        state.partners.vacancies.insert(hash, Vacancy { at_ms, exempt, earlier_ms });
+    }
+}
