@@ -92,8 +92,9 @@ impl Way {
             Protocol::Ftps => [Self::Ftps],
             Protocol::Ftp => [Self::Ftp],
             Protocol::As2 => [Self::As2],
-            // The cluster itself connects to a site; no partner logs in.
+            // The cluster itself fetches and publishes files; no partner logs in.
             Protocol::Fetch => [],
+            Protocol::Publish => [],
         })
     }
 

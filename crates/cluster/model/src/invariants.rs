@@ -404,12 +404,14 @@ fn check_transfers(state: &State) -> Result<(), Violation> {
         ensure(state.transfers.ended().contains(id) == transfer.is_finished(), || {
             format!("transfer {id} is in the wrong index")
         })?;
-        ensure(state.transfers.by_blob().get(&transfer.blob) == Some(id), || format!("transfer {id} is not indexed"))?;
+        let is_indexed = state.transfers.by_blob().get(&transfer.blob) == Some(id);
+        ensure(is_indexed == transfer.brought_contents(), || format!("transfer {id} is not indexed"))?;
     }
     ensure(state.transfers.ended().iter().all(|id| state.transfers.contains(id)), || {
         "the index lists transfers that do not exist".to_owned()
     })?;
-    ensure(state.transfers.by_blob().len() == state.transfers.len(), || {
-        "the index lists blobs that have no transfer".to_owned()
-    })
+    ensure(
+        state.transfers.by_blob().len() == state.transfers.values().filter(|row| row.brought_contents()).count(),
+        || "the index lists blobs that have no transfer".to_owned(),
+    )
 }

@@ -190,7 +190,7 @@ pub use parameters::{
 pub use partners::{
     Account, AccountSettings, Accounts, DirectoryRefusals, FolderRights, NewAccount, OpenPartnerSession,
     PartnerCommand, PartnerFactor, PartnerGroup, PartnerRejection, PartnerSession, PartnerSessions, Partners,
-    PutAccount, PutPartnerGroup, Right, SshAccessChange, SshKey, StoredSetting,
+    PutAccount, PutPartnerGroup, ReceiverError, ReceiverKey, Right, SshAccessChange, SshKey, StoredSetting,
 };
 pub use password::{DirectoryPerson, Password};
 #[cfg(feature = "planted-bugs")]
@@ -215,8 +215,8 @@ pub use routes::{
 };
 pub use runs::{
     ChangeRun, Conclusion, DELIVERIES_MAX, DOWNLOADS_MAX, Deliveries, DeliveryState, FetchedFile, FileFault, Inputs,
-    NamedValues, Original, OriginalFate, PublishFile, RUN_FILES_MAX, RemoteFate, RunChange, RunCommand, RunFailure,
-    RunRejection, RunValues, Runs, SendFollowUp, StepProgress, TestSubject, WorkFile,
+    NamedValues, Original, OriginalFate, PublishFile, PublishedFile, RUN_FILES_MAX, RemoteFate, RunChange, RunCommand,
+    RunFailure, RunRejection, RunValues, Runs, SendFollowUp, StepProgress, TestSubject, WorkFile,
 };
 pub use sealed::Sealed;
 pub use snapshot::{PlacePayload, SnapshotError};

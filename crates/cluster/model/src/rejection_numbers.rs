@@ -180,6 +180,8 @@ numbered! {
         RunPathsTooLong = 121,
         NoCurrentRoute = 126,
         WouldDeliverAgain = 127,
+        PublishLoop = 154,
+        TooManyPublications = 155,
     }
     Integrations(IntegrationRejection) {
         NoSuchIntegration = 102,

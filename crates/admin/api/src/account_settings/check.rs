@@ -69,8 +69,8 @@ pub(super) fn protocols(mut protocols: Vec<Protocol>) -> Result<Vec<Protocol>, I
     if protocols.contains(&Protocol::Webdav) {
         return Err(InvalidSetting::new("WebDAV is part of https").remedy("write https"));
     }
-    if protocols.contains(&Protocol::Fetch) {
-        return Err(InvalidSetting::new("partners do not connect by fetch"));
+    if let Some(own) = protocols.iter().find(|protocol| matches!(protocol, Protocol::Fetch | Protocol::Publish)) {
+        return Err(InvalidSetting::new(format!("partners do not connect by {}", own.name())));
     }
     protocols.sort_by_key(|protocol| protocol.name());
     protocols.dedup();

@@ -7,8 +7,8 @@ use serde_json::Value;
 use crate::StepChange;
 
 /// The protocols that transfers record. WebDAV counts as HTTPS, and SCP as SFTP.
-const PROTOCOLS: [Protocol; 6] =
-    [Protocol::Https, Protocol::Sftp, Protocol::Ftps, Protocol::Ftp, Protocol::As2, Protocol::Fetch];
+const PROTOCOLS: [Protocol; 7] =
+    [Protocol::Https, Protocol::Sftp, Protocol::Ftps, Protocol::Ftp, Protocol::As2, Protocol::Fetch, Protocol::Publish];
 
 fn problem_of(key: &str, value: &str) -> Option<String> {
     let lower = key.to_ascii_lowercase();

@@ -32,7 +32,8 @@ pub(crate) fn count_expected_arrival(state: &mut State, transfer: TransferId, pa
     if state.expectations.is_empty() {
         return;
     }
-    let Some(row) = state.transfers.get(&transfer) else { return };
+    // A published file has been counted as received.
+    let Some(row) = state.transfers.get(&transfer).filter(|row| row.brought_contents()) else { return };
     let path = path.unwrap_or(&row.path);
     // A WebDAV client that locks a new name creates an empty file, which looks like any other empty upload over HTTPS.
     let is_placeholder = row.length == 0 && matches!(row.protocol, Protocol::Https | Protocol::Webdav);

@@ -38,8 +38,8 @@ use crate::apply::Correction;
 use crate::ids::BlobId;
 use crate::table::Table;
 
-pub(crate) use arrival::path_before_numbering;
 pub use arrival::{ArrivalNotes, Receiver, WayIn, has_arrivals, name_before_numbering};
+pub(crate) use arrival::{Provenance, path_before_numbering};
 pub(crate) use arrivals::{Arrival, arrive};
 pub(crate) use budget::{check_growth, check_time};
 pub use command::{ChangeProperties, CopyEntry, FileCommand, FileStored, MoveEntry, PutCondition, Replaces, StoreFile};

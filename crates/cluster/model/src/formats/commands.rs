@@ -37,6 +37,7 @@ impl Command {
             Self::Configuration(SettleItems { .. }) => Some(Feature::GuardedApply),
             Self::Integrations(crate::PauseSite { .. } | crate::NoteSite { news: crate::SiteNews::Outage(_), .. })
             | Self::Runs(ChangeRun(ChangeRun { change: RunChange::AtSite { .. }, .. })) => Some(Feature::SiteOutages),
+            Self::Runs(ChangeRun(ChangeRun { change: RunChange::Publish { .. }, .. })) => Some(Feature::FoundReceivers),
             Self::SetClockBack { .. } => Some(Feature::ClockCorrection),
             Self::Runs(ChangeRun(ChangeRun { change: RunChange::SetValues(_) | RunChange::SkipSteps, .. })) => {
                 Some(Feature::FileValues)

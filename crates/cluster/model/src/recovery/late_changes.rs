@@ -219,7 +219,8 @@ fn log_late_transfer(state: &mut State, origin: &LateOrigin, transfer: &LateTran
         (known.blob, &known.account, known.stored_ms, known.length)
             == (row.blob, &row.account, row.stored_ms, row.length)
     };
-    let is_free = id <= origin.last_transfer && !state.transfers.by_blob().contains(&row.blob);
+    let is_free =
+        id <= origin.last_transfer && !(row.brought_contents() && state.transfers.by_blob().contains(&row.blob));
     if !known.as_ref().map_or(is_free, is_same) {
         return Err(BlobTaken { blob: row.blob }.into());
     }

@@ -81,6 +81,8 @@ action_kinds! {
     Read "read", feature: Some(Feature::FileValues);
     Hold "hold", feature: Some(Feature::Holds);
     Fail "fail", feature: Some(Feature::Holds);
+    /// A `publish` step that does not fit [`crate::Step::Publish`].
+    Publish "publish", feature: Some(Feature::FoundReceivers), names: &[("account", None)], is_delivery: true;
 }
 
 /// Applications cannot publish kinds that begin with `file.`, so they cannot start these routes.

@@ -8,6 +8,7 @@ use super::Runs;
 use super::deliveries::report_deliveries;
 use super::fetched::{note_downloads, store_fetched};
 use super::lost_reports::keep_spare_report;
+use super::publishing::publish_files;
 use super::results::{hold_result, release_results};
 use super::run::{RouteRun, RunChange, RunFailure, StepProgress, WorkFile, reservations};
 use super::work_area::Placement;
@@ -136,6 +137,9 @@ fn apply_run_change(
         RunChange::Conclude(conclusion) => conclude(state, event, conclusion, naming)?,
         RunChange::Select { files, adds } => select_files(state, (event, step), files, *adds)?,
         RunChange::Deliveries { files } => return report_deliveries(state, event, step, files),
+        RunChange::Publish { files, starts_route } => {
+            return publish_files(state, (event, step), files, *starts_route, naming);
+        }
         RunChange::As2 { id, change } => return as2::change_dispatch(state, event, step, *id, change),
         RunChange::BeginUploads { generation } => state.runs.begin_uploads(event.id, step, *generation)?,
         RunChange::AtSite { site, change } => crate::integrations::change_at_site(state, (event, step), site, change),

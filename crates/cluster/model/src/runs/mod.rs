@@ -8,6 +8,7 @@
 //! | `values`, `conditions` | the values that `read` has found, and the steps that `when` excludes |
 //! | `results` | the results of a step, until it ends |
 //! | `deliveries` | steps that have several files in flight |
+//! | `publishing` | files that go to receivers of their own, and start their routes |
 //! | `work_area`, `work_area_changes` | files that exist only in a run |
 //! | `fetched` | files fetched from sites |
 //! | `file_fault`, `lost_reports` | failures that a partner may learn of; steps that were never reported |
@@ -23,6 +24,7 @@ mod deliveries;
 mod fetched;
 mod file_fault;
 mod lost_reports;
+mod publishing;
 mod rejection;
 mod results;
 mod run;
@@ -47,6 +49,7 @@ pub use deliveries::{DELIVERIES_MAX, Deliveries, DeliveryState, SendFollowUp};
 pub(crate) use deliveries::{report_deliveries, resolve_deliveries};
 pub use file_fault::{FileFault, failure_for_partner, file_fault};
 pub(crate) use lost_reports::record_spare_reports;
+pub use publishing::{PublishedFile, waiting_since_ms};
 pub use rejection::RunRejection;
 pub(crate) use results::drop_results;
 pub(crate) use run::RouteRun;

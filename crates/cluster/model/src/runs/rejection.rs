@@ -22,4 +22,8 @@ pub enum RunRejection {
          retry the event with its own steps or with the remaining ones, or resubmit its transfer"
     )]
     WouldDeliverAgain { event: EventId, number: u64 },
+    #[error("the routes of {accounts} form a loop: change one of them, and retry with the current route")]
+    PublishLoop { accounts: String },
+    #[error("a file can start the route of a receiver at most {limit} times: check these routes for a loop")]
+    TooManyPublications { limit: u64 },
 }

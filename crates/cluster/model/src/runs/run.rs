@@ -188,6 +188,8 @@ pub enum RunChange {
     SkipSteps,
     /// Stops the run until a person decides. The run accepts no further change until then.
     Hold(crate::HoldRequest),
+    /// Gives up to [`crate::DELIVERIES_MAX`] files to their receivers, except those that the step has already delivered.
+    Publish { files: Vec<crate::PublishedFile>, starts_route: bool },
     #[serde(skip)]
     Legacy(LegacyRunChange),
 }
@@ -199,6 +201,7 @@ numbered! {
         AtSite = 19,
         SetValues = 20, SkipSteps = 21,
         Hold = 22,
+        Publish = 23,
     }
     Legacy(LegacyRunChange) { NotDelivered = 6, DownloadingOne = 11, }
 }

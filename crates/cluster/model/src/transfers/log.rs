@@ -51,7 +51,9 @@ impl Transfers {
 
     /// The row stays in a full log until its eviction is allowed.
     pub(crate) fn add(&mut self, row: Transfer) {
-        self.by_blob.insert(row.blob, row.id);
+        if row.brought_contents() {
+            self.by_blob.insert(row.blob, row.id);
+        }
         self.rows.insert(row.id, row);
     }
 
@@ -81,7 +83,9 @@ pub(crate) fn prune(state: &mut State) {
         let Some(row) = state.transfers.ended.remove_first().and_then(|id| state.transfers.rows.remove(&id)) else {
             return;
         };
-        state.transfers.by_blob.remove(&row.blob);
+        if row.brought_contents() {
+            state.transfers.by_blob.remove(&row.blob);
+        }
         state.as2.forget_arrival(row.id);
         as2::forget_dispatches(state, row.id);
         keep_if_waiting(state, row);

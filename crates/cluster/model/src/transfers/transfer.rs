@@ -22,6 +22,8 @@ pub enum Protocol {
     /// The cluster fetched the file from a site.
     Fetch,
     As2,
+    /// A `publish` step has given the file to the account, and has started its route.
+    Publish,
 }
 
 impl Protocol {
@@ -35,6 +37,7 @@ impl Protocol {
             Self::Ftp => "ftp",
             Self::Fetch => "fetch",
             Self::As2 => "as2",
+            Self::Publish => "publish",
         }
     }
 }

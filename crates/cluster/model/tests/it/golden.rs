@@ -206,6 +206,12 @@ fn steps_and_work_ends_keep_their_encoding() {
     keeps_step(Step::Action { kind: ActionKind::As2Receipt, settings: "{}".to_owned() }, "0812027b7d");
     keeps(UnroutedFiles::ALL.map(|fate| StoredSetting::UnroutedFiles(Some(fate))), "100100100101100102");
     keeps(Protocol::As2, "06");
+    keeps(Protocol::Publish, "07");
+    keeps_step(Step::Action { kind: ActionKind::Publish, settings: "{}".to_owned() }, "0816027b7d");
+    let path = FilePath::parse("p").unwrap();
+    let files =
+        vec![flotilla_model::PublishedFile { position: 2, account: name("b"), incarnation: 300, path, replaces: true }];
+    keeps(RunChange::Publish { files, starts_route: true }, "1701020162ac0201700101");
     keeps(RunChange::Legacy(LegacyRunChange::DownloadingOne { path: Some("p".to_owned()) }), "0b010170");
     keeps(RunChange::Downloading { files: vec![("p".to_owned(), Some(BlobId(2)))] }, "0e0101700102");
     keeps_step(Step::Scan { scanner: name("a") }, "0a0161");

@@ -10,6 +10,7 @@
 //! | `queue`, `lanes`, `ordering`, `times`, `publishing`, `deduplication`, `journal`, `listing`, `event_encryption` | the event queue |
 //! | `operators`, `resubmission`, `current_route`, `work_areas`, `automation`, `deliveries` | what operators and routes do with events |
 //! | `references` | removals of items that others name, and later accounts of a name |
+//! | `receivers` | receivers that a step finds, and the routes that it starts |
 //! | `shared_routes` | routes for many accounts, and versions of routes |
 //! | `transfer_status`, `file_names` | the state and the names of a file in the transfer log |
 //! | `arrivals` | the stored forms of receivers and undelivered files |
@@ -86,6 +87,7 @@ mod properties;
 mod publishing;
 mod queue;
 mod rebalancing;
+mod receivers;
 mod recorded;
 mod references;
 mod reports;

@@ -251,6 +251,7 @@ fn filled_completely() -> State {
     crate::expectations::fill(&mut state);
     crate::encryption::fill(&mut state);
     crate::event_encryption::fill(&mut state);
+    crate::receivers::fill(&mut state);
     crate::approvals::fill(&mut state);
     crate::audit_evidence::fill(&mut state);
     crate::as2_inbox::fill(&mut state);

@@ -205,7 +205,7 @@ impl Fields {
     fn add_action(&mut self, kind: ActionKind, settings: &str) -> Value {
         let mut settings = object_of(serde_json::from_str(settings).unwrap_or_default());
         self.plain("paused", settings.remove("paused"));
-        for target in ["site", "account"] {
+        for target in ["site", "account", "group"] {
             let names = settings.get(target).into_iter().flat_map(texts);
             self.entries(DESTINATIONS, names.map(|name| format!("{target} {name}")));
         }

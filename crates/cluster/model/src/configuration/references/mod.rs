@@ -67,7 +67,6 @@ pub struct Reference {
 fn naming_fields(kind: &str) -> NamingFields {
     const EDGE: Option<&str> = Some(Integration::EDGE);
     match kind {
-        "publish" => &[("account", None)],
         "scan" => &[("scanner", Some(Integration::SCANNER))],
         Integration::STORE => &[("site", Some(Integration::SITE))],
         Integration::SITE => &[("edges", EDGE)],
@@ -86,7 +85,9 @@ impl Reference {
             let names = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
             names.iter().filter_map(Value::as_str).map(move |name| Self { field, name: name.to_owned(), kind })
         };
-        let mut all: Vec<_> = naming_fields(kind).iter().flat_map(of_field).collect();
+        // A `publish` step can find its receiver in a group, and then names no account.
+        let is_name = |found: &Self| kind != "publish" || !(found.name.is_empty() || found.name.contains('{'));
+        let mut all: Vec<_> = naming_fields(kind).iter().flat_map(of_field).filter(is_name).collect();
         let values = settings.as_object().into_iter().flat_map(|fields| fields.values());
         let texts = values.flat_map(|value| value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice));
         let calendars = texts.filter_map(Value::as_str).flat_map(calendars_in);

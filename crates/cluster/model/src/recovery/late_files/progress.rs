@@ -66,7 +66,8 @@ fn target_of(step: &Step) -> String {
         Step::Command { program, .. } => program.clone(),
         Step::Action { settings, .. } => {
             let settings: serde_json::Value = serde_json::from_str(settings).unwrap_or_default();
-            settings["site"].as_str().or(settings["mail"].as_str()).unwrap_or_default().to_owned()
+            let target = ["site", "mail", "group", "account"].into_iter().find_map(|field| settings[field].as_str());
+            target.unwrap_or_default().to_owned()
         }
         _ => String::new(),
     }
@@ -93,7 +94,7 @@ impl OldSiteState {
         for (index, one) in (0..).zip(&event.route.steps).skip(step as usize) {
             let may_have_passed = match one {
                 Step::OnFailure | Step::Publish { .. } | Step::Command { returns_files: true, .. } => false,
-                Step::Action { kind: ActionKind::Send, .. } => {
+                Step::Action { kind: ActionKind::Send | ActionKind::Publish, .. } => {
                     self.state.runs.deliveries(event.id, index).delivered().count() >= files
                 }
                 Step::Action { kind: ActionKind::Notify, .. } | Step::Webhook(_) | Step::Command { .. } => {
