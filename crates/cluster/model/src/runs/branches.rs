@@ -1,0 +1,337 @@
+//! A `send` step with several destinations. The step starts an event for each destination, and its run is blocked until they have ended.
+//!
+//! A failed delivery is a dead letter of its own. The run stays blocked behind it, so one failure never makes two dead letters.
+//! `branch_operations` has the operators' actions.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::Runs;
+use super::changes::begin_failure_branch;
+use super::run::{RunNotes, StepProgress, WorkFile};
+use super::work_files::{check_run_files, set_work_files};
+use crate::WrongEventState;
+use crate::ids::{EventId, NodeId};
+use crate::interned::Shared;
+use crate::names::{AccountName, LaneName};
+use crate::outcome::Rejection;
+use crate::queue::{self, EventEnd, EventHeader, EventKind, EventRecord, EventState, Subject};
+use crate::routes::{DESTINATIONS_MAX, Destination, Route, Step};
+use crate::state::State;
+use crate::transfers::{self, TransferState};
+
+/// The room for the reasons of all failed deliveries, in characters.
+const REASONS_MAX: usize = 1600;
+
+/// The source and the destination of an event that delivers files.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct DeliveryOrigin {
+    pub destination: Destination,
+    /// The run whose step has started the delivery; `None` for a resend.
+    pub run: Option<EventId>,
+    /// The kind of that run's event.
+    pub(crate) run_kind: String,
+    pub(crate) occurred_ms: u64,
+}
+
+/// The deliveries that a step of a run has started.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct Branches {
+    pub(super) step: u32,
+    count: u32,
+    pub(super) started: Vec<Branch>,
+    /// A delivery has failed since the failure steps last began.
+    has_new_failure: bool,
+    /// The failure steps are running because of a delivery, and not because of the run itself.
+    is_reporting: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(super) struct Branch {
+    pub(super) event: EventId,
+    pub(super) destination: Destination,
+    end: Option<EventEnd>,
+}
+
+/// How far a step with several destinations has come.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum BranchProgress {
+    /// Fewer deliveries have been started than the step has destinations.
+    Starting {
+        started: usize,
+    },
+    Waiting,
+    Delivered(Vec<Destination>),
+}
+
+impl Branches {
+    fn are_started(&self) -> bool {
+        self.started.len() >= self.count as usize
+    }
+
+    pub(super) fn open(&self) -> impl Iterator<Item = &Branch> {
+        self.started.iter().filter(|branch| branch.end.is_none())
+    }
+
+    fn given_up(&self) -> impl Iterator<Item = &Branch> {
+        self.started.iter().filter(|branch| branch.end.is_some_and(|end| end != EventEnd::Completed))
+    }
+}
+
+impl EventRecord {
+    /// Set if the event delivers files to one destination.
+    pub fn delivery(&self) -> Option<&DeliveryOrigin> {
+        if let EventKind::Delivery(origin) = &self.kind { Some(origin) } else { None }
+    }
+
+    pub(crate) fn is_resend(&self) -> bool {
+        self.delivery().is_some_and(|origin| origin.run.is_none())
+    }
+
+    /// The event whose route does the work: for a delivery, the run that has started it.
+    pub fn run_id(&self) -> EventId {
+        self.delivery().and_then(|origin| origin.run).unwrap_or(self.id)
+    }
+
+    /// When the file arrived, or when the run was scheduled.
+    pub fn occurred_ms(&self) -> u64 {
+        match &self.kind {
+            EventKind::Scheduled { due_ms, .. } => *due_ms,
+            EventKind::Delivery(origin) => origin.occurred_ms,
+            EventKind::FileReceived | EventKind::Own(_) => self.created_ms,
+        }
+    }
+}
+
+impl Runs {
+    fn branches(&self, event: EventId) -> Option<&Branches> {
+        self.run_notes(event)?.additions.get()?.branches.as_ref()
+    }
+
+    /// The deliveries of the step at which the event stands, or at which it has failed.
+    pub(super) fn current_branches(&self, event: &EventRecord) -> Option<&Branches> {
+        let step = self.run_failure(event.id).map_or(event.next_step, |failure| failure.progress.step);
+        self.branches(event.id).filter(|branches| branches.step == step)
+    }
+
+    pub(super) fn set_branches(&mut self, event: EventId, branches: Option<Branches>) {
+        self.change_notes(event, |notes| notes.additions.change(|added| added.branches = branches));
+    }
+
+    pub fn branch_progress(&self, event: EventId, step: u32) -> BranchProgress {
+        match self.branches(event).filter(|branches| branches.step == step) {
+            None => BranchProgress::Starting { started: 0 },
+            Some(branches) if !branches.are_started() => BranchProgress::Starting { started: branches.started.len() },
+            Some(branches) if branches.open().chain(branches.given_up()).next().is_some() => BranchProgress::Waiting,
+            Some(branches) => {
+                BranchProgress::Delivered(branches.started.iter().map(|one| one.destination.clone()).collect())
+            }
+        }
+    }
+
+    /// Whether the step has left all its work to events of their own.
+    pub fn has_started_deliveries(&self, event: EventId, step: u32) -> bool {
+        self.branches(event).is_some_and(|branches| branches.step == step && branches.are_started())
+    }
+
+    /// The events of the unfinished deliveries that a run waits for.
+    pub fn awaited_deliveries(&self, event: &EventRecord) -> Vec<EventId> {
+        self.current_branches(event).into_iter().flat_map(Branches::open).map(|branch| branch.event).collect()
+    }
+
+    pub(crate) fn is_blocked_by_deliveries(&self, event: &EventRecord) -> bool {
+        matches!(event.state, EventState::Blocked { .. }) && self.current_branches(event).is_some()
+    }
+
+    /// Why a run is blocked, if its deliveries are the reason.
+    pub(crate) fn wait_for_deliveries_in_words(&self, event: &EventRecord) -> Option<String> {
+        let branches = self.current_branches(event).filter(|_| self.is_blocked_by_deliveries(event))?;
+        let open: Vec<_> = branches.open().map(|one| format!("{} (event {})", one.destination, one.event)).collect();
+        Some(format!("send: waiting for the delivery to {}", open.join(", ")))
+    }
+}
+
+/// The run's route up to the step, which delivers to one destination only. Reports therefore carry the number that the step has in the route.
+pub(super) fn route_of_delivery(route: &Route, index: u32, step: Step) -> Arc<Route> {
+    let steps = route.steps.iter().take(index as usize).cloned().chain([step]).collect();
+    Arc::new(Route { steps, version: route.version, lane: route.lane.clone(), priority: route.priority })
+}
+
+fn add_delivery(
+    state: &mut State,
+    header: EventHeader,
+    created_ms: u64,
+    files: Vec<WorkFile>,
+) -> Result<EventRecord, Rejection> {
+    state.header.last_event += 1;
+    let (id, ready) = (EventId(state.header.last_event), EventState::Ready { since_ms: state.header.clock_ms });
+    let next_step = header.route.steps.len().saturating_sub(1) as u32;
+    let subject = Subject::Data(bytes::Bytes::from_static(b"{}").into());
+    let event = EventRecord { next_step, ..EventRecord::new(id, Shared::new(header), subject, ready, created_ms) };
+    queue::add_event(state, event.clone());
+    set_work_files(state, id, files)?;
+    Ok(event)
+}
+
+/// Starts the deliveries that the step has not started yet. A run with very many files needs several commands for that.
+pub(super) fn start_deliveries(state: &mut State, run: &EventRecord, step: u32) -> Result<(), Rejection> {
+    let destinations = run.route.steps.get(step as usize).map(Step::destinations).unwrap_or_default();
+    if !(1..=DESTINATIONS_MAX).contains(&destinations.len()) || state.runs.run_failure(run.id).is_some() {
+        return Err(Rejection::ConditionFailed);
+    }
+    let count = destinations.len() as u32;
+    let known = state.runs.branches(run.id).filter(|branches| branches.step == step).cloned();
+    let mut branches =
+        known.unwrap_or(Branches { step, count, started: Vec::new(), has_new_failure: false, is_reporting: false });
+    let files = state.runs.work_files(run);
+    let own: BTreeSet<_> = files.iter().map(|one| one.file.transfer).collect();
+    let carried: BTreeSet<_> = own.into_iter().flat_map(|id| transfers::carried_by(state, run.id, id)).collect();
+    let mut inherited = RunNotes { transfers: carried, ..RunNotes::default() };
+    if let Some(notes) = state.runs.run_notes(run.id) {
+        (inherited.merged, inherited.additions) = (notes.merged.clone(), notes.additions.clone());
+    }
+    inherited.additions.change(|added| (added.values, added.branches) = (Some(state.runs.values_of(run)), None));
+    let first_number = state.runs.step_progress(run.id, step).first_number;
+    let most = (state.limits.run_files / files.len().max(inherited.transfers.len()).max(1)).max(1);
+    for (destination, single) in destinations.into_iter().skip(branches.started.len()).take(most) {
+        let destination = destination.for_partner(state, &run.account);
+        let origin = DeliveryOrigin {
+            destination: destination.clone(),
+            run: Some(run.id),
+            run_kind: run.kind.name().to_owned(),
+            occurred_ms: run.occurred_ms(),
+        };
+        let (kind, route) = (EventKind::Delivery(Box::new(origin)), route_of_delivery(&run.route, step, single));
+        let header = EventHeader { kind, route, ..EventHeader::clone(&run.header) };
+        // The run's own time, because it decides whether the account is still the same.
+        let event = add_delivery(state, header, run.created_ms, files.clone())?;
+        state.runs.set_progress(event.id, StepProgress { step, first_number, ..StepProgress::default() });
+        state.runs.change_notes(event.id, |notes| notes.clone_from(&inherited));
+        transfers::note_delivery(state, &event, TransferState::InProgress);
+        branches.started.push(Branch { event: event.id, destination, end: None });
+    }
+    state.runs.set_branches(run.id, Some(branches));
+    Ok(())
+}
+
+/// Starts a delivery that no run waits for. A rejection changes nothing.
+pub(crate) fn start_resend(
+    state: &mut State,
+    account: &AccountName,
+    (destination, step): (Destination, Step),
+    files: Vec<WorkFile>,
+    node: NodeId,
+) -> Result<EventId, Rejection> {
+    let lane = LaneName::of(account);
+    check_run_files(state, files.len())?;
+    state.queue.check_room(state.parameters.queue_bounds(), 0, 0)?;
+    state.queue.check_lane(&lane)?;
+    let rows = files.iter().filter_map(|one| state.transfers.get(&one.file.transfer));
+    let mut open = rows.flat_map(|row| row.open_runs()).filter_map(|id| state.queue.events().get(&id));
+    let is_owed = |event: &&EventRecord| {
+        !event.is_resend() && event.delivery().is_some_and(|origin| origin.destination == destination)
+    };
+    if let Some(event) = open.find(is_owed) {
+        let name = format!("{}, and still has to deliver the file to {destination}", event.state.name());
+        return Err(WrongEventState { event: event.id, state: name }.into());
+    }
+    let now_ms = state.header.clock_ms;
+    let origin =
+        DeliveryOrigin { destination, run: None, run_kind: EventKind::DELIVERY.to_owned(), occurred_ms: now_ms };
+    let header = EventHeader {
+        kind: EventKind::Delivery(Box::new(origin)),
+        account: account.clone(),
+        lane: queue::lane_or_new(state, &lane),
+        priority: queue::Priority::default(),
+        origin: node,
+        route: route_of_delivery(&Route::default(), 0, step),
+    };
+    let event = add_delivery(state, header, now_ms, files)?;
+    transfers::note_delivery(state, &event, TransferState::InProgress);
+    Ok(event.id)
+}
+
+/// Blocks a run whose step waits for its deliveries. Returns `false` if the run waits for something else.
+pub(crate) fn await_deliveries(state: &mut State, id: EventId) -> bool {
+    let is_waiting = |event: &&EventRecord| state.runs.has_started_deliveries(id, event.next_step);
+    let Some(event) = state.queue.events().get(&id).filter(is_waiting).cloned() else { return false };
+    // The transfers still show the run's last failed attempt.
+    if event.failures > 0 {
+        queue::revive_event(state, &event, event.next_step, None);
+    }
+    let since_ms = state.header.clock_ms;
+    state.queue.set_event_state(id, |event| event.state = EventState::Blocked { since_ms, not_before_ms: 0 });
+    settle(state, id);
+    true
+}
+
+/// Blocks a run again after its failure steps, if they have run because of a delivery.
+pub(crate) fn await_failed_deliveries(state: &mut State, id: EventId) -> bool {
+    take_reporting(state, id) && await_deliveries(state, id)
+}
+
+fn take_reporting(state: &mut State, id: EventId) -> bool {
+    let Some(branches) = state.runs.branches(id).filter(|branches| branches.is_reporting).cloned() else {
+        return false;
+    };
+    state.runs.set_branches(id, Some(Branches { is_reporting: false, ..branches }));
+    true
+}
+
+/// Tells the run of a delivery that has become a dead letter.
+pub(crate) fn note_dead_letter(state: &mut State, id: EventId) {
+    take_reporting(state, id);
+    if let Some(run) = state.queue.events().get(&id).and_then(|event| event.delivery()?.run) {
+        change_branch(state, run, id, None);
+    }
+}
+
+/// Tells the run of a delivery that has ended. Call this before the delivery's own rows are dropped.
+pub(crate) fn note_end_of_delivery(state: &mut State, event: &EventRecord, end: EventEnd) {
+    let Some(run) = event.delivery().and_then(|origin| origin.run) else { return };
+    // The run must not delete a copy that has taken the place of its own file.
+    let placed = state.runs.placements.get(&event.id).filter(|_| state.runs.rows.contains(&run)).cloned();
+    if let Some(placed) = placed {
+        let mut all = state.runs.placements.get(&run).cloned().unwrap_or_default();
+        all.names.extend(placed.names);
+        state.runs.placements.insert(run, all);
+    }
+    change_branch(state, run, event.id, Some(end));
+}
+
+/// An `end` of `None` records a failure.
+fn change_branch(state: &mut State, run: EventId, delivery: EventId, end: Option<EventEnd>) {
+    let Some(mut branches) = state.runs.branches(run).cloned() else { return };
+    let Some(branch) = branches.started.iter_mut().find(|branch| branch.event == delivery) else { return };
+    branch.end = end;
+    branches.has_new_failure |= end.is_none();
+    state.runs.set_branches(run, Some(branches));
+    settle(state, run);
+}
+
+/// Continues, fails or ends a blocked run, once none of its deliveries is in progress.
+fn settle(state: &mut State, id: EventId) {
+    let is_blocked = state.queue.events().get(&id).is_some_and(|event| state.runs.is_blocked_by_deliveries(event));
+    let Some(branches) = state.runs.branches(id).filter(|_| is_blocked).cloned() else { return };
+    let failure_of = |branch: &Branch| match &state.queue.events().get(&branch.event)?.state {
+        EventState::Dead { reason, .. } => {
+            let room = REASONS_MAX / branches.open().count();
+            Some(format!("delivery to {}: {reason:.room$}", branch.destination))
+        }
+        _ => None,
+    };
+    let Some(failures) = branches.open().map(failure_of).collect::<Option<Vec<_>>>() else { return };
+    let given_up: Vec<_> = branches.given_up().map(|branch| branch.destination.to_string()).collect();
+    if failures.is_empty() && given_up.is_empty() {
+        let since_ms = state.header.clock_ms;
+        state.queue.set_event_state(id, |event| event.state = EventState::Ready { since_ms });
+    } else if failures.is_empty() {
+        let reason = format!("discarded: the delivery to {} was given up", given_up.join(", "));
+        queue::finish_event(state, id, EventEnd::Discarded, Some(&reason));
+    } else if branches.has_new_failure {
+        let is_reporting = begin_failure_branch(state, id, &failures.join("; "));
+        state.runs.set_branches(id, Some(Branches { has_new_failure: false, is_reporting, ..branches }));
+    }
+}

@@ -1,0 +1,279 @@
+//! The deliveries of a transfer: the records that their events leave in its row, and the list that users see.
+//!
+//! A step with one destination leaves no record. Its delivery is derived from the file's names, its reports and its event.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::file_names::NameScope;
+use super::notes::{TransferNote, send_notes};
+use super::run_states::{other_run, other_transfers, reason_of};
+use super::status::{OtherRun, TransferNotes};
+use super::transfer::{Transfer, TransferState};
+use crate::added::OptionWith;
+use crate::ids::EventId;
+use crate::names::FilePath;
+use crate::queue::{EventRecord, EventState, StepReport, StepResult};
+use crate::routes::{Destination, Step};
+use crate::state::State;
+
+/// The part of a run's record that only a delivery has.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct DeliveryNotes {
+    destination: Destination,
+    attempts: u32,
+    is_resend: bool,
+    /// The delivery was given up, and later work has made up for it.
+    is_superseded: bool,
+}
+
+impl DeliveryNotes {
+    fn title(&self) -> String {
+        format!("{} to {}: ", if self.is_resend { "resend" } else { "delivery" }, self.destination)
+    }
+}
+
+impl Serialize for OtherRun {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self { event, route, state, failure, since_ms, is_over, delivery } = self;
+        (event, route, state, delivery.stored_with(failure), since_ms, is_over).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for OtherRun {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let (event, route, state, failure, since_ms, is_over) = Deserialize::deserialize(deserializer)?;
+        let (failure, delivery) = OptionWith::split(failure);
+        Ok(Self { event, route, state, failure, since_ms, is_over, delivery })
+    }
+}
+
+impl OtherRun {
+    pub(super) fn delivery(&self) -> Option<&DeliveryNotes> {
+        self.delivery.get()?.as_ref()
+    }
+
+    /// Completes the record if the event is a delivery. The reason then names the destination, since it may become that of the file.
+    pub(super) fn completed_for(mut self, event: &EventRecord) -> Self {
+        if let Some(origin) = event.delivery() {
+            let (destination, is_resend) = (origin.destination.clone(), event.is_resend());
+            let notes = DeliveryNotes { destination, attempts: event.attempt, is_resend, is_superseded: false };
+            self.failure = self.failure.map(|failure| notes.title() + &failure);
+            self.route.1.clone_from(&origin.run_kind);
+            self.delivery.change(|stored| *stored = Some(notes));
+        }
+        self
+    }
+
+    /// Whether the record can decide the state of a file that is in this state otherwise.
+    pub(super) fn counts_beside(&self, other: TransferState) -> bool {
+        let Some(notes) = self.delivery() else { return true };
+        let is_usual = self.state == TransferState::InProgress && other == self.state && self.failure.is_none();
+        !(is_usual || notes.is_superseded || (notes.is_resend && self.is_over))
+    }
+}
+
+impl TransferNotes {
+    /// Keeps the deliveries that were given up in the list, but no longer counts them as failures.
+    pub(super) fn supersede_deliveries(&mut self, is_meant: impl Fn(&OtherRun) -> bool) {
+        for run in self.runs.iter_mut().filter(|run| run.is_over && run.delivery().is_some() && is_meant(run)) {
+            run.delivery.change(|stored| stored.iter_mut().for_each(|notes| notes.is_superseded = true));
+        }
+    }
+
+    /// A delivery that has succeeded makes up for earlier ones to its destination.
+    pub(super) fn supersede_by(&mut self, run: &OtherRun) {
+        if let Some(own) = run.delivery().filter(|_| run.state == TransferState::Processed) {
+            self.supersede_deliveries(|other| {
+                other.delivery().is_some_and(|notes| notes.destination == own.destination)
+            });
+        }
+    }
+}
+
+/// Records in the transfers of its files that a delivery has begun or succeeded.
+pub(crate) fn note_delivery(state: &mut State, event: &EventRecord, transfer_state: TransferState) {
+    let run = OtherRun {
+        is_over: transfer_state == TransferState::Processed,
+        ..other_run(state, event, transfer_state, None)
+    };
+    send_notes(state, vec![(other_transfers(state, event), TransferNote::Run { run, change: None })]);
+}
+
+/// The state of a file at one destination.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DeliveryStatus {
+    InProgress,
+    Delivered,
+    /// The event is a dead letter.
+    Failed,
+    OutcomeUnknown,
+    /// The event has ended without the delivery.
+    GivenUp,
+}
+
+impl DeliveryStatus {
+    /// The user-facing name.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::InProgress => "in-progress",
+            Self::Delivered => "delivered",
+            Self::Failed => "failed",
+            Self::OutcomeUnknown => "outcome-unknown",
+            Self::GivenUp => "given-up",
+        }
+    }
+
+    fn of_event(event: &EventRecord) -> Self {
+        match event.state {
+            EventState::Dead { .. } => Self::Failed,
+            EventState::OutcomeUnknown { .. } => Self::OutcomeUnknown,
+            _ => Self::InProgress,
+        }
+    }
+}
+
+/// The delivery of a transfer's files to one destination.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TransferDelivery {
+    pub destination: Destination,
+    pub status: DeliveryStatus,
+    /// The event that delivers, if it is known. The event may have ended.
+    pub event: Option<EventId>,
+    pub attempts: u32,
+    /// When the files arrived, or else when the state last changed.
+    pub at_ms: Option<u64>,
+    /// The paths at the destination.
+    pub names: Vec<FilePath>,
+    /// Why the delivery has failed, or what it waits for.
+    pub reason: Option<String>,
+    pub is_resend: bool,
+}
+
+impl TransferDelivery {
+    fn new(destination: Destination, status: DeliveryStatus, event: Option<EventId>) -> Self {
+        Self { destination, status, event, attempts: 1, at_ms: None, names: Vec::new(), reason: None, is_resend: false }
+    }
+
+    fn follow(&mut self, state: &State, event: &EventRecord) {
+        let has_failed = state.runs.run_failure(event.id).is_some();
+        self.status = if has_failed { DeliveryStatus::Failed } else { DeliveryStatus::of_event(event) };
+        self.reason = reason_of(state, event).map(String::from);
+    }
+}
+
+/// The deliveries of a transfer's files that have been started, in the order of their events.
+pub fn deliveries_of(state: &State, row: &Transfer) -> Vec<TransferDelivery> {
+    let runs = row.notes.get().into_iter().flat_map(|notes| &notes.runs);
+    let mut all: Vec<_> = runs.filter_map(|run| recorded(state, row, run)).collect();
+    let named = by_names(state, row, &all);
+    all.extend(named);
+    for event in row.event.into_iter().chain(row.open_runs()).filter_map(|id| state.queue.events().get(&id)) {
+        let unnamed = at_current_step(state, event);
+        let is_listed = |one: &TransferDelivery| {
+            all.iter().any(|other| (other.event, &other.destination) == (one.event, &one.destination))
+        };
+        if let Some(one) = unnamed.filter(|one| !is_listed(one)) {
+            all.push(one);
+        }
+    }
+    for receiver in row.receivers() {
+        let destination = Destination::account(receiver.account.as_str());
+        if all
+            .iter()
+            .all(|one| one.destination != destination || one.is_resend || one.status != DeliveryStatus::Delivered)
+        {
+            let delivered = TransferDelivery::new(destination, DeliveryStatus::Delivered, None);
+            all.push(TransferDelivery { at_ms: Some(receiver.at_ms), names: vec![receiver.path.clone()], ..delivered });
+        }
+    }
+    all.sort_by_key(|one| one.event);
+    all
+}
+
+fn recorded(state: &State, row: &Transfer, run: &OtherRun) -> Option<TransferDelivery> {
+    let notes = run.delivery()?;
+    let status =
+        if run.state == TransferState::Processed { DeliveryStatus::Delivered } else { DeliveryStatus::GivenUp };
+    let mut delivery = TransferDelivery {
+        attempts: notes.attempts,
+        at_ms: Some(run.since_ms),
+        reason: run.failure.as_deref().map(|text| text.strip_prefix(&notes.title()).unwrap_or(text).to_owned()),
+        is_resend: notes.is_resend,
+        ..TransferDelivery::new(notes.destination.clone(), status, Some(run.event))
+    };
+    match state.queue.events().get(&run.event) {
+        Some(event) => (delivery.status, delivery.attempts) = (DeliveryStatus::of_event(event), event.attempt),
+        // The note of the end is still in the backlog.
+        None if !run.is_over => delivery.status = DeliveryStatus::InProgress,
+        None => {}
+    }
+    for name in row.names() {
+        match &name.place {
+            NameScope::Site { site, delivery: id, .. } if id.event == run.event => {
+                // The account may have got another site since the delivery was started.
+                delivery.destination.name.clone_from(site);
+            }
+            NameScope::Account(account)
+                if status == DeliveryStatus::Delivered
+                    && notes.destination == Destination::account(account.as_str()) => {}
+            _ => continue,
+        }
+        delivery.names.push(name.path.clone());
+    }
+    Some(delivery)
+}
+
+/// The deliveries to sites that have no record, because their steps have one destination.
+fn by_names(state: &State, row: &Transfer, recorded: &[TransferDelivery]) -> Vec<TransferDelivery> {
+    let mut groups: BTreeMap<_, TransferDelivery> = BTreeMap::new();
+    for name in row.names() {
+        let NameScope::Site { site, delivery: id, sent_ms } = &name.place else { continue };
+        if recorded.iter().all(|one| one.event != Some(id.event)) {
+            let new = || TransferDelivery::new(Destination::site(site), DeliveryStatus::Delivered, Some(id.event));
+            let group = groups.entry((id.event, id.step, site)).or_insert_with(new);
+            group.names.push(name.path.clone());
+            group.at_ms = group.at_ms.max(*sent_ms);
+            group.status = if sent_ms.is_some() { group.status } else { DeliveryStatus::GivenUp };
+        }
+    }
+    // Reports do not name their event. Those after a delivery belong to the next event that has run the same step.
+    let mut counted_until: BTreeMap<u32, u64> = BTreeMap::new();
+    for ((event, step, _), group) in &mut groups {
+        let is_delivered = group.status == DeliveryStatus::Delivered;
+        let (after_ms, until_ms) = (counted_until.get(step).copied(), group.at_ms.filter(|_| is_delivered));
+        let is_own = |report: &&StepReport| {
+            (report.kind == "send" && report.step == *step)
+                && after_ms < Some(report.started_ms)
+                && until_ms.is_none_or(|until_ms| report.started_ms <= until_ms)
+        };
+        let reports: Vec<_> = row.steps.iter().filter(is_own).collect();
+        counted_until.extend(until_ms.map(|until_ms| (*step, until_ms)));
+        group.attempts = reports.len().max(1) as u32;
+        if is_delivered {
+            continue;
+        }
+        let failure = reports.iter().rev().find_map(|report| match &report.result {
+            StepResult::Failed { message } => Some((Some(report.started_ms), Some(message.clone()))),
+            StepResult::Succeeded { .. } => None,
+        });
+        (group.at_ms, group.reason) = failure.unwrap_or_default();
+        if let Some(event) = state.queue.events().get(event) {
+            group.follow(state, event);
+        }
+    }
+    groups.into_values().collect()
+}
+
+/// The delivery at which a run stands, which may not have come far enough to record a name.
+fn at_current_step(state: &State, event: &EventRecord) -> Option<TransferDelivery> {
+    let index = state.runs.run_failure(event.id).map_or(event.next_step, |failure| failure.progress.step);
+    let is_own = |step: &&Step| !step.has_several_destinations() && event.delivery().is_none();
+    let (destination, _) = event.route.steps.get(index as usize).filter(is_own)?.destinations().pop()?;
+    let destination = destination.for_partner(state, &event.account);
+    let mut delivery = TransferDelivery::new(destination, DeliveryStatus::InProgress, Some(event.id));
+    delivery.attempts = event.attempt;
+    delivery.follow(state, event);
+    Some(delivery)
+}
