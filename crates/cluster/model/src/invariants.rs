@@ -316,7 +316,7 @@ fn check_events(state: &State) -> Result<(), Violation> {
 fn check_order(state: &State, event: &EventRecord) -> Result<(), Violation> {
     let Some(key) = event.ordering_key() else { return Ok(()) };
     let is_first = state.queue.index().of_key(&event.account, key).next() == Some(event.id);
-    let is_blocked = matches!(event.state, EventState::Blocked { .. });
+    let is_blocked = matches!(event.state, EventState::Blocked { .. }) && !state.runs.is_blocked_by_deliveries(event);
     ensure(is_first != is_blocked, || format!("event {} of key {key} is {}", event.id, event.state.name()))
 }
 

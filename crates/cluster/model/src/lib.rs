@@ -208,15 +208,16 @@ pub use recovery::{
     StageLateContents,
 };
 pub use routes::{
-    ActionKind, Firing, NameRegex, NameRegexError, REMOVED_ROUTES_MAX, ROUTE_VERSIONS_MAX, Route, RouteCommand,
-    RouteInput, RouteRejection, RouteVersion, RouteVersionKey, Routes, SHARED_ROUTE_NAMES_MAX, SHARED_ROUTES_MAX,
-    Schedule, ScheduleRun, Selector, SharedRoute, SharedRouteChange, Step, TimeWindow, UnroutedFiles, Webhook,
-    matches_pattern,
+    ActionKind, DESTINATIONS_MAX, Destination, Firing, NameRegex, NameRegexError, REMOVED_ROUTES_MAX,
+    ROUTE_VERSIONS_MAX, Route, RouteCommand, RouteInput, RouteRejection, RouteVersion, RouteVersionKey, Routes,
+    SHARED_ROUTE_NAMES_MAX, SHARED_ROUTES_MAX, Schedule, ScheduleRun, Selector, SharedRoute, SharedRouteChange, Step,
+    TimeWindow, UnroutedFiles, Webhook, matches_pattern,
 };
 pub use runs::{
-    ChangeRun, Conclusion, DELIVERIES_MAX, DOWNLOADS_MAX, Deliveries, DeliveryState, FetchedFile, FileFault, Inputs,
-    NamedValues, Original, OriginalFate, PublishFile, PublishedFile, RUN_FILES_MAX, RemoteFate, RunChange, RunCommand,
-    RunFailure, RunRejection, RunValues, Runs, SendFollowUp, StepProgress, TestSubject, WorkFile,
+    BranchProgress, ChangeRun, Conclusion, DELIVERIES_MAX, DOWNLOADS_MAX, Deliveries, DeliveryOrigin, DeliveryState,
+    FetchedFile, FileFault, Inputs, NamedValues, Original, OriginalFate, PublishFile, PublishedFile, RUN_FILES_MAX,
+    RemoteFate, RunChange, RunCommand, RunFailure, RunRejection, RunValues, Runs, SendFollowUp, StepProgress,
+    TestSubject, WorkFile,
 };
 pub use sealed::Sealed;
 pub use snapshot::{PlacePayload, SnapshotError};
@@ -226,8 +227,9 @@ pub use tracking::{
     Activity, ActivityKind, DownloadedFile, FeedEntry, FeedFact, SentFile, Tracking, TrackingCommand, TransferChange,
 };
 pub use transfers::{
-    DeliveryId, KnownName, Month, MonthlyFigures, NameScope, NotDelivered, Protocol, ReportStart, Transfer,
-    TransferNotes, TransferRejection, TransferState, TransferStatus, Transfers, UndeliveredKind, Volume,
+    DeliveryId, DeliveryStatus, KnownName, Month, MonthlyFigures, NameScope, NotDelivered, Protocol, ReportStart,
+    Transfer, TransferDelivery, TransferNotes, TransferRejection, TransferState, TransferStatus, Transfers,
+    UndeliveredKind, Volume, deliveries_of,
 };
 pub use trust::{
     AcmeAnswer, AcmeCertificate, AcmeChallenge, AcmeChange, AcmeExternalAccount, AcmeFailure, AcmeIssue, AcmeSettings,

@@ -38,6 +38,7 @@ impl Command {
             Self::Integrations(crate::PauseSite { .. } | crate::NoteSite { news: crate::SiteNews::Outage(_), .. })
             | Self::Runs(ChangeRun(ChangeRun { change: RunChange::AtSite { .. }, .. })) => Some(Feature::SiteOutages),
             Self::Runs(ChangeRun(ChangeRun { change: RunChange::Publish { .. }, .. })) => Some(Feature::FoundReceivers),
+            Self::Runs(ChangeRun(ChangeRun { change: RunChange::StartDeliveries, .. })) => Some(Feature::Destinations),
             Self::SetClockBack { .. } => Some(Feature::ClockCorrection),
             Self::Runs(ChangeRun(ChangeRun { change: RunChange::SetValues(_) | RunChange::SkipSteps, .. })) => {
                 Some(Feature::FileValues)

@@ -108,6 +108,7 @@ pub(crate) fn finish_event(state: &mut State, id: EventId, end: EventEnd, failur
     if let Some(file) = event.file().filter(|_| !is_resubmitted) {
         transfers::keep_fault(state, file.transfer, fault);
     }
+    runs::note_end_of_delivery(state, &event, end);
     runs::forget_run(state, id);
     state.routes.note_scheduled_run(&event, |run| run.end = Some(end));
     let totals = &mut state.header.totals;
@@ -136,7 +137,7 @@ pub(crate) fn finish_event(state: &mut State, id: EventId, end: EventEnd, failur
                 end_transfer(state, &event, transfer_state, failure);
             }
         }
-        Subject::Data(_) if matches!(event.kind, EventKind::Scheduled { .. }) => {}
+        Subject::Data(_) if matches!(event.kind, EventKind::Scheduled { .. } | EventKind::Delivery(_)) => {}
         Subject::Data(_) => {
             state.queue.journal.note_end(Run::one(id), end, state.header.clock_ms);
             encryption::note_end_of_data(state, id);
@@ -230,6 +231,9 @@ fn report_retry(state: &mut State, event: &EventRecord, reason: &str) {
 
 /// Schedules a step to run again later, without counting a failure.
 pub(super) fn let_event_wait(state: &mut State, id: EventId, reason: &str, delay_ms: u64) {
+    if runs::await_deliveries(state, id) {
+        return;
+    }
     if state
         .queue
         .events
@@ -273,6 +277,7 @@ pub(crate) fn bury_event(state: &mut State, id: EventId, reason: &str) {
         end_transfer(state, &event, TransferState::FailedSubtransmission, Some(reason));
     }
     transfers::spread_state(state, id, (TransferState::FailedSubtransmission, TransferChange::Failed), Some(reason));
+    runs::note_dead_letter(state, id);
 }
 
 /// Stops the event until an operator resolves it.

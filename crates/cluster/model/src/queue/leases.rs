@@ -230,7 +230,7 @@ fn name_to_publish(
 /// Whether `other` arrived after both this file and its event. A resubmitted file is meant to replace files that arrived in between.
 pub(crate) fn came_after(state: &State, event: &EventRecord, file: &FileSubject, other: &FileRecord) -> bool {
     let is_after_event = match state.transfers.get(&other.transfer) {
-        Some(later) => later.event.is_none_or(|later| later > event.id),
+        Some(later) => later.event.is_none_or(|later| later > event.run_id()),
         // The row was removed from the full transfer log, so fall back to comparing times.
         None => other.arrived_ms >= event.created_ms,
     };
@@ -322,6 +322,7 @@ pub(crate) fn take_result(state: &mut State, node: NodeId, result: &WorkResult) 
     runs::drop_results(state, result.event);
     if result.end == WorkEnd::Done && state.runs.hold(result.event).is_none() {
         return match runs::end_failure_branch(state, result.event) {
+            Some(_) if runs::await_failed_deliveries(state, result.event) => {}
             Some(reason) => bury_event(state, result.event, &reason),
             None => finish_event(state, result.event, EventEnd::Completed, None),
         };

@@ -46,7 +46,14 @@ pub(crate) fn change_events(
     };
     let (mut changed, mut refused) = (0, Vec::new());
     let mut ended_files = 0;
+    let is_delivery = |id: &EventId| state.queue.events.get(id).is_some_and(|event| event.delivery().is_some());
+    let deliveries: Vec<bool> = events.iter().map(is_delivery).collect();
     for (position, id) in events.iter().enumerate() {
+        // The delivery has ended with its run, which came earlier in the list.
+        if deliveries[position] && !state.queue.events.contains(id) {
+            changed += 1;
+            continue;
+        }
         let files = state.runs.files().get(id).map_or(0, Vec::len);
         let files = files.max(state.runs.run_notes(*id).map_or(0, |notes| notes.transfers.len()));
         if files > 0 && ended_files >= state.limits.ended_run_files && legacy::has_limits(state) {
@@ -84,6 +91,11 @@ fn change_event(
         }
         _ => {}
     }
+    if runs::act_on_deliveries(state, &event, action)? {
+        return Ok(());
+    }
+    // Giving up its deliveries changes the state of a blocked run.
+    let event = state.queue.events.get(&id).cloned().ok_or(NoSuchEvent { event: id })?;
     // Only another attempt, or an operator who has been shown the unknown outcome, may end the event.
     let is_told = matches!(event.state, S::OutcomeUnknown { .. });
     if state.runs.is_delivery_in_doubt(&event) && !is_told && *action != (EventAction::Retry { steps: None }) {

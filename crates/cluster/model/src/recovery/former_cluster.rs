@@ -87,6 +87,10 @@ pub fn may_have_happened_before(state: &State, event: &EventRecord, step: u32) -
 
 /// Whether an operator must make a decision before this step of the event runs.
 pub fn waits_after_restore(state: &State, event: &EventRecord, index: u32) -> bool {
+    // The operator is asked about each of the deliveries instead.
+    if state.runs.has_started_deliveries(event.id, index) {
+        return false;
+    }
     if let Some(steps) = state.recovery.late.doubts.get(&event.id) {
         return steps.contains(&index);
     }

@@ -5,6 +5,7 @@
 //! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `route`, `action`, `selector` | routes, their steps, and the files that they take |
 //! | `name_regex` | regular expressions on file names |
+//! | `destinations` | the destinations of a step |
 //! | `changes` | saving and removing the routes of an account |
 //! | `shared_route` | routes for many accounts |
 //! | `version` | saved versions |
@@ -15,6 +16,7 @@
 mod action;
 mod changes;
 mod command;
+mod destinations;
 mod name_regex;
 mod rejection;
 mod route;
@@ -34,6 +36,7 @@ pub use action::ActionKind;
 pub(crate) use action::NamingFields;
 pub(crate) use changes::check_steps;
 pub use command::RouteCommand;
+pub use destinations::{DESTINATIONS_MAX, Destination};
 pub use name_regex::{NameRegex, NameRegexError};
 pub use rejection::RouteRejection;
 pub use route::{Route, Step, Webhook};

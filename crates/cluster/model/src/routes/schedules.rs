@@ -70,6 +70,10 @@ impl Routes {
 /// A schedule's last run, if it is in progress or queued. Runs of the same schedule do not overlap.
 pub fn active_run<'a>(state: &'a State, schedule: &Schedule) -> Option<&'a EventRecord> {
     let event = state.queue.events().get(&schedule.last_run.as_ref()?.event)?;
+    // A slow destination must not keep the next files from the others. The run's own files stay reserved.
+    if state.runs.is_blocked_by_deliveries(event) {
+        return None;
+    }
     (!matches!(event.state, EventState::Dead { .. } | EventState::OutcomeUnknown { .. } | EventState::Held { .. }))
         .then_some(event)
 }

@@ -146,6 +146,7 @@ fn apply_run_change(
         RunChange::SetValues(values) => state.runs.set_values(event.id, values.clone()),
         RunChange::SkipSteps => state.runs.note_unmet_condition(event, step)?,
         RunChange::Hold(request) => crate::holds::hold_run(state, event, step, request),
+        RunChange::StartDeliveries => super::branches::start_deliveries(state, event, step)?,
         RunChange::NoteFault { fault } => state.runs.set_file_fault(event.id, Some(*fault)),
         RunChange::Progress { done, is_in_doubt } if (*done, *is_in_doubt) > (progress.done, progress.is_in_doubt) => {
             transfers::note_sent(state, event, step, progress.done..*done);

@@ -42,7 +42,9 @@ pub(crate) fn retry_with_current_route(state: &mut State, event: &EventRecord) -
     let (former, current) = (steps.get(at), route.steps.get(at));
     // A new step of the same kind may have been inserted before the failed one.
     let is_moved = former != current && route.steps.iter().skip(at + 1).any(|later| Some(later) == former);
-    let is_same_step = former.map(Step::kind) == current.map(Step::kind) && !is_moved;
+    // The events of several destinations would not know which files the step has delivered so far.
+    let is_split = former != current && current.is_some_and(Step::has_several_destinations);
+    let is_same_step = former.map(Step::kind) == current.map(Step::kind) && !is_moved && !is_split;
     let has_finished_a_file = progress.done > 0 || state.runs.delivery_states.contains(&(event.id, progress.step));
     let has_begun_to_deliver = has_finished_a_file && former.is_some_and(delivers);
     // The run's files are either in a work area or in folders, and the new route would look for them in the other place.
@@ -73,6 +75,7 @@ pub(crate) fn retry_with_current_route(state: &mut State, event: &EventRecord) -
 
 /// Whether a retry with the current route would run the steps of `saved`, which is a route of this state.
 pub fn is_current_route_of(state: &State, event: &EventRecord, saved: &Arc<Route>) -> bool {
+    let event = state.queue.events().get(&event.run_id()).unwrap_or(event);
     let current = match (&event.kind, event.file()) {
         (EventKind::Scheduled { .. }, _) | (_, None) => current_route(state, event).ok(),
         // Leaves out the scan that holding the file would add.
@@ -89,7 +92,7 @@ fn arrival_now<'a>(state: &'a State, account: &AccountName, transfer: TransferId
     Some(RouteInput { properties, ..row.route_input() })
 }
 
-fn current_route(state: &State, event: &EventRecord) -> Result<Arc<Route>, Rejection> {
+pub(super) fn current_route(state: &State, event: &EventRecord) -> Result<Arc<Route>, Rejection> {
     let account = &event.account;
     let route = match (&event.kind, event.file()) {
         (EventKind::Scheduled { kind, .. }, _) => {

@@ -9,6 +9,7 @@
 //! | `results` | the results of a step, until it ends |
 //! | `deliveries` | steps that have several files in flight |
 //! | `publishing` | files that go to receivers of their own, and start their routes |
+//! | `branches`, `branch_operations` | steps with several destinations, and operator actions on them |
 //! | `work_area`, `work_area_changes` | files that exist only in a run |
 //! | `fetched` | files fetched from sites |
 //! | `file_fault`, `lost_reports` | failures that a partner may learn of; steps that were never reported |
@@ -16,6 +17,8 @@
 //! | `test_runs` | runs in a private copy of the state, for tests of routes |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
+mod branch_operations;
+mod branches;
 mod changes;
 mod command;
 mod conditions;
@@ -40,6 +43,11 @@ use crate::ids::{EventId, Sha256};
 use crate::names::AccountName;
 use crate::table::Table;
 
+pub(crate) use branch_operations::act_on_deliveries;
+pub use branches::{BranchProgress, DeliveryOrigin};
+pub(crate) use branches::{
+    await_deliveries, await_failed_deliveries, note_dead_letter, note_end_of_delivery, start_resend,
+};
 pub(crate) use changes::{begin_failure_branch, end_failure_branch};
 pub use command::{ChangeRun, PublishFile, RunCommand};
 pub use conditions::{condition_of, governed_steps, is_condition, skips_every_delivery};

@@ -89,6 +89,8 @@ pub(crate) struct RunAdditions {
     pub(crate) unmet_conditions: Vec<u32>,
     /// See [`Runs::hold`](crate::Runs::hold).
     pub(crate) hold: Option<crate::Hold>,
+    /// The deliveries of the last step with several destinations.
+    pub(crate) branches: Option<super::branches::Branches>,
 }
 
 impl Serialize for RunNotes {
@@ -190,6 +192,8 @@ pub enum RunChange {
     Hold(crate::HoldRequest),
     /// Gives up to [`crate::DELIVERIES_MAX`] files to their receivers, except those that the step has already delivered.
     Publish { files: Vec<crate::PublishedFile>, starts_route: bool },
+    /// Starts an event for each destination of a `send` step.
+    StartDeliveries,
     #[serde(skip)]
     Legacy(LegacyRunChange),
 }
@@ -202,6 +206,7 @@ numbered! {
         SetValues = 20, SkipSteps = 21,
         Hold = 22,
         Publish = 23,
+        StartDeliveries = 24,
     }
     Legacy(LegacyRunChange) { NotDelivered = 6, DownloadingOne = 11, }
 }

@@ -6,11 +6,13 @@
 //! | `transfer`, `log` | the rows; adding and removing them |
 //! | `status`, `file_names` | a file's overall state, and its other names |
 //! | `notes`, `run_states`, `run_names`, `selections` | what a run records in the transfers of its files |
+//! | `deliveries` | the state of a file at each of its destinations |
 //! | `undelivered`, `marks` | files that nothing delivers |
 //! | `report`, `counting` | monthly figures |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod counting;
+mod deliveries;
 mod file_names;
 mod log;
 mod marks;
@@ -34,6 +36,8 @@ use crate::ordered_map::{OrderedMap, OrderedSet};
 use crate::table::Table;
 
 pub(crate) use counting::{DROPPED_PER_TICK, count_delivery, count_final_name, count_new_transfer};
+pub(crate) use deliveries::note_delivery;
+pub use deliveries::{DeliveryStatus, TransferDelivery, deliveries_of};
 pub(crate) use file_names::NameBound;
 pub use file_names::{DeliveryId, KnownName, NameScope};
 pub(crate) use log::{add_late_arrival, note_wait, prune, report_to_transfer};

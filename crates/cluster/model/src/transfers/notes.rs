@@ -96,7 +96,10 @@ pub(crate) fn take_note(state: &mut State, id: TransferId, note: &TransferNote) 
         }
         TransferNote::Completed { event, route } => {
             let is_settled = |run: &OtherRun| run.event == *event || (run.is_over && run.route == *route);
-            row.notes.change(|notes| notes.runs.retain(|run| !is_settled(run)));
+            row.notes.change(|notes| {
+                notes.supersede_deliveries(is_settled);
+                notes.runs.retain(|run| run.delivery().is_some() || !is_settled(run));
+            });
             None
         }
         TransferNote::Skipped { event, mark } => {

@@ -32,6 +32,9 @@ pub fn reason_of<'a>(state: &'a State, event: &'a EventRecord) -> Option<Cow<'a,
     if let Some(hold) = state.runs.hold(event.id) {
         return Some(hold.reason.as_str().into());
     }
+    if let Some(reason) = state.runs.wait_for_deliveries_in_words(event) {
+        return Some(reason.into());
+    }
     let latest = match (&event.state, event.file()) {
         (EventState::Dead { reason, .. } | EventState::OutcomeUnknown { reason, .. }, _) => {
             return Some(reason.into());
@@ -109,13 +112,23 @@ pub(crate) fn spread_decision(state: &mut State, event: &EventRecord, hold: &cra
     send_notes(state, vec![(transfers, TransferNote::Hold(Box::new(hold.clone())))]);
 }
 
-fn other_run(state: &State, event: &EventRecord, transfer_state: TransferState, failure: Option<&str>) -> OtherRun {
+pub(super) fn other_run(
+    state: &State,
+    event: &EventRecord,
+    transfer_state: TransferState,
+    failure: Option<&str>,
+) -> OtherRun {
     let (route, failure) = (event.route_key(), failure.map(str::to_owned));
-    OtherRun { event: event.id, route, state: transfer_state, failure, since_ms: state.header.clock_ms, is_over: false }
+    let (since_ms, delivery) = (state.header.clock_ms, Added::default());
+    OtherRun { event: event.id, route, state: transfer_state, failure, since_ms, is_over: false, delivery }
+        .completed_for(event)
 }
 
 /// Propagates a run's success to its other transfers.
 pub(crate) fn spread_success(state: &mut State, event: &EventRecord) {
+    if event.delivery().is_some() {
+        return super::note_delivery(state, event, TransferState::Processed);
+    }
     if !state.runs.rows().contains(&event.id) || !legacy::has_full_records(state) {
         return;
     }

@@ -26,8 +26,8 @@ pub struct TransferNotes {
     pub(crate) is_run: bool,
 }
 
-/// A run that has had a problem and is not the transfer's own run. Runs that succeed on the first attempt leave no such record.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+/// A run that has had a problem and is not the transfer's own run. Runs that succeed leave no such record, except for deliveries.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct OtherRun {
     pub(crate) event: EventId,
     /// The account and kind of the event.
@@ -37,6 +37,7 @@ pub(crate) struct OtherRun {
     pub(crate) since_ms: u64,
     /// The run has ended without processing the file completely. The record stays until a later run of the same route processes the file.
     pub(crate) is_over: bool,
+    pub(crate) delivery: crate::Added<Option<super::deliveries::DeliveryNotes>>,
 }
 
 /// The state of a transfer as shown to users.
@@ -82,7 +83,8 @@ impl Transfer {
         }
         for run in &notes.runs {
             // At equal severity, a run that an operator can still retry takes precedence.
-            if run.state.severity() + u8::from(!run.is_over) > worst.state.severity() {
+            if run.state.severity() + u8::from(!run.is_over) > worst.state.severity() && run.counts_beside(worst.state)
+            {
                 let is_dead = run.state == TransferState::FailedSubtransmission;
                 worst = TransferStatus {
                     state: if is_dead && notes.is_run { TransferState::Failed } else { run.state },
@@ -119,6 +121,7 @@ impl Transfer {
 impl TransferNotes {
     pub(crate) fn set_run(&mut self, run: &OtherRun) {
         self.runs.retain(|other| other.event != run.event);
+        self.supersede_by(run);
         if self.runs.len() >= OTHER_RUNS_MAX {
             let oldest = self.runs.iter().position(|other| other.is_over).unwrap_or(0);
             self.runs.remove(oldest);

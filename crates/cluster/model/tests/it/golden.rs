@@ -194,6 +194,7 @@ fn steps_and_work_ends_keep_their_encoding() {
     keeps(RunChange::Progress { done: 2, is_in_doubt: true }, "050201");
     keeps(RunChange::Legacy(LegacyRunChange::NotDelivered), "06");
     keeps(RunChange::BeginUploads { generation: 300 }, "11ac02");
+    keeps(RunChange::StartDeliveries, "18");
     keeps(RunChange::NoteFault { fault: flotilla_model::FileFault::NotOpenPgp }, "1200");
     keeps(RunChange::NoteFault { fault: flotilla_model::FileFault::IncompleteSet }, "1210");
     let values = flotilla_model::NamedValues::from([("a".to_owned(), "b".to_owned())]);

@@ -44,17 +44,22 @@ pub enum EventKind {
     Own(KindName),
     /// A schedule has fired.
     Scheduled { kind: KindPattern, due_ms: u64 },
+    /// Files are to be delivered to one destination.
+    Delivery(Box<crate::DeliveryOrigin>),
 }
 
 impl EventKind {
     /// The name of [`EventKind::FileReceived`].
     pub const FILE_RECEIVED: &str = "file.received";
+    /// The name of [`EventKind::Delivery`].
+    pub const DELIVERY: &str = "file.delivery";
 
     pub fn name(&self) -> &str {
         match self {
             Self::FileReceived => Self::FILE_RECEIVED,
             Self::Own(name) => name.as_str(),
             Self::Scheduled { kind, .. } => kind.as_str(),
+            Self::Delivery(_) => Self::DELIVERY,
         }
     }
 }
@@ -90,7 +95,7 @@ pub enum EventState {
     Dead { since_ms: u64, reason: String },
     /// A step that is unsafe to repeat may or may not have happened; waiting for an operator.
     OutcomeUnknown { since_ms: u64, step: u32, reason: String },
-    /// Waiting until the earlier events with the same ordering key have ended.
+    /// Waiting until the earlier events with the same ordering key have ended, or the deliveries that the event has started.
     Blocked { since_ms: u64, not_before_ms: u64 },
     /// A step has stopped the run until a person releases or rejects it. The run has the [reason](crate::Runs::hold).
     Held { since_ms: u64 },

@@ -93,6 +93,9 @@ impl OldSiteState {
         let files = self.state.runs.work_files(event).len();
         for (index, one) in (0..).zip(&event.route.steps).skip(step as usize) {
             let may_have_passed = match one {
+                _ if one.has_several_destinations() => {
+                    matches!(self.state.runs.branch_progress(event.id, index), crate::BranchProgress::Delivered(_))
+                }
                 Step::OnFailure | Step::Publish { .. } | Step::Command { returns_files: true, .. } => false,
                 Step::Action { kind: ActionKind::Send | ActionKind::Publish, .. } => {
                     self.state.runs.deliveries(event.id, index).delivered().count() >= files
@@ -181,6 +184,11 @@ impl OldSiteState {
             target: target_of(step),
             state: state_of(index),
         };
-        steps.filter(|(_, step)| step.is_delivery()).map(delivery).collect()
+        // The events of several destinations speak for their step, and for no other.
+        let is_own = |index: u32| match event.delivery() {
+            Some(_) => index == event.next_step,
+            None => !self.state.runs.has_started_deliveries(event.id, index),
+        };
+        steps.filter(|(index, step)| step.is_delivery() && is_own(*index)).map(delivery).collect()
     }
 }

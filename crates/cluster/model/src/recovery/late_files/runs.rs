@@ -114,6 +114,7 @@ impl<'a> Sites<'a> {
             _ if self.old.state.runs.hold(old.id).is_some() => RunStart::Ready,
             EventState::Dead { reason, .. } => RunStart::Dead { reason: reason.clone() },
             EventState::OutcomeUnknown { reason, .. } => unknown(&format!("at the old site: {reason}")),
+            _ if self.old.state.runs.has_started_deliveries(old.id, progress.step) => RunStart::Ready,
             _ if has_files && progress.doubts.contains(&progress.step) => {
                 unknown(&self.reason_for_doubt(old, progress.step))
             }
@@ -144,9 +145,18 @@ impl<'a> Sites<'a> {
         let row = new.file().and_then(|file| self.old.state.transfers.get(&file.transfer));
         let failure =
             row.filter(|row| row.state != TransferState::Processed).map(|row| row.failure.clone().unwrap_or_default());
+        let failure = failure.or_else(|| self.failure_of_delivery(new));
         let noted = self.old.state.queue.journal().get(new.id).and_then(|entry| entry.ended).map(|(end, _)| end);
         let end = noted.unwrap_or(if failure.is_some() { EventEnd::Discarded } else { EventEnd::Completed });
         LateEffect::EndRun { event: new.id, end, failure }
+    }
+
+    /// The reason with which the old site has given up this delivery.
+    fn failure_of_delivery(&self, new: &EventRecord) -> Option<String> {
+        new.delivery()?;
+        let row = transfers_of_run(self.new, new).into_iter().find_map(|id| self.old.state.transfers.get(&id))?;
+        let own = crate::deliveries_of(&self.old.state, row).into_iter().find(|one| one.event == Some(new.id))?;
+        (own.status == crate::DeliveryStatus::GivenUp).then(|| own.reason.unwrap_or_default())
     }
 
     /// The steps that the old site has reached wait for an operator. The promotion's doubt about the others ends.
