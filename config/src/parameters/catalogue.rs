@@ -419,6 +419,20 @@ pub const CATALOGUE: &[Parameter] = &[
         "Maximum concurrent uploads per node; one account may use up to half. Further uploads get 503.",
     ),
     integer(
+        GUARD_ENTRIES,
+        (1, 100_000_000),
+        "10000000",
+        Unit::None,
+        "Maximum files and series that guard steps remember. Further files are held; none is forgotten early.",
+    ),
+    integer(
+        GUARD_ENTRIES_PER_ACCOUNT,
+        (1, 100_000_000),
+        "1000000",
+        Unit::None,
+        "Maximum files and series that guard steps remember for one account. Its further files are held.",
+    ),
+    integer(
         HTTP_SHUTDOWN,
         (0, 3600),
         "30",

@@ -38,6 +38,7 @@ impl State {
         check_owners(self)?;
         expectations::expectation_violation(self).map_or(Ok(()), |text| Err(Violation(text)))?;
         as2::inbox_violation(self).map_or(Ok(()), |text| Err(Violation(text)))?;
+        crate::guards::guard_violation(self).map_or(Ok(()), |text| Err(Violation(text)))?;
         as2::outbox_violation(self).map_or(Ok(()), |text| Err(Violation(text)))?;
         transfers::check_reports(self)?;
         check_transfers(self)

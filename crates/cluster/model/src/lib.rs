@@ -15,6 +15,7 @@
 //! | `holds` | files that wait for a person to release or reject them |
 //! | `transfers`, `tracking`, `audit` | the transfer log and monthly figures; activity and the feed; the audit log |
 //! | `expectations`, `as2` | expected files; AS2 messages |
+//! | `guards` | what `guard` steps remember of earlier files |
 //! | `recovery`, `backlog` | restores and promotions; work that is spread over several commands |
 //!
 //! | file | shared by all subjects |
@@ -43,6 +44,7 @@ pub mod expectations;
 mod failure_text;
 pub mod files;
 mod formats;
+pub mod guards;
 pub mod holds;
 mod ids;
 mod integrations;
@@ -92,6 +94,7 @@ pub use ExpectationCommand::*;
 pub use ExpectationRejection::*;
 pub use FileCommand::*;
 pub use FileRejection::*;
+pub use GuardCommand::*;
 pub use IntegrationCommand::*;
 pub use IntegrationRejection::*;
 pub use MemberCommand::*;
@@ -164,6 +167,10 @@ pub use files::{
     Receiver, Replaces, SharedFolder, StoreFile, TIME_MAX_MS, TemporaryNames, Usage, WayIn,
 };
 pub use formats::{Feature, Release};
+pub use guards::{
+    GuardBudget, GuardCheck, GuardCommand, GuardMemory, GuardSeries, GuardedFile, Guards, MemoryUsage, NumberRange,
+    SeriesKey,
+};
 pub use holds::{DecisionRequest, Hold, HoldDecision, HoldRequest};
 pub use ids::{BlobId, EventId, LaneId, NodeId, SessionId, Sha256, TransferId, WorkerId};
 pub use integrations::{

@@ -59,6 +59,8 @@ pub const MAX_ACTIVITY: &str = "Activity.maxRecords";
 pub const MAX_REPORT_ROWS: &str = "Reports.maxRecords";
 /// In seconds.
 pub const ACTIVITY_RETENTION: &str = "Activity.retention";
+pub const MAX_GUARD_ENTRIES: &str = "Guards.maxEntries";
+pub const MAX_GUARD_ENTRIES_PER_ACCOUNT: &str = "Guards.maxEntriesPerAccount";
 pub const MAX_AS2_IDS: &str = "As2.maxMessageIds";
 pub const MAX_AS2_RECEIPTS: &str = "As2.maxReceipts";
 /// In seconds.

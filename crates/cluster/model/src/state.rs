@@ -12,6 +12,7 @@ use crate::contents::Contents;
 use crate::encryption::Encryption;
 use crate::expectations::Expectations;
 use crate::files::Files;
+use crate::guards::Guards;
 use crate::ids::{EventId, NodeId};
 use crate::integrations::Integrations;
 use crate::limits::Limits;
@@ -107,6 +108,7 @@ pub struct State {
     pub audit: Audit,
     pub expectations: Expectations,
     pub as2: As2,
+    pub guards: Guards,
     pub(crate) recovery: Recovery,
     pub(crate) backlog: Backlog,
     pub(crate) limits: Limits,

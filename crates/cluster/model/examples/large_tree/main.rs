@@ -1,10 +1,12 @@
 //! Measures the memory used by a million files in a thousand folders, and how long each large operation blocks all other commands.
 //!
 //! `cargo run --release -p flotilla-model --example large_tree -- 200000`. The argument is the number of transfers kept in the log.
+//! With the arguments `guards 10000000`, it measures the memory of guards instead.
 
 #![expect(clippy::print_stdout, reason = "a measurement for a terminal")]
 
 mod cluster;
+mod guards;
 mod runs;
 
 use std::time::Instant;
@@ -27,6 +29,9 @@ fn resident_mb() -> Result<u64, Failure> {
 }
 
 fn main() -> Result<(), Failure> {
+    if std::env::args().nth(1).is_some_and(|word| word == "guards") {
+        return guards::measure(std::env::args().nth(2).ok_or("give the number of files")?.parse()?);
+    }
     let mut cluster = Cluster::new(std::env::args().nth(1).unwrap_or_else(|| "1000".to_owned()))?;
     let account = cluster.add_account("ann")?;
     let empty_mb = resident_mb()?;

@@ -52,6 +52,7 @@ impl State {
         files::expire_quarantine(self);
         files::expire_files(self)?;
         self.tracking.trim_feed(&self.parameters);
+        self.guards.expire(self.header.clock_ms, crate::guards::EXPIRED_PER_TICK);
         as2::trim_inbox(self, crate::as2::REMOVED_PER_TICK);
         self.as2.trim_outbox(crate::as2::REMOVED_PER_TICK, &self.parameters);
         self.transfers.drop_surplus_figures(crate::transfers::DROPPED_PER_TICK, &self.parameters);

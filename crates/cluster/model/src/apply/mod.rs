@@ -85,6 +85,7 @@ impl State {
             C::Audit(command) => command.apply(self),
             C::Expectations(command) => command.apply(self),
             C::As2(command) => command.apply(self),
+            C::Guards(command) => command.apply(self),
             C::Recovery(command) => command.apply(self),
         }
     }

@@ -7,12 +7,13 @@ use crate::state::State;
 use crate::{PutIntegration, ReplaceAuthority, SetParameters, TrustAuthority};
 
 /// The groups of parameters that have no part in a partner's login.
-const GROUPS_WITHOUT_LOGINS: [&str; 15] = [
+const GROUPS_WITHOUT_LOGINS: [&str; 16] = [
     "Activity",
     "Admin",
     "Cluster",
     "EventQueue",
     "Files",
+    "Guards",
     "Http",
     "Quarantine",
     "Reports",

@@ -245,6 +245,8 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
         C::Trust(ChangeSshHostKeys { .. } | FinishRotation { .. }) | C::Encryption(ChangeEncryption { .. }) => {
             Some(K::Keys)
         }
+        // Either kind protects a guard: the change could let a file pass that a person would have had to release.
+        C::Guards(_) => return vec![K::Routes, K::HeldFiles],
         C::Audit(ChangeAuditLog { .. }) => Some(K::Keys),
         // A cancellation only restores daily operation.
         C::Members(ChangeReserve { change: crate::ReserveChange::CancelHandOver, .. }) => None,

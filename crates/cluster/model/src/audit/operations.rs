@@ -91,6 +91,7 @@ pub(crate) fn action_of(command: &Command) -> Option<AuditAction> {
             audit_action("shared-route.remove", kind)
         }
         C::Routes(FireSchedule { account, kind, .. }) => audit_action("schedule.run", format!("{kind} of {account}")),
+        C::Guards(crate::SetGuardSeries { key, .. }) => audit_action("guard.set", key),
         C::Expectations(PutExpectation { key, .. }) => audit_action("expectation.put", key),
         C::Expectations(RemoveExpectation { key, .. }) => audit_action("expectation.remove", key),
         C::Files(EndQuarantine { blob, releases: true }) => audit_action("quarantine.release", blob),

@@ -176,6 +176,14 @@ impl Lookup<'_> {
                 Subject::new(kind.shared_in_words(), row.map(rows::shared_route))
                     .of(row.map(Owners::of_shared_route).unwrap_or_default())
             }
+            C::Guards(crate::SetGuardSeries { key, .. }) => {
+                let row = state.guards.series().get(key).map(|row| {
+                    let numbers =
+                        Row::default().with("next number", row.next_number()).with("gaps", row.gaps_in_words());
+                    numbers.with("usual size", row.usual_size())
+                });
+                Subject::new(format!("the guards of {key}"), row).of(Owners::accounts(key.memory.account().cloned()))
+            }
             C::Routes(FireSchedule { account, kind, .. }) => Subject { fields: None, ..self.route(account, kind) },
             C::Expectations(PutExpectation { key, .. } | RemoveExpectation { key, .. }) => {
                 let row =

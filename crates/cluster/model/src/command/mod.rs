@@ -101,6 +101,8 @@ pub enum Command {
     As2(As2Command),
     #[serde(skip)]
     Recovery(RecoveryCommand),
+    #[serde(skip)]
+    Guards(crate::GuardCommand),
 }
 
 /// A row whose version a change can be made conditional on. Rows whose commands have their own version field are not listed.

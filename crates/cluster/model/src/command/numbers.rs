@@ -6,8 +6,8 @@
 use crate::numbered::numbered;
 use crate::{
     AdministratorCommand, As2Command, AuditCommand, Command, ConfigurationCommand, ContentCommand, EncryptionCommand,
-    ExpectationCommand, FileCommand, IntegrationCommand, MemberCommand, ParameterCommand, PartnerCommand, QueueCommand,
-    RecoveryCommand, RouteCommand, RunCommand, TrackingCommand, TrustCommand, UploadCommand,
+    ExpectationCommand, FileCommand, GuardCommand, IntegrationCommand, MemberCommand, ParameterCommand, PartnerCommand,
+    QueueCommand, RecoveryCommand, RouteCommand, RunCommand, TrackingCommand, TrustCommand, UploadCommand,
 };
 
 numbered! {
@@ -159,6 +159,9 @@ numbered! {
         StoreAs2Message = 117,
         QueueAs2Receipt = 118,
         RecordAs2Receipt = 119,
+    }
+    Guards(GuardCommand) {
+        SetGuardSeries = 125,
     }
     Recovery(RecoveryCommand) {
         StageLateContents = 121,

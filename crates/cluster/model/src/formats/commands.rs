@@ -39,6 +39,11 @@ impl Command {
             | Self::Runs(ChangeRun(ChangeRun { change: RunChange::AtSite { .. }, .. })) => Some(Feature::SiteOutages),
             Self::Runs(ChangeRun(ChangeRun { change: RunChange::Publish { .. }, .. })) => Some(Feature::FoundReceivers),
             Self::Runs(ChangeRun(ChangeRun { change: RunChange::StartDeliveries, .. })) => Some(Feature::Destinations),
+            Self::Guards(_)
+            | Self::Runs(ChangeRun(ChangeRun {
+                change: RunChange::Guard(_) | RunChange::HoldAfterCutOff { .. },
+                ..
+            })) => Some(Feature::Guards),
             Self::SetClockBack { .. } => Some(Feature::ClockCorrection),
             Self::Runs(ChangeRun(ChangeRun { change: RunChange::SetValues(_) | RunChange::SkipSteps, .. })) => {
                 Some(Feature::FileValues)

@@ -183,6 +183,7 @@ fn take_late_effect(state: &mut State, origin: &LateOrigin, effect: &LateEffect)
         LateEffect::Doubt { event, steps } => doubt_steps(state, *event, steps),
         LateEffect::StartRun { event, start } => start_late_run(state, *event, start)?,
         LateEffect::EndRun { event, end, failure } => end_late_run(state, *event, *end, failure.as_deref())?,
+        LateEffect::Remember(memory) => memory.restore(state)?,
         LateEffect::SuspendSchedules(account) => state.routes.suspend_schedules_of(account),
     }
     Ok(())

@@ -39,7 +39,7 @@ pub use promotion::{
     objects_shared_until_ms, old_nodes, promotion_from, promotion_notices, promotions, reason_for_holding,
 };
 pub use rejection::RecoveryRejection;
-pub use restore_point::{RestorePoint, restore_points};
+pub use restore_point::{RestorePoint, lost_periods, restore_points};
 pub use restored::NewHome;
 
 /// The record of a restore of late files.

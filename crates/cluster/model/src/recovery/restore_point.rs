@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use super::former_cluster::append_restore_note;
+use super::former_cluster::{append_restore_note, former_clusters};
 use crate::audit::AuditId;
 use crate::ids::TransferId;
 use crate::parameter_names;
@@ -53,6 +53,14 @@ impl RestorePoint {
 pub fn restore_points(state: &State) -> Vec<RestorePoint> {
     let text = state.parameters.effective(parameter_names::RESTORE_POINTS, None).map_or("", |row| row.value.as_str());
     text.split_whitespace().filter_map(RestorePoint::parse).collect()
+}
+
+/// The start and the end of each period in which a former cluster may have done work that its backup or its reserve lacked.
+pub fn lost_periods(state: &State) -> Vec<(u64, u64)> {
+    let points = restore_points(state);
+    let restored_ms = |cluster| points.iter().find(|point| point.cluster == cluster).map(|point| point.restored_ms);
+    let may_have_continued = former_clusters(state).filter(|former| former.holds_steps);
+    may_have_continued.filter_map(|former| Some((former.left_ms, restored_ms(former.id)?))).collect()
 }
 
 /// Call this before a restore writes its first record.

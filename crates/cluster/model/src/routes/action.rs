@@ -83,6 +83,7 @@ action_kinds! {
     Fail "fail", feature: Some(Feature::Holds);
     /// A `publish` step that does not fit [`crate::Step::Publish`].
     Publish "publish", feature: Some(Feature::FoundReceivers), names: &[("account", None)], is_delivery: true;
+    Guard "guard", feature: Some(Feature::Guards), names: &[("calendar", Some(Integration::CALENDAR))];
 }
 
 /// Applications cannot publish kinds that begin with `file.`, so they cannot start these routes.

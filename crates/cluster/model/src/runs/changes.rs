@@ -94,6 +94,7 @@ pub(super) fn change_run(state: &mut State, command: &ChangeRun) -> Result<Outco
         RunChange::ReleaseResults { .. }
             | RunChange::Place { .. }
             | RunChange::Delete
+            | RunChange::Guard(_)
             | RunChange::Select { .. }
             | RunChange::Conclude(_)
     );
@@ -147,6 +148,8 @@ fn apply_run_change(
         RunChange::SkipSteps => state.runs.note_unmet_condition(event, step)?,
         RunChange::Hold(request) => crate::holds::hold_run(state, event, step, request),
         RunChange::StartDeliveries => super::branches::start_deliveries(state, event, step)?,
+        RunChange::Guard(check) => crate::guards::decide(state, event, step, check)?,
+        RunChange::HoldAfterCutOff { now_ms } => crate::guards::hold_after_cut_off(state, event, step, *now_ms),
         RunChange::NoteFault { fault } => state.runs.set_file_fault(event.id, Some(*fault)),
         RunChange::Progress { done, is_in_doubt } if (*done, *is_in_doubt) > (progress.done, progress.is_in_doubt) => {
             transfers::note_sent(state, event, step, progress.done..*done);

@@ -41,6 +41,7 @@ pub(super) fn keep_spare_report(state: &mut State, event: &EventRecord, command:
     };
     let verb = match command.change {
         RunChange::Delete => "deleted",
+        RunChange::Guard(_) => "judged",
         RunChange::Conclude(_) => "settled what stays of",
         RunChange::Select { .. } => "selected",
         RunChange::Place { moves: true, .. } => "moved",

@@ -91,6 +91,8 @@ pub(crate) struct RunAdditions {
     pub(crate) hold: Option<crate::Hold>,
     /// The deliveries of the last step with several destinations.
     pub(crate) branches: Option<super::branches::Branches>,
+    /// The cut-offs that were still ahead when their guards ran.
+    pub(crate) cut_offs_ms: Vec<u64>,
 }
 
 impl Serialize for RunNotes {
@@ -194,6 +196,10 @@ pub enum RunChange {
     Publish { files: Vec<crate::PublishedFile>, starts_route: bool },
     /// Starts an event for each destination of a `send` step.
     StartDeliveries,
+    /// Compares the run's files with earlier ones, remembers them, and holds the run if there is a reason. Ends the step.
+    Guard(Box<crate::GuardCheck>),
+    /// Holds the run before this step, if the step has [missed a cut-off](crate::guards::missed_cut_off) at the worker's time.
+    HoldAfterCutOff { now_ms: u64 },
     #[serde(skip)]
     Legacy(LegacyRunChange),
 }
@@ -207,6 +213,7 @@ numbered! {
         Hold = 22,
         Publish = 23,
         StartDeliveries = 24,
+        Guard = 25, HoldAfterCutOff = 26,
     }
     Legacy(LegacyRunChange) { NotDelivered = 6, DownloadingOne = 11, }
 }

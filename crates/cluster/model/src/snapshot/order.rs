@@ -112,8 +112,10 @@ pub(super) const PARTS: &[(RangeInclusive<u32>, usize, Part)] = &[
     (26..=VERSION, 86, contents::snapshot::WAITING_TRANSFERS),
     (26..=VERSION, 64, transfers::snapshot::LATER_FIGURES),
     (28..=VERSION, 87, partners::snapshot::VACANCIES),
+    (28..=VERSION, 88, crate::guards::snapshot::FILES),
+    (28..=VERSION, 88, crate::guards::snapshot::SERIES),
 ];
-const PLACES: usize = 88;
+const PLACES: usize = 89;
 /// A later place is skipped while its tables are empty, so that a release without them has the same digest until they are used.
 const FIRST_PLACES: usize = 32;
 

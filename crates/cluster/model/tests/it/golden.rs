@@ -128,6 +128,7 @@ pub(crate) fn samples() -> BTreeMap<String, Command> {
     samples.extend(crate::zones::samples());
     samples.extend(crate::reserve::samples().into_iter().chain(crate::late_files::samples()));
     samples.extend(crate::expectations::samples());
+    samples.extend(crate::guards::samples());
     samples.extend(crate::shared_routes::samples());
     let mut runner = TestRunner::deterministic();
     samples.extend((0..2000).map(|_| any_command().new_tree(&mut runner).unwrap().current()));
@@ -202,6 +203,9 @@ fn steps_and_work_ends_keep_their_encoding() {
     keeps([RunChange::SetValues(values), RunChange::SkipSteps], "1401016101620107010161016215");
     keeps([flotilla_model::FileFault::UnexpectedName, flotilla_model::FileFault::UnexpectedContents], "1112");
     keeps_step(Step::Action { kind: ActionKind::Read, settings: "{}".to_owned() }, "0813027b7d");
+    keeps(RunChange::Guard(Box::new(crate::guards::numbered(7))), "190080b8992900000000000000010001000107");
+    keeps(RunChange::HoldAfterCutOff { now_ms: 300 }, "1aac02");
+    keeps_step(Step::Action { kind: ActionKind::Guard, settings: "{}".to_owned() }, "0817027b7d");
     keeps([OriginalFate::Kept, OriginalFate::Deleted], "0001");
     keeps_step(Step::Action { kind: ActionKind::Afterwards, settings: "{}".to_owned() }, "0811027b7d");
     keeps_step(Step::Action { kind: ActionKind::As2Receipt, settings: "{}".to_owned() }, "0812027b7d");

@@ -15,6 +15,7 @@
 //! | `transfer_status`, `file_names` | the state and the names of a file in the transfer log |
 //! | `arrivals` | the stored forms of receivers and undelivered files |
 //! | `as2_inbox`, `as2_outbox` | received and sent AS2 messages |
+//! | `guards` | the decisions of guards, and their memory |
 //! | `erasure` | the erasure of deleted contents |
 //! | `clock_correction` | setting the log's time back |
 //! | `reports` | monthly figures |
@@ -67,6 +68,7 @@ mod files;
 mod folders;
 mod formats;
 mod golden;
+mod guards;
 mod integrations;
 mod journal;
 mod lanes;

@@ -255,6 +255,7 @@ fn filled_completely() -> State {
     crate::approvals::fill(&mut state);
     crate::audit_evidence::fill(&mut state);
     crate::as2_inbox::fill(&mut state);
+    crate::guards::fill(&mut state);
     crate::backlog::fill(&mut state);
     crate::zones::fill(&mut state);
     // The hand-over comes last, because it closes the site.

@@ -48,7 +48,7 @@ impl ParametersPage {
 }
 
 /// Name prefixes and their subjects, in display order.
-const SUBJECTS: [(&str, &str); 21] = [
+const SUBJECTS: [(&str, &str); 22] = [
     ("Cluster.", "Cluster"),
     ("Files.", "Files"),
     ("Gateway.", "HTTPS for partners"),
@@ -66,6 +66,7 @@ const SUBJECTS: [(&str, &str); 21] = [
     ("TransferLog.", "Records"),
     ("Activity.", "Records"),
     ("Reports.", "Records"),
+    ("Guards.", "Records"),
     ("Audit.", "Records"),
     ("Tracking.", "Records"),
     ("", "Other"),

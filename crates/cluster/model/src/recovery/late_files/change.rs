@@ -98,6 +98,7 @@ pub(crate) enum LateEffect {
         failure: Option<String>,
     },
     SuspendSchedules(AccountName),
+    Remember(Box<crate::guards::LateMemory>),
 }
 
 /// A row of the transfer log, with the AS2 messages that belong to it.
@@ -161,6 +162,7 @@ impl LateChanges {
             LateKey::Transfer(id) => format!("transfer {id}"),
             LateKey::Run(id) | LateKey::Start(id) => format!("event {id}"),
             LateKey::Folder(_) => "a folder".to_owned(),
+            LateKey::Guards(_) => "the memory of guards".to_owned(),
         };
         self.0.iter().map(in_words).collect::<Vec<_>>().join(", ")
     }

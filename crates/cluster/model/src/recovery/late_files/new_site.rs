@@ -23,6 +23,8 @@ pub(super) struct Sites<'a> {
     pub(super) named_at_new: NamedPlaces,
     /// For each transfer of the old site, the new site's transfer of the same file.
     pub(super) repetitions: BTreeMap<TransferId, TransferId>,
+    /// The late transfers that resemble one which a guard of the new site has judged.
+    pub(super) judged_twice: BTreeSet<TransferId>,
     /// The accounts and checksums of the new site's other uploads, except empty ones.
     unmatched: BTreeSet<(&'a AccountName, Sha256)>,
 }
@@ -41,7 +43,8 @@ impl<'a> Sites<'a> {
     pub(super) fn new(old: &'a OldSiteState, new: &'a State, former: FormerCluster) -> Self {
         let (new_runs, named_at_new) = (RunsOfTransfers::of(new), NamedPlaces::since(new, old.promotion.promoted_ms));
         let (repetitions, unmatched) = (BTreeMap::new(), BTreeSet::new());
-        let mut sites = Self { old, new, former, new_runs, named_at_new, repetitions, unmatched };
+        let judged_twice = old.state.guards.also_judged_by(&new.guards, old.promotion.left_ms, first_own_transfer(old));
+        let mut sites = Self { old, new, former, judged_twice, new_runs, named_at_new, repetitions, unmatched };
         sites.repetitions = sites.find_repetitions();
         let matched: BTreeSet<TransferId> = sites.repetitions.values().copied().collect();
         let own = new.transfers.range(first_own_transfer(old)..).map(|(_, row)| row);

@@ -77,7 +77,9 @@ impl LatePlan {
         }
         let planner = Planner { sites: &sites, names: Names::compare(&sites), keeps_both, fetched, quarantined };
         let (runs, ends) = planner.runs_without_file();
-        let mut items = runs;
+        // The memory comes first, so that restored runs are judged with it.
+        let mut items = planner.guards();
+        items.extend(runs);
         items.extend(planner.transfers().into_iter().filter_map(|id| planner.transfer(id)));
         items.extend(planner.folders());
         let starts = planner.starts(&items);
@@ -136,6 +138,15 @@ impl<'a> Planner<'a> {
             if matches!(merge, Some(RunMerge::End(_))) { ends.extend(item) } else { runs.extend(item) }
         }
         (runs, ends)
+    }
+
+    fn guards(&self) -> Vec<LateItem> {
+        let item = |part| {
+            let (key, effect) = (LateKey::Guards(row_digest(&(), &part)), LateEffect::Remember(Box::new(part)));
+            self.item((key, 0), (&AccountName::lowest(), "the memory of guards"), || Ok((vec![effect], Vec::new())))
+        };
+        let OldSiteState { state, promotion, .. } = self.sites.old;
+        state.guards.late_parts(promotion.left_ms).into_iter().filter_map(item).collect()
     }
 
     fn folders(&self) -> Vec<LateItem> {
@@ -248,6 +259,7 @@ impl<'a> Planner<'a> {
             let is_doubled = !is_replaced && sites.has_different_results(id);
             remarks.extend(is_doubled.then_some(LateRemark::ProcessedAtBothSites));
             remarks.extend(sites.has_same_bytes(id).then_some(LateRemark::SameBytes));
+            remarks.extend(sites.judged_twice.contains(&id).then_some(LateRemark::JudgedAtBothSites));
         }
         if has_news {
             self.guard_against_repetition(id, successor, (&mut effects, &mut remarks));

@@ -90,6 +90,7 @@ impl<'a> Sites<'a> {
         let is_contested = |id: TransferId| {
             self.repetitions.contains_key(&id)
                 || self.has_same_bytes(id)
+                || self.judged_twice.contains(&id)
                 || self.own_runs_of(id).next().is_some()
                 || (self.is_late_event(old.id) && self.is_delivered_at_new(id))
         };

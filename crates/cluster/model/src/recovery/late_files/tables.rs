@@ -19,6 +19,8 @@ pub enum LateKey {
     Folder(u64),
     /// The start of a run that had to wait for its files.
     Start(EventId),
+    /// A part of the guards' memory, by its digest.
+    Guards(u64),
 }
 
 /// Something that the operator has to know about a change. Persisted: variants are only added, at the end.
@@ -42,6 +44,8 @@ pub enum LateRemark {
     DeliverySkipped,
     /// The new site has the same bytes under another name, which may be a temporary one.
     SameBytes,
+    /// A guard of the new site has judged a similar file, without knowing of this one.
+    JudgedAtBothSites,
 }
 
 /// A change that has been made. The row outlives the transfer and its files, so that a second restore does not bring them back.

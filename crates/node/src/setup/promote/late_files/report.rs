@@ -102,6 +102,9 @@ fn in_words(remark: LateRemark) -> (Option<RestoreResult>, String) {
         LateRemark::DeliverySkipped => {
             check("an operator has skipped a delivery that the old site had not begun: export the file and deliver it")
         }
+        LateRemark::JudgedAtBothSites => check(
+            "a guard of the new site has judged a file with the same contents, name, id or number: compare the two",
+        ),
         LateRemark::SameBytes => {
             check("the new site has received the same bytes under another name, so let only one of them be delivered")
         }
@@ -111,7 +114,7 @@ fn in_words(remark: LateRemark) -> (Option<RestoreResult>, String) {
 fn summary(key: LateKey, record: &LateRecord, is_quarantined: bool) -> &'static str {
     match (key, record.placed > 0, record.removed > 0) {
         (LateKey::Run(_) | LateKey::Start(_), ..) => "the run is where the old site left it",
-        (LateKey::Folder(_), ..) => "as the old site left it",
+        (LateKey::Folder(_) | LateKey::Guards(_), ..) => "as the old site left it",
         _ if is_quarantined => "in the quarantine",
         (_, true, true) => "renamed or moved",
         (_, true, false) => "in its folder",
@@ -155,7 +158,7 @@ impl RestoredItem {
         let (transfer, event) = match item.key {
             LateKey::Transfer(id) => (Some(id), new.transfers.get(&id).and_then(|row| row.standing().event)),
             LateKey::Run(id) | LateKey::Start(id) => (None, Some(id)),
-            LateKey::Folder(_) => (None, None),
+            LateKey::Folder(_) | LateKey::Guards(_) => (None, None),
         };
         let mut shown = Self {
             account: item.account.clone(),

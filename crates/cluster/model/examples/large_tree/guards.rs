@@ -1,0 +1,98 @@
+//! Measures the memory of guards, and their decisions while it is full.
+
+use std::time::Instant;
+
+use flotilla_model::{
+    AccountName, ActionKind, ChangeRun, Claim, Command, Complete, EventId, GuardCheck, GuardedFile, NodeId, Outcome,
+    RunChange, SessionId, State, Step, WorkEnd, WorkResult, WorkerId,
+};
+
+use crate::cluster::{Cluster, Failure, NOW_MS};
+use crate::resident_mb;
+
+const NODE: NodeId = NodeId(1);
+const SESSION: SessionId = SessionId(1);
+const PERIOD_MS: u64 = 30 * 86_400_000;
+/// The memory is filled by runs of this many files, which is much faster than single uploads.
+const RUN_FILES: usize = 1000;
+const DECISIONS: usize = 10_000;
+const ACCOUNTS: usize = 20;
+
+fn name(number: usize) -> String {
+    format!("in/PAIN001_20270105_{number:05}.xml")
+}
+
+/// Uploads a file, and leases its event.
+fn begin(cluster: &mut Cluster, account: &AccountName) -> Result<EventId, Failure> {
+    cluster.store(account, &name(0))?;
+    let claim = Command::Queue(Claim { node: NODE, session: SESSION, count: 1, steal_after_ms: 0, now_ms: NOW_MS });
+    let Outcome::Claimed { leases, .. } = cluster.state.apply(&claim)? else { return Err("no answer".into()) };
+    Ok(leases.first().ok_or("no event")?.0)
+}
+
+fn change(event: EventId, step: usize, change: RunChange) -> Command {
+    let (step, now_ms) = (step as u32, NOW_MS);
+    Command::Runs(ChangeRun(ChangeRun { event, attempt: 1, node: NODE, session: SESSION, step, change, now_ms }))
+}
+
+fn guard(ids: std::ops::Range<usize>, compares_contents: bool) -> RunChange {
+    let files = ids.map(|number| GuardedFile { id: Some(format!("MSG-{number}")), ..GuardedFile::default() }).collect();
+    RunChange::Guard(Box::new(GuardCheck { period_ms: PERIOD_MS, compares_contents, files, ..GuardCheck::default() }))
+}
+
+fn finish(state: &mut State, event: EventId) -> Result<(), Failure> {
+    let results = vec![WorkResult { event, attempt: 1, worker: WorkerId(1), steps: Vec::new(), end: WorkEnd::Done }];
+    state.apply(&Command::Queue(Complete { node: NODE, session: SESSION, results, now_ms: NOW_MS }))?;
+    Ok(())
+}
+
+/// Lets each account remember the ids of its share of the files. Returns the last account.
+fn fill(cluster: &mut Cluster, files: usize) -> Result<AccountName, Failure> {
+    let (runs, mut last) = (files / ACCOUNTS / RUN_FILES, None);
+    for number in 0..ACCOUNTS {
+        let account = cluster.add_account(&format!("payer{number:03}"))?;
+        let stored = (1..=RUN_FILES).map(|number| cluster.store(&account, &name(number)));
+        let select = RunChange::Select { files: stored.collect::<Result<_, _>>()?, adds: false };
+        let steps = vec![Step::Action { kind: ActionKind::Guard, settings: "{}".to_owned() }];
+        cluster.apply(&Command::put_file_route(account.clone(), steps))?;
+        let event = begin(cluster, &account)?;
+        cluster.apply(&change(event, 0, select))?;
+        for run in 0..runs {
+            cluster.state.apply(&change(event, run + 1, guard(run * RUN_FILES..(run + 1) * RUN_FILES, false)))?;
+        }
+        finish(&mut cluster.state, event)?;
+        last = Some(account);
+    }
+    Ok(last.ok_or("no account")?)
+}
+
+pub(crate) fn measure(files: usize) -> Result<(), Failure> {
+    let mut cluster = Cluster::new("1000".to_owned())?;
+    let empty_mb = resident_mb()?;
+    // The measured decisions need room too.
+    let account = fill(&mut cluster, files.saturating_sub(DECISIONS))?;
+    let (remembered, used_mb) = (cluster.state.guards.usage().files, resident_mb()? - empty_mb);
+    println!("{remembered} remembered files: {used_mb} MB, {} bytes for each", used_mb * 1_000_000 / remembered.max(1));
+    let mut times = Vec::new();
+    for number in files..files + DECISIONS {
+        let event = begin(&mut cluster, &account)?;
+        let (command, started) = (change(event, 0, guard(number..number + 1, true)), Instant::now());
+        cluster.apply(&command)?;
+        times.push(started.elapsed());
+        finish(&mut cluster.state, event)?;
+    }
+    times.sort_unstable();
+    let (median, high) = (times[DECISIONS / 2], times[DECISIONS * 99 / 100]);
+    println!("a decision on contents and id: {median:.0?} in the median, {high:.0?} in the 99th percentile");
+    let (started, mut snapshot) = (Instant::now(), Vec::new());
+    cluster.state.encode_snapshot(&mut snapshot)?;
+    println!("write a snapshot of {} MB: {:.1?}", snapshot.len() / 1_000_000, started.elapsed());
+    let (started, before) = (Instant::now(), cluster.state.guards.usage().files);
+    cluster.apply(&Command::Tick { now_ms: NOW_MS + PERIOD_MS })?;
+    println!("a tick that expires {} files: {:.1?}", before - cluster.state.guards.usage().files, started.elapsed());
+    drop(cluster);
+    let started = Instant::now();
+    let state = State::decode_snapshot(&mut snapshot.as_slice())?;
+    println!("read the snapshot, and index {} files: {:.1?}", state.guards.usage().files, started.elapsed());
+    Ok(())
+}

@@ -1,0 +1,33 @@
+//! The cut-offs that a run has yet to meet. A retry continues at its failed step and does not run the guard again, so the later deliveries
+//! check the time themselves.
+
+use super::in_utc;
+use crate::holds::{self, HoldRequest};
+use crate::queue::EventRecord;
+use crate::routes::Step;
+use crate::state::State;
+
+/// The cut-off of an earlier guard that this step would miss, if the step has files to deliver.
+///
+/// A delivery with an unknown outcome is settled first, because nobody could decide about its file.
+pub fn missed_cut_off(state: &State, event: &EventRecord, step: u32, now_ms: u64) -> Option<u64> {
+    let runs = &state.runs;
+    let cut_offs = &runs.run_notes(event.id)?.additions.get()?.cut_offs_ms;
+    let missed_ms = cut_offs.iter().copied().filter(|at_ms| *at_ms <= now_ms).max()?;
+    let delivers = event.route.steps.get(step as usize).is_some_and(Step::passes_file_on);
+    let known = runs.deliveries(event.id, step);
+    let is_open = known.delivered().count() < runs.work_files(event).len() && known.in_doubt().next().is_none();
+    // The events of several destinations check the time themselves.
+    let is_own = !runs.has_started_deliveries(event.id, step) && runs.run_failure(event.id).is_none();
+    (delivers && is_open && is_own).then_some(missed_ms)
+}
+
+/// Holds the run before this step. After a release, the missed cut-offs no longer apply.
+pub(crate) fn hold_after_cut_off(state: &mut State, event: &EventRecord, step: u32, now_ms: u64) {
+    let Some(missed_ms) = missed_cut_off(state, event, step, now_ms) else { return };
+    state.runs.change_notes(event.id, |notes| {
+        notes.additions.change(|added| added.cut_offs_ms.retain(|at_ms| *at_ms > missed_ms));
+    });
+    let reason = format!("step {} had not finished by the cut-off at {}", step + 1, in_utc(missed_ms));
+    holds::hold_run(state, event, step, &HoldRequest { reason, earlier: None, repeats_step: true });
+}

@@ -1,0 +1,85 @@
+//! Compares the files of a run with the remembered files, and with each other.
+
+use std::collections::BTreeMap;
+
+use super::decision::Judgement;
+use super::remembered::{Fingerprint, Likeness, RememberedFile};
+
+/// The earlier files that one reason names.
+const NAMED_MAX: usize = 3;
+
+/// The name without the number that a browser or a step adds to a taken name, and without the case of ASCII letters.
+fn comparable(name: &str) -> String {
+    let (stem, extension) = name.split_at(name.rfind('.').filter(|at| *at > 0).unwrap_or(name.len()));
+    let numbered = stem.strip_suffix(')').and_then(|rest| rest.rsplit_once(" ("));
+    let numbered = numbered.filter(|(_, number)| !number.is_empty() && number.bytes().all(|one| one.is_ascii_digit()));
+    format!("{}{extension}", numbered.map_or(stem, |(stem, _)| stem)).to_ascii_lowercase()
+}
+
+impl Judgement<'_> {
+    pub(super) fn find_duplicates(&mut self, index: usize) {
+        let (check, files) = (self.check, self.files);
+        let file = &files[index].file;
+        let name = check.compares_names.then(|| comparable(file.path.file_name()));
+        let id = check.files[index].id.as_deref();
+        // Empty files, such as triggers, are all alike.
+        let contents = (check.compares_contents && file.length > 0).then_some(file.sha256.0.as_slice());
+        let values = [
+            (Likeness::Contents, contents),
+            (Likeness::Name, name.as_deref().map(str::as_bytes)),
+            (Likeness::Id, id.map(str::as_bytes)),
+        ];
+        let since_ms = self.state.clock_ms().saturating_sub(check.period_ms);
+        // One earlier file often matches in several ways, and is then named once.
+        let mut likenesses: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for (likeness, value) in values {
+            let Some(value) = value else { continue };
+            let fingerprint = Fingerprint::of(&self.memory, likeness, value);
+            let earlier = self.earlier_files(fingerprint, since_ms);
+            self.claim(fingerprint, index);
+            let Some(earlier) = earlier else { continue };
+            likenesses.entry(earlier).or_default().push(match likeness {
+                Likeness::Contents => "contents".to_owned(),
+                Likeness::Name => "name".to_owned(),
+                Likeness::Id | Likeness::Number => format!("id {:?}", id.unwrap_or_default()),
+            });
+        }
+        for (earlier, words) in likenesses {
+            self.object(index, &format!("has the same {} as {earlier}", words.join(" and ")));
+        }
+    }
+
+    /// Names the files of other runs that were judged after `since_ms`, or else an earlier file of this run.
+    pub(super) fn earlier_files(&mut self, fingerprint: Fingerprint, since_ms: u64) -> Option<String> {
+        let mut rows = self.state.guards.files_with(&self.memory, fingerprint);
+        rows.retain(|row| row.event != self.event.id && row.judged_ms > since_ms);
+        // A file that has passed matters most: a held one may have been rejected.
+        rows.sort_by_key(|row| row.was_held);
+        let Some(first) = rows.first() else {
+            return self.claimed.get(&fingerprint).map(|index| format!("{} in this run", self.files[*index].file.path));
+        };
+        self.earlier_transfer.get_or_insert(first.transfer);
+        let in_words = |row: &RememberedFile| row.in_words(&self.event.account);
+        let named: Vec<String> = rows.iter().take(NAMED_MAX).map(in_words).collect();
+        Some(format!("{}{}", named.join(", "), if rows.len() > NAMED_MAX { " and further files" } else { "" }))
+    }
+
+    /// The first file of the run that has a fingerprint is remembered with it.
+    pub(super) fn claim(&mut self, fingerprint: Fingerprint, index: usize) {
+        self.claimed.entry(fingerprint).or_insert(index);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_compared_without_case_and_added_numbers() {
+        for (name, expected) in
+            [("PAY (2).XML", "pay.xml"), ("pay (12)", "pay"), ("pay (b).xml", "pay (b).xml"), ("a ().x", "a ().x")]
+        {
+            assert_eq!(comparable(name), expected);
+        }
+    }
+}

@@ -1,0 +1,58 @@
+//! The memory that `guard` steps have of earlier files, and their decisions. See `docs/design/guards.md`.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `check` | the question that a worker asks |
+//! | `decision`, `duplicates` | the answer, and its effects |
+//! | `remembered` | the files, and the index of their fingerprints |
+//! | `series`, `sequence` | usual sizes and sequence numbers |
+//! | `budget` | the counts, their limits, and expiry |
+//! | `cut_offs` | the time by which a run must deliver |
+//! | `late` | the memory that an old site has gained after its reserve's last entry |
+//! | `command`, `snapshot` | the operator's command; the tables in a snapshot |
+
+mod budget;
+mod check;
+mod command;
+mod cut_offs;
+mod decision;
+mod duplicates;
+mod late;
+mod remembered;
+mod sequence;
+mod series;
+pub(crate) mod snapshot;
+
+use crate::names::AccountName;
+use crate::ordered_map::{OrderedMap, OrderedSet};
+use crate::table::Table;
+
+pub(crate) use budget::{EXPIRED_PER_TICK, guard_violation};
+pub use budget::{GuardBudget, MemoryUsage};
+pub use check::{GuardCheck, GuardMemory, GuardedFile, NumberRange};
+pub use command::GuardCommand;
+pub(crate) use cut_offs::hold_after_cut_off;
+pub use cut_offs::missed_cut_off;
+pub(crate) use decision::decide;
+pub use decision::{blind_spots, may_be_early};
+pub(crate) use late::LateMemory;
+pub use series::{GuardSeries, SeriesKey};
+
+/// The memory of all guards.
+#[derive(Clone, Default)]
+pub struct Guards {
+    /// In the order of their expiry. Each row is a packed `RememberedFile`.
+    files: Table<remembered::Slot, Box<[u8]>>,
+    series: Table<SeriesKey, GuardSeries>,
+    // Derived from the tables.
+    by_fingerprint: OrderedMap<(remembered::Fingerprint, remembered::Slot), (), 64>,
+    series_by_expiry: OrderedSet<(u64, SeriesKey)>,
+    entries_of_accounts: OrderedMap<AccountName, u64>,
+    usage_of_memories: OrderedMap<GuardMemory, MemoryUsage>,
+}
+
+/// A time for the reason of a hold.
+fn in_utc(at_ms: u64) -> String {
+    let at = i64::try_from(at_ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
+    at.unwrap_or(jiff::Timestamp::MAX).strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
+}

@@ -1,0 +1,7 @@
+//! The stored tables of the guards.
+
+use crate::snapshot::{Part, table_part};
+
+pub(crate) const FILES: Part =
+    Part { index: |state| state.guards.rebuild_indexes(), ..table_part!(positional, |state| state.guards.files) };
+pub(crate) const SERIES: Part = table_part!(always_named, |state| state.guards.series);
