@@ -145,6 +145,18 @@ fn table_of(rows: &[TransferView]) -> Table {
     Table::new(header, rows.iter().map(line)).followed_by(heading).followed_by(reasons)
 }
 
+/// The table of destinations and an empty line, if there are any.
+fn destinations(row: &TransferView) -> String {
+    if row.destinations.is_empty() {
+        return String::new();
+    }
+    let lines = row.destinations.iter().map(|one| {
+        let (attempts, reason) = (one.attempts.to_string(), or_dash(one.reason.as_ref()));
+        [one.title(), one.shown_state(), attempts, or_dash(one.at), or_dash(one.event), one.shown_paths(), reason]
+    });
+    format!("{}\n\n", table(["destination", "state", "attempts", "time", "event", "name there", "reason"], lines))
+}
+
 fn one(row: &TransferView) -> String {
     let steps = row.steps.iter().map(|step| {
         [
@@ -199,6 +211,7 @@ fn one(row: &TransferView) -> String {
         or_dash(row.worker_node),
         row.trace,
         facts.chain(names).chain(messages).chain(downloads).collect::<String>(),
-        table(["step", "attempt", "node/worker", "started", "took", "result", "detail"], steps)
+        destinations(row)
+            + &table(["step", "attempt", "node/worker", "started", "took", "result", "detail"], steps).to_string()
     )
 }

@@ -123,7 +123,10 @@ async fn warn_of_sent_files(client: &Client, operation: &Operation, ids: &[u64])
 
 fn may_have_sent(event: &EventView) -> bool {
     let is_send = |step| serde_json::to_value(step).is_ok_and(|step| step["type"] == "send");
-    event.kind.starts_with("file.scheduled.") && event.steps.iter().take(event.next_step as usize + 1).any(is_send)
+    let is_scheduled = event.kind.starts_with("file.scheduled.")
+        || (event.destination.is_some()
+            && event.steps.first().is_some_and(|step| step.as_change().kind() == "schedule"));
+    is_scheduled && event.steps.iter().take(event.next_step as usize + 1).any(is_send)
 }
 
 /// Changes events in as many requests as needed and prints the results. Fails if any event was refused or the command stopped early.

@@ -13,11 +13,14 @@ const DATA_BYTES_MAX: usize = 16 << 10;
 pub(super) fn text(event: &EventView) -> String {
     let about = match (&event.path, event.transfer) {
         (Some(path), Some(transfer)) => format!("{path} ({}), transfer {transfer}", bytes(event.size_bytes)),
+        _ if event.destination.is_some() => "several files".to_owned(),
         _ => format!("{} of data", bytes(event.size_bytes)),
     };
     let facts = [
         ("event", Some(format!("{}, {} of {}", event.id, event.kind, event.account))),
         ("about", Some(about)),
+        ("destination", event.destination.clone()),
+        ("started by", event.started_by.map(|run| format!("event {run}"))),
         ("state", Some(state(event))),
         ("reason", event.reason.clone()),
         ("lane", Some(format!("{}, priority {}", event.lane, event.priority))),

@@ -28,6 +28,12 @@ pub struct EventView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub transfer: Option<TransferId>,
+    /// Set if the event delivers files to one destination: its name. `path` and `transfer` are set if there is one file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub destination: Option<String>,
+    /// The event whose step has started this delivery, and waits for it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub started_by: Option<u64>,
     /// Events with the same account and key run in order, one at a time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ordering_key: Option<String>,

@@ -42,6 +42,7 @@ mod change_description;
 mod clock;
 mod cluster;
 mod configuration;
+mod destination;
 mod doctor;
 mod dry_run;
 mod encryption;
@@ -138,6 +139,7 @@ pub use configuration::{
     ALL_ITEMS, ConfigurationExport, ConfigurationFile, ConfigurationReport, ConfigurationRequest, ExportQuery,
     ItemAction, ItemChange, KeyChange, ManualChangeView,
 };
+pub use destination::DestinationView;
 pub use doctor::{Diagnosis, DoctorQuery, Finding, FindingLevel};
 pub use dry_run::{DryRun, DryRunRequest, DryStep};
 pub use encryption::{DataKeyState, DataKeyView, EncryptionView, StoredAmount};

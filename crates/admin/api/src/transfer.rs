@@ -69,6 +69,9 @@ pub struct TransferView {
     pub steps: Vec<StepRunView>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
+    /// The state of the file at each site, AS2 partner and account to which a step delivers it. Returned for a single transfer only.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub destinations: Vec<crate::DestinationView>,
     /// Complete downloads of the file, under any name. Returned for a single transfer only.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deliveries: Vec<DeliveryView>,

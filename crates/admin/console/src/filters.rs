@@ -84,6 +84,7 @@ pub(super) fn event_kind(kind: &str, _: &dyn Values) -> askama::Result<String> {
     Ok(match (kind.strip_prefix(KindPattern::SCHEDULE), kind.strip_prefix(KindPattern::NAMED_ROUTE)) {
         (Some(name), _) => format!("schedule {name}"),
         (_, Some(name)) => format!("a file arrives: {name}"),
+        _ if kind == EventKind::DELIVERY => "a delivery".to_owned(),
         _ if kind == EventKind::FILE_RECEIVED => "a file arrives".to_owned(),
         _ => kind.to_owned(),
     })

@@ -94,3 +94,14 @@ impl Tone for TransferView {
         }
     }
 }
+
+impl Tone for flotilla_api::DestinationView {
+    fn tone(&self) -> &'static str {
+        match self.state.as_str() {
+            "delivered" => "ok",
+            "in-progress" => "busy",
+            "given-up" => "warn",
+            _ => "bad",
+        }
+    }
+}

@@ -30,6 +30,9 @@ impl OrderError {
 /// Until the upgrade is finished, refuses settings that nodes of the previous release cannot read.
 pub fn check_release(change: &StepChange, formats: Release) -> Result<(), SettingError> {
     change.declaration().check_release(formats)?;
+    if let StepChange::Send(step) = change {
+        step.check_release_of_destinations(formats)?;
+    }
     if change.is_basic() || formats.has(Feature::PartnerOptions) {
         return Ok(());
     }
@@ -60,6 +63,7 @@ pub fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), OrderError>
             "when" if position > 0 || !kind.is_of_files() => "can only be the first step of a route for files",
             "on-failure" if has_branch => "can appear only once",
             "on-failure" if position == 0 || position + 1 == steps.len() => "needs steps before and after it",
+            _ if has_branch && step.has_several_destinations() => "can have only one destination after on-failure",
             _ if has_branch && next.differ() => {
                 "cannot follow on-failure: a retry has to find the files of the failed step. Move them to another account, and let its route do that"
             }
@@ -106,6 +110,9 @@ pub fn check_references(state: &State, change: &StepChange) -> Result<(), Settin
 pub fn references(change: &StepChange) -> Vec<Reference> {
     let mut all = Reference::all_in(change.kind(), &change.all_fields());
     all.retain(|reference| reference.partner_value().is_none());
+    if matches!(change, StepChange::Send(step) if step.has_several_destinations()) {
+        all.retain(|reference| !reference.name.is_empty());
+    }
     all
 }
 

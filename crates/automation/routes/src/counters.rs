@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 
 use flotilla_model::{AccountName, State, routes};
 
-use crate::{Naming, StepChange};
+use crate::Naming;
+use crate::destinations::single_steps;
 
 const DAY_MS: u64 = 86_400_000;
 /// Even a rarely used counter skips a tenth of its range, up to this limit.
@@ -46,7 +47,7 @@ pub fn counter_gaps(state: &State, now_ms: u64, chosen: Option<u64>) -> Vec<Coun
         .flat_map(|row| routes::accounts_of_route(state, row).map(move |account| (account, &row.route)));
     for (account, route) in routes.chain(shared) {
         let steps = crate::steps_for_partner(state, account, &route.steps);
-        for pattern in steps.iter().filter_map(StepChange::of).filter_map(|step| Naming::of(&step, 1).counter()) {
+        for pattern in steps.iter().flat_map(single_steps).filter_map(|step| Naming::of(&step, 1).counter()) {
             counters.entry((account.clone(), pattern)).or_insert(0);
         }
     }

@@ -13,6 +13,7 @@
 //! | `retention` | the files that a deleting schedule would delete |
 //! | `counters` | the values of `{counter}` after a restore |
 //! | `selection` | the files of `select` and `wait-for` |
+//! | `destinations` | a `send` step with several destinations |
 //! | `send_order` | the events that a `send` to a site with `in_order` waits for |
 //! | `fetching` | markers, and the folder for fetched files |
 //! | `converting` | the place of `convert` in a route |
@@ -31,6 +32,7 @@ mod converting;
 mod counters;
 mod cron_lines;
 mod deadlines;
+mod destinations;
 mod expectations;
 mod fetching;
 mod firings;
@@ -76,7 +78,7 @@ pub use recipients::{audience_warnings, is_partner_address};
 pub use retention::{Deletions, deletions};
 pub use schedule::{Times, repeats_files};
 pub use selection::{SELECTED_MAX, Selection, awaited, matches_any, selected};
-pub use send_order::{SendWait, wait_before_send};
+pub use send_order::{SendWait, wait_before_numbering, wait_before_send};
 pub use sharing::{colliding_partners, hiding_warning, replaces_across_partners, takes_all_files_of};
 pub use steps::{
     Deletes, InTest, MenuEntry, MenuGroup, NextFiles, StepEffects, StepKind, StepView, settings_of_kind, step_of,

@@ -29,12 +29,46 @@ pub fn wait_before_send(state: &State, event: &EventRecord, site: &str, now_ms: 
         return None;
     }
     let mut known = HashMap::new();
-    let earlier = state.queue.events().range(EventId(0)..event.id);
-    let mut ahead =
-        earlier.filter(|other| other.account == event.account && may_have_files(state, other)).filter(|other| {
-            let step = state.runs.run_failure(other.id).map_or(other.next_step, |failure| failure.progress.step);
-            *known.entry((Arc::as_ptr(&other.route), step)).or_insert_with(|| sends_to(state, other, step, site))
-        });
+    // A delivery has the place of its run, although its own number is higher.
+    let with_deliveries = |other| {
+        let deliveries = state.runs.awaited_deliveries(other).into_iter();
+        deliveries.filter(|id| *id > event.run_id()).filter_map(|id| state.queue.events().get(&id)).chain([other])
+    };
+    let ahead = earlier_events(state, event).flat_map(with_deliveries).filter(|other| {
+        let step = first_open_step(state, other);
+        *known.entry((Arc::as_ptr(&other.route), step)).or_insert_with(|| sends_to(state, other, step, site, |_| true))
+    });
+    wait_behind_events(ahead, site, now_ms)
+}
+
+/// Like [`wait_before_send`], for a step with several destinations that is about to number its files. The step waits only until earlier
+/// ones have their numbers, and never for the site.
+pub fn wait_before_numbering(state: &State, event: &EventRecord, site: &str, now_ms: u64) -> Option<SendWait> {
+    let mut known = HashMap::new();
+    let ahead = earlier_events(state, event).filter(|other| {
+        let step = first_open_step(state, other);
+        let sends = || sends_to(state, other, step, site, Step::has_several_destinations);
+        *known.entry((Arc::as_ptr(&other.route), step)).or_insert_with(sends)
+    });
+    wait_behind_events(ahead, site, now_ms)
+}
+
+fn earlier_events<'a>(state: &'a State, event: &'a EventRecord) -> impl Iterator<Item = &'a EventRecord> {
+    let earlier = state.queue.events().range(EventId(0)..event.run_id());
+    earlier.filter(move |other| other.account == event.account && may_have_files(state, other))
+}
+
+/// The first step that the event itself still has to carry out.
+fn first_open_step(state: &State, event: &EventRecord) -> u32 {
+    let step = state.runs.run_failure(event.id).map_or(event.next_step, |failure| failure.progress.step);
+    step + u32::from(state.runs.has_started_deliveries(event.id, step))
+}
+
+fn wait_behind_events<'a>(
+    mut ahead: impl Iterator<Item = &'a EventRecord>,
+    site: &str,
+    now_ms: u64,
+) -> Option<SendWait> {
     let first = ahead.next()?;
     let place = 1 + ahead.take(COUNTED_MAX).count() as u64;
     let advice = match first.state {
@@ -56,12 +90,12 @@ fn may_have_files(state: &State, event: &EventRecord) -> bool {
 }
 
 /// Whether the event reaches a `send` to the site from this step on, without a failure and without waiting for other files.
-fn sends_to(state: &State, event: &EventRecord, first_step: u32, site: &str) -> bool {
+fn sends_to(state: &State, event: &EventRecord, first_step: u32, site: &str, counts: fn(&Step) -> bool) -> bool {
     let normal = event.route.steps.iter().take_while(|step| **step != Step::OnFailure);
     let reached = normal.skip(first_step as usize).take_while(|step| step.kind() != "wait-for");
-    reached.filter(|step| step.kind() == "send").filter_map(StepChange::of).any(|change| {
+    reached.filter(|step| step.kind() == "send" && counts(step)).filter_map(StepChange::of).any(|change| {
         let change = for_partner(state, &event.account, &change).unwrap_or(change);
-        matches!(change, StepChange::Send(send) if send.site == site)
+        matches!(change, StepChange::Send(send) if send.site == site || send.sites.iter().any(|other| other == site))
     })
 }
 

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use flotilla_model::{AccountName, KindPattern, Selector, State, Step};
 
+use crate::destinations::single_steps;
 use crate::partner::PARTNER;
 use crate::steps::StepTarget;
 use crate::{NextFiles, StepChange, may_use_partner, steps_for_partner};
@@ -49,8 +50,7 @@ pub fn hiding_warning(own: (&KindPattern, &[Step]), (kind, steps): (&KindPattern
 pub fn replaces_across_partners(steps: &[Step]) -> Option<usize> {
     let is_distinct = |pattern: &str| DISTINCT.iter().any(|placeholder| pattern.contains(placeholder));
     let mut has_distinct_name = false;
-    steps.iter().position(|step| {
-        let Some(step) = StepChange::of(step) else { return false };
+    let mut is_replacing = |step: &StepChange| {
         let Some(StepTarget { account, site, folder, name, replaces }) = step.declaration().target() else {
             return false;
         };
@@ -62,7 +62,8 @@ pub fn replaces_across_partners(steps: &[Step]) -> Option<usize> {
             has_distinct_name = is_named_apart;
         }
         replaces && is_common && !is_named_apart && !folder.is_some_and(is_distinct)
-    })
+    };
+    steps.iter().position(|step| single_steps(step).iter().any(&mut is_replacing))
 }
 
 /// Finds two accounts whose files replace each other because the values that should keep them apart are equal. Returns the position of the

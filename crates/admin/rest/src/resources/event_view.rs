@@ -15,15 +15,20 @@ pub(super) fn describe(state: &State, row: &EventRecord) -> EventView {
         EventState::Leased(lease) => Some(lease),
         _ => None,
     };
+    let delivered = state.runs.files().get(&row.id).filter(|files| files.len() == 1 && row.delivery().is_some());
+    let file = row.file().or(delivered.map(|files| &files[0].file));
+    let data = row.data().filter(|_| row.delivery().is_none());
     EventView {
         id: row.id,
         kind: row.kind.name().to_owned(),
         account: row.account.to_string(),
         lane: state.queue.lanes().get(&row.lane).map(|lane| lane.name.to_string()).unwrap_or_default(),
         priority: row.priority.value(),
-        path: row.file().map(|file| file.path.to_string()),
-        size_bytes: row.file().map_or_else(|| row.data().map_or(0, Payload::clear_length), |file| file.length),
-        transfer: row.file().map(|file| file.transfer),
+        path: file.map(|file| file.path.to_string()),
+        size_bytes: file.map_or_else(|| data.map_or(0, Payload::clear_length), |file| file.length),
+        transfer: file.map(|file| file.transfer),
+        destination: row.delivery().map(|origin| origin.destination.name.clone()),
+        started_by: row.delivery().and_then(|origin| origin.run).map(|run| run.0),
         ordering_key: row.ordering_key().map(ToString::to_string),
         expires_at: row.expires_ms().map(from_ms),
         trace: row.options.as_ref().and_then(|options| options.trace_id).map(|id| format!("{id:032x}")),
@@ -58,7 +63,7 @@ pub(super) fn describe_in_full(
     let transfer = row.file().and_then(|file| state.transfers.get(&file.transfer));
     let runs = transfer.map_or(row.steps(), |transfer| &transfer.steps);
     let mut view = EventView { runs: runs.iter().map(transfers::describe_run).collect(), ..describe(state, row) };
-    if let Some(data) = row.data() {
+    if let Some(data) = row.data().filter(|_| row.delivery().is_none()) {
         let unreadable = |error| ApiError::internal(format!("the data of event {} cannot be read: {error}", row.id));
         let data = data.open(keys).map_err(unreadable)?;
         let text = std::str::from_utf8(&data).ok();

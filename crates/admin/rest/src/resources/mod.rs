@@ -12,7 +12,7 @@
 //! | `route_test` | the test of a route on a copy |
 //! | `expectations`, `deadlines` | expected files |
 //! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
-//! | `transfers`, `transfer_filter`, `transfer_export`, `activity`, `receipts`, `audit`, `audit_evidence`, `tracking`, `server_log`, `changes` | logs and feeds |
+//! | `transfers`, `transfer_filter`, `destinations`, `transfer_export`, `activity`, `receipts`, `audit`, `audit_evidence`, `tracking`, `server_log`, `changes` | logs and feeds |
 //! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | the users of this API |
 //! | `cluster`, `clock`, `servers`, `member_zone`, `primary`, `reserve`, `old_site`, `late_files`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters`, `configuration` | members and settings |
 //! | `certificates`, `certificate_details`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret`, `encryption` | keys and trust |
@@ -45,6 +45,7 @@ pub mod cluster;
 mod configuration;
 pub mod deadlines;
 mod description;
+mod destinations;
 pub mod doctor;
 pub mod dry_run;
 mod edge_keys;

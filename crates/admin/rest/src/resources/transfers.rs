@@ -131,7 +131,9 @@ pub async fn show(
     let row = visible.row();
     let names = visible_names(row, &scope).map(describe_name).collect();
     let as2_messages = super::receipts::as2_messages(&state, *id, &scope);
-    let (view, blob) = (TransferView { names, as2_messages, ..describe(&state, &visible, &scope) }, row.blob);
+    let destinations = super::destinations::describe_all(&state, &visible, &scope);
+    let (view, blob) =
+        (TransferView { destinations, names, as2_messages, ..describe(&state, &visible, &scope) }, row.blob);
     let found = move || {
         let deliveries =
             state.tracking.activity().values().filter(|done| done.fetched == Some(blob) && scope.covers(&done.account));
@@ -232,6 +234,7 @@ fn describe_row(row: &Transfer) -> TransferView {
         worker: row.worker.map(|(_, worker)| worker.0),
         steps: row.steps.iter().map(describe_run).collect(),
         failure: standing.failure.map(str::to_owned),
+        destinations: Vec::new(),
         deliveries: Vec::new(),
         names: Vec::new(),
         as2_messages: Vec::new(),

@@ -13,12 +13,22 @@ use crate::{MenuGroup, Naming, NamingError, NextFiles, StepEffects, StepKind, is
 /// Limited because the wait blocks a worker.
 const STABLE_MS_MAX: u64 = 600_000;
 
-/// Delivers each file to a site, or as a message to an AS2 partner.
+/// Delivers each file to a site, or as a message to an AS2 partner. With several destinations, each has its own state and retries.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct SendStep {
-    /// Required. Name of the site or AS2 partner.
+    /// Required, unless `sites` is set. Name of the site or AS2 partner.
     pub site: String,
+    /// More sites or AS2 partners. No destination waits for another.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub sites: Vec<String>,
+    /// Accounts that also get the files, each as a destination of its own.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub accounts: Vec<String>,
+    /// `DESTINATION=FOLDER` for each destination that does not use `folder`. Supports placeholders.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(format = "site-folder-template")]
+    pub folders: Vec<String>,
     /// Supports placeholders. Default: the site's own folder.
     #[schema(format = "site-folder-template")]
     pub folder: Option<String>,
@@ -35,14 +45,17 @@ impl SendStep {
         can_end_in_doubt: true,
         menu: MenuGroup::Deliver.entry(1, "Send to a site"),
         verb: "Send",
-        sentence: " to [site:{}|…][folder:, folder {}][name:, as {}]",
-        usual_settings: &["site", "folder"],
+        sentence: " to [site:{}|…][sites: and {}][accounts:, and to the accounts {}][folder:, folder {}][folders:, with the folders {}][name:, as {}]",
+        usual_settings: &["site", "sites", "folder"],
         ..StepKind::USUAL
     };
 }
 
 impl Declaration for SendStep {
     fn check_references(&self, state: &State) -> Option<Result<(), SettingError>> {
+        if self.has_several_destinations() {
+            return Some(self.check_references_of_destinations(state));
+        }
         let problem = |field, text| Err(SettingError::new(field, format!("{} is an AS2 partner: {text}", self.site)));
         let has_folder = self.name.as_ref().is_some_and(|name| name.contains('/'));
         is_as2_partner(state, &self.site).then(|| match (&self.folder, has_folder, self.replaces) {
@@ -63,6 +76,9 @@ impl Declaration for SendStep {
     }
 
     fn dry_run(&self, run: &Rehearsal<'_>) -> Result<Planned, NamingError> {
+        if self.has_several_destinations() {
+            return self.dry_run_of_destinations(run);
+        }
         Ok(run.on_results(match is_as2_partner(run.state, &self.site) {
             true => format!("sends {{files}} to {} over AS2", self.site),
             false => format!("delivers {{files}} to {}", self.site),

@@ -84,6 +84,11 @@ fn check(change: &StepChange) -> Result<(), SettingError> {
     if values.to_string().len() > SETTINGS_BYTES_MAX {
         return Err(SettingError::new("type", format!("a step's settings must not exceed {SETTINGS_BYTES_MAX} bytes")));
     }
+    if let StepChange::Send(step) = change
+        && (step.has_several_destinations() || !step.folders.is_empty())
+    {
+        return step.check_destinations();
+    }
     let filled = with_example_values(change)?;
     crate::checker::check_expandable(change.kind(), &values)?;
     filled.declaration().check()?;

@@ -8,6 +8,7 @@
 //! | `transform` | `compress`, `decompress`, OpenPGP, and commands that return files |
 //! | `convert` | character sets, line endings and records |
 //! | `send`, `fetch` | transfers to and from sites |
+//! | `destinations` | `send` with several destinations |
 //! | `as2`, `as2_receipt` | `send` to an AS2 partner; our asynchronous receipts for its messages |
 //! | `proposals` | a step's commands to the log |
 //! | `partner` | the partner's own values in a step |
@@ -19,6 +20,7 @@ mod afterwards;
 mod as2;
 mod as2_receipt;
 mod convert;
+mod destinations;
 mod faults;
 mod fetch;
 mod file_space;
@@ -88,6 +90,9 @@ impl<'a> StepRun<'a> {
             return report;
         }
         self.check_partner_values(step)?;
+        if step.has_several_destinations() {
+            return Box::pin(self.send_to_each(step)).await;
+        }
         if matches!(step, Step::Action { kind: ActionKind::As2Receipt, .. }) {
             return self.send_as2_receipt().await;
         }

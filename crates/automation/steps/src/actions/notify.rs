@@ -107,7 +107,7 @@ impl StepRun<'_> {
         let is_own_site =
             |site: &str| site.starts_with("{partner.") || settings.site().is_some_and(|own| own.as_str() == site);
         let hands_over = |step: &Step| match StepChange::of(step) {
-            Some(StepChange::Send(send)) => is_own_site(&send.site),
+            Some(StepChange::Send(send)) => is_own_site(&send.site) || send.sites.iter().any(|site| is_own_site(site)),
             _ => !is_own_contact && step.target_account().is_some(),
         };
         self.files.iter().all(|one| {

@@ -41,6 +41,7 @@ impl StepRun<'_> {
         let change = self.with_partner_values(step, settings_of(step)?)?;
         // Some steps have checks that need the node's clients.
         match &change {
+            StepChange::Send(send) if step.has_several_destinations() => return self.test_each(&change, send).await,
             StepChange::Send(send) => return self.test_send(&change, send).await,
             StepChange::Fetch(fetch) => return self.test_fetch(fetch).await,
             StepChange::Notify(notify) => {
@@ -74,7 +75,7 @@ impl StepRun<'_> {
         Ok(Tested::new(TestedStepOutcome::Simulated, format!("only in the copy: {report}")))
     }
 
-    async fn test_send(&self, change: &StepChange, step: &SendStep) -> Result<Tested, StepFailure> {
+    pub(super) async fn test_send(&self, change: &StepChange, step: &SendStep) -> Result<Tested, StepFailure> {
         self.take_numbers(Naming::of(change, self.files.len())).await?;
         let paths = self.paths(change).await?;
         if self.sends_as2(step) {

@@ -94,14 +94,14 @@ impl Choices {
     pub(super) fn list_for(&self, step: &str, setting: &str) -> Option<NameList<'_>> {
         let new_key = Some(("/console/new-key", "Add a key"));
         let (kind, partners, add) = match (step, setting) {
-            ("send", "site") => (DESTINATION, Some(PARTNERS_SITE), Some(("/console/new-site", "Add a site"))),
+            ("send", "site" | "sites") => (DESTINATION, Some(PARTNERS_SITE), Some(("/console/new-site", "Add a site"))),
             (_, "site") => (Integration::SITE, Some(PARTNERS_SITE), Some(("/console/new-site", "Add a site"))),
             ("encrypt", "to") | (_, "signed_by") => (Integration::PGP_KEY, Some(PARTNERS_KEY), new_key),
             ("sign", "key") | (_, "keys" | "sign_with") => (OUR_KEY, None, new_key),
             (_, "scanner") => (Integration::SCANNER, None, Some(("/console/services/scanner", "Add a scanner"))),
             (_, "mail") => (Integration::MAIL, None, Some(("/console/services/mail", "Add a mail server"))),
             (_, "calendar") => (Integration::CALENDAR, None, Some(("/console/services/calendar", "Add a calendar"))),
-            (_, "account") => (ACCOUNT, None, None),
+            (_, "account" | "accounts") => (ACCOUNT, None, None),
             _ => return None,
         };
         Some(NameList { names: self.names(kind), partners, add })

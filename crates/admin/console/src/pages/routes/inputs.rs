@@ -134,7 +134,11 @@ impl StepInput {
             if is_multiple { self.value.split(',').map(str::trim).collect() } else { vec![self.value.as_str()] };
         self.lists = chosen.iter().map(|chosen| list(empty, options(), chosen)).collect();
         if is_multiple && !self.value.is_empty() && options().count() > chosen.len() {
-            self.lists.push(list("No further key", options(), ""));
+            self.lists.push(list(
+                if matches!(self.setting.as_str(), "sites" | "accounts") { "No more" } else { "No further key" },
+                options(),
+                "",
+            ));
         }
         self.control = Control::Lists;
         self.help.clear();

@@ -10,6 +10,8 @@ pub(super) fn label(kind: &str, name: &str) -> String {
     let known = match (kind, name) {
         ("rename", "name") => "New name",
         ("send" | "fetch", "folder") => "Folder at the site",
+        ("send", "sites") => "More sites",
+        ("send", "folders") => "Folders of single destinations",
         ("afterwards", "folder") => "Folder for what is kept",
         ("convert", "from") => "From character set",
         ("convert", "to") => "To character set",
@@ -88,7 +90,7 @@ pub(super) fn value_in_words(name: &str, value: &str) -> String {
     };
     match name {
         "days" => Weekdays::parse(value).map_or_else(|| value.to_owned(), Weekdays::in_words),
-        "to" | "keys" | "signed_by" | "names" | "metadata" => {
+        "sites" | "accounts" | "to" | "keys" | "signed_by" | "names" | "metadata" => {
             value.split([',', '\n']).map(one).collect::<Vec<_>>().join(", ")
         }
         "arguments" => value.lines().map(argument_in_words).collect::<Vec<_>>().join(" "),

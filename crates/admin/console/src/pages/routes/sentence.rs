@@ -46,6 +46,8 @@ impl Sentence {
                 None => rest += absent,
             }
         }
+        // A `send` step may have `sites` without a `site`.
+        let rest = rest.replacen(" to … and ", " to ", 1);
         let detail = |(name, value): (&String, &String)| match value.as_str() {
             "true" => label(kind, name),
             _ => format!("{}: {}", label(kind, name), value_in_words(name, value)),

@@ -129,6 +129,7 @@ impl DraftStep {
         }
         let fields = settings_of_kind(&self.kind).into_iter().flat_map(|settings| settings.fields);
         let required = fields.filter(|field| field.help.starts_with("Required") && is_empty(&field.name));
+        let required = required.filter(|field| field.name != "site" || is_empty("sites"));
         missing.extend(required.map(|field| SettingError::new(&field.name, "a value is required")));
         missing
     }

@@ -81,11 +81,15 @@ impl StepRun<'_> {
         Ok(answer?)
     }
 
-    /// At a site with `in_order`, the account's events send their files in the order of their numbers.
-    pub(super) async fn wait_for_earlier_events(&self, site: &str) -> Result<(), StepFailure> {
+    pub(super) fn is_in_order(&self, site: &str) -> bool {
         let service =
             IntegrationName::parse(site).ok().and_then(|name| Service::of(self.state().integrations.get(&name)?));
-        if !matches!(service, Some(Service::Site(settings)) if settings.in_order) {
+        matches!(service, Some(Service::Site(settings)) if settings.in_order)
+    }
+
+    /// At a site with `in_order`, the account's events send their files in the order of their numbers.
+    pub(super) async fn wait_for_earlier_events(&self, site: &str) -> Result<(), StepFailure> {
+        if !self.is_in_order(site) {
             return Ok(());
         }
         let (event, site) = (Arc::clone(&self.work.event), site.to_owned());
