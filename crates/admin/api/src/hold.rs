@@ -1,0 +1,114 @@
+//! Held files, and the decisions about them.
+
+use flotilla_model::EventId;
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// One stop of a run until a person releases or rejects it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct HoldView {
+    /// The event to release or reject.
+    pub event: u64,
+    /// Identifies the hold among those of its event.
+    pub attempt: u32,
+    /// The index of the step that has held the run, starting at 0.
+    pub step: u32,
+    pub reason: String,
+    pub since: Timestamp,
+    /// The file that this one seems to repeat, or should have followed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub earlier: Option<EarlierFileView>,
+    /// Absent while the file is held.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub decision: Option<HoldDecisionView>,
+}
+
+/// The earlier file of a hold.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct EarlierFileView {
+    pub transfer: u64,
+    /// Whether the transfer log still has the transfer.
+    pub is_in_log: bool,
+    /// Absent if the transfer has left the log, or belongs to another account.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub path: Option<String>,
+}
+
+impl EarlierFileView {
+    /// Such as `transfer 17 (in/pay.xml)`.
+    pub fn in_words(&self) -> String {
+        match &self.path {
+            Some(path) => format!("transfer {} ({path})", self.transfer),
+            None if self.is_in_log => format!("transfer {} (of another account)", self.transfer),
+            None => format!("transfer {} (no longer in the log)", self.transfer),
+        }
+    }
+}
+
+/// The end of a hold.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct HoldDecisionView {
+    /// `released` or `rejected`.
+    pub outcome: String,
+    pub by: String,
+    /// The second administrator, under four eyes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub approved_by: Option<String>,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub comment: String,
+    pub at: Timestamp,
+}
+
+impl HoldDecisionView {
+    /// Such as `by ann, approved by bob: the payer has confirmed it`.
+    pub fn in_words(&self) -> String {
+        let approval = self.approved_by.as_ref().map(|names| format!(", approved by {names}")).unwrap_or_default();
+        let separator = if self.comment.is_empty() { "" } else { ": " };
+        format!("by {}{approval}{separator}{}", self.by, self.comment)
+    }
+}
+
+/// The files that a decision about an event concerns.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct HeldFilesView {
+    /// The number of transfers.
+    pub count: u64,
+    /// The first 100 of them that the transfer log has.
+    pub items: Vec<HeldFileView>,
+}
+
+/// One transfer of a held event.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct HeldFileView {
+    pub transfer: u64,
+    pub path: String,
+}
+
+/// Body of `POST events/ID/operations/release` and `…/reject`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct DecideRequest {
+    /// One line of at most 1,000 bytes, for the audit log and the transfer. Partners do not see it.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub comment: String,
+    /// The `attempt` of the hold that you have reviewed. The request is refused if the event has been held again since. Default: the
+    /// present hold.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub attempt: Option<u32>,
+}
+
+/// Body of `POST events/operations/release` and `…/reject`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DecideManyRequest {
+    #[schema(value_type = Vec<u64>)]
+    pub ids: Vec<EventId>,
+    /// One line of at most 1,000 bytes, for the audit log and the transfers. Partners do not see it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub comment: String,
+    /// For each id, the `attempt` of the hold that you have reviewed. An event that has been held again since is refused. Default: the
+    /// present holds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub attempts: Option<Vec<u32>>,
+}

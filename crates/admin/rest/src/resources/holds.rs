@@ -1,0 +1,181 @@
+//! Held files: `events/…/operations/release` and `…/reject`, and the holds in events, transfers, reports and deadlines.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use actix_web::web;
+use flotilla_api::{
+    DecideManyRequest, DecideRequest, EarlierFileView, HeldFileView, HeldFilesView, HoldDecisionView, HoldView, from_ms,
+};
+use flotilla_model::{
+    AccountName, DecisionRequest, EventAction, EventId, EventRecord, Hold, State, Transfer, TransferId, holds,
+};
+
+use super::event_operations::{ManyDone, OneDone, change_many, change_one};
+use crate::Admin;
+use crate::error::ApiError;
+use crate::interface::Routes;
+use crate::problems::Code;
+use crate::server::{Body, OperateOf};
+
+/// The number of files that a held event lists.
+const LISTED_MAX: usize = 100;
+
+/// Adds the operations to the chapter of events.
+pub(super) fn add(routes: &mut Routes) {
+    let release = "The run continues after the step that has held it, with all its files.";
+    let reject = "The run ends as failed, without its `on-failure` steps. Its files stay where they are.";
+    routes
+        .post("/events/operations/release", release_many)
+        .named("releaseEvents", "Releases held events")
+        .explained(release);
+    routes
+        .post("/events/operations/reject", reject_many)
+        .named("rejectEvents", "Rejects held events")
+        .explained(reject);
+    routes
+        .post("/events/{id}/operations/release", release_one)
+        .named("releaseEvent", "Releases a held event")
+        .explained(release)
+        .refuses(&[Code::WrongState]);
+    routes
+        .post("/events/{id}/operations/reject", reject_one)
+        .named("rejectEvent", "Rejects a held event")
+        .explained(reject)
+        .refuses(&[Code::WrongState]);
+}
+
+pub async fn release_one(
+    admin: web::Data<Admin>,
+    who: OperateOf,
+    id: web::Path<u64>,
+    Body(request): Body<DecideRequest>,
+) -> OneDone {
+    decide_one(&admin, who, EventId(*id), request, EventAction::Release).await
+}
+
+pub async fn reject_one(
+    admin: web::Data<Admin>,
+    who: OperateOf,
+    id: web::Path<u64>,
+    Body(request): Body<DecideRequest>,
+) -> OneDone {
+    decide_one(&admin, who, EventId(*id), request, EventAction::Reject).await
+}
+
+async fn release_many(admin: web::Data<Admin>, who: OperateOf, Body(request): Body<DecideManyRequest>) -> ManyDone {
+    decide_many(&admin, who, request, EventAction::Release).await
+}
+
+async fn reject_many(admin: web::Data<Admin>, who: OperateOf, Body(request): Body<DecideManyRequest>) -> ManyDone {
+    decide_many(&admin, who, request, EventAction::Reject).await
+}
+
+type Verdict = fn(DecisionRequest) -> EventAction;
+
+async fn decide_one(
+    admin: &Admin,
+    OperateOf(caller, scope): OperateOf,
+    id: EventId,
+    request: DecideRequest,
+    verdict: Verdict,
+) -> OneDone {
+    let decision = decision(admin, &[id], request.attempt.map(|attempt| vec![attempt]), request.comment).await?;
+    change_one(admin, (&caller, &scope), id, verdict(decision)).await
+}
+
+async fn decide_many(
+    admin: &Admin,
+    OperateOf(caller, scope): OperateOf,
+    request: DecideManyRequest,
+    verdict: Verdict,
+) -> ManyDone {
+    let decision = decision(admin, &request.ids, request.attempts, request.comment).await?;
+    change_many(admin, (&caller, &scope), request.ids, verdict(decision)).await
+}
+
+/// Without `attempts`, the decision answers the holds that exist now, and no later ones.
+async fn decision(
+    admin: &Admin,
+    ids: &[EventId],
+    attempts: Option<Vec<u32>>,
+    comment: String,
+) -> Result<DecisionRequest, ApiError> {
+    if comment.len() > Hold::COMMENT_BYTES_MAX || comment.contains(char::is_control) {
+        let detail = format!("a comment must be a single line of at most {} bytes", Hold::COMMENT_BYTES_MAX);
+        return Err(ApiError::invalid("comment", detail));
+    }
+    let attempts = match attempts {
+        Some(attempts) if attempts.len() == ids.len() => attempts,
+        Some(_) => return Err(ApiError::invalid("attempts", "the list needs one attempt for each id")),
+        None => {
+            let state = admin.fresh_view().await?.state;
+            ids.iter().map(|id| state.runs.hold(*id).map_or(0, |hold| hold.attempt)).collect()
+        }
+    };
+    Ok(DecisionRequest { attempts, comment })
+}
+
+/// Keeps the attempts of a decision in line with its events, after some of those that were `asked` for have been left out.
+pub(super) fn keep_attempts_of(action: &mut EventAction, asked: &[EventId], kept: &[EventId]) {
+    if let EventAction::Release(request) | EventAction::Reject(request) = action {
+        let attempts: BTreeMap<_, _> = asked.iter().zip(std::mem::take(&mut request.attempts)).collect();
+        request.attempts = kept.iter().map(|id| attempts.get(id).copied().unwrap_or(0)).collect();
+    }
+}
+
+/// `account` owns the held file. Its readers may lack the right to see the files of other accounts.
+pub(super) fn describe(state: &State, account: &AccountName, hold: &Hold) -> HoldView {
+    let earlier = |id: TransferId| {
+        let row = state.transfer(id);
+        let path = row.filter(|row| row.account == *account).map(|row| row.path.to_string());
+        EarlierFileView { transfer: id.0, is_in_log: row.is_some(), path }
+    };
+    HoldView {
+        event: hold.event.0,
+        attempt: hold.attempt,
+        step: hold.step,
+        reason: hold.reason.clone(),
+        since: from_ms(hold.since_ms),
+        earlier: hold.earlier.map(earlier),
+        decision: hold.decision.as_ref().map(|decision| HoldDecisionView {
+            outcome: decision.name().to_owned(),
+            by: decision.by.clone(),
+            approved_by: decision.approved_by.clone(),
+            comment: decision.comment.clone(),
+            at: from_ms(decision.at_ms),
+        }),
+    }
+}
+
+/// `None` unless the event is held. A file from another account has the name under which the event's account has received it.
+pub(super) fn files_of(state: &State, event: &EventRecord) -> Option<HeldFilesView> {
+    state.runs.hold(event.id)?;
+    let transfers = holds::transfers_held_by(state, event);
+    let listed = |row: &Transfer| {
+        let received = row.receivers().iter().find(|receiver| receiver.account == event.account);
+        HeldFileView { transfer: row.id.0, path: received.map_or(&row.path, |receiver| &receiver.path).to_string() }
+    };
+    let items = transfers.iter().filter_map(|id| state.transfer(*id)).take(LISTED_MAX).map(listed).collect();
+    Some(HeldFilesView { count: transfers.len() as u64, items })
+}
+
+/// The transfers that are shown as held, in id order. The work grows with their number only.
+pub(super) fn held_transfers(state: &State) -> impl Iterator<Item = &Transfer> {
+    let events = state.queue.held_events(EventId(0));
+    let ids: BTreeSet<_> = events.flat_map(|event| holds::transfers_held_by(state, event)).collect();
+    ids.into_iter().filter_map(|id| state.transfer(id)).filter(|row| row.open_hold().is_some())
+}
+
+/// Names the held files that concern a deadline: one among the `counted` arrivals, or any of an account that still owes a delivery.
+pub(super) fn remark_on_deadline(
+    state: &State,
+    awaits_delivery_by: Option<&AccountName>,
+    mut counted: impl Iterator<Item = TransferId>,
+) -> Option<String> {
+    if let Some(id) = counted.find(|id| state.transfer(*id).is_some_and(Transfer::is_held)) {
+        return Some(format!("transfer {id} has arrived, but is held"));
+    }
+    let account = awaits_delivery_by?;
+    let mut own = state.queue.held_events(EventId(0)).filter(|event| event.account == *account);
+    own.next().map(|event| format!("files of this account are held, such as those of event {}", event.id))
+}

@@ -1,0 +1,63 @@
+//! The steps `hold` and `fail`, and the subject of the mail about a hold.
+
+use std::sync::Arc;
+
+use flotilla_model::{FileFault, Hold, HoldRequest, RunChange, WorkItem, holds};
+use flotilla_routes::{FailStep, HoldStep, MailOccasion, NotifyStep};
+
+use super::{Report, StepFailure, StepRun};
+
+/// The held run that a mail is about.
+pub(super) struct AnnouncedRun {
+    pub(super) work: WorkItem,
+    /// The reason of the hold, with its earlier file.
+    pub(super) reason: String,
+}
+
+impl StepRun<'_> {
+    pub(super) async fn hold(&self, step: &HoldStep) -> Report {
+        let request = HoldRequest { reason: self.filled_reason(&step.reason), earlier: None, repeats_step: false };
+        self.change(RunChange::Hold(request)).await?;
+        // Without a hold, the run belongs to another attempt by now, and the next step must not start.
+        self.state()
+            .runs
+            .hold(self.work.event.id)
+            .map(|hold| format!("held: {}", hold.reason))
+            .ok_or(StepFailure::LeaseLost)
+    }
+
+    pub(super) async fn fail(&self, step: &FailStep) -> Report {
+        Err(self.failure_of_file(Some(FileFault::Refused), self.filled_reason(&step.reason)).await)
+    }
+
+    /// The step stops the run even if its reason cannot be expanded.
+    fn filled_reason(&self, template: &str) -> String {
+        let text = match self.values().fill(template, 0) {
+            Ok(text) if text.trim().is_empty() => template.to_owned(),
+            Ok(text) => text,
+            Err(error) => format!("{template} (not expanded: {error})"),
+        };
+        let end = (0..=Hold::REASON_BYTES_MAX.min(text.len())).rfind(|at| text.is_char_boundary(*at)).unwrap_or(0);
+        text[..end].replace(char::is_control, " ") + if end < text.len() { "…" } else { "" }
+    }
+
+    /// The run whose hold this event announces, unless a person has already decided.
+    pub(super) fn announced_run(&self) -> Option<AnnouncedRun> {
+        let ((id, attempt), state) = (holds::announced_hold(&self.work.event)?, self.state());
+        let hold = state.runs.hold(id).filter(|hold| hold.attempt == attempt)?;
+        let earlier = hold.earlier.map(|transfer| format!(" (earlier file: transfer {transfer})")).unwrap_or_default();
+        let work = WorkItem { event: Arc::new(state.queue.events().get(&id)?.clone()), lease: self.work.lease };
+        Some(AnnouncedRun { work, reason: format!("{}{earlier}", hold.reason) })
+    }
+
+    /// The report of a `notify` step that has nothing to send. `held` is the result of [`Self::announced_run`].
+    pub(super) fn skipped_mail(&self, step: &NotifyStep, held: Option<&AnnouncedRun>) -> Option<String> {
+        let why = match held {
+            Some(_) => return None,
+            None if holds::announced_hold(&self.work.event).is_some() => "the file is no longer held",
+            None if step.on == Some(MailOccasion::Hold) => "this mail is only about held files",
+            None => return None,
+        };
+        Some(format!("skipped: {why}"))
+    }
+}
