@@ -6,7 +6,7 @@
 //! | `account`, `account_import`, `account_activity`, `account_settings`, `group`, `ssh_keys`, `files`, `quarantine`, `erase` | partners and their files |
 //! | `route`, `schedule`, `expect`, `integration`, `service`, `site`, `pgp`, `as2` | file processing |
 //! | `queue`, `processing` | events |
-//! | `transfers`, `transfer_export`, `activity`, `receipts`, `audit`, `audit_chain`, `audit_check`, `audit_status`, `tracking`, `log` | logs |
+//! | `transfers`, `transfer_export`, `transfer_holds`, `activity`, `receipts`, `audit`, `audit_chain`, `audit_check`, `audit_status`, `tracking`, `log` | logs |
 //! | `administrator`, `administrator_certificate`, `second_factor`, `api_token`, `approvals`, `session`, `profile` | administrators |
 //! | `certificate`, `authority`, `acme`, `secret` | certificates, `ca`, and the cluster secret |
 //! | `root_key` | the key that protects a node's cluster secret |
@@ -84,6 +84,7 @@ pub(crate) mod status;
 pub(crate) mod sync;
 pub(crate) mod tracking;
 mod transfer_export;
+mod transfer_holds;
 pub(crate) mod transfers;
 pub(crate) mod upgrade;
 pub(crate) mod zones;

@@ -65,6 +65,7 @@ fn text(report: &MonthlyReport) -> String {
         "failed",
         "undelivered",
         "unnamed",
+        "held",
         "deadlines met",
         "late",
         "missing",
@@ -76,7 +77,7 @@ fn text(report: &MonthlyReport) -> String {
     text.trim_end().to_owned()
 }
 
-fn line(account: &str, figures: &ReportFigures) -> [String; 10] {
+fn line(account: &str, figures: &ReportFigures) -> [String; 11] {
     let volume =
         |files: u64, size: u64| if size == 0 { files.to_string() } else { format!("{files} ({})", bytes(size)) };
     [
@@ -87,6 +88,7 @@ fn line(account: &str, figures: &ReportFigures) -> [String; 10] {
         volume(figures.failed_files, figures.failed_bytes),
         volume(figures.undelivered_files, figures.undelivered_bytes),
         volume(figures.unnamed_files, figures.unnamed_bytes),
+        volume(figures.held_files, figures.held_bytes),
         format!("{} of {}", figures.deadlines_met, figures.deadlines()),
         figures.deadlines_late.to_string(),
         figures.deadlines_missing.to_string(),

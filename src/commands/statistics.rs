@@ -52,6 +52,7 @@ fn text(statistics: &Statistics) -> String {
         "processed",
         "failed",
         "open",
+        "held",
         "events",
         "completed",
         "failed events",
@@ -68,7 +69,7 @@ fn text(statistics: &Statistics) -> String {
     text
 }
 
-fn line(begins: String, account: String, files: &TransferStatistics, events: &EventCounts) -> [String; 11] {
+fn line(begins: String, account: String, files: &TransferStatistics, events: &EventCounts) -> [String; 12] {
     let number = |count: u64| count.to_string();
     [
         begins,
@@ -78,6 +79,7 @@ fn line(begins: String, account: String, files: &TransferStatistics, events: &Ev
         number(files.processed),
         number(files.failed),
         number(files.open),
+        number(files.held),
         number(events.published),
         number(events.completed),
         number(events.failed),

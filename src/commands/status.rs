@@ -281,6 +281,9 @@ fn as2_warnings(problems: &[IntegrationProblem]) -> String {
 /// Warnings about conditions that keep events from being processed or published, one per line; normally empty.
 fn queue_warnings(cluster: &ClusterStatus) -> String {
     let mut text = String::new();
+    if cluster.queue.held > 0 {
+        text.push_str(&format!("        {} held: see 'flotilla transfer list --state held'\n", cluster.queue.held));
+    }
     let (names, count) = (&cluster.paused_lanes, cluster.lanes_paused);
     if count > 0 {
         let more = count.saturating_sub(names.len() as u64);

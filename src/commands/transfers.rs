@@ -22,7 +22,7 @@ pub(crate) struct SearchArguments {
     /// Only transfers of this account.
     #[arg(long)]
     account: Option<String>,
-    /// Only transfers in this state: in-progress, processed, failed (everything that went wrong), outcome-unknown, undelivered (everything
+    /// Only transfers in this state: in-progress, processed, held, failed (everything that went wrong), outcome-unknown, undelivered (everything
     /// that nothing delivers), no-route, temporary-name, delivery-skipped or awaits-run.
     #[arg(long)]
     state: Option<String>,
@@ -83,6 +83,10 @@ pub(crate) enum TransfersCommand {
         #[arg(long)]
         out: Option<PathBuf>,
     },
+    /// Release a held file: its route continues after the step that has held it.
+    Release(super::transfer_holds::DecisionArguments),
+    /// Reject a held file: its route ends as failed, and the file stays.
+    Reject(super::transfer_holds::DecisionArguments),
     /// Show one transfer with all its steps.
     Show {
         #[command(flatten)]
@@ -113,6 +117,8 @@ pub(super) async fn run(command: TransfersCommand, format: Format) -> Result<()>
         TransfersCommand::Export { connection, search, after, out } => {
             transfer_export::run(&connect(&connection)?, search.query(after), out.as_deref(), format).await
         }
+        TransfersCommand::Release(arguments) => super::transfer_holds::decide(arguments, true, format).await,
+        TransfersCommand::Reject(arguments) => super::transfer_holds::decide(arguments, false, format).await,
         TransfersCommand::Show { connection, watch, id } => {
             let client = connect(&connection)?;
             watch::show(&watch, format, &client, async || call(client.transfer(id).await), one).await
@@ -142,7 +148,10 @@ fn table_of(rows: &[TransferView]) -> Table {
     let reasons: String =
         rows.iter().filter_map(|row| Some(format!("\n{}: {}", row.id, row.undelivered_reason.as_ref()?))).collect();
     let heading = if reasons.is_empty() { "" } else { "\n\nNot delivered:" };
-    Table::new(header, rows.iter().map(line)).followed_by(heading).followed_by(reasons)
+    Table::new(header, rows.iter().map(line))
+        .followed_by(heading)
+        .followed_by(reasons)
+        .followed_by(super::transfer_holds::footnotes(rows))
 }
 
 /// The table of destinations and an empty line, if there are any.
@@ -177,6 +186,7 @@ fn one(row: &TransferView) -> String {
     });
     let continued = row.continued_by.map(|next| format!("continued by transfer {next}\n"));
     let facts = [event, sent_as, appended, continued].into_iter().flatten().chain(receivers);
+    let facts = facts.chain(row.holds.iter().map(super::transfer_holds::lines));
     let names = row.names.iter().map(|name| format!("name      {}, {}\n", name.path, name.place()));
     let downloads =
         row.deliveries.iter().map(|done| format!("fetched   {} by {} from {}\n", done.at, done.account, done.remote));

@@ -8,10 +8,10 @@ use clap_complete::{ArgValueCandidates, ArgValueCompleter, CompletionCandidate, 
 
 /// The words of `--state`, by noun. The options take any text, because the node also accepts older words.
 const STATES: [(&str, &str); 2] = [
-    ("queue", "ready waiting blocked in-progress failed outcome-unknown"),
+    ("queue", "ready waiting blocked in-progress held failed outcome-unknown"),
     (
         "transfer",
-        "in-progress processed failed outcome-unknown undelivered no-route temporary-name delivery-skipped awaits-run",
+        "in-progress processed held failed outcome-unknown undelivered no-route temporary-name delivery-skipped awaits-run",
     ),
 ];
 

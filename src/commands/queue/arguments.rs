@@ -96,6 +96,16 @@ pub(crate) enum QueueCommand {
         #[command(flatten)]
         answer: AnswerArguments,
     },
+    /// Release held events: each continues after the step that has held it.
+    ///
+    /// With --all: every held event that matches the filters.
+    #[command(after_help = exit_codes::CHANGES)]
+    Release(HoldArguments),
+    /// Reject held events: each ends as failed, and its files stay.
+    ///
+    /// With --all: every held event that matches the filters.
+    #[command(after_help = exit_codes::CHANGES)]
+    Reject(HoldArguments),
     /// Show the lanes that have events or are paused, longest first.
     #[command(mut_arg("limit", |limit| limit.value_parser(list::limit::<0>).help(LANES_LIMIT_HELP)))]
     Lanes {
@@ -143,7 +153,7 @@ pub(crate) enum QueueCommand {
 /// Filters that select events. An event must match all of them.
 #[derive(Debug, Args)]
 pub(crate) struct FilterArguments {
-    /// Only events in this state: ready, waiting, blocked, in-progress, failed or outcome-unknown.
+    /// Only events in this state: ready, waiting, blocked, in-progress, held, failed or outcome-unknown.
     #[arg(long)]
     pub(crate) state: Option<String>,
     /// Only events of this account.
@@ -182,6 +192,17 @@ pub(crate) struct SelectionArguments {
     /// Do not ask for confirmation. Events given by id never need it.
     #[arg(long, short)]
     pub(crate) yes: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct HoldArguments {
+    #[command(flatten)]
+    pub(crate) connection: ConnectionArguments,
+    #[command(flatten)]
+    pub(crate) selection: SelectionArguments,
+    /// Your reason, for the audit log and the transfers. Partners do not see it.
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) comment: Option<String>,
 }
 
 /// The operator's verdict on a step.

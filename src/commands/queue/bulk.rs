@@ -1,4 +1,4 @@
-//! `flotilla queue retry`, `cancel`, `discard` and `resolve`, for events selected by id or by filter.
+//! `flotilla queue retry`, `cancel`, `discard`, `resolve`, `release` and `reject`, for events selected by id or by filter.
 //!
 //! Only the events that were counted and confirmed are changed: the ids are collected first, so an event that matches later is left alone.
 
@@ -11,7 +11,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 
 use super::{call, select};
-use crate::commands::queue::arguments::SelectionArguments;
+use crate::commands::queue::arguments::{HoldArguments, SelectionArguments};
 use crate::exit::{CHECK_FAILED, coded, in_full};
 use crate::output::{Format, answer, remark};
 use crate::standard_input::confirm;
@@ -27,6 +27,7 @@ pub(super) enum Operation {
     Cancel,
     Discard,
     Resolve(Resolution),
+    Decide { is_release: bool, comment: String },
 }
 
 /// The combined outcome for all selected events.
@@ -51,6 +52,7 @@ impl Operation {
             Self::Cancel => client.cancel_events(ids).await,
             Self::Discard => client.discard_events(ids).await,
             Self::Resolve(answer) => client.resolve_events(ids, *answer).await,
+            Self::Decide { is_release, comment } => client.decide_events(ids, *is_release, comment).await,
         }
     }
 
@@ -59,6 +61,7 @@ impl Operation {
         match self {
             Self::Retry { .. } | Self::RetryWithCurrentRoute | Self::Discard => Some("dead".to_owned()),
             Self::Resolve(_) => Some("outcome-unknown".to_owned()),
+            Self::Decide { .. } => Some("held".to_owned()),
             Self::Cancel => None,
         }
     }
@@ -66,6 +69,8 @@ impl Operation {
     fn in_words(&self) -> &'static str {
         match self {
             Self::Retry { .. } => "retried",
+            Self::Decide { is_release: true, .. } => "released",
+            Self::Decide { is_release: false, .. } => "rejected",
             Self::Cancel => "cancelled",
             Self::Discard => "discarded",
             Self::RetryWithCurrentRoute => "retried with the current route",
@@ -73,6 +78,11 @@ impl Operation {
             Self::Resolve(Resolution::DoItAgain) => "sent again",
         }
     }
+}
+
+pub(super) async fn decide(arguments: HoldArguments, is_release: bool, format: Format) -> Result<()> {
+    let operation = Operation::Decide { is_release, comment: arguments.comment.unwrap_or_default() };
+    run(&crate::connection::connect(&arguments.connection)?, operation, &arguments.selection, format).await
 }
 
 pub(super) async fn run(
@@ -107,7 +117,7 @@ pub(super) async fn run(
 /// A schedule selects its files again in each run, including those that a discarded run has sent but not moved away.
 async fn warn_of_sent_files(client: &Client, operation: &Operation, ids: &[u64]) {
     const ADVICE: &str = "move the sent files out of the schedule's folder, or its next run sends them again";
-    if !matches!(operation, Operation::Discard | Operation::Cancel) {
+    if !matches!(operation, Operation::Discard | Operation::Cancel | Operation::Decide { is_release: false, .. }) {
         return;
     }
     if ids.len() > EXAMINED_MAX {

@@ -53,7 +53,7 @@ async fn pages(client: &Client, mut query: LaneQuery) -> Result<Vec<LaneView>> {
 }
 
 fn depth(lane: &LaneView) -> u64 {
-    lane.ready + lane.waiting + lane.blocked + lane.leased + lane.dead + lane.outcome_unknown
+    lane.ready + lane.waiting + lane.blocked + lane.leased + lane.held + lane.dead + lane.outcome_unknown
 }
 
 fn text(page: &ListPage<LaneView>) -> String {
@@ -72,6 +72,7 @@ fn table_of(lanes: &[LaneView]) -> Table {
             lane.waiting.to_string(),
             lane.blocked.to_string(),
             lane.leased.to_string(),
+            lane.held.to_string(),
             lane.dead.to_string(),
             lane.outcome_unknown.to_string(),
             format!("{:.1} s", lane.oldest_ready_age_ms as f64 / 1000.0),
@@ -86,6 +87,7 @@ fn table_of(lanes: &[LaneView]) -> Table {
         "waiting",
         "blocked",
         "in progress",
+        "held",
         "failed",
         "unknown",
         "oldest ready",
@@ -95,11 +97,12 @@ fn table_of(lanes: &[LaneView]) -> Table {
 }
 
 pub(super) fn one(lane: &LaneView) -> String {
-    let numbers: [(&str, u64); 13] = [
+    let numbers: [(&str, u64); 14] = [
         ("ready", lane.ready),
         ("waiting", lane.waiting),
         ("blocked", lane.blocked),
         ("in progress", lane.leased),
+        ("held", lane.held),
         ("failed", lane.dead),
         ("outcome unknown", lane.outcome_unknown),
         ("published", lane.published_total),

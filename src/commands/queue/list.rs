@@ -37,7 +37,9 @@ fn table_of(rows: &[EventView]) -> Table {
             row.attempt.to_string(),
             row.failures.to_string(),
             or_dash(row.leased_to),
-            or_dash(row.reason.as_ref()),
+            or_dash(
+                row.hold.as_ref().map(crate::commands::transfer_holds::reason_in_full).or_else(|| row.reason.clone()),
+            ),
         ]
     };
     let header =

@@ -5,7 +5,7 @@
 //! | `arguments` | the command line |
 //! | `list`, `show`, `stats`, `lanes`, `causes` | the command of that name |
 //! | `select` | selection of events |
-//! | `bulk` | `retry`, `cancel`, `discard`, `resolve` |
+//! | `bulk` | `retry`, `cancel`, `discard`, `resolve`, `release`, `reject` |
 
 pub(crate) mod arguments;
 mod bulk;
@@ -67,6 +67,8 @@ pub(super) async fn run(command: QueueCommand, format: Format) -> Result<()> {
             let resolution = if answer.happened { Resolution::Happened } else { Resolution::DoItAgain };
             bulk::run(&connect(&connection)?, Operation::Resolve(resolution), &selection, format).await
         }
+        Q::Release(arguments) => bulk::decide(arguments, true, format).await,
+        Q::Reject(arguments) => bulk::decide(arguments, false, format).await,
         Q::Lanes { connection, watch, all, list } => {
             lanes::run(&connect(&connection)?, all, list, &watch, format).await
         }

@@ -23,6 +23,8 @@ pub(super) fn text(event: &EventView) -> String {
         ("started by", event.started_by.map(|run| format!("event {run}"))),
         ("state", Some(state(event))),
         ("reason", event.reason.clone()),
+        ("earlier file", event.hold.as_ref().and_then(|hold| Some(hold.earlier.as_ref()?.in_words()))),
+        ("held files", event.held_files.as_ref().map(held_files)),
         ("lane", Some(format!("{}, priority {}", event.lane, event.priority))),
         ("ordering key", event.ordering_key.clone()),
         ("published", Some(format!("{} through node {}", event.created_at, event.origin))),
@@ -56,6 +58,11 @@ fn state(event: &EventView) -> String {
         ("waiting", ..) => format!("waiting until {}", event.state_at),
         (state, ..) => format!("{} since {}", wording::event_state(state), event.state_at),
     }
+}
+
+fn held_files(files: &flotilla_api::HeldFilesView) -> String {
+    let named: Vec<_> = files.items.iter().map(|file| format!("{} (transfer {})", file.path, file.transfer)).collect();
+    format!("{}: {}", files.count, named.join(", "))
 }
 
 fn attempts(event: &EventView) -> String {

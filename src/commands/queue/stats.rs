@@ -6,11 +6,12 @@ use crate::output::bytes;
 
 pub(super) fn text(statistics: &EventStatistics) -> String {
     let (queue, room) = (&statistics.queue, &statistics.room);
-    let numbers: [(&str, u64); 6] = [
+    let numbers: [(&str, u64); 7] = [
         ("ready", queue.ready),
         ("waiting", queue.waiting),
         ("blocked", queue.blocked),
         ("in progress", queue.leased),
+        ("held", queue.held),
         ("failed", queue.dead),
         ("outcome unknown", queue.outcome_unknown),
     ];

@@ -32,8 +32,10 @@ pub(super) fn draw(frame: &mut Frame<'_>, area: Rect, app: &App, snapshot: &Clus
 
 fn lines(app: &App, snapshot: &ClusterSnapshot) -> Vec<Line<'static>> {
     let (queue, room, rates) = (&snapshot.cluster.queue, &snapshot.cluster.room, &app.rates);
-    let decided = format!("{} failed  {} outcome unknown  room {}", queue.dead, queue.outcome_unknown, room.level);
-    let style = match (room.level.as_str(), queue.dead + queue.outcome_unknown) {
+    let held = if queue.held > 0 { format!("{} held  ", queue.held) } else { String::new() };
+    let decided =
+        format!("{held}{} failed  {} outcome unknown  room {}", queue.dead, queue.outcome_unknown, room.level);
+    let style = match (room.level.as_str(), queue.dead + queue.outcome_unknown + queue.held) {
         ("full", _) => bad(),
         ("tight", _) | (_, 1..) => doubtful(),
         _ => Style::new(),

@@ -92,6 +92,7 @@ fn lane(name: &str, ready: u64) -> LaneView {
         leased: 0,
         dead: 0,
         outcome_unknown: 0,
+        held: 0,
         oldest_ready_age_ms: 90_000,
         published_total: 0,
         completed_total: 0,

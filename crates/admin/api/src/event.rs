@@ -47,13 +47,19 @@ pub struct EventView {
     #[schema(value_type = u64)]
     pub origin: NodeId,
     pub created_at: Timestamp,
-    /// `ready`, `waiting`, `blocked`, `leased`, `dead` or `outcome-unknown`.
+    /// `ready`, `waiting`, `blocked`, `leased`, `held`, `dead` or `outcome-unknown`.
     pub state: String,
     /// The time at which the event entered this state or, for a waiting event, the time at which it is due.
     pub state_at: Timestamp,
     /// The reason for the event's state: the cause of its last failure or unknown outcome, or what it is waiting for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    /// Set while the event waits for a release or a rejection.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hold: Option<crate::HoldView>,
+    /// Set together with `hold`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub held_files: Option<crate::HeldFilesView>,
     /// The index of the step whose outcome is unknown, starting at 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub doubtful_step: Option<u32>,

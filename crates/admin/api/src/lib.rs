@@ -9,7 +9,7 @@
 //! | `route`, `dry_run`, `automation`, `expectation`, `integration`, `integration_change`, `as2` | file processing |
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
 //! | `route_test` | the test of a route on a copy |
-//! | `event`, `queue`, `transaction_manager` | the event queue |
+//! | `event`, `hold`, `queue`, `transaction_manager` | the event queue |
 //! | `transfer`, `activity`, `audit`, `audit_evidence`, `audit_signature`, `server_log`, `change` | logs and streams |
 //! | `cluster`, `clock`, `servers`, `join`, `sync`, `backup`, `reserve`, `old_site`, `erasure`, `parameter`, `configuration` | members and settings |
 //! | `administrator`, `session`, `api_token`, `approval` | administrators |
@@ -52,6 +52,7 @@ mod expectation;
 mod file;
 mod group;
 mod history;
+mod hold;
 mod integration;
 mod integration_change;
 mod join;
@@ -155,6 +156,9 @@ pub use expectation::{
 pub use file::{FileList, FileName, FileQuery, FileView};
 pub use group::{GroupChange, GroupView};
 pub use history::{History, HistoryQuery, MachineSample, NodeHistory, ProcessSample, SAMPLE_EVERY_MS, Sample};
+pub use hold::{
+    DecideManyRequest, DecideRequest, EarlierFileView, HeldFileView, HeldFilesView, HoldDecisionView, HoldView,
+};
 pub use integration::{IntegrationCheck, IntegrationRequest, IntegrationView, SiteProbe};
 pub use integration_change::IntegrationPatch;
 pub use join::{JoinAnswer, JoinMember, JoinRequest, JoinTokenAnswer, JoinTokenRequest};

@@ -15,6 +15,9 @@ pub struct QueueStatus {
     pub leased: u64,
     pub dead: u64,
     pub outcome_unknown: u64,
+    /// Events that wait for a person to release or reject them.
+    #[serde(default)]
+    pub held: u64,
     pub oldest_ready_age_ms: u64,
 }
 
@@ -27,6 +30,7 @@ impl From<QueueStatistics> for QueueStatus {
             leased: queue.leased,
             dead: queue.dead,
             outcome_unknown: queue.outcome_unknown,
+            held: queue.held,
             oldest_ready_age_ms: queue.oldest_ready_age_ms,
         }
     }
@@ -90,6 +94,9 @@ pub struct LaneView {
     pub leased: u64,
     pub dead: u64,
     pub outcome_unknown: u64,
+    /// Events that wait for a person to release or reject them.
+    #[serde(default)]
+    pub held: u64,
     pub oldest_ready_age_ms: u64,
     pub published_total: u64,
     pub completed_total: u64,

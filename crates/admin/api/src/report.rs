@@ -88,6 +88,11 @@ pub struct ReportFigures {
     pub unnamed_files: u64,
     #[serde(default)]
     pub unnamed_bytes: u64,
+    /// The month's transfers that are held now.
+    #[serde(default)]
+    pub held_files: u64,
+    #[serde(default)]
+    pub held_bytes: u64,
     /// Deadlines of expected files that were met in time.
     pub deadlines_met: u64,
     /// Deadlines whose files came too late.
@@ -113,6 +118,8 @@ impl ReportFigures {
             undelivered_bytes: sum(|row| row.undelivered_bytes),
             unnamed_files: sum(|row| row.unnamed_files),
             unnamed_bytes: sum(|row| row.unnamed_bytes),
+            held_files: sum(|row| row.held_files),
+            held_bytes: sum(|row| row.held_bytes),
             deadlines_met: sum(|row| row.deadlines_met),
             deadlines_late: sum(|row| row.deadlines_late),
             deadlines_missing: sum(|row| row.deadlines_missing),

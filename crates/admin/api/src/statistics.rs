@@ -26,6 +26,9 @@ pub struct TransferStatistics {
     pub failed: u64,
     /// Transfers in progress.
     pub open: u64,
+    /// Transfers that wait for a person to release or reject them.
+    #[serde(default)]
+    pub held: u64,
 }
 
 /// The application events published during the interval, by their current state.

@@ -23,7 +23,7 @@ pub struct TransferView {
     /// The file's trace id: the same 128 bits as `blob`, in hexadecimal.
     #[serde(default)]
     pub trace: String,
-    /// `In progress`, `Processed`, `Failed`, `Failed subtransmission` or `Paused`. This is the worst state of the file's own route and of
+    /// `In progress`, `Processed`, `Held`, `Failed`, `Failed subtransmission` or `Paused`. This is the worst state of the file's own route and of
     /// any other run that has selected the file.
     pub state: String,
     /// Set if nothing is going to deliver the file, whatever its `state`: `no-route`, `temporary-name` or `delivery-skipped`.
@@ -67,8 +67,12 @@ pub struct TransferView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub worker: Option<u32>,
     pub steps: Vec<StepRunView>,
+    /// Why the file has failed, waits or is held.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
+    /// Each time that the file was held, oldest first, with the decision.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub holds: Vec<crate::HoldView>,
     /// The state of the file at each site, AS2 partner and account to which a step delivers it. Returned for a single transfer only.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub destinations: Vec<crate::DestinationView>,
@@ -127,6 +131,12 @@ impl TransferView {
     /// Whether the row describes only what a delegate's account has received.
     pub fn is_sender_withheld(&self) -> bool {
         self.protocol == "internal"
+    }
+
+    /// The hold that waits for a decision.
+    pub fn open_hold(&self) -> Option<&crate::HoldView> {
+        let is_open = |hold: &&crate::HoldView| hold.decision.is_none() && Some(hold.event) == self.event;
+        self.holds.iter().rfind(is_open).filter(|_| self.state == TransferState::Held.name())
     }
 
     /// The state for people. A file that nothing delivers does not read as *Processed*.

@@ -6,6 +6,7 @@ pub(crate) const CLUSTER_TIME_WRONG: &str = "/manual/runbooks/cluster-time-wrong
 pub(crate) const DEAD_LETTERS: &str = "/manual/runbooks/dead-letters.html";
 pub(crate) const DIAGNOSTICS: &str = "/manual/how-to/diagnostics.html";
 pub(crate) const DISK_FILLING: &str = "/manual/runbooks/disk-filling.html";
+pub(crate) const FILES_HELD: &str = "/manual/runbooks/files-held.html";
 pub(crate) const FILES_UNDER_REPLICATED: &str = "/manual/runbooks/files-under-replicated.html";
 pub(crate) const INTEGRATION_DOWN: &str = "/manual/runbooks/integration-down.html";
 pub(crate) const LANE_PAUSED: &str = "/manual/runbooks/lane-paused.html";

@@ -56,6 +56,8 @@ const DEEDS: &[(&str, &str)] = &[
     ("encryption.rotate", "added {}"),
     ("event.cancel", "cancelled {}"),
     ("event.discard", "discarded {}"),
+    ("event.reject", "rejected the held files of {}"),
+    ("event.release", "released the held files of {}"),
     ("event.resolve", "resolved the unknown outcome of {}"),
     ("event.retry", "retried {}"),
     ("expectation.put", "changed the expectation {}"),

@@ -107,7 +107,7 @@ fn zone_alerts(problems: Vec<ZoneProblem>, lacks_majority: bool) -> impl Iterato
 
 /// The number of events that are waiting for an operator.
 pub(super) fn attention(cluster: &ClusterStatus) -> u64 {
-    cluster.queue.dead + cluster.queue.outcome_unknown
+    cluster.queue.dead + cluster.queue.outcome_unknown + cluster.queue.held
 }
 
 fn headline(cluster: &ClusterStatus, alerts: &[Alert]) -> String {

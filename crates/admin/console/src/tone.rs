@@ -89,6 +89,7 @@ impl Tone for TransferView {
             "Processed" if self.undelivered.is_some() => "warn",
             "Processed" if self.awaits_run.is_some() => "busy",
             "Processed" => "ok",
+            "Held" => "warn",
             "In progress" => "busy",
             _ => "bad",
         }

@@ -251,7 +251,12 @@ impl From<Rejection> for ApiError {
             // The state machine also stores its own text, which therefore cannot change.
             R::Queue(WrongEventState { event, state }) => {
                 let detail = format!("event {event} has the state '{}'", flotilla_api::wording::event_state(&state));
-                Self { detail, ..error }
+                let error = Self { detail, ..error };
+                match state.as_str() {
+                    flotilla_model::EventState::HELD => error.remedy("release or reject it: see 'flotilla queue release'"),
+                    flotilla_model::EventState::HELD_AGAIN => error.remedy("review the new reason, and decide again"),
+                    _ => error,
+                }
             }
             R::Partners(PasswordMissing) => error.at("password"),
             R::Administrators(RequestKeyReused) => error.at("Idempotency-Key"),

@@ -140,6 +140,7 @@ pub fn selected(
         |name: &str| names.iter().any(|pattern| temporary.contain(pattern) && matches_pattern(pattern, name));
     let folder = values.folder(step.folder.as_deref().unwrap_or_default(), 0)?;
     let owner = state.owner_of(account, &folder);
+    let route = state.queue.events().get(&flotilla_model::EventId(values.event)).map(|event| &*event.route);
     // The event for a file in a shared folder belongs to the account that sent it.
     let unfinished: LazyCell<BTreeSet<BlobId>, _> = LazyCell::new(|| {
         let others = state.queue.events().values().filter(|event| event.id.0 != values.event).filter_map(|event| {
@@ -157,6 +158,7 @@ pub fn selected(
             && arrived_until_ms.is_none_or(|until| row.arrived_ms <= until)
             && fetched_until_ms.is_none_or(|until| row.fetched_ms.is_some_and(|fetched| fetched <= until))
             && !unfinished.contains(&row.blob)
+            && !flotilla_model::holds::is_withheld(state, row.transfer, route)
     });
     Ok(collector.into_selection(account))
 }

@@ -162,8 +162,19 @@ impl Steps {
                     return WorkOutcome { steps: progress.ended(), end: end_of(failure, index, step) };
                 }
             }
+            if !is_basic && self.is_now_held(&work) {
+                return WorkOutcome { steps: progress.ended(), end: WorkEnd::Returned };
+            }
         }
         WorkOutcome { steps: progress.ended(), end: WorkEnd::Done }
+    }
+
+    /// Whether a step has stopped the run for a person's decision. The event becomes held when the worker returns it.
+    fn is_now_held(&self, work: &WorkItem) -> bool {
+        let (state, event) = (self.log.view().state, &work.event);
+        let Some(hold) = state.runs.hold(event.id) else { return false };
+        tracing::warn!(event = %event.id, account = %event.account, step = hold.step, reason = hold.reason.as_str(), "a file is held until a person decides");
+        true
     }
 
     /// If a step finds no files, the following steps are skipped up to the next step that looks for files.

@@ -107,6 +107,18 @@ pub(crate) fn transfer_fields(row: &Transfer) -> Value {
 
 /// Adds the fields that apply to the transfer. Like `attempts`, they have no columns.
 fn add_arrival(data: &mut Value, row: &Transfer) {
+    if let Some(hold) = row.open_hold().or(row.holds().last()) {
+        let decision = hold.decision.as_ref().map(|one| {
+            json!({ "outcome": one.name(), "by": one.by, "approved_by": one.approved_by, "comment": one.comment, "at": time(one.at_ms) })
+        });
+        data["hold"] = json!({
+            "event": hold.event.0,
+            "reason": hold.reason,
+            "earlier_transfer": hold.earlier.map(|transfer| transfer.0),
+            "since": time(hold.since_ms),
+            "decision": decision,
+        });
+    }
     if let Some(why) = row.undelivered() {
         data["undelivered"] = why.kind.name().into();
         data["undelivered_reason"] = why.reason.into();

@@ -57,7 +57,7 @@ fn frame(cluster: &str, event: &Value) -> String {
     let short_type = event["type"].as_str().unwrap_or("-").trim_start_matches(TYPE_PREFIX);
     let severity = match short_type {
         "transfer.failed" | "transfer.unknown" | "transfer.quarantined" | "deadline.missing" | "gap" => 3,
-        "transfer.retrying" | "transfer.undelivered" | "deadline.at-risk" | "deadline.late" => 4,
+        "transfer.retrying" | "transfer.held" | "transfer.undelivered" | "deadline.at-risk" | "deadline.late" => 4,
         _ if short_type.starts_with("activity.") && event["data"]["failure"].is_string() => 4,
         "transfer.processed" if event["data"]["undelivered"].is_string() => 4,
         "audit" => 5,

@@ -29,17 +29,20 @@ pub enum ListedState {
     Any,
     /// Files that no route takes, that wait under a temporary name, or whose delivery was skipped.
     Undelivered,
+    /// Files that wait for a person to release or reject them.
+    Held,
     Failed,
 }
 
 impl ListedState {
-    pub const ALL: [Self; 3] = [Self::Any, Self::Undelivered, Self::Failed];
+    pub const ALL: [Self; 4] = [Self::Any, Self::Undelivered, Self::Held, Self::Failed];
 
     /// The value in a query.
     pub fn name(self) -> &'static str {
         match self {
             Self::Any => "any",
             Self::Undelivered => "undelivered",
+            Self::Held => "held",
             Self::Failed => "failed",
         }
     }
@@ -78,6 +81,7 @@ impl Listing {
         let rows = rows.filter(|row| match query.state {
             ListedState::Any => true,
             ListedState::Undelivered => kind_of(row).is_some(),
+            ListedState::Held => transfer::outcome(state, row, reader).0 == Outcome::Held,
             ListedState::Failed => transfer::outcome(state, row, reader).0 == Outcome::Failed,
         });
         Self::first_page(rows.map(|row| {
@@ -102,7 +106,7 @@ impl Listing {
         let rows = rows.filter(|(_, row)| reader.sees_activity(state, row) && has(&row.path, &part));
         let rows = rows.filter(|(_, row)| match query.state {
             ListedState::Any => true,
-            ListedState::Undelivered => false,
+            ListedState::Undelivered | ListedState::Held => false,
             ListedState::Failed => row.failure.is_some(),
         });
         Self::first_page(rows.map(|(id, row)| ListedReceipt {

@@ -108,6 +108,7 @@ fn mean(samples: &[Sample]) -> Option<Sample> {
             leased: whole(|one| one.queue.leased),
             dead: last.queue.dead,
             outcome_unknown: last.queue.outcome_unknown,
+            held: last.queue.held,
             oldest_ready_age_ms: samples.iter().map(|one| one.queue.oldest_ready_age_ms).max().unwrap_or(0),
         },
         published_per_s: of(|one| one.published_per_s),

@@ -345,6 +345,10 @@ fn of_queue(cluster: &ClusterStatus) -> Vec<Alert> {
             OUTCOME_UNKNOWN,
         ));
     }
+    if queue.held > 0 {
+        let text = format!("{} held.", counted(queue.held, "event is", "events are"));
+        alerts.push(alert(Warning, text, "Release or reject their files.", "attention", crate::runbooks::FILES_HELD));
+    }
     if cluster.lanes_paused > 0 {
         let text = match cluster.paused_lanes.as_slice() {
             [name] if cluster.lanes_paused == 1 => format!("The lane {name} is paused."),

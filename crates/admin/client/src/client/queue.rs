@@ -6,13 +6,18 @@ use reqwest::Method;
 use super::calls::segment;
 use super::{Client, ClientError};
 use flotilla_api::{
-    CauseView, Done, EventQuery, EventSelection, EventStatistics, EventView, EventsChanged, LaneChange, LaneQuery,
-    LaneView, Page, Resolution, ResolveManyRequest, ResolveRequest, RetryManyRequest, StepChange,
+    CauseView, DecideManyRequest, DecideRequest, Done, EventQuery, EventSelection, EventStatistics, EventView,
+    EventsChanged, LaneChange, LaneQuery, LaneView, Page, Resolution, ResolveManyRequest, ResolveRequest,
+    RetryManyRequest, StepChange,
 };
 
 /// An empty JSON body for operations without arguments, because the server requires JSON for every change.
 #[derive(serde::Serialize)]
 struct Empty {}
+
+fn verdict(is_release: bool) -> &'static str {
+    if is_release { "release" } else { "reject" }
+}
 
 impl Client {
     pub async fn events(&self, query: &EventQuery) -> Result<Page<EventView>, ClientError> {
@@ -82,6 +87,22 @@ impl Client {
     pub async fn cancel_events(&self, ids: &[u64]) -> Result<EventsChanged, ClientError> {
         let request = EventSelection { ids: event_ids(ids) };
         self.send(Method::POST, "events/operations/cancel", &request, None).await
+    }
+
+    /// Releases or rejects a held event.
+    pub async fn decide_event(&self, id: u64, is_release: bool, request: &DecideRequest) -> Result<Done, ClientError> {
+        self.send(Method::POST, &format!("events/{id}/operations/{}", verdict(is_release)), request, None).await
+    }
+
+    /// Releases or rejects the present holds of these events.
+    pub async fn decide_events(
+        &self,
+        ids: &[u64],
+        is_release: bool,
+        comment: &str,
+    ) -> Result<EventsChanged, ClientError> {
+        let request = DecideManyRequest { ids: event_ids(ids), comment: comment.to_owned(), attempts: None };
+        self.send(Method::POST, &format!("events/operations/{}", verdict(is_release)), &request, None).await
     }
 
     pub async fn resolve_events(&self, ids: &[u64], answer: Resolution) -> Result<EventsChanged, ClientError> {

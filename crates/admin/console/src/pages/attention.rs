@@ -1,8 +1,8 @@
-//! *Needs attention*: events that have failed or have an unknown outcome, and files that nothing delivers, grouped by partner and cause.
+//! *Needs attention*: events that have failed or have an unknown outcome, held files, and files that nothing delivers, grouped by partner and cause.
 
 use actix_web::web;
 use askama::Template;
-use flotilla_api::{CauseView, to_ms};
+use flotilla_api::{CauseView, EventQuery, EventView, to_ms};
 
 pub(super) use super::bulk::digest;
 use crate::error::ApiError;
@@ -31,6 +31,7 @@ struct AttentionPage {
 struct Live {
     causes: Vec<Cause>,
     waiting: Found<WaitingFiles>,
+    held: Found<EventView>,
     pager: Pager,
     may_operate: bool,
     csrf: String,
@@ -69,11 +70,19 @@ pub(super) async fn waiting(
     crate::resources::transfers::waiting(&visitor.admin, visitor.read_of()?, account, Part::first(count)).await
 }
 
+/// Returns the first `count` held events that the visitor may see, oldest hold first.
+pub(super) async fn held(visitor: &Visitor, count: usize) -> Result<Found<EventView>, ApiError> {
+    let query = EventQuery { state: Some(flotilla_model::EventState::HELD.to_owned()), ..EventQuery::default() };
+    let part = Part { sort: "since".to_owned(), ..Part::first(count) };
+    crate::resources::events::search(&visitor.admin, visitor.read_of()?, query, None, part).await
+}
+
 async fn read_live(visitor: &Visitor, frame: &Frame, list: &ListRequest) -> Result<Live, ApiError> {
     let (found, _) = read(visitor, None, &list.part()).await?;
     let pager = list.pager("/console/attention", "-events", found.total);
     let waiting = waiting(visitor, None, WAITING_SHOWN).await?;
-    Ok(Live { causes: found.items, waiting, pager, may_operate: frame.may_operate, csrf: frame.csrf.clone() })
+    let held = held(visitor, WAITING_SHOWN).await?;
+    Ok(Live { causes: found.items, waiting, held, pager, may_operate: frame.may_operate, csrf: frame.csrf.clone() })
 }
 
 async fn show(visitor: Visitor, list: ListRequest) -> Answer {

@@ -2,12 +2,12 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_api::{EventView, Resolution, ResolveRequest};
+use flotilla_api::{DecideRequest, EventView, Resolution, ResolveRequest};
 use flotilla_client::json_text::lay_out;
 use serde::Deserialize;
 
-use crate::resources::event_operations;
 use crate::resources::events::{self, EndedEvent};
+use crate::resources::{event_operations, holds};
 use crate::server::Body;
 use crate::{Answer, Form, Frame, Section, Visitor, filters, page, see_other};
 
@@ -24,6 +24,14 @@ struct EventPage {
 }
 
 impl EventPage {
+    fn may_decide(&self) -> bool {
+        self.frame.may_operate
+    }
+
+    fn form_token(&self) -> &str {
+        &self.frame.csrf
+    }
+
     /// The style that indicates a step's progress.
     fn tone(&self, step: &usize) -> &'static str {
         match u32::try_from(*step) {
@@ -69,23 +77,33 @@ enum EventButton {
     Cancel,
     Happened,
     DoItAgain,
+    Release,
+    Reject,
 }
 
 #[derive(Deserialize)]
 struct EventForm {
     deed: EventButton,
+    /// This field and the next belong to a decision about a hold.
+    attempt: Option<u32>,
+    #[serde(default)]
+    comment: String,
 }
 
 async fn act(Form { visitor, fields }: Form<EventForm>, id: web::Path<u64>) -> Answer {
     let (admin, operate, event) = (visitor.admin.clone(), visitor.operate_of()?, *id);
     // Read the event first, because it may finish soon; the file's page then shows the outcome.
     let found = events::show(admin.clone(), visitor.read_of()?, web::Path::from(event)).await?;
-    let transfer = found.transfer;
+    let first_held = found.held_files.as_ref().and_then(|files| files.items.first());
+    let transfer = found.transfer.map(|transfer| transfer.0).or(first_held.map(|file| file.transfer));
     let resolve = |answer| Body(ResolveRequest { answer });
+    let decision = Body(DecideRequest { comment: fields.comment, attempt: fields.attempt });
     match fields.deed {
         EventButton::Retry => event_operations::retry(admin, operate, id).await?,
         EventButton::Discard => event_operations::discard(admin, operate, id).await?,
         EventButton::Cancel => event_operations::cancel(admin, operate, id).await?,
+        EventButton::Release => holds::release_one(admin, operate, id, decision).await?,
+        EventButton::Reject => holds::reject_one(admin, operate, id, decision).await?,
         EventButton::Happened => event_operations::resolve(admin, operate, id, resolve(Resolution::Happened)).await?,
         EventButton::DoItAgain => event_operations::resolve(admin, operate, id, resolve(Resolution::DoItAgain)).await?,
     };

@@ -62,6 +62,14 @@ impl Live {
         to_ms(*at).saturating_sub(to_ms(self.transfer.stored_at))
     }
 
+    fn may_decide(&self) -> bool {
+        self.may_operate
+    }
+
+    fn form_token(&self) -> &str {
+        &self.csrf
+    }
+
     fn is_in(&self, state: &str) -> bool {
         self.event.as_ref().is_some_and(|event| event.state == state)
     }

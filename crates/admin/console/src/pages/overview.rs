@@ -68,6 +68,7 @@ struct Now {
     alerts: Vec<Alert>,
     causes: Vec<Cause>,
     waiting: crate::listing::Found<WaitingFiles>,
+    held: crate::listing::Found<flotilla_api::EventView>,
     all: u64,
     may_operate: bool,
     csrf: String,
@@ -194,6 +195,7 @@ async fn now(visitor: &Visitor, frame: &Frame) -> Result<Now, ApiError> {
     let nodes = statuses::all(&visitor.admin).await;
     let health = Health::new(&visitor.admin, &cluster::status(&visitor.admin), &nodes);
     let (causes, all) = attention::read(visitor, None, &Part::first(CAUSES_SHOWN)).await?;
+    let held = attention::held(visitor, CAUSES_SHOWN).await?;
     Ok(Now {
         // Failed events and expected files have panels of their own.
         alerts: health
@@ -201,9 +203,10 @@ async fn now(visitor: &Visitor, frame: &Frame) -> Result<Now, ApiError> {
             .into_iter()
             .filter(|alert| !["attention", MISSING_FILES_PAGE].contains(&alert.page.as_str()))
             .collect(),
-        all,
+        all: all + held.total as u64,
         causes: causes.items,
         waiting: attention::waiting(visitor, None, CAUSES_SHOWN).await?,
+        held,
         may_operate: frame.may_operate,
         csrf: frame.csrf.clone(),
     })
@@ -220,7 +223,7 @@ async fn load(visitor: &Visitor) -> Result<Load, ApiError> {
     let subject = Subject { title: "Files", unit: Unit::Count, period, now };
     let samples = history::of_nodes(admin, admin.named_nodes(None), HistoryRange::Samples { since_ms: None }).await;
     Ok(Load {
-        files: failed + others,
+        files: failed + others + sum(|one| one.held),
         bytes,
         failed,
         arrivals: Chart::bars(subject, arrival_lines(&arrivals)),

@@ -59,7 +59,7 @@ struct Live {
 
 impl Live {
     /// The label, count and CSS class of each tile, and the state that it lists.
-    fn tiles(&self) -> [(&'static str, u64, &'static str, &'static str); 6] {
+    fn tiles(&self) -> [(&'static str, u64, &'static str, &'static str); 7] {
         let queue = &self.statistics.queue;
         let alarm = |count: u64| if count > 0 { "bad" } else { "" };
         [
@@ -67,6 +67,7 @@ impl Live {
             ("In progress", queue.leased, "", "leased"),
             ("Waiting", queue.waiting, "", "waiting"),
             ("Blocked", queue.blocked, "", "blocked"),
+            ("Held", queue.held, "", "held"),
             ("Failed", queue.dead, alarm(queue.dead), "dead"),
             ("Outcome unknown", queue.outcome_unknown, alarm(queue.outcome_unknown), "outcome-unknown"),
         ]
@@ -125,7 +126,7 @@ impl Charts {
             line("ready", |one| one.queue.ready as f64),
             line("in progress", |one| one.queue.leased as f64),
             line("waiting", |one| (one.queue.waiting + one.queue.blocked) as f64),
-            line("need attention", |one| (one.queue.dead + one.queue.outcome_unknown) as f64),
+            line("need attention", |one| (one.queue.dead + one.queue.outcome_unknown + one.queue.held) as f64),
         ];
         let age = vec![line("oldest ready", |one| one.queue.oldest_ready_age_ms as f64)];
         let rate = vec![line("published", |one| one.published_per_s), line("completed", |one| one.completed_per_s)];

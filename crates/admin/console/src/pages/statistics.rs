@@ -142,7 +142,9 @@ pub(super) fn arrival_lines(found: &[(u64, Arrivals)]) -> Vec<Line> {
         name: name.to_owned(),
         points: found.iter().map(|(at_ms, one)| Point { at_ms: *at_ms, value: value(one) as f64 }).collect(),
     };
-    vec![line("processed or in progress", |one| one.others), line("failed", |one| one.failed)]
+    let mut lines = vec![line("processed or in progress", |one| one.others), line("failed", |one| one.failed)];
+    lines.extend(found.iter().any(|(_, one)| one.held > 0).then(|| line("held", |one| one.held)));
+    lines
 }
 
 #[derive(Default, Deserialize)]

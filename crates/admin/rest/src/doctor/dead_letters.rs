@@ -21,6 +21,12 @@ pub(crate) fn dead_letters(state: &State, node: NodeId) -> Vec<Finding> {
             "ask the receivers, then run 'flotilla queue resolve'",
             "/manual/runbooks/outcome-unknown.html",
         ),
+        (
+            queue.held,
+            "held events",
+            "run 'flotilla transfer list --state held', and release or reject each file",
+            "/manual/runbooks/files-held.html",
+        ),
     ];
     let found = kinds.into_iter().filter(|(count, ..)| *count > 0);
     found

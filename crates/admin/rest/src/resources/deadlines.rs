@@ -181,6 +181,10 @@ fn describe(state: &State, row: &DeadlineRow<'_>) -> DeadlineView {
         Ok(id) => transfers::reason_of(state, state.queue.events().get(id)?)
             .map(|reason| format!("the mail has not been sent: {reason}")),
     });
+    let awaits_delivery = row.expectation.files.kind == flotilla_model::ExpectationKind::Deliver
+        && row.shown.is_some_and(|shown| !matches!(shown.state, DeadlineState::Met | DeadlineState::Late));
+    let counted = row.shown.iter().flat_map(|shown| &shown.files).filter_map(|file| file.transfer);
+    let of_holds = super::holds::remark_on_deadline(state, awaits_delivery.then_some(row.account), counted);
     let has_ended = next.is_none() && row.watch.is_some_and(|watch| watch.versions.0 == row.expectation.version);
     DeadlineView {
         account: row.account.to_string(),
@@ -200,6 +204,7 @@ fn describe(state: &State, row: &DeadlineRow<'_>) -> DeadlineView {
             .collect(),
         problem: flotilla_routes::expectation_problem(state, row.expectation)
             .or(of_mail)
+            .or(of_holds)
             .or_else(|| has_ended.then(|| "there is no further deadline".to_owned())),
     }
 }

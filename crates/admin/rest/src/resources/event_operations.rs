@@ -55,8 +55,8 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&one);
 }
 
-type OneDone = Result<web::Json<Done>, ApiError>;
-type ManyDone = Result<web::Json<EventsChanged>, ApiError>;
+pub(super) type OneDone = Result<web::Json<Done>, ApiError>;
+pub(super) type ManyDone = Result<web::Json<EventsChanged>, ApiError>;
 
 pub async fn retry(admin: web::Data<Admin>, OperateOf(caller, scope): OperateOf, id: web::Path<u64>) -> OneDone {
     change_one(&admin, (&caller, &scope), EventId(*id), EventAction::Retry { steps: None }).await
@@ -139,7 +139,7 @@ fn answer(resolution: Resolution) -> ResolveAnswer {
     }
 }
 
-async fn change_one(admin: &Admin, who: ScopedCaller<'_>, id: EventId, action: EventAction) -> OneDone {
+pub(super) async fn change_one(admin: &Admin, who: ScopedCaller<'_>, id: EventId, action: EventAction) -> OneDone {
     let (applied, _, mut refused) = change(admin, who, vec![id], action).await?;
     match refused.pop() {
         Some((_, error)) => Err(error),
@@ -147,7 +147,12 @@ async fn change_one(admin: &Admin, who: ScopedCaller<'_>, id: EventId, action: E
     }
 }
 
-async fn change_many(admin: &Admin, who: ScopedCaller<'_>, ids: Vec<EventId>, action: EventAction) -> ManyDone {
+pub(super) async fn change_many(
+    admin: &Admin,
+    who: ScopedCaller<'_>,
+    ids: Vec<EventId>,
+    action: EventAction,
+) -> ManyDone {
     if !(1..=CHANGED_EVENTS_MAX).contains(&ids.len()) {
         return Err(ApiError::invalid("ids", format!("a request must list 1 to {CHANGED_EVENTS_MAX} events"))
             .remedy("send the rest in further requests"));
@@ -174,10 +179,11 @@ type ChangeOutcome = (Committed, u64, Vec<(EventId, ApiError)>);
 async fn change(
     admin: &Admin,
     (caller, scope): ScopedCaller<'_>,
-    events: Vec<EventId>,
-    action: EventAction,
+    asked: Vec<EventId>,
+    mut action: EventAction,
 ) -> Result<ChangeOutcome, ApiError> {
-    let (events, others) = split(&admin.view().state, scope, events);
+    let (events, others) = split(&admin.view().state, scope, asked.clone());
+    super::holds::keep_attempts_of(&mut action, &asked, &events);
     if events.is_empty() {
         // There is nothing to propose to the log.
         let applied = Committed { index: admin.view().index, outcome: Outcome::Done };

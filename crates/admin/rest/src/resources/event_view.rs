@@ -37,6 +37,8 @@ pub(super) fn describe(state: &State, row: &EventRecord) -> EventView {
         state: row.state.name().to_owned(),
         state_at: from_ms(state_ms(&row.state)),
         reason: flotilla_model::transfers::reason_of(state, row).map(String::from),
+        hold: state.runs.hold(row.id).map(|hold| super::holds::describe(state, &row.account, hold)),
+        held_files: super::holds::files_of(state, row),
         doubtful_step: match row.state {
             EventState::OutcomeUnknown { step, .. } => Some(step),
             _ => None,

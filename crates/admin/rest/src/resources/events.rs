@@ -29,6 +29,7 @@ pub(super) fn add(routes: &mut Routes) {
     routes.get("/events/statistics", statistics).named("getEventStatistics", "Queue statistics");
     causes::add(routes);
     event_operations::add(routes);
+    super::holds::add(routes);
     routes.get("/events/{id}", show).named("getEvent", "One event in full, with its step results and its data");
 }
 

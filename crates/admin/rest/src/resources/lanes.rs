@@ -114,6 +114,7 @@ fn describe(state: &State, id: LaneId, lane: &Lane, counts: LaneCounts) -> LaneV
         leased: counts.leased,
         dead: counts.dead,
         outcome_unknown: counts.outcome_unknown,
+        held: counts.held,
         oldest_ready_age_ms: queue::lane_oldest_ready_age_ms(state, id),
         published_total: totals.published,
         completed_total: totals.completed,

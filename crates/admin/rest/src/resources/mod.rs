@@ -11,7 +11,7 @@
 //! | `staging` | the proposal of a change that does not fit in one log entry |
 //! | `route_test` | the test of a route on a copy |
 //! | `expectations`, `deadlines` | expected files |
-//! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
+//! | `events`, `event_filter`, `event_view`, `event_operations`, `holds`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
 //! | `transfers`, `transfer_filter`, `destinations`, `transfer_export`, `activity`, `receipts`, `audit`, `audit_evidence`, `tracking`, `server_log`, `changes` | logs and feeds |
 //! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | the users of this API |
 //! | `cluster`, `clock`, `servers`, `member_zone`, `primary`, `reserve`, `old_site`, `late_files`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters`, `configuration` | members and settings |
@@ -61,6 +61,7 @@ pub mod groups;
 mod health;
 mod held_changes;
 pub(crate) mod history;
+pub mod holds;
 mod integration_changes;
 pub mod integration_search;
 pub mod integrations;

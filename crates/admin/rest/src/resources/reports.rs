@@ -3,7 +3,7 @@
 use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
 use flotilla_api::{AccountReport, MonthlyReport, MonthlyReportQuery, ReportFigures, ReportNote, from_ms};
-use flotilla_model::{Account, AccountName, GroupName, Month, State, expectations, transfers};
+use flotilla_model::{Account, AccountName, GroupName, Month, State, Volume, expectations, transfers};
 
 use crate::Admin;
 use crate::error::ApiError;
@@ -51,9 +51,14 @@ async fn export(
 
 fn build(state: &State, scope: &Scope, query: MonthlyReportQuery, now_ms: u64) -> Result<MonthlyReport, ApiError> {
     let month = month_of(query.month.as_deref(), now_ms)?;
+    let mut held = std::collections::BTreeMap::<&AccountName, Volume>::new();
+    for row in super::holds::held_transfers(state).filter(|row| Month::containing(row.stored_ms) == month) {
+        let sum = held.entry(&row.account).or_default();
+        (sum.files, sum.bytes) = (sum.files + 1, sum.bytes.saturating_add(row.length));
+    }
     let items: Vec<_> = accounts_of(state, scope, (query.account.as_deref(), query.group.as_deref()))?
         .into_iter()
-        .map(|row| describe(state, row, month))
+        .map(|row| describe(state, row, month, held.get(&row.name).copied().unwrap_or_default()))
         .collect();
     let mut notes = gaps(state, month, now_ms);
     let is_complete = notes.is_empty();
@@ -119,7 +124,7 @@ pub(super) fn accounts_of<'a>(
     }
 }
 
-fn describe(state: &State, account: &Account, month: Month) -> AccountReport {
+fn describe(state: &State, account: &Account, month: Month, held: Volume) -> AccountReport {
     let (since_ms, counted) = (month.start_ms(), state.transfers.monthly_figures(&account.name, month));
     let deadlines = expectations::deadline_counts(state, &account.name, since_ms, month.next().start_ms());
     AccountReport {
@@ -138,6 +143,8 @@ fn describe(state: &State, account: &Account, month: Month) -> AccountReport {
             undelivered_bytes: counted.undelivered.bytes,
             unnamed_files: counted.unnamed.files,
             unnamed_bytes: counted.unnamed.bytes,
+            held_files: held.files,
+            held_bytes: held.bytes,
             deadlines_met: deadlines.met,
             deadlines_late: deadlines.late,
             deadlines_missing: deadlines.missing,
@@ -209,7 +216,7 @@ fn remarks(query: &MonthlyReportQuery, scope: &Scope, items: &[AccountReport]) -
 }
 
 /// New columns are added at the end, because spreadsheets refer to them by position.
-const COLUMNS: [&str; 21] = [
+const COLUMNS: [&str; 23] = [
     "month",
     "time_zone",
     "account",
@@ -231,6 +238,8 @@ const COLUMNS: [&str; 21] = [
     "undelivered_bytes",
     "unnamed_files",
     "unnamed_bytes",
+    "held_files",
+    "held_bytes",
 ];
 
 /// The `account` cell of the total. No account can have this name.
@@ -248,7 +257,7 @@ pub async fn csv(report: MonthlyReport) -> Result<Vec<u8>, ApiError> {
     web::block(write).await.map_err(|error| ApiError::internal(error.to_string()))?
 }
 
-fn cells(report: &MonthlyReport, row: &AccountReport, notes: &str) -> [String; 21] {
+fn cells(report: &MonthlyReport, row: &AccountReport, notes: &str) -> [String; 23] {
     let figures = &row.figures;
     [
         report.month.clone(),
@@ -272,5 +281,7 @@ fn cells(report: &MonthlyReport, row: &AccountReport, notes: &str) -> [String; 2
         figures.undelivered_bytes.to_string(),
         figures.unnamed_files.to_string(),
         figures.unnamed_bytes.to_string(),
+        figures.held_files.to_string(),
+        figures.held_bytes.to_string(),
     ]
 }

@@ -269,7 +269,7 @@ fn parse_state(text: &str) -> Result<WantedState, ApiError> {
         None if is_named("awaits-run") => Ok(WantedState::AwaitsRun),
         None if !kinds.is_empty() => Ok(WantedState::Undelivered(kinds)),
         None => {
-            let states = "In progress, Processed, Failed, Outcome unknown";
+            let states = "In progress, Processed, Held, Failed, Outcome unknown";
             let kinds = UndeliveredKind::ALL.map(UndeliveredKind::name).join(", ");
             let error = ApiError::invalid("state", "unknown transfer state");
             Err(error.remedy(format!("use one of {states}, awaits-run, undelivered, {kinds}")))

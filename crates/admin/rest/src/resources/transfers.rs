@@ -192,7 +192,15 @@ fn describe(state: &State, visible: &VisibleTransfer<'_>, scope: &Scope) -> Tran
             let (kind, reason) = state.undelivered(row).map(|why| (why.kind.name().to_owned(), why.reason)).unzip();
             let receivers = receivers.map(describe_receiver).collect();
             let awaits_run = transfers::awaited_run(state, row).map(str::to_owned);
-            TransferView { undelivered: kind, undelivered_reason: reason, awaits_run, receivers, ..describe_row(row) }
+            let holds = row.holds().iter().map(|hold| super::holds::describe(state, &row.account, hold)).collect();
+            TransferView {
+                holds,
+                undelivered: kind,
+                undelivered_reason: reason,
+                awaits_run,
+                receivers,
+                ..describe_row(row)
+            }
         }
         VisibleTransfer::Received(row) => TransferView {
             protocol: "internal".to_owned(),
@@ -234,6 +242,7 @@ fn describe_row(row: &Transfer) -> TransferView {
         worker: row.worker.map(|(_, worker)| worker.0),
         steps: row.steps.iter().map(describe_run).collect(),
         failure: standing.failure.map(str::to_owned),
+        holds: Vec::new(),
         destinations: Vec::new(),
         deliveries: Vec::new(),
         names: Vec::new(),

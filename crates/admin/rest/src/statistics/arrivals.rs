@@ -11,6 +11,7 @@ use super::counts::is_counted;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Arrivals {
     pub failed: u64,
+    pub held: u64,
     pub others: u64,
     pub bytes: u64,
 }
@@ -27,9 +28,11 @@ pub(crate) fn arrivals(
     let rows = state.transfers.iter().rev().map(|(_, row)| row).take_while(|row| row.stored_ms >= earliest_ms);
     for row in rows.filter(|row| row.stored_ms >= since_ms && is_wanted(&row.account) && is_counted(row)) {
         let step = found.entry(row.stored_ms - row.stored_ms % step_ms).or_default();
-        let has_failed = row.standing().state.is_failure();
-        step.failed += u64::from(has_failed);
-        step.others += u64::from(!has_failed);
+        match row.standing().state {
+            flotilla_model::TransferState::Held => step.held += 1,
+            shown if shown.is_failure() => step.failed += 1,
+            _ => step.others += 1,
+        }
         step.bytes += row.length;
     }
     found

@@ -13,6 +13,7 @@ pub(super) fn count_transfer(sum: &mut TransferStatistics, row: &Transfer) {
     sum.bytes += row.length;
     match row.standing().state {
         TransferState::Processed => sum.processed += 1,
+        TransferState::Held => sum.held += 1,
         state if state.is_failure() => sum.failed += 1,
         _ => sum.open += 1,
     }
@@ -22,6 +23,7 @@ pub(super) fn add_transfers(sum: &mut TransferStatistics, other: &TransferStatis
     sum.count += other.count;
     sum.bytes += other.bytes;
     sum.processed += other.processed;
+    sum.held += other.held;
     sum.failed += other.failed;
     sum.open += other.open;
 }

@@ -81,6 +81,10 @@ pub struct NotifyStep {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(format = "text-template")]
     pub partner_body: Option<String>,
+    /// After `on-failure`: whether the mail reports a `failure`, a `hold` of the file, or `both`. Default: failure.
+    #[schema(inline)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub on: Option<MailOccasion>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -90,13 +94,21 @@ pub enum Audience {
     Operators,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum MailOccasion {
+    Failure,
+    Hold,
+    Both,
+}
+
 impl NotifyStep {
     pub(super) const KIND: StepKind = StepKind {
         needs_files: false,
         accepts_held_files: true,
         menu: MenuGroup::Notify.entry(1, "Send a mail"),
         verb: "Mail",
-        sentence: " [to:{}|…][mail: through {}]",
+        sentence: " [to:{}|…][mail: through {}][on:, on {}]",
         usual_settings: &["to", "mail"],
         ..StepKind::USUAL
     };
@@ -111,6 +123,11 @@ impl Declaration for NotifyStep {
     }
 
     fn check_release(&self, formats: Release) -> Result<(), SettingError> {
+        refuse_if(
+            self.on.is_some() && !formats.has(Feature::Holds),
+            "on",
+            "this is new in 0.10; finish the upgrade first",
+        )?;
         let settings = [
             ("audience", self.audience.is_some()),
             ("partner_body", self.partner_body.is_some()),
@@ -126,10 +143,16 @@ impl Declaration for NotifyStep {
     }
 
     fn dry_run(&self, _: &Rehearsal<'_>) -> Result<Planned, NamingError> {
-        Ok(Planned::new(format!("sends a mail to {}", self.to.join(", "))))
+        let occasion = match self.on {
+            Some(MailOccasion::Hold) => ", only when a file is held",
+            Some(MailOccasion::Both) => ", also when a file is held",
+            Some(MailOccasion::Failure) | None => "",
+        };
+        Ok(Planned::new(format!("sends a mail to {}{occasion}", self.to.join(", "))))
     }
 
     fn real_effect(&self) -> String {
-        format!("send a mail to {}", self.to.join(", "))
+        let occasion = if self.on == Some(MailOccasion::Hold) { ", only when a file is held" } else { "" };
+        format!("send a mail to {}{occasion}", self.to.join(", "))
     }
 }

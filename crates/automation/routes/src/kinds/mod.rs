@@ -9,6 +9,7 @@
 //! | `archives` | `compress`, `decompress` |
 //! | `openpgp` | `encrypt`, `decrypt`, `sign`, `verify` |
 //! | `sites` | `send`, `fetch` |
+//! | `stopping` | `hold`, `fail` |
 //! | `messages` | `log`, `notify` |
 //! | `afterwards`, `checksum`, `command`, `convert`, `publish`, `scan`, `webhook` | the step of that name |
 
@@ -25,6 +26,7 @@ mod openpgp;
 mod publish;
 mod scan;
 mod sites;
+mod stopping;
 mod webhook;
 
 use serde::{Deserialize, Serialize};
@@ -46,6 +48,7 @@ pub use openpgp::*;
 pub use publish::*;
 pub use scan::*;
 pub use sites::*;
+pub use stopping::*;
 pub use webhook::*;
 
 macro_rules! kinds {
@@ -106,6 +109,8 @@ kinds! {
     "select" Select SelectStep;
     "wait-for" WaitFor WaitForStep;
     "scan" Scan ScanStep;
+    "hold" Hold HoldStep;
+    "fail" Fail FailStep;
     "copy" Copy CopyStep;
     "move" Move MoveStep;
     "rename" Rename RenameStep;

@@ -14,6 +14,7 @@
 //! | `partner` | the partner's own values in a step |
 //! | `faults` | the failures that are faults of the partner's file |
 //! | `scan`, `notify` | virus scanners and mail |
+//! | `stopping` | `hold` and `fail` |
 //! | `tested` | a step in a test on a copy |
 
 mod afterwards;
@@ -30,6 +31,7 @@ mod proposals;
 mod results;
 mod scan;
 mod send;
+mod stopping;
 mod tested;
 mod transform;
 
@@ -185,6 +187,8 @@ impl<'a> StepRun<'a> {
             StepChange::Send(step) if self.sends_as2(step) => self.send_as2(step, paths().await?).await,
             StepChange::Send(step) => self.send(step, self.named_at_site(&step.site, paths().await?).await?).await,
             StepChange::Fetch(step) => self.fetch(step, naming).await,
+            StepChange::Hold(step) => self.hold(step).await,
+            StepChange::Fail(step) => self.fail(step).await,
             StepChange::Scan(step) => self.scan(&step.scanner).await,
             StepChange::Notify(step) => self.notify(step).await,
             StepChange::Command(step) if step.returns_files => {

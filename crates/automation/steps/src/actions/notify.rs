@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use flotilla_model::{FileFault, FileSubject, Original, RunChange, RunFailure, State, Step, WorkFile, runs};
 use flotilla_routes::{NotifyStep, Placeholders, StepChange, checked_for_partner, is_partner_address, original_file};
 
+use super::stopping::AnnouncedRun;
 use super::{Report, StepFailure, StepRun};
 
 /// Subject and body.
@@ -16,6 +17,12 @@ const OF_FAILURE: [&str; 2] =
     ["Flotilla: a route of {account} has failed", "Account: {account}\nEvent: {event}\nReason: {reason}\n\n{files}\n"];
 const OF_FAILURE_FOR_PARTNER: [&str; 2] =
     ["Files of {account} could not be processed", "{reason}\n\n{files}\n\nAccount: {account}\nReference: {event}\n"];
+const OF_HOLD: [&str; 2] = [
+    "Flotilla: a file of {account} is held",
+    "Account: {account}\nEvent: {event}\nReason: {reason}\n\n{files}\n\nNothing more happens until you release or reject it, in the console or with \
+     'flotilla queue release {event}' or 'flotilla queue reject {event}'.\n",
+];
+const OF_HOLD_FOR_PARTNER: [&str; 2] = ["Files of {account} are being reviewed", OF_FAILURE_FOR_PARTNER[1]];
 
 /// The mail for one recipient.
 struct Mail {
@@ -28,6 +35,10 @@ struct Mail {
 impl StepRun<'_> {
     /// `step` still has its placeholders for the partner's values, so that a missing contact keeps no mail from an operator.
     pub(super) async fn notify(&self, step: &NotifyStep) -> Report {
+        let held = self.announced_run();
+        if let Some(report) = self.skipped_mail(step, held.as_ref()) {
+            return Ok(report);
+        }
         let failure = self.state().runs.run_failure(self.work.event.id).cloned();
         // A run that fails again after a retry gets a new message id.
         let id = format!(
@@ -37,7 +48,7 @@ impl StepRun<'_> {
         );
         let (mut refusal, mut sent) = (None, Vec::new());
         for (done, to) in (1..).zip(&step.to).skip(self.noted().done as usize) {
-            let mail = match self.mail_for(step, to, failure.as_ref()) {
+            let mail = match self.mail_about(step, to, failure.as_ref(), held.as_ref()) {
                 Ok(mail) => mail,
                 Err(failure) => {
                     refusal = Some(failure);
@@ -58,9 +69,27 @@ impl StepRun<'_> {
         refusal.map_or_else(|| Ok(format!("sent a mail to {}", [earlier, &sent[..]].concat().join(", "))), Err)
     }
 
-    fn mail_for(&self, step: &NotifyStep, to: &str, failure: Option<&RunFailure>) -> Result<Mail, StepFailure> {
+    /// A mail about a hold takes its placeholders from the held run.
+    fn mail_about(
+        &self,
+        step: &NotifyStep,
+        to: &str,
+        failure: Option<&RunFailure>,
+        held: Option<&AnnouncedRun>,
+    ) -> Result<Mail, StepFailure> {
+        let Some(AnnouncedRun { work, reason }) = held else { return self.mail_for(step, to, failure, None) };
+        StepRun::new(self.steps, work, self.index, self.progress).mail_for(step, to, None, Some(reason.as_str()))
+    }
+
+    fn mail_for(
+        &self,
+        step: &NotifyStep,
+        to: &str,
+        failure: Option<&RunFailure>,
+        hold: Option<&str>,
+    ) -> Result<Mail, StepFailure> {
         let (state, event) = (self.state(), &self.work.event);
-        let hides_results = failure.is_some() || !self.has_handed_over_results(&state, to);
+        let hides_results = failure.is_some() || hold.is_some() || !self.has_handed_over_results(&state, to);
         let may_differ = hides_results || step.partner_subject.is_some() || step.partner_body.is_some();
         let is_partner = may_differ && is_partner_address(&state, &event.account, step, to);
         let chosen =
@@ -78,6 +107,8 @@ impl StepRun<'_> {
             unreachable!("the partner's values do not change the kind of a step")
         };
         let ([usual_subject, usual_body], reason) = match failure {
+            None if hold.is_some() && is_partner => (OF_HOLD_FOR_PARTNER, flotilla_model::Hold::FOR_PARTNER),
+            None if hold.is_some() => (OF_HOLD, hold.unwrap_or_default()),
             None => (USUAL, ""),
             Some(failure) if !is_partner => (OF_FAILURE, failure.reason.as_str()),
             Some(_) => (

@@ -31,6 +31,11 @@ impl PrivateLog {
         self.targets.lock().clone()
     }
 
+    /// Ends the run's hold, if it has one, and returns the reason.
+    pub(super) fn release(&self, work: &WorkItem) -> Option<String> {
+        Arc::make_mut(&mut self.view.lock().state).release_test_run(work.event.id)
+    }
+
     /// Returns the work for the route's failure steps, if it has any.
     pub(super) fn fail(&self, work: &WorkItem, reason: &str) -> Option<WorkItem> {
         Arc::make_mut(&mut self.view.lock().state).fail_test_run(work, reason)

@@ -86,6 +86,10 @@ impl<'a> TestRun<'a> {
                 }
                 Err((outcome, reason)) => (outcome, reason, TestedFiles::default()),
             };
+            if let Some(reason) = self.log.release(&self.work) {
+                let held = format!("A real run would be held at step {} until a person decides: {reason}", index + 1);
+                self.result.remarks.push(format!("{held}. The test has continued as after a release."));
+            }
             self.result.steps.push(TestedStep { step: index, kind: step.kind().to_owned(), outcome, detail, files });
         }
         self.check_skipped_failure_steps(&route.steps);

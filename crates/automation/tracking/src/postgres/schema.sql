@@ -140,7 +140,7 @@ from flotilla_transfers where state like 'Failed%' or state = 'Paused';
 -- Which transfers are unfinished, and for how long?
 create or replace view flotilla_open_transfers as
 select cluster, id, account, path, state, stored_at, now() - stored_at as age, failure
-from flotilla_transfers where state in ('In progress', 'Paused');
+from flotilla_transfers where state in ('In progress', 'Paused', 'Held');
 
 -- What happened to a file?
 create or replace view flotilla_transfer_history as

@@ -40,7 +40,7 @@ pub(super) async fn show(
 ) -> Result<HttpResponse, Problem> {
     let query = query(head)?;
     let (contains, is_activity) = (query.contains.clone(), source == ReceiptSource::Activity);
-    let applies = |state: &ListedState| !is_activity || *state != ListedState::Undelivered;
+    let applies = |state: &ListedState| !is_activity || !matches!(state, ListedState::Undelivered | ListedState::Held);
     let (state, states) =
         (query.state.name(), ListedState::ALL.into_iter().filter(applies).map(ListedState::name).collect());
     let (listing, slot) = list(context, &session.caller, source, query).await?;
