@@ -25,6 +25,10 @@ use crate::supervision::{
 
 /// How often to check for hung workers.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
+/// A worker whose delivery takes longer than this gets a substitute, so that a slow destination cannot keep all workers from the others.
+const SLOW_DELIVERY: Duration = Duration::from_secs(1);
+/// Enough for 16 slow sites with the usual four connections each.
+const SUBSTITUTES_MAX: usize = 64;
 
 /// The state and dependencies that survive a restart of the pool actor.
 #[derive(Clone)]
@@ -46,6 +50,8 @@ pub(crate) struct Pool {
     settings: Cached<Settings>,
     /// The target number of workers.
     target: u32,
+    /// The part of the target that stands in for workers with slow deliveries.
+    substitutes: u32,
     /// The target size at the last resize; `None` if a worker has left since.
     sized_for: Option<u32>,
     stopping: bool,
@@ -63,6 +69,7 @@ impl Pool {
             parts,
             settings: Cached::default(),
             target: 0,
+            substitutes: 0,
             sized_for: None,
             stopping: false,
             alarm_ms: None,
@@ -150,7 +157,7 @@ impl Pool {
             GmpSizing::Auto => self.load(state, now),
         };
         let mut core = self.parts.core.lock();
-        let target = core.sizer.decide(settings.bounds, load, now.monotonic_ms);
+        let target = core.sizer.decide(settings.bounds, load, now.monotonic_ms) + self.substitutes;
         core.on_settings(target, claims, settings.lease_timeout_ms);
         target
     }
@@ -171,7 +178,7 @@ impl Pool {
     fn load(&self, state: &State, now: Now) -> Load {
         let (queue, supply) = (&self.parts.queue, ClaimableEvents::read(state, &self.parts.config, now));
         Load {
-            busy: queue.busy(),
+            busy: queue.busy().saturating_sub(self.substitutes),
             waiting: queue.queued() + supply.open(),
             oldest_ms: supply.oldest_ms,
             cpu: self.parts.cpu.busy_share(),
@@ -221,9 +228,12 @@ impl Pool {
             pool.looks_after_workers = false;
             let (queue, now) = (&pool.parts.queue, Instant::now());
             queue.workers.lock().values().for_each(|worker| worker.slot.give_up_if_overdue(now));
+            let slow =
+                queue.workers.lock().values().filter(|one| one.slot.has_delivered_for(SLOW_DELIVERY, now)).count();
+            pool.substitutes = slow.min(SUBSTITUTES_MAX) as u32;
             pool.parts.tools.runtime.spawn(async {});
             // A worker whose lease was lost may still be running although the pool holds no lease for it.
-            if queue.busy() > 0 || !pool.parts.core.lock().is_drained() {
+            if queue.busy() > 0 || pool.substitutes > 0 || !pool.parts.core.lock().is_drained() {
                 pool.look_after_workers(ctx);
             }
         });

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use flotilla_model::{EventId, StepReport, StepResult, WorkEnd, WorkItem, WorkResult, WorkerId};
 use parking_lot::Mutex;
@@ -190,6 +190,12 @@ impl Slot {
         let job = self.job.lock();
         let job = job.as_ref().filter(|job| job.progress.is_overdue(now))?;
         Some((job.work.event.id, job.work.lease.attempt))
+    }
+
+    /// Whether the worker has been delivering files to one of a step's destinations for at least this long.
+    pub(crate) fn has_delivered_for(&self, time: Duration, now: Instant) -> bool {
+        let is_slow = |job: &Job| job.work.event.delivery().is_some() && now.duration_since(job.started) >= time;
+        self.job.lock().as_ref().is_some_and(is_slow)
     }
 
     /// Abandons the run if it is overdue.

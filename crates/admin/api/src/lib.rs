@@ -10,7 +10,7 @@
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
 //! | `route_test` | the test of a route on a copy |
 //! | `event`, `hold`, `queue`, `transaction_manager` | the event queue |
-//! | `transfer`, `activity`, `audit`, `audit_evidence`, `audit_signature`, `server_log`, `change` | logs and streams |
+//! | `transfer`, `destination`, `activity`, `audit`, `audit_evidence`, `audit_signature`, `server_log`, `change` | logs and streams |
 //! | `cluster`, `clock`, `servers`, `join`, `sync`, `backup`, `reserve`, `old_site`, `erasure`, `parameter`, `configuration` | members and settings |
 //! | `administrator`, `session`, `api_token`, `approval` | administrators |
 //! | `certificate`, `authority`, `acme`, `secret`, `encryption` | keys and trust |

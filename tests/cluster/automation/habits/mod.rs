@@ -12,11 +12,13 @@
 //! | `mailboxes` | messages that look alike, and files that disappear while they are read |
 //! | `waves` | `send` with many files in flight: order, limits, refusals and crashes |
 //! | `in_order` | the order of files that different events send |
+//! | `destinations` | one step with several destinations |
 //! | `other_runs` | files that another run fetches during a download |
 //! | `freezes`, `frozen_folders` | a node that freezes before each request in turn, and wakes after another one has finished |
 //! | `logins` | a wrong secret, at servers that lock the account |
 
 mod case;
+mod destinations;
 mod freezes;
 mod frozen_folders;
 mod harmless;

@@ -595,3 +595,31 @@ fn the_memory_of_guards_comes_back_and_names_a_payment_that_passed_at_both_sites
     assert!(judged(&mut sites.new, ("a", "again", 12), with_id("M1")).contains("as one (transfer 1, passed"));
     assert!(judged(&mut sites.new, ("a", "seven", 13), numbered(7)).contains("repeats the number 7 of three"));
 }
+
+#[test]
+fn each_destination_continues_where_the_old_site_had_left_it() {
+    use crate::destinations::{deliver, send_to_two, start};
+    // The reserve knows nothing of the file, knows only its run, or knows the deliveries too.
+    for known in 0..3 {
+        let (mut state, run, open, done) = (cluster(vec![send_to_two()]), EventId(1), EventId(2), EventId(3));
+        let advance = |state: &mut State, stages: std::ops::Range<u8>| {
+            if stages.contains(&0) {
+                arrives(state, "x", 1);
+            }
+            if stages.contains(&1) {
+                assert_eq!(start(state, run), [open, done]);
+            }
+        };
+        advance(&mut state, 0..known);
+        let mut sites = Sites::parting_at(state, &[]);
+        advance(&mut sites.old, known..2);
+        deliver(&mut sites.old, done);
+        sends(&mut sites.old, open, &[(0, InDoubt)]);
+        assert_eq!(sites.restore(), Report::default(), "{known}");
+        assert_eq!([open, done].map(|id| sites.run(id).0), ["outcome-unknown", "ended"], "{known}");
+        assert_eq!((sites.run(run).2, sites.new.runs.branch_progress(run, 0)), (vec![], BranchProgress::Waiting));
+        let all = deliveries_of(&sites.new, sites.new.transfers.get(&TransferId(1)).unwrap());
+        let statuses: Vec<_> = all.iter().map(|one| one.status).collect();
+        assert_eq!(statuses, [DeliveryStatus::OutcomeUnknown, DeliveryStatus::Delivered], "{known}");
+    }
+}

@@ -9,6 +9,7 @@
 //! | `files`, `folders`, `shared_folders`, `uploads`, `attempts`, `copies`, `placement`, `rebalancing`, `carried`, `encryption` | files and contents |
 //! | `queue`, `lanes`, `ordering`, `times`, `publishing`, `deduplication`, `journal`, `listing`, `event_encryption` | the event queue |
 //! | `operators`, `resubmission`, `current_route`, `work_areas`, `automation`, `deliveries` | what operators and routes do with events |
+//! | `destinations` | steps with several destinations |
 //! | `references` | removals of items that others name, and later accounts of a name |
 //! | `receivers` | receivers that a step finds, and the routes that it starts |
 //! | `shared_routes` | routes for many accounts, and versions of routes |
@@ -55,6 +56,7 @@ mod deduplication;
 mod deep_trees;
 mod deliveries;
 mod descriptions;
+mod destinations;
 mod disabling;
 mod drawn;
 mod drawn_limits;

@@ -206,7 +206,7 @@ impl Fields {
         let mut settings = object_of(serde_json::from_str(settings).unwrap_or_default());
         self.plain("paused", settings.remove("paused"));
         for target in ["site", "account", "group"] {
-            let names = settings.get(target).into_iter().flat_map(texts);
+            let names = settings.get(target).into_iter().chain(settings.get(&format!("{target}s"))).flat_map(texts);
             self.entries(DESTINATIONS, names.map(|name| format!("{target} {name}")));
         }
         if matches!(kind, ActionKind::Encrypt | ActionKind::Decrypt | ActionKind::Sign | ActionKind::Verify) {

@@ -64,6 +64,9 @@ fn target_of(step: &Step) -> String {
             host.rsplit('@').next().unwrap_or_default().to_owned()
         }
         Step::Command { program, .. } => program.clone(),
+        _ if step.has_several_destinations() => {
+            step.destinations().into_iter().map(|(one, _)| one.name).collect::<Vec<_>>().join(", ")
+        }
         Step::Action { settings, .. } => {
             let settings: serde_json::Value = serde_json::from_str(settings).unwrap_or_default();
             let target = ["site", "mail", "group", "account"].into_iter().find_map(|field| settings[field].as_str());

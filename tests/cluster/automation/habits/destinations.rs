@@ -1,0 +1,63 @@
+//! `send` with several destinations, of which some hang, refuse a file or lose their node.
+
+use anyhow::{Context, Result};
+use flotilla_local_cluster::wait_until;
+use flotilla_test_servers::habits::HeldPart;
+
+use crate::common::{DEADLINE, Scene};
+
+#[tokio::test]
+async fn hanging_sites_that_outnumber_the_workers_delay_no_other_destination() -> Result<()> {
+    let mut scene = Scene::with_files(0).await?;
+    scene.run("param set Cluster.ThreadPools.ThreadPool.GeneralMessageProcessing.maxThreads 1").await?;
+    scene.partner("bob", &[]).await?;
+    let (hanging, good) = (scene.sender("hanging", "timeout=5m", &[]).await?, scene.sender("good", "", &[]).await?);
+    hanging.hold(0, HeldPart::Answer);
+    let send = "send sites=hanging,good accounts=bob folders=good=in,bob=new";
+    scene.run(&format!("route set alice --step '{send}' --step delete")).await?;
+    let transfer = scene.upload(0, "alice", "pay", vec![1]).await?;
+    wait_until("only the hanging site lacks the file", DEADLINE, async || {
+        let view = scene.transfer(0, transfer).await?;
+        let states: Vec<_> = view.destinations.iter().map(|one| one.state.as_str()).collect();
+        Ok((states == ["in-progress", "delivered", "delivered"]).then_some(()))
+    })
+    .await?;
+    assert!(hanging.is_holding());
+    assert_eq!((scene.paths("alice").await?, scene.paths("bob").await?), (vec!["pay".into()], vec!["new/pay".into()]));
+
+    scene.crash(0).await?;
+    hanging.release().await;
+    assert_eq!(scene.ended(0, transfer).await?.state, "Processed");
+    assert_eq!(hanging.ledger().renamed, [b"box/pay"]);
+    assert_eq!(good.ledger().renamed, [b"box/in/pay"]);
+    assert_eq!((scene.paths("alice").await?.len(), scene.paths("bob").await?.len()), (0, 1));
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_failed_destination_keeps_its_order_and_numbers_and_is_retried_alone() -> Result<()> {
+    let scene = Scene::with_files(0).await?;
+    let (strict, good) = (scene.sender("strict", "in_order", &[]).await?, scene.sender("good", "", &[]).await?);
+    let steps = "--step 'send site=strict sites=good name=P{counter}' --step on-failure --step 'copy folder=failed'";
+    scene.run(&format!("route set alice {steps}")).await?;
+    strict.put("box/P1", "an earlier file");
+    let first = scene.upload(0, "alice", "a", vec![1]).await?;
+    for name in ["b", "c"] {
+        scene.upload(0, "alice", name, vec![2]).await?;
+    }
+    wait_until("the good site has all files", DEADLINE, async || Ok((good.ledger().renamed.len() == 3).then_some(())))
+        .await?;
+    scene.shows("files list --account alice", "failed/a").await?;
+    let view = scene.transfer(0, first).await?;
+    assert!(view.failure.context("no failure")?.starts_with("delivery to strict: "));
+    assert_eq!((view.destinations[0].state.as_str(), strict.ledger().renamed.len()), ("failed", 0));
+    let tested = scene.run("route test alice --file a").await?.to_string();
+    assert!(tested.contains("logged in to strict") && tested.contains("logged in to good"), "{tested}");
+
+    strict.withdraw("box/P1");
+    scene.run(&format!("queue retry {}", view.destinations[0].event.context("no event")?)).await?;
+    assert_eq!(scene.drained(0).await?.queue.dead, 0);
+    assert_eq!(strict.ledger().renamed, [b"box/P1", b"box/P2", b"box/P3"]);
+    assert_eq!((good.ledger().renamed.len(), scene.transfer(0, first).await?.state.as_str()), (3, "Processed"));
+    Ok(())
+}
