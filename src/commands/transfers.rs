@@ -185,7 +185,12 @@ fn one(row: &TransferView) -> String {
         format!("received  {} by {} as {}\n", or_dash(one.sent_at), or_dash(one.account.as_ref()), one.path)
     });
     let continued = row.continued_by.map(|next| format!("continued by transfer {next}\n"));
-    let facts = [event, sent_as, appended, continued].into_iter().flatten().chain(receivers);
+    let sender = row.published_from.map(|id| format!("published by transfer {id}\n"));
+    let own = row
+        .published_as
+        .iter()
+        .map(|one| format!("published as transfer {} of {}: {}\n", one.id, one.account, one.state));
+    let facts = [event, sent_as, appended, continued, sender].into_iter().flatten().chain(receivers).chain(own);
     let facts = facts.chain(row.holds.iter().map(super::transfer_holds::lines));
     let names = row.names.iter().map(|name| format!("name      {}, {}\n", name.path, name.place()));
     let downloads =

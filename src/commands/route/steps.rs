@@ -233,8 +233,7 @@ mod tests {
 
     #[test]
     fn invalid_steps_are_refused() {
-        for step in ["", "publish", "publish=", "webhook", "checksum=1", "copy=x", "command=", "log=", "log message='a"]
-        {
+        for step in ["", "publish=", "webhook", "checksum=1", "copy=x", "command=", "log=", "log message='a"] {
             assert!(parsed(step, &[]).is_err(), "{step:?} was accepted");
         }
         assert!(parsed("webhook=https://a/", &["--webhook-keep-key", "--webhook-key-stdin"]).is_err());

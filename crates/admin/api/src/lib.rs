@@ -201,7 +201,8 @@ pub use status::{
 pub use sync::{DigestView, RepairRequest, Repaired, SyncStatus, SyncView, Verification};
 pub use transaction_manager::{ManagerOperation, ManagerState, ManagerView};
 pub use transfer::{
-    As2MessageView, DeliveryView, NameView, Resubmitted, StepRunView, TransferExport, TransferQuery, TransferView,
+    As2MessageView, DeliveryView, NameView, PublishedTransferView, Resubmitted, StepRunView, TransferExport,
+    TransferQuery, TransferView,
 };
 pub use zones::{LossOutlook, Prediction, UploadOutlook, ZoneProblem, ZoneProblemKind, ZoneView, ZonesView};
 

@@ -94,7 +94,7 @@ mod tests {
     fn shortest() -> [(Value, Value); 5] {
         [
             (json!({"type": "checksum"}), json!({"type": "checksum"})),
-            (json!({"type": "publish", "account": "bob"}), json!({"type": "publish", "account": "bob", "folder": ""})),
+            (json!({"type": "publish"}), json!({"type": "publish", "account": "", "folder": ""})),
             (
                 json!({"type": "webhook", "url": "http://a/"}),
                 json!({"type": "webhook", "url": "http://a/", "timeout_ms": 10_000, "idempotent": false}),
@@ -111,7 +111,10 @@ mod tests {
     fn longest() -> [Value; 5] {
         [
             json!({"type": "checksum", "reads_file": true}),
-            json!({"type": "publish", "account": "bob", "folder": "in", "replaces": true}),
+            json!({
+                "type": "publish", "account": "bob", "folder": "in", "replaces": true, "group": "g", "variable": "a=1", "name": "a",
+                "starts_route": true
+            }),
             json!({
                 "type": "webhook", "url": "https://a/", "key": "hush", "keep_key": true, "timeout_ms": 5, "idempotent": true,
                 "ca_pem": "PEM"
@@ -167,7 +170,7 @@ mod tests {
                 assert!(refusal(with(step.clone(), name)).starts_with(&format!("unknown field `{name}`")), "{step}");
             }
         }
-        for (kind, name) in [("publish", "account"), ("webhook", "url"), ("command", "program"), ("log", "message")] {
+        for (kind, name) in [("webhook", "url"), ("command", "program"), ("log", "message")] {
             assert_eq!(refusal(json!({"type": kind})), format!("missing field `{name}`"));
         }
         assert_eq!(refusal(json!({})), "missing field `type`");

@@ -12,7 +12,7 @@ pub struct TransferView {
     pub id: TransferId,
     pub account: String,
     pub path: String,
-    /// `https`, `webdav`, `sftp`, `ftps`, `ftp`, `as2` or `fetch`. `schedule` marks a run that failed without a file: its `path` names the
+    /// `https`, `webdav`, `sftp`, `ftps`, `ftp`, `as2`, `fetch` or `publish`. `schedule` marks a run that failed without a file: its `path` names the
     /// schedule, and `sha256`, `blob` and `trace` are empty. `internal` marks a file that a delegate's account has received from an account
     /// of somebody else: the row then describes the received file, and nothing of its sender.
     pub protocol: String,
@@ -47,6 +47,12 @@ pub struct TransferView {
     /// The other accounts that have received the file, each with its first name there and the time.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub receivers: Vec<NameView>,
+    /// The sender's transfer, if a `publish` step with `starts_route` has begun this one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub published_from: Option<u64>,
+    /// The transfers that this one has begun for its receivers. Returned for a single transfer only.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub published_as: Vec<PublishedTransferView>,
     /// The node that received the file.
     #[schema(value_type = u64)]
     pub node: NodeId,
@@ -85,6 +91,15 @@ pub struct TransferView {
     /// The AS2 messages that carried the file. Returned for a single transfer only.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub as2_messages: Vec<As2MessageView>,
+}
+
+/// The transfer of a receiver whose route a `publish` step has started.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct PublishedTransferView {
+    pub id: u64,
+    pub account: String,
+    /// The state for people, such as `Processed` or `No route`.
+    pub state: String,
 }
 
 /// An AS2 message of a transfer.

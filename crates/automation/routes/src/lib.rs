@@ -9,6 +9,7 @@
 //! | `recipients` | the addresses that belong to partners |
 //! | `placeholders`, `names` | the names of results |
 //! | `partner` | the partner's own site, key, contact and variables |
+//! | `receivers`, `publish_loops` | the receivers that `publish` finds, and routes that would start each other forever |
 //! | `sharing` | routes that hide each other, and partners' files that replace each other |
 //! | `retention` | the files that a deleting schedule would delete |
 //! | `counters` | the values of `{counter}` after a restore |
@@ -42,6 +43,8 @@ mod partner;
 mod placeholders;
 mod plan;
 mod plan_ending;
+mod publish_loops;
+mod receivers;
 mod recipients;
 mod retention;
 mod schedule;
@@ -74,6 +77,8 @@ pub use partner::{
 };
 pub use placeholders::Placeholders;
 pub use plan::{Forecast, Plan};
+pub use publish_loops::check_publish_loops;
+pub use receivers::{PublishError, started_route, unpublished_in_words};
 pub use recipients::{audience_warnings, is_partner_address};
 pub use retention::{Deletions, deletions};
 pub use schedule::{Times, repeats_files};

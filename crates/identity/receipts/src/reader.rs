@@ -35,6 +35,8 @@ impl Reader {
     pub(crate) fn sees_transfer(&self, state: &State, row: &Transfer) -> bool {
         self.sees_account(state, &row.account, row.stored_ms)
             && !row.is_run()
+            // A partner has a receipt for each received file, and did not send this one.
+            && (self.is_staff() || row.published_from().is_none())
             && (row.protocol != Protocol::Fetch || self.sees_contents(state, row))
     }
 

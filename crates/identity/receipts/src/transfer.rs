@@ -55,7 +55,7 @@ pub(crate) fn facts(state: &State, row: &Transfer, reader: &Reader) -> Facts {
         started_at: Some(time(row.started_ms)),
         stored_at: Some(time(row.stored_ms)),
         ended_at: row.standing().ended_ms.filter(|_| has_ended).map(time),
-        source_transfer: None,
+        source_transfer: row.published_from().map(|sender| sender.0),
         steps: row.steps.iter().map(|report| step(report, reader)).collect(),
         deliveries: [placements(state, row, reader), sends, downloads].concat(),
         as2: exchanges_of(state, row, reader),
@@ -64,7 +64,7 @@ pub(crate) fn facts(state: &State, row: &Transfer, reader: &Reader) -> Facts {
 }
 
 pub(crate) fn kind(row: &Transfer) -> &'static str {
-    if row.protocol == Protocol::Fetch { "fetch" } else { "upload" }
+    if matches!(row.protocol, Protocol::Fetch | Protocol::Publish) { row.protocol.name() } else { "upload" }
 }
 
 /// The transfer's standing, and the reason as far as the reader may know it. The log also calls a file processed while work on it has not
@@ -114,6 +114,9 @@ pub(crate) fn outcome(state: &State, row: &Transfer, reader: &Reader) -> (Outcom
 pub(crate) fn sender(row: &Transfer, reader: &Reader) -> Party {
     if row.protocol == Protocol::Fetch {
         return site(&row.remote, reader);
+    }
+    if row.protocol == Protocol::Publish {
+        return Party::Withheld;
     }
     Party::Client { account: row.account.to_string(), protocol: row.protocol.name(), address: row.remote.clone() }
 }

@@ -18,6 +18,7 @@ const ROUTES: &str = r#"{
   {"type": "scan", "scanner": "av"},
   {"type": "wait-for", "names": ["{stem}.done", "b"], "folder": "marks", "timeout": "90min", "include": true},
   {"type": "publish", "account": "ann", "folder": "out", "replaces": true},
+  {"type": "publish", "variable": "number={part:2}", "group": "banks", "folder": "{receiver.branch}", "name": "p{name}", "starts_route": true},
   {"type": "webhook", "url": "https://a.example/?a=1&b=2", "ca_pem": "CA", "timeout_ms": 1234, "idempotent": true},
   {"type": "command", "program": "a.sh", "arguments": ["-a", "b, c"], "timeout_ms": 61001, "idempotent": true, "returns_files": true},
   {"type": "copy", "account": "ann", "folder": "/", "name": "{name}.c", "replaces": true},
@@ -84,6 +85,7 @@ fn the_routes_have_every_setting_of_every_kind() {
 #[actix_web::test]
 async fn the_form_alone_carries_every_setting() {
     let (harness, root) = start().await;
+    harness.local().put_group("banks", &flotilla_api::GroupChange::default(), None).await.unwrap();
     for (name, urls, kind, pair) in [
         ("av", vec!["clamd://127.0.0.1:1".to_owned()], "scanner", ("timeout", "1s")),
         ("closed", Vec::new(), "calendar", ("holidays", "2090-01-01")),

@@ -150,6 +150,7 @@ impl RouteProposal {
         }
         if let Some(kind) = &kind {
             noted(&mut errors, routes::check_order(kind, &wanted.route.steps));
+            noted(&mut errors, routes::check_loops(state, (account.as_ref(), kind), &wanted));
         }
         match kind {
             Some(kind) if errors.is_empty() => Ok(CheckedRoute { key: (account, kind), wanted }),

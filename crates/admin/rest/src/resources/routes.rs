@@ -5,7 +5,8 @@ use std::sync::Arc;
 use actix_web::web;
 use flotilla_api::{Done, Page, RouteChange, RoutePatch, RouteQuery, RouteView, RoutesQuery, StepChange};
 use flotilla_model::{
-    AccountName, Command, EventKind, KindPattern, LaneName, Priority, PutKindRoute, Rejection, Route, State, Step,
+    AccountName, ChangeSharedRoutes, Command, EventKind, KindPattern, LaneName, Priority, PutKindRoute, Rejection,
+    Route, RouteVersion, SharedRouteChange, State, Step,
 };
 
 use super::dry_run::dry_run;
@@ -218,7 +219,45 @@ pub(super) fn priority(value: u8) -> Result<Priority, ApiError> {
 async fn check_steps(admin: &Admin, account: &AccountName, kind: &KindPattern, steps: &[Step]) -> Result<(), ApiError> {
     check_order(kind, steps)?;
     let state = admin.fresh_view().await?.state;
-    check_against(&state, steps, find(&state, account, kind).map_or(&[][..], |route| &route.steps[..]))
+    check_against(&state, steps, find(&state, account, kind).map_or(&[][..], |route| &route.steps[..]))?;
+    let route = Route { steps: steps.to_vec(), ..Route::default() };
+    check_loops(&state, (Some(account), kind), &RouteVersion { route: route.into(), ..RouteVersion::default() })
+}
+
+/// Refuses a route whose published files would start it, or another route, again and again. A route that already does so can be changed.
+pub(super) fn check_loops(
+    state: &State,
+    (account, kind): (Option<&AccountName>, &KindPattern),
+    wanted: &RouteVersion,
+) -> Result<(), ApiError> {
+    let check = |state: &State| flotilla_routes::check_publish_loops(state, account, kind);
+    if !wanted.route.steps.iter().any(|step| step.kind() == "publish" && step.is_automation()) || check(state).is_err()
+    {
+        return Ok(());
+    }
+    let mut next = state.clone();
+    // The real command reports a rejection.
+    let _ = next.apply(&put_command((account.cloned(), kind.clone()), wanted, None));
+    check(&next).map_err(|error| ApiError::invalid(format!("steps[{}].starts_route", error.position), error.message))
+}
+
+/// Saves the route of an account, or without an account a shared one.
+pub(super) fn put_command(
+    (account, kind): (Option<AccountName>, KindPattern),
+    wanted: &RouteVersion,
+    expected_version: Option<u64>,
+) -> Command {
+    let (route, groups, accounts) = (Route::clone(&wanted.route), wanted.groups.clone(), wanted.accounts.clone());
+    match account {
+        Some(account) => {
+            let Route { steps, lane, priority, version: _ } = route;
+            Command::Routes(PutKindRoute { account, kind, steps, lane, priority, expected_version })
+        }
+        None => {
+            let change = SharedRouteChange::Put { kind, route, groups, accounts, expected_version };
+            Command::Routes(ChangeSharedRoutes { change, now_ms: now_ms() })
+        }
+    }
 }
 
 pub(super) fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), ApiError> {

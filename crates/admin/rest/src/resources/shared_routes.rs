@@ -6,8 +6,8 @@ use std::sync::Arc;
 use actix_web::web;
 use flotilla_api::{Done, Page, RouteSaved, SharedRouteRequest, SharedRouteView, SharedRoutesQuery};
 use flotilla_model::{
-    AccountName, ChangeSharedRoutes, Command, KindPattern, NameError, Priority, PutKindRoute, Rejection, Route,
-    RouteVersion, SharedRoute, SharedRouteChange, State,
+    AccountName, ChangeSharedRoutes, Command, KindPattern, NameError, Priority, Rejection, Route, RouteVersion,
+    SharedRoute, SharedRouteChange, State,
 };
 use flotilla_routes::hiding_warning;
 
@@ -128,17 +128,8 @@ pub(super) async fn save(
     let former = state.routes.route_in_use(account.as_ref(), &kind).unwrap_or_default();
     routes::check_order(&kind, &wanted.route.steps)?;
     routes::check_against(&state, &wanted.route.steps, &former.route.steps)?;
-    let (route, groups, accounts) = (Route::clone(&wanted.route), wanted.groups.clone(), wanted.accounts.clone());
-    let command = match account.clone() {
-        Some(account) => {
-            let Route { steps, lane, priority, version: _ } = route;
-            Command::Routes(PutKindRoute { account, kind: kind.clone(), steps, lane, priority, expected_version })
-        }
-        None => {
-            let change = SharedRouteChange::Put { kind: kind.clone(), route, groups, accounts, expected_version };
-            Command::Routes(ChangeSharedRoutes { change, now_ms: now_ms() })
-        }
-    };
+    routes::check_loops(&state, (account.as_ref(), &kind), &wanted)?;
+    let command = routes::put_command((account.clone(), kind.clone()), &wanted, expected_version);
     // The deletions are counted first, because a schedule may run as soon as it is saved.
     let preview = web::block(move || preview(&state, account, &kind, &wanted));
     let preview = preview.await.map_err(|error| ApiError::internal(error.to_string()))?;

@@ -256,8 +256,7 @@ AQH/BAUwAwEB/zAFBgMrZXADQQBTeOotrvKf3ygyJUSf27SRo43PSkxGe6V9iOGl
     #[test]
     fn errors_in_steps_name_their_field() {
         let long = format!("https://example.org/{}", "x".repeat(2048));
-        let publish =
-            StepChange::Publish(PublishStep { account: "a b".to_owned(), folder: String::new(), replaces: false });
+        let publish = StepChange::Publish(PublishStep::to_account("a b", ""));
         for (change, field) in [
             (webhook("ftp://example.org", None, 5), "steps[3].url"),
             (webhook("file:///etc/passwd", None, 5), "steps[3].url"),

@@ -164,7 +164,8 @@ impl TransferFilter {
                     _ => None,
                 });
                 let mut receivers = row.receivers().iter().map(|receiver| &receiver.account).chain(named);
-                (as_sender && is_wanted(&row.account))
+                let as_owner = if row.published_from().is_some() { as_receiver } else { as_sender };
+                (as_owner && is_wanted(&row.account))
                     || (as_receiver && receivers.any(|account| is_wanted(account) && self.scope.covers(account)))
             }
         }

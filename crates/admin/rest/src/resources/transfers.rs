@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use actix_web::web;
-use flotilla_api::{DeliveryView, NameView, Page, Resubmitted, StepRunView, TransferQuery, TransferView, from_ms};
+use flotilla_api::{
+    DeliveryView, NameView, Page, PublishedTransferView, Resubmitted, StepRunView, TransferQuery, TransferView, from_ms,
+};
 use flotilla_model::{
     AccountName, Command, KnownName, NameScope, Outcome, Receiver, ResubmitTransfer, State, StepReport, StepResult,
     Transfer, TransferId, UndeliveredKind, transfers,
@@ -143,7 +145,7 @@ pub async fn show(
             path: done.path.clone(),
             remote: done.remote.clone(),
         });
-        TransferView { deliveries: deliveries.collect(), ..view }
+        TransferView { deliveries: deliveries.collect(), published_as: published_as(&state, view.id, &scope), ..view }
     };
     web::block(found).await.map(web::Json).map_err(|error| ApiError::internal(error.to_string()))
 }
@@ -172,6 +174,17 @@ pub(super) fn describe_found(state: &State, visible: &VisibleTransfer<'_>, filte
     TransferView { names, ..describe(state, visible, filter.scope()) }
 }
 
+/// Reads all later rows of the log.
+fn published_as(state: &State, id: TransferId, scope: &Scope) -> Vec<PublishedTransferView> {
+    let later = state.transfers.range(id..).map(|(_, row)| row);
+    let view = |row: &Transfer| PublishedTransferView {
+        id: row.id.0,
+        account: row.account.to_string(),
+        state: describe(state, &VisibleTransfer::Whole(row), scope).shown_state().to_owned(),
+    };
+    later.filter(|row| row.published_from() == Some(id) && scope.covers(&row.account)).map(view).collect()
+}
+
 fn describe_receiver(receiver: &Receiver) -> NameView {
     let (path, account) = (receiver.path.to_string(), Some(receiver.account.to_string()));
     NameView { path, account, site: None, sent_at: Some(from_ms(receiver.at_ms)) }
@@ -192,12 +205,14 @@ fn describe(state: &State, visible: &VisibleTransfer<'_>, scope: &Scope) -> Tran
             let (kind, reason) = state.undelivered(row).map(|why| (why.kind.name().to_owned(), why.reason)).unzip();
             let receivers = receivers.map(describe_receiver).collect();
             let awaits_run = transfers::awaited_run(state, row).map(str::to_owned);
+            let published_from = row.published_from().map(|sender| sender.0);
             let holds = row.holds().iter().map(|hold| super::holds::describe(state, &row.account, hold)).collect();
             TransferView {
                 holds,
                 undelivered: kind,
                 undelivered_reason: reason,
                 awaits_run,
+                published_from,
                 receivers,
                 ..describe_row(row)
             }
@@ -232,6 +247,8 @@ fn describe_row(row: &Transfer) -> TransferView {
         sent_as: (*row.sent_as() != row.path).then(|| row.sent_as().to_string()),
         appended_bytes: Some(row.brought_bytes()).filter(|bytes| *bytes < row.length),
         receivers: Vec::new(),
+        published_from: None,
+        published_as: Vec::new(),
         node: row.node,
         replicas: row.replicas.clone(),
         started_at: from_ms(row.started_ms),

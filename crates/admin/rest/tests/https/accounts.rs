@@ -116,8 +116,7 @@ async fn a_route_is_read_back_without_its_key_and_can_be_removed() {
         idempotent: true,
         ..WebhookStep::new("https://example.org/received")
     });
-    let publish =
-        StepChange::Publish(PublishStep { account: "bob".to_owned(), folder: "in".to_owned(), replaces: false });
+    let publish = StepChange::Publish(PublishStep::to_account("bob", "in"));
     let change = RouteChange {
         steps: vec![StepChange::Checksum(ChecksumStep::default()), publish, webhook],
         ..RouteChange::default()
@@ -132,8 +131,7 @@ async fn a_route_is_read_back_without_its_key_and_can_be_removed() {
     ));
     assert_eq!(client.routes(None).await.unwrap(), [route]);
 
-    let stranger =
-        StepChange::Publish(PublishStep { account: "carl".to_owned(), folder: String::new(), replaces: false });
+    let stranger = StepChange::Publish(PublishStep::to_account("carl", ""));
     let wrong =
         RouteChange { steps: vec![StepChange::Checksum(ChecksumStep::default()), stranger], ..RouteChange::default() };
     let error = client.put_route("ann", None, &wrong, None).await;

@@ -64,7 +64,7 @@ async fn a_dry_run_describes_each_step_and_predicts_failures() {
             timeout_ms: 1000,
             ..WebhookStep::new("https://example.org/")
         }),
-        StepChange::Publish(PublishStep { account: "bob".to_owned(), folder: "a/../b".to_owned(), replaces: false }),
+        StepChange::Publish(PublishStep::to_account("bob", "a/../b")),
         StepChange::Checksum(ChecksumStep { reads_file: true }),
     ];
     let found = client.dry_run_route("ann", &DryRunRequest { steps: Some(steps), ..on(transfer) }).await.unwrap();

@@ -74,8 +74,7 @@ async fn retrying_with_other_steps_requires_an_administrator() {
     let steps = || Some(vec![another_webhook()]);
     assert_eq!(code(operator.retry_events(&[1], steps()).await), "forbidden");
     assert_eq!(code(root.retry_events(&[1], Some(vec![])).await), "invalid-value");
-    let nobody =
-        StepChange::Publish(PublishStep { account: "nobody".to_owned(), folder: String::new(), replaces: false });
+    let nobody = StepChange::Publish(PublishStep::to_account("nobody", ""));
     let error = root.retry_events(&[1], Some(vec![another_webhook(), nobody])).await.unwrap_err();
     assert_eq!(error.problem().unwrap().field.as_deref(), Some("steps[1].account"));
     assert_eq!(operator.event(1).await.unwrap().state, "dead", "nothing was changed by what was refused");

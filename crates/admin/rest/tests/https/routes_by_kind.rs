@@ -66,8 +66,7 @@ async fn invalid_routes_are_refused_with_the_field_name() {
     let client = harness.local();
     add_account(&harness.log, "ann");
     let with = |step| RouteChange { steps: vec![webhook(), step], ..RouteChange::default() };
-    let publish =
-        StepChange::Publish(PublishStep { account: "ann".to_owned(), folder: String::new(), replaces: false });
+    let publish = StepChange::Publish(PublishStep::to_account("ann", ""));
     for (kind, change, field) in [
         (Some("order.*"), with(StepChange::Checksum(ChecksumStep::default())), "steps[1].type"),
         (Some("order.*"), with(publish), "steps[1].type"),

@@ -27,7 +27,10 @@ use serde_json::Value;
 
 pub use syntax::{EXPECTATION, Syntax};
 
+use crate::PublishStep;
 use crate::names::abridged;
+use crate::receivers::with_example_receiver;
+use crate::steps::Declaration;
 
 /// Why a text cannot work.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,14 +70,30 @@ fn texts_in<'a>(subject: &str, settings: &'a Value) -> Vec<(&'a str, &'a str)> {
 }
 
 /// The path of an AS2 message is normalised like that of an upload, so the spelling of its folder's accents does not matter.
-fn as_used(subject: &str, text: &str) -> String {
-    if subject == Integration::AS2_PARTNER { composed(text) } else { text.to_owned() }
+fn as_used(subject: &str, (field, syntax): (&str, Syntax), text: &str) -> String {
+    match (subject, field) {
+        (Integration::AS2_PARTNER, _) => composed(text),
+        ("publish", "folder" | "name") if syntax.is_template() => {
+            with_example_receiver(text).unwrap_or_else(|_| text.to_owned())
+        }
+        _ => text.to_owned(),
+    }
+}
+
+/// The syntax of a field beside these other settings. The folder of a plain `publish` step has always been taken literally.
+fn syntax_in(subject: &str, field: &str, settings: &Value) -> Syntax {
+    let is_plain =
+        || serde_json::from_value::<PublishStep>(settings.clone()).is_ok_and(|step| !step.outgrows_basic_form());
+    if (subject, field) == ("publish", "folder") && is_plain() { Syntax::Folder } else { Syntax::of(subject, field) }
 }
 
 /// The first setting of a step that no release could run.
 pub(crate) fn check_expandable(subject: &str, settings: &Value) -> Result<(), SettingError> {
     for (field, text) in texts_in(subject, settings) {
-        if let Some(problem) = Syntax::of(subject, field).problem(text).filter(|problem| problem.is_fatal) {
+        let syntax = syntax_in(subject, field, settings);
+        if let Some(problem) =
+            syntax.problem(&as_used(subject, (field, syntax), text)).filter(|problem| problem.is_fatal)
+        {
             return Err(problem.at(field, text));
         }
     }
@@ -117,11 +136,17 @@ impl<'a> Checker<'a> {
 
     /// `subject` is a kind of step or integration, or [`EXPECTATION`]. `former` holds the stored settings that these replace.
     pub fn settings(self, subject: &str, settings: &Value, former: &[Value]) -> Vec<SettingError> {
-        let is_stored = |field: &str, text: &str| former.iter().any(|old| texts_of(&old[field]).any(|one| one == text));
-        let new = texts_in(subject, settings).into_iter().filter(|(field, text)| !is_stored(field, text));
-        let mut errors: Vec<_> = new
-            .filter_map(|(field, text)| self.text(field, Syntax::of(subject, field), &as_used(subject, text)))
-            .collect();
+        let error = |(field, text): (&str, &str)| {
+            let syntax = syntax_in(subject, field, settings);
+            let has_it =
+                |old: &Value| texts_of(&old[field]).any(|one| one == text) && syntax_in(subject, field, old) == syntax;
+            if former.iter().any(has_it) {
+                None
+            } else {
+                self.text(field, syntax, &as_used(subject, (field, syntax), text))
+            }
+        };
+        let mut errors: Vec<_> = texts_in(subject, settings).into_iter().filter_map(error).collect();
         if subject == "when" && errors.is_empty() {
             let stored: Vec<_> = former.iter().flat_map(|old| conditions::unmeetable(self.state, old)).collect();
             errors.extend(

@@ -18,7 +18,7 @@ pub(super) fn instead_of(variable: &str, syntax: Syntax) -> String {
     let advice = match syntax {
         Syntax::Pattern | Syntax::SimplePattern | Syntax::Condition => "write * in its place".to_owned(),
         Syntax::Folder => {
-            "name a fixed folder; only copy and move can put files into a folder with placeholders".to_owned()
+            "name a fixed folder; copy, move, and publish with name={name} can put files into a folder with placeholders".to_owned()
         }
         Syntax::Argument => "a program finds the file and its account in variables such as FLOTILLA_PATH".to_owned(),
         _ if syntax.is_template() => {

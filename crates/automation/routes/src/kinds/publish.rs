@@ -1,29 +1,45 @@
-//! The `publish` step.
+//! The `publish` step. `receivers` finds the account and the path for each file.
 
 use std::ops::Not;
 
-use flotilla_model::{AccountName, State};
-use flotilla_settings::SettingError;
+use flotilla_model::{AccountName, Feature, GroupName, Release, State};
+use flotilla_settings::{SettingError, is_variable_name};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::plan::{Planned, Rehearsal};
-use crate::steps::{Declaration, StepTarget};
+use crate::receivers::{self, check_receiver_values};
+use crate::steps::{Declaration, StepTarget, name_at, refuse_if};
 use crate::{InTest, MenuGroup, NamingError, StepEffects, StepKind};
 
-/// Gives the file to another account, without copying bytes. The file keeps its name, but not its folders.
+/// Gives each file to another account, without copying bytes. The account can depend on the file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct PublishStep {
-    /// Required. The account that gets the file.
-    #[schema(format = "account")]
-    pub account: String,
-    /// Default: the account's top folder.
+    /// Required, unless `variable` is set. The account that gets the file. With `group`, it supports placeholders, such as `{part:2}`.
     #[serde(default)]
-    #[schema(format = "folder")]
+    #[schema(format = "name-template")]
+    pub account: String,
+    /// Default: the account's top folder. Supports placeholders and `{receiver.NAME}` only if `group`, `name` or `starts_route` is set.
+    #[serde(default)]
+    #[schema(format = "folder-template")]
     pub folder: String,
     /// Replace a file of the same name that its receiver has not fetched. Otherwise a number is added to the new file's name.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub replaces: bool,
+    /// Only the accounts of this group can get a file. Needed if the account depends on the file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<String>,
+    /// Finds the account by one of its variables, such as `number={value.customer}`. The value supports placeholders.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(format = "text-template")]
+    pub variable: Option<String>,
+    /// Supports placeholders and `{receiver.NAME}`. Default: the name of the file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(format = "name-template")]
+    pub name: Option<String>,
+    /// The file starts the receiver's route, as an upload would, and gets a transfer of its own there.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub starts_route: bool,
 }
 
 impl PublishStep {
@@ -33,44 +49,123 @@ impl PublishStep {
         in_test: InTest::Simulated,
         menu: MenuGroup::Deliver.entry(2, "Give to an account"),
         verb: "Give",
-        sentence: " the file to the account [account:{}|…][folder:, folder {}]",
-        usual_settings: &["account", "folder"],
+        sentence: " the file to the account[account: {}][group: of the group {}][variable: that has {}][folder:, folder {}][name:, as {}]\
+                   [starts_route:, and start its route]",
+        usual_settings: &["account", "folder", "group", "variable", "starts_route"],
         ..StepKind::USUAL
     };
-}
 
-impl Declaration for PublishStep {
-    /// The state rejects a route whose receiver does not exist.
-    fn check_references(&self, _: &State) -> Option<Result<(), SettingError>> {
-        Some(Ok(()))
+    /// The step with only the settings of release 0.9.
+    pub fn to_account(account: &str, folder: &str) -> Self {
+        Self { account: account.to_owned(), folder: folder.to_owned(), ..Self::default() }
     }
 
-    fn target(&self) -> Option<StepTarget<'_>> {
-        Some(StepTarget { account: Some(&self.account), replaces: self.replaces, ..StepTarget::default() })
+    /// The first setting that release 0.9 lacks. A step without one is stored in its earlier form, whose folder is no template.
+    fn new_setting(&self) -> Option<&'static str> {
+        let texts = [("group", &self.group), ("variable", &self.variable), ("name", &self.name)];
+        let text = texts.into_iter().find(|(_, text)| text.as_deref().is_some_and(|text| !text.is_empty()));
+        text.map(|(setting, _)| setting).or(self.starts_route.then_some("starts_route"))
     }
 
-    fn dry_run(&self, run: &Rehearsal<'_>) -> Result<Planned, NamingError> {
+    /// The account, if it is the same for all files.
+    pub(crate) fn fixed_account(&self) -> Option<&str> {
+        Some(self.account.as_str()).filter(|account| !account.is_empty() && !account.contains('{'))
+    }
+
+    fn check_receiver(&self) -> Result<(), SettingError> {
+        match &self.variable {
+            None => refuse_if(self.account.is_empty(), "account", "a value is required, unless variable is set")?,
+            Some(variable) => {
+                refuse_if(!self.account.is_empty(), "variable", "set either account or variable")?;
+                let is_entry =
+                    variable.split_once('=').is_some_and(|(name, value)| is_variable_name(name) && !value.is_empty());
+                refuse_if(!is_entry, "variable", "write NAME=VALUE, such as number={value.customer}")?;
+            }
+        }
+        self.fixed_account().iter().try_for_each(|account| name_at::<AccountName>("account", account).map(drop))?;
+        match &self.group {
+            Some(group) => name_at::<GroupName>("group", group).map(drop),
+            None => refuse_if(
+                self.fixed_account().is_none(),
+                "group",
+                "name the group of the receivers, so that a file cannot choose any account of the cluster",
+            ),
+        }
+    }
+
+    fn dry_run_of_plain(&self, run: &Rehearsal<'_>) -> Planned {
         let (Some(file), Ok(account)) = (run.file(), AccountName::parse(&self.account)) else {
-            return Ok(Planned::without_file("gives a file to another account"));
+            return Planned::without_file("gives a file to another account");
         };
         let path = match file.path.inside(&self.folder) {
             Ok(path) => path,
-            Err(error) => return Ok(Planned::new(format!("gives the file to {account}")).failing(error)),
+            Err(error) => return Planned::new(format!("gives the file to {account}")).failing(error),
         };
         let does = format!("gives the file to {account} as {path}");
-        Ok(match run.state.check_target(&account, &path, file.length) {
+        match run.state.check_target(&account, &path, file.length) {
             Ok(Some(_)) => Planned::new(format!("{does}, replacing the existing file of that name")),
             Ok(None) => run.needing_contents(does),
             Err(rejection) => Planned::new(does).failing(rejection),
-        })
+        }
+    }
+}
+
+impl Declaration for PublishStep {
+    fn outgrows_basic_form(&self) -> bool {
+        self.new_setting().is_some()
+    }
+
+    fn check(&self) -> Result<(), SettingError> {
+        for (field, text) in [("group", &self.group), ("variable", &self.variable), ("name", &self.name)] {
+            refuse_if(text.as_deref() == Some(""), field, "the value is empty")?;
+        }
+        self.check_receiver()?;
+        if !self.outgrows_basic_form() {
+            return Ok(());
+        }
+        let name = self.name.as_deref().unwrap_or_default();
+        for (field, text) in [("account", self.account.as_str()), ("folder", self.folder.as_str()), ("name", name)] {
+            refuse_if(
+                text.contains("{counter"),
+                field,
+                "publish has no {counter}: number the files with a rename step first",
+            )?;
+        }
+        check_receiver_values("folder", &self.folder)?;
+        check_receiver_values("name", name)
+    }
+
+    fn check_release(&self, formats: Release) -> Result<(), SettingError> {
+        let setting = self.new_setting().filter(|_| !formats.has(Feature::FoundReceivers));
+        setting
+            .map_or(Ok(()), |setting| Err(SettingError::new(setting, "this is new in 0.10; finish the upgrade first")))
+    }
+
+    /// The state itself rejects a plain step whose receiver does not exist.
+    fn check_references(&self, state: &State) -> Option<Result<(), SettingError>> {
+        if !self.outgrows_basic_form() {
+            return Some(Ok(()));
+        }
+        let is_group = |name: &&str| GroupName::parse(name).is_ok_and(|name| state.partners.groups().contains(&name));
+        let missing = self.group.as_deref().filter(|name| !is_group(name))?;
+        Some(Err(SettingError::new("group", format!("there is no group {missing}"))))
+    }
+
+    fn target(&self) -> Option<StepTarget<'_>> {
+        let (folder, name) = (self.outgrows_basic_form().then_some(self.folder.as_str()), self.name.as_deref());
+        Some(StepTarget { account: Some(&self.account), site: None, folder, name, replaces: self.replaces })
+    }
+
+    fn dry_run(&self, run: &Rehearsal<'_>) -> Result<Planned, NamingError> {
+        if self.outgrows_basic_form() { receivers::dry_run(self, run) } else { Ok(self.dry_run_of_plain(run)) }
     }
 
     fn summary(&self) -> Option<String> {
-        Some(format!("{}/{}", self.account, self.folder))
+        (!self.outgrows_basic_form()).then(|| format!("{}/{}", self.account, self.folder))
     }
 
     fn in_words(&self) -> Option<String> {
         let replaces = if self.replaces { ", replacing files of the same name" } else { "" };
-        Some(format!("to {}, folder {:?}{replaces}", self.account, self.folder))
+        (!self.outgrows_basic_form()).then(|| format!("to {}, folder {:?}{replaces}", self.account, self.folder))
     }
 }

@@ -119,6 +119,12 @@ pub(crate) trait Declaration {
         usual
     }
 
+    /// The kind is basic, but this step has a setting that the kind's variant in the state lacks. It is then stored as its JSON, and its
+    /// texts have placeholders.
+    fn outgrows_basic_form(&self) -> bool {
+        false
+    }
+
     /// Validates the settings, in which examples stand for the partner's values. Patterns, paths and placeholders need no check here.
     fn check(&self) -> Result<(), SettingError> {
         Ok(())

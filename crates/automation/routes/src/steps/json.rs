@@ -21,7 +21,7 @@ impl StepChange {
 
 impl Serialize for StepChange {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        if self.is_basic() {
+        if StepKind::named(self.kind()).is_basic {
             Self::serialize(self, serializer)
         } else {
             without_defaults(&self.all_fields()).serialize(serializer)

@@ -33,8 +33,9 @@ impl StepKind {
 }
 
 impl StepChange {
+    /// Whether the step is stored in a variant of its own, and has no placeholders.
     pub(crate) fn is_basic(&self) -> bool {
-        StepKind::named(self.kind()).is_basic
+        StepKind::named(self.kind()).is_basic && !self.declaration().outgrows_basic_form()
     }
 
     pub(crate) fn effects(&self) -> StepEffects {

@@ -35,7 +35,7 @@ impl StepChange {
             Step::OnFailure => Self::OnFailure(OnFailureStep {}),
             Step::Checksum { reads_file } => Self::Checksum(ChecksumStep { reads_file }),
             Step::Publish { account, folder, replaces } => {
-                Self::Publish(PublishStep { account: account.to_string(), folder, replaces })
+                Self::Publish(PublishStep { replaces, ..PublishStep::to_account(account.as_str(), &folder) })
             }
             Step::Webhook(Webhook { url, key, timeout_ms, idempotent, authorities_pem: ca_pem }) => {
                 Self::Webhook(WebhookStep { url, key: None, keep_key: key.is_some(), timeout_ms, idempotent, ca_pem })
@@ -59,7 +59,7 @@ pub fn step_of(change: &StepChange) -> Result<Step, SettingError> {
         StepChange::Scan(step) => Step::Scan { scanner: name_at("scanner", &step.scanner)? },
         StepChange::OnFailure(_) => Step::OnFailure,
         StepChange::Checksum(ChecksumStep { reads_file }) => Step::Checksum { reads_file },
-        StepChange::Publish(PublishStep { account, folder, replaces }) => {
+        StepChange::Publish(PublishStep { account, folder, replaces, .. }) if change.is_basic() => {
             Step::Publish { account: name_at("account", &account)?, folder, replaces }
         }
         StepChange::Webhook(WebhookStep { url, timeout_ms, idempotent, .. }) => {
@@ -79,6 +79,10 @@ pub fn step_of(change: &StepChange) -> Result<Step, SettingError> {
 fn check(change: &StepChange) -> Result<(), SettingError> {
     if change.is_basic() {
         return change.declaration().check();
+    }
+    if matches!(change, StepChange::Publish(_)) {
+        // With an example for a partner's value, the receiver would look like a fixed one.
+        change.declaration().check()?;
     }
     let values = without_defaults(change);
     if values.to_string().len() > SETTINGS_BYTES_MAX {

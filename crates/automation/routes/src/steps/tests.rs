@@ -43,7 +43,8 @@ fn every_setting_of_every_kind_round_trips_through_pairs_and_json() {
 fn every_kind_can_be_stored_and_declares_only_its_own_settings() {
     for kind in StepChange::kinds() {
         let (declared, settings) = (StepKind::named(kind), settings_of_kind(kind).unwrap());
-        let has_own_variant = declared.is_basic || ["when", "scan", "on-failure"].contains(&kind);
+        let has_own_variant =
+            (declared.is_basic && kind != "publish") || ["when", "scan", "on-failure"].contains(&kind);
         assert_eq!(ActionKind::named(kind).is_none(), has_own_variant, "{kind} needs a row in the model");
         for key in declared.private_keys {
             assert_eq!(Reference::all_in(kind, &json!({*key: "a"})).len(), 1, "{kind} {key}");
@@ -83,7 +84,7 @@ fn keys_are_not_trimmed_and_timeouts_may_have_a_unit() {
 #[test]
 fn an_error_in_a_basic_step_names_its_setting() {
     for (kind, given, field) in [
-        ("publish", &[("account", " "), ("folder", "in")][..], "account"),
+        ("log", &[("message", " ")][..], "message"),
         ("webhook", &[("timeout_ms", "soon"), ("url", "http://a/")], "timeout_ms"),
         ("webhook", &[("url", "http://a/"), ("program", "a")], "program"),
         ("command", &[("program", "a"), ("arguments", "\"open")], "arguments"),

@@ -9,7 +9,7 @@ use super::{Report, StepFailure, StepRun, listed};
 const WAIT_MS: u64 = 86_400_000;
 
 /// The remark comes first, because long reports are truncated.
-fn with_remark(remark: Option<&str>, report: String) -> String {
+pub(super) fn with_remark(remark: Option<&str>, report: String) -> String {
     remark.map(|remark| format!("{remark}; {report}")).unwrap_or(report)
 }
 

@@ -3,6 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `file_space` | `select`, `wait-for`, `copy`, `move`, `rename` |
+//! | `publish` | `publish` with a receiver for each file |
 //! | `afterwards` | `afterwards` and `delete` |
 //! | `results` | new contents: created on a blocking thread, held, released together |
 //! | `transform` | `compress`, `decompress`, OpenPGP, and commands that return files |
@@ -28,6 +29,7 @@ mod file_space;
 mod notify;
 mod partner;
 mod proposals;
+mod publish;
 mod results;
 mod scan;
 mod send;
@@ -189,6 +191,7 @@ impl<'a> StepRun<'a> {
             StepChange::Fetch(step) => self.fetch(step, naming).await,
             StepChange::Hold(step) => self.hold(step).await,
             StepChange::Fail(step) => self.fail(step).await,
+            StepChange::Publish(step) if stored.is_automation() => self.publish(step).await,
             StepChange::Scan(step) => self.scan(&step.scanner).await,
             StepChange::Notify(step) => self.notify(step).await,
             StepChange::Command(step) if step.returns_files => {

@@ -14,11 +14,16 @@ pub(super) struct PrivateLog {
     targets: Mutex<BTreeSet<AccountName>>,
 }
 
-fn target_of(command: &Command) -> Option<&AccountName> {
+fn targets_of(command: &Command) -> Vec<&AccountName> {
     match command {
-        Command::Runs(ChangeRun(ChangeRun { change: RunChange::Place { account, .. }, .. })) => account.as_ref(),
-        Command::Runs(PublishFile(publish)) => Some(&publish.target_account),
-        _ => None,
+        Command::Runs(ChangeRun(ChangeRun { change: RunChange::Place { account, .. }, .. })) => {
+            account.iter().collect()
+        }
+        Command::Runs(ChangeRun(ChangeRun { change: RunChange::Publish { files, .. }, .. })) => {
+            files.iter().map(|file| &file.account).collect()
+        }
+        Command::Runs(PublishFile(publish)) => vec![&publish.target_account],
+        _ => Vec::new(),
     }
 }
 
@@ -58,7 +63,7 @@ impl ReplicatedLog for PrivateLog {
     }
 
     async fn propose_many(&self, commands: &[Command]) -> Result<Applied, ProposalError> {
-        self.targets.lock().extend(commands.iter().filter_map(target_of).cloned());
+        self.targets.lock().extend(commands.iter().flat_map(targets_of).cloned());
         let mut view = self.view.lock();
         view.index += 1;
         let state = Arc::make_mut(&mut view.state);

@@ -16,6 +16,7 @@ const OUR_KEY: &str = "our key";
 /// Sites and AS2 partners.
 const DESTINATION: &str = "destination";
 const ACCOUNT: &str = "account";
+const GROUP: &str = "group";
 
 /// The zones that are named after a place.
 pub(super) static ZONES: LazyLock<Vec<&str>> = LazyLock::new(|| {
@@ -72,6 +73,7 @@ impl Choices {
             .iter()
             .take(OPTIONS_MAX + 1)
             .for_each(|(name, _)| choices.add(ACCOUNT, name.as_str()));
+        state.partners.groups().iter().for_each(|(name, _)| choices.add(GROUP, name.as_str()));
         choices
     }
 
@@ -98,6 +100,7 @@ impl Choices {
             (_, "site") => (Integration::SITE, Some(PARTNERS_SITE), Some(("/console/new-site", "Add a site"))),
             ("encrypt", "to") | (_, "signed_by") => (Integration::PGP_KEY, Some(PARTNERS_KEY), new_key),
             ("sign", "key") | (_, "keys" | "sign_with") => (OUR_KEY, None, new_key),
+            ("publish", "group") => (GROUP, None, None),
             (_, "scanner") => (Integration::SCANNER, None, Some(("/console/services/scanner", "Add a scanner"))),
             (_, "mail") => (Integration::MAIL, None, Some(("/console/services/mail", "Add a mail server"))),
             (_, "calendar") => (Integration::CALENDAR, None, Some(("/console/services/calendar", "Add a calendar"))),

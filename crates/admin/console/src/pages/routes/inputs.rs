@@ -106,7 +106,9 @@ impl StepInput {
                 }
                 input.stored_secret = Some(hidden.clone());
             }
-            match choices.list_for(&step.kind, &input.setting) {
+            // Within a group, the account can be a text with placeholders.
+            let is_template = input.setting == "account" && !step.get("group").is_empty();
+            match choices.list_for(&step.kind, &input.setting).filter(|_| !is_template) {
                 Some(names) => input.offer(&names, kind == FieldKind::List),
                 None => input.choose_control(step, &kind),
             }
@@ -184,6 +186,7 @@ impl StepInput {
     /// Adds suggestions, the buttons for placeholders, and the example.
     fn add_aids(&mut self, kind: &str, account: &str) {
         self.placeholders = match (kind, self.setting.as_str()) {
+            ("publish", "name") => &IN_NAMES[..6],
             (WHEN | "publish", _) => &[],
             ("notify", "to") => &[("The partner’s contact", PARTNERS_CONTACT)],
             ("select" | "fetch", "folder" | "into" | "move_to") => &IN_FOLDERS[..2],

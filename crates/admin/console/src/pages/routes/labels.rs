@@ -9,6 +9,9 @@ pub(super) const PARTNERS_CONTACT: &str = "{partner.contact}";
 pub(super) fn label(kind: &str, name: &str) -> String {
     let known = match (kind, name) {
         ("rename", "name") => "New name",
+        ("publish", "group") => "Find the account in the group",
+        ("publish", "variable") => "Find it by a variable",
+        ("publish", "starts_route") => "Start the account’s route",
         ("send" | "fetch", "folder") => "Folder at the site",
         ("send", "sites") => "More sites",
         ("send", "folders") => "Folders of single destinations",

@@ -96,6 +96,8 @@ impl Planner<'_> {
             let checked = check(&self.state, &wanted);
             self.check(entry, checked)?;
         }
+        let loops = routes::check_loops(&self.state, (account.as_ref(), &kind), &wanted);
+        self.check(entry, loops)?;
         let (route, groups, accounts) = (Arc::unwrap_or_clone(wanted.route), wanted.groups, wanted.accounts);
         let command = match account {
             Some(_) if !groups.is_empty() || !accounts.is_empty() => {

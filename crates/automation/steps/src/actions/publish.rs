@@ -1,0 +1,92 @@
+//! A `publish` step that finds a receiver for each file. A file without one holds back no other file, and a retry skips those that are
+//! delivered.
+
+use flotilla_actors::ports::ProposalError;
+use flotilla_clock::now_ms;
+use flotilla_model::{DELIVERIES_MAX, DeliveryState, PublishedFile, RunChange, State, WorkFile};
+use flotilla_routes::{PublishStep, started_route, unpublished_in_words};
+
+use super::file_space::{at, with_remark};
+use super::{Report, StepFailure, StepRun};
+
+/// A file that was not published in this attempt.
+struct Unpublished {
+    position: usize,
+    reason: String,
+    retryable: bool,
+}
+
+impl StepRun<'_> {
+    pub(super) async fn publish(&self, step: &PublishStep) -> Report {
+        let state = self.state();
+        let places = if self.files.len() == 1 {
+            step.places(&state, &self.values())
+        } else {
+            let step = step.clone();
+            self.computed(move |state, values| Ok(step.places(state, values))).await?
+        };
+        let known = state.runs.deliveries(self.work.event.id, self.index);
+        let (mut wanted, mut left) = (Vec::new(), Vec::new());
+        for (position, place) in places.into_iter().enumerate() {
+            match place {
+                _ if known.state_of(position as u32) == DeliveryState::Delivered => {}
+                Ok(file) => wanted.push(file),
+                Err(error) => left.push(Unpublished { position, reason: error.to_string(), retryable: false }),
+            }
+        }
+        for files in wanted.chunks(DELIVERIES_MAX) {
+            left.extend(self.hand_over(files, step.starts_route).await?);
+        }
+        if left.is_empty() {
+            return Ok(self.published_in_words(&state, &wanted, step.starts_route));
+        }
+        // The reasons that need an operator come first.
+        left.sort_by_key(|one| (one.retryable, one.position));
+        let reasons: Vec<_> =
+            left.iter().map(|one| (&self.files[one.position].file.path, one.reason.clone())).collect();
+        let message = unpublished_in_words(&reasons, self.files.len());
+        Err(StepFailure::Failed { message, retryable: left.iter().any(|one| one.retryable) })
+    }
+
+    /// Returns the files that their receivers cannot take. A rejected command changes nothing, so its files are then tried singly.
+    async fn hand_over(&self, files: &[PublishedFile], starts_route: bool) -> Result<Vec<Unpublished>, StepFailure> {
+        let command =
+            |files: &[PublishedFile]| self.command(RunChange::Publish { files: files.to_vec(), starts_route });
+        let mut answers = self.propose_together(&[command(files)]).await?;
+        if files.len() > 1 && answers.iter().any(Result::is_err) {
+            answers = self.propose_together(&files.chunks(1).map(command).collect::<Vec<_>>()).await?;
+        }
+        let mut left = Vec::new();
+        for (file, answer) in files.iter().zip(answers) {
+            match answer.map_err(|rejection| StepFailure::from(ProposalError::Rejected(rejection))) {
+                Ok(()) => {}
+                Err(StepFailure::Failed { message, retryable }) => {
+                    let reason = format!("{} cannot get the file: {message}", file.account);
+                    left.push(Unpublished { position: file.position as usize, reason, retryable });
+                }
+                Err(failure) => return Err(failure),
+            }
+        }
+        Ok(left)
+    }
+
+    /// `before` is the state in which the receivers were found.
+    fn published_in_words(&self, before: &State, files: &[PublishedFile], starts_route: bool) -> String {
+        let source = |file: &PublishedFile| &self.files[file.position as usize];
+        let one = |file: &PublishedFile| {
+            let route = starts_route.then(|| started_route(before, file, source(file).file.length, now_ms()));
+            let route = route.map(|route| format!(", which started {route}")).unwrap_or_default();
+            format!("as {} of {}{route}", file.path, file.account)
+        };
+        let report = match files {
+            [] => "published no further files".to_owned(),
+            [file] => format!("published {}", one(file)),
+            [first, ..] => format!("published {} files, the first {}", files.len(), one(first)),
+        };
+        let earlier = self.files.len() - files.len();
+        let report = if earlier > 0 { format!("{report}; an earlier attempt has published {earlier}") } else { report };
+        let targets: Vec<WorkFile> =
+            files.iter().map(|file| at(source(file), Some(&file.account), &file.path)).collect();
+        with_remark(self.numbered(&targets).as_deref(), report)
+    }
+}
