@@ -51,7 +51,7 @@ impl Services {
         let is_site =
             |name: &IntegrationName| state.integrations.get(name).is_some_and(|row| row.kind == Integration::SITE);
         all.iter_mut().filter(|(name, _)| is_site(name)).for_each(|(_, health)| health.failure = None);
-        for (name, row) in state.integrations.site_states().iter() {
+        for (name, row) in state.integrations.site_states().iter().filter(|(name, _)| is_site(name)) {
             all.entry(name.clone()).or_default().failure = trouble(name, row);
         }
         all

@@ -13,6 +13,8 @@
 //! | `edges` | integrations that are reached through Edges |
 //! | `sites` | connecting to a site, and testing it |
 //! | `site_logins` | login turns, and holding a site back |
+//! | `availability` | pauses, maintenance windows and outages, and what they mean for a step |
+//! | `site_lines`, `outage_reports` | releasing the events that wait for a site; the events about an outage |
 //! | `site_pools` | waiting for a connection, and closing idle ones |
 //! | `slot_sharing`, `slot_plan` | a site's connection limit, shared with the other nodes |
 
@@ -26,11 +28,14 @@ mod as2_read_limit;
 mod as2_receipts;
 mod as2_route;
 mod as2_sheet;
+mod availability;
 mod clients;
 mod edges;
 mod health;
+mod outage_reports;
 mod secrets;
 mod settings;
+mod site_lines;
 mod site_logins;
 mod site_pools;
 mod sites;
@@ -45,10 +50,13 @@ pub use as2_partners::As2Partner;
 pub use as2_receipts::{As2ReceiptError, as2_health};
 pub use as2_route::As2ConnectError;
 pub use as2_sheet::as2_sheet;
+pub use availability::{LineLength, SiteAccess, SiteAvailability, current_wait};
 pub use clients::{ServiceError, Services};
 pub use edges::{Payload, edge_destinations, edges_of};
 pub use flotilla_mail::check_address;
 pub use flotilla_sites::{presented_host_keys, site_errors};
+pub use outage_reports::{OutageReport, SITE_DOWN, SITE_UP, outage_reports};
 pub use secrets::{NewSecrets, SecretParts};
 pub use settings::{check_keys, check_service, detail, hosts, warnings};
+pub use site_lines::{LinePlan, plan_lines};
 pub use sites::{ConnectError, LoginPurpose};

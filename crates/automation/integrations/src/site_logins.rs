@@ -3,11 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_clock::{from_ms, now_ms};
-use flotilla_model::{Command, Integration, IntegrationName, NoteSite, Rejection, SiteNews, SiteState};
+use flotilla_clock::now_ms;
+use flotilla_model::{
+    Command, Feature, Integration, IntegrationName, NoteSite, OutageNews, Rejection, SiteNews, SiteState,
+};
 use flotilla_replicated_log::ProposalError;
 use flotilla_sites::SiteError;
 
+use crate::availability::{OutageSettings, time_in_words};
 use crate::{ConnectError, LoginPurpose, Services};
 
 /// For this long after a success, nodes may log in without taking turns.
@@ -27,8 +30,7 @@ pub(crate) fn is_held_back(row: &SiteState) -> bool {
 
 /// A human-readable description of a site's last failure.
 pub(crate) fn trouble(name: &IntegrationName, row: &SiteState) -> Option<String> {
-    let (failure, time) =
-        (row.failure.as_ref()?, |time_ms| from_ms(time_ms).strftime("%Y-%m-%d %H:%M UTC").to_string());
+    let (failure, time) = (row.failure.as_ref()?, time_in_words);
     Some(match row.held_until_ms().filter(|until_ms| *until_ms > now_ms()) {
         Some(until_ms) => format!(
             "{name} is held back until {}, so that the partner does not lock the account: {}. Change the site's secret, or run 'flotilla integration test {name}'",
@@ -61,7 +63,7 @@ impl Services {
         let (mut login, began_ms) = (Login::new(self, name, site.version), now_ms());
         while let Some(row) = login.row() {
             let is_held = match caller {
-                LoginPurpose::Step | LoginPurpose::StepWithNewLogin => is_held_back(&row),
+                LoginPurpose::Step | LoginPurpose::StepWithNewLogin | LoginPurpose::Probe => is_held_back(&row),
                 LoginPurpose::Operator => row.rejected_logins > 0 && row.rejected_ms + SAME_TEST_MS >= asked_ms,
             };
             if is_held {
@@ -138,27 +140,63 @@ impl<'a> Login<'a> {
         })
     }
 
-    pub(crate) async fn end(mut self, error: Option<&SiteError>) {
+    /// Records the result of a request.
+    pub(crate) async fn end(self, error: Option<&SiteError>) {
+        self.end_with(error, error.is_some_and(SiteError::concerns_site)).await;
+    }
+
+    /// `is_down` tells whether the error would stop every file.
+    pub(crate) async fn end_with(mut self, error: Option<&SiteError>, is_down: bool) {
         self.services.note(self.name.as_str(), &error.map_or(Ok(()), Err));
         let Some(row) = self.row() else { return };
         let is_known = |reason: &str| {
             row.failure.as_ref().is_some_and(|failure| failure.reason == reason && failure.at_ms + REPEAT_MS > now_ms())
         };
+        let has_failed = row.failure.is_some() || row.open_outage().is_some();
         let news = match error {
             // Concurrent logins count as one.
-            Some(SiteError::LoginRejected(_)) if !self.has_turn && row.rejected_logins > 0 => return,
-            Some(SiteError::LoginRejected(reason)) => SiteNews::LoginRejected { reason: reason.clone() },
+            Some(SiteError::LoginRejected(_)) if !self.has_turn && row.rejected_logins > 0 => None,
+            Some(SiteError::LoginRejected(reason)) => Some(SiteNews::LoginRejected { reason: reason.clone() }),
             Some(error) if self.has_turn || !is_known(&error.to_string()) => {
-                SiteNews::Failed { reason: error.to_string() }
+                Some(SiteNews::Failed { reason: error.to_string() })
             }
             // An open connection does not prove that the next login will succeed.
-            None if self.has_turn || (row.failure.is_some() && row.rejected_logins == 0) => SiteNews::Answered,
-            _ => return,
+            None if self.has_turn || (has_failed && row.rejected_logins == 0) => Some(SiteNews::Answered),
+            _ => None,
         };
-        self.turn_requested_ms = None;
+        if news.is_some() {
+            self.turn_requested_ms = None;
+        }
+        let down = error.filter(|_| is_down).and_then(|error| self.news_of_outage(&error.to_string()));
+        self.record(news.into_iter().chain(down).collect()).await;
+    }
+
+    /// Records that the site is down, or with `None` that it answers, without touching the record of logins.
+    pub(crate) async fn note_outage(self, reason: Option<&str>) {
+        let news = match reason {
+            Some(reason) => self.news_of_outage(reason),
+            None => self.row().is_some_and(|row| row.open_outage().is_some()).then_some(SiteNews::Answered),
+        };
+        self.record(news.into_iter().collect()).await;
+    }
+
+    /// With `retry_for`, each failure is recorded, because it is what makes its step wait. The line keeps such failures rare.
+    fn news_of_outage(&self, reason: &str) -> Option<SiteNews> {
+        let state = self.services.log.view().state;
+        let is_known = self.row()?.open_outage().is_some_and(|outage| outage.failed_ms + REPEAT_MS > now_ms());
+        let is_news = !is_known || OutageSettings::of(state.integrations.get(&self.name)?).retry_for.is_some();
+        (is_news && state.formats().has(Feature::SiteOutages))
+            .then(|| SiteNews::Outage(OutageNews::Down { reason: reason.to_owned() }))
+    }
+
+    async fn record(&self, news: Vec<SiteNews>) {
+        if news.is_empty() {
+            return;
+        }
+        let commands: Vec<_> = news.into_iter().map(|news| self.command(news, now_ms())).collect();
         // In a task of its own, so that a rejected login is recorded even if the step is interrupted now.
-        let (log, command) = (Arc::clone(&self.services.log), self.command(news, now_ms()));
-        if let Ok(Err(error)) = tokio::spawn(async move { log.propose(command).await }).await {
+        let log = Arc::clone(&self.services.log);
+        if let Ok(Err(error)) = tokio::spawn(async move { log.propose_many(&commands).await }).await {
             tracing::warn!(site = %self.name, %error, "cannot record the state of a site");
         }
     }

@@ -34,8 +34,15 @@ pub enum LoginPurpose {
     Step,
     /// A step that must see the site as a new login shows it.
     StepWithNewLogin,
+    /// Finds out whether the site is down, with a new login and a request.
+    Probe,
     /// Always logs in. An operator may try a site that is held back.
     Operator,
+}
+
+/// Whether the error tells something about the site, and not only about one file or folder.
+fn is_of_site(error: &SiteError) -> bool {
+    error.concerns_site() || matches!(error, SiteError::Interrupted(_))
 }
 
 impl Services {
@@ -70,14 +77,39 @@ impl Services {
         slot.close_connection();
         let login = self.begin_login(key, &row, caller, asked_ms).await?;
         let session = match site.connect_in(slot).await {
+            Ok(session) if caller == LoginPurpose::Probe => match session.probe().await {
+                // Any answer about the folder shows that the server works.
+                Err(error) if is_of_site(&error) => Err(error),
+                _ => Ok(session),
+            },
             Ok(session) if login.has_turn => session.check_login().await.map(|()| session),
             session => session,
         };
         // An HTTP client that did not need a login turn has not sent anything yet.
-        if login.has_turn || session.is_err() {
-            login.end(session.as_ref().err()).await;
+        if login.has_turn || session.is_err() || caller == LoginPurpose::Probe {
+            login.end_with(session.as_ref().err(), session.is_err()).await;
         }
         Ok(session?)
+    }
+
+    /// Records whether a site is down. One that is held back counts as down, and is not contacted.
+    pub async fn check_site(&self, name: &str) {
+        let refusal = self.connect(name, LoginPurpose::Probe).await.err();
+        if let Some(ConnectError::HeldBack(reason)) = refusal {
+            self.note_outage(Integration::SITE, name, Some(&reason)).await;
+        }
+    }
+
+    /// Records that a site or an AS2 partner is down, or with `None` that it answers.
+    pub async fn note_outage(&self, kind: &'static str, name: &str, reason: Option<&str>) {
+        if let Ok((name, row)) = self.row(kind, name) {
+            Login::new(self, name, row.version).note_outage(reason).await;
+        }
+    }
+
+    /// Whether a rejected login keeps steps from logging in.
+    pub fn is_held_back(&self, name: &IntegrationName) -> bool {
+        self.check_not_held_back(name).is_err()
     }
 
     /// Logs in at one of a site's addresses, and logs out again.
@@ -86,7 +118,9 @@ impl Services {
         let ((key, row), site) = (self.row(Integration::SITE, name)?, self.site(name)?);
         let login = self.begin_login(key, &row, LoginPurpose::Operator, asked_ms).await?;
         let tested = site.test_in(slot, url).await;
-        login.end(tested.as_ref().err()).await;
+        // One address that fails is no outage while another may work.
+        let is_down = row.urls.len() == 1 && tested.as_ref().is_err_and(SiteError::concerns_site);
+        login.end_with(tested.as_ref().err(), is_down).await;
         Ok(tested?)
     }
 
@@ -121,7 +155,7 @@ impl Services {
 
     /// Records the result of a request to a site, unless the result concerns only one file or folder.
     pub async fn note_site(&self, name: &str, error: Option<&SiteError>) {
-        let is_news = error.is_none_or(|error| error.concerns_site() || matches!(error, SiteError::Interrupted(_)));
+        let is_news = error.is_none_or(is_of_site);
         if is_news && let Ok((name, row)) = self.row(Integration::SITE, name) {
             Login::new(self, name, row.version).end(error).await;
         }

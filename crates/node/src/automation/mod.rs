@@ -5,6 +5,7 @@
 //! |---|---|
 //! | `scheduler`, `deadlines` | schedules and expected files |
 //! | `feed` | the tracking feed |
+//! | `sites` | the events that wait for sites, and reports of outages |
 //! | `object_store`, `erased_objects` | contents in object stores |
 //! | `primary_work` | the fence around the feed and the object stores |
 //! | `encryption` | data keys, and the conversion of stored contents |
@@ -20,6 +21,7 @@ mod feed;
 mod object_store;
 mod primary_work;
 mod scheduler;
+mod sites;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -54,15 +56,17 @@ pub(crate) struct Automation {
 
 impl Automation {
     /// The loops run until the node stops.
-    pub(crate) fn start(self, loops: &Loops) -> [JoinHandle<()>; 9] {
+    pub(crate) fn start(self, loops: &Loops) -> [JoinHandle<()>; 10] {
         let (schedules, feed, objects) = (self.clone(), self.clone(), self.clone());
         let (deadlines, keys, conversion) = (self.clone(), self.clone(), self.clone());
         let events = self.clone();
+        let sites = self.clone();
         let audit_log = self.clone();
         [
             tokio::spawn(loops.keep("audit-log", move || audit_log.clone().keep_audit_log())),
             tokio::spawn(loops.keep("schedules", move || schedules.clone().fire_schedules())),
             tokio::spawn(loops.keep("deadlines", move || deadlines.clone().judge_deadlines())),
+            tokio::spawn(loops.keep("site-outages", move || sites.clone().watch_sites())),
             tokio::spawn(loops.keep("tracking", move || feed.clone().send_feed())),
             tokio::spawn(loops.keep("object-stores", move || objects.clone().move_contents())),
             tokio::spawn(loops.keep("data-keys", move || keys.clone().retire_keys())),

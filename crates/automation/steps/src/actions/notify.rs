@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use flotilla_model::{FileFault, FileSubject, Original, RunChange, RunFailure, State, Step, WorkFile, runs};
 use flotilla_routes::{NotifyStep, Placeholders, StepChange, checked_for_partner, is_partner_address, original_file};
 
+use super::outage_mails::{OutageNotice, postscript, sites_in_words};
 use super::stopping::AnnouncedRun;
 use super::{Report, StepFailure, StepRun};
 
@@ -30,6 +31,7 @@ struct Mail {
     to: String,
     subject: String,
     body: String,
+    is_for_partner: bool,
 }
 
 impl StepRun<'_> {
@@ -46,17 +48,30 @@ impl StepRun<'_> {
             self.steps.idempotency_key(&self.work.event, self.index),
             failure.as_ref().map_or(0, |failure| failure.attempt)
         );
-        let (mut refusal, mut sent) = (None, Vec::new());
-        for (done, to) in (1..).zip(&step.to).skip(self.noted().done as usize) {
-            let mail = match self.mail_about(step, to, failure.as_ref(), held.as_ref()) {
+        let (notice, outages) = (self.outage_notice().await?, self.outages_of_failure());
+        let first = self.noted().done as usize;
+        let (mut refusal, mut left_out) = (None, Vec::new());
+        let mut sent: Vec<_> = step.to.iter().take(first).cloned().collect();
+        for (done, to) in (1..).zip(&step.to).skip(first) {
+            let mut mail = match self.mail_about(step, to, failure.as_ref(), held.as_ref(), notice.as_ref()) {
                 Ok(mail) => mail,
                 Err(failure) => {
                     refusal = Some(failure);
                     continue;
                 }
             };
+            if let Some(event) = self.claim_mail(&outages, &mail.to).await? {
+                let sites = sites_in_words(&outages);
+                left_out
+                    .push(format!("no mail to {}: the mail of event {event} covers this outage of {sites}", mail.to));
+                continue;
+            }
+            if !outages.is_empty() {
+                mail.body += &postscript(&outages, mail.is_for_partner);
+            }
             let mailer = self.steps.services.mailer(&mail.server).map_err(StepFailure::permanent)?;
             match mailer.send(&mail.to, &mail.subject, &mail.body, &id).await {
+                Ok(()) if !outages.is_empty() => self.note_mail(&outages, &mail.to).await?,
                 Ok(()) if refusal.is_none() => self.change(RunChange::Progress { done, is_in_doubt: false }).await?,
                 Ok(()) => {}
                 Err(error) if error.is_retryable() => return Err(StepFailure::retryable(error)),
@@ -65,8 +80,8 @@ impl StepRun<'_> {
             }
             sent.push(mail.to);
         }
-        let earlier = &step.to[..step.to.len() - sent.len()];
-        refusal.map_or_else(|| Ok(format!("sent a mail to {}", [earlier, &sent[..]].concat().join(", "))), Err)
+        let sent = (!sent.is_empty()).then(|| format!("sent a mail to {}", sent.join(", ")));
+        refusal.map_or_else(|| Ok(sent.into_iter().chain(left_out).collect::<Vec<_>>().join("; ")), Err)
     }
 
     /// A mail about a hold takes its placeholders from the held run.
@@ -76,9 +91,10 @@ impl StepRun<'_> {
         to: &str,
         failure: Option<&RunFailure>,
         held: Option<&AnnouncedRun>,
+        notice: Option<&OutageNotice>,
     ) -> Result<Mail, StepFailure> {
-        let Some(AnnouncedRun { work, reason }) = held else { return self.mail_for(step, to, failure, None) };
-        StepRun::new(self.steps, work, self.index, self.progress).mail_for(step, to, None, Some(reason.as_str()))
+        let Some(AnnouncedRun { work, reason }) = held else { return self.mail_for(step, to, failure, None, notice) };
+        StepRun::new(self.steps, work, self.index, self.progress).mail_for(step, to, None, Some(reason.as_str()), None)
     }
 
     fn mail_for(
@@ -87,10 +103,12 @@ impl StepRun<'_> {
         to: &str,
         failure: Option<&RunFailure>,
         hold: Option<&str>,
+        notice: Option<&OutageNotice>,
     ) -> Result<Mail, StepFailure> {
         let (state, event) = (self.state(), &self.work.event);
         let hides_results = failure.is_some() || hold.is_some() || !self.has_handed_over_results(&state, to);
-        let may_differ = hides_results || step.partner_subject.is_some() || step.partner_body.is_some();
+        let may_differ =
+            hides_results || notice.is_some() || step.partner_subject.is_some() || step.partner_body.is_some();
         let is_partner = may_differ && is_partner_address(&state, &event.account, step, to);
         let chosen =
             |own: &Option<String>, usual: &Option<String>| own.clone().filter(|_| is_partner).or_else(|| usual.clone());
@@ -106,10 +124,11 @@ impl StepRun<'_> {
         let StepChange::Notify(NotifyStep { mail, mut to, subject, body, .. }) = own else {
             unreachable!("the partner's values do not change the kind of a step")
         };
+        let of_outage = notice.map(|notice| notice.texts(is_partner));
         let ([usual_subject, usual_body], reason) = match failure {
             None if hold.is_some() && is_partner => (OF_HOLD_FOR_PARTNER, flotilla_model::Hold::FOR_PARTNER),
             None if hold.is_some() => (OF_HOLD, hold.unwrap_or_default()),
-            None => (USUAL, ""),
+            None => of_outage.as_ref().map_or((USUAL, ""), |(subject, body, text)| ([subject.as_str(), *body], *text)),
             Some(failure) if !is_partner => (OF_FAILURE, failure.reason.as_str()),
             Some(_) => (
                 OF_FAILURE_FOR_PARTNER,
@@ -120,6 +139,7 @@ impl StepRun<'_> {
         let values = Placeholders { reason, files: originals.as_deref().unwrap_or(&self.files), ..self.values() };
         Ok(Mail {
             server: mail,
+            is_for_partner: is_partner,
             to: to.pop().unwrap_or_default(),
             subject: values.fill(subject.as_deref().unwrap_or(usual_subject), 0).map_err(StepFailure::permanent)?,
             body: values

@@ -99,7 +99,11 @@ impl As2Sending<'_> {
             };
             let poster = match &mut poster {
                 Some(poster) => poster,
-                none => none.insert(Poster::new(self.run, self.run.as2_partner(self.site).await?)?),
+                none => {
+                    // Only a message has to wait. A receipt that has arrived completes the step even during a pause.
+                    self.run.wait_for_site(self.site).await?;
+                    none.insert(Poster::new(self.run, self.run.as2_partner(self.site).await?)?)
+                }
             };
             let sent = Box::pin(self.send_one(poster, position, repeated)).await;
             match self.next(position) {

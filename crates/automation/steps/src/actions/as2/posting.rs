@@ -9,7 +9,7 @@ use flotilla_integrations::{
 };
 use flotilla_model::{
     As2Answer, As2Change, As2DispatchId, As2Envelope, As2Result, As2Sealed, As2Wait, DeliveryState, FailureText,
-    RunChange,
+    Integration, RunChange,
 };
 use flotilla_sites::Source;
 use reqwest::{Method, StatusCode};
@@ -36,11 +36,13 @@ struct PostFailure {
     /// The partner may have accepted the message.
     is_in_doubt: bool,
     is_retryable: bool,
+    /// Any other message would have failed too.
+    is_down: bool,
 }
 
 impl PostFailure {
     fn new(reason: String, is_in_doubt: bool) -> Self {
-        Self { reason, is_in_doubt, is_retryable: true }
+        Self { reason, is_in_doubt, is_retryable: true, is_down: false }
     }
 
     /// A server error can follow the storing of the message, or come from a proxy that has passed the message on.
@@ -54,7 +56,8 @@ impl PostFailure {
         let is_in_doubt = status.is_server_error();
         let is_retryable =
             is_in_doubt || [StatusCode::REQUEST_TIMEOUT, StatusCode::TOO_MANY_REQUESTS].contains(&status);
-        Self { reason: format!("the response was {status}{detail}"), is_in_doubt, is_retryable }
+        let is_down = matches!(status.as_u16(), 502..=504);
+        Self { reason: format!("the response was {status}{detail}"), is_in_doubt, is_retryable, is_down }
     }
 }
 
@@ -92,7 +95,9 @@ impl<'a> Poster<'a> {
         let steps = self.run.steps;
         steps.services.note(self.partner.name.as_str(), &health_after(&outcome));
         steps.watch.metrics.posted_as2(label_of(&outcome));
-        let PostFailure { reason, is_in_doubt, is_retryable } = match outcome {
+        let down = outcome.as_ref().err().filter(|failure| failure.is_down).map(|failure| failure.reason.as_str());
+        steps.services.note_outage(Integration::AS2_PARTNER, self.partner.name.as_str(), down).await;
+        let PostFailure { reason, is_in_doubt, is_retryable, .. } = match outcome {
             Ok(change) => return self.run.change_as2(id, change).await,
             Err(failure) => failure,
         };
@@ -116,17 +121,18 @@ impl<'a> Poster<'a> {
         envelope: &As2Envelope,
         receipt: Option<&ReceiptRequest>,
     ) -> Result<(StatusCode, Document), PostFailure> {
-        let (mut reasons, mut is_retryable) = (Vec::new(), false);
+        let (mut reasons, mut is_retryable, mut is_down) = (Vec::new(), false, true);
         for client in &self.clients {
             match self.exchange(client, headers, envelope, receipt).await {
                 Err(failure) if !failure.is_in_doubt => {
                     is_retryable |= failure.is_retryable;
+                    is_down &= failure.is_down;
                     reasons.push(failure.reason);
                 }
                 other => return other,
             }
         }
-        Err(PostFailure { reason: reasons.join("; "), is_in_doubt: false, is_retryable })
+        Err(PostFailure { reason: reasons.join("; "), is_in_doubt: false, is_retryable, is_down })
     }
 
     async fn exchange(
@@ -151,6 +157,7 @@ impl<'a> Poster<'a> {
             // A body that is shorter than its `Content-Length` is no message.
             is_in_doubt: error.was_connected() && sent_bytes >= envelope.length,
             is_retryable: error.is_retryable(),
+            is_down: !error.was_connected() && error.is_retryable(),
         };
         let As2Response { status, document, unclear_end } = result.map_err(failed)?;
         if let Some(error) = unclear_end.filter(|_| !tolerates_unclear_end(receipt, &document.body)) {
