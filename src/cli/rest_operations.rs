@@ -126,6 +126,8 @@ const COMMANDS: &[(&str, &str)] = &[
     ("POST /integrations/{name}/operations/takeOver", "edge take-over"),
     ("POST /integrations/{name}/test", "integration test"),
     ("POST /integrations/{name}/probe", "integration test"),
+    ("POST /integrations/{name}/pause", "site pause"),
+    ("POST /integrations/{name}/resume", "site resume"),
     ("POST /integrations/{name}/operations/addAs2Partner", "as2 add"),
     ("POST /integrations/{name}/operations/generateAs2Identity", "as2 generate-identity"),
     ("GET /integrations/{name}/as2Sheet", "as2 sheet"),

@@ -12,7 +12,7 @@ use flotilla_pki::{certificates_to_pem, read_certificates};
 use serde_json::json;
 
 use super::certificate::read_file;
-use super::integration::{IntegrationNoun, IntegrationTarget, read_authorities};
+use super::integration::{IntegrationNoun, IntegrationTarget, SitePauseArguments, read_authorities};
 use super::service::{self, ChangeArguments};
 use super::{call, settings};
 use crate::cli::{ConnectionArguments, units};
@@ -76,6 +76,10 @@ pub(crate) enum As2Command {
     Set(Box<ChangeArguments>),
     /// Test the connection from every node to a partner.
     Test(IntegrationTarget),
+    /// Make files wait instead of sending them to a partner. The partner's own messages are still accepted.
+    Pause(SitePauseArguments),
+    /// End the pause of a partner, and send its waiting files in their order.
+    Resume(IntegrationTarget),
     /// Remove a partner or an identity that nothing uses. A partner's account and its files stay.
     Remove(IntegrationTarget),
     /// Print the names, addresses, algorithms and certificates that a partner needs.
@@ -145,7 +149,8 @@ fn read_all(files: &[PathBuf]) -> Result<String> {
 
 fn table_of(rows: &[IntegrationView]) -> Table {
     let line = |row: &IntegrationView| {
-        [row.name.clone(), row.kind.clone(), or_dash(row.detail.as_ref()), or_dash(row.failure.as_ref())]
+        let problem = row.failure.as_ref().or(row.availability.as_ref().map(|availability| &availability.summary));
+        [row.name.clone(), row.kind.clone(), or_dash(row.detail.as_ref()), or_dash(problem)]
     };
     Table::new(["name", "kind", "details", "problem"], rows.iter().map(line))
 }
@@ -248,6 +253,8 @@ pub(super) async fn run(command: As2Command, format: Format) -> Result<()> {
         As2Command::Add(arguments) => add(*arguments, format).await,
         As2Command::Set(arguments) => service::change(NOUN, *arguments, format).await,
         As2Command::Test(target) => NOUN.test(&target, format).await,
+        As2Command::Pause(arguments) => NOUN.pause(arguments, format).await,
+        As2Command::Resume(target) => NOUN.resume(&target, format).await,
         As2Command::Remove(target) => NOUN.remove(&target, format).await,
         As2Command::Sheet { target, out } => sheet(&target, out, format).await,
         As2Command::AddCertificate { target, file } => {

@@ -6,7 +6,7 @@ use flotilla_api::IntegrationView;
 use flotilla_model::Integration;
 
 use super::added::Saving;
-use super::integration::{IntegrationNoun, IntegrationTarget, IntegrationTestArguments};
+use super::integration::{IntegrationNoun, IntegrationTarget, IntegrationTestArguments, SitePauseArguments};
 use super::service::{self, ChangeArguments, ServiceSettingArguments};
 use super::settings;
 use crate::cli::ConnectionArguments;
@@ -32,6 +32,10 @@ pub(crate) enum SiteCommand {
     Set(Box<ChangeArguments>),
     /// Test the login from every node to every server of a site.
     Test(IntegrationTestArguments),
+    /// Make files wait instead of contacting a site. Transfers in progress continue.
+    Pause(SitePauseArguments),
+    /// End the pause of a site, and send its waiting files in their order.
+    Resume(IntegrationTarget),
     /// Remove a site that nothing uses.
     Remove(IntegrationTarget),
     /// Show the settings that a site can have.
@@ -46,6 +50,8 @@ pub(super) async fn run(command: SiteCommand, format: Format) -> Result<()> {
         SiteCommand::Add(arguments) => service::save(noun, Integration::SITE, *arguments, Saving::Add, format).await,
         SiteCommand::Set(arguments) => service::change(noun, *arguments, format).await,
         SiteCommand::Test(arguments) => noun.test_or_probe(arguments, format).await,
+        SiteCommand::Pause(arguments) => noun.pause(arguments, format).await,
+        SiteCommand::Resume(site) => noun.resume(&site, format).await,
         SiteCommand::Remove(site) => noun.remove(&site, format).await,
         SiteCommand::Settings => settings::explain(&[Integration::SITE], Some(Integration::SITE), format),
     }

@@ -306,6 +306,7 @@ mod tests {
             name: "shop".to_owned(),
             kind: kind.to_owned(),
             problem: "the certificate expires".to_owned(),
+            is_intended: false,
         };
         let text = as2_warnings(&[problem(Integration::AS2_PARTNER), problem(Integration::SITE)]);
         assert_eq!(text, "\nas2-partner shop: the certificate expires");

@@ -10,7 +10,7 @@ use clap::Subcommand;
 use flotilla_api::{IntegrationRequest, IntegrationView};
 
 use self::logins::{DirectoryArguments, SignOnArguments};
-pub(super) use self::nouns::{IntegrationNoun, IntegrationTarget, IntegrationTestArguments};
+pub(super) use self::nouns::{IntegrationNoun, IntegrationTarget, IntegrationTestArguments, SitePauseArguments};
 use super::added::Saving;
 use super::{service, settings};
 use crate::cli::ConnectionArguments;

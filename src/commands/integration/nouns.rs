@@ -2,7 +2,7 @@
 
 use anyhow::{Result, bail, ensure};
 use clap::Args;
-use flotilla_api::{IntegrationCheck, IntegrationView, SiteHabits, SiteProbe};
+use flotilla_api::{IntegrationCheck, IntegrationView, SiteHabits, SitePauseRequest, SiteProbe};
 use flotilla_client::{Client, ClientError};
 use flotilla_model::Integration;
 
@@ -30,6 +30,15 @@ pub(crate) struct IntegrationTestArguments {
     /// Folder at the site for the probe file. Default: the site's base folder.
     #[arg(long, requires = "probe")]
     folder: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct SitePauseArguments {
+    #[command(flatten)]
+    target: IntegrationTarget,
+    /// Why, in one line. Shown with each waiting file, and in the audit log.
+    #[arg(long, value_name = "TEXT")]
+    reason: String,
 }
 
 /// The first word of a command that acts on integrations.
@@ -141,6 +150,25 @@ impl IntegrationNoun {
         let probe = SiteProbe { folder: folder.unwrap_or_default() };
         let found = call(self.client_for(&target).await?.probe_site(&target.name, &probe).await)?;
         answer(format, &found, |found| habits(&self.change_command(), &target.name, found))
+    }
+
+    pub(crate) async fn pause(self, arguments: SitePauseArguments, format: Format) -> Result<()> {
+        let SitePauseArguments { target, reason } = arguments;
+        let (client, name) = (self.client_for(&target).await?, &target.name);
+        let done = call(client.pause_site(name, &SitePauseRequest { reason }).await)?;
+        answer(format, &done, |_| {
+            format!("{name} is paused: its files wait until 'flotilla {} resume {name}'", self.word())
+        })
+    }
+
+    pub(crate) async fn resume(self, target: &IntegrationTarget, format: Format) -> Result<()> {
+        let (client, name) = (connect(&target.connection)?, &target.name);
+        let former = self.find(&client, name).await?;
+        let done = call(client.resume_site(name).await)?;
+        let change = if former.is_paused() { "is resumed" } else { "was not paused" };
+        let now = self.find(&client, name).await?.availability;
+        let rest = now.map(|availability| format!("; {}", availability.summary)).unwrap_or_default();
+        answer(format, &done, |_| format!("{name} {change}{rest}"))
     }
 
     pub(crate) async fn remove(self, target: &IntegrationTarget, format: Format) -> Result<()> {

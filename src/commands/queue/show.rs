@@ -55,7 +55,7 @@ fn state(event: &EventView) -> String {
                 event.state_at
             )
         }
-        ("waiting", ..) => format!("waiting until {}", event.state_at),
+        ("waiting", ..) if event.awaited_site.is_none() => format!("waiting until {}", event.state_at),
         (state, ..) => format!("{} since {}", wording::event_state(state), event.state_at),
     }
 }

@@ -51,6 +51,9 @@ pub struct EventView {
     pub state: String,
     /// The time at which the event entered this state or, for a waiting event, the time at which it is due.
     pub state_at: Timestamp,
+    /// The site or AS2 partner in whose line the event waits. `state_at` is then the time at which the wait began.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub awaited_site: Option<String>,
     /// The reason for the event's state: the cause of its last failure or unknown outcome, or what it is waiting for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,

@@ -2,6 +2,7 @@
 
 use flotilla_config::{DirectorySettings, EdgeSettings, SignOnSettings};
 use flotilla_model::{Integration, NodeId};
+use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -46,15 +47,48 @@ pub struct IntegrationView {
     /// The error from the responding node's last attempt to reach the service; absent if that attempt succeeded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
+    /// Present if a site or an AS2 partner is paused, in maintenance or down, or if files wait for it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub availability: Option<SiteAvailabilityView>,
     /// For `If-Match`.
     pub version: u64,
+}
+
+/// Why steps cannot use a site or an AS2 partner, and how many wait for it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct SiteAvailabilityView {
+    /// The other fields in words.
+    pub summary: String,
+    pub paused_since: Option<Timestamp>,
+    pub paused_by: Option<String>,
+    pub pause_reason: Option<String>,
+    /// The end of the maintenance window that is in progress.
+    pub maintenance_until: Option<Timestamp>,
+    /// The first failed connection or login since the site last answered.
+    pub down_since: Option<Timestamp>,
+    pub waiting_files: u64,
+    /// The events of these files, and those that wait to fetch.
+    pub waiting_events: u64,
+}
+
+/// Body of `POST integrations/NAME/pause`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SitePauseRequest {
+    /// One line of at most 500 bytes. Administrators see it with each waiting file.
+    pub reason: String,
 }
 
 impl IntegrationView {
     /// A short status text. A site is contacted only when a step or a test needs it.
     pub fn state(&self) -> &str {
         let usual = if self.kind == Integration::SITE { "no recent failure" } else { "answers" };
-        self.failure.as_deref().or(self.detail.as_deref()).unwrap_or(usual)
+        let summary = self.availability.as_ref().map(|availability| availability.summary.as_str());
+        summary.or(self.failure.as_deref()).or(self.detail.as_deref()).unwrap_or(usual)
+    }
+
+    pub fn is_paused(&self) -> bool {
+        self.availability.as_ref().is_some_and(|availability| availability.paused_since.is_some())
     }
 }
 

@@ -159,7 +159,9 @@ pub use history::{History, HistoryQuery, MachineSample, NodeHistory, ProcessSamp
 pub use hold::{
     DecideManyRequest, DecideRequest, EarlierFileView, HeldFileView, HeldFilesView, HoldDecisionView, HoldView,
 };
-pub use integration::{IntegrationCheck, IntegrationRequest, IntegrationView, SiteProbe};
+pub use integration::{
+    IntegrationCheck, IntegrationRequest, IntegrationView, SiteAvailabilityView, SitePauseRequest, SiteProbe,
+};
 pub use integration_change::IntegrationPatch;
 pub use join::{JoinAnswer, JoinMember, JoinRequest, JoinTokenAnswer, JoinTokenRequest};
 pub use login_state::{LoginSource, LoginState, SourceKind};

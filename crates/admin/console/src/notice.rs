@@ -10,6 +10,8 @@ const NOTICES: &[(&str, &str)] = &[
     ("integration-saved", "The integration was saved. Test it now."),
     ("integration-removed", "The integration was removed."),
     ("site-saved", "The site was saved. Test it now."),
+    ("site-paused", "Files wait until you resume."),
+    ("site-resumed", "The pause has ended."),
     ("site-removed", "The site was removed."),
     ("host-key-trusted", "The host key is trusted. Test the site again to check the login."),
     ("pgp-key-generated", "The key was generated. Download the public key and send it to your partners."),

@@ -37,7 +37,12 @@ impl As2Validity {
         let verb = if self.not_after_ms < now_ms { "expired" } else { "expires" };
         let day = from_ms(self.not_after_ms).strftime("%Y-%m-%d");
         let problem = format!("the certificate {:.16} {verb} on {day}", self.fingerprint);
-        IntegrationProblem { name: self.integration.to_string(), kind: self.kind.to_owned(), problem }
+        IntegrationProblem {
+            name: self.integration.to_string(),
+            kind: self.kind.to_owned(),
+            problem,
+            is_intended: false,
+        }
     }
 }
 

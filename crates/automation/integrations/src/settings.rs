@@ -20,6 +20,7 @@ pub fn check_service(
     former: Option<&Integration>,
 ) -> Result<(), SettingError> {
     crate::edges::check_edges(state, service, urls)?;
+    crate::availability::check_outage_settings(service, state.formats())?;
     let has_secret = secret.is_some() || former.is_some_and(|row| row.secret.is_some());
     let checked = match service {
         Service::Site(settings) => flotilla_sites::check_site(urls, settings),

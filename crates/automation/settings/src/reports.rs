@@ -18,4 +18,7 @@ pub struct IntegrationProblem {
     pub name: String,
     pub kind: String,
     pub problem: String,
+    /// A site or an AS2 partner is paused or in maintenance.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_intended: bool,
 }

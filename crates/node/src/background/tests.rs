@@ -47,6 +47,7 @@ const KNOWN: [&str; 35] = [
     "services",
     "sftp",
     "site-connections",
+    "site-outages",
     "snapshots",
     "tracking",
     "zone-log",

@@ -1,12 +1,13 @@
 //! Metrics that show whether this node can reach the company's services.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use flotilla_api::IntegrationProblem;
 use flotilla_clock::now_ms;
 use flotilla_edge::Edges;
 use flotilla_integration_core::Health;
-use flotilla_integrations::Services;
+use flotilla_integrations::{Services, SiteAvailability};
 use flotilla_ldap::Directories;
 use flotilla_model::IntegrationName;
 use flotilla_oidc::SignOns;
@@ -52,18 +53,27 @@ impl IntegrationMetrics {
 
     pub(crate) fn problems(&self) -> Vec<IntegrationProblem> {
         let state = self.log.view().state;
+        let of_site = |site: SiteAvailability<'_>| {
+            let (name, kind) = (site.name.to_string(), state.integrations.get(site.name)?.kind.clone());
+            let problem = IntegrationProblem { name, kind, problem: site.summary(), is_intended: site.is_closed() };
+            (site.is_closed() || site.outage().is_some()).then(|| (site.name.clone(), problem))
+        };
+        let sites: BTreeMap<_, _> = SiteAvailability::all_notable(&state, now_ms()).filter_map(of_site).collect();
         let problem = |(name, health): (IntegrationName, Health)| {
             let kind = state.integrations.get(&name)?.kind.clone();
-            Some(IntegrationProblem { name: name.to_string(), kind, problem: health.failure? })
+            Some(IntegrationProblem { name: name.to_string(), kind, problem: health.failure?, is_intended: false })
         };
         let of_edge = |(name, problem): (IntegrationName, String)| IntegrationProblem {
             name: name.to_string(),
             kind: flotilla_edge::KIND.to_owned(),
             problem,
+            is_intended: false,
         };
         let expiring = self.services.expiring_as2_certificates(now_ms()).into_iter().map(|one| one.problem(now_ms()));
         self.health()
+            .filter(|(name, _)| !sites.contains_key(name))
             .filter_map(problem)
+            .chain(sites.values().cloned())
             .chain(self.edges.warnings().into_iter().map(of_edge))
             .chain(expiring)
             .collect()
@@ -98,6 +108,24 @@ impl IntegrationMetrics {
         );
     }
 
+    fn register_availability(&self, registry: &mut Registry) {
+        let state = self.log.view().state;
+        let [paused, maintenance, down, waiting] = [(); 4].map(|()| Family::<IntegrationLabels, Gauge>::default());
+        for site in SiteAvailability::all_notable(&state, now_ms()) {
+            let labels = IntegrationLabels { integration: site.name.to_string() };
+            paused.get_or_create(&labels).set(i64::from(site.pause().is_some()));
+            maintenance.get_or_create(&labels).set(i64::from(site.maintenance_until_ms.is_some()));
+            waiting.get_or_create(&labels).set(site.line_length().files as i64);
+            if let Some(outage) = site.outage() {
+                down.get_or_create(&labels).set((now_ms().saturating_sub(outage.since_ms) / 1000) as i64);
+            }
+        }
+        registry.register("site_paused", "Whether the site is paused", paused);
+        registry.register("site_in_maintenance", "Whether the site is in a maintenance window", maintenance);
+        registry.register("site_down_seconds", "Time since the site's outage began", down);
+        registry.register("site_waiting_files", "Files that wait for the site", waiting);
+    }
+
     fn register_connections(&self, registry: &mut Registry) {
         let (connections, logins) =
             (Family::<ConnectionLabels, Gauge>::default(), Family::<IntegrationLabels, Counter>::default());
@@ -128,6 +156,7 @@ impl IntegrationMetrics {
         registry.register("integration_requests", "Requests to the service", requests);
         super::edges::register(&self.edges, registry);
         self.register_connections(registry);
+        self.register_availability(registry);
         self.register_backlog(registry);
         self.register_as2_expiry(registry);
     }

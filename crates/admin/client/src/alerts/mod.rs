@@ -289,7 +289,7 @@ fn of_integrations(nodes: &[&NodeStatus]) -> Vec<Alert> {
 fn of_integration(row: &IntegrationProblem) -> Alert {
     let (noun, effect) = match row.kind.as_str() {
         Integration::SCANNER => ("scanner", "Files are not scanned until it responds."),
-        Integration::SITE => ("site", "Steps that use it fail."),
+        Integration::SITE => ("site", "Steps that use it fail, or wait if it has retry_for."),
         Integration::MAIL => ("mail server", "Steps that use it fail."),
         Integration::TRACKING => ("feed reader", "Transfers continue; their records are sent later."),
         Integration::STORE => ("object store", "Files that were moved there cannot be downloaded."),
@@ -301,7 +301,11 @@ fn of_integration(row: &IntegrationProblem) -> Alert {
         "edge" => ("Edge", "Partners may be unable to connect through it."),
         _ => ("integration", ""),
     };
-    let text = format!("The {noun} {} has a problem: {}.", row.name, row.problem);
+    let (text, effect) = if row.is_intended {
+        (format!("The {noun} {} is {}.", row.name, row.problem), "Steps that use it wait.")
+    } else {
+        (format!("The {noun} {} has a problem: {}.", row.name, row.problem), effect)
+    };
     alert(Warning, text, effect, format!("integrations/{}", row.name), INTEGRATION_DOWN)
 }
 

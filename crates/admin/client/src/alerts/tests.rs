@@ -106,7 +106,12 @@ fn a_full_node_and_a_lower_number_of_copies_are_alerts() {
 #[test]
 fn an_alert_names_the_kind_of_integration() {
     for (kind, noun) in [("site", "site"), ("pgp-key", "OpenPGP key"), ("of-a-later-release", "integration")] {
-        let row = IntegrationProblem { name: "bank".to_owned(), kind: kind.to_owned(), problem: "why".to_owned() };
+        let row = IntegrationProblem {
+            name: "bank".to_owned(),
+            kind: kind.to_owned(),
+            problem: "why".to_owned(),
+            is_intended: false,
+        };
         assert_eq!(of_integration(&row).text, format!("The {noun} bank has a problem: why."));
     }
 }

@@ -252,6 +252,15 @@ impl Client {
         Ok(page.items)
     }
 
+    /// Pauses a site or an AS2 partner.
+    pub async fn pause_site(&self, name: &str, request: &flotilla_api::SitePauseRequest) -> Result<Done, ClientError> {
+        self.send(Method::POST, &format!("integrations/{}/pause", segment(name)), request, None).await
+    }
+
+    pub async fn resume_site(&self, name: &str) -> Result<Done, ClientError> {
+        self.read(self.request(Method::POST, &format!("integrations/{}/resume", segment(name)))).await
+    }
+
     /// Makes an Edge serve this cluster instead of the one from which it was restored.
     pub async fn take_over_edge(&self, name: &str) -> Result<Done, ClientError> {
         let path = format!("integrations/{}/operations/takeOver", segment(name));

@@ -12,7 +12,7 @@ pub(crate) fn as2_problems(node: NodeId, problems: &[IntegrationProblem]) -> Vec
             Integration::AS2_IDENTITY => "move the partners to a new identity, then remove this one",
             _ => return None,
         };
-        Some(warning(node, "as2", format!("{}: {}", row.name, row.problem), Some(remedy)))
+        Some(warning(node, "as2", format!("{}: {}", row.name, row.problem), (!row.is_intended).then_some(remedy)))
     };
     problems.iter().filter_map(finding).collect()
 }

@@ -47,7 +47,7 @@ pub(crate) fn unreachable_partners(
     for (address, (reason, nodes)) in down {
         let from = nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         for name in partners[&address].iter().filter(|name| known.iter().all(|row| row.name != name.as_str())) {
-            let detail = format!("{name} at {}:{} does not answer node {from}: {reason}", address.0, address.1);
+            let detail = format!("{name} does not answer node {from}: {reason}");
             let remedy = format!("run 'flotilla integration test {name}', and ask the partner");
             findings.push(warning(nodes[0], "site", detail, Some(&remedy)));
         }
@@ -57,5 +57,9 @@ pub(crate) fn unreachable_partners(
 
 pub(crate) fn site_problems(node: NodeId, problems: &[IntegrationProblem]) -> Vec<Finding> {
     let of_sites = problems.iter().filter(|row| row.kind == Integration::SITE);
-    of_sites.map(|row| warning(node, "site", format!("{}: {}", row.name, row.problem), None)).collect()
+    let finding = |row: &IntegrationProblem| {
+        let remedy = format!("run 'flotilla site test {}', and ask the partner", row.name);
+        warning(node, "site", format!("{}: {}", row.name, row.problem), (!row.is_intended).then_some(remedy.as_str()))
+    };
+    of_sites.map(finding).collect()
 }

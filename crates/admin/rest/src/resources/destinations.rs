@@ -20,7 +20,7 @@ pub(super) fn describe_all(state: &State, visible: &VisibleTransfer<'_>, scope: 
         attempts: one.attempts,
         at: one.at_ms.map(from_ms),
         paths: one.names.iter().map(ToString::to_string).collect(),
-        reason: one.reason,
+        reason: super::site_pause::wait_of_event(state, one.event).or(one.reason),
         is_resend: one.is_resend,
     };
     deliveries_of(state, row).into_iter().filter(is_visible).map(describe).collect()

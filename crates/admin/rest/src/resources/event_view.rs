@@ -35,8 +35,10 @@ pub(super) fn describe(state: &State, row: &EventRecord) -> EventView {
         origin: row.origin,
         created_at: from_ms(row.created_ms),
         state: row.state.name().to_owned(),
-        state_at: from_ms(state_ms(&row.state)),
-        reason: flotilla_model::transfers::reason_of(state, row).map(String::from),
+        state_at: from_ms(row.awaited_site().map_or(state_ms(&row.state), |wait| wait.since_ms)),
+        awaited_site: row.awaited_site().map(|wait| wait.site.to_string()),
+        reason: flotilla_integrations::current_wait(state, row, crate::server::now_ms())
+            .or_else(|| flotilla_model::transfers::reason_of(state, row).map(String::from)),
         hold: state.runs.hold(row.id).map(|hold| super::holds::describe(state, &row.account, hold)),
         held_files: super::holds::files_of(state, row),
         doubtful_step: match row.state {

@@ -364,9 +364,10 @@ pub(super) fn describe(
             .then(|| "not contacted: this cluster is an isolated copy".to_owned())
             .or_else(|| flotilla_integrations::detail(state, name, row)),
         warnings: flotilla_integrations::warnings(row),
+        availability: super::site_pause::availability_of(state, name),
         failure: problems
             .iter()
-            .find(|problem| problem.name == name.as_str())
+            .find(|problem| problem.name == name.as_str() && !problem.is_intended)
             .map(|problem| problem.problem.clone())
             .or_else(|| mappings::problem(state, row)),
         version: row.version,

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `accounts`, `account_import`, `groups`, `ssh_keys`, `partner_factor`, `new_password`, `login_state` | partners and their logins |
 //! | `files`, `account_sessions`, `account_uploads`, `quarantine`, `erasure` | their files, sessions and unfinished uploads |
-//! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `integration_search`, `site_checks`, `site_probe`, `pgp_keys`, `as2`, `mappings` | file processing |
+//! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `integration_search`, `site_checks`, `site_pause`, `site_probe`, `pgp_keys`, `as2`, `mappings` | file processing |
 //! | `shared_routes`, `route_reach`, `route_versions` | routes for many accounts; the saved versions of routes |
 //! | `route_drafts`, `route_failures` | the checks, the preview and the failed events behind the console's route editor |
 //! | `settings_check` | the checks of texts and references that requests and the configuration file share |
@@ -101,6 +101,7 @@ pub(crate) mod settings_check;
 mod shared_certificate;
 pub mod shared_routes;
 pub mod site_checks;
+pub mod site_pause;
 mod site_probe;
 pub(crate) mod ssh_host_keys;
 pub mod ssh_keys;
@@ -164,6 +165,7 @@ pub(crate) fn add(routes: &mut Routes) {
     files::add(routes);
     integrations::add(routes);
     site_probe::add(routes);
+    site_pause::add(routes);
     as2::add(routes);
     edge_keys::add(routes);
     routes::add(routes);

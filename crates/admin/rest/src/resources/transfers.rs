@@ -207,7 +207,10 @@ fn describe(state: &State, visible: &VisibleTransfer<'_>, scope: &Scope) -> Tran
             let awaits_run = transfers::awaited_run(state, row).map(str::to_owned);
             let published_from = row.published_from().map(|sender| sender.0);
             let holds = row.holds().iter().map(|hold| super::holds::describe(state, &row.account, hold)).collect();
+            let failure = super::site_pause::wait_of_event(state, row.standing().event)
+                .or_else(|| row.standing().failure.map(str::to_owned));
             TransferView {
+                failure,
                 holds,
                 undelivered: kind,
                 undelivered_reason: reason,

@@ -9,6 +9,7 @@
 //! | `transform` | `compress`, `decompress`, OpenPGP, and commands that return files |
 //! | `convert` | character sets, line endings and records |
 //! | `send`, `fetch` | transfers to and from sites |
+//! | `outage`, `outage_mails` | waiting for a site, and the mails about its outage |
 //! | `destinations` | `send` with several destinations |
 //! | `as2`, `as2_receipt` | `send` to an AS2 partner; our asynchronous receipts for its messages |
 //! | `proposals` | a step's commands to the log |
@@ -27,6 +28,8 @@ mod faults;
 mod fetch;
 mod file_space;
 mod notify;
+mod outage;
+mod outage_mails;
 mod partner;
 mod proposals;
 mod publish;
@@ -160,6 +163,9 @@ impl<'a> StepRun<'a> {
     async fn act(&self, stored: &Step, change: &StepChange, seen: &StepWatch<'_>) -> Report {
         // Before the numbers are taken, so that `{counter}` follows the order of the deliveries.
         if let StepChange::Send(step) = change {
+            if !self.sends_as2(step) {
+                self.wait_for_site(&step.site).await?;
+            }
             self.wait_for_earlier_events(&step.site).await?;
         }
         let naming = Naming::of(change, self.files.len());
@@ -186,9 +192,16 @@ impl<'a> StepRun<'a> {
             StepChange::Decrypt(step) => self.decrypt(step, paths().await?).await,
             StepChange::Sign(step) => self.sign(step, paths().await?).await,
             StepChange::Verify(step) => self.verify(step, paths().await?).await,
-            StepChange::Send(step) if self.sends_as2(step) => self.send_as2(step, paths().await?).await,
-            StepChange::Send(step) => self.send(step, self.named_at_site(&step.site, paths().await?).await?).await,
-            StepChange::Fetch(step) => self.fetch(step, naming).await,
+            StepChange::Send(step) if self.sends_as2(step) => {
+                self.at_site(&step.site, self.send_as2(step, paths().await?)).await
+            }
+            StepChange::Send(step) => {
+                self.at_site(&step.site, self.send(step, self.named_at_site(&step.site, paths().await?).await?)).await
+            }
+            StepChange::Fetch(step) => {
+                self.wait_for_site(&step.site).await?;
+                self.at_site(&step.site, Box::pin(self.fetch(step, naming))).await
+            }
             StepChange::Hold(step) => self.hold(step).await,
             StepChange::Fail(step) => self.fail(step).await,
             StepChange::Publish(step) if stored.is_automation() => self.publish(step).await,

@@ -78,6 +78,9 @@ impl StepRun<'_> {
     pub(super) async fn test_send(&self, change: &StepChange, step: &SendStep) -> Result<Tested, StepFailure> {
         self.take_numbers(Naming::of(change, self.files.len())).await?;
         let paths = self.paths(change).await?;
+        if let Some(tested) = self.test_of_closed_site(&step.site) {
+            return Ok(tested);
+        }
         if self.sends_as2(step) {
             return self.test_as2(step, &paths).await;
         }
@@ -119,6 +122,9 @@ impl StepRun<'_> {
     async fn test_fetch(&self, step: &FetchStep) -> Result<Tested, StepFailure> {
         let folder =
             self.values().folder(step.folder.as_deref().unwrap_or_default(), 0).map_err(StepFailure::permanent)?;
+        if let Some(tested) = self.test_of_closed_site(&step.site) {
+            return Ok(tested);
+        }
         let session = self.connect(&step.site).await?;
         self.answer_of(&step.site, Box::pin(session.listing(&folder, false)).await).await?;
         let detail = format!("logged in to {} and listed the folder; nothing was fetched", step.site);

@@ -2,6 +2,7 @@
 #![cfg(test)]
 
 mod dialects;
+mod windows;
 
 use std::{iter::successors, time::Duration};
 

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use flotilla_api::Service;
 use flotilla_api::nodes::TargetKind;
 use flotilla_config::{DirectoryServer, HostPort};
-use flotilla_model::{Integration, NodeId, State, Step, Webhook};
+use flotilla_integrations::SiteAvailability;
+use flotilla_model::{Integration, IntegrationName, NodeId, State, Step, Webhook};
 
 use super::receivers::Receiver;
 
@@ -79,8 +81,10 @@ pub(super) fn of(state: &State) -> Vec<Target> {
         port,
         receiver: None,
     }));
+    let closed = closed_sites(state);
+    let checked = state.integrations.iter().filter(|(name, _)| !closed.contains(name)).map(|(_, row)| row);
     // The company's own services come first, because there may be thousands of sites.
-    let (sites, own): (Vec<_>, Vec<_>) = state.integrations.values().partition(|row| row.kind == Integration::SITE);
+    let (sites, own): (Vec<_>, Vec<_>) = checked.partition(|row| row.kind == Integration::SITE);
     let hosts: BTreeSet<_> =
         own.into_iter().chain(sites).flat_map(flotilla_integrations::hosts).take(INTEGRATIONS_MAX).collect();
     targets.extend(hosts.into_iter().map(|(host, port)| Target {
@@ -91,6 +95,17 @@ pub(super) fn of(state: &State) -> Vec<Target> {
         receiver: None,
     }));
     targets
+}
+
+/// The sites and AS2 partners that are paused or in maintenance. An object store uses its site nevertheless.
+fn closed_sites(state: &State) -> BTreeSet<&IntegrationName> {
+    let stores = state.integrations.values().filter(|row| row.kind == Integration::STORE);
+    let stores: Vec<_> = stores.filter_map(Service::of).collect();
+    let is_of_store = |name: &IntegrationName| {
+        stores.iter().any(|store| matches!(store, Service::Store(store) if store.site == name.as_str()))
+    };
+    let closed = SiteAvailability::all_notable(state, flotilla_clock::now_ms()).filter(SiteAvailability::is_closed);
+    closed.map(|site| site.name).filter(|name| !is_of_store(name)).collect()
 }
 
 /// This node's partner ports, which other nodes do not know about.

@@ -2,6 +2,7 @@
 
 mod host_key;
 mod inputs;
+mod pause;
 mod pgp_key;
 mod site;
 
@@ -26,6 +27,8 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .service(web::resource("/new-site").get(site::add))
         .service(web::resource("/sites/{name}").get(site::show))
         .service(web::resource("/sites/{name}/trust").post(host_key::trust))
+        .service(web::resource("/integrations/{name}/pause").post(pause::pause))
+        .service(web::resource("/integrations/{name}/resume").post(pause::resume))
         .configure(pgp_key::configure);
 }
 
