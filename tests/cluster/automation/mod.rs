@@ -17,6 +17,7 @@
 //! | `site_connections` | pooled connections, and their limit for the cluster |
 //! | `site_logins` | parts of secrets, proxies, client certificates |
 //! | `scanning`, `tracking`, `object_store` | the company's other systems |
+//! | `holds` | files that wait for a person's decision |
 //! | `failures` | each kind of failure, wherever it is reported |
 //! | `recover` | recovery of files that exist only in an object store |
 //! | `restored` | counters, the database and the bucket after a restore |
@@ -28,6 +29,7 @@ mod failures;
 mod fetching;
 mod ftps_sites;
 mod habits;
+mod holds;
 mod late_schedules;
 mod object_store;
 mod on_copy;

@@ -507,6 +507,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         ),
         tests: &[
             cluster(&[
+                "automation::holds::",
                 "automation::object_store::",
                 "automation::recover::",
                 "automation::restored::the_previous_clusters_objects_are_kept",

@@ -25,7 +25,9 @@ fn is_mail_about_holds(step: &Step) -> bool {
 
 /// Queues the mail, if the event's route asks for one.
 pub(super) fn queue_hold_mail(state: &mut State, event: &EventRecord) -> Result<(), FailureText> {
-    let steps: Vec<Step> = event.route.steps.iter().filter(|step| is_mail_about_holds(step)).cloned().collect();
+    // The event for one of several destinations has no failure steps of its own.
+    let run = state.queue.events().get(&event.run_id()).unwrap_or(event);
+    let steps: Vec<Step> = run.route.steps.iter().filter(|step| is_mail_about_holds(step)).cloned().collect();
     if steps.is_empty() {
         return Ok(());
     }

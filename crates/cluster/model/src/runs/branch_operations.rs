@@ -77,7 +77,9 @@ fn act_on_run(state: &mut State, run: &EventRecord, action: &EventAction) -> Res
 fn give_up(state: &mut State, run: &EventRecord, deliveries: &[EventRecord], end: EventEnd) -> Result<(), Rejection> {
     for event in deliveries {
         let is_active = matches!(event.state, EventState::Ready { .. } | EventState::Leased(_));
-        let condition = if !(is_idle(event) || (is_active && end == EventEnd::Cancelled)) {
+        let condition = if state.runs.hold(event.id).is_some() {
+            EventState::HELD
+        } else if !(is_idle(event) || (is_active && end == EventEnd::Cancelled)) {
             event.state.name()
         } else if state.runs.is_delivery_in_doubt(event) {
             "in the middle of a delivery"

@@ -1,5 +1,6 @@
 //! With four eyes, no administrator makes a chosen change alone.
 
+mod held_files;
 mod identities;
 mod kinds;
 mod lock_outs;

@@ -206,6 +206,16 @@ fn steps_and_work_ends_keep_their_encoding() {
     keeps(RunChange::Guard(Box::new(crate::guards::numbered(7))), "190080b8992900000000000000010001000107");
     keeps(RunChange::HoldAfterCutOff { now_ms: 300 }, "1aac02");
     keeps_step(Step::Action { kind: ActionKind::Guard, settings: "{}".to_owned() }, "0817027b7d");
+    keeps(
+        RunChange::Hold(HoldRequest { reason: "no".to_owned(), earlier: Some(TransferId(7)), repeats_step: false }),
+        "16026e6f010700",
+    );
+    keeps_step(Step::Action { kind: ActionKind::Hold, settings: "{}".to_owned() }, "0814027b7d");
+    keeps_step(Step::Action { kind: ActionKind::Fail, settings: "{}".to_owned() }, "0815027b7d");
+    keeps(
+        (EventState::Held { since_ms: 300 }, TransferState::Held, TransferChange::Held, FileFault::Refused),
+        "06ac02050c13",
+    );
     keeps([OriginalFate::Kept, OriginalFate::Deleted], "0001");
     keeps_step(Step::Action { kind: ActionKind::Afterwards, settings: "{}".to_owned() }, "0811027b7d");
     keeps_step(Step::Action { kind: ActionKind::As2Receipt, settings: "{}".to_owned() }, "0812027b7d");

@@ -623,3 +623,28 @@ fn each_destination_continues_where_the_old_site_had_left_it() {
         assert_eq!(statuses, [DeliveryStatus::OutcomeUnknown, DeliveryStatus::Delivered], "{known}");
     }
 }
+
+#[test]
+fn a_hold_of_either_site_stays_until_its_decision() {
+    use crate::holds::{holds, payment_steps, release};
+    let mut state = cluster(payment_steps());
+    let [inherited, released] = [("inherited", 1), ("released", 2)].map(|(file, blob)| {
+        let event = arrives(&mut state, file, blob);
+        holds(&mut state, event, "before");
+        event
+    });
+    let passed = arrives(&mut state, "passed", 3);
+    let mut sites = Sites::parting_at(state, &[]);
+    let late = arrives(&mut sites.old, "late", 4);
+    holds(&mut sites.old, late, "at the old site");
+    apply(&mut sites.old, [release(released, 1)]);
+    change(&mut sites.old, passed, RunChange::Select { files: vec![(path("passed"), BlobId(3))], adds: false });
+    passes(&mut sites.new, 60_000);
+    assert_eq!(claimed(&mut sites.new, 4, 1), [passed]);
+    holds(&mut sites.new, passed, "at the new site");
+    sites.restore();
+    assert_eq!([inherited, released, passed, late].map(|event| sites.run(event).0), ["held", "ready", "held", "held"]);
+    let shown: Vec<_> =
+        sites.new.transfers.values().map(|row| row.open_hold().map(|hold| hold.reason.as_str())).collect();
+    assert_eq!(shown, [Some("before"), None, Some("at the new site"), Some("at the old site")]);
+}

@@ -17,6 +17,7 @@
 //! | `arrivals` | the stored forms of receivers and undelivered files |
 //! | `as2_inbox`, `as2_outbox` | received and sent AS2 messages |
 //! | `guards` | the decisions of guards, and their memory |
+//! | `holds` | held files, and the decisions about them |
 //! | `erasure` | the erasure of deleted contents |
 //! | `clock_correction` | setting the log's time back |
 //! | `reports` | monthly figures |
@@ -71,6 +72,7 @@ mod folders;
 mod formats;
 mod golden;
 mod guards;
+mod holds;
 mod integrations;
 mod journal;
 mod lanes;
