@@ -5,7 +5,7 @@
 //! | `run`, `scenario`, `report`, `chaos` | scenarios with faults, their reports, and random rounds |
 //! | `drill` | the loss of a zone, with a report for auditors |
 //! | `histories` | the model-based test of puts, appends and resumes |
-//! | `figures`, `events`, `encryption`, `growth`, `partners`, `flames`, `compare` | measurements |
+//! | `figures`, `events`, `encryption`, `growth`, `partners`, `statements`, `flames`, `compare` | measurements |
 //! | `testbed`, `clients`, `partner`, `publisher`, `sink`, `daemon` | the cluster under test, its clients, and other servers |
 //! | `arguments`, `collector`, `meter`, `statistics`, `terminal` | flags, runs, figures and their output |
 
@@ -30,6 +30,7 @@ mod report;
 mod run;
 mod scenario;
 mod sink;
+mod statements;
 mod statistics;
 mod terminal;
 mod testbed;
@@ -83,6 +84,8 @@ enum Command {
     Growth(growth::GrowthArguments),
     /// Measure uploads, `apply` and console pages with many partners in one shared route, each with an expected file.
     Partners(partners::PartnersArguments),
+    /// Measure statements that reach many partners by a number in their name, against a fixed destination, and with a guard.
+    Statements(statements::StatementsArguments),
     /// Draw flame graphs of the CPU time of three local nodes under load. Needs `perf`.
     Flames(flames::FlamesArguments),
     /// Measure Flotilla and its rivals (NATS JetStream, RabbitMQ, etcd, nginx, OpenSSH, MinIO, gpg, zip) alternately, and print the ratios.
@@ -131,6 +134,7 @@ fn carry_out(cli: Cli) -> Result<()> {
         Command::Encryption(flags) => runtime.block_on(unless_ended(collect(&flags.cluster, &flags, encryption::run))),
         Command::Growth(flags) => runtime.block_on(unless_ended(collect(&flags.cluster, &flags, growth::run))),
         Command::Partners(flags) => runtime.block_on(unless_ended(collect(&flags.cluster, &flags, partners::run))),
+        Command::Statements(flags) => runtime.block_on(unless_ended(collect(&flags.cluster, &flags, statements::run))),
         Command::Flames(arguments) => runtime.block_on(unless_ended(flames::run(&arguments))),
         Command::Compare(arguments) => runtime.block_on(unless_ended(compare::run(&arguments))),
         Command::Report(arguments) => report::run(&arguments),

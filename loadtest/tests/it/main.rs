@@ -7,3 +7,4 @@ mod faults;
 mod histories;
 mod partners;
 mod scenarios;
+mod statements;

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `routes` | selection, steps that change names, the failure branch, retention, export |
 //! | `shared_routes` | routes and schedules for groups, and their versions |
+//! | `receivers` | files that find their partner by a number, and take its route |
 //! | `contents` | archives, OpenPGP, programs, and their memory |
 //! | `work_area` | intermediate files, and what stays afterwards |
 //! | `on_copy` | tests of routes on a copy |
@@ -33,6 +34,7 @@ mod holds;
 mod late_schedules;
 mod object_store;
 mod on_copy;
+mod receivers;
 mod recover;
 mod restored;
 mod routes;
