@@ -47,6 +47,7 @@ use crate::commands::edge::EdgeCommand;
 use crate::commands::encryption::EncryptionCommand;
 use crate::commands::erase::EraseArguments;
 use crate::commands::expect::ExpectCommand;
+use crate::commands::file_archive::ArchiveCommand;
 use crate::commands::files::FilesCommand;
 use crate::commands::group::GroupCommand;
 use crate::commands::history::HistoryArguments;
@@ -176,6 +177,9 @@ pub(crate) enum Command {
     /// Files that a virus scanner has refused.
     #[command(subcommand)]
     Quarantine(QuarantineCommand),
+    /// Files as they were received and sent, kept for accounts with --archive-days. For backups, see `flotilla backup`.
+    #[command(subcommand)]
+    Archive(ArchiveCommand),
     /// The tracking feed: all transfer updates, for event monitors and databases.
     #[command(subcommand)]
     Tracking(TrackingCommand),

@@ -50,6 +50,7 @@ pub(super) const HEADINGS: &[(&str, &[Entry])] = &[
         &[
             ("report", "Report on a partner's month"),
             ("statistics", "Count files and events by hour or day"),
+            ("archive", "Find and download files as they were received and sent"),
             ("receipt", "Save signed receipts of transfers"),
             ("audit", "See and verify who changed what"),
             ("tracking", "Read the feed of transfer updates"),

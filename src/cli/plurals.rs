@@ -9,6 +9,7 @@ const FORMS: &[&[&str]] = &[
     &["admin", "admins", "administrator", "administrators"],
     &["api-token", "api-tokens"],
     &["approval", "approvals"],
+    &["archive", "archives"],
     &["audit", "audits"],
     &["backup", "backups"],
     &["ca", "cas", "authority", "authorities"],

@@ -37,6 +37,7 @@ mod tests {
         (&["activity", "tracking"], "show add set remove", "a log whose list shows all of an entry"),
         (&["receipt"], "list show add set remove", "a receipt is a signed file, made from an entry of a log"),
         (&["queue"], "add set remove", "routes make the events, and `cancel` and `discard` differ"),
+        (&["archive"], "add set", "files are archived as they arrive and leave, and never change"),
         (&["quarantine"], "add set", "only a virus scanner puts a file there"),
         (&["file", "account upload"], "show add set", "partners write files, and the list shows all of one"),
         (&["session", "account session"], "show add set", "a login starts a session, and the list shows all of one"),

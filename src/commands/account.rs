@@ -206,7 +206,9 @@ pub(super) async fn run(command: AccountCommand, format: Format) -> Result<()> {
         AccountCommand::Session(command) => account_activity::sessions(command, format).await,
         AccountCommand::Upload(command) => account_activity::uploads(command, format).await,
         AccountCommand::Remove { connection, name } => {
-            let done = call(connect(&connection)?.delete_account(&name).await)?;
+            let client = connect(&connection)?;
+            let done = call(client.delete_account(&name).await)?;
+            super::file_archive::remark_on_files_of(&client, &name).await;
             answer(format, &done, |_| format!("account {name} removed"))
         }
     }

@@ -90,12 +90,19 @@ fn shown(view: &ErasureView, number: u64) -> String {
     });
     lines
         .extend(view.next_at.map(|at| format!("contents were deleted since then; the next erasure starts at {at:.0}")));
-    let KeptContents { unfinished_events, dead_letters, quarantined_files, unfinished_uploads, history_events } =
-        view.kept;
+    let KeptContents {
+        unfinished_events,
+        dead_letters,
+        quarantined_files,
+        archived_files,
+        unfinished_uploads,
+        history_events,
+    } = view.kept;
     let kept = [
         (unfinished_events, "unfinished events", "flotilla queue list"),
         (dead_letters, "failed events", "flotilla queue list --state failed"),
         (quarantined_files, "files in quarantine", "flotilla quarantine list"),
+        (archived_files, "archived files", "flotilla archive list"),
         (unfinished_uploads, "unfinished uploads", "flotilla account upload list ACCOUNT"),
         (history_events, "events in the history", "flotilla erase --event-history"),
     ];

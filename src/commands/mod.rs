@@ -3,6 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `node`, `join_token`, `nodes`, `primary`, `reserve`, `upgrade`, `clock`, `sync`, `backup`, `restore`, `recover`, `edge`, `parameter` | nodes and the cluster; `node` has `init`, `join` and `run`, and `nodes` is `flotilla node` |
+//! | `file_archive`, `resubmission` | the archive of received and sent files; sending a file again |
 //! | `account`, `account_import`, `account_activity`, `account_settings`, `group`, `ssh_keys`, `files`, `quarantine`, `erase` | partners and their files |
 //! | `route`, `schedule`, `expect`, `integration`, `service`, `site`, `pgp`, `as2` | file processing |
 //! | `queue`, `processing` | events |
@@ -45,6 +46,7 @@ pub(crate) mod edge;
 pub(crate) mod encryption;
 pub(crate) mod erase;
 pub(crate) mod expect;
+pub(crate) mod file_archive;
 pub(crate) mod files;
 pub(crate) mod group;
 pub(crate) mod history;
@@ -69,6 +71,7 @@ pub(crate) mod recover;
 pub(crate) mod report;
 pub(crate) mod reserve;
 mod restore;
+mod resubmission;
 pub(crate) mod root_key;
 pub(crate) mod route;
 pub(crate) mod schedule;
@@ -144,6 +147,7 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
         Command::Pgp(command) => pgp::run(command, format).await,
         Command::As2(command) => as2::run(command, format).await,
         Command::Quarantine(command) => quarantine::run(command, format).await,
+        Command::Archive(command) => file_archive::run(command, format).await,
         Command::Tracking(command) => tracking::run(command, format).await,
         Command::Files(command) => files::run(command, format).await,
         Command::Erase(arguments) => erase::run(&arguments, format).await,

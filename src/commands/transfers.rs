@@ -11,7 +11,7 @@ use super::{call, transfer_export};
 use crate::cli::{ConnectionArguments, WatchArguments, units};
 use crate::connection::connect;
 use crate::list::ListArguments;
-use crate::output::{Format, Table, answer, bytes, list, or_dash, table};
+use crate::output::{Format, Table, bytes, list, or_dash, table};
 use crate::watch;
 
 const EXPORT_CODES: &str =
@@ -95,12 +95,8 @@ pub(crate) enum TransfersCommand {
         watch: WatchArguments,
         id: u64,
     },
-    /// Run the account's route again on a transfer's file, from the first step.
-    Resubmit {
-        #[command(flatten)]
-        connection: ConnectionArguments,
-        id: u64,
-    },
+    /// Run the account's route again on a transfer's file, or send its archived files to one destination again.
+    Resubmit(super::resubmission::ResubmitArguments),
 }
 
 pub(super) async fn run(command: TransfersCommand, format: Format) -> Result<()> {
@@ -123,10 +119,7 @@ pub(super) async fn run(command: TransfersCommand, format: Format) -> Result<()>
             let client = connect(&connection)?;
             watch::show(&watch, format, &client, async || call(client.transfer(id).await), one).await
         }
-        TransfersCommand::Resubmit { connection, id } => {
-            let done = call(connect(&connection)?.resubmit_transfer(id).await)?;
-            answer(format, &done, |done| format!("transfer {id} resubmitted as event {}", done.event))
-        }
+        TransfersCommand::Resubmit(arguments) => super::resubmission::run(arguments, format).await,
     }
 }
 

@@ -78,6 +78,10 @@ impl ContentSource for NoContents {
         Err(std::io::Error::other("there are no files"))
     }
 
+    async fn open_clear(&self, _: flotilla_model::BlobId) -> std::io::Result<ContentStream> {
+        Err(std::io::Error::other("there are no files"))
+    }
+
     async fn restore(&self, _: &flotilla_rest::NewContent, _: ContentStream) -> Result<u64, ApiError> {
         Err(ApiError::internal("there are no files"))
     }

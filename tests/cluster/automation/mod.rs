@@ -20,6 +20,7 @@
 //! | `scanning`, `tracking`, `object_store` | the company's other systems |
 //! | `holds` | files that wait for a person's decision |
 //! | `failures` | each kind of failure, wherever it is reported |
+//! | `file_archive` | sending a deleted file again |
 //! | `recover` | recovery of files that exist only in an object store |
 //! | `restored` | counters, the database and the bucket after a restore |
 
@@ -28,6 +29,7 @@ mod converting;
 mod expected_files;
 mod failures;
 mod fetching;
+mod file_archive;
 mod ftps_sites;
 mod habits;
 mod holds;

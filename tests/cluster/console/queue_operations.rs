@@ -47,8 +47,8 @@ async fn a_file_can_be_resubmitted() -> Result<()> {
     let page = format!("files/{transfer}");
     let browser = at(&scene, 2, &page).await?;
     browser.click("form[action$=resubmit] button").await?;
-    let question = browser.confirm().await?;
-    ensure!(question.contains("Run all steps again"), "{question}");
+    browser.reads("main", "to the webhook of step 1").await?;
+    browser.click("#confirm-resubmission").await?;
     receiver.called(2).await?;
     let again = scene.ended(2, transfer).await?;
     assert_eq!((again.state.as_str(), again.steps.len()), ("Processed", 2));

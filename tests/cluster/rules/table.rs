@@ -128,6 +128,8 @@ pub(super) fn rows() -> Vec<(Rule, Source)> {
         StoredSetting::Contact(_) | StoredSetting::Notes(_) => [change(Change::Notes, &[Account, Group])],
         // Only steps read these.
         StoredSetting::Site(_) | StoredSetting::PgpKey(_) | StoredSetting::Variables(_) => [],
+        // Partners do not notice the archive.
+        StoredSetting::ArchiveDays(_) => [],
         StoredSetting::ExpiresMs(_) =>
             [change(Change::Expired, &[Account, Group]), change(Change::ExpiryReached, &[Group])],
         StoredSetting::Networks(_) => [change(Change::OtherNetwork, &[Account, Group])],

@@ -56,6 +56,9 @@ pub struct KeptContents {
     pub unfinished_events: u64,
     pub dead_letters: u64,
     pub quarantined_files: u64,
+    /// Files in the archive of received and sent files.
+    #[serde(default)]
+    pub archived_files: u64,
     /// Uploads that can be resumed.
     pub unfinished_uploads: u64,
     /// Application events in the history, with their data.

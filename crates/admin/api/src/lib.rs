@@ -8,6 +8,7 @@
 //! | `account`, `account_import`, `group`, `partner_access`, `rule_text`, `ssh`, `file` | partners and their files |
 //! | `route`, `dry_run`, `automation`, `expectation`, `integration`, `integration_change`, `as2` | file processing |
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
+//! | `file_archive` | the archive of received and sent files; resubmissions |
 //! | `route_test` | the test of a route on a copy |
 //! | `event`, `hold`, `queue`, `transaction_manager` | the event queue |
 //! | `transfer`, `destination`, `activity`, `audit`, `audit_evidence`, `audit_signature`, `server_log`, `change` | logs and streams |
@@ -50,6 +51,7 @@ mod erasure;
 mod event;
 mod expectation;
 mod file;
+mod file_archive;
 mod group;
 mod history;
 mod hold;
@@ -154,6 +156,10 @@ pub use expectation::{
     ExpectationsQuery,
 };
 pub use file::{FileList, FileName, FileQuery, FileView};
+pub use file_archive::{
+    ArchiveQuery, ArchiveRemovalQuery, ArchivedFileList, ArchivedFileView, EarlierDeliveryView, ResubmissionQuery,
+    ResubmissionView, Resubmitted,
+};
 pub use group::{GroupChange, GroupView};
 pub use history::{History, HistoryQuery, MachineSample, NodeHistory, ProcessSample, SAMPLE_EVERY_MS, Sample};
 pub use hold::{
@@ -203,8 +209,8 @@ pub use status::{
 pub use sync::{DigestView, RepairRequest, Repaired, SyncStatus, SyncView, Verification};
 pub use transaction_manager::{ManagerOperation, ManagerState, ManagerView};
 pub use transfer::{
-    As2MessageView, DeliveryView, NameView, PublishedTransferView, Resubmitted, StepRunView, TransferExport,
-    TransferQuery, TransferView,
+    As2MessageView, DeliveryView, NameView, PublishedTransferView, StepRunView, TransferExport, TransferQuery,
+    TransferView,
 };
 pub use zones::{LossOutlook, Prediction, UploadOutlook, ZoneProblem, ZoneProblemKind, ZoneView, ZonesView};
 

@@ -201,17 +201,6 @@ pub struct StepRunView {
     pub detail: String,
 }
 
-/// Response of `POST logs/transfers/ID/operations/resubmit`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct Resubmitted {
-    #[schema(value_type = u64)]
-    pub transfer: TransferId,
-    /// The event that processes the transfer.
-    pub event: u64,
-    /// The log index that a node must have applied for the change to be visible.
-    pub log_index: u64,
-}
-
 /// Response of `GET logs/transfers/export`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct TransferExport {

@@ -86,6 +86,7 @@ const DEEDS: &[(&str, &str)] = &[
     ("partner-factor.remove", "removed the second factor of the partner {}"),
     ("partner-session.end", "ended a partner's session"),
     ("primary.hand-over", "changed the primary: {}"),
+    ("archive.remove", "removed the {}"),
     ("quarantine.delete", "deleted the file {} from the quarantine"),
     ("quarantine.release", "released the file {} from the quarantine"),
     ("reserve.cancel-hand-over", "cancelled the hand-over to the reserve"),
@@ -114,6 +115,7 @@ const DEEDS: &[(&str, &str)] = &[
     ("sync.repair-refused", "could not repair {}"),
     ("transaction-manager.start", "started processing on {}"),
     ("transaction-manager.stop", "stopped processing on {}"),
+    ("transfer.resend", "sent the archived files of {} again"),
     ("transfer.resubmit", "ran all steps again for {}"),
     ("upload.cancel", "cancelled the upload {}"),
 ];

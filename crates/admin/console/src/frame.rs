@@ -27,6 +27,7 @@ pub(super) enum Section {
     Sites,
     As2,
     Quarantine,
+    Archive,
     Nodes,
     Certificates,
     Parameters,
@@ -52,6 +53,7 @@ pub(super) const MENU: [(&str, &[Entry]); 6] = [
             Entry(Section::ExpectedFiles, "/console/expected-files", "Expected files"),
             Entry(Section::Attention, "/console/attention", "Needs attention"),
             Entry(Section::Quarantine, "/console/quarantine", "Quarantine"),
+            Entry(Section::Archive, "/console/archive", "Archive"),
             Entry(Section::Queue, QUEUE_PATH, "Event queue"),
             Entry(Section::Activity, "/console/activity", "Partner activity"),
             Entry(Section::Statistics, "/console/statistics", "Statistics"),
@@ -103,6 +105,7 @@ const MENU_OF_DELEGATES: [(&str, &[Entry]); 2] = [
         &[
             Entry(Section::Files, DELEGATES_START_PATH, "File tracking"),
             Entry(Section::Attention, "/console/attention", "Needs attention"),
+            Entry(Section::Archive, "/console/archive", "Archive"),
             Entry(Section::Queue, DELEGATES_QUEUE_PATH, "Events"),
             Entry(Section::Activity, "/console/activity", "Partner activity"),
             Entry(Section::Statistics, "/console/statistics", "Statistics"),

@@ -51,6 +51,8 @@ const NOTICES: &[(&str, &str)] = &[
     ("certificate-revoked", "The certificate was revoked. All nodes refuse it."),
     ("client-certificate-added", "The client certificate was added."),
     ("client-certificate-removed", "The client certificate was removed. All nodes refuse it."),
+    ("archived-file-removed", "The file was removed from the archive."),
+    ("resubmitted", "The file is in the queue again."),
     ("file-deleted", "The file was deleted."),
     ("file-released", "The file is back in its folder, and its route continues."),
     ("schedule-started", "The run has started."),

@@ -172,6 +172,9 @@ fn code_of(rejection: &Rejection) -> Code {
         R::Partners(AccountNotEmpty { .. } | AccountHasEvents { .. } | AccountHasQuarantine { .. }) => {
             Code::AccountInUse
         }
+        R::Transfers(flotilla_model::NoSuchArchivedFile { .. }) => Code::NotFound,
+        R::Transfers(flotilla_model::NotOneDelivery { .. } | flotilla_model::ResendUnderWay { .. })
+        | R::Files(flotilla_model::FileHeld { .. }) => Code::WrongState,
         R::Partners(AccountNamed { .. }) => Code::AccountInUse,
         R::Partners(GroupNamed { .. }) => Code::WrongState,
         R::Members(WouldLoseQuorum { .. }) => Code::QuorumAtStake,

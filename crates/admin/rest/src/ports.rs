@@ -89,6 +89,9 @@ pub struct NewContent {
 pub trait ContentSource: Send + Sync + 'static {
     async fn open(&self, content: &WantedContent) -> io::Result<ContentStream>;
 
+    /// Reads contents that the state knows, decrypted.
+    async fn open_clear(&self, contents: BlobId) -> io::Result<ContentStream>;
+
     /// Stores the contents on as many nodes as an upload, and records them. Returns the index of the log entry.
     async fn restore(&self, content: &NewContent, bytes: ContentStream) -> Result<u64, ApiError>;
 }

@@ -53,6 +53,9 @@ impl MissingFiles {
                 check(one.file.blob, format_args!("{}/{} (run of event {event})", one.account, one.file.path));
             }
         }
+        for (number, row) in state.archive.iter() {
+            check(row.blob, format_args!("{}/{} (archived file {number})", row.account, row.path));
+        }
         for one in state.files.quarantine().values().map(|row| &row.original) {
             check(one.file.blob, format_args!("{}/{} (in quarantine)", one.account, one.file.path));
         }

@@ -40,6 +40,7 @@ impl State {
         as2::inbox_violation(self).map_or(Ok(()), |text| Err(Violation(text)))?;
         crate::guards::guard_violation(self).map_or(Ok(()), |text| Err(Violation(text)))?;
         as2::outbox_violation(self).map_or(Ok(()), |text| Err(Violation(text)))?;
+        crate::file_archive::archive_violation(self).map_or(Ok(()), |text| Err(Violation(text)))?;
         transfers::check_reports(self)?;
         check_transfers(self)
     }
@@ -243,7 +244,8 @@ fn check_contents(state: &State) -> Result<(), Violation> {
     for envelope in state.as2.outbox().messages.values().filter_map(|row| row.envelope.as_ref()) {
         *references.entry(envelope.blob).or_default() += 1;
     }
-    for (contents, _) in state.recovery.late().staged.iter() {
+    let archived = state.archive.values().map(|row| &row.blob);
+    for contents in state.recovery.late().staged.iter().map(|(contents, _)| contents).chain(archived) {
         *references.entry(*contents).or_default() += 1;
     }
     let in_quarantine = state.files.quarantine().values().map(|row| &row.original);

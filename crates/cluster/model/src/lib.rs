@@ -16,6 +16,7 @@
 //! | `transfers`, `tracking`, `audit` | the transfer log and monthly figures; activity and the feed; the audit log |
 //! | `expectations`, `as2` | expected files; AS2 messages |
 //! | `guards` | what `guard` steps remember of earlier files |
+//! | `file_archive` | received and sent files that are kept for a time |
 //! | `recovery`, `backlog` | restores and promotions; work that is spread over several commands |
 //!
 //! | file | shared by all subjects |
@@ -42,6 +43,7 @@ pub mod contents;
 pub mod encryption;
 pub mod expectations;
 mod failure_text;
+pub mod file_archive;
 pub mod files;
 mod formats;
 pub mod guards;
@@ -161,6 +163,7 @@ pub use expectations::{
     ExpectationRejection, Expectations, ExpectedFiles, WatchKey,
 };
 pub use failure_text::FailureText;
+pub use file_archive::{ARCHIVE_DAYS_MAX, ArchiveSelection, ArchivedAs, ArchivedFile, FileArchive};
 pub use files::{
     ArrivalNotes, ChangeProperties, CopyEntry, Entry, FileCommand, FileRecord, FileRejection, FileStored, FileTree,
     Files, Folder, FolderRecord, Lock, LockToken, Locks, MoveEntry, Properties, PutCondition, QuarantinedFile,

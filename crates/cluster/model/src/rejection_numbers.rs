@@ -192,6 +192,9 @@ numbered! {
     Transfers(TransferRejection) {
         NoSuchTransfer = 69,
         ContentsGone = 70,
+        NoSuchArchivedFile = 156,
+        NotOneDelivery = 157,
+        ResendUnderWay = 158,
     }
     Audit(AuditRejection) {
         TooManyAuditLowerings = 143,

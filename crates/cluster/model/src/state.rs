@@ -11,6 +11,7 @@ use crate::configuration::Configuration;
 use crate::contents::Contents;
 use crate::encryption::Encryption;
 use crate::expectations::Expectations;
+use crate::file_archive::FileArchive;
 use crate::files::Files;
 use crate::guards::Guards;
 use crate::ids::{EventId, NodeId};
@@ -97,6 +98,7 @@ pub struct State {
     pub configuration: Configuration,
     pub files: Files,
     pub uploads: Uploads,
+    pub archive: FileArchive,
     pub contents: Contents,
     pub encryption: Encryption,
     pub queue: Queue,

@@ -115,14 +115,16 @@ fn tasks(
     let keep_ms = rule.keep_local.as_ref().map_or(KEEP_LOCAL_MS, |time| time.milliseconds());
     let until_ms = rule.older_than.as_ref().map_or(now_ms, |age| age.before_ms(now_ms));
     let least_bytes = rule.larger_than.as_ref().map_or(0, |size| size.bytes()).max(1);
-    let files = all_files(state).filter(|file| file.arrived_ms <= until_ms && file.length >= least_bytes);
+    let archived = state.archive.values().map(|row| (row.blob, row.at_ms, row.length));
+    let files = all_files(state).map(|file| (file.blob, file.arrived_ms, file.length)).chain(archived);
+    let files = files.filter(|(_, at_ms, length)| *at_ms <= until_ms && *length >= least_bytes).map(|(blob, ..)| blob);
     // Converting a blob would make its object useless.
     let is_new = |blob: &BlobId| {
         !state.contents.objects().contains(blob)
             && !state.contents.carried().contains(blob)
             && !state.encryption.is_to_be_converted(state.contents.key_of(*blob))
     };
-    let blobs = files.filter(|file| !state.contents.is_held(file.blob)).map(|file| state.contents.blob_of(file.blob));
+    let blobs = files.filter(|blob| !state.contents.is_held(*blob)).map(|blob| state.contents.blob_of(blob));
     let copies = blobs.filter(is_new).map(|blob| (Task::Copy, blob));
     // A conversion brings the contents of a whole bucket back to the nodes, which have no room to keep them.
     let keep_ms_of = |blob: BlobId| if state.contents.contents_of(blob) == blob { keep_ms } else { 0 };

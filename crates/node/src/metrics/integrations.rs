@@ -101,6 +101,13 @@ impl IntegrationMetrics {
             "Files in quarantine",
             ConstGauge::new(state.files.quarantine().len() as i64),
         );
+        let archived = state.archive.volume();
+        registry.register("archived_files", "Files in the archive", ConstGauge::new(archived.files as i64));
+        registry.register(
+            "archived_bytes",
+            "The total size of the files in the archive",
+            ConstGauge::new(archived.bytes as i64),
+        );
         registry.register(
             "stored_objects",
             "Contents with a copy in an object store",

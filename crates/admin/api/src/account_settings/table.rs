@@ -21,6 +21,15 @@ fn check_unrouted_files(text: Option<String>) -> Result<Option<UnroutedFiles>, I
     text.map(parse).transpose()
 }
 
+fn check_archive_days(days: Option<u32>) -> Result<Option<u32>, InvalidSetting> {
+    let most = flotilla_model::ARCHIVE_DAYS_MAX;
+    if days.is_some_and(|days| !(1..=most).contains(&days)) {
+        let invalid = InvalidSetting::new(format!("files can be archived for 1 to {most} days"));
+        return Err(invalid.remedy("to archive no further files, remove the setting"));
+    }
+    Ok(days)
+}
+
 account_settings! {
     /// The partner's contact. Mails to `{partner.contact}` need one mail address here, alone or as `Ann Lee <ann@example.org>`.
     contact: String {
@@ -248,6 +257,25 @@ account_settings! {
             before: Some("unrouted_files_before"),
             label: "Files that no route takes",
             hint: "An account without routes is a mailbox, and accepts every file.",
+        },
+    }
+
+    /// The number of days for which the archive keeps each received and sent file, outside the folders and the quota. Files that are
+    /// already archived keep their time if this is lowered or removed. Default: no archive.
+    archive_days: Option<u32> {
+        accounts: true, groups: true, in_force: true,
+        load: |settings| settings.archive_days(),
+        store: ArchiveDays(check_archive_days),
+        kind: ValueKind::Count,
+        example: "90",
+        flag: "--archive-days DAYS",
+        line: "archive days",
+        column: Some("archive_days"),
+        form: FormField {
+            name: "archive_days",
+            before: Some("archive_days_before"),
+            label: "Days in the archive",
+            hint: "Keeps received and sent files, so that they can be sent again. A shorter time applies only to new files.",
         },
     }
 

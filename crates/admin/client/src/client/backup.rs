@@ -64,7 +64,12 @@ impl Client {
     pub(super) async fn open(&self, path: &str, body: &(impl Serialize + Sync)) -> Result<Response, ClientError> {
         let body = serde_json::to_vec(body).map_err(|source| ClientError::Encode { source })?;
         let request: RequestBuilder = self.request(Method::POST, path).header(CONTENT_TYPE, "application/json");
-        let request = request.body(body).timeout(ANSWER_TIMEOUT).build();
+        self.open_stream(request.body(body)).await
+    }
+
+    /// Like [`Client::open`], for any request that changes nothing.
+    pub(super) async fn open_stream(&self, request: RequestBuilder) -> Result<Response, ClientError> {
+        let request = request.timeout(ANSWER_TIMEOUT).build();
         let request = request.map_err(|source| ClientError::Request { source })?;
         let mut failed = Vec::new();
         for index in self.nodes.in_turn() {

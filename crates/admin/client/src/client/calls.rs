@@ -12,8 +12,8 @@ use flotilla_api::{
     AuditExportQuery, AuditQuery, AuditView, BulkParameterChange, ClusterStatus, Done, DryRun, DryRunRequest,
     GroupChange, GroupView, ImportedAccount, IntegrationCheck, IntegrationPatch, IntegrationRequest, IntegrationView,
     JoinAnswer, JoinRequest, JoinTokenAnswer, JoinTokenRequest, NodeStatus, Page, ParameterChange, ParameterQuery,
-    ParameterVersionView, ParameterView, ParametersChange, ReadyStatus, Resubmitted, RouteChange, RouteQuery,
-    RouteTest, RouteTestRequest, RouteView, RoutesQuery, ServerView, TransferQuery, TransferView,
+    ParameterVersionView, ParameterView, ParametersChange, ReadyStatus, RouteChange, RouteQuery, RouteTest,
+    RouteTestRequest, RouteView, RoutesQuery, ServerView, TransferQuery, TransferView,
 };
 
 impl Client {
@@ -374,11 +374,6 @@ impl Client {
     /// The certificate that verifies signed receipts, in PEM.
     pub async fn receipt_certificate(&self) -> Result<Vec<u8>, ClientError> {
         self.fetch(self.request(Method::GET, "logs/receiptCertificate")).await
-    }
-
-    /// Runs the account's route again on the file.
-    pub async fn resubmit_transfer(&self, id: u64) -> Result<Resubmitted, ClientError> {
-        self.read(self.request(Method::POST, &format!("logs/transfers/{id}/operations/resubmit"))).await
     }
 
     pub async fn servers(&self) -> Result<Vec<ServerView>, ClientError> {

@@ -13,8 +13,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
     config
         .service(web::resource("/files/{id}").get(show))
         .service(web::resource("/files/{id}/live").get(live))
-        .service(web::resource("/files/{id}/retry").post(retry))
-        .service(web::resource("/files/{id}/resubmit").post(resubmit));
+        .service(web::resource("/files/{id}/retry").post(retry));
 }
 
 #[derive(Template)]
@@ -36,6 +35,8 @@ struct Live {
     is_delegate: bool,
     /// False until a new cluster has created its key for receipts.
     can_sign: bool,
+    /// The archive has files of the transfer.
+    is_archived: bool,
     csrf: String,
 }
 
@@ -100,6 +101,7 @@ async fn read(visitor: &Visitor, frame: &Frame, id: u64) -> Result<Live, ApiErro
         may_operate: frame.may_operate,
         is_delegate: frame.is_delegate,
         can_sign: admin.view().state.audit.key().is_some(),
+        is_archived: admin.view().state.archive.of_transfer(flotilla_model::TransferId(id)).next().is_some(),
         csrf: frame.csrf.clone(),
     })
 }
@@ -124,11 +126,4 @@ async fn retry(Form { visitor, fields: Nothing {} }: Form<Nothing>, id: web::Pat
     let event = found.event.ok_or_else(|| ApiError::not_found("No step of this file has failed"))?;
     event_operations::retry(visitor.admin.clone(), visitor.operate_of()?, web::Path::from(event)).await?;
     Ok(see_other(&format!("/console/files/{id}")))
-}
-
-/// Runs all steps of the account's current route again.
-async fn resubmit(Form { visitor, fields: Nothing {} }: Form<Nothing>, id: web::Path<u64>) -> Answer {
-    let path = format!("/console/files/{id}");
-    transfers::resubmit(visitor.admin.clone(), visitor.operate()?, id).await?;
-    Ok(see_other(&path))
 }

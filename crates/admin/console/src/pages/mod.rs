@@ -7,6 +7,7 @@
 //! | `queue`, `event`, `bulk`, `control`, `schedules` | events, the nodes that process them, and schedules |
 //! | `accounts`, `groups`, `routes`, `sites`, `as2`, `integrations`, `services` | partners, their routes, and the company's systems |
 //! | `setup`, `cluster`, `parameters`, `certificates`, `secret` | the cluster and its keys |
+//! | `file_archive`, `resubmission` | the archive, and the question before a file is sent again |
 //! | `doctor`, `log`, `audit` | diagnostics and logs |
 //! | `administrators`, `approvals`, `login`, `sign_on`, `password`, `second_factor` | administrators and their logins |
 
@@ -26,6 +27,7 @@ mod event;
 mod expectations;
 mod expected_files;
 mod file;
+mod file_archive;
 mod files;
 mod groups;
 mod integrations;
@@ -38,6 +40,7 @@ mod quarantine;
 mod queue;
 mod receipts;
 mod report;
+mod resubmission;
 mod routes;
 mod schedules;
 mod search;
@@ -72,6 +75,8 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .configure(event::configure)
         .configure(files::configure)
         .configure(file::configure)
+        .configure(resubmission::configure)
+        .configure(file_archive::configure)
         .configure(activity::configure)
         .configure(receipts::configure)
         .configure(statistics::configure)

@@ -54,6 +54,7 @@ const OTHER_NAMES: &[(&str, &str, &str)] = &[
     ("encryption at rest, data keys", "/console/secret#encryption", "Encryption of stored data"),
     ("taeh, shared secret, cluster secret", "/console/secret", "Cluster secret"),
     ("Dead letters, failures, resubmit, retry", "/console/attention", "Needs attention"),
+    ("Resend, send again, retention", "/console/archive", "Archive"),
     ("Transfer log, track, monitor", "/console/files", "File tracking"),
     ("Users, partners, virtual users", "/console/accounts", "Accounts"),
     ("Shared folders", "/console/groups", "Groups of partners"),

@@ -38,7 +38,7 @@ pub(crate) fn undelivered_files(state: &State, node: NodeId, now_ms: u64) -> Vec
     let is_forgotten = |row: &&Transfer| {
         row.awaits_trigger()
             && row.stored_ms.saturating_add(TRIGGER_EXPECTED_MS) <= now_ms
-            && state.contents.has_contents(row.blob)
+            && state.has_live_contents(row.blob)
     };
     let forgotten: Vec<_> = state.transfers.values().rev().filter(is_forgotten).collect();
     if !forgotten.is_empty() {

@@ -71,6 +71,7 @@ fn describe(state: &State) -> ErasureView {
             unfinished_events: (state.queue.events().len() as u64).saturating_sub(dead_letters),
             dead_letters,
             quarantined_files: state.files.quarantine().len() as u64,
+            archived_files: state.archive.len() as u64,
             unfinished_uploads: state.uploads.values().filter(|upload| !upload.parts.is_empty()).count() as u64,
             history_events: state.queue.journal().len() as u64,
         },

@@ -17,6 +17,7 @@
 //! | `cluster`, `clock`, `servers`, `member_zone`, `primary`, `reserve`, `old_site`, `late_files`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters`, `configuration` | members and settings |
 //! | `certificates`, `certificate_details`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret`, `encryption` | keys and trust |
 //! | `status`, `health`, `doctor`, `zones`, `metrics`, `lane_metrics`, `statistics`, `reports`, `history` | monitoring |
+//! | `file_archive`, `resubmission` | the archive of received and sent files; sending a file again |
 //! | `approvals`, `held_changes` | four eyes |
 //! | `edge_keys` | pairing an Edge, and taking it over after a restore |
 //! | `description` | the API description |
@@ -56,6 +57,7 @@ pub mod event_operations;
 mod event_view;
 pub mod events;
 pub mod expectations;
+pub mod file_archive;
 pub mod files;
 pub mod groups;
 mod health;
@@ -85,6 +87,7 @@ mod queue;
 pub mod receipts;
 pub mod reports;
 mod reserve;
+pub mod resubmission;
 pub mod route_drafts;
 pub mod route_failures;
 mod route_reach;
@@ -179,6 +182,8 @@ pub(crate) fn add(routes: &mut Routes) {
     events::add(routes);
     lanes::add(routes);
     transfers::add(routes);
+    resubmission::add(routes);
+    file_archive::add(routes);
     activity::add(routes);
     receipts::add(routes);
     tracking::add(routes);

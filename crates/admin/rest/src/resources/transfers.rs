@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use actix_web::web;
 use flotilla_api::{
-    DeliveryView, NameView, Page, PublishedTransferView, Resubmitted, StepRunView, TransferQuery, TransferView, from_ms,
+    DeliveryView, NameView, Page, PublishedTransferView, StepRunView, TransferQuery, TransferView, from_ms,
 };
 use flotilla_model::{
-    AccountName, Command, KnownName, NameScope, Outcome, Receiver, ResubmitTransfer, State, StepReport, StepResult,
-    Transfer, TransferId, UndeliveredKind, transfers,
+    AccountName, KnownName, NameScope, Receiver, State, StepReport, StepResult, Transfer, TransferId, UndeliveredKind,
+    transfers,
 };
 
 use super::page_size;
@@ -17,8 +17,7 @@ use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::listing::{Found, Part, SortKey, select};
-use crate::problems::Code;
-use crate::server::{Operate, ReadOf, Scope, now_ms};
+use crate::server::{ReadOf, Scope};
 
 /// The maximum number of matching names shown in a list row.
 const NAMES_LISTED: usize = 3;
@@ -33,12 +32,6 @@ pub(super) fn add(routes: &mut Routes) {
         .explained("A part has at most 1,000 rows. Repeat the request with its `next_cursor`. `incomplete_until` reports transfers that have \
             left the log.");
     routes.get("/logs/transfers/{id}", show).named("getTransfer", "One transfer with all its steps");
-    routes
-        .post("/logs/transfers/{id}/operations/resubmit", resubmit)
-        .named("resubmitTransfer", "Runs the account's route on the file again, from the beginning")
-        .explained("Uses the current version of the route. A failed event starts again; a finished transfer gets a new event if its contents still \
-            exist. Receivers may get the same delivery again, with a different idempotency key.")
-        .refuses(&[Code::WrongState]);
 }
 
 pub async fn list(
@@ -128,7 +121,7 @@ pub async fn show(
     let row = state.transfer(TransferId(*id)).and_then(|row| VisibleTransfer::of(row, &scope, None));
     let visible = row.ok_or_else(|| {
         ApiError::not_found(format!("there is no transfer {id}"))
-            .remedy("old records are removed when TransferLog.maxRecords is reached")
+            .remedy("old records are removed when TransferLog.maxRecords is reached; 'flotilla archive list --transfer ID' may still find its files")
     })?;
     let row = visible.row();
     let names = visible_names(row, &scope).map(describe_name).collect();
@@ -148,25 +141,6 @@ pub async fn show(
         TransferView { deliveries: deliveries.collect(), published_as: published_as(&state, view.id, &scope), ..view }
     };
     web::block(found).await.map(web::Json).map_err(|error| ApiError::internal(error.to_string()))
-}
-
-/// The node that handles this request gets the first chance to claim the event.
-pub async fn resubmit(
-    admin: web::Data<Admin>,
-    Operate(caller): Operate,
-    id: web::Path<u64>,
-) -> Result<web::Json<Resubmitted>, ApiError> {
-    let (transfer, node) = (TransferId(*id), admin.parts().facts.status().node);
-    if admin.view().state.transfers.get(&transfer).is_some_and(Transfer::is_run) {
-        let error = ApiError::new(Code::WrongState, format!("transfer {id} is a scheduled run, and has no file"));
-        return Err(error.remedy("retry its event, or run the schedule"));
-    }
-    let applied = admin.change(&caller, Command::Queue(ResubmitTransfer { transfer, node, now_ms: now_ms() })).await?;
-    let Outcome::Resubmitted { event } = applied.outcome else {
-        return Err(ApiError::internal("unexpected response from the log"));
-    };
-    tracing::info!(%transfer, %event, by = %caller.name, log_index = applied.index, "transfer resubmitted");
-    Ok(web::Json(Resubmitted { transfer, event: event.0, log_index: applied.index }))
 }
 
 pub(super) fn describe_found(state: &State, visible: &VisibleTransfer<'_>, filter: &TransferFilter) -> TransferView {

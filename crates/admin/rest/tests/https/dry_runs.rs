@@ -87,14 +87,23 @@ async fn an_operator_can_resubmit_a_transfer() {
     add_account(&harness.log, "ann");
     let transfer = store(&harness.log, "a.csv", 1);
     let (auditor, operator) = (harness.with_password("auditor", PASSWORD), harness.with_password("operator", PASSWORD));
-    assert_eq!(code(auditor.resubmit_transfer(transfer.0).await), "forbidden");
-    assert_eq!(code(operator.resubmit_transfer(transfer.0).await), "wrong-state");
-    assert_eq!(code(operator.resubmit_transfer(99).await), "not-found");
+    assert_eq!(
+        code(auditor.resubmit_transfer(transfer.0, &flotilla_api::ResubmissionQuery::default()).await),
+        "forbidden"
+    );
+    assert_eq!(
+        code(operator.resubmit_transfer(transfer.0, &flotilla_api::ResubmissionQuery::default()).await),
+        "wrong-state"
+    );
+    assert_eq!(code(operator.resubmit_transfer(99, &flotilla_api::ResubmissionQuery::default()).await), "not-found");
     set_route(&harness.log, vec![Step::CHECKSUM]);
-    let done = operator.resubmit_transfer(transfer.0).await.unwrap();
+    let done = operator.resubmit_transfer(transfer.0, &flotilla_api::ResubmissionQuery::default()).await.unwrap();
     assert_eq!(operator.transfer(transfer.0).await.unwrap().event, Some(done.event));
     // The transfer is still being processed.
-    assert_eq!(code(operator.resubmit_transfer(transfer.0).await), "wrong-state");
+    assert_eq!(
+        code(operator.resubmit_transfer(transfer.0, &flotilla_api::ResubmissionQuery::default()).await),
+        "wrong-state"
+    );
     harness.stop().await;
 }
 

@@ -10,6 +10,8 @@ pub const REST_MS: u64 = 15_000;
 
 /// The number of activity rows removed per tick. At this rate, a day's worth of a million rows is removed within an hour.
 const FORGOTTEN_MAX: usize = 300;
+/// The number of archived files that one tick ends.
+const EXPIRED_ARCHIVE_FILES_MAX: usize = 1000;
 
 impl State {
     /// Advances the log's time to a command's timestamp. Only an administrator can set it back, and only a `Tick`, for which the nodes'
@@ -51,6 +53,7 @@ impl State {
         encryption::settle_erasure(self);
         files::expire_quarantine(self);
         files::expire_files(self)?;
+        crate::file_archive::expire(self, EXPIRED_ARCHIVE_FILES_MAX);
         self.tracking.trim_feed(&self.parameters);
         self.guards.expire(self.header.clock_ms, crate::guards::EXPIRED_PER_TICK);
         as2::trim_inbox(self, crate::as2::REMOVED_PER_TICK);

@@ -161,6 +161,7 @@ impl State {
             .chain(self.transfers.values().map(|row| row.stored_ms))
             .chain(self.tracking.activity().values().map(|row| row.at_ms))
             .chain(self.uploads.values().map(|row| row.created_ms))
+            .chain(self.archive.values().map(|row| row.at_ms))
             .chain(self.files.quarantine().values().map(|row| row.since_ms))
             .chain(self.queue.journal().iter().map(|row| row.published_ms))
             .chain(files.map(|file| file.arrived_ms))
@@ -177,6 +178,7 @@ impl State {
         self.configuration.redate(by);
         self.files.redate(by);
         self.uploads.redate(by);
+        self.archive.redate(by);
         self.contents.redate(by);
         self.encryption.redate(by);
         self.queue.redate(by);

@@ -121,7 +121,9 @@ impl ChangeKind {
             Self::Backups => ("backups", "backups, and exports of certificates with their keys"),
             Self::HeldFiles => ("held-files", "releasing or rejecting a held file, and resubmitting a rejected one"),
             Self::Resubmissions => ("resubmissions", "resubmitting a file, or sending it again from the archive"),
-            Self::Files => ("files", "deleting partners' files or the history of events, and ending a quarantine"),
+            Self::Files => {
+                ("files", "deleting partners' files, archived files or the history of events, and ending a quarantine")
+            }
         }
     }
 
@@ -260,6 +262,7 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
             | RevokeCertificate { .. }
             | ChangeAcmeCertificate { .. },
         ) => Some(K::Cluster),
+        C::Files(crate::RemoveArchivedFiles { .. }) => Some(K::Files),
         C::Encryption(ChangeErasure { change: ErasureChange::Request { .. }, .. }) => None,
         C::Files(RemoveFile { .. } | EndQuarantine { .. }) | C::Encryption(ChangeErasure { .. }) => Some(K::Files),
 

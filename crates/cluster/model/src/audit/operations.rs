@@ -78,6 +78,10 @@ pub(crate) fn action_of(command: &Command) -> Option<AuditAction> {
         }
         C::Administrators(SetAdministratorEnabled { name, .. }) => audit_action("administrator.disable", name),
         C::Files(RemoveFile { account, path, .. }) => audit_action("file.delete", format!("{path} of {account}")),
+        C::Files(crate::RemoveArchivedFiles { files }) => audit_action("archive.remove", files.in_words()),
+        C::Queue(ResubmitTransfer { transfer, archived, .. }) if !archived.is_empty() => {
+            audit_action("transfer.resend", format!("transfer {transfer}"))
+        }
         C::Queue(ResubmitTransfer { transfer, .. }) => {
             audit_action("transfer.resubmit", format!("transfer {transfer}"))
         }

@@ -42,6 +42,8 @@ pub(crate) enum Job {
     Notes(Vec<AddressedNote>),
     /// Waits for the command that commits its batch. Other commands skip it.
     BatchPart(StagedPart<EncodedCommand>),
+    /// Removes an account's files from the archive.
+    DropArchived(crate::file_archive::ArchiveRemoval),
 }
 
 impl State {
@@ -116,6 +118,7 @@ fn work_on_jobs(state: &mut State, mut items: usize) {
             Job::DropNames { blobs, after } => drop_names(state, blobs, after, &mut items),
             Job::DropKeys { account, up_to, after } => state.queue.drop_keys(account, up_to, after, &mut items),
             Job::Notes(notes) => transfers::work_on_notes(state, notes, &mut items),
+            Job::DropArchived(removal) => crate::file_archive::work_on_removal(state, removal, &mut items),
             part @ (Job::ImportPart(_) | Job::BatchPart(_)) => Some(part),
             Job::Report { mut transfers, worker, reports } => {
                 while let Some(transfer) = transfers.pop_if(|_| items > 0) {

@@ -49,7 +49,11 @@ impl ChangeDescriber {
         {
             owners.add(users);
         }
-        fields.extend(details_of(command).into_iter().map(|(field, value)| FieldChange {
+        let mut details = details_of(command);
+        if let Command::Queue(crate::ResubmitTransfer { transfer, archived, .. }) = command {
+            details.extend(super::resubmissions::facts(before, *transfer, archived));
+        }
+        fields.extend(details.into_iter().map(|(field, value)| FieldChange {
             field,
             kind: FieldChangeKind::Detail,
             step: None,

@@ -29,6 +29,13 @@ pub(crate) fn details_of(command: &Command) -> Fields {
         C::Queue(ChangeEvents { action: EventAction::Release(request) | EventAction::Reject(request), .. }) => {
             row.with("comment", &request.comment)
         }
+        C::Queue(crate::ResubmitTransfer { archived, .. }) => {
+            row.with("archived files", super::in_ranges(archived.iter().copied()))
+        }
+        C::Files(crate::RemoveArchivedFiles { files: crate::ArchiveSelection::OfAccount { before_ms, .. } }) => {
+            let before = i64::try_from(*before_ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
+            row.with("archived before", before.unwrap_or(jiff::Timestamp::MAX).to_string())
+        }
         C::Administrators(CreateApiToken(token)) => {
             let lifetime_s = token.expires_ms.map(|end_ms| end_ms.saturating_sub(token.now_ms) / 1000);
             row.with("lifetime", lifetime_s.map_or_else(|| "unlimited".to_owned(), |seconds| format!("{seconds} s")))

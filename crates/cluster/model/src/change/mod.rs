@@ -8,6 +8,7 @@
 //! | `describer` | the description of a command, from the states before and after it |
 //! | `subjects`, `details` | the subject of each command; what a command asks for beyond it |
 //! | `rows`, `events`, `brief` | the fields of edited rows; of events; subjects whose state is a few words |
+//! | `resubmissions` | the files and the earlier deliveries of a resubmission |
 //! | `compare` | the fields that differ |
 //! | `partners` | the partners that a change affects |
 //! | `values`, `secrets`, `armoured` | values as text; secrets within texts; certificates and keys as fingerprints |
@@ -20,6 +21,7 @@ mod describer;
 mod details;
 mod events;
 mod partners;
+mod resubmissions;
 mod rows;
 mod secrets;
 mod sentences;

@@ -208,9 +208,29 @@ impl Lookup<'_> {
                 self.brief(format!("upload {id} of {account}")).of(Owners::account(account))
             }
             C::Queue(ResubmitTransfer { transfer, .. }) => {
-                let account = state.transfers.get(transfer).map(|row| row.account.clone());
-                self.brief(format!("transfer {transfer}")).of(Owners::accounts(account))
+                let mut archived = state.archive.of_transfer(*transfer).map(|(_, row)| row);
+                let account = state.transfers.get(transfer).map(|row| &row.account);
+                let account = account.or_else(|| Some(&archived.next()?.account)).cloned();
+                // A request for approval is stale after a further delivery.
+                let last = state.archive.of_transfer(*transfer).next_back().map(|(number, _)| number);
+                let row = Row::default().with("state", brief(state, self.command)).with("last archived file", last);
+                let row = Some(row).filter(|row| !row.0.is_empty());
+                self.brief_with(format!("transfer {transfer}"), row).of(Owners::accounts(account))
             }
+            C::Files(crate::RemoveArchivedFiles { files }) => match files {
+                crate::ArchiveSelection::One(number) => {
+                    let row = state.archive.get(number);
+                    let fields = row.map(|row| {
+                        let to = row.delivery().map(|delivery| delivery.destination.to_string());
+                        let file = Row::default().with("account", &row.account).with("path", &row.path);
+                        file.with("sent to", to).with("bytes", row.length).with("sha256", row.sha256.to_string())
+                    });
+                    Subject::new(files.in_words(), fields).of(Owners::accounts(row.map(|row| row.account.clone())))
+                }
+                crate::ArchiveSelection::OfAccount { account, .. } => {
+                    Subject::new(files.in_words(), None).of(Owners::account(account))
+                }
+            },
             C::Files(EndQuarantine { blob, .. }) => {
                 let account = state.files.quarantine().get(blob).map(|row| row.original.account.clone());
                 self.brief(format!("file {blob} in the quarantine")).of(Owners::accounts(account))

@@ -95,6 +95,7 @@ numbered! {
         LockEntry = 76,
         Unlock = 77,
         EndQuarantine = 94,
+        RemoveArchivedFiles = 126,
     }
     Uploads(UploadCommand) {
         OpenUpload = 62,

@@ -162,6 +162,7 @@ pub(crate) fn settle_erasure(state: &mut State) {
 pub(crate) fn release_now(state: &mut State, blob: BlobId) {
     let before = state.contents.len();
     state.contents.release(blob);
+    crate::file_archive::note_release(state, blob);
     if state.contents.len() < before {
         note_deletion(state);
     }

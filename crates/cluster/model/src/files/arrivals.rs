@@ -65,6 +65,7 @@ pub(crate) fn arrive(state: &mut State, arrival: &Arrival<'_>, routing: Routing)
 pub(super) fn arrive_moved(state: &mut State, arrival: &Arrival<'_>, routing: Routing) -> Option<EventId> {
     let Arrival { account, path, file, .. } = arrival;
     count_in_report(state, arrival, &routing);
+    crate::file_archive::keep_arrival(state, arrival, &routing);
     let at = state.place(account, path.as_str());
     let entry = dated_after_former(state, &at, Entry::File(Arc::new(file.clone())));
     let keeping = keeping(state);

@@ -61,6 +61,10 @@ pub enum FileCommand {
         blob: BlobId,
         releases: bool,
     },
+    /// Removes files from the archive before their time is over.
+    RemoveArchivedFiles {
+        files: crate::ArchiveSelection,
+    },
 }
 
 impl FileCommand {
@@ -81,6 +85,7 @@ impl FileCommand {
             Self::LockEntry { account, token, lock, now_ms } => lock_entry(state, account, *token, lock, *now_ms),
             Self::Unlock { account, token, now_ms } => unlock(state, account, *token, *now_ms),
             Self::EndQuarantine { blob, releases } => end_quarantine(state, *blob, *releases),
+            Self::RemoveArchivedFiles { files } => crate::file_archive::remove_selected(state, files),
         }
     }
 }

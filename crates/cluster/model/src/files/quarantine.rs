@@ -112,9 +112,10 @@ fn put_in_quarantine(
     }
     state.contents.refer_to(blob);
     runs::remove_name(state, &one);
-    // Any reference other than those of the quarantine and the run means that the file was renamed or copied.
-    let has_names =
-        state.contents.row_of(blob).is_some_and(|row| row.references > 2) || !state.contents.recounts().is_empty();
+    // Any reference other than those of the quarantine, the run and the archive means that the file was renamed or copied.
+    let archived = state.archive.references_to(blob);
+    let has_names = state.contents.row_of(blob).is_some_and(|row| row.references > 2 + archived)
+        || !state.contents.recounts().is_empty();
     if has_names && !has_limits {
         let names = state.files.iter().filter(|(.., row)| row.blob == blob);
         for (account, path) in names.map(|(account, path, _)| (account.clone(), path)).collect::<Vec<_>>() {
@@ -205,6 +206,7 @@ pub(super) fn end_quarantine(state: &mut State, blob: BlobId, releases: bool) ->
         let failure = format!("deleted from the quarantine: {}", row.reason);
         let row = row.clone();
         leave_quarantine(state, &row, Some(&failure));
+        crate::file_archive::drop_rejected(state, row.original.file.transfer, blob);
         queue::finish_event(state, row.event, EventEnd::Discarded, Some(&failure));
         state.files.quarantine.remove(&blob);
         contents::release_content(state, blob);

@@ -44,6 +44,8 @@ impl Command {
                 change: RunChange::Guard(_) | RunChange::HoldAfterCutOff { .. },
                 ..
             })) => Some(Feature::Guards),
+            Self::Files(crate::RemoveArchivedFiles { .. }) => Some(Feature::Archive),
+            Self::Queue(crate::ResubmitTransfer { archived, .. }) if !archived.is_empty() => Some(Feature::Archive),
             Self::SetClockBack { .. } => Some(Feature::ClockCorrection),
             Self::Runs(ChangeRun(ChangeRun { change: RunChange::SetValues(_) | RunChange::SkipSteps, .. })) => {
                 Some(Feature::FileValues)

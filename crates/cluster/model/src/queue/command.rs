@@ -3,8 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::leases::{begin_step, claim, complete, renew_leases};
-use super::operations::{change_events, resubmit_transfer, set_lane};
+use super::operations::{change_events, set_lane};
 use super::publish::publish_events;
+use super::resubmission::resubmit_transfer;
 use crate::{
     AccountName, EventId, LaneName, NewEvent, NodeId, Outcome, Rejection, SessionId, State, Step, TransferId,
     WorkResult,
@@ -36,7 +37,14 @@ pub enum QueueCommand {
     /// Sets a lane's weight, or pauses or resumes it. `None` keeps the current value.
     SetLane { lane: LaneName, weight: Option<u32>, is_paused: Option<bool>, now_ms: u64 },
     /// Runs the account's route on a received file again, from the beginning. `node` may claim the event first.
-    ResubmitTransfer { transfer: TransferId, node: NodeId, now_ms: u64 },
+    ResubmitTransfer {
+        transfer: TransferId,
+        /// If this lists sent files of the archive, they go to their destination again, and no route runs.
+        #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
+        archived: Vec<u64>,
+        node: NodeId,
+        now_ms: u64,
+    },
 }
 
 impl QueueCommand {
@@ -57,7 +65,10 @@ impl QueueCommand {
             }
             Self::ChangeEvents { events, action, now_ms } => change_events(state, events, action, None, *now_ms),
             Self::SetLane { lane, weight, is_paused, now_ms } => set_lane(state, lane, *weight, *is_paused, *now_ms),
-            Self::ResubmitTransfer { transfer, node, now_ms } => resubmit_transfer(state, *transfer, *node, *now_ms),
+            Self::ResubmitTransfer { transfer, archived, node, now_ms } => match archived.as_slice() {
+                [] => resubmit_transfer(state, *transfer, *node, *now_ms),
+                numbers => crate::file_archive::resend(state, *transfer, numbers, *node, *now_ms),
+            },
         }
     }
 }

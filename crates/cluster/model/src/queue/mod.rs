@@ -9,7 +9,7 @@
 //! | `publish`, `deduplication`, `journal` | new events, their idempotency keys, and the journal |
 //! | `work`, `leases`, `timers` | work on events: granting, renewing and ending leases |
 //! | `ends`, `delay` | completed, failed and lost work |
-//! | `operations` | operator actions on events and lanes |
+//! | `operations`, `resubmission` | operator actions on events and lanes; running a file's route again |
 //! | `mail` | events that send the cluster's own mail |
 //! | `event_data` | moving the data of events to another key |
 //! | `snapshot` | the tables in a snapshot, and their digests |
@@ -30,6 +30,7 @@ mod operations;
 mod payload;
 mod publish;
 mod rejection;
+mod resubmission;
 pub(crate) mod snapshot;
 mod timers;
 mod work;

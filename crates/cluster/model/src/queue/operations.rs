@@ -1,25 +1,21 @@
-//! Operator actions on events and lanes, and resubmission of a file.
+//! Operator actions on events and lanes.
 
 use std::sync::Arc;
 
 use super::ends::finish_event;
-use super::event::{EventKind, EventRecord, EventState, FileSubject};
+use super::event::{EventRecord, EventState};
 use super::journal::EventEnd;
 use super::lane::{Lane, lane_or_new};
-use super::publish::announce_file;
 use crate::audit::Author;
 use crate::holds;
-use crate::ids::{EventId, NodeId, TransferId};
+use crate::ids::EventId;
 use crate::names::LaneName;
 use crate::outcome::{Outcome, Rejection};
-use crate::routes::{self, Route, RouteInput, Step};
+use crate::routes::{self, Route, Step};
 use crate::state::State;
 use crate::tracking::{self, TransferChange};
-use crate::transfers::{self, TransferNote, TransferState};
-use crate::{
-    ContentsGone, EventAction, LaneWeight, NoRoute, NoSuchEvent, NoSuchMember, NoSuchTransfer, NotRouted,
-    ResolveAnswer, TooManyEvents, WrongEventState, files, legacy, partners, runs,
-};
+use crate::transfers::{self, TransferState};
+use crate::{EventAction, LaneWeight, NoSuchEvent, ResolveAnswer, TooManyEvents, WrongEventState, files, legacy, runs};
 
 /// The maximum number of events that one command changes.
 pub(crate) const MAX_CHANGED: usize = 1024;
@@ -193,70 +189,4 @@ pub(super) fn set_lane(
         queue.set_lane(id, lane);
     });
     Ok(Outcome::Done)
-}
-
-/// Creates a new event if the contents still exist, so that webhook receivers do not mistake it for a retry of the old one. An existing
-/// dead letter is discarded.
-pub(super) fn resubmit_transfer(
-    state: &mut State,
-    id: TransferId,
-    node: NodeId,
-    now_ms: u64,
-) -> Result<Outcome, Rejection> {
-    let row = state.transfer(id).cloned().ok_or(NoSuchTransfer { transfer: id })?;
-    partners::check_same_account(state, &row.account, row.stored_ms)?;
-    let properties = state.file(&row.account, &row.path).map_or(&None, |file| &file.properties);
-    let arrival = RouteInput { properties, ..row.route_input() };
-    let no_route = || match routes::why_unrouted(state, &row.account, &arrival).filter(|_| files::has_arrivals(state)) {
-        Some(reason) => Rejection::Routes(NotRouted { path: row.path.clone(), reason }),
-        None => Rejection::Routes(NoRoute { account: row.account.clone() }),
-    };
-    let route = state.route_for(&row.account, &arrival, state.contents.held().get(&row.blob)).ok_or_else(no_route)?;
-    let former = row.event.and_then(|event| state.queue.events.get(&event));
-    let former = match former.map(|event| (event.id, &event.state)) {
-        None => None,
-        Some((event, EventState::Dead { .. })) => Some(event),
-        Some((event, event_state)) => {
-            return Err(WrongEventState { event, state: event_state.name().to_owned() }.into());
-        }
-    };
-    if !state.contents.has_contents(row.blob) {
-        return Err(ContentsGone { transfer: id }.into());
-    }
-    if !state.members.contains(&node) {
-        return Err(NoSuchMember { node }.into());
-    }
-    let lane = route.lane.clone().unwrap_or_else(|| LaneName::of(&row.account));
-    if former.is_none() {
-        state.queue.check_room(state.parameters.queue_bounds(), 0, 0)?;
-    }
-    state.queue.check_lane(&lane)?;
-
-    state.advance_clock(now_ms);
-    transfers::return_to_log(state, id);
-    if files::has_arrivals(state) {
-        let owed = former
-            .and_then(|former| state.queue.events.get(&former))
-            .map(|former| transfers::owed_steps(state, former));
-        state.transfers.note_new_steps(id, owed.unwrap_or_default(), &route.steps);
-    }
-    let file = FileSubject { path: row.path, blob: row.blob, length: row.length, sha256: row.sha256, transfer: id };
-    let event = announce_file(state, &row.account, file, (node, None), route, &lane);
-    state.transfers.change(id, |row| {
-        row.state = TransferState::InProgress;
-        row.event = Some(event);
-        row.ended_ms = None;
-        row.worker = None;
-        row.failure = None;
-    });
-    if let Some(former) = former {
-        finish_event(state, former, EventEnd::Discarded, None);
-    }
-    state.transfers.prevent_eviction(id);
-    // The new event also replaces a discarded run that was started by another file of the same set.
-    let route = (row.account, EventKind::FILE_RECEIVED.to_owned());
-    transfers::take_note(state, id, &TransferNote::Completed { event, route });
-    state.files.hand_quarantine_to(row.blob, event);
-    tracking::track(state, id, TransferChange::Resumed);
-    Ok(Outcome::Resubmitted { event })
 }

@@ -114,8 +114,11 @@ pub(super) const PARTS: &[(RangeInclusive<u32>, usize, Part)] = &[
     (28..=VERSION, 87, partners::snapshot::VACANCIES),
     (28..=VERSION, 88, crate::guards::snapshot::FILES),
     (28..=VERSION, 88, crate::guards::snapshot::SERIES),
+    (28..=VERSION, 89, crate::file_archive::snapshot::FILES),
+    (28..=VERSION, 89, crate::file_archive::snapshot::LAST_NUMBER),
+    (28..=VERSION, 89, crate::file_archive::snapshot::OUTGOING),
 ];
-const PLACES: usize = 89;
+const PLACES: usize = 90;
 /// A later place is skipped while its tables are empty, so that a release without them has the same digest until they are used.
 const FIRST_PLACES: usize = 32;
 

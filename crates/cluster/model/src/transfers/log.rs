@@ -88,6 +88,9 @@ pub(crate) fn prune(state: &mut State) {
         }
         state.as2.forget_arrival(row.id);
         as2::forget_dispatches(state, row.id);
+        if let Some(event) = row.event.filter(|event| state.queue.events().contains(event)) {
+            state.archive.note_dead_letter(row.id, event);
+        }
         keep_if_waiting(state, row);
     }
 }
@@ -95,6 +98,7 @@ pub(crate) fn prune(state: &mut State) {
 /// Adds a row without a failure or a mark, so that [`Transfers::change`](crate::Transfers::change) counts those that it may have.
 pub(crate) fn add_late_arrival(state: &mut State, row: &Transfer) {
     count_new_transfer(state, row, false);
+    crate::file_archive::keep_received(state, row, row.stored_ms, 0);
     let mut plain = Transfer { state: TransferState::Processed, notes: Default::default(), ..row.clone() };
     plain.set_mark(None);
     state.transfers.add(plain);

@@ -7,12 +7,14 @@
 //! | `status`, `file_names` | a file's overall state, and its other names |
 //! | `notes`, `run_states`, `run_names`, `selections` | what a run records in the transfers of its files |
 //! | `deliveries` | the state of a file at each of its destinations |
+//! | `earlier_deliveries` | the deliveries that a resubmission may repeat |
 //! | `undelivered`, `marks` | files that nothing delivers |
 //! | `report`, `counting` | monthly figures |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod counting;
 mod deliveries;
+mod earlier_deliveries;
 mod file_names;
 mod log;
 mod marks;
@@ -38,6 +40,7 @@ use crate::table::Table;
 pub(crate) use counting::{DROPPED_PER_TICK, count_delivery, count_final_name, count_new_transfer};
 pub(crate) use deliveries::note_delivery;
 pub use deliveries::{DeliveryStatus, TransferDelivery, deliveries_of};
+pub use earlier_deliveries::{EarlierDeliveries, EarlierDelivery, earlier_deliveries};
 pub(crate) use file_names::NameBound;
 pub use file_names::{DeliveryId, KnownName, NameScope};
 pub(crate) use log::{add_late_arrival, note_wait, prune, report_to_transfer};

@@ -11,4 +11,12 @@ pub enum TransferRejection {
     NoSuchTransfer { transfer: TransferId },
     #[error("the contents of transfer {transfer} are gone: the file was removed or replaced")]
     ContentsGone { transfer: TransferId },
+    #[error("there is no archived file {number}")]
+    NoSuchArchivedFile { number: u64 },
+    #[error(
+        "only files that transfer {transfer} has sent to one destination with the same settings can be sent again together: choose one sent file"
+    )]
+    NotOneDelivery { transfer: TransferId },
+    #[error("event {event} is already sending the file there again: wait for it, retry it or discard it")]
+    ResendUnderWay { event: crate::EventId },
 }

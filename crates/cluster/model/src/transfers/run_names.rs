@@ -77,6 +77,7 @@ pub(crate) fn name_at_site(
         names.push((transfer, KnownName { path: path.clone(), place }));
     }
     send_names(state, event.id, names.into_iter());
+    crate::file_archive::note_outgoing(state, event, step, (site, first, paths));
     Ok(())
 }
 
@@ -87,6 +88,7 @@ pub(crate) fn note_sent(state: &mut State, event: &EventRecord, step: u32, posit
         return;
     }
     count_sent(state, event, positions.clone());
+    crate::file_archive::keep_sent(state, event, step, positions.clone());
     expectations::count_expected_deliveries(state, event, positions.clone());
     let note = |position| -> Option<AddressedNote> {
         let delivery = DeliveryId { event: event.id, step, position };

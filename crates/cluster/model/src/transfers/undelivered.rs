@@ -206,7 +206,7 @@ impl State {
     /// Why a file is not delivered. `None` also for the files of a mailbox, which is an account without routes.
     pub fn undelivered(&self, row: &Transfer) -> Option<NotDelivered> {
         match undelivered_kinds(self)(row)? {
-            kind @ UndeliveredKind::TemporaryName if !self.contents.has_contents(row.blob) => Some(NotDelivered {
+            kind @ UndeliveredKind::TemporaryName if !self.has_live_contents(row.blob) => Some(NotDelivered {
                 kind,
                 reason: "the file was replaced or deleted under its temporary name".to_owned(),
             }),
@@ -259,7 +259,7 @@ pub fn undelivered_kinds(state: &State) -> impl Fn(&Transfer) -> Option<Undelive
 /// Like [`Transfer::awaited_run`], with another reason if the file is gone.
 pub fn awaited_run(state: &State, row: &Transfer) -> Option<&'static str> {
     let reason = row.awaited_run()?;
-    Some(if state.contents.has_contents(row.blob) {
+    Some(if state.has_live_contents(row.blob) {
         reason
     } else {
         "the file was replaced or deleted before a run took it"
@@ -274,7 +274,7 @@ pub fn waiting_files(state: &State) -> impl Iterator<Item = (&Transfer, Undelive
     let rows = state.transfers.values().rev().chain(waiting_transfers(state).values().rev());
     rows.filter_map(move |row| Some((row, kind_of(row)?))).filter(|(row, kind)| {
         *kind != UndeliveredKind::DeliverySkipped
-            && state.contents.has_contents(row.blob)
+            && state.has_live_contents(row.blob)
             && !state.files.quarantine().contains(&row.blob)
             && !TemporaryNames::HELPERS.contain(row.path.file_name())
     })

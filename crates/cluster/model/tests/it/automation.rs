@@ -447,7 +447,12 @@ fn drawn_command(state: &State, (kind, pick): (u8, usize), new: u128) -> Option<
             if even { EventAction::Cancel } else { EventAction::Retry { steps: (pick % 3 == 0).then(Vec::new) } },
         )),
         12 => Some(Command::Files(EndQuarantine { blob: BlobId(blob), releases: even })),
-        13 => Some(Command::Queue(ResubmitTransfer { transfer: TransferId(pick as u64 % 5), node, now_ms })),
+        13 => Some(Command::Queue(ResubmitTransfer {
+            transfer: TransferId(pick as u64 % 5),
+            archived: Vec::new(),
+            node,
+            now_ms,
+        })),
         14 => Some(Command::Files(MoveFile {
             account: name("a"),
             from: path(file),

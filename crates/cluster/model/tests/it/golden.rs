@@ -128,6 +128,7 @@ pub(crate) fn samples() -> BTreeMap<String, Command> {
     samples.extend(crate::zones::samples());
     samples.extend(crate::reserve::samples().into_iter().chain(crate::late_files::samples()));
     samples.extend(crate::expectations::samples());
+    samples.extend(crate::file_archive::samples());
     samples.extend(crate::guards::samples());
     samples.extend(crate::shared_routes::samples());
     let mut runner = TestRunner::deterministic();
@@ -178,6 +179,7 @@ fn steps_and_work_ends_keep_their_encoding() {
     keeps_step(command_step(true, false), "030170000501");
     keeps_step(command_step(true, true), "0c01700005");
     keeps(StoredSetting::KeysOnly(true), "0c01");
+    keeps(StoredSetting::ArchiveDays(Some(90)), "11015a");
     keeps(WorkEnd::Failed { reason: "no".to_owned(), retryable: true }, "01026e6f01");
     keeps(WorkEnd::Postponed { reason: "no".to_owned(), delay_ms: 300 }, "05026e6fac02");
     keeps(WorkEnd::Waiting { reason: "no".to_owned(), delay_ms: 300 }, "06026e6fac02");

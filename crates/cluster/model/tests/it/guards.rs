@@ -46,7 +46,12 @@ pub(crate) fn fill(state: &mut State) {
 }
 
 fn resubmit(transfer: u64) -> Command {
-    Command::Queue(ResubmitTransfer { transfer: TransferId(transfer), node: NodeId(1), now_ms: CREATED_MS })
+    Command::Queue(ResubmitTransfer {
+        transfer: TransferId(transfer),
+        archived: Vec::new(),
+        node: NodeId(1),
+        now_ms: CREATED_MS,
+    })
 }
 
 fn plain() -> GuardCheck {

@@ -272,7 +272,12 @@ fn a_run_of_a_removed_account_cannot_touch_a_recreated_account() {
         let command = change_of(&state, event, one);
         assert_eq!(refusal(&mut state, command), former);
     }
-    let again = Command::Queue(ResubmitTransfer { transfer: TransferId(1), node: NodeId(1), now_ms: CREATED_MS });
+    let again = Command::Queue(ResubmitTransfer {
+        transfer: TransferId(1),
+        archived: Vec::new(),
+        node: NodeId(1),
+        now_ms: CREATED_MS,
+    });
     assert_eq!(refusal(&mut state, again), former);
 }
 

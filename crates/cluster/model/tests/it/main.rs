@@ -65,6 +65,7 @@ mod encryption;
 mod erasure;
 mod event_encryption;
 mod expectations;
+mod file_archive;
 mod file_names;
 mod file_values;
 mod files;

@@ -4,8 +4,12 @@ use crate::common::*;
 use flotilla_model::*;
 
 fn resubmit(state: &mut State, transfer: u64) -> Result<EventId, Rejection> {
-    let command =
-        Command::Queue(ResubmitTransfer { transfer: TransferId(transfer), node: NodeId(1), now_ms: CREATED_MS });
+    let command = Command::Queue(ResubmitTransfer {
+        transfer: TransferId(transfer),
+        archived: Vec::new(),
+        node: NodeId(1),
+        now_ms: CREATED_MS,
+    });
     let outcome = state.apply(&attributed("password", &command));
     state.check_invariants().unwrap();
     match outcome? {

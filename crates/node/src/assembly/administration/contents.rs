@@ -1,4 +1,4 @@
-//! Reads file contents for a backup, from this node's disk or another node's, and stores those of late files.
+//! Reads file contents for a backup or from the archive, from this node's disk or another node's, and stores those of late files.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use flotilla_clock::now_ms;
 use flotilla_file_space::admission::ReplicaPlan;
 use flotilla_file_space::new_id;
-use flotilla_files::{BlobDigest, ByteRange, Files, ReadRequest, UploadError, UploadRequest};
+use flotilla_files::{BlobDigest, ByteRange, Files, Location, ReadRequest, UploadError, UploadRequest};
 use flotilla_model::{BlobId, Command, NodeId, RecoveryCommand, StageLateContents};
 use flotilla_replicated_log::ReplicatedLog;
 use flotilla_rest::error::ApiError;
@@ -41,6 +41,13 @@ impl ContentSource for Contents {
         };
         let download = self.files.read(request).await.map_err(std::io::Error::other)?;
         Ok(download.chunks.map_err(std::io::Error::other).boxed())
+    }
+
+    async fn open_clear(&self, contents: BlobId) -> std::io::Result<ContentStream> {
+        let location = Location::of(&self.log.view().state, contents);
+        let location = location.ok_or_else(|| std::io::Error::other("the file was deleted"))?;
+        let download = self.files.read_contents(location, ByteRange { start: 0, end: None }).await;
+        Ok(download.map_err(std::io::Error::other)?.chunks.map_err(std::io::Error::other).boxed())
     }
 
     async fn restore(&self, content: &NewContent, bytes: ContentStream) -> Result<u64, ApiError> {

@@ -44,7 +44,7 @@ pub struct Findings {
 pub struct MissingFile {
     pub account: String,
     pub path: String,
-    /// `file`, `unfinished-upload`, `quarantine`, or `event` (a route still needs a file that was moved or deleted).
+    /// `file`, `unfinished-upload`, `quarantine`, `archive`, or `event` (a route still needs a file that was moved or deleted).
     pub kind: &'static str,
     pub reason: Loss,
     pub size_bytes: u64,
@@ -138,6 +138,9 @@ pub(in crate::setup) fn missing_files(state: &State, inventory: &Inventory) -> V
         {
             note("unfinished-upload", account, &upload.path, part.blob, upload.parts_bytes());
         }
+    }
+    for row in state.archive.values() {
+        note("archive", &row.account, &row.path, row.blob, row.length);
     }
     for one in state.files.quarantine().values().map(|row| &row.original) {
         note("quarantine", &one.account, &one.file.path, one.file.blob, one.file.length);

@@ -14,6 +14,9 @@ pub enum PartnerData {
     As2Receipt,
     ActivityReceipt,
     Configuration,
+    ArchivedFile,
+    ArchivedContents,
+    ArchiveExport,
     State,
     Contents,
     ActivityExport,
@@ -27,6 +30,7 @@ pub enum PartnerData {
     Activity,
     Quarantine,
     Deadlines,
+    Archive,
     Report,
     ServerLog,
     Search,
@@ -34,6 +38,9 @@ pub enum PartnerData {
 
 pub const REST_READS: RecordedReads = &[
     ("GET", "/accounts/{name}/uploads", PartnerData::Files),
+    ("GET", "/archive", PartnerData::Archive),
+    ("GET", "/archive/{id}", PartnerData::ArchivedFile),
+    ("GET", "/archive/{id}/contents", PartnerData::ArchivedContents),
     ("POST", "/cluster/backup/contents", PartnerData::Contents),
     ("POST", "/cluster/backup/state", PartnerData::State),
     ("POST", "/cluster/oldSite/lateFiles/state", PartnerData::State),
@@ -52,6 +59,7 @@ pub const REST_READS: RecordedReads = &[
     ("GET", "/logs/transfers/{id}", PartnerData::Transfer),
     ("GET", "/logs/transfers/{id}/as2Receipts/{name}", PartnerData::As2Receipt),
     ("GET", "/logs/transfers/{id}/receipt", PartnerData::TransferReceipt),
+    ("GET", "/logs/transfers/{id}/resubmission", PartnerData::Transfer),
     ("GET", "/quarantine", PartnerData::Quarantine),
     ("GET", "/reports/monthly", PartnerData::Report),
     ("GET", "/reports/monthly/export", PartnerData::Report),
@@ -83,6 +91,10 @@ impl PartnerData {
             Self::Files => "the list of files",
             Self::Activity => "the activity log",
             Self::Quarantine => "the quarantine",
+            Self::Archive => "the list of archived files",
+            Self::ArchivedFile => "archived file",
+            Self::ArchivedContents => "the contents of archived file",
+            Self::ArchiveExport => "an export of the list of archived files",
             Self::Deadlines => "the expected files",
             Self::Report => "a monthly report",
             Self::ServerLog => "the server log",
@@ -101,6 +113,7 @@ impl PartnerData {
             Self::Activity => Self::ActivityExport,
             Self::Transfers => Self::TransferExport,
             Self::Events => Self::EventExport,
+            Self::Archive => Self::ArchiveExport,
             other => other,
         }
     }
@@ -111,6 +124,7 @@ impl PartnerData {
                 let ended = || state.queue.journal().get(EventId(id)).map(|entry| entry.account.clone());
                 state.queue.events().get(&EventId(id)).map(|event| event.account.clone()).or_else(ended)
             }
+            Self::ArchivedFile | Self::ArchivedContents => state.archive.get(&id).map(|row| row.account.clone()),
             Self::ActivityReceipt => state.tracking.activity().get(&id)?.owner().cloned(),
             _ => state.transfers.get(&TransferId(id)).map(|row| row.account.clone()),
         }

@@ -42,7 +42,7 @@ fn needs_names(command: &Command) -> bool {
         Command::Routes(ChangeSharedRoutes { .. })
             | Command::Expectations(PutExpectation { .. })
             | Command::WithContents { .. }
-    )
+    ) || matches!(command, Command::Queue(QueueCommand::ResubmitTransfer { archived, .. }) if !archived.is_empty())
 }
 
 /// The old forms that lose nothing, so uploads need no conversion back to check that. The patterns name every field.

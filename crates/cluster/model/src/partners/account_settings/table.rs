@@ -94,6 +94,8 @@ account_settings! {
     Variables(Vec<String>): find_own variables;
     /// The fate of a file that none of the account's routes takes.
     UnroutedFiles(Option<UnroutedFiles>): find_inherited unrouted_files, Arrivals;
+    /// Received and sent files stay in the archive for this many days.
+    ArchiveDays(Option<u32>): find_inherited archive_days, Archive;
 }
 
 impl StoredSetting {

@@ -47,6 +47,7 @@ const PASSING: [(&str, &[&str]); 6] = [
             "ChangeEvents",
             "EndQuarantine",
             "FireSchedule",
+            "RemoveArchivedFiles",
             "RemoveFile",
             "RestoreLateFiles",
             "ResubmitTransfer",

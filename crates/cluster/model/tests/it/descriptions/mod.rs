@@ -84,6 +84,7 @@ fn settings(except: &str) -> Vec<Value> {
         json!({"pgp_key": "pgp-key"}),
         json!({"variables": ["region=north"]}),
         json!({"unrouted_files": "fail"}),
+        json!({"archive_days": 91}),
     ];
     for variant in variants_of::<StoredSetting>() {
         assert!(all.iter().any(|setting| setting.get(&variant).is_some()), "the setting {variant} has no sample");

@@ -82,7 +82,12 @@ fn a_failed_file_without_a_route_recovers_when_it_is_resubmitted() {
     let found = receipt(&scene.state, Record::Transfer(id.0), &Reader::Partner(name("ann")));
     assert_eq!((&found["outcome"], &found["reason"]), (&json!("failed"), &json!(REASON)));
     scene.put_route("file.received", vec![Step::CHECKSUM]);
-    scene.apply(Command::Queue(ResubmitTransfer { transfer: id, node: NodeId(1), now_ms: scene.now_ms() }));
+    scene.apply(Command::Queue(ResubmitTransfer {
+        transfer: id,
+        archived: Vec::new(),
+        node: NodeId(1),
+        now_ms: scene.now_ms(),
+    }));
     scene.settle();
     assert_eq!(counts(&scene), [0; 4]);
 }

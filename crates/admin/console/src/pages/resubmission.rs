@@ -1,0 +1,77 @@
+//! The question before a file is sent again, with its earlier deliveries.
+
+use actix_web::web;
+use askama::Template;
+use flotilla_api::{ResubmissionQuery, ResubmissionView};
+use flotilla_model::TransferId;
+use serde::Deserialize;
+
+use crate::error::ApiError;
+use crate::resources::resubmission;
+use crate::{Answer, Form, Frame, Section, Visitor, filters, page, see_other};
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config.service(web::resource("/files/{id}/resubmit").get(ask).post(resubmit));
+}
+
+#[derive(Template)]
+#[template(path = "resubmission.html")]
+struct ResubmissionPage {
+    frame: Frame,
+    transfer: u64,
+    query: ResubmissionQuery,
+    plan: ResubmissionView,
+    /// The page on which the result shows.
+    back: String,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Choice {
+    to: Option<String>,
+    archived: Option<u64>,
+    /// The number of earlier deliveries that the visitor has been shown.
+    seen: Option<u64>,
+}
+
+impl Choice {
+    fn query(&self) -> ResubmissionQuery {
+        ResubmissionQuery { to: self.to.clone(), archived: self.archived }
+    }
+}
+
+fn back(visitor: &Visitor, id: u64) -> String {
+    let is_logged = visitor.admin.view().state.transfer(TransferId(id)).is_some();
+    if is_logged { format!("/console/files/{id}") } else { "/console/archive".to_owned() }
+}
+
+async fn question(visitor: &Visitor, id: u64, query: ResubmissionQuery) -> Result<ResubmissionPage, ApiError> {
+    let (admin, path) = (visitor.admin.clone(), web::Path::from(id));
+    let plan = resubmission::preview(admin, visitor.operate()?, path, web::Query(query.clone())).await?.into_inner();
+    let title = match &plan.destination {
+        Some(destination) => format!("Send to {destination} again?"),
+        None => "Run all steps again?".to_owned(),
+    };
+    Ok(ResubmissionPage {
+        frame: visitor.frame(title, Section::Files),
+        transfer: id,
+        query,
+        plan,
+        back: back(visitor, id),
+    })
+}
+
+async fn ask(visitor: Visitor, id: web::Path<u64>, choice: web::Query<Choice>) -> Answer {
+    Ok(page(&question(&visitor, *id, choice.query()).await?))
+}
+
+/// Asks first if the file was delivered before, and again if it has been delivered since the question.
+async fn resubmit(Form { visitor, fields }: Form<Choice>, id: web::Path<u64>) -> Answer {
+    let (id, query) = (*id, fields.query());
+    let asked = question(&visitor, id, query.clone()).await?;
+    if asked.plan.may_repeat() && fields.seen != Some(asked.plan.earlier_deliveries_total) {
+        return Ok(page(&asked));
+    }
+    resubmission::resubmit(visitor.admin.clone(), visitor.operate()?, web::Path::from(id), web::Query(query)).await?;
+    Ok(see_other(&format!("{}?done=resubmitted", back(&visitor, id))))
+}

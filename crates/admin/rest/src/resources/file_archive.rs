@@ -1,0 +1,208 @@
+//! `archive`: files as they were received and sent. Only administrators get their contents.
+
+use actix_web::body::SizedStream;
+use actix_web::http::{StatusCode, header};
+use actix_web::{HttpResponse, web};
+use flotilla_api::{ArchiveQuery, ArchiveRemovalQuery, ArchivedFileList, ArchivedFileView, Done, from_ms, to_ms};
+use flotilla_model::{
+    AccountName, ArchiveSelection, ArchivedAs, ArchivedFile, Command, NoSuchArchivedFile, Rejection,
+    RemoveArchivedFiles, State, TransferId,
+};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+
+use super::{done, page_size};
+use crate::Admin;
+use crate::error::ApiError;
+use crate::interface::{Routes, Tag};
+use crate::listing::{Found, Part, SortKey, select};
+use crate::problems::Code;
+use crate::server::{Administer, ReadOf, Scope, now_ms};
+
+const CONTENTS: &str = "application/octet-stream";
+
+pub(super) fn add(routes: &mut Routes) {
+    routes.chapter(Tag::Logs);
+    routes.get("/archive", list).named("listArchivedFiles", "Archived files, newest first");
+    routes
+        .delete("/archive", remove_of_account)
+        .named("deleteArchivedFiles", "Removes the archived files of an account before their time is over")
+        .explained("The files are removed in the background, many thousands a second.")
+        .refuses(&[Code::NotFound]);
+    routes.get("/archive/{id}", show).named("getArchivedFile", "One archived file");
+    routes
+        .delete("/archive/{id}", remove)
+        .named("deleteArchivedFile", "Removes an archived file before its time is over");
+    routes
+        .get("/archive/{id}/contents", contents)
+        .named("getArchivedContents", "The contents of an archived file; recorded in the audit log")
+        .answers_as(StatusCode::OK, CONTENTS, "The bytes that were received or sent")
+        .refuses(&[Code::WrongState]);
+}
+
+/// All conditions of the query must hold.
+struct ArchiveFilter {
+    query: ArchiveQuery,
+    /// The search text, in lower case.
+    contains: String,
+    scope: Scope,
+}
+
+impl ArchiveFilter {
+    fn new(query: ArchiveQuery, scope: Scope) -> Result<Self, ApiError> {
+        if query.direction.as_deref().is_some_and(|direction| !matches!(direction, "received" | "sent")) {
+            return Err(ApiError::invalid("direction", "the direction must be received or sent"));
+        }
+        Ok(Self { contains: query.contains.as_deref().unwrap_or_default().to_lowercase(), query, scope })
+    }
+
+    fn accepts(&self, state: &State, row: &ArchivedFile) -> bool {
+        let ArchiveQuery { account, direction, to, since, until, .. } = &self.query;
+        account.as_deref().is_none_or(|name| row.account.as_str().eq_ignore_ascii_case(name))
+            && direction.as_deref().is_none_or(|direction| direction == direction_of(row))
+            && to.as_ref().is_none_or(|name| row.delivery().is_some_and(|one| one.destination.name == *name))
+            && since.is_none_or(|since| row.at_ms >= to_ms(since))
+            && until.is_none_or(|until| row.at_ms < to_ms(until))
+            && (self.contains.is_empty() || row.path.as_str().to_lowercase().contains(&self.contains))
+            && is_visible(state, row, &self.scope)
+    }
+
+    /// The matching files before the cursor, newest first.
+    fn find<'a>(&'a self, state: &'a State) -> impl Iterator<Item = (u64, &'a ArchivedFile)> {
+        let end = self.query.cursor.unwrap_or(u64::MAX);
+        let rows: Box<dyn Iterator<Item = (u64, &'a ArchivedFile)> + 'a> = match self.query.transfer {
+            Some(id) => {
+                Box::new(state.archive.of_transfer(TransferId(id)).rev().filter(move |(number, _)| *number < end))
+            }
+            None => Box::new(state.archive.range(..end).rev().map(|(number, row)| (*number, row))),
+        };
+        rows.filter(move |(_, row)| self.accepts(state, row))
+    }
+}
+
+/// The delegate of an account does not see the files of a removed account with the same name.
+fn is_visible(state: &State, row: &ArchivedFile, scope: &Scope) -> bool {
+    !scope.is_of_delegate() || (scope.covers(&row.account) && row.knows_account(state, &row.account))
+}
+
+fn direction_of(row: &ArchivedFile) -> &'static str {
+    if row.delivery().is_some() { "sent" } else { "received" }
+}
+
+pub(crate) async fn list(
+    admin: web::Data<Admin>,
+    ReadOf(scope): ReadOf,
+    query: web::Query<ArchiveQuery>,
+) -> Result<web::Json<ArchivedFileList>, ApiError> {
+    let limit = page_size(query.limit)?;
+    let (wanted, state) = (ArchiveFilter::new(query.into_inner(), scope)?, admin.view().state);
+    let found = move || {
+        let mut rows = wanted.find(&state).peekable();
+        let items: Vec<_> = rows.by_ref().take(limit).map(|(number, row)| describe(&state, number, row)).collect();
+        let next_cursor = items.last().filter(|_| rows.peek().is_some()).map(|row| row.id);
+        let sizes = items.iter().map(|row| row.size_bytes).chain(rows.map(|(_, row)| row.length));
+        let add = |(files, bytes): (u64, u64), size: u64| (files + 1, bytes.saturating_add(size));
+        let (total_files, total_bytes) = wanted.query.cursor.is_none().then(|| sizes.fold((0, 0), add)).unzip();
+        ArchivedFileList { items, next_cursor, total_files, total_bytes }
+    };
+    web::block(found).await.map(web::Json).map_err(|error| ApiError::internal(error.to_string()))
+}
+
+/// Returns a page of matching files, their number, and the sum of their sizes. Used by the console.
+pub async fn search(
+    admin: &Admin,
+    ReadOf(scope): ReadOf,
+    query: ArchiveQuery,
+    part: Part,
+) -> Result<(Found<ArchivedFileView>, u64), ApiError> {
+    let (wanted, state) = (ArchiveFilter::new(query, scope)?, admin.view().state);
+    let found = move || {
+        let mut bytes = 0_u64;
+        let rows = wanted.find(&state).inspect(|(_, row)| bytes = bytes.saturating_add(row.length));
+        let found = select(rows, &part, |(number, row), column| match column {
+            "name" => SortKey::Text(row.path.file_name()),
+            "account" => SortKey::Text(row.account.as_str()),
+            "size" => SortKey::Number(row.length),
+            _ => SortKey::Number(*number),
+        });
+        (found.map(|(number, row)| describe(&state, number, row)), bytes)
+    };
+    web::block(found).await.map_err(|error| ApiError::internal(error.to_string()))
+}
+
+pub(super) fn find<'a>(state: &'a State, number: u64, scope: &Scope) -> Result<&'a ArchivedFile, ApiError> {
+    let row = state.archive.get(&number).filter(|row| is_visible(state, row, scope));
+    row.ok_or_else(|| Rejection::from(NoSuchArchivedFile { number }).into())
+}
+
+async fn show(
+    admin: web::Data<Admin>,
+    ReadOf(scope): ReadOf,
+    id: web::Path<u64>,
+) -> Result<web::Json<ArchivedFileView>, ApiError> {
+    let state = admin.view().state;
+    Ok(web::Json(describe(&state, *id, find(&state, *id, &scope)?)))
+}
+
+/// Reads the latest state, because a node that is cut off must not serve a file that was removed or rejected meanwhile.
+pub async fn contents(admin: web::Data<Admin>, _: Administer, id: web::Path<u64>) -> Result<HttpResponse, ApiError> {
+    let state = admin.fresh_view().await?.state;
+    let row = find(&state, *id, &Scope::All)?;
+    if state.contents.is_held(row.blob) {
+        let error = ApiError::new(Code::WrongState, format!("the virus scanner has not released {}", row.path));
+        return Err(error.remedy("wait for the scan, or see 'flotilla quarantine list'"));
+    }
+    let stream = admin.parts().contents.open_clear(row.blob).await.map_err(|error| {
+        ApiError::new(Code::Unavailable, format!("the contents of {} cannot be read: {error}", row.path))
+    })?;
+    let name = utf8_percent_encode(row.path.file_name(), NON_ALPHANUMERIC);
+    Ok(HttpResponse::Ok()
+        .content_type(CONTENTS)
+        .insert_header((header::CONTENT_DISPOSITION, format!("attachment; filename*=UTF-8''{name}")))
+        .body(SizedStream::new(row.length, stream)))
+}
+
+pub async fn remove(
+    admin: web::Data<Admin>,
+    Administer(caller): Administer,
+    id: web::Path<u64>,
+) -> Result<web::Json<Done>, ApiError> {
+    let command = Command::Files(RemoveArchivedFiles { files: ArchiveSelection::One(*id) });
+    Ok(done(&admin.change(&caller, command).await?))
+}
+
+async fn remove_of_account(
+    admin: web::Data<Admin>,
+    Administer(caller): Administer,
+    query: web::Query<ArchiveRemovalQuery>,
+) -> Result<web::Json<Done>, ApiError> {
+    let account =
+        AccountName::parse(&query.account).map_err(|error| ApiError::invalid("account", error.to_string()))?;
+    let state = admin.fresh_view().await?.state;
+    // A request that waits for its approval must not cover the files that arrive meanwhile.
+    let before_ms = query.until.map_or(u64::MAX, to_ms).min(now_ms().max(state.clock_ms()) + 1);
+    let files = ArchiveSelection::OfAccount { account, before_ms };
+    let wanted = files.clone();
+    let has_files = web::block(move || state.archive.iter().any(|(number, row)| wanted.covers(*number, row)));
+    if !has_files.await.map_err(|error| ApiError::internal(error.to_string()))? {
+        return Err(ApiError::not_found(format!("the archive has no files of {} from that time", query.account)));
+    }
+    Ok(done(&admin.change(&caller, Command::Files(RemoveArchivedFiles { files })).await?))
+}
+
+fn describe(state: &State, number: u64, row: &ArchivedFile) -> ArchivedFileView {
+    ArchivedFileView {
+        id: number,
+        account: row.account.to_string(),
+        is_of_removed_account: !row.knows_account(state, &row.account),
+        direction: direction_of(row).to_owned(),
+        path: row.path.to_string(),
+        destination: row.delivery().map(|delivery| delivery.destination.to_string()),
+        remote: if let ArchivedAs::Received(arrival) = &row.kind { Some(arrival.remote.clone()) } else { None },
+        size_bytes: row.length,
+        sha256: row.sha256.to_string(),
+        transfer: row.transfer.0,
+        archived_at: from_ms(row.at_ms),
+        kept_until: from_ms(row.kept_until_ms(state)),
+        is_withheld: state.contents.is_held(row.blob),
+    }
+}

@@ -1,0 +1,123 @@
+//! Resubmission of a transfer: its route runs again, or archived files go to one of its destinations again.
+
+use std::collections::BTreeSet;
+
+use actix_web::web;
+use flotilla_api::{EarlierDeliveryView, ResubmissionQuery, ResubmissionView, Resubmitted, from_ms};
+use flotilla_model::transfers::{EarlierDelivery, earlier_deliveries};
+use flotilla_model::{Command, Outcome, ResubmitTransfer, State, Transfer, TransferId, file_archive};
+
+use crate::Admin;
+use crate::error::ApiError;
+use crate::interface::{Routes, Tag};
+use crate::problems::Code;
+use crate::server::{Operate, Scope, now_ms};
+
+pub(super) fn add(routes: &mut Routes) {
+    routes.chapter(Tag::Logs);
+    routes
+        .get("/logs/transfers/{id}/resubmission", preview)
+        .named("previewResubmission", "The effect that a resubmission would have, and the file's earlier deliveries")
+        .explained("Changes nothing, and is refused if the resubmission would be.")
+        .refuses(&[Code::WrongState]);
+    routes
+        .post("/logs/transfers/{id}/operations/resubmit", resubmit)
+        .named("resubmitTransfer", "Runs the account's route on the file again, or repeats one delivery")
+        .explained("Uses the current version of the route. A failed event starts again; a finished transfer gets a new event if its file still \
+            exists or is archived. Receivers may get the same delivery again, with a different idempotency key. With `to` or `archived`, \
+            the route does not run: the archived bytes go to their destination under their former names.")
+        .refuses(&[Code::WrongState]);
+}
+
+pub async fn preview(
+    admin: web::Data<Admin>,
+    _: Operate,
+    id: web::Path<u64>,
+    query: web::Query<ResubmissionQuery>,
+) -> Result<web::Json<ResubmissionView>, ApiError> {
+    let state = admin.fresh_view().await?.state;
+    let (command, view) = prepare(&admin, &state, TransferId(*id), &query)?;
+    State::clone(&state).apply(&command)?;
+    Ok(web::Json(view))
+}
+
+pub async fn resubmit(
+    admin: web::Data<Admin>,
+    Operate(caller): Operate,
+    id: web::Path<u64>,
+    query: web::Query<ResubmissionQuery>,
+) -> Result<web::Json<Resubmitted>, ApiError> {
+    let (transfer, state) = (TransferId(*id), admin.fresh_view().await?.state);
+    let (command, resubmission) = prepare(&admin, &state, transfer, &query)?;
+    let applied = admin.change(&caller, command).await?;
+    let Outcome::Resubmitted { event } = applied.outcome else {
+        return Err(ApiError::internal("unexpected response from the log"));
+    };
+    tracing::info!(%transfer, %event, by = %caller.name, log_index = applied.index, "transfer resubmitted");
+    Ok(web::Json(Resubmitted { transfer, event: event.0, log_index: applied.index, resubmission }))
+}
+
+/// The node that handles the request gets the first chance to claim the event.
+fn prepare(
+    admin: &Admin,
+    state: &State,
+    transfer: TransferId,
+    query: &ResubmissionQuery,
+) -> Result<(Command, ResubmissionView), ApiError> {
+    if state.transfers.get(&transfer).is_some_and(Transfer::is_run) {
+        let error = ApiError::new(Code::WrongState, format!("transfer {transfer} is a scheduled run, and has no file"));
+        return Err(error.remedy("retry its event, or run the schedule"));
+    }
+    let archived = match (&query.to, query.archived) {
+        (None, None) => Vec::new(),
+        (Some(name), None) => sent_to(state, transfer, name)?,
+        (None, Some(number)) => super::file_archive::find(state, number, &Scope::All).map(|_| vec![number])?,
+        (Some(_), Some(_)) => return Err(ApiError::invalid("to", "give either a destination or an archived file")),
+    };
+    let (view, node) = (describe(state, transfer, &archived), admin.parts().facts.status().node);
+    Ok((Command::Queue(ResubmitTransfer { transfer, archived, node, now_ms: now_ms() }), view))
+}
+
+fn sent_to(state: &State, transfer: TransferId, name: &str) -> Result<Vec<u64>, ApiError> {
+    let numbers = file_archive::last_sent_to(state, transfer, name);
+    if !numbers.is_empty() {
+        return Ok(numbers);
+    }
+    let sent = state.archive.of_transfer(transfer).filter_map(|(_, row)| row.delivery());
+    let others: BTreeSet<_> = sent.map(|delivery| delivery.destination.name.as_str()).collect();
+    let remedy = if others.is_empty() {
+        "retry a failed delivery with 'flotilla queue retry', or run the whole route again; sent files are kept only for accounts \
+         with --archive-days"
+            .to_owned()
+    } else {
+        format!("choose one of: {}", others.into_iter().collect::<Vec<_>>().join(", "))
+    };
+    Err(ApiError::not_found(format!("the archive has no file that transfer {transfer} has sent to {name:.64}"))
+        .remedy(remedy))
+}
+
+fn describe(state: &State, transfer: TransferId, archived: &[u64]) -> ResubmissionView {
+    let sent: Vec<_> = archived.iter().filter_map(|number| state.archive.get(number)).collect();
+    let logged = state.transfer(transfer).map(|row| (&row.account, &row.path));
+    let received = logged.or_else(|| state.archive.received(transfer).map(|(_, row)| (&row.account, &row.path)));
+    let files: Vec<_> = if sent.is_empty() {
+        received.into_iter().collect()
+    } else {
+        sent.iter().map(|row| (&row.account, &row.path)).collect()
+    };
+    let earlier = earlier_deliveries(state, transfer);
+    let describe_delivery = |one: EarlierDelivery| EarlierDeliveryView {
+        at: from_ms(one.at_ms),
+        destination: one.destination,
+        path: one.path.map(|path| path.to_string()),
+        is_outcome_unknown: one.is_in_doubt,
+    };
+    ResubmissionView {
+        account: files.first().map(|(account, _)| account.to_string()).unwrap_or_default(),
+        files: files.iter().map(|(_, path)| path.to_string()).collect(),
+        destination: sent.iter().find_map(|row| Some(row.delivery()?.destination.to_string())),
+        earlier_deliveries: earlier.listed.into_iter().map(describe_delivery).collect(),
+        earlier_deliveries_total: earlier.count as u64,
+        may_lack_deliveries: earlier.may_be_incomplete,
+    }
+}

@@ -1,0 +1,134 @@
+//! The rows of the archive, and how long each is kept.
+
+use serde::{Deserialize, Serialize};
+
+use crate::Destination;
+use crate::added::Added;
+use crate::files::ArrivalNotes;
+use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId};
+use crate::names::{AccountName, FilePath};
+use crate::state::State;
+use crate::transfers::{Protocol, Transfer, TransferState};
+
+/// A hundred years.
+pub const ARCHIVE_DAYS_MAX: u32 = 36_525;
+const DAY_MS: u64 = 86_400_000;
+
+/// A file as it was received or sent. Persisted by position.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct ArchivedFile {
+    /// The account that has uploaded the file, or whose route has sent it.
+    pub account: AccountName,
+    /// The path at the arrival, or at the destination.
+    pub path: FilePath,
+    pub blob: BlobId,
+    pub length: u64,
+    pub sha256: Sha256,
+    pub transfer: TransferId,
+    pub at_ms: u64,
+    /// The file stays at least this long, whatever the settings say later.
+    pub days: u32,
+    pub kind: ArchivedAs,
+}
+
+/// Persisted: variants are only added, at the end.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum ArchivedAs {
+    Received(ArchivedArrival),
+    Sent(ArchivedDelivery),
+}
+
+/// The facts that choose a route once the transfer has left the log.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct ArchivedArrival {
+    pub protocol: Protocol,
+    /// The client's address, or the site's name.
+    pub remote: String,
+    pub(super) node: NodeId,
+    pub(super) notes: Option<Box<ArrivalNotes>>,
+    /// The failed event that the transfer had when it left the log.
+    pub(super) event: Option<EventId>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct ArchivedDelivery {
+    pub destination: Destination,
+    /// The run that has sent the file. The files of one run are sent again together.
+    pub run: EventId,
+    /// An operator has had the file sent again.
+    pub is_resend: bool,
+    /// The path that the step asked for, if the site has answered with another, as a mainframe does for a new generation.
+    pub(super) requested_path: Option<FilePath>,
+    /// The step's settings as JSON, except for the destination and the name. `None` if they all have their defaults.
+    pub(super) settings: Option<String>,
+}
+
+impl ArchivedFile {
+    /// `None` for a received file.
+    pub fn delivery(&self) -> Option<&ArchivedDelivery> {
+        if let ArchivedAs::Sent(delivery) = &self.kind { Some(delivery) } else { None }
+    }
+
+    /// The account into whose folders a route has put the file.
+    pub fn receiver(&self) -> Option<AccountName> {
+        let destination = &self.delivery()?.destination;
+        destination.is_account.then(|| AccountName::parse(&destination.name).ok()).flatten()
+    }
+
+    /// Whether this account exists, and is not a later one with the same name.
+    pub fn knows_account(&self, state: &State, name: &AccountName) -> bool {
+        state.partners.accounts().get(name).is_some_and(|row| row.created_ms <= self.at_ms)
+    }
+
+    /// When the file will leave the archive, if the settings stay as they are.
+    pub fn kept_until_ms(&self, state: &State) -> u64 {
+        self.after_days(self.days.max(self.days_now(state)))
+    }
+
+    pub(super) fn promised_until_ms(&self) -> u64 {
+        self.after_days(self.days)
+    }
+
+    /// The time that the present settings of the file's accounts ask for.
+    pub(super) fn days_now(&self, state: &State) -> u32 {
+        let receiver = self.receiver();
+        let accounts = std::iter::once(&self.account).chain(&receiver).filter(|name| self.knows_account(state, name));
+        accounts.filter_map(|name| state.settings_of(name).archive_days()).max().unwrap_or(0)
+    }
+
+    fn after_days(&self, days: u32) -> u64 {
+        self.at_ms.saturating_add(u64::from(days) * DAY_MS)
+    }
+
+    /// A new row for the transfer log, without the history of the former one. `None` for a sent file.
+    pub(crate) fn to_transfer(&self) -> Option<Transfer> {
+        let ArchivedAs::Received(arrival) = &self.kind else { return None };
+        let mut row = Transfer {
+            id: self.transfer,
+            account: self.account.clone(),
+            path: self.path.clone(),
+            protocol: arrival.protocol,
+            remote: arrival.remote.clone(),
+            length: self.length,
+            sha256: self.sha256,
+            blob: self.blob,
+            node: arrival.node,
+            replicas: Vec::new(),
+            started_ms: self.at_ms,
+            stored_ms: self.at_ms,
+            ended_ms: Some(self.at_ms),
+            state: TransferState::Processed,
+            event: arrival.event,
+            worker: None,
+            steps: Vec::new(),
+            failure: None,
+            notes: Added::default(),
+            arrival: Added::default(),
+            holds: Added::default(),
+        };
+        if let Some(kept) = &arrival.notes {
+            row.arrival.change(|notes| *notes = ArrivalNotes::clone(kept));
+        }
+        Some(row)
+    }
+}

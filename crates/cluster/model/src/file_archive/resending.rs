@@ -1,0 +1,135 @@
+//! Sends archived files to their destination again: the same bytes under the same names, without the steps that made them.
+
+use std::collections::{BTreeSet, HashSet};
+
+use serde_json::{Map, Value};
+
+use super::archived_file::{ArchivedDelivery, ArchivedFile};
+use crate::ids::{NodeId, TransferId};
+use crate::names::FilePath;
+use crate::outcome::{Outcome, Rejection};
+use crate::queue::{EventRecord, FileSubject};
+use crate::routes::{ActionKind, Step};
+use crate::runs::{self, WorkFile};
+use crate::state::State;
+use crate::{
+    Destination, FileHeld, FormerAccount, NoSuchArchivedFile, NotOneDelivery, ResendUnderWay, TooManyFiles, holds,
+};
+
+/// The settings of a `send` step that a resend replaces.
+const ADDRESS: [&str; 7] = ["type", "site", "sites", "accounts", "folder", "folders", "name"];
+
+/// The step's other settings, such as `replaces` and commands for the site.
+pub(super) fn settings_to_repeat(step: &Step) -> Option<String> {
+    let Step::Action { settings, .. } = step else { return None };
+    let mut settings: Map<String, Value> = serde_json::from_str(settings).ok()?;
+    let is_default = |value: &Value| matches!(value, Value::Null | Value::Bool(false));
+    settings.retain(|name, value| !ADDRESS.contains(&name.as_str()) && !is_default(value));
+    (!settings.is_empty()).then(|| Value::Object(settings).to_string())
+}
+
+/// The numbers of the files that the transfer's latest run has sent to the site or account with this name, in their order. A resend may
+/// have covered only some of them, so it counts only if the archive has nothing else.
+pub fn last_sent_to(state: &State, transfer: TransferId, name: &str) -> Vec<u64> {
+    let sent = state.archive.of_transfer(transfer).filter_map(|(number, row)| Some((number, row.delivery()?)));
+    let sent: Vec<_> = sent.filter(|(_, delivery)| delivery.destination.name == name).collect();
+    let Some((_, last)) = sent.iter().max_by_key(|(number, delivery)| (!delivery.is_resend, *number)) else {
+        return Vec::new();
+    };
+    let is_with_last = |one: &ArchivedDelivery| (one.run, &one.destination) == (last.run, &last.destination);
+    sent.iter().filter(|(_, delivery)| is_with_last(delivery)).map(|(number, _)| *number).collect()
+}
+
+/// Starts a delivery of sent files. They must belong to one transfer, and have gone to one destination in the same way.
+pub(crate) fn resend(
+    state: &mut State,
+    transfer: TransferId,
+    numbers: &[u64],
+    node: NodeId,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    if numbers.len() > state.limits.run_files {
+        return Err(TooManyFiles { limit: state.limits.run_files as u64 }.into());
+    }
+    let row_of = |number: &u64| state.archive.get(number).ok_or(NoSuchArchivedFile { number: *number });
+    let rows = numbers.iter().map(row_of).collect::<Result<Vec<_>, _>>()?;
+    let (first, delivery) =
+        rows.first().and_then(|row| Some((*row, row.delivery()?))).ok_or(NotOneDelivery { transfer })?;
+    let is_alike = |row: &&ArchivedFile| {
+        let is_same_way =
+            |one: &ArchivedDelivery| (&one.destination, &one.settings) == (&delivery.destination, &delivery.settings);
+        (row.transfer, &row.account) == (transfer, &first.account) && row.delivery().is_some_and(is_same_way)
+    };
+    if !rows.iter().all(is_alike) || !numbers.is_sorted_by(|earlier, later| earlier < later) {
+        return Err(NotOneDelivery { transfer }.into());
+    }
+    for name in std::iter::once(first.account.clone()).chain(first.receiver()) {
+        if !first.knows_account(state, &name) {
+            return Err(FormerAccount { name }.into());
+        }
+    }
+    if let Some(row) = rows.iter().find(|row| state.contents.is_held(row.blob)) {
+        return Err(FileHeld { path: row.path.clone() }.into());
+    }
+    holds::check_not_held(state, transfer)?;
+    state.members.check_member(node)?;
+    let files: Vec<_> = rows.into_iter().map(work_file).collect();
+    check_not_under_way(state, transfer, &delivery.destination, &files)?;
+    let (account, way) = (first.account.clone(), (delivery.destination.clone(), step_for(delivery, &files)));
+    // The new event has to be dated now, but a rejected command must not move the time.
+    let mut next = state.clone();
+    next.advance_clock(now_ms);
+    let event = runs::start_resend(&mut next, &account, way, files, node)?;
+    *state = next;
+    Ok(Outcome::Resubmitted { event })
+}
+
+/// The file under its path at the destination, which the step of [`step_for`] keeps.
+fn work_file(row: &ArchivedFile) -> WorkFile {
+    let ArchivedFile { account, path, blob, length, sha256, transfer, .. } = row.clone();
+    let path = row.delivery().and_then(|delivery| delivery.requested_path.clone()).unwrap_or(path);
+    WorkFile { account, file: FileSubject { path, blob, length, sha256, transfer } }
+}
+
+/// Writes the folder and the name out where that is possible, because the syntax of data set names counts only in a step's own text.
+fn step_for(delivery: &ArchivedDelivery, files: &[WorkFile]) -> Step {
+    let (kind, field) =
+        if delivery.destination.is_account { (ActionKind::Copy, "account") } else { (ActionKind::Send, "site") };
+    let template = |placeholder: &str, part: fn(&FilePath) -> &str| {
+        let parts: BTreeSet<_> = files.iter().map(|one| part(&one.file.path)).collect();
+        parts
+            .first()
+            .filter(|_| parts.len() == 1)
+            .map_or_else(|| placeholder.to_owned(), |text| text.replace('{', "{{"))
+    };
+    let address = [
+        ("type", kind.name().to_owned()),
+        (field, delivery.destination.name.clone()),
+        ("folder", template("{folder}", |path| path.folders().last().unwrap_or_default())),
+        ("name", template("{name}", FilePath::file_name)),
+    ];
+    let kept = delivery.settings.as_deref().and_then(|text| serde_json::from_str(text).ok());
+    let mut settings: Map<String, Value> = kept.unwrap_or_default();
+    settings.extend(address.map(|(name, value)| (name.to_owned(), Value::from(value))));
+    Step::Action { kind, settings: Value::Object(settings).to_string() }
+}
+
+/// Refuses a second resend of files that an unfinished one may still deliver.
+fn check_not_under_way(
+    state: &State,
+    transfer: TransferId,
+    to: &Destination,
+    files: &[WorkFile],
+) -> Result<(), Rejection> {
+    let wanted: HashSet<_> = files.iter().collect();
+    let is_same = |event: &&EventRecord| {
+        event.is_resend()
+            && event.delivery().is_some_and(|origin| origin.destination == *to)
+            && state.runs.work_files(event).iter().any(|one| wanted.contains(one))
+    };
+    let open = state.transfers.get(&transfer).into_iter().flat_map(|row| row.open_runs());
+    match open.filter_map(|event| state.queue.events().get(&event)).find(is_same) {
+        Some(event) => Err(ResendUnderWay { event: event.id }.into()),
+        None => Ok(()),
+    }
+}

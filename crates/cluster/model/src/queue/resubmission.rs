@@ -1,0 +1,89 @@
+//! Runs the route of a received file again. The archive supplies the file and its transfer if they are gone.
+
+use super::ends::finish_event;
+use super::event::{EventKind, EventState, FileSubject};
+use super::journal::EventEnd;
+use super::publish::announce_file;
+use crate::ids::{EventId, NodeId, TransferId};
+use crate::names::LaneName;
+use crate::outcome::{Outcome, Rejection};
+use crate::routes::{self, RouteInput};
+use crate::state::State;
+use crate::tracking::{self, TransferChange};
+use crate::transfers::{self, Transfer, TransferNote, TransferState};
+use crate::{ContentsGone, NoRoute, NoSuchMember, NoSuchTransfer, NotRouted, WrongEventState, files, holds, partners};
+
+/// Creates a new event if the contents still exist, so that webhook receivers do not mistake it for a retry of the old one. An existing
+/// dead letter is discarded.
+pub(super) fn resubmit_transfer(
+    state: &mut State,
+    id: TransferId,
+    node: NodeId,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    let archived = || state.archive.received(id)?.1.to_transfer();
+    let row = state.transfer(id).cloned().or_else(archived).ok_or(NoSuchTransfer { transfer: id })?;
+    partners::check_same_account(state, &row.account, row.stored_ms)?;
+    holds::check_not_held(state, id)?;
+    let properties = state.file(&row.account, &row.path).map_or(&None, |file| &file.properties);
+    let arrival = RouteInput { properties, ..row.route_input() };
+    let no_route = || match routes::why_unrouted(state, &row.account, &arrival).filter(|_| files::has_arrivals(state)) {
+        Some(reason) => Rejection::Routes(NotRouted { path: row.path.clone(), reason }),
+        None => Rejection::Routes(NoRoute { account: row.account.clone() }),
+    };
+    let route = state.route_for(&row.account, &arrival, state.contents.held().get(&row.blob)).ok_or_else(no_route)?;
+    let former = dead_letter_of(state, &row)?;
+    if !state.contents.has_contents(row.blob) {
+        return Err(ContentsGone { transfer: id }.into());
+    }
+    if !state.members.contains(&node) {
+        return Err(NoSuchMember { node }.into());
+    }
+    let lane = route.lane.clone().unwrap_or_else(|| LaneName::of(&row.account));
+    if former.is_none() {
+        state.queue.check_room(state.parameters.queue_bounds(), 0, 0)?;
+    }
+    state.queue.check_lane(&lane)?;
+
+    state.advance_clock(now_ms);
+    transfers::return_to_log(state, id);
+    if !state.transfers.contains(&id) {
+        state.transfers.add(row.clone());
+    }
+    if files::has_arrivals(state) {
+        let owed = former
+            .and_then(|former| state.queue.events.get(&former))
+            .map(|former| transfers::owed_steps(state, former));
+        state.transfers.note_new_steps(id, owed.unwrap_or_default(), &route.steps);
+    }
+    let file = FileSubject { path: row.path, blob: row.blob, length: row.length, sha256: row.sha256, transfer: id };
+    let event = announce_file(state, &row.account, file, (node, None), route, &lane);
+    state.transfers.change(id, |row| {
+        row.state = TransferState::InProgress;
+        row.event = Some(event);
+        row.ended_ms = None;
+        row.worker = None;
+        row.failure = None;
+    });
+    if let Some(former) = former {
+        finish_event(state, former, EventEnd::Discarded, None);
+    }
+    state.transfers.prevent_eviction(id);
+    // The new event also replaces a discarded run that was started by another file of the same set.
+    let route = (row.account, EventKind::FILE_RECEIVED.to_owned());
+    transfers::take_note(state, id, &TransferNote::Completed { event, route });
+    state.files.hand_quarantine_to(row.blob, event);
+    tracking::track(state, id, TransferChange::Resumed);
+    Ok(Outcome::Resubmitted { event })
+}
+
+/// The transfer's event, which must have failed for good if it still exists.
+fn dead_letter_of(state: &State, row: &Transfer) -> Result<Option<EventId>, Rejection> {
+    let Some(event) = row.event.and_then(|event| state.queue.events.get(&event)) else { return Ok(None) };
+    let words = match &event.state {
+        EventState::Dead { .. } => return Ok(Some(event.id)),
+        EventState::Blocked { .. } => "waiting for its deliveries (retry or discard the failed ones)",
+        other => other.name(),
+    };
+    Err(WrongEventState { event: event.id, state: words.to_owned() }.into())
+}

@@ -1,0 +1,93 @@
+//! Everything that has already passed a transfer's file on, for the person who is about to send it again.
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+
+use super::file_names::NameScope;
+use super::transfer::Transfer;
+use crate::ids::TransferId;
+use crate::names::FilePath;
+use crate::queue::StepResult;
+use crate::state::State;
+use crate::{DeliveryStatus, Destination, deliveries_of};
+
+/// The deliveries that are listed. The older ones are only counted.
+const LISTED_MAX: usize = 100;
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct EarlierDelivery {
+    pub at_ms: u64,
+    /// A site, `account NAME`, or a step such as `the webhook of step 2`.
+    pub destination: String,
+    pub path: Option<FilePath>,
+    /// The file may or may not have arrived, or is on its way.
+    pub is_in_doubt: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct EarlierDeliveries {
+    /// The latest ones, oldest first.
+    pub listed: Vec<EarlierDelivery>,
+    pub count: usize,
+    /// The transfer log has lost the transfer's history, or a part of it, so there may have been further deliveries.
+    pub may_be_incomplete: bool,
+}
+
+impl EarlierDelivery {
+    pub fn in_words(&self) -> String {
+        let at = Timestamp::from_second((self.at_ms / 1000) as i64).unwrap_or_default();
+        let path = self.path.as_ref().map(|path| format!(" as {path}")).unwrap_or_default();
+        let doubt = if self.is_in_doubt { ", with an unknown outcome" } else { "" };
+        format!("to {}{path} at {at}{doubt}", self.destination)
+    }
+}
+
+/// Combines the transfer log, which also knows calls and unknown outcomes, with the archive, which remembers longer.
+pub fn earlier_deliveries(state: &State, id: TransferId) -> EarlierDeliveries {
+    let archived = state.archive.of_transfer(id).filter_map(|(_, row)| {
+        let destination = row.delivery()?.destination.to_string();
+        Some(EarlierDelivery { at_ms: row.at_ms, destination, path: Some(row.path.clone()), is_in_doubt: false })
+    });
+    let (mut all, row): (BTreeSet<_>, _) = (archived.collect(), state.transfer(id));
+    if let Some(row) = row {
+        add_logged(state, row, &mut all);
+    }
+    // A row that has come back from the archive names no copies.
+    let is_partial = |row: &Transfer| {
+        row.replicas.is_empty()
+            || row.may_lack_names()
+            || row.may_lack_receivers()
+            || row.steps.len() >= Transfer::STEPS_MAX
+    };
+    let count = all.len();
+    let listed = all.into_iter().skip(count.saturating_sub(LISTED_MAX)).collect();
+    EarlierDeliveries { listed, count, may_be_incomplete: row.is_none_or(is_partial) }
+}
+
+fn add_logged(state: &State, row: &Transfer, all: &mut BTreeSet<EarlierDelivery>) {
+    let certain = |at_ms, destination, path| EarlierDelivery { at_ms, destination, path, is_in_doubt: false };
+    for receiver in row.receivers() {
+        let destination = Destination::account(receiver.account.as_str()).to_string();
+        let is_archived = |one: &EarlierDelivery| one.destination == destination && one.at_ms <= receiver.at_ms;
+        if !all.iter().any(is_archived) {
+            all.insert(certain(receiver.at_ms, destination, Some(receiver.path.clone())));
+        }
+    }
+    for name in row.names() {
+        if let NameScope::Site { site, sent_ms: Some(at_ms), .. } = &name.place {
+            all.insert(certain(*at_ms, site.clone(), Some(name.path.clone())));
+        }
+    }
+    for report in row.steps.iter().filter(|report| matches!(report.kind.as_str(), "webhook" | "command")) {
+        if let StepResult::Succeeded { .. } = report.result {
+            all.insert(certain(report.started_ms, format!("the {} of step {}", report.kind, report.step + 1), None));
+        }
+    }
+    let is_open = |status| matches!(status, DeliveryStatus::OutcomeUnknown | DeliveryStatus::InProgress);
+    for one in deliveries_of(state, row).into_iter().filter(|one| is_open(one.status)) {
+        let delivery =
+            certain(one.at_ms.unwrap_or(row.stored_ms), one.destination.to_string(), one.names.first().cloned());
+        all.insert(EarlierDelivery { is_in_doubt: true, ..delivery });
+    }
+}
