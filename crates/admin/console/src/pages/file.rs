@@ -37,6 +37,8 @@ struct Live {
     can_sign: bool,
     /// The archive has files of the transfer.
     is_archived: bool,
+    /// The sites and accounts to which the visitor can send archived files again.
+    resendable: std::collections::BTreeSet<String>,
     csrf: String,
 }
 
@@ -80,6 +82,10 @@ impl Live {
         self.transfer.is_run() || self.event.as_ref().is_some_and(|event| event.transfer.is_none())
     }
 
+    fn can_resend(&self, to: &flotilla_api::DestinationView) -> bool {
+        to.state == "delivered" && !to.is_resend && self.resendable.contains(&to.name)
+    }
+
     fn failed_step(&self) -> u32 {
         self.event.as_ref().map_or(0, |event| event.doubtful_step.unwrap_or(event.next_step)) + 1
     }
@@ -93,7 +99,11 @@ async fn read(visitor: &Visitor, frame: &Frame, id: u64) -> Result<Live, ApiErro
         Some(event) => events::show(admin.clone(), visitor.read_of()?, web::Path::from(event)).await.ok(),
         None => None,
     };
-    let cluster = cluster::status(admin);
+    let (cluster, state) = (cluster::status(admin), admin.view().state);
+    let archived = || state.archive.of_transfer(flotilla_model::TransferId(id));
+    let sent = archived().filter_map(|(_, row)| row.delivery()).filter(|_| frame.may_operate && !frame.is_delegate);
+    let resendable = sent.map(|delivery| delivery.destination.name.clone()).collect();
+    let is_archived = archived().next().is_some();
     Ok(Live {
         transfer,
         event: event.map(web::Json::into_inner),
@@ -101,7 +111,8 @@ async fn read(visitor: &Visitor, frame: &Frame, id: u64) -> Result<Live, ApiErro
         may_operate: frame.may_operate,
         is_delegate: frame.is_delegate,
         can_sign: admin.view().state.audit.key().is_some(),
-        is_archived: admin.view().state.archive.of_transfer(flotilla_model::TransferId(id)).next().is_some(),
+        is_archived,
+        resendable,
         csrf: frame.csrf.clone(),
     })
 }

@@ -182,8 +182,6 @@ pub(crate) fn add(routes: &mut Routes) {
     events::add(routes);
     lanes::add(routes);
     transfers::add(routes);
-    resubmission::add(routes);
-    file_archive::add(routes);
     activity::add(routes);
     receipts::add(routes);
     tracking::add(routes);

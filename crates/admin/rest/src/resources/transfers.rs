@@ -32,6 +32,8 @@ pub(super) fn add(routes: &mut Routes) {
         .explained("A part has at most 1,000 rows. Repeat the request with its `next_cursor`. `incomplete_until` reports transfers that have \
             left the log.");
     routes.get("/logs/transfers/{id}", show).named("getTransfer", "One transfer with all its steps");
+    super::resubmission::add(routes);
+    super::file_archive::add(routes);
 }
 
 pub async fn list(

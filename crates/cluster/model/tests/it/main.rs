@@ -18,6 +18,7 @@
 //! | `as2_inbox`, `as2_outbox` | received and sent AS2 messages |
 //! | `guards` | the decisions of guards, and their memory |
 //! | `holds` | held files, and the decisions about them |
+//! | `file_archive` | archived files, and sending them again |
 //! | `erasure` | the erasure of deleted contents |
 //! | `clock_correction` | setting the log's time back |
 //! | `reports` | monthly figures |
