@@ -16,6 +16,7 @@
 //! | `fetching` | wrong passwords, unreadable files, markers, the probe |
 //! | `ftps_sites` | a site over FTPS |
 //! | `site_connections` | pooled connections, and their limit for the cluster |
+//! | `outages` | a site that is paused or down |
 //! | `site_logins` | parts of secrets, proxies, client certificates |
 //! | `scanning`, `tracking`, `object_store` | the company's other systems |
 //! | `holds` | files that wait for a person's decision |
@@ -36,6 +37,7 @@ mod holds;
 mod late_schedules;
 mod object_store;
 mod on_copy;
+mod outages;
 mod receivers;
 mod recover;
 mod restored;

@@ -509,6 +509,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             cluster(&[
                 "automation::holds::",
                 "automation::object_store::",
+                "automation::outages::",
                 "automation::recover::",
                 "automation::restored::the_previous_clusters_objects_are_kept",
                 "edge::outgoing::",
@@ -694,6 +695,7 @@ const KEY_FILES: Tests =
 const SSHD_CLUSTERS: Tests = cluster(&[
     SECRET_PARTS,
     "automation::fetching::",
+    "automation::outages::",
     "automation::sites::each_of_200_firings_delivers_once_while_nodes_die",
     "automation::sites::an_interrupted_delivery_continues_or_waits_for_an_operator",
     "edge::outgoing::",

@@ -123,6 +123,7 @@ pub(crate) fn samples() -> BTreeMap<String, Command> {
     samples.extend(crate::as2_outbox::samples());
     samples.extend(crate::rebalancing::samples());
     samples.extend(crate::sites::samples());
+    samples.extend(crate::site_outages::samples());
     samples.extend(crate::site_slots::samples());
     samples.extend(crate::clock_correction::samples());
     samples.extend(crate::zones::samples());
@@ -187,6 +188,9 @@ fn steps_and_work_ends_keep_their_encoding() {
     keeps_command(&Command::Queue(ChangeEvents { events: Vec::new(), action, now_ms: 0 }), "1d000400");
     let paths = vec![FilePath::parse("p").unwrap()];
     keeps(RunChange::NameAtSite { site: "s".to_owned(), first: 2, paths }, "0c017302010170");
+    let (site, change) = (crate::common::name("s"), flotilla_model::SiteChange::GiveUp { outage: 2 });
+    keeps(RunChange::AtSite { site, change }, "1301730102");
+    keeps(flotilla_model::SiteNews::Outage(flotilla_model::OutageNews::Closed { number: 3 }), "050403");
     let (originals, results) = (OriginalFate::Moved(vec![FilePath::parse("p").unwrap()]), Some(Vec::new()));
     keeps(RunChange::Conclude(Conclusion { originals, results, keep_ms: Some(300) }), "0d02010170010001ac02");
     let states = [DeliveryState::NotDelivered, DeliveryState::InDoubt, DeliveryState::AwaitsOperator];

@@ -22,7 +22,7 @@
 //! | `erasure` | the erasure of deleted contents |
 //! | `clock_correction` | setting the log's time back |
 //! | `reports` | monthly figures |
-//! | `account_settings`, `account_import`, `ssh`, `partner_sessions`, `activity`, `integrations`, `sites`, `site_slots` | partners |
+//! | `account_settings`, `account_import`, `ssh`, `partner_sessions`, `activity`, `integrations`, `sites`, `site_outages`, `site_slots` | partners |
 //! | `login`, `login_policy`, `api_tokens`, `disabling`, `people_of_accounts`, `audit`, `audit_evidence` | administrators |
 //! | `approvals` | four eyes |
 //! | `batches`, `manual_changes` | many changes of the configuration in one step, and the changes by hand that they overwrite |
@@ -105,6 +105,7 @@ mod resubmission;
 mod setup;
 mod shared_folders;
 mod shared_routes;
+mod site_outages;
 mod site_slots;
 mod sites;
 mod snapshots;

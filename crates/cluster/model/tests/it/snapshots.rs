@@ -243,6 +243,7 @@ fn filled_completely() -> State {
     let mut state = filled_with_folders();
     crate::automation::fill(&mut state);
     crate::sites::fill(&mut state);
+    crate::site_outages::fill(&mut state);
     crate::site_slots::fill(&mut state);
     crate::shared_routes::fill(&mut state);
     crate::work_areas::fill(&mut state);

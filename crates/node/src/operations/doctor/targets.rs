@@ -81,13 +81,7 @@ pub(super) fn of(state: &State) -> Vec<Target> {
         port,
         receiver: None,
     }));
-    let closed = closed_sites(state);
-    let checked = state.integrations.iter().filter(|(name, _)| !closed.contains(name)).map(|(_, row)| row);
-    // The company's own services come first, because there may be thousands of sites.
-    let (sites, own): (Vec<_>, Vec<_>) = checked.partition(|row| row.kind == Integration::SITE);
-    let hosts: BTreeSet<_> =
-        own.into_iter().chain(sites).flat_map(flotilla_integrations::hosts).take(INTEGRATIONS_MAX).collect();
-    targets.extend(hosts.into_iter().map(|(host, port)| Target {
+    targets.extend(service_hosts(state).into_iter().map(|(host, port)| Target {
         kind: TargetKind::Integration,
         node: None,
         host,
@@ -95,6 +89,14 @@ pub(super) fn of(state: &State) -> Vec<Target> {
         receiver: None,
     }));
     targets
+}
+
+fn service_hosts(state: &State) -> BTreeSet<(String, u16)> {
+    let closed = closed_sites(state);
+    let checked = state.integrations.iter().filter(|(name, _)| !closed.contains(name)).map(|(_, row)| row);
+    // The company's own services come first, because there may be thousands of sites.
+    let (sites, own): (Vec<_>, Vec<_>) = checked.partition(|row| row.kind == Integration::SITE);
+    own.into_iter().chain(sites).flat_map(flotilla_integrations::hosts).take(INTEGRATIONS_MAX).collect()
 }
 
 /// The sites and AS2 partners that are paused or in maintenance. An object store uses its site nevertheless.
