@@ -21,7 +21,7 @@ groups:
         expr: |
           max by (job) (
             (flotilla_queue_ready + flotilla_queue_waiting + flotilla_queue_blocked + flotilla_queue_leased
-              + flotilla_queue_dead + flotilla_queue_outcome_unknown)
+              + flotilla_queue_dead + flotilla_queue_outcome_unknown + (flotilla_queue_held or 0 * flotilla_queue_dead))
             / flotilla_queue_events_max
           )
       - record: job:flotilla_queue_data_used:ratio
@@ -282,6 +282,15 @@ groups:
           summary: "{{ $labels.job }} has {{ $value }} deadlines with missing files"
           description: Expected files have not arrived or left in time.
           runbook_url: '{{ range printf "job:flotilla_manual:info{job=%q}" $labels.job | query }}{{ .Labels.url }}{{ end }}/runbooks/files-missing.html'
+
+      # The route's own mail comes first. Choose a time that leaves room before your cut-off.
+      - alert: FlotillaFilesHeld
+        expr: max by (job) (flotilla_queue_oldest_held_age_seconds) > 900
+        labels: {severity: warning}
+        annotations:
+          summary: "A file of {{ $labels.job }} has been held for {{ $value | humanizeDuration }}"
+          description: It is not delivered until a person releases it.
+          runbook_url: '{{ range printf "job:flotilla_manual:info{job=%q}" $labels.job | query }}{{ .Labels.url }}{{ end }}/runbooks/files-held.html'
 
       # Nothing repeats it, so it is safe until the morning. Make it critical where a webhook moves money before a cut-off time.
       - alert: FlotillaOutcomeUnknown

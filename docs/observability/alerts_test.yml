@@ -192,6 +192,16 @@ tests:
           - {labels: '{job="flotilla-data", severity="warning"}', value: 1}
           - {labels: '{job="flotilla-data", severity="critical"}', value: 1}
 
+  - name: a held file is reported once nobody has decided for a quarter of an hour
+    interval: 1m
+    input_series:
+      - {series: 'flotilla_queue_oldest_held_age_seconds{job="flotilla-forgotten"}', values: '0+60x20'}
+      - {series: 'flotilla_queue_oldest_held_age_seconds{job="flotilla-decided"}', values: '0+60x10 0x10'}
+    promql_expr_test:
+      - eval_time: 18m
+        expr: count by (job) (ALERTS{alertname="FlotillaFilesHeld", alertstate="firing"})
+        exp_samples: [{labels: '{job="flotilla-forgotten"}', value: 1}]
+
   - name: one dead letter can wait, a broken receiver cannot
     interval: 1m
     input_series:

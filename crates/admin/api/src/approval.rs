@@ -14,7 +14,7 @@ pub const EMERGENCY_HEADER: &str = "x-flotilla-emergency";
 #[serde(deny_unknown_fields)]
 pub struct FourEyesChange {
     pub enabled: bool,
-    /// The kinds of change that wait; `access` always does. If absent, the current kinds are kept, or all are chosen.
+    /// The kinds of change that wait; `access` always does. If absent, the current kinds are kept, or all except `resubmissions` are chosen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Vec<super::schemas::ChangeKind>>)]
     pub kinds: Option<Vec<ChangeKind>>,

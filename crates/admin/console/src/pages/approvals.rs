@@ -47,7 +47,9 @@ async fn list(visitor: Visitor) -> Answer {
         Ok(read) => Some(approvals::policy(visitor.admin.clone(), read).await.into_inner()),
         Err(_) => None,
     };
-    let is_chosen = |kind| policy.as_ref().is_none_or(|policy| !policy.enabled || policy.kinds.contains(&kind));
+    let usual = ChangeKind::usual(visitor.admin.view().state.formats());
+    let is_chosen =
+        |kind| policy.as_ref().filter(|policy| policy.enabled).map_or(&usual, |policy| &policy.kinds).contains(&kind);
     let kinds = ChangeKind::ALL.into_iter().filter(|kind| *kind != ChangeKind::Access);
     let kinds = kinds.map(|kind| (kind, is_chosen(kind))).collect();
     let lifetime =

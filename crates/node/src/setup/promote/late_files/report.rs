@@ -210,6 +210,10 @@ impl RestoredItem {
             self.result = RestoreResult::Held;
             details.push(format!("step {} of event {} waits for an operator", step + 1, event.id));
         }
+        if let Some(hold) = self.event.and_then(|id| new.runs.hold(id)) {
+            self.result = RestoreResult::Held;
+            details.push(format!("event {} waits for a release or a rejection: {}", hold.event, hold.reason));
+        }
         for (result, text) in record.remarks.iter().map(|remark| in_words(*remark)) {
             self.result = result.filter(|_| self.result != RestoreResult::Check).unwrap_or(self.result);
             details.push(text);
