@@ -32,6 +32,7 @@ const NARROW: &[(&str, &[&str])] = &[
     ("crates/security/as2", &["crates/base/ber"]),
     (MODEL, &["crates/security/cipher"]),
     ("crates/automation/text", &[]),
+    ("crates/automation/values", &["crates/automation/text"]),
     (
         "crates/automation/routes",
         &[
@@ -41,6 +42,7 @@ const NARROW: &[(&str, &[&str])] = &[
             "crates/automation/settings",
             "crates/automation/text",
             "crates/automation/timetable",
+            "crates/automation/values",
         ],
     ),
     ("crates/admin/manual", &[]),

@@ -2,7 +2,7 @@
 
 use flotilla_model::{
     AccountName, BlobId, Feature, FilePath, FileSubject, Integration, IntegrationName, KindPattern, Reference, Release,
-    Sha256, State, Step, TransferId, WorkFile,
+    Sha256, State, Step, TransferId, WorkFile, runs,
 };
 use flotilla_settings::{Service, SettingError};
 
@@ -30,6 +30,7 @@ impl OrderError {
 /// Until the upgrade is finished, refuses settings that nodes of the previous release cannot read.
 pub fn check_release(change: &StepChange, formats: Release) -> Result<(), SettingError> {
     change.declaration().check_release(formats)?;
+    crate::reading::check_release_of_placeholders(change, formats)?;
     if let StepChange::Send(step) = change {
         step.check_release_of_destinations(formats)?;
     }
@@ -60,7 +61,9 @@ pub fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), OrderError>
             "schedule" if starts_schedule => continue,
             _ if starts_schedule => "cannot come first: a schedule must begin with a schedule step",
             "schedule" => "can only be the first step of a schedule",
-            "when" if position > 0 || !kind.is_of_files() => "can only be the first step of a route for files",
+            "when" if (position > 0 || !kind.is_of_files()) && !runs::is_condition(steps, position) => {
+                "can only be the first step of a route for files, or follow a read step"
+            }
             "on-failure" if has_branch => "can appear only once",
             "on-failure" if position == 0 || position + 1 == steps.len() => "needs steps before and after it",
             _ if has_branch && step.has_several_destinations() => "can have only one destination after on-failure",
@@ -81,6 +84,7 @@ pub fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), OrderError>
         return Err(OrderError::at(position, format!("{} {problem}", step.kind())));
     }
     crate::kinds::check_stops(steps)?;
+    crate::reading::check_values(steps)?;
     check_flow_of_files(steps, ANY_ACCOUNT)?;
     if kind.is_of_files() { crate::afterwards::check_arrival_is_not_passed_over(steps) } else { Ok(()) }
 }
@@ -91,7 +95,11 @@ pub(crate) fn check_flow_of_files(steps: &[Step], account: &str) -> Result<(), O
         // In a work area, `convert` replaces no file.
         return crate::afterwards::check_work_area(steps, account);
     }
-    crate::converting::check_converted_once(steps, account)
+    crate::converting::check_converted_once(steps, account)?;
+    crate::reading::with_unmet_conditions(steps).iter().try_for_each(|rest| {
+        crate::converting::check_converted_once(rest, account)
+            .map_err(|error| OrderError::at(error.position, format!("if a condition is not met, {error}")))
+    })
 }
 
 /// Whether a `send` step with this `site` sends AS2 messages.

@@ -6,7 +6,7 @@ use flotilla_model::{
     AccountName, AdvanceDeadlines, Command, DeadlinePlan, DeadlineRule, DeadlineTimes, DeadlineWatch, Expectation,
     ExpectationKey, NodeId, State, Table, WatchKey, expectations,
 };
-use flotilla_settings::{Service, SettingError};
+use flotilla_settings::SettingError;
 use flotilla_timetable::{Holidays, Timetable, Zone};
 
 use crate::schedule::zone;
@@ -49,10 +49,7 @@ fn cron_line(rule: &DeadlineRule) -> Result<String, SettingError> {
 
 pub(crate) fn holidays(state: &State, rule: &DeadlineRule) -> Result<Holidays, SettingError> {
     let Some(name) = &rule.calendar else { return Ok(Holidays::default()) };
-    let Some(Service::Calendar(calendar)) = state.integrations.get(name).and_then(Service::of) else {
-        return Err(SettingError::new("calendar", format!("there is no calendar {name}")));
-    };
-    Holidays::parse(&calendar.holidays).map_err(|error| SettingError::new("calendar", error))
+    crate::schedule::holidays(&state.integrations, name.as_str())
 }
 
 pub(crate) fn timetable(rule: &DeadlineRule, zone: Zone, holidays: Holidays) -> Result<Timetable, SettingError> {

@@ -8,6 +8,8 @@
 //! | `checker` | the patterns, paths and placeholders in all settings |
 //! | `recipients` | the addresses that belong to partners |
 //! | `placeholders`, `names` | the names of results |
+//! | `reading`, `conditions` | the places of `read` and `when`, and the conditions on values |
+//! | `places` | the rules that keep a value from changing the text around it |
 //! | `partner` | the partner's own site, key, contact and variables |
 //! | `receivers`, `publish_loops` | the receivers that `publish` finds, and routes that would start each other forever |
 //! | `sharing` | routes that hide each other, and partners' files that replace each other |
@@ -29,6 +31,7 @@
 mod afterwards;
 mod check;
 mod checker;
+mod conditions;
 mod converting;
 mod counters;
 mod cron_lines;
@@ -41,9 +44,11 @@ mod kinds;
 mod names;
 mod partner;
 mod placeholders;
+mod places;
 mod plan;
 mod plan_ending;
 mod publish_loops;
+mod reading;
 mod receivers;
 mod recipients;
 mod retention;
@@ -60,6 +65,7 @@ mod test_states;
 pub use afterwards::{original_file, paths_of_originals, work_area_bytes_max};
 pub use check::{OrderError, check_order, check_references, check_release, is_as2_partner, references};
 pub use checker::{Checker, EXPECTATION, Syntax};
+pub use conditions::{KEPT_UNDELIVERED, Verdict, tests_values, would_lose_files};
 pub use counters::{CounterGap, counter_gaps};
 pub use cron_lines::{check_new_cron_line, cron_warning};
 pub use deadlines::{DeadlinePlanner, listed_weekdays, next_deadlines};
@@ -69,13 +75,15 @@ pub use expectations::{
 pub use fetching::{Marker, archive_of};
 pub use firings::{ScheduleCommand, SchedulePlanner};
 pub use flotilla_model::Reference;
+pub use flotilla_values::Decimal;
 pub use kinds::*;
 pub use names::{Naming, NamingError};
 pub use partner::{
     check_folders_for_partner, checked_for_partner, for_partner, may_use_partner, steps_for_partner,
     with_example_values,
 };
-pub use placeholders::Placeholders;
+pub use placeholders::{Lookups, Placeholders, values_with_results};
+pub use places::{Place, Unfitness};
 pub use plan::{Forecast, Plan};
 pub use publish_loops::check_publish_loops;
 pub use receivers::{PublishError, started_route, unpublished_in_words};

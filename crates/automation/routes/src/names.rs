@@ -2,7 +2,7 @@
 
 use flotilla_model::{FilePath, PathError};
 
-use crate::{Placeholders, StepChange};
+use crate::{Placeholders, StepChange, Unfitness};
 
 pub(crate) const SAME_FOLDER: &str = "{folder}";
 const PGP_EXTENSIONS: [&str; 3] = ["pgp", "gpg", "asc"];
@@ -22,6 +22,35 @@ pub enum NamingError {
     UnknownZone(String),
     #[error("{0:?} is not a format such as %Y%m%d")]
     TimeFormat(String),
+    #[error(
+        "{0:?} is not a filter; use up to 8 of: upper, lower, slice:FIRST:LAST, field:N:SEPARATOR, replace:OLD:NEW"
+    )]
+    UnknownFilter(String),
+    #[error("{{{0}}} leaves nothing of its text")]
+    NothingLeft(String),
+    #[error("{0}")]
+    Calendar(String),
+    #[error("no such working day exists within ten years: check the calendar")]
+    NoSuchDay,
+    #[error("the file has no value {0}: no step has read it from this file")]
+    MissingValue(String),
+    /// Only a dry run has this error.
+    #[error("the value {0} depends on the contents")]
+    NotReadYet(String),
+    #[error("the value {name} {problem}: {value:?}")]
+    UnfitValue { name: String, problem: Unfitness, value: String },
+    #[error("the value {0} differs between the files, but this step needs one for all of them")]
+    SeveralValues(String),
+    #[error("the name {0:?} does not match the regular expression")]
+    OtherName(String),
+    #[error("the name {name:?} has no text for the value {group}")]
+    EmptyGroup { name: String, group: String },
+    #[error("{0:?} is not a condition")]
+    NotACondition(String),
+    #[error("the condition needs numbers such as -1234.50 for {0}; read the value with |number")]
+    NotComparable(String),
+    #[error("{meets} meets the conditions and {fails} does not, but the files of one run stay together")]
+    MixedFiles { meets: FilePath, fails: FilePath },
     #[error("{pattern:?} expands to more than {bytes_max} bytes: use a shorter pattern")]
     TooLong { pattern: String, bytes_max: usize },
     #[error("{path:?} is not a valid file name: {reason}")]
@@ -82,6 +111,7 @@ impl<'a> Naming<'a> {
 
     /// The paths of all results.
     pub fn paths(&self, values: &Placeholders<'_>) -> Result<Vec<FilePath>, NamingError> {
+        let values = &Placeholders { is_joint: self.is_joint, ..*values };
         let path = |index| {
             let is_pgp = PGP_EXTENSIONS.contains(&values.fill("{ext}", index)?.to_ascii_lowercase().as_str());
             let name = self.name.unwrap_or(if is_pgp { "{stem}" } else { "{name}" });

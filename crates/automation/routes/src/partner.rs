@@ -3,78 +3,16 @@
 //! A value replaces its placeholder within one parsed setting, and is never expanded again. It therefore cannot add a setting, a
 //! placeholder or a list entry. The checks in [`Place`] keep it from adding a folder, a wildcard or a line.
 
-use flotilla_model::{AccountName, AccountSettings, ActionKind, IntegrationName, Reference, State, Step};
+use flotilla_model::{AccountName, AccountSettings, ActionKind, IntegrationName, State, Step};
 use flotilla_settings::{SettingError, without_defaults};
 use serde_json::Value;
 
 use crate::check::{ANY_ACCOUNT, check_flow_of_files};
-use crate::{OrderError, StepChange, StepKind, Syntax, check_references};
+use crate::placeholders::Filtered;
+use crate::{NamingError, OrderError, Place, StepChange, Unfitness, check_references};
 
 /// The start of every placeholder for a partner's value.
 pub(crate) const PARTNER: &str = "{partner.";
-
-/// The kind of setting that a value is inserted into.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Place {
-    /// The value is the whole name of a site, a key or a mail server.
-    Integration,
-    /// The value is a whole mail address.
-    Address,
-    /// The value is a part of one file or folder name.
-    Path,
-    /// Like `Path`, in a pattern with `*` and `?`.
-    Pattern,
-    Text,
-}
-
-impl Place {
-    fn of(step: &str, field: &str) -> Option<Self> {
-        let names_integration =
-            || Reference::all_in(step, &serde_json::json!({field: ""})).iter().any(|found| found.kind.is_some());
-        Some(match Syntax::of(step, field) {
-            _ if StepKind::named(step).is_preliminary => return None,
-            Syntax::MailAddress => Self::Address,
-            Syntax::PatternTemplate => Self::Pattern,
-            Syntax::TextTemplate => Self::Text,
-            syntax if syntax.is_template() => Self::Path,
-            _ => return names_integration().then_some(Self::Integration),
-        })
-    }
-
-    fn is_whole(self) -> bool {
-        matches!(self, Self::Integration | Self::Address)
-    }
-
-    /// The value as it is written in the setting, or why it cannot be used there.
-    fn written(self, value: &str) -> Result<String, Unfitness> {
-        match self {
-            _ if value.contains(char::is_control) => Err(Unfitness::Control),
-            Self::Integration if IntegrationName::parse(value).is_err() => Err(Unfitness::Name),
-            Self::Address if value.matches('@').count() != 1 => Err(Unfitness::Address),
-            Self::Path | Self::Pattern if value.contains(['/', '\\']) || matches!(value, "." | "..") => {
-                Err(Unfitness::Path)
-            }
-            Self::Pattern if value.contains(['*', '?']) => Err(Unfitness::Wildcard),
-            _ if self.is_whole() => Ok(value.to_owned()),
-            _ => Ok(value.replace('{', "{{")),
-        }
-    }
-}
-
-/// Why a value does not fit its place.
-#[derive(Debug, thiserror::Error)]
-enum Unfitness {
-    #[error("contains a line break or a control character")]
-    Control,
-    #[error("is not a valid name")]
-    Name,
-    #[error("is not one mail address, such as desk@example.org")]
-    Address,
-    #[error("cannot be part of a file or folder name")]
-    Path,
-    #[error("would be a wildcard")]
-    Wildcard,
-}
 
 /// A partner's value that cannot be inserted.
 #[derive(Debug, thiserror::Error)]
@@ -87,14 +25,16 @@ enum ValueError {
     InvalidName(String),
     #[error("{{partner.{0}}} must be the whole value here")]
     NotWhole(String),
+    #[error(transparent)]
+    Filter(#[from] NamingError),
     #[error("the account {account} has {lacking}")]
     Missing { account: AccountName, lacking: String },
     #[error("{{partner.{name}}} of the account {account} {problem}: {value:?}")]
     Unfit { name: String, account: AccountName, problem: Unfitness, value: String },
 }
 
-/// Returns the text for a value's name.
-type Lookup<'a> = dyn FnMut(&str, Place) -> Result<String, ValueError> + 'a;
+/// Returns the text for a value's name and filters.
+type Lookup<'a> = dyn FnMut(&Filtered<'_>, Place) -> Result<String, ValueError> + 'a;
 
 fn replace_in_text(text: &str, place: Option<Place>, lookup: &mut Lookup<'_>) -> Result<String, ValueError> {
     let (mut replaced, mut rest) = (String::new(), text);
@@ -106,7 +46,9 @@ fn replace_in_text(text: &str, place: Option<Place>, lookup: &mut Lookup<'_>) ->
             continue;
         };
         let place = place.ok_or(ValueError::Misplaced)?;
-        let (name, behind) = behind.split_once('}').ok_or(ValueError::NotClosed)?;
+        let (placeholder, behind) = behind.split_once('}').ok_or(ValueError::NotClosed)?;
+        let parsed = Filtered::parse(placeholder)?;
+        let name = parsed.source;
         if !flotilla_settings::is_variable_name(name) {
             return Err(ValueError::InvalidName(name.to_owned()));
         }
@@ -114,7 +56,8 @@ fn replace_in_text(text: &str, place: Option<Place>, lookup: &mut Lookup<'_>) ->
             return Err(ValueError::NotWhole(name.to_owned()));
         }
         replaced += &rest[..start];
-        replaced += &lookup(name, place)?;
+        let value = lookup(&parsed, place)?;
+        replaced += &if place.is_whole() { value } else { value.replace('{', "{{") };
         rest = behind;
     }
     Ok(replaced + rest)
@@ -144,8 +87,8 @@ fn replace(change: &StepChange, lookup: &mut Lookup<'_>) -> Result<StepChange, S
 fn names_in(change: &StepChange) -> Vec<String> {
     let mut names = Vec::new();
     // Only the names matter here; `step_of` reports a misplaced placeholder.
-    let _ = replace(change, &mut |name, _| {
-        names.push(name.to_owned());
+    let _ = replace(change, &mut |parsed, _| {
+        names.push(parsed.source.to_owned());
         Ok(String::new())
     });
     names
@@ -153,7 +96,12 @@ fn names_in(change: &StepChange) -> Vec<String> {
 
 /// The step with an example for each of the partner's values, so that its other settings can be validated.
 pub fn with_example_values(change: &StepChange) -> Result<StepChange, SettingError> {
-    replace(change, &mut |_, place| Ok(if place == Place::Address { "a@example.org" } else { "a" }.to_owned()))
+    let example = |place| match place {
+        Place::Address => "a@example.org",
+        Place::Operand => "1",
+        _ => "a",
+    };
+    replace(change, &mut |_, place| Ok(example(place).to_owned()))
 }
 
 fn value_of<'a>(settings: AccountSettings<'a>, name: &str) -> Option<&'a str> {
@@ -176,7 +124,8 @@ pub fn for_partner(state: &State, account: &AccountName, change: &StepChange) ->
         };
         format!("no value for {{partner.{name}}}: set it with --{flag}")
     };
-    replace(change, &mut |name, place| {
+    replace(change, &mut |parsed, place| {
+        let name = parsed.source;
         let Some(value) = value_of(settings, name) else {
             let mut names = names_in(change);
             names.retain(|name| value_of(settings, name).is_none());
@@ -185,18 +134,17 @@ pub fn for_partner(state: &State, account: &AccountName, change: &StepChange) ->
             let all: Vec<_> = names.iter().map(lacking).collect();
             return Err(ValueError::Missing { account: account.clone(), lacking: all.join("; and ") });
         };
-        place.written(value).map_err(|problem| ValueError::Unfit {
-            name: name.to_owned(),
-            account: account.clone(),
-            problem,
-            value: value.to_owned(),
-        })
+        let value = parsed.apply(value)?;
+        match place.check(&value) {
+            Ok(()) => Ok(value),
+            Err(problem) => Err(ValueError::Unfit { name: name.to_owned(), account: account.clone(), problem, value }),
+        }
     })
 }
 
 /// A quick test: false means that the step uses none of the partner's values.
 pub fn may_use_partner(step: &Step) -> bool {
-    matches!(step, Step::Action { settings, .. } if settings.contains(PARTNER))
+    matches!(step, Step::Action { settings, .. } | Step::When { settings, .. } if settings.contains(PARTNER))
 }
 
 /// The step as it runs for the account. The integrations that the account's values name must exist.

@@ -1,13 +1,24 @@
 //! Placeholders in names and mails, such as `{stem}-{date:%Y%m%d}-{counter:4}.{ext}`. Substituted values are never expanded again.
 
-use flotilla_model::{EventKind, EventRecord, FilePath, WorkFile};
-use flotilla_timetable::Zone;
+mod days;
+mod filters;
+mod lookups;
+#[cfg(test)]
+mod tests;
+
+use flotilla_model::{EventRecord, FilePath, WorkFile};
+use flotilla_timetable::{Holidays, Zone};
 use jiff::Timestamp;
 
-use crate::NamingError;
 use crate::names::abridged;
+use crate::{NamingError, Place};
+use days::DayOffset;
+pub(crate) use filters::Filtered;
+pub use lookups::{Lookups, values_with_results};
 
-const KNOWN: &str = "name, stem, ext, part:N, folder, path, size, sha256, transfer, account, event, date, time, counter, count, files, reason, literal:TEXT, partner.NAME";
+const KNOWN: &str = "name, stem, ext, part:N, folder, path, size, sha256, transfer, account, event, date, date-1d, date+1wd(CALENDAR), time, counter, count, files, reason, literal:TEXT, partner.NAME, value.NAME";
+/// Stands for each value, and for a missing part of a text, when a pattern is only checked.
+const EXAMPLE: &str = "1";
 /// The first word of each placeholder.
 pub(crate) const NAMES: [&str; 19] = [
     "name", "stem", "ext", "part", "folder", "path", "size", "sha256", "transfer", "account", "event", "date", "time",
@@ -21,7 +32,7 @@ const TEXT_BYTES_MAX: usize = 1 << 20;
 const NAME_BYTES_MAX: usize = FilePath::MAX_LENGTH;
 
 /// The values for one run.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Default)]
 pub struct Placeholders<'a> {
     pub account: &'a str,
     pub event: u64,
@@ -31,25 +42,60 @@ pub struct Placeholders<'a> {
     /// The `{counter}` value for the first file.
     pub first_number: u64,
     pub reason: &'a str,
+    /// `None` if patterns are only checked: every value is then an example, and no day is a holiday.
+    pub lookups: Option<&'a Lookups>,
+    /// One text stands for all files, so it cannot take the first file's value.
+    pub is_joint: bool,
+}
+
+/// The text between the braces of each placeholder.
+pub(crate) fn placeholders_in(text: &str) -> impl Iterator<Item = &str> {
+    let mut rest = text;
+    std::iter::from_fn(move || {
+        loop {
+            rest = rest.split_once('{')?.1;
+            match rest.strip_prefix('{') {
+                Some(behind) => rest = behind,
+                None => {
+                    let (placeholder, behind) = rest.split_once('}')?;
+                    rest = behind;
+                    return Some(placeholder);
+                }
+            }
+        }
+    })
+}
+
+/// The `NAME` of `value.NAME`.
+pub(crate) fn value_name(placeholder: &str) -> Option<&str> {
+    placeholder.strip_prefix("value.")?.split('|').next()
+}
+
+pub(crate) fn is_new_in_0_10(placeholder: &str) -> bool {
+    value_name(placeholder).is_some()
+        || DayOffset::parse(placeholder).is_some()
+        || Filtered::parse(placeholder).is_ok_and(|parsed| parsed.has_filters())
 }
 
 impl<'a> Placeholders<'a> {
-    pub fn of(event: &'a EventRecord, files: &'a [WorkFile]) -> Self {
-        let at_ms = if let EventKind::Scheduled { due_ms, .. } = event.kind { due_ms } else { event.created_ms };
-        Self { account: event.account.as_str(), event: event.id.0, at_ms, files, ..Self::default() }
+    pub fn of(event: &'a EventRecord, files: &'a [WorkFile], lookups: &'a Lookups) -> Self {
+        let (account, at_ms) = (event.account.as_str(), event.occurred_ms());
+        Self { account, event: event.run_id().0, at_ms, files, lookups: Some(lookups), ..Self::default() }
     }
 
     /// Expands the pattern for the file at `index`. `{{` is a literal brace.
     pub fn fill(&self, pattern: &str, index: usize) -> Result<String, NamingError> {
-        self.fill_up_to(pattern, index, TEXT_BYTES_MAX)
+        self.fill_as(pattern, index, Place::Text)
     }
 
-    /// Like `fill`, for a name, a folder or a name pattern.
+    /// Like `fill`, for a name or a folder.
     pub(crate) fn fill_name(&self, pattern: &str, index: usize) -> Result<String, NamingError> {
-        self.fill_up_to(pattern, index, NAME_BYTES_MAX)
+        self.fill_as(pattern, index, Place::Path)
     }
 
-    fn fill_up_to(&self, pattern: &str, index: usize, bytes_max: usize) -> Result<String, NamingError> {
+    /// Like `fill`, and fails if one of the file's values does not fit the place.
+    pub fn fill_as(&self, pattern: &str, index: usize, place: Place) -> Result<String, NamingError> {
+        let bytes_max = if place == Place::Text { TEXT_BYTES_MAX } else { NAME_BYTES_MAX };
         let fitting = |text: String| match text.len() {
             length if length <= bytes_max => Ok(text),
             _ => Err(NamingError::TooLong { pattern: abridged(pattern), bytes_max }),
@@ -63,13 +109,55 @@ impl<'a> Placeholders<'a> {
                 continue;
             }
             let (placeholder, behind) = behind.split_once('}').ok_or(NamingError::NotClosed)?;
-            text = fitting(text + &self.value(placeholder, index)?)?;
+            text = fitting(text + &self.expand(placeholder, index, place)?)?;
             rest = behind;
         }
         fitting(text + rest)
     }
 
-    fn value(&self, placeholder: &str, index: usize) -> Result<String, NamingError> {
+    fn expand(&self, placeholder: &str, index: usize, place: Place) -> Result<String, NamingError> {
+        let parsed = Filtered::parse(placeholder)?;
+        let filtered = |text: &str| match parsed.apply(text) {
+            Err(NamingError::NothingLeft(_)) if self.lookups.is_none() => Ok(EXAMPLE.to_owned()),
+            result => result,
+        };
+        let Some(name) = value_name(parsed.source) else { return filtered(&self.built_in(parsed.source, index)?) };
+        let Some(lookups) = self.lookups else { return filtered(EXAMPLE) };
+        if lookups.unread.contains(name) {
+            return lookups
+                .shows_unread
+                .then(|| format!("<{name}>"))
+                .ok_or_else(|| NamingError::NotReadYet(name.to_owned()));
+        }
+        let value_at = |index| -> Result<String, NamingError> {
+            let text = match lookups.values.get(self.files, index, name) {
+                Some(text) => filtered(text)?,
+                // The mail about a failure has to leave even if the file could not be read.
+                None if !self.reason.is_empty() => return Ok("(unknown)".to_owned()),
+                None => return Err(NamingError::MissingValue(name.to_owned())),
+            };
+            match place.check(&text) {
+                Ok(()) => Ok(text),
+                Err(problem) => Err(NamingError::UnfitValue { name: name.to_owned(), problem, value: text }),
+            }
+        };
+        if !self.is_joint || self.files.len() < 2 || lookups.values.common.contains_key(name) {
+            return value_at(index);
+        }
+        let all = (0..self.files.len()).map(value_at).collect::<Result<std::collections::BTreeSet<_>, _>>()?;
+        if all.len() > 1 && place != Place::Text {
+            return Err(NamingError::SeveralValues(name.to_owned()));
+        }
+        let more = (all.len() > LISTED_MAX).then(|| format!("and {} more", all.len() - LISTED_MAX));
+        Ok(all.into_iter().take(LISTED_MAX).chain(more).collect::<Vec<_>>().join(", "))
+    }
+
+    fn built_in(&self, placeholder: &str, index: usize) -> Result<String, NamingError> {
+        if let Some((offset, rest)) = DayOffset::parse(placeholder) {
+            let (format, zone) = rest.split_once('@').unwrap_or((rest, "UTC"));
+            let format = format.strip_prefix(':').filter(|format| !format.is_empty());
+            return self.time(format.unwrap_or("%Y-%m-%d"), zone, Some(offset));
+        }
         if let Some(text) = placeholder.strip_prefix("literal:") {
             return Ok(text.to_owned());
         }
@@ -95,9 +183,9 @@ impl<'a> Placeholders<'a> {
             ("transfer", "") => file.map(|file| file.transfer.to_string()).unwrap_or_default(),
             ("account", "") => self.account.to_owned(),
             ("event", "") => self.event.to_string(),
-            ("date", "") => self.time("%Y-%m-%d", zone)?,
-            ("time", "") => self.time("%H%M%S", zone)?,
-            ("date" | "time", format) => self.time(format, zone)?,
+            ("date", "") => self.time("%Y-%m-%d", zone, None)?,
+            ("time", "") => self.time("%H%M%S", zone, None)?,
+            ("date" | "time", format) => self.time(format, zone, None)?,
             ("counter", "") => counter.to_string(),
             ("counter", width) => format!("{counter:0width$}", width = number(width)?),
             ("count", "") => self.files.len().to_string(),
@@ -107,9 +195,17 @@ impl<'a> Placeholders<'a> {
         })
     }
 
-    fn time(&self, format: &str, zone: &str) -> Result<String, NamingError> {
+    fn time(&self, format: &str, zone: &str, offset: Option<DayOffset<'_>>) -> Result<String, NamingError> {
         let zone = Zone::parse(zone).map_err(|error| NamingError::UnknownZone(error.to_string()))?.time_zone();
-        let at = Timestamp::from_millisecond(self.at_ms as i64).unwrap_or_default().to_zoned(zone);
+        let mut at = Timestamp::from_millisecond(self.at_ms as i64).unwrap_or_default().to_zoned(zone);
+        if let Some(offset) = offset {
+            let holidays = match offset.calendar.zip(self.lookups) {
+                Some((name, lookups)) => crate::schedule::holidays(&lookups.integrations, name)
+                    .map_err(|error| NamingError::Calendar(error.message))?,
+                None => Holidays::default(),
+            };
+            at = offset.applied_to(&at, &holidays).ok_or(NamingError::NoSuchDay)?;
+        }
         jiff::fmt::strtime::format(format, &at).map_err(|_| NamingError::TimeFormat(format.to_owned()))
     }
 
@@ -118,41 +214,5 @@ impl<'a> Placeholders<'a> {
             self.files.iter().take(LISTED_MAX).map(|one| format!("{} ({} bytes)", one.file.path, one.file.length));
         let more = (self.files.len() > LISTED_MAX).then(|| format!("and {} more", self.files.len() - LISTED_MAX));
         lines.chain(more).collect::<Vec<_>>().join("\n")
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::check::example;
-
-    #[test]
-    fn placeholders_are_expanded_only_once() {
-        let files = [example("in/PAY_{date}-7.csv").unwrap(), example(".profile").unwrap()];
-        let at_ms = "2027-06-30T22:30:05Z".parse::<Timestamp>().unwrap().as_millisecond() as u64;
-        let values = Placeholders { account: "ann", files: &files, at_ms, first_number: 9, ..Placeholders::default() };
-        for (pattern, index, expected) in [
-            ("{folder}/{stem}.{ext}", 0, "in/PAY_{date}-7.csv"),
-            ("{part:1}{part:3}{part:4}", 0, "PAY7"),
-            ("{stem}|{ext}|{counter:4}", 1, ".profile||0010"),
-            ("{date} {time} {date:%d.%m. %H:%M@Europe/Berlin}", 0, "2027-06-30 223005 01.07. 00:30"),
-            ("{{{account}} {count}", 0, "{ann} 2"),
-            ("{literal:%DATE%@a:b}", 0, "%DATE%@a:b"),
-        ] {
-            assert_eq!(values.fill(pattern, index).unwrap(), expected);
-        }
-        for wrong in ["{nmae}", "{name", "{part:0}", "{counter:999999}", "{date:%}", "{date@Mars}"] {
-            assert!(values.fill(wrong, 0).is_err(), "{wrong}");
-        }
-    }
-
-    #[test]
-    fn expanded_texts_are_bounded() {
-        let files = vec![example(&["x".repeat(200).as_str(); 20].join("/")).unwrap(); 200];
-        let values = Placeholders { files: &files, ..Placeholders::default() };
-        assert!(values.fill("{files}", 0).is_ok() && values.fill_name("{path}", 0).is_ok());
-        assert!(values.fill(&"{files}".repeat(1000), 0).unwrap_err().to_string().contains("more than 1048576 bytes"));
-        assert!(values.folder("{path}/{path}", 0).unwrap_err().to_string().contains("more than 4096 bytes"));
-        assert!(values.patterns(&["{files}".to_owned()]).is_err());
     }
 }

@@ -4,7 +4,10 @@
 use flotilla_model::{AccountName, FilePath, FileSubject, State, Step, TransferId, WorkFile};
 
 use crate::plan_ending::Ending;
-use crate::{NamingError, NextFiles, Placeholders, StepChange};
+use crate::{
+    KEPT_UNDELIVERED, Lookups, NamingError, NextFiles, Placeholders, ReadStep, StepChange, StepEffects, ValueReader,
+    values_in_names, would_lose_files,
+};
 
 /// A run that changes nothing.
 pub struct Plan<'a> {
@@ -19,6 +22,12 @@ pub struct Plan<'a> {
     /// The files that the last `select` has left for later runs.
     pub(crate) remaining: usize,
     pub(crate) ending: Ending,
+    lookups: Lookups,
+    steps: Vec<Step>,
+    /// For each step so far, whether a condition has excluded it.
+    excluded: Vec<bool>,
+    /// The last `when` is not met.
+    excludes_steps: bool,
 }
 
 /// The prediction for one step.
@@ -52,6 +61,8 @@ pub(crate) struct Planned {
     pub(crate) remaining: usize,
     pub(crate) sends: Option<String>,
     pub(crate) problem: Option<String>,
+    /// The step is a `when` that is not met.
+    pub(crate) excludes_steps: bool,
 }
 
 impl Planned {
@@ -112,20 +123,46 @@ impl<'a> Plan<'a> {
         (event, at_ms): (u64, u64),
     ) -> Self {
         let files: Vec<_> = file.into_iter().map(|file| WorkFile { account: account.clone(), file }).collect();
-        Self { state, account, event, at_ms, data: None, ending: Ending::of(files.clone()), files, remaining: 0 }
+        Self {
+            state,
+            account,
+            event,
+            at_ms,
+            data: None,
+            ending: Ending::of(files.clone()),
+            files,
+            remaining: 0,
+            lookups: Lookups::without_values(state),
+            steps: Vec::new(),
+            excluded: Vec::new(),
+            excludes_steps: false,
+        }
     }
 
     /// Tells the plan all steps in advance, because the last one decides whether the run has a work area.
     pub fn of_route(mut self, steps: &[Step]) -> Self {
         self.ending.has_work_area = steps.iter().any(Step::is_afterwards);
+        self.steps = steps.to_vec();
         self
     }
 
     pub fn advance(&mut self, step: &StepChange) -> Forecast {
-        let Planned { does, files, remaining, sends, problem } = match self.rehearse(step) {
-            Ok(planned) => planned,
-            Err(error) => Planned::new(step.in_words()).failing(error),
-        };
+        if let Some(reason) = self.exclusion(step) {
+            return Forecast { does: format!("is skipped: {reason}"), sends: None, problem: None };
+        }
+        let Planned { does, files, remaining, sends, problem, excludes_steps } =
+            match self.rehearse(step, &self.lookups) {
+                Ok(planned) => planned,
+                Err(NamingError::NotReadYet(_)) => self.rehearse_without_contents(step),
+                Err(NamingError::OtherName(_) | NamingError::EmptyGroup { .. }) if self.has_unknown_names() => {
+                    Planned::new("reads values from names, so the result depends on the contents")
+                }
+                Err(error) => Planned::new(step.in_words()).failing(error),
+            };
+        self.excludes_steps |= excludes_steps;
+        if let StepChange::Read(step) = step {
+            self.note_values(step);
+        }
         let Some(shown) = files else { return Forecast { does, sends, problem } };
         let place = self.ending.follow(step, &self.files, &shown);
         let names: Vec<_> = shown.iter().map(|one| one.file.path.to_string()).collect();
@@ -147,14 +184,68 @@ impl<'a> Plan<'a> {
         Forecast { does: does.replacen("{files}", &format!("{named}{place}"), 1), sends, problem }
     }
 
-    fn rehearse(&self, step: &StepChange) -> Result<Planned, NamingError> {
+    /// Whether conditions keep the last step from running.
+    pub(crate) fn has_skipped_step(&self) -> bool {
+        self.excluded.last() == Some(&true)
+    }
+
+    /// Why conditions keep the next step from running.
+    fn exclusion(&mut self, step: &StepChange) -> Option<&'static str> {
+        self.excludes_steps &=
+            !matches!(step, StepChange::When(_) | StepChange::Afterwards(_) | StepChange::OnFailure(_));
+        let keeps_files = || would_lose_files(&self.steps, self.excluded.len(), |index| self.excluded[index]);
+        let reason = if self.excludes_steps {
+            Some("its condition is not met")
+        } else {
+            keeps_files().then_some(KEPT_UNDELIVERED)
+        };
+        self.excluded.push(reason.is_some());
+        reason
+    }
+
+    /// Whether an earlier step has made files whose names only a real run knows.
+    fn has_unknown_names(&self) -> bool {
+        let unpacks = |step: &Step| step.kind() == "decompress" || StepEffects::of(step).next == NextFiles::OfProgram;
+        self.steps.iter().take(self.excluded.len()).any(unpacks)
+    }
+
+    fn note_values(&mut self, step: &ReadStep) {
+        let Ok(reader) = step.reader() else { return };
+        let names = reader.names();
+        let found =
+            if let ValueReader::Name(regex) = &reader { values_in_names(regex, &self.files).ok() } else { None };
+        match found {
+            Some(found) => {
+                self.lookups.values = self.lookups.with_found(&self.files, &found);
+                self.lookups.unread.retain(|name| !names.contains(name));
+            }
+            // A step that fails is reported once, and not again by each step that uses its values.
+            None => self.lookups.unread.extend(names),
+        }
+    }
+
+    /// Shows each unknown value by its name. Whether the step would fail cannot be told.
+    fn rehearse_without_contents(&self, step: &StepChange) -> Planned {
+        let planned = self.rehearse(step, &Lookups { shows_unread: true, ..self.lookups.clone() });
+        let planned = planned.ok().filter(|planned| planned.problem.is_none());
+        planned.unwrap_or_else(|| Planned::new(format!("{}, which depends on the contents", step.in_words())))
+    }
+
+    fn rehearse(&self, step: &StepChange, lookups: &Lookups) -> Result<Planned, NamingError> {
         let Self { state, account, event, at_ms, data, .. } = *self;
         let naming = step.declaration().naming(self.files.len());
         let counter = naming.and_then(|naming| naming.counter());
         let first_number =
             counter.and_then(|pattern| state.runs.counters().get(&(account.clone(), pattern))).unwrap_or(&0) + 1;
-        let values =
-            Placeholders { account: account.as_str(), event, at_ms, files: &self.files, first_number, reason: "" };
+        let values = Placeholders {
+            account: account.as_str(),
+            event,
+            at_ms,
+            files: &self.files,
+            first_number,
+            lookups: Some(lookups),
+            ..Placeholders::default()
+        };
         let paths = naming.map(|naming| naming.paths(&values)).transpose()?.unwrap_or_default();
         step.declaration().dry_run(&Rehearsal { state, account, step, values, data, paths, ending: &self.ending })
     }

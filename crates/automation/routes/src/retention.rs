@@ -51,6 +51,9 @@ pub fn deletions(state: &State, account: &AccountName, steps: &[Step], now_ms: u
         }
         let known = plan.files.len();
         plan.advance(step);
+        if plan.has_skipped_step() {
+            continue;
+        }
         if matches!(effects.next, NextFiles::Selected | NextFiles::WithFound) {
             taken.get_or_insert_default().extend(plan.files[known..].iter().map(|one| one.file.path.clone()));
         }

@@ -1,6 +1,6 @@
 //! When a schedule runs, and how missed runs are handled.
 
-use flotilla_model::{Firing, IntegrationName, Route, State, Step};
+use flotilla_model::{Firing, IntegrationName, Integrations, Route, State, Step};
 use flotilla_settings::{Service, SettingError};
 use flotilla_timetable::{Holidays, Timetable, Zone};
 
@@ -18,6 +18,14 @@ pub struct Times {
 
 pub(crate) fn zone(name: Option<&str>) -> Result<Zone, SettingError> {
     Zone::parse(name.unwrap_or("UTC")).map_err(|error| SettingError::new("time_zone", error))
+}
+
+pub(crate) fn holidays(integrations: &Integrations, name: &str) -> Result<Holidays, SettingError> {
+    let row = IntegrationName::parse(name).ok().and_then(|name| integrations.get(&name));
+    let Some(Service::Calendar(calendar)) = row.and_then(Service::of) else {
+        return Err(SettingError::new("calendar", format!("there is no calendar {name}")));
+    };
+    Holidays::parse(&calendar.holidays).map_err(|error| SettingError::new("calendar", error))
 }
 
 impl Times {
@@ -40,11 +48,7 @@ impl Times {
             return Err(SettingError::new("steps", "the first step is not a schedule step"));
         };
         let Some(name) = &step.calendar else { return Self::new(&step, Holidays::default()) };
-        let row = IntegrationName::parse(name).ok().and_then(|name| state.integrations.get(&name));
-        let Some(Service::Calendar(calendar)) = row.and_then(Service::of) else {
-            return Err(SettingError::new("calendar", format!("there is no calendar {name}")));
-        };
-        Self::new(&step, Holidays::parse(&calendar.holidays).map_err(|error| SettingError::new("calendar", error))?)
+        Self::new(&step, holidays(&state.integrations, name)?)
     }
 
     pub fn next_after(&self, after_ms: u64) -> Option<u64> {
@@ -68,6 +72,11 @@ impl Times {
 
 /// Whether selected files stay where they are, so that each run selects them again.
 pub fn repeats_files(route: &Route) -> bool {
+    let repeats = |steps| leaves_selection(&Route { steps, ..Route::default() });
+    leaves_selection(route) || crate::reading::with_unmet_conditions(&route.steps).into_iter().any(repeats)
+}
+
+fn leaves_selection(route: &Route) -> bool {
     if crate::afterwards::clears_originals(&route.steps) {
         return false;
     }

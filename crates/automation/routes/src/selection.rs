@@ -33,7 +33,8 @@ pub fn matches_any(patterns: &[String], name: &str) -> bool {
 
 impl Placeholders<'_> {
     pub fn patterns(&self, patterns: &[String]) -> Result<Vec<String>, NamingError> {
-        patterns.iter().map(|pattern| self.fill_name(pattern, 0)).collect()
+        let values = Placeholders { is_joint: true, ..*self };
+        patterns.iter().map(|pattern| values.fill_as(pattern, 0, crate::Place::Pattern)).collect()
     }
 }
 
@@ -131,6 +132,7 @@ pub fn selected(
     values: &Placeholders<'_>,
     now_ms: u64,
 ) -> Result<Selection, NamingError> {
+    let values = &Placeholders { is_joint: true, ..*values };
     let names = values.patterns(&step.names)?;
     let [arrived_until_ms, fetched_until_ms] =
         [&step.older_than, &step.fetched_before].map(|age| age.as_ref().map(|age| age.before_ms(now_ms)));
@@ -196,7 +198,7 @@ pub fn awaited(
     for index in 0..values.files.len().max(1) {
         let patterns = folders.entry(values.folder(step.folder.as_deref().unwrap_or("{folder}"), index)?).or_default();
         for pattern in &step.names {
-            let pattern = values.fill_name(pattern, index)?;
+            let pattern = values.fill_as(pattern, index, crate::Place::Pattern)?;
             if patterns.add(&pattern, missing.len()) {
                 bytes += pattern.len();
                 missing.push(Some(pattern));

@@ -28,6 +28,7 @@ pub fn takes_all_files_of(first: &[Step], second: &[Step]) -> bool {
     let has_names = !narrow.names.is_empty() && narrow.names.iter().all(|name| wide.names.contains(name));
     (wide.folder.is_empty() || below.is_some_and(|rest| rest.is_empty() || rest.starts_with('/')))
         && (wide.names.is_empty() || has_names)
+        && (wide.regex.is_none() || wide.regex == narrow.regex)
         && wide.min_bytes.unwrap_or(0) <= narrow.min_bytes.unwrap_or(0)
         && wide.max_bytes.unwrap_or(u64::MAX) >= narrow.max_bytes.unwrap_or(u64::MAX)
         && wide.metadata.iter().all(|condition| narrow.metadata.contains(condition))
@@ -113,6 +114,7 @@ mod tests {
             ("when names=*.csv", "when folder=out", false),
             ("when max_size=1MB", "when max_size=2MB", false),
             ("when days=mon", "when folder=out", false),
+            ("when regex=a.*", "when regex=b.*", false),
         ] {
             assert_eq!(takes_all_files_of(&steps(first), &steps(second)), hides, "{first}, then {second}");
         }

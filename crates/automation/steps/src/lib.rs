@@ -115,7 +115,8 @@ impl Steps {
             if matches!(step, Step::OnFailure) {
                 break;
             }
-            if !is_basic && self.is_skipped(&work, step) {
+            let is_excluded = || self.log.view().state.runs.is_excluded(&work.event, index as usize);
+            if !is_basic && (self.is_skipped(&work, step) || is_excluded()) {
                 continue;
             }
             progress.may_begin().await;
@@ -181,6 +182,8 @@ impl Steps {
     fn is_skipped(&self, work: &WorkItem, step: &Step) -> bool {
         let (state, event) = (self.log.view().state, work.event.id);
         !StepKind::of(step).effects.next.are_searched_for()
+            // A condition also governs the steps that look for files.
+            && !flotilla_routes::tests_values(step)
             && state.runs.files().get(&event).is_some_and(Vec::is_empty)
             && state.runs.run_failure(event).is_none()
             // The originals of earlier steps still need their end.

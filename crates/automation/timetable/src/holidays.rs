@@ -28,7 +28,7 @@ impl Holidays {
         Ok(holidays)
     }
 
-    pub(crate) fn contains(&self, date: Date) -> bool {
+    pub fn contains(&self, date: Date) -> bool {
         self.dates.contains(&date) || self.yearly.contains(&(date.month(), date.day()))
     }
 }

@@ -3,8 +3,11 @@
 use flotilla_model::{DeliveryId, KnownName, NameScope, State, StepReport, StepResult, Transfer, transfers};
 
 /// The kinds of steps that neither change contents nor bring other files into a run. A kind that is added later counts as changing.
-const PASSING_KINDS: [&str; 15] = [
+const PASSING_KINDS: &[&str] = &[
     "when",
+    "read",
+    "guard",
+    "hold",
     "checksum",
     "scan",
     "log",

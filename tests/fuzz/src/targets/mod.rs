@@ -9,7 +9,7 @@
 //! | `proxy`, `edge`, `mesh` | connection preambles, frames and Raft requests |
 //! | `ber` | certificates and keys in BER |
 //! | `routes` | cron lines, placeholders |
-//! | `text` | files for the step `convert` |
+//! | `text`, `values` | files for the steps `convert` and `read` |
 //! | `log`, `snapshot`, `cipher` | stored data |
 
 mod as2;
@@ -27,6 +27,7 @@ mod scanner;
 mod sftp;
 mod snapshot;
 mod text;
+mod values;
 
 use flotilla_model::{AccountName, FilePath};
 
@@ -54,6 +55,7 @@ pub const TARGETS: &[FuzzTarget] = &[
     FuzzTarget { name: "cron", check: routes::check_cron, seeds: routes::cron_lines, rounds: 500 },
     FuzzTarget { name: "placeholder", check: routes::check_pattern, seeds: routes::patterns, rounds: 500 },
     FuzzTarget { name: "text", check: text::check, seeds: text::seeds, rounds: 1000 },
+    FuzzTarget { name: "values", check: values::check, seeds: values::seeds, rounds: 3000 },
     FuzzTarget { name: "log-segment", check: log::check_segment, seeds: log::segments, rounds: 500 },
     FuzzTarget { name: "command-batch", check: log::check_batch, seeds: log::batches, rounds: 5000 },
     FuzzTarget { name: "snapshot", check: snapshot::check_state, seeds: snapshot::states, rounds: 100 },

@@ -52,6 +52,7 @@ pub(super) fn patterns() -> Vec<Vec<u8>> {
         "{folder}/{stem}-{part:2}.{ext}\nin/PAY_{date}-7.csv\n1800000000000",
         "{{{account}} {event} {counter} {counter:4} {count} {size} {sha256} {transfer}\n.profile\n0",
         "{date} {time} {date:%d.%m. %_10H:%-M %Z %3f@Europe/Berlin}\na\n253402207200000",
+        "{stem|field:-1:_|slice:2:-2|upper}/{value.id|replace:1:ä}{date-2wd(target):%d@Asia/Tokyo}{date+1d}\na_äb-c.x\n1800000000000",
         "{path}/{name}: {files} {reason}\nä/...csv\n1",
     ])
 }
@@ -67,8 +68,9 @@ pub(super) fn check_pattern(input: &[u8]) -> bool {
     let values = Placeholders { account: "alice", files: &files, at_ms, reason: "{name}", ..Placeholders::default() };
     assert_eq!(values.fill(&pattern.replace('{', "{{"), 0).ok().as_deref(), Some(pattern));
     let Ok(text) = values.fill(pattern, 0) else { return false };
-    // A placeholder expands to a path, or to a time field with at most 255 bytes of padding.
-    assert!(text.len() <= pattern.len() * files[0].file.path.as_str().len().max(255), "{text}");
+    // A placeholder expands to a path, or to a time field with at most 255 bytes of padding. A filter may lengthen it.
+    let least = if pattern.contains('|') { FilePath::MAX_LENGTH } else { 255 };
+    assert!(text.len() <= pattern.len() * files[0].file.path.as_str().len().max(least), "{text}");
     if let Ok(folder) = values.folder(pattern, 0) {
         assert_storable(&folder);
     }

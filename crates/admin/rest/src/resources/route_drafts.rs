@@ -217,11 +217,20 @@ pub fn next_runs_ms(state: &State, _: &Read, step: Step, count: usize) -> Result
     Ok(std::iter::successors(times.next_after(now_ms()), |last_ms| times.next_after(*last_ms)).take(count).collect())
 }
 
-/// The name that a pattern gives to a file that arrives now. `None` if the pattern is invalid, or needs a partner's values.
+/// The name that a pattern gives to a file that arrives now. `None` if the pattern is invalid, or needs values or a calendar.
 pub fn example_name(pattern: &str, account: &str, file_name: &str) -> Option<String> {
     let path = FilePath::parse(file_name).ok()?;
     let file = FileSubject { path, blob: BlobId(0), length: 0, sha256: Sha256([0; 32]), transfer: TransferId(1) };
     let files = [WorkFile { account: AccountName::parse(account).ok()?, file }];
-    let values = Placeholders { account, event: 1, at_ms: now_ms(), files: &files, first_number: 1, reason: "" };
+    let nothing = flotilla_routes::Lookups::default();
+    let values = Placeholders {
+        account,
+        event: 1,
+        at_ms: now_ms(),
+        files: &files,
+        first_number: 1,
+        lookups: Some(&nothing),
+        ..Placeholders::default()
+    };
     values.fill(pattern, 0).ok().filter(|name| name.len() <= FilePath::MAX_LENGTH)
 }

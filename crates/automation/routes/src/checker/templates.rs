@@ -3,7 +3,7 @@
 use super::{Problem, Syntax, foreign};
 use crate::Placeholders;
 use crate::check::example;
-use crate::placeholders::NAMES;
+use crate::placeholders::{Filtered, NAMES};
 
 /// Stands for a placeholder in [`Template::written`].
 const GAP: char = 'x';
@@ -21,14 +21,17 @@ pub(super) struct Template {
 pub(super) fn placeholder_in(text: &str) -> Option<&str> {
     text.match_indices('{').find_map(|(at, _)| {
         let whole = &text[at..=at + text[at..].find('}')?];
-        let name = whole[1..].split([':', '@', '.', '}']).next()?;
-        NAMES.iter().any(|known| known.eq_ignore_ascii_case(name)).then_some(whole)
+        let name = whole[1..].split([':', '@', '.', '}', '|']).next()?;
+        let is_known = NAMES.iter().any(|known| known.eq_ignore_ascii_case(name));
+        (is_known || ["{value.", "{date+", "{date-"].iter().any(|start| whole.starts_with(start))).then_some(whole)
     })
 }
 
 fn doubt_about(placeholder: &str, syntax: Syntax) -> Option<String> {
-    let head = placeholder.split('@').next().unwrap_or_default();
+    let source = Filtered::parse(placeholder).ok()?.source;
+    let head = source.split('@').next().unwrap_or_default();
     let (name, format) = head.split_once(':').unwrap_or((head, ""));
+    let name = name.split(['+', '-']).next().unwrap_or_default();
     let advice = match name {
         "date" | "time" if !format.is_empty() && !format.contains('%') => {
             "whose format has no %: write {date:%Y%m%d} for yyyyMMdd, and {time:%H%M%S} for HHmmss"
@@ -46,7 +49,7 @@ fn doubt_about(placeholder: &str, syntax: Syntax) -> Option<String> {
             "whose slashes would create folders: write {date:%m-%d-%y}"
         }
         "date" | "time" => {
-            let zone = placeholder.split_once('@')?.1;
+            let zone = source.split_once('@')?.1;
             return foreign::misleading_zone(zone).map(|advice| format!("has the zone {zone}, which {advice}"));
         }
         "files" | "reason" if syntax != Syntax::TextTemplate => "which has a value only in mails: remove it",

@@ -1,7 +1,7 @@
 //! The steps that decide when the others run: `when`, `schedule` and `on-failure`.
 
 use flotilla_config::{Size, TimeSpan};
-use flotilla_model::{FilePath, Selector, TimeWindow};
+use flotilla_model::{Feature, FilePath, NameRegex, Release, Selector, TimeWindow};
 use flotilla_settings::SettingError;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -9,11 +9,12 @@ use utoipa::ToSchema;
 use crate::plan::{Planned, Rehearsal};
 use crate::schedule::zone;
 use crate::steps::{Declaration, refuse_if};
-use crate::{InTest, NamingError, StepKind, Times};
+use crate::{InTest, MenuGroup, NamingError, StepKind, Times};
 
 const DAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 
-/// As the first step: selects the files that take this route. All conditions must match.
+/// As the first step: selects the files that take this route. After a `read` step: tests `values`, and governs the steps up to the next
+/// `when`, `afterwards` or `on-failure`. All conditions must match.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct WhenStep {
@@ -37,6 +38,12 @@ pub struct WhenStep {
     /// Time zone for days and hours, such as `Europe/Berlin`. Default: UTC.
     #[schema(format = "time-zone")]
     pub time_zone: Option<String>,
+    /// A regular expression that the whole file name must match, such as `PAY_\d{6}\.xml`.
+    #[schema(format = "parsed")]
+    pub regex: Option<String>,
+    /// Conditions on values, such as `currency=EUR`, `type!=TEST`, `iban~DE*` or `sum>1000000`. Without any, the next steps always run.
+    #[schema(format = "text-template")]
+    pub values: Vec<String>,
 }
 
 impl WhenStep {
@@ -44,16 +51,38 @@ impl WhenStep {
         is_preliminary: true,
         accepts_held_files: true,
         in_test: InTest::Runs,
+        menu: MenuGroup::Check.entry(5, "Only if …"),
         verb: "When",
-        sentence: " a file[names: named {}] arrives[folder: in folder {}][days:, {}][hours:, during {}][time_zone:, {} time][min_size:, of at least {}][max_size:, of at most {}][metadata:, with {}]",
+        sentence: " a file[names: named {}][regex: whose name matches {}] arrives[folder: in folder {}][days:, {}][hours:, during {}][time_zone:, {} time][min_size:, of at least {}][max_size:, of at most {}][metadata:, with {}]",
         usual_settings: &["names", "folder"],
         ..StepKind::USUAL
     };
 }
 
 impl Declaration for WhenStep {
+    fn check(&self) -> Result<(), SettingError> {
+        self.regex.as_deref().map(NameRegex::parse).transpose().map_err(|error| SettingError::new("regex", error))?;
+        self.check_values()
+    }
+
+    fn check_release(&self, formats: Release) -> Result<(), SettingError> {
+        let field = if self.values.is_empty() { "regex" } else { "values" };
+        let is_new = self.regex.is_some() || !self.values.is_empty();
+        refuse_if(is_new && !formats.has(Feature::FileValues), field, "this is new in 0.10; finish the upgrade first")
+    }
+
     fn dry_run(&self, run: &Rehearsal<'_>) -> Result<Planned, NamingError> {
-        Ok(Planned::new(run.step.in_words()))
+        if self.values.is_empty() {
+            return Ok(Planned::new(run.step.in_words()));
+        }
+        match self.verdict(&run.values) {
+            Ok(verdict) => Ok(Planned { excludes_steps: !verdict.is_met, ..Planned::new(verdict.reason) }),
+            Err(NamingError::NotReadYet(_)) => Ok(Planned::new(format!(
+                "the next steps run only if {}, which depends on the contents",
+                self.values.join(" and ")
+            ))),
+            Err(error) => Err(error),
+        }
     }
 }
 
@@ -80,17 +109,18 @@ pub(crate) fn selector_of(step: &WhenStep) -> Result<Selector, SettingError> {
     let window =
         TimeWindow { zone_rule: zone(step.time_zone.as_deref())?.posix_rule(), days, from_minute, until_minute };
     let window = (step.hours.is_some() || !step.days.is_empty()).then_some(window);
-    Ok(Selector { folder, names: step.names.clone(), min_bytes, max_bytes, metadata, window })
+    let regex = step.regex.clone().filter(|text| !text.is_empty());
+    Ok(Selector { folder, names: step.names.clone(), min_bytes, max_bytes, metadata, window, regex })
 }
 
-fn days(text: &str) -> Option<u8> {
+pub(crate) fn days(text: &str) -> Option<u8> {
     let day = |text: &str| DAYS.iter().position(|day| day.eq_ignore_ascii_case(text.trim()));
     let (first, last) = text.split_once('-').unwrap_or((text, text));
     let (first, last) = (day(first)?, day(last)?);
     Some((0..=(last + 7 - first) % 7).fold(0, |all, offset| all | 1 << ((first + offset) % 7)))
 }
 
-fn minute(text: &str) -> Option<u16> {
+pub(crate) fn minute(text: &str) -> Option<u16> {
     let (hour, minute) = text.trim().split_once(':')?;
     let (hour, minute) = (u16::from(hour.parse::<u8>().ok()?), u16::from(minute.parse::<u8>().ok()?));
     Some(hour * 60 + minute).filter(|all| minute < 60 && *all <= 24 * 60)

@@ -11,7 +11,7 @@
 //! | `sites` | `send`, `fetch` |
 //! | `stopping` | `hold`, `fail` |
 //! | `messages` | `log`, `notify` |
-//! | `afterwards`, `checksum`, `command`, `convert`, `publish`, `scan`, `webhook` | the step of that name |
+//! | `afterwards`, `checksum`, `command`, `convert`, `publish`, `read`, `scan`, `webhook` | the step of that name |
 
 mod afterwards;
 mod archives;
@@ -24,6 +24,7 @@ mod folders;
 mod messages;
 mod openpgp;
 mod publish;
+mod read;
 mod scan;
 mod sites;
 mod stopping;
@@ -46,6 +47,7 @@ pub use folders::*;
 pub use messages::*;
 pub use openpgp::*;
 pub use publish::*;
+pub use read::*;
 pub use scan::*;
 pub use sites::*;
 pub use stopping::*;
@@ -109,6 +111,7 @@ kinds! {
     "select" Select SelectStep;
     "wait-for" WaitFor WaitForStep;
     "scan" Scan ScanStep;
+    "read" Read ReadStep;
     "hold" Hold HoldStep;
     "fail" Fail FailStep;
     "copy" Copy CopyStep;

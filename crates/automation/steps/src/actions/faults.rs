@@ -19,6 +19,10 @@ pub(super) struct Classified {
 }
 
 impl Classified {
+    pub(super) fn new(message: String, fault: Option<FileFault>) -> Self {
+        Self { message, fault }
+    }
+
     pub(super) fn of_text(error: &TextError, message: String) -> Self {
         Self {
             message,

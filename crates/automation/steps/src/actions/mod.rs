@@ -7,6 +7,7 @@
 //! | `afterwards` | `afterwards` and `delete` |
 //! | `results` | new contents: created on a blocking thread, held, released together |
 //! | `transform` | `compress`, `decompress`, OpenPGP, and commands that return files |
+//! | `read` | `read`, and a `when` that tests its values |
 //! | `convert` | character sets, line endings and records |
 //! | `send`, `fetch` | transfers to and from sites |
 //! | `outage`, `outage_mails` | waiting for a site, and the mails about its outage |
@@ -33,6 +34,7 @@ mod outage_mails;
 mod partner;
 mod proposals;
 mod publish;
+mod read;
 mod results;
 mod scan;
 mod send;
@@ -48,7 +50,7 @@ use flotilla_model::{
     ActionKind, EventRecord, FilePath, RunChange, State, Step, StepProgress, Subject, WorkFile, WorkItem, runs,
 };
 use flotilla_routes::{
-    CopyStep, MoveStep, Naming, NamingError, PlaceStep, Placeholders, RenameStep, StepChange, StepKind,
+    CopyStep, Lookups, MoveStep, Naming, NamingError, PlaceStep, Placeholders, RenameStep, StepChange, StepKind,
 };
 
 pub(crate) use self::tested::{Tested, reads_contents};
@@ -71,6 +73,7 @@ pub(super) struct StepRun<'a> {
     index: u32,
     progress: &'a Progress,
     files: Vec<WorkFile>,
+    lookups: Arc<Lookups>,
 }
 
 fn listed(names: impl ExactSizeIterator<Item = impl ToString>) -> String {
@@ -89,11 +92,13 @@ fn settings_of(step: &Step) -> Result<StepChange, StepFailure> {
 
 impl<'a> StepRun<'a> {
     pub(super) fn new(steps: &'a Steps, work: &'a WorkItem, index: u32, progress: &'a Progress) -> Self {
-        Self { steps, work, index, progress, files: steps.log.view().state.runs.work_files(&work.event) }
+        let state = steps.log.view().state;
+        let (files, lookups) = (state.runs.work_files(&work.event), Arc::new(Lookups::of(&state, &work.event)));
+        Self { steps, work, index, progress, files, lookups }
     }
 
     pub(super) async fn run(&self, step: &Step, seen: &StepWatch<'_>) -> Report {
-        if let Some(report) = self.refuse_held_files(step) {
+        if let Some(report) = self.refuse_held_files(step).or_else(|| self.keeps_undelivered().map(Ok)) {
             return report;
         }
         self.check_partner_values(step)?;
@@ -172,6 +177,8 @@ impl<'a> StepRun<'a> {
         self.take_numbers(naming).await?;
         let paths = || self.paths(change);
         match change {
+            StepChange::Read(step) => self.read_values(step).await,
+            StepChange::When(step) if !step.values.is_empty() => self.test_values(step).await,
             StepChange::When(_) | StepChange::Schedule(_) | StepChange::OnFailure(_) => Ok(change.in_words()),
             StepChange::Select(step) => self.select(step).await,
             StepChange::WaitFor(step) => self.wait_for(step).await,
@@ -261,7 +268,7 @@ impl<'a> StepRun<'a> {
     fn values(&self) -> Placeholders<'_> {
         Placeholders {
             first_number: self.noted().first_number.unwrap_or(1),
-            ..Placeholders::of(&self.work.event, &self.files)
+            ..Placeholders::of(&self.work.event, &self.files, &self.lookups)
         }
     }
 
@@ -272,9 +279,9 @@ impl<'a> StepRun<'a> {
         compute: impl FnOnce(&State, &Placeholders<'_>) -> Result<T, NamingError> + Send + 'static,
     ) -> Result<T, StepFailure> {
         let (state, event, files) = (self.state(), Arc::clone(&self.work.event), self.files.clone());
-        let first_number = self.values().first_number;
+        let (first_number, lookups) = (self.values().first_number, Arc::clone(&self.lookups));
         let thread = tokio::task::spawn_blocking(move || {
-            compute(&state, &Placeholders { first_number, ..Placeholders::of(&event, &files) })
+            compute(&state, &Placeholders { first_number, ..Placeholders::of(&event, &files, &lookups) })
         });
         thread.await.map_err(StepFailure::retryable)?.map_err(StepFailure::permanent)
     }

@@ -136,7 +136,12 @@ impl StepRun<'_> {
             ),
         };
         let originals = (is_partner && hides_results).then(|| self.files_as_they_arrived(&state));
-        let values = Placeholders { reason, files: originals.as_deref().unwrap_or(&self.files), ..self.values() };
+        let values = Placeholders {
+            reason,
+            is_joint: true,
+            files: originals.as_deref().unwrap_or(&self.files),
+            ..self.values()
+        };
         Ok(Mail {
             server: mail,
             is_for_partner: is_partner,

@@ -1,7 +1,9 @@
 //! Inserts the partner's values into a step. Each attempt reads them again, so a retry sees a corrected account.
 
 use flotilla_model::Step;
-use flotilla_routes::{StepChange, StepKind, check_folders_for_partner, checked_for_partner, may_use_partner};
+use flotilla_routes::{
+    StepChange, StepKind, check_folders_for_partner, checked_for_partner, may_use_partner, tests_values,
+};
 
 use super::{StepFailure, StepRun};
 
@@ -26,9 +28,9 @@ impl StepRun<'_> {
             check_folders_for_partner(&self.state(), &self.work.event.account, &self.work.event.route.steps)
                 .map_err(StepFailure::permanent)?;
         }
-        for later in
-            rest.iter().skip(1).take_while(|later| **later != Step::OnFailure).filter(|later| may_use_partner(later))
-        {
+        // A step behind a condition may never run for this account.
+        let is_certain = |later: &&Step| **later != Step::OnFailure && !tests_values(later);
+        for later in rest.iter().skip(1).take_while(is_certain).filter(|later| may_use_partner(later)) {
             if let Some(change) = StepChange::of(later) {
                 self.with_partner_values(later, change)?;
             }

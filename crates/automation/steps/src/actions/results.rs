@@ -1,6 +1,7 @@
 //! Steps that create new contents. Their libraries block, so they run on a separate thread that is connected to the file store by short
 //! queues.
 
+use std::collections::BTreeMap;
 use std::error::Error;
 use std::io::{self, BufWriter, Read, Seek, SeekFrom, Write};
 use std::sync::{Arc, OnceLock};
@@ -152,13 +153,18 @@ impl StepRun<'_> {
             Some(bytes_max) => bytes_max.saturating_sub(self.state().runs.held_result_bytes(self.work.event.id)),
             None => self.state().quota_bytes(account).unwrap_or(u64::MAX),
         };
+        let mut sources = BTreeMap::new();
         while let Some(result) = results.recv().await {
-            room_bytes -= self.hold(result, room_bytes).await?;
+            let input = result.input;
+            if let Some((blob, length)) = self.hold_result(result, room_bytes).await? {
+                room_bytes -= length;
+                sources.insert(blob, input);
+            }
         }
         let made = thread.await.map_err(StepFailure::permanent)?;
         match (failure.get(), made) {
             (Some(reason), _) => Err(StepFailure::internal(reason)),
-            (None, Ok(made)) => Ok(made),
+            (None, Ok(made)) => self.pass_values_on(&sources).await.map(|()| made),
             (None, Err(error)) => Err(self.failure_of_file(super::faults::fault_of(&*error), error.to_string()).await),
         }
     }
@@ -172,15 +178,16 @@ impl StepRun<'_> {
         flotilla_routes::work_area_bytes_max(&self.work.event.route.steps)
     }
 
-    /// Returns the length of the result.
-    async fn hold(&self, NewResult { input, path, chunks }: NewResult, room_bytes: u64) -> Result<u64, StepFailure> {
+    /// Returns the contents and the length of the result, unless the thread has failed to complete it.
+    async fn hold_result(&self, result: NewResult, room_bytes: u64) -> Result<Option<(BlobId, u64)>, StepFailure> {
+        let NewResult { input, path, chunks } = result;
         let chunks = futures::stream::try_unfold(chunks, |mut chunks| async move {
             let chunk = chunks.recv().await.ok_or(io::ErrorKind::BrokenPipe)?;
             Ok(chunk.map(|chunk| (chunk, chunks)))
         });
         let (blob, stored) = match self.store(room_bytes, 0, chunks.boxed()).await {
             // The thread has failed, and its own error gives the reason.
-            Err(UploadError::Source(_)) => return Ok(0),
+            Err(UploadError::Source(_)) => return Ok(None),
             Err(UploadError::TooLarge { limit_bytes }) if limit_bytes == room_bytes => {
                 return Err(StepFailure::permanent(match self.work_area_bytes_max() {
                     Some(bytes_max) => format!(
@@ -198,7 +205,7 @@ impl StepRun<'_> {
         let file = FileSubject { path, blob, length: stored.length, sha256: stored.sha256, transfer };
         let change = RunChange::HoldResult { result: WorkFile { account, file }, holders: stored.nodes.clone() };
         self.propose(stored.wrap(self.command(change))).await?;
-        Ok(stored.length)
+        Ok(Some((blob, stored.length)))
     }
 
     /// Normalises a name from an archive or a site in the same way as the names that partners upload.

@@ -130,7 +130,9 @@ impl<'a> TestRun<'a> {
             return self.begin_failure_steps();
         }
         let has_no_files = self.steps.is_skipped(&self.work, step).then_some("there are no files");
-        if let Some(reason) = self.skips_because.or(has_no_files) {
+        let is_excluded = self.log.view().state.runs.is_excluded(&self.work.event, index as usize);
+        if let Some(reason) = self.skips_because.or(has_no_files).or(is_excluded.then_some("its condition is not met"))
+        {
             return Err((TestedStepOutcome::Skipped, reason.to_owned()));
         }
         let tested = self.attempt(step, index).await;

@@ -70,7 +70,7 @@ impl Route {
 
     /// Whether the route begins by waiting for other files.
     pub(crate) fn waits_first(&self) -> bool {
-        self.steps.iter().map(Step::kind).find(|kind| !matches!(*kind, "scan" | "when")) == Some("wait-for")
+        self.steps.iter().map(Step::kind).find(|kind| !matches!(*kind, "scan" | "when" | "read")) == Some("wait-for")
     }
 }
 

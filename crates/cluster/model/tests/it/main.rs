@@ -21,6 +21,7 @@
 //! | `file_archive` | archived files, and sending them again |
 //! | `erasure` | the erasure of deleted contents |
 //! | `clock_correction` | setting the log's time back |
+//! | `file_values` | the values of a run, and conditions on them |
 //! | `reports` | monthly figures |
 //! | `account_settings`, `account_import`, `ssh`, `partner_sessions`, `activity`, `integrations`, `sites`, `site_outages`, `site_slots` | partners |
 //! | `login`, `login_policy`, `api_tokens`, `disabling`, `people_of_accounts`, `audit`, `audit_evidence` | administrators |

@@ -1,0 +1,156 @@
+//! The conditions of a later `when`, such as `sum>1000000` and `currency!={partner.currency}`.
+
+use std::cmp::Ordering;
+
+use flotilla_model::{Step, matches_pattern, runs};
+use flotilla_settings::{SettingError, is_variable_name};
+use flotilla_values::Decimal;
+
+use crate::{Deletes, NamingError, Place, Placeholders, StepChange, StepEffects, WhenStep};
+
+#[derive(Clone, Copy)]
+enum Operator {
+    Text { is_equal: bool },
+    Pattern { matches: bool },
+    Number(fn(Ordering) -> bool),
+}
+
+/// An operator comes before those that begin like it.
+const OPERATORS: [(&str, Operator); 9] = [
+    ("==", Operator::Number(Ordering::is_eq)),
+    ("<=", Operator::Number(Ordering::is_le)),
+    (">=", Operator::Number(Ordering::is_ge)),
+    ("<", Operator::Number(Ordering::is_lt)),
+    (">", Operator::Number(Ordering::is_gt)),
+    ("=", Operator::Text { is_equal: true }),
+    ("!=", Operator::Text { is_equal: false }),
+    ("~", Operator::Pattern { matches: true }),
+    ("!~", Operator::Pattern { matches: false }),
+];
+
+struct Comparison<'a> {
+    name: &'a str,
+    operator: Operator,
+    /// A text with placeholders.
+    operand: &'a str,
+}
+
+impl<'a> Comparison<'a> {
+    fn parse(text: &'a str) -> Option<Self> {
+        let (name, rest) = text.split_at(text.find(['=', '!', '~', '<', '>'])?);
+        let (operand, operator) =
+            OPERATORS.into_iter().find_map(|(sign, operator)| Some((rest.strip_prefix(sign)?, operator)))?;
+        let (name, operand) = (name.trim(), operand.trim());
+        // `=>` and `<>` are mistakes, and not texts that begin with a sign.
+        (is_variable_name(name) && !operand.is_empty() && !operand.starts_with(['=', '<', '>', '~'])).then_some(Self {
+            name,
+            operator,
+            operand,
+        })
+    }
+
+    /// Also returns the value.
+    fn is_met(&self, values: &Placeholders<'_>, index: usize) -> Result<(bool, String), NamingError> {
+        let value = values.fill(&format!("{{value.{}}}", self.name), index)?;
+        let number = |text: &str| {
+            text.parse::<Decimal>().map_err(|_| NamingError::NotComparable(format!("{}: {text:?}", self.name)))
+        };
+        let is_met = match self.operator {
+            Operator::Text { is_equal } => (value == values.fill(self.operand, index)?) == is_equal,
+            Operator::Pattern { matches } => {
+                matches_pattern(&values.fill_as(self.operand, index, Place::Operand)?, &value) == matches
+            }
+            Operator::Number(accepts) => accepts(number(&value)?.cmp(&number(&values.fill(self.operand, index)?)?)),
+        };
+        Ok((is_met, value))
+    }
+}
+
+/// The decision of a `when` for all files of a run.
+pub struct Verdict {
+    pub is_met: bool,
+    /// Such as `sum>100 is not met, as sum is 7`.
+    pub reason: String,
+}
+
+impl WhenStep {
+    pub(crate) fn check_values(&self) -> Result<(), SettingError> {
+        for text in &self.values {
+            let problem = match Comparison::parse(text) {
+                None => {
+                    "is not a condition: write NAME=TEXT, NAME!=TEXT, NAME~PATTERN, NAME!~PATTERN, or compare numbers with ==, <, <=, > or >="
+                }
+                Some(Comparison { operator: Operator::Number(_), operand, .. })
+                    if !operand.contains('{') && operand.parse::<Decimal>().is_err() =>
+                {
+                    "compares numbers: write one such as 1000000 or -0.50"
+                }
+                Some(_) => continue,
+            };
+            return Err(SettingError::new("values", format!("{text:?} {problem}")));
+        }
+        Ok(())
+    }
+
+    /// The values on the left of the conditions.
+    pub(crate) fn tested_names(&self) -> impl Iterator<Item = &str> {
+        self.values.iter().filter_map(|text| Some(Comparison::parse(text)?.name))
+    }
+
+    fn verdict_on(&self, values: &Placeholders<'_>, index: usize) -> Result<Verdict, NamingError> {
+        for text in &self.values {
+            let comparison = Comparison::parse(text).ok_or_else(|| NamingError::NotACondition(text.clone()))?;
+            if let (false, value) = comparison.is_met(values, index)? {
+                return Ok(Verdict {
+                    is_met: false,
+                    reason: format!("{text} is not met, as {} is {value}", comparison.name),
+                });
+            }
+        }
+        Ok(Verdict { is_met: true, reason: format!("{} is met", self.values.join(" and ")) })
+    }
+
+    /// The files of a run stay together, so they must all meet the conditions, or all fail them.
+    pub fn verdict(&self, values: &Placeholders<'_>) -> Result<Verdict, NamingError> {
+        let [first, rest @ ..] = values.files else {
+            return Ok(Verdict { is_met: false, reason: "there are no files".to_owned() });
+        };
+        let verdict = self.verdict_on(values, 0)?;
+        for (index, other) in (1..).zip(rest) {
+            if self.verdict_on(values, index)?.is_met != verdict.is_met {
+                let (meets, fails) = if verdict.is_met { (first, other) } else { (other, first) };
+                return Err(NamingError::MixedFiles { meets: meets.file.path.clone(), fails: fails.file.path.clone() });
+            }
+        }
+        Ok(verdict)
+    }
+}
+
+/// Whether the step is a `when` with conditions on values.
+pub fn tests_values(step: &Step) -> bool {
+    matches!(step, Step::When { settings, .. } if settings.contains("\"values\":"))
+}
+
+/// The reason why [`would_lose_files`] keeps a step from running.
+pub const KEPT_UNDELIVERED: &str = "the conditions have excluded every delivery, so the files stay";
+
+/// Whether the step would delete files, although conditions have excluded each delivery before it. A step that has a condition of its own
+/// is meant to do so.
+pub fn would_lose_files(steps: &[Step], index: usize, is_excluded: impl Fn(usize) -> bool) -> bool {
+    let Some((before, [step, ..])) = steps.split_at_checked(index) else { return false };
+    if !(0..index).any(&is_excluded)
+        || before.contains(&Step::OnFailure)
+        || runs::condition_of(steps, index).is_some_and(|when| tests_values(&steps[when]))
+    {
+        return false;
+    }
+    let deletes = match StepChange::of(step) {
+        Some(StepChange::Afterwards(step)) => {
+            !step.keeps_results() && (step.deletes_original() || step.keep_for.is_some())
+        }
+        _ => StepEffects::of(step).deletes == Deletes::Files,
+    };
+    let delivers = |step: &Step| StepEffects::of(step).delivers || step.webhook().is_some();
+    let mut deliveries = (0..index).filter(|earlier| delivers(&steps[*earlier])).peekable();
+    deletes && deliveries.peek().is_some() && deliveries.all(is_excluded)
+}

@@ -1,0 +1,92 @@
+//! The steps `read` and `when`, and the values that results take over from their files.
+
+use std::collections::BTreeMap;
+
+use flotilla_model::{BlobId, FileFault, NamedValues, RunChange, Step, runs};
+use flotilla_routes::{
+    KEPT_UNDELIVERED, Naming, ReadStep, ValueReader, WhenStep, values_in_names, values_in_words, values_with_results,
+    would_lose_files,
+};
+use flotilla_values::{ReadError, Reading};
+
+use super::faults::Classified;
+use super::{Report, StepFailure, StepRun, settings_of};
+
+impl StepRun<'_> {
+    /// Repeating the step stores the same values again.
+    pub(super) async fn read_values(&self, step: &ReadStep) -> Report {
+        let is_implied = self.work.event.implies_values_of(self.index as usize);
+        let found = match step.reader().map_err(StepFailure::permanent)? {
+            ValueReader::Contents(reading) => self.values_in_contents(reading).await?,
+            ValueReader::Name(regex) => {
+                let found = match self.files.as_slice() {
+                    [_] => values_in_names(&regex, &self.files),
+                    _ => self.computed(move |_, values| Ok(values_in_names(&regex, values.files))).await?,
+                };
+                match found {
+                    Ok(found) => found,
+                    // After another step, the name may be one that the route has given.
+                    Err(error) => {
+                        let fault = is_implied.then_some(FileFault::UnexpectedName);
+                        return Err(self.failure_of_file(fault, error.to_string()).await);
+                    }
+                }
+            }
+        };
+        if !is_implied {
+            self.change(RunChange::SetValues(self.lookups.with_found(&self.files, &found))).await?;
+        }
+        Ok(format!("read {}", values_in_words(&self.files, &found)))
+    }
+
+    async fn values_in_contents(&self, reading: Reading) -> Result<Vec<NamedValues>, StepFailure> {
+        self.make(move |files, _| {
+            let mut found = Vec::new();
+            for mut input in files {
+                let values = reading.read(&mut input).map_err(|error| {
+                    let fault = (!matches!(error, ReadError::Io(_))).then_some(FileFault::UnexpectedContents);
+                    // The name comes last, because long reports are truncated.
+                    Classified::new(format!("{error} (in {})", input.file.path.file_name()), fault)
+                });
+                found.push(values?);
+            }
+            Ok(found)
+        })
+        .await
+    }
+
+    /// Gives each result the values of the file at its position. A result that packs several files gets only their common values.
+    pub(super) async fn pass_values_on(&self, results: &BTreeMap<BlobId, usize>) -> Result<(), StepFailure> {
+        if results.is_empty() || self.lookups.values.own().is_empty() {
+            return Ok(());
+        }
+        let (change, files) = (settings_of(&self.work.event.route.steps[self.index as usize])?, self.files.len());
+        if Naming::of(&change, files).count(files) < files {
+            return Ok(());
+        }
+        let values = values_with_results(&self.state(), &self.work.event, &self.files, results);
+        self.change(RunChange::SetValues(values)).await
+    }
+
+    pub(super) async fn test_values(&self, step: &WhenStep) -> Report {
+        let step = step.clone();
+        let verdict = match self.files.as_slice() {
+            [] | [_] => step.verdict(&self.values()).map_err(StepFailure::permanent)?,
+            _ => self.computed(move |_, values| step.verdict(values)).await?,
+        };
+        if verdict.is_met {
+            return Ok(verdict.reason);
+        }
+        self.change(RunChange::SkipSteps).await?;
+        let steps = &self.work.event.route.steps;
+        let skipped: Vec<_> = steps[runs::governed_steps(steps, self.index as usize)].iter().map(Step::kind).collect();
+        Ok(format!("skipped {}: {}", skipped.join(", "), verdict.reason))
+    }
+
+    /// The report of a step that must not delete files, because conditions have kept them from being delivered.
+    pub(super) fn keeps_undelivered(&self) -> Option<String> {
+        let (state, event) = (self.state(), &self.work.event);
+        would_lose_files(&event.route.steps, self.index as usize, |index| state.runs.is_excluded(event, index))
+            .then(|| format!("skipped: {KEPT_UNDELIVERED}"))
+    }
+}

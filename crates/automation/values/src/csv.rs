@@ -1,0 +1,129 @@
+//! The rows of CSV, as spreadsheets and banks write it.
+
+use std::io::BufRead;
+
+use csv_core::{ReadRecordResult, Reader, ReaderBuilder};
+use flotilla_text::Charset;
+
+use crate::rows::{Cell, Row, RowField, RowSource, Rows};
+use crate::text::{Text, is_blank, is_break};
+use crate::{COLUMNS_MAX, ReadError, ReadPosition, ReadProblem};
+
+/// The comma comes last, because it may be a decimal separator.
+const DELIMITERS: &[u8] = b";\t|,";
+
+pub(crate) struct CsvRows<'a> {
+    text: Text<'a>,
+    parser: Reader,
+    /// The parser's output for one call.
+    scratch: (Vec<u8>, Vec<usize>),
+    header_columns: Option<usize>,
+}
+
+/// The only usual delimiter that the line has outside quotes.
+fn delimiter_of(line: &[u8], has_decimal_comma: bool) -> Option<u8> {
+    let is_used = |delimiter: &u8| line.split(|byte| *byte == b'"').step_by(2).any(|part| part.contains(delimiter));
+    match DELIMITERS.iter().copied().filter(is_used).collect::<Vec<_>>()[..] {
+        [] | [b','] if has_decimal_comma && !line.contains(&b'"') => Some(b';'),
+        [] => Some(b','),
+        [only] => Some(only),
+        [other, b','] if has_decimal_comma => Some(other),
+        _ => None,
+    }
+}
+
+fn column_of(row: &Row, index: usize) -> Option<&[u8]> {
+    let end = *row.ends.get(index)?;
+    Some(&row.bytes[index.checked_sub(1).map_or(0, |before| row.ends[before])..end])
+}
+
+impl<'a> CsvRows<'a> {
+    pub(crate) fn new(mut text: Text<'a>, delimiter: Option<u8>, has_decimal_comma: bool) -> Result<Self, ReadError> {
+        text.begin_row()?;
+        let position = ReadPosition::Line(text.line());
+        let line = text.peek()?.split(|byte| is_break(*byte)).next().unwrap_or_default();
+        // Excel reads and writes this hint.
+        let (found, hint_bytes) = match line {
+            [b's', b'e', b'p', b'=', hinted] => (Some(*hinted), line.len()),
+            _ => (delimiter_of(line, has_decimal_comma), 0),
+        };
+        text.consume(hint_bytes);
+        let delimiter =
+            delimiter.or(found).ok_or(ReadError::File { position, problem: ReadProblem::UnclearDelimiter })?;
+        let parser = ReaderBuilder::new().delimiter(delimiter).build();
+        Ok(Self { text, parser, scratch: (vec![0; 4096], vec![0; 256]), header_columns: None })
+    }
+
+    /// Reads the header, if the file has one, and returns the sources with numbers in place of the columns' names.
+    pub(crate) fn resolve(&mut self, sources: &[RowSource], has_header: bool) -> Result<Vec<RowSource>, ReadError> {
+        let (mut sources, mut header) = (sources.to_vec(), Row::empty());
+        let mut fields: Vec<_> = sources.iter_mut().flat_map(RowSource::fields_mut).collect();
+        if has_header || fields.iter().any(|field| matches!(field, RowField::Header(_))) {
+            self.next(&mut header)?;
+            self.header_columns = Some(header.ends.len());
+        }
+        for field in &mut fields {
+            let RowField::Header(name) = &**field else { continue };
+            let is_named = |index: &usize| {
+                column_of(&header, *index).is_some_and(|text| text.trim_ascii().eq_ignore_ascii_case(name.as_bytes()))
+            };
+            let problem = match (0..header.ends.len()).filter(is_named).collect::<Vec<_>>()[..] {
+                [index] => {
+                    **field = RowField::Span(index, index + 1);
+                    continue;
+                }
+                [] => ReadProblem::NoSuchHeader(name.clone()),
+                _ => ReadProblem::RepeatedHeader(name.clone()),
+            };
+            return Err(ReadError::File { position: header.position, problem });
+        }
+        Ok(sources)
+    }
+
+    fn read_row(&mut self, row: &mut Row) -> Result<(), ReadError> {
+        let position = ReadPosition::Line(self.text.line());
+        let failed = |problem| Err(ReadError::File { position, problem });
+        row.position = position;
+        row.bytes.clear();
+        row.ends.clear();
+        loop {
+            let input = self.text.peek()?;
+            // The library would accept the end of the file within quotes. A line break ends the row only outside of them.
+            let (is_end, (bytes, ends)) = (input.is_empty(), &mut self.scratch);
+            let (result, read, written, ended) =
+                self.parser.read_record(if is_end { b"\n" } else { input }, bytes, ends);
+            row.bytes.extend_from_slice(&bytes[..written]);
+            row.ends.extend_from_slice(&ends[..ended]);
+            self.text.consume(if is_end { 0 } else { read });
+            match result {
+                _ if row.ends.len() > COLUMNS_MAX => return failed(ReadProblem::TooManyColumns),
+                ReadRecordResult::Record => return Ok(()),
+                _ if is_end => return failed(ReadProblem::OpenQuote),
+                _ => {}
+            }
+        }
+    }
+}
+
+impl Rows for CsvRows<'_> {
+    fn next(&mut self, row: &mut Row) -> Result<bool, ReadError> {
+        while self.text.begin_row()? {
+            self.read_row(row)?;
+            if is_blank(&row.bytes) {
+                continue;
+            }
+            let last_end = self.header_columns.and_then(|columns| row.ends.get(columns.checked_sub(1)?));
+            if last_end.is_some_and(|end| !is_blank(&row.bytes[*end..])) {
+                return Err(ReadError::File { position: row.position, problem: ReadProblem::MoreThanHeader });
+            }
+            return Ok(true);
+        }
+        Ok(false)
+    }
+
+    fn cell<'a>(&self, row: &'a Row, start: usize, _: usize) -> Result<Cell<'a>, ReadProblem> {
+        let bytes = column_of(row, start).ok_or(ReadProblem::BeyondRow)?;
+        let text = str::from_utf8(bytes).map_err(|_| ReadProblem::FieldNotText(Charset::UTF_8))?;
+        Ok(Cell { text: text.into(), is_complete: true })
+    }
+}

@@ -1,0 +1,133 @@
+//! Reads named values from a file in one pass. Memory depends on the limits below, and not on the size of the file.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `wanted` | one value as its author describes it, and its matches in a file |
+//! | `decimal` | exact numbers |
+//! | `text` | the file as UTF-8, with the current position |
+//! | `xml`, `xml_path` | elements and attributes |
+//! | `rows` | the fields of rows, and the conditions that choose rows |
+//! | `csv`, `records` | the rows of these formats |
+//! | `error` | failures, and their positions |
+
+mod csv;
+mod decimal;
+mod error;
+mod records;
+mod rows;
+mod text;
+mod wanted;
+mod xml;
+mod xml_path;
+
+use std::collections::BTreeMap;
+use std::io::Read;
+
+use flotilla_text::Charset;
+
+pub use decimal::{Decimal, NotANumber};
+pub use error::{InvalidValue, ReadError, ReadPosition, ReadProblem};
+use rows::RowSource;
+use wanted::{Function, Wanted};
+use xml_path::XmlPath;
+
+pub const VALUES_MAX: usize = 32;
+pub const VALUE_BYTES_MAX: usize = 255;
+/// The limit for a row of CSV, a line and a record.
+pub const ROW_BYTES_MAX: usize = 1 << 20;
+/// The limit for one tag, text or comment of XML. Invoices embed whole documents.
+const TOKEN_BYTES_MAX: usize = 16 << 20;
+const DEPTH_MAX: usize = 100;
+const COLUMNS_MAX: usize = 10_000;
+
+/// The structure of a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FileFormat {
+    Xml,
+    Csv {
+        /// `None` to take it from the first line.
+        delimiter: Option<u8>,
+        /// Implied if a value names its column.
+        has_header: bool,
+    },
+    Records {
+        /// `None` for lines.
+        length_bytes: Option<usize>,
+    },
+}
+
+/// The values to read from files of one format.
+#[derive(Clone, Debug)]
+pub struct Reading {
+    format: FileFormat,
+    charset: Option<Charset>,
+    has_decimal_comma: bool,
+    wanted: Vec<Wanted>,
+    /// One for each value if the format is XML.
+    paths: Vec<XmlPath>,
+    /// One for each value in the other formats.
+    sources: Vec<RowSource>,
+}
+
+impl Reading {
+    /// Each of `values` has the form `NAME=SOURCE`. Without `charset`, the file is UTF-8 unless it declares another set.
+    pub fn new(
+        format: FileFormat,
+        charset: Option<Charset>,
+        has_decimal_comma: bool,
+        values: &[String],
+    ) -> Result<Self, InvalidValue> {
+        let mut reading =
+            Self { format, charset, has_decimal_comma, wanted: Vec::new(), paths: Vec::new(), sources: Vec::new() };
+        for text in values {
+            reading.add(text).map_err(|reason| InvalidValue { text: text.clone(), reason })?;
+        }
+        Ok(reading)
+    }
+
+    fn add(&mut self, text: &str) -> Result<(), error::Mistake> {
+        let (wanted, source) = Wanted::parse(text, self.has_decimal_comma)?;
+        if self.wanted.len() == VALUES_MAX {
+            return Err(error::Mistake::TooMany);
+        }
+        if self.names().any(|name| name == wanted.name) {
+            return Err(error::Mistake::SameName);
+        }
+        let counts = wanted.function == Function::Count;
+        match self.format {
+            FileFormat::Xml => self.paths.push(XmlPath::parse(source)?),
+            format => self.sources.push(RowSource::parse(source, format, counts)?),
+        }
+        self.wanted.push(wanted);
+        Ok(())
+    }
+
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        self.wanted.iter().map(|wanted| wanted.name.as_str())
+    }
+
+    /// Returns every value, or fails. The rest of the file is left unread once no value can change any more.
+    pub fn read(&self, input: &mut dyn Read) -> Result<BTreeMap<String, String>, ReadError> {
+        let tallies = match self.format {
+            FileFormat::Xml => xml::read(text::Text::of_xml(input, self.charset)?, &self.wanted, &self.paths)?,
+            FileFormat::Csv { delimiter, has_header } => {
+                let text = text::Text::new(input, self.charset)?;
+                let mut table = csv::CsvRows::new(text, delimiter, self.has_decimal_comma)?;
+                let sources = table.resolve(&self.sources, has_header)?;
+                rows::read(&mut table, &self.wanted, &sources)?
+            }
+            FileFormat::Records { length_bytes: None } => {
+                rows::read(&mut records::Lines(text::Text::new(input, self.charset)?), &self.wanted, &self.sources)?
+            }
+            FileFormat::Records { length_bytes: Some(length_bytes) } => {
+                let mut table = records::FixedRecords::new(input, length_bytes, self.charset)?;
+                rows::read(&mut table, &self.wanted, &self.sources)?
+            }
+        };
+        self.wanted
+            .iter()
+            .zip(tallies)
+            .map(|(wanted, tally)| Ok((wanted.name.clone(), wanted.finish(tally)?)))
+            .collect()
+    }
+}

@@ -1,0 +1,79 @@
+use flotilla_values::{Decimal, FileFormat};
+
+use crate::{CSV, LINES, check, ebcdic, utf_16};
+
+#[test]
+fn csv_is_read_as_spreadsheets_save_it() {
+    let values = "a=count(),b=sum(amount),c=first(Name)";
+    let excel = "Name;Amount\r\n\"Müller; \"\"M\"\"\";1.234,50\r\n\"two\r\nlines\";0,5-\r\n;\r\n\r\n\u{1A}";
+    let expected = "2 1234.00 Müller; \"M\"";
+    check(CSV, "comma", values, excel, expected);
+    check(CSV, "comma", values, format!("\u{FEFF}sep=;\r\n{excel}"), expected);
+    check(CSV, "comma", values, utf_16(&format!("\u{FEFF}{excel}"), u16::to_le_bytes), expected);
+    check(CSV, "", values, "\"Name\"\tAmount\na\t\"1,234.50\"\nb\t-0.5", "2 1234.00 a");
+    check(CSV, "", "a=sum(2)", b"M\xFCller,1\rb,2,\r", "3");
+    check(CSV, "cp1252", "a=1", b"M\xFCller,1", "Müller");
+    check(CSV, "comma", "a=sum(1)", "1,5\n2,25\n", "3.75");
+    check(FileFormat::Csv { delimiter: Some(b':'), has_header: true }, "", "a=count(),b=2", "x,;:y\n1:2", "1 2");
+}
+
+#[test]
+fn csv_that_could_give_a_wrong_total_fails_with_its_line() {
+    for (values, file, expected) in [
+        ("a=sum(b)", "a,b\nx,1\n\nx,1,50\n", "! line 4: the row has more columns than the header"),
+        ("a=sum(b)", "a,b\nx,1\n\"x,2\nx,3\n", "! line 3: a quoted field is not closed"),
+        ("a=sum(b)", "a,b\nx,1\nx\n", "! line 3: the value a lies beyond the end of the row"),
+        ("a=sum(b)", "a,b\nx,\n", "! line 2: the value a is not a number such as 1234.50"),
+        ("a=sum(b)", "a;b\nx;1,234\n", "! line 2: the value a is not a number"),
+        ("a=sum(2)", "a,b\nx,1\n", "! line 1: the value a is not a number"),
+        ("a=b", "a,b\nx,1\nx,2\n", "! line 3: the value a differs from the one at line 2"),
+        ("a=c", "a,b\n", "! line 1: the header has no column \"c\""),
+        ("a=b", "", "! line 1: the header has no column"),
+        ("a=b", "b,B\n", "! line 1: the header has the column \"b\" twice"),
+        ("a=b", "a,b;c\n", "! line 1: the first line has several possible delimiters"),
+        ("a=b", "a,b\n", "! the value a is missing"),
+        ("a=sum(1)", "99999999999999999999\n1\n", "! line 2: the value a has a sum of more than 20 digits"),
+    ] {
+        check(CSV, "", values, file, expected);
+    }
+    check(CSV, "", "a=1", ",".repeat(10_000), "! line 1: the row has more than 10000 columns");
+}
+
+const RECORDS: [&str; 4] = ["HMÜLLER-7 ", "D000001050", "D00000025-", "T002001025"];
+
+#[test]
+fn records_give_their_header_their_trailer_and_their_totals() {
+    let values = "a=2-10[first],b=count([1=D]),c=2-4[last]|number,d=sum(2-10[1=D])|decimals:2,e=5-10[1=T]|decimals:2,\
+                  f=count([body][10!=-])";
+    let (expected, fixed) = ("MÜLLER-7 2 2 10.25 10.25 1", FileFormat::Records { length_bytes: Some(10) });
+    check(LINES, "", values, RECORDS.map(str::trim_end).join("\r\n") + "\r\n\r\n \n", expected);
+    check(LINES, "IBM273", values, ebcdic(&RECORDS.join("\u{85}")), expected);
+    check(fixed, "IBM273", values, ebcdic(&RECORDS.concat()), expected);
+    check(fixed, "", "a=count(),b=1[last]", format!("\u{FEFF}{}\r\n", RECORDS[1..].concat()), "3 T");
+    check(fixed, "", "a=1-2", b"AB\xFF\x00\x12\x3C....", "AB");
+    check(fixed, "", "a=count()", "D000001050D00", "! record 2: the last record has only 3 bytes");
+    check(LINES, "", "a=sum(2-10)", "D000001050\nD0000", "! line 2: the value a lies beyond the end");
+    check(LINES, "", "a=2-5|decimals:2", "D1.50", "! line 1: the value a is not a number such as 0123450");
+    check(LINES, "", "a=4-5", b"M\xFCller", "! line 1: the value a is not text in UTF-8");
+}
+
+#[test]
+fn a_header_alone_leaves_the_rest_unread() {
+    let fixed = FileFormat::Records { length_bytes: Some(2) };
+    check(fixed, "", "a=2[first]", "H1D2D3x", "1");
+    check(fixed, "", "a=2[1=H]", "H1D2D3x", "! record 4");
+}
+
+#[test]
+fn decimals_are_exact() {
+    let number = |text: &str| text.parse::<Decimal>().unwrap();
+    assert!(number("1.50") == number("+001.5") && number("-2") < number("-1.99") && number("10") > number("9.999"));
+    for text in ["-0.05", "0", "99999999999999999999.999999999999999999"] {
+        assert_eq!(number(text).to_string(), text);
+    }
+    for text in ["", ".", "-", "1,5", "1e3", "--1", "1-", "1 000", "100000000000000000000", "0.0000000000000000001"] {
+        assert!(text.parse::<Decimal>().is_err(), "{text}");
+    }
+    check(CSV, "", "a=sum(1)", "9007199254740992.01\n0.01\n1\n", "9007199254740993.02");
+    check(CSV, "", "a=1|decimals:3", "-5", "-0.005");
+}
