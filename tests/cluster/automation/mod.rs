@@ -15,6 +15,7 @@
 //! | `habits` | `fetch` and `send` against mocks of difficult servers |
 //! | `fetching` | wrong passwords, unreadable files, markers, the probe |
 //! | `ftps_sites` | a site over FTPS |
+//! | `mainframes` | data sets, commands and trigger files, against an imitation of z/OS |
 //! | `site_connections` | pooled connections, and their limit for the cluster |
 //! | `outages` | a site that is paused or down |
 //! | `site_logins` | parts of secrets, proxies, client certificates |
@@ -35,6 +36,7 @@ mod ftps_sites;
 mod habits;
 mod holds;
 mod late_schedules;
+mod mainframes;
 mod object_store;
 mod on_copy;
 mod outages;

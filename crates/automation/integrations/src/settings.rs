@@ -1,7 +1,8 @@
 //! Validates service settings before they are stored, and describes them for display.
 
 use flotilla_clock::{from_ms, now_ms};
-use flotilla_model::{Integration, IntegrationName, Reference, State};
+use flotilla_config::SiteSettings;
+use flotilla_model::{Feature, Integration, IntegrationName, Reference, State};
 use flotilla_openpgp::{PgpError, PrivateKey, PublicKey};
 use flotilla_settings::{Service, SettingError};
 use flotilla_sites::SiteKind;
@@ -23,7 +24,9 @@ pub fn check_service(
     crate::availability::check_outage_settings(service, state.formats())?;
     let has_secret = secret.is_some() || former.is_some_and(|row| row.secret.is_some());
     let checked = match service {
-        Service::Site(settings) => flotilla_sites::check_site(urls, settings),
+        Service::Site(settings) => {
+            flotilla_sites::check_site(urls, settings).and(check_mainframe_release(state, settings))
+        }
         Service::Scanner(settings) => flotilla_scanner::check_scanner(urls, settings),
         Service::Mail(settings) => {
             let new_secret = secret.or((!has_secret).then_some(""));
@@ -59,6 +62,15 @@ pub fn check_service(
         }
     };
     checked.map_err(|(field, message)| SettingError::new(field, message))
+}
+
+fn check_mainframe_release(state: &State, site: &SiteSettings) -> Result<(), (&'static str, String)> {
+    match flotilla_sites::mainframe_settings(site).next() {
+        Some(field) if !state.formats().has(Feature::Mainframes) => {
+            Err((field, "this is new in 0.10; finish the upgrade first".to_owned()))
+        }
+        _ => Ok(()),
+    }
 }
 
 fn public_key(row: &Integration) -> Option<PublicKey> {

@@ -17,6 +17,7 @@
 //! | `counters` | the values of `{counter}` after a restore |
 //! | `selection` | the files of `select` and `wait-for` |
 //! | `destinations` | a `send` step with several destinations |
+//! | `site_transfers` | commands, trigger files and data set names of `send` and `fetch` |
 //! | `send_order` | the events that a `send` to a site with `in_order` waits for |
 //! | `fetching` | markers, and the folder for fetched files |
 //! | `converting` | the place of `convert` in a route |
@@ -56,6 +57,7 @@ mod schedule;
 mod selection;
 mod send_order;
 mod sharing;
+mod site_transfers;
 mod steps;
 mod test_order;
 mod test_report;
@@ -93,6 +95,7 @@ pub use schedule::{Times, repeats_files};
 pub use selection::{SELECTED_MAX, Selection, awaited, matches_any, selected};
 pub use send_order::{SendWait, wait_before_numbering, wait_before_send};
 pub use sharing::{colliding_partners, hiding_warning, replaces_across_partners, takes_all_files_of};
+pub use site_transfers::{SendPlan, TriggerFile, is_new_generation, settings_of_site};
 pub use steps::{
     Deletes, InTest, MenuEntry, MenuGroup, NextFiles, StepEffects, StepKind, StepView, settings_of_kind, step_of,
 };

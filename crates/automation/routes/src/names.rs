@@ -12,6 +12,8 @@ const SHOWN_BYTES: usize = 100;
 /// A pattern that cannot be expanded for the files of a run, or whose result cannot be used.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NamingError {
+    #[error(transparent)]
+    Setting(#[from] flotilla_settings::SettingError),
     #[error("a placeholder is not closed with }}")]
     NotClosed,
     #[error("{{{name}}} is not a placeholder; use one of: {known}")]

@@ -51,7 +51,8 @@ impl Place {
             _ if StepKind::named(step).is_preliminary => return None,
             Syntax::MailAddress => Self::Address,
             Syntax::PatternTemplate => Self::Pattern,
-            Syntax::TextTemplate => Self::Text,
+            Syntax::TextTemplate | Syntax::LineTemplate => Self::Text,
+            Syntax::CommandBefore | Syntax::CommandAfter => Self::Word,
             syntax if syntax.is_template() => Self::Path,
             _ => return names_integration().then_some(Self::Integration),
         })

@@ -43,7 +43,7 @@ pub enum FieldKind {
     Account,
     /// `format = "pem"`: text of several lines, which listings abbreviate.
     Pem,
-    /// `format = "argument"`: a list of arbitrary strings. A form has one on each line, and the command line one in each word.
+    /// `format = "argument"`, commands or lines: a list of arbitrary strings. A form has one on each line, and the command line one in each word.
     Arguments,
     /// `write_only` text. It is not trimmed, and not accepted on the command line, which other users can see.
     Secret,
@@ -108,7 +108,7 @@ impl FieldKind {
         match format_of(schema) {
             Some("account") => Self::Account,
             Some("pem") => Self::Pem,
-            Some("argument") => Self::Arguments,
+            Some("argument" | "commands-before" | "commands-after" | "line-template") => Self::Arguments,
             _ if is_write_only && is("boolean") => Self::KeepSecret(name.replacen("keep_", "has_", 1)),
             _ if is_write_only => Self::Secret,
             _ if is("boolean") => Self::Switch,

@@ -9,7 +9,7 @@ use reqwest::Url;
 use crate::connection::AGE_MAX;
 use crate::edges::destination_of_url;
 use crate::error::{Result, SiteError};
-use crate::ftps::passive_ports;
+use crate::ftps::{DataSetRoot, passive_ports};
 use crate::kinds::{SiteKind, SiteTransport};
 use crate::names::is_plain;
 use crate::pinning::parse_fingerprint;
@@ -147,6 +147,32 @@ fn check_limits(settings: &SiteSettings) -> Vec<Result<(), InvalidField>> {
     checks
 }
 
+/// The names of the settings for commands and data sets that the site uses.
+pub fn mainframe_settings(settings: &SiteSettings) -> impl Iterator<Item = &'static str> {
+    let all = [
+        ("data_sets", settings.data_sets),
+        ("before_send", !settings.before_send.is_empty()),
+        ("after_send", !settings.after_send.is_empty()),
+        ("before_fetch", !settings.before_fetch.is_empty()),
+    ];
+    all.into_iter().filter(|(_, is_set)| *is_set).map(|(field, _)| field)
+}
+
+fn check_mainframe(urls: &[String], settings: &SiteSettings) -> Vec<Result<(), InvalidField>> {
+    let mut checks = Vec::new();
+    for address in urls.iter().filter_map(|url| SiteAddress::parse(url).ok()) {
+        for field in mainframe_settings(settings) {
+            checks.push(require(address.kind.has(field), field, "only FTPS sites have this setting"));
+        }
+        if settings.data_sets && address.base.starts_with('/') {
+            checks.push(in_field("urls", DataSetRoot::new(&address.base, "").map(drop)));
+        }
+    }
+    let reads_back = settings.data_sets && settings.read_back;
+    checks.push(require(!reads_back, "read_back", "a data set cannot be compared with the file, because z/OS pads it"));
+    checks
+}
+
 /// Checks the addresses and settings of a site. An error names the field.
 pub fn check_site(urls: &[String], settings: &SiteSettings) -> Result<(), (&'static str, String)> {
     site_errors(urls, settings).into_iter().next().map_or(Ok(()), Err)
@@ -193,5 +219,6 @@ pub fn site_errors(urls: &[String], settings: &SiteSettings) -> Vec<(&'static st
         checks.push(require(value.is_none() || all_have(field), field, "only s3:// sites have this setting"));
     }
     checks.extend(check_limits(settings));
+    checks.extend(check_mainframe(urls, settings));
     checks.into_iter().filter_map(Result::err).collect()
 }

@@ -56,6 +56,9 @@ impl Session {
 
     /// Describes what the site has at the target path of a delivery whose outcome is unknown.
     pub async fn describe_target(&self, delivery: &Delivery) -> String {
+        if self.settings().data_sets {
+            return "z/OS does not show whether a data set is complete: ask the partner what has arrived".into();
+        }
         match self.look(&delivery.path).await {
             Ok(FileExistence::Absent) => "the file is not there: ask the partner whether they have collected it".into(),
             Ok(FileExistence::File(file)) if file.length < delivery.length => format!(

@@ -9,7 +9,7 @@ use crate::protocol::{FileTree, SiteLink, WriteMode};
 use crate::replacement::replace_in_steps;
 use crate::s3::MultipartUpload;
 use crate::session::FileExistence;
-use crate::{RemoteFile, Session, Source};
+use crate::{RemoteFile, Session, Source, TransferOptions};
 
 const RENAMING_ADVICE: &str = "if the site does not allow renames, set `skip_temporary_name`";
 
@@ -25,6 +25,7 @@ pub struct Delivery {
     pub length: u64,
     pub sha256: [u8; 32],
     pub replaces: bool,
+    pub options: TransferOptions,
 }
 
 /// A delivery that only needs to be made visible.
@@ -53,6 +54,7 @@ impl Session {
     /// unknown.
     pub async fn stage(&self, delivery: &Delivery, source: &dyn Source) -> Result<Staged> {
         check_path(&delivery.path)?;
+        self.check_options(&delivery.options)?;
         let mut staged =
             Staged { delivery: delivery.clone(), upload: None, proof: ComparisonDepth::Nothing, is_repeated: false };
         match self.link().await? {
@@ -64,7 +66,7 @@ impl Session {
             SiteLink::Tree(tree) => {
                 let left = self.prepare(&*tree, delivery).await?;
                 source.advanced();
-                if !self.site.config.settings.skip_temporary_name {
+                if !self.writes_in_place() {
                     staged.proof = self.write_temporary(&*tree, left, delivery, source).await?;
                 }
             }
@@ -95,7 +97,7 @@ impl Session {
     /// may still complete.
     pub async fn stage_again(&self, delivery: &Delivery, source: &dyn Source) -> Result<Staged> {
         match self.link().await? {
-            SiteLink::Tree(tree) if !self.site.config.settings.skip_temporary_name => {
+            SiteLink::Tree(tree) if !self.writes_in_place() => {
                 let path = temporary(delivery, tree.temporary_suffix());
                 let proof = self.compare_temporary(&path, delivery, source).await?;
                 Ok(Staged { delivery: delivery.clone(), upload: None, proof, is_repeated: true })
@@ -118,9 +120,10 @@ impl Session {
         staged: Staged,
         source: &dyn Source,
     ) -> Result<String, CommitError> {
-        let (delivery, settings) = (&staged.delivery, &self.site.config.settings);
+        let (delivery, settings) = (&staged.delivery, self.settings());
         match link {
             SiteLink::Bucket(bucket) => bucket.commit(delivery, staged.upload, source).await.map_err(of_atomic_act)?,
+            SiteLink::Tree(tree) if settings.data_sets => return self.store_data_set(&**tree, delivery, source).await,
             SiteLink::Tree(tree) if settings.skip_temporary_name => {
                 let mode = if delivery.replaces { WriteMode::Replace } else { WriteMode::Create };
                 self.write(&**tree, &delivery.path, mode, delivery, source).await.map_err(of_visible_write)?;
@@ -140,9 +143,33 @@ impl Session {
         }
     }
 
+    /// A data set has no size, and its records are padded, so only the server's reply shows that it is complete. Without that reply, no
+    /// later look at the site can decide.
+    async fn store_data_set(
+        &self,
+        tree: &dyn FileTree,
+        delivery: &Delivery,
+        source: &dyn Source,
+    ) -> Result<String, CommitError> {
+        let written = self.write(tree, &delivery.path, WriteMode::Replace, delivery, source).await;
+        let stored = delivery.options.report.data_set().map(|name| format!(" as {name}")).unwrap_or_default();
+        match written.map_err(of_visible_write) {
+            Ok(()) => Ok(format!("stored{stored}, as the server has confirmed")),
+            Err(CommitError::Unknown(error)) => {
+                let why = if let SiteError::Incomplete(why) = error { why } else { error.to_string() };
+                let advice = format!("ask the partner whether the file is stored{stored}, and is complete");
+                Err(CommitError::Unknown(SiteError::Incomplete(format!("{why}; {advice}"))))
+            }
+            Err(not_done) => Err(not_done),
+        }
+    }
+
     /// Determines the outcome after a crash or a lost response between a successful `stage` and the end of `commit`.
     pub async fn find_out(&self, delivery: &Delivery) -> Result<CommitOutcome> {
         check_path(&delivery.path)?;
+        if self.settings().data_sets {
+            return Ok(CommitOutcome::Unknown);
+        }
         let link = self.link().await?;
         let reads = self.reads_final_name(&link);
         let proof = async || match self.compare(&delivery.path, delivery, reads, None).await {
@@ -156,7 +183,7 @@ impl Session {
             SiteLink::Bucket(bucket) => bucket.holds(delivery).await? && proof().await? != ComparisonDepth::Nothing,
             // The size alone cannot distinguish the file from the one it was to replace, and the name alone cannot rule out a partial
             // file.
-            SiteLink::Tree(_) if self.site.config.settings.skip_temporary_name => match proof().await? {
+            SiteLink::Tree(_) if self.writes_in_place() => match proof().await? {
                 ComparisonDepth::Checksum => true,
                 ComparisonDepth::Size => !delivery.replaces,
                 ComparisonDepth::Name | ComparisonDepth::Nothing => false,

@@ -21,7 +21,7 @@ impl Session {
     }
 
     fn has_visible_uploads(&self, link: &SiteLink) -> bool {
-        matches!(link, SiteLink::Bucket(_)) || self.site.config.settings.skip_temporary_name
+        matches!(link, SiteLink::Bucket(_)) || self.writes_in_place()
     }
 
     /// Commits files in their order, and returns an outcome for each file that was tried. The files after these were not touched.
@@ -30,9 +30,7 @@ impl Session {
     pub async fn commit_in_order(&self, files: Vec<(Staged, &dyn Source)>) -> Vec<Result<String, CommitError>> {
         let replaces = files.iter().any(|(staged, _)| staged.delivery.replaces);
         let is_concurrent = match self.link().await {
-            Ok(SiteLink::Tree(tree)) if !self.site.config.settings.skip_temporary_name => {
-                tree.renames_in_order(replaces)
-            }
+            Ok(SiteLink::Tree(tree)) if !self.writes_in_place() => tree.renames_in_order(replaces),
             Ok(_) => true,
             Err(error) => return vec![Err(CommitError::NotDone(error))],
         };
@@ -73,7 +71,7 @@ impl Session {
     /// Removes the temporary file of a delivery that was definitely not committed. Returns `Vanished` if there is no such file.
     pub async fn withdraw(&self, delivery: &Delivery) -> Result<()> {
         let tree = match self.link().await? {
-            SiteLink::Tree(tree) if !self.site.config.settings.skip_temporary_name => tree,
+            SiteLink::Tree(tree) if !self.writes_in_place() => tree,
             _ => return Ok(()),
         };
         let path = temporary(delivery, tree.temporary_suffix());

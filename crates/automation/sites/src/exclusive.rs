@@ -21,6 +21,7 @@ use crate::pool::Slot;
 use crate::protocol::{FileTree, FolderEntries, Incoming, SiteLink, SiteProtocol, WriteMode};
 use crate::site::SiteContext;
 use crate::throttle::Pieces;
+use crate::transfer_options::TransferOptions;
 
 pub(crate) struct ExclusiveConnections {
     site: Arc<SiteContext>,
@@ -209,8 +210,12 @@ impl SiteProtocol for ExclusiveConnections {
     }
 
     async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming> {
+        self.open_with(file, offset, &TransferOptions::default()).await
+    }
+
+    async fn open_with(&self, file: &RemoteFile, offset: u64, options: &TransferOptions) -> Result<Incoming> {
         let connection = self.connection().await?;
-        let incoming = connection.user.open_to_end(file, offset).await?;
+        let incoming = connection.user.open_with(file, offset, options).await?;
         Ok(occupying(incoming, connection))
     }
 
@@ -228,8 +233,24 @@ impl FileTree for ExclusiveConnections {
     }
 
     async fn write(&self, path: &str, mode: WriteMode, length: u64, pieces: Pieces) -> Result<()> {
+        self.write_with(path, mode, length, pieces, &TransferOptions::default()).await
+    }
+
+    async fn write_with(
+        &self,
+        path: &str,
+        mode: WriteMode,
+        length: u64,
+        pieces: Pieces,
+        options: &TransferOptions,
+    ) -> Result<()> {
         let connection = self.connection().await?;
-        connection.user.write(path, mode, length, pieces).await
+        connection.user.write_with(path, mode, length, pieces, options).await
+    }
+
+    async fn run_commands(&self, options: &TransferOptions) -> Result<()> {
+        let connection = self.connection().await?;
+        connection.user.run_commands(options).await
     }
 
     async fn rename(&self, from: &str, to: &str, replaces: bool) -> Result<()> {

@@ -12,7 +12,7 @@ use crate::error::{Result, SiteError};
 use crate::names::{check_path, join, temporary};
 use crate::protocol::{FileTree, SiteLink, WriteMode};
 use crate::session::{FileExistence, make_folders};
-use crate::{Chunks, CommitError, Delivery, Session, Source};
+use crate::{Chunks, CommitError, Delivery, Session, Source, TransferOptions};
 
 const CONTENTS: &[u8] = b"This file tests a connection of Flotilla. It holds no data. Please ignore or delete it.\n";
 /// Longer than the timestamp resolution of SFTP and HTTP.
@@ -62,11 +62,14 @@ impl Session {
     /// Uploads a small file with this name to a folder, then examines, reads, renames, lists and deletes it. The partner may see and
     /// collect it.
     pub async fn learn_habits(&self, folder: &str, name: &str) -> Result<Habits> {
+        if self.settings().data_sets {
+            return Err(SiteError::Invalid("data sets need no probe, because no habit applies to them".into()));
+        }
         let (path, mut sha256) = (join(folder, name), [0; 32]);
         check_path(&path)?;
         sha256.copy_from_slice(digest(&SHA256, CONTENTS).as_ref());
-        let delivery =
-            Delivery { id: path.clone(), generation: 0, path, length: CONTENTS.len() as u64, sha256, replaces: false };
+        let (length, options) = (CONTENTS.len() as u64, TransferOptions::default());
+        let delivery = Delivery { id: path.clone(), generation: 0, path, length, sha256, replaces: false, options };
         let mut probing =
             QuirkProbe { session: self, delivery, habits: Habits::default(), path: None, has_read: false };
         let learned = probing.learn(folder).await;

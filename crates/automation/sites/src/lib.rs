@@ -20,6 +20,7 @@
 //! | `delivery_batch` | several deliveries at the same time, and their order |
 //! | `upload` | writing a file, and verifying it under its temporary name |
 //! | `comparison` | comparing a sent file with its original |
+//! | `transfer_options` | the commands and the type of a transfer over FTPS |
 //! | `habits` | probing a server's quirks with a test file |
 //! | `throttle` | the rate limit, progress, and the bytes of a source |
 //! | `names` | acceptable paths and temporary names |
@@ -71,13 +72,14 @@ mod session;
 mod sftp;
 mod site;
 mod throttle;
+mod transfer_options;
 mod upload;
 mod webdav;
 mod whole_file;
 mod wording;
 mod xml;
 
-pub use address::{check_site, site_errors};
+pub use address::{check_site, mainframe_settings, site_errors};
 pub use delivery::{CommitOutcome, Delivery, Staged};
 pub use edges::{destination_of_url, destinations_of_site};
 pub use error::{CommitError, SiteError};
@@ -92,4 +94,5 @@ pub use session::{RemoteFile, Session};
 pub use sftp::{fuzzing, presented_host_keys};
 pub use site::{CONNECTIONS_DEFAULT, FurtherSecrets, Site, SiteConfig};
 pub use throttle::{Chunks, Source};
+pub use transfer_options::{TransferOptions, TransferReport};
 pub use whole_file::Download;

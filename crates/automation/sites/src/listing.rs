@@ -11,6 +11,8 @@ use crate::protocol::{FolderEntries, SiteLink, check_count};
 use crate::session::FileExistence;
 use crate::{RemoteFile, Session};
 
+/// The reason for an entry whose name is its whole line.
+pub(crate) const UNREADABLE_LINE: &str = "this line of the listing has an unknown format";
 /// The length to which an invalid path is truncated.
 const SHOWN_CHARACTERS_MAX: usize = 200;
 /// The placeholder version for several files that share a name.
@@ -36,6 +38,13 @@ pub struct LeftOut {
     pub is_folder: bool,
     /// `Missing` means that the entry has disappeared in the meantime.
     pub cause: SiteError,
+}
+
+impl LeftOut {
+    /// Whether `path` ends with a whole line of the listing, which patterns of names cannot judge.
+    pub fn is_unreadable_line(&self) -> bool {
+        matches!(&self.cause, SiteError::Refused(why) if why == UNREADABLE_LINE)
+    }
 }
 
 /// The current status of a listed file.
@@ -111,7 +120,7 @@ impl Listing {
 /// Whether a new listing would show the same entry. Some servers list times without seconds.
 fn agrees(listed: &RemoteFile, now: &RemoteFile) -> bool {
     let minute_ms = now.modified_ms.map(|time_ms| time_ms - time_ms % 60_000);
-    listed.version == now.version
+    now.has_version_of(listed)
         || (listed.length == now.length
             && minute_ms.is_some()
             && listed.modified_ms == minute_ms
@@ -174,6 +183,11 @@ impl Session {
     pub(crate) async fn is_taken(&self, path: &str) -> Result<bool> {
         let (asked_at, (folder, name)) = (Instant::now(), split(path));
         let tree = match (self.look(path).await?, self.link().await?) {
+            // The question about a data set was a listing already.
+            (FileExistence::Hidden, _) if self.settings().data_sets => {
+                let why = format!("the site does not show whether {path} exists, so `send` needs `replaces`");
+                return Err(SiteError::Refused(why));
+            }
             (FileExistence::Hidden, SiteLink::Tree(tree)) => tree,
             (existence, _) => return Ok(matches!(existence, FileExistence::File(_))),
         };

@@ -12,6 +12,7 @@ use crate::error::{Result, SiteError};
 use crate::names::TEMPORARY_SUFFIXES;
 use crate::s3::S3Client;
 use crate::throttle::Pieces;
+use crate::transfer_options::{TransferOptions, commands_need_ftps};
 
 /// The maximum number of entries in a listing. A longer listing fails, since truncating it would hide files forever.
 const ENTRIES_MAX: usize = 100_000;
@@ -78,6 +79,10 @@ pub(crate) trait SiteProtocol: Send + Sync {
     async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming>;
     /// Starts reading from the offset until the server reports the end. The file's length is only a hint.
     async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming>;
+    /// Like `open_to_end`. The session has checked that the kind supports the options.
+    async fn open_with(&self, file: &RemoteFile, offset: u64, _options: &TransferOptions) -> Result<Incoming> {
+        self.open_to_end(file, offset).await
+    }
     async fn remove(&self, path: &str) -> Result<()>;
     fn is_closed(&self) -> bool {
         false
@@ -103,6 +108,21 @@ pub(crate) trait FileTree: SiteProtocol {
     async fn make_folder(&self, path: &str) -> Result<()>;
     /// Writes a file. `Refused`, `Missing`, `Exists`, `NotOpened`, `LoginRejected` and `Unreachable` mean that nothing was written.
     async fn write(&self, path: &str, mode: WriteMode, length: u64, pieces: Pieces) -> Result<()>;
+    /// Like `write`. The session has checked that the kind supports the options.
+    async fn write_with(
+        &self,
+        path: &str,
+        mode: WriteMode,
+        length: u64,
+        pieces: Pieces,
+        _options: &TransferOptions,
+    ) -> Result<()> {
+        self.write(path, mode, length, pieces).await
+    }
+    /// Only `Interrupted` leaves the outcome of a command unknown.
+    async fn run_commands(&self, _options: &TransferOptions) -> Result<()> {
+        Err(commands_need_ftps())
+    }
     /// A server that cannot rename onto a file returns `Exists` even with `replaces`.
     async fn rename(&self, from: &str, to: &str, replaces: bool) -> Result<()>;
     /// Writes a file like [`WriteMode::Replace`]. Returns `true` if the file was read back meanwhile, and the closed file is known to equal

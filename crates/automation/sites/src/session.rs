@@ -10,12 +10,13 @@ use tokio::sync::Mutex;
 use crate::address::SiteAddress;
 use crate::error::{Result, SiteError, found};
 use crate::exclusive::ExclusiveConnections;
-use crate::kinds::SiteConcurrency;
+use crate::kinds::{SiteConcurrency, SiteKind};
 use crate::listing::ListedNames;
 use crate::names::check_path;
 use crate::pool::{ConnectionPool, Slot};
 use crate::protocol::{FileTree, SiteLink};
 use crate::site::{CONNECTIONS_DEFAULT, SiteContext};
+use crate::transfer_options::TransferOptions;
 use crate::upload::KnownFolders;
 
 /// The default of `files_in_flight`, unless the site's kind has its own.
@@ -32,6 +33,15 @@ pub struct RemoteFile {
     pub modified_ms: Option<u64>,
     /// A string that changes when the file does, as far as the server reveals changes.
     pub version: String,
+}
+
+impl RemoteFile {
+    /// The version of a data set that z/OS has moved to its archive. Nothing can write it there, and reading it brings it back.
+    pub(crate) const MIGRATED: &str = "migrated";
+
+    pub(crate) fn has_version_of(&self, earlier: &Self) -> bool {
+        self.version == earlier.version || earlier.version == Self::MIGRATED
+    }
 }
 
 /// Whether a file exists, according to the server.
@@ -60,6 +70,7 @@ pub struct Session {
     pub(crate) folders: Arc<KnownFolders>,
     /// Files in flight take turns to list their folder again, because each listing may be large.
     pub(crate) relisting: Arc<Mutex<Option<ListedNames>>>,
+    pub(crate) download_options: Arc<TransferOptions>,
 }
 
 #[derive(Clone)]
@@ -93,7 +104,23 @@ impl Session {
             has_seen_a_file: Arc::default(),
             folders: Arc::default(),
             relisting: Arc::default(),
+            download_options: Arc::default(),
         }
+    }
+
+    /// Applies the options to each download of this session.
+    pub fn downloading_with(self, options: TransferOptions) -> Result<Self> {
+        self.check_options(&options)?;
+        Ok(Self { download_options: Arc::new(options), ..self })
+    }
+
+    pub(crate) fn kind(&self) -> &'static SiteKind {
+        self.address.kind
+    }
+
+    /// Whether files are written under their final name. A generation gets its number when it is created, so data sets always are.
+    pub(crate) fn writes_in_place(&self) -> bool {
+        self.settings().skip_temporary_name || self.settings().data_sets
     }
 
     /// Whether the session began with the login of an earlier step.

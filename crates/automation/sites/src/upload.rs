@@ -47,7 +47,7 @@ impl Session {
     /// The temporary file of an earlier attempt, if it can be used. Only the checksum can show that it has the right bytes.
     pub(crate) async fn left_over(&self, tree: &dyn FileTree, delivery: &Delivery) -> Result<Option<RemoteFile>> {
         let (settings, own) = (&self.site.config.settings, delivery.generation);
-        if settings.skip_temporary_name || (settings.skip_checksum && own == 0) {
+        if self.writes_in_place() || (settings.skip_checksum && own == 0) {
             return Ok(None);
         }
         // Generation 0 is repeated until an upgrade is finished. Every later one is used once.
@@ -110,7 +110,7 @@ impl Session {
         let advice = "if the site refuses the temporary name, set `skip_temporary_name`";
         // A comparison may have re-established the connection.
         let SiteLink::Tree(tree) = self.link().await? else { return Err(SiteError::Missing(path)) };
-        match self.upload(&*tree, &path, self.upload_mode(), delivery, source).await {
+        match self.upload(&*tree, &path, self.upload_mode(delivery), delivery, source).await {
             Ok(true) => Ok(ComparisonDepth::Checksum),
             Ok(false) | Err(SiteError::NotClosed(_)) => self.compare_temporary(&path, delivery, source).await,
             Err(error) => Err(error.advising(advice)),
@@ -187,9 +187,12 @@ impl Session {
 
     /// Reading beside the upload needs true sizes and times, and random access. Under a rate limit it gains nothing. It sets
     /// the file's time back, which would reverse the order for a partner that takes the oldest file first.
-    fn upload_mode(&self) -> UploadMode {
+    fn upload_mode(&self, delivery: &Delivery) -> UploadMode {
         let settings = &self.site.config.settings;
-        let is_unusual = settings.skip_size || settings.ignore_times || settings.ordered_reads;
+        let is_unusual = settings.skip_size
+            || settings.ignore_times
+            || settings.ordered_reads
+            || !delivery.options.commands.is_empty();
         if settings.skip_checksum || is_unusual || settings.in_order || settings.max_rate.is_some() {
             UploadMode::Plain(WriteMode::Replace)
         } else {
@@ -225,7 +228,9 @@ impl Session {
             let (pieces, signal) = signalling(self.site.pacer.pace(pieces));
             let writing = async {
                 match mode {
-                    UploadMode::Plain(mode) => tree.write(path, mode, delivery.length, pieces).await.map(|()| false),
+                    UploadMode::Plain(mode) => {
+                        tree.write_with(path, mode, delivery.length, pieces, &delivery.options).await.map(|()| false)
+                    }
                     UploadMode::Verifying => tree.write_and_verify(path, delivery.length, pieces).await,
                 }
             };

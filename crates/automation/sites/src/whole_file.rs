@@ -142,7 +142,8 @@ impl WholeReader {
         if !matches!(self.session.presence(&self.file).await?, Presence::Unchanged(_)) {
             return Ok(false);
         }
-        let mut rest = self.session.link().await?.protocol().open_to_end(&self.file, self.offset).await?.pieces;
+        let (link, options) = (self.session.link().await?, &self.session.download_options);
+        let mut rest = link.protocol().open_with(&self.file, self.offset, options).await?.pieces;
         while let Some(piece) = rest.try_next().await? {
             if !piece.is_empty() {
                 return Ok(true);
@@ -213,7 +214,8 @@ impl WholeReader {
 
     async fn open(&mut self) -> Result<Incoming> {
         let (session, path) = (&self.session, &self.file.path);
-        let opened = session.link().await?.protocol().open_to_end(&self.file, self.offset).await;
+        let opened =
+            session.link().await?.protocol().open_with(&self.file, self.offset, &session.download_options).await;
         let is_missing = matches!(opened, Err(SiteError::Missing(_)));
         // A gateway whose back end is away may report any file as missing.
         if is_missing && matches!(session.glance(path).await, Ok(FileExistence::File(_))) {
@@ -240,7 +242,7 @@ impl WholeReader {
         if self.is_seen
             && is_suspect
             && let Ok(FileExistence::File(now)) = self.session.look(&self.file.path).await
-            && now.version != self.file.version
+            && !now.has_version_of(&self.file)
         {
             return Err(SiteError::Changed(self.file.path.clone()));
         }

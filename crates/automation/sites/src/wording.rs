@@ -93,6 +93,7 @@ const DENIED: &[&str] = &[
 ];
 const IN_USE: &[&str] = &[
     "another process",
+    "another job",
     "being used",
     " in use",
     "is locked",

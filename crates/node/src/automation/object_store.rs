@@ -18,7 +18,7 @@ use flotilla_integrations::Services;
 use flotilla_model::{
     BlobId, ChangeObject, Command, Entry, FileRecord, Integration, IntegrationName, ObjectChange, State, recovery,
 };
-use flotilla_sites::{CommitError, Delivery, Session};
+use flotilla_sites::{CommitError, Delivery, Session, TransferOptions};
 use futures::TryStreamExt;
 use ring::digest;
 
@@ -266,7 +266,8 @@ impl Automation {
             (Task::Copy, Some(row)) => {
                 let source = ContentReader::as_stored(&self.files, &self.log, blob);
                 let (id, length, sha256) = (blob.to_string(), row.length, row.sha256.0);
-                let delivery = Delivery { path, id, generation: 0, length, sha256, replaces: true };
+                let options = TransferOptions::default();
+                let delivery = Delivery { path, id, generation: 0, length, sha256, replaces: true, options };
                 let committed = session.commit(session.stage(&delivery, &source).await?, &source).await;
                 committed.map_err(|(CommitError::NotDone(error) | CommitError::Unknown(error))| error)?;
                 ObjectChange::Copied { site: IntegrationName::parse(site)? }

@@ -18,7 +18,7 @@ use super::{Operation, SharedState};
 const BLOCK_BYTES: u64 = 32 * 1024;
 
 /// The server's side of TLS, and the fingerprint of its certificate.
-static TLS: LazyLock<(TlsAcceptor, String)> = LazyLock::new(|| {
+pub(super) static TLS: LazyLock<(TlsAcceptor, String)> = LazyLock::new(|| {
     let identity = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("the name is valid");
     let (certificate, key) = (identity.cert.der().clone(), identity.signing_key.serialize_der());
     let fingerprint = digest(&SHA256, &certificate).as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
@@ -36,12 +36,12 @@ pub(super) async fn serve(stream: TcpStream, state: SharedState) {
     let _ = converse(stream, state).await;
 }
 
-async fn reply(stream: &mut (impl AsyncWrite + Unpin), text: &str) -> Option<()> {
+pub(super) async fn reply(stream: &mut (impl AsyncWrite + Unpin), text: &str) -> Option<()> {
     stream.write_all(format!("{text}\r\n").as_bytes()).await.ok()?;
     stream.flush().await.ok()
 }
 
-async fn read_command(stream: &mut (impl AsyncBufReadExt + Unpin)) -> Option<(String, Vec<u8>)> {
+pub(super) async fn read_command(stream: &mut (impl AsyncBufReadExt + Unpin)) -> Option<(String, Vec<u8>)> {
     let mut line = Vec::new();
     stream.read_until(b'\n', &mut line).await.ok()?;
     let mut words = line.strip_suffix(b"\r\n")?.splitn(2, |byte| *byte == b' ');

@@ -11,6 +11,7 @@
 //! | `hold` | holding one request or its answer |
 //! | `http` | the subset of HTTP/1.1 that `webdav` and `s3` need |
 //! | `webdav`, `s3` | the requests of these protocols |
+//! | `zos`, `zos_catalog` | the FTP server of z/OS, and its data sets |
 
 mod ftp_commands;
 mod ftps;
@@ -23,6 +24,8 @@ mod sftp_packets;
 mod ssh;
 mod state;
 mod webdav;
+mod zos;
+mod zos_catalog;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
@@ -36,6 +39,8 @@ pub use self::habit::{Distortion, Fault, FaultAnswer, Habit, Operation};
 pub use self::hold::HeldPart;
 pub use self::state::Ledger;
 use self::state::{Entry, ServerState};
+pub use self::zos::{ZosFault, ZosServer};
+pub use self::zos_catalog::{DataSet, DataSetKind};
 
 type SharedState = Arc<Mutex<ServerState>>;
 

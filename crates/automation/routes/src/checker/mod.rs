@@ -30,6 +30,7 @@ pub use syntax::{EXPECTATION, Syntax};
 use crate::PublishStep;
 use crate::names::abridged;
 use crate::receivers::with_example_receiver;
+use crate::site_transfers::{check_commands_of_site, is_quoted};
 use crate::steps::Declaration;
 
 /// Why a text cannot work.
@@ -73,6 +74,10 @@ fn texts_in<'a>(subject: &str, settings: &'a Value) -> Vec<(&'a str, &'a str)> {
 fn as_used(subject: &str, (field, syntax): (&str, Syntax), text: &str) -> String {
     match (subject, field) {
         (Integration::AS2_PARTNER, _) => composed(text),
+        // `check_references` refuses the quotes unless the site has data sets.
+        ("send" | "fetch", "name" | "folder" | "trigger" | "move_to") if is_quoted(text) => {
+            text[1..text.len() - 1].to_owned()
+        }
         ("publish", "folder" | "name") if syntax.is_template() => {
             with_example_receiver(text).unwrap_or_else(|_| text.to_owned())
         }
@@ -147,6 +152,9 @@ impl<'a> Checker<'a> {
             }
         };
         let mut errors: Vec<_> = texts_in(subject, settings).into_iter().filter_map(error).collect();
+        if subject == Integration::SITE && errors.is_empty() {
+            errors.extend(check_commands_of_site(settings).err());
+        }
         if subject == "when" && errors.is_empty() {
             let stored: Vec<_> = former.iter().flat_map(|old| conditions::unmeetable(self.state, old)).collect();
             errors.extend(

@@ -5,6 +5,7 @@ use flotilla_settings::{check_rule_folder, composed};
 
 use super::templates::{Template, placeholder_in};
 use super::{Problem, Syntax, foreign};
+use crate::site_transfers::{CommandTime, problem_of_command};
 
 pub(super) const ALTERNATIVES: &str =
     "has alternatives in braces, which are not supported: give each pattern separately, such as *.csv and *.xml";
@@ -206,7 +207,14 @@ impl Syntax {
             Self::PatternTemplate => {
                 pattern(&written, self).or_else(|| expanded.contains('/').then(|| FOLDER_IN_PATTERN.to_owned()))
             }
-            Self::TextTemplate => mail_text(&written),
+            Self::TextTemplate | Self::LineTemplate => mail_text(&written),
+            Self::CommandBefore | Self::CommandAfter => {
+                let time = if self == Self::CommandBefore { CommandTime::Before } else { CommandTime::After };
+                if let Some(problem) = problem_of_command(text, time) {
+                    return Some(Problem::fatal(problem));
+                }
+                mail_text(&written)
+            }
             _ => path(&written, self),
         };
         // Only the start of a pattern is certain to be the same for every file.

@@ -40,11 +40,16 @@ pub enum Syntax {
     FolderTemplate,
     /// Like `FolderTemplate`, on another system.
     SiteFolderTemplate,
+    /// One line of a trigger file.
+    LineTemplate,
+    /// A command to an FTPS site before a transfer.
+    CommandBefore,
+    CommandAfter,
     TextTemplate,
 }
 
 /// The values of `#[schema(format = "…")]`.
-const FORMATS: [(&str, Syntax); 16] = [
+const FORMATS: [(&str, Syntax); 19] = [
     ("remark", Syntax::Remark),
     ("account", Syntax::Plain),
     ("pem", Syntax::Parsed),
@@ -60,6 +65,9 @@ const FORMATS: [(&str, Syntax); 16] = [
     ("name-template", Syntax::NameTemplate),
     ("folder-template", Syntax::FolderTemplate),
     ("site-folder-template", Syntax::SiteFolderTemplate),
+    ("line-template", Syntax::LineTemplate),
+    ("commands-before", Syntax::CommandBefore),
+    ("commands-after", Syntax::CommandAfter),
     ("text-template", Syntax::TextTemplate),
 ];
 
@@ -91,7 +99,14 @@ impl Syntax {
         use Syntax as S;
         matches!(
             self,
-            S::PatternTemplate | S::NameTemplate | S::FolderTemplate | S::SiteFolderTemplate | S::TextTemplate
+            S::PatternTemplate
+                | S::NameTemplate
+                | S::FolderTemplate
+                | S::SiteFolderTemplate
+                | S::LineTemplate
+                | S::CommandBefore
+                | S::CommandAfter
+                | S::TextTemplate
         )
     }
 }

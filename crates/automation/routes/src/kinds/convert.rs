@@ -54,6 +54,17 @@ pub enum LineEndings {
     Nl,
 }
 
+impl From<LineEndings> for LineEnding {
+    fn from(endings: LineEndings) -> Self {
+        match endings {
+            LineEndings::Lf => Self::Lf,
+            LineEndings::Crlf => Self::CrLf,
+            LineEndings::Cr => Self::Cr,
+            LineEndings::Nl => Self::Nl,
+        }
+    }
+}
+
 impl ConvertStep {
     pub(super) const KIND: StepKind = StepKind {
         effects: StepEffects {
@@ -142,12 +153,7 @@ pub fn conversion_of(step: &ConvertStep) -> Result<Conversion, SettingError> {
     let conversion = Conversion {
         from: charset("from", &step.from)?,
         to: charset("to", &step.to)?,
-        line_endings: step.line_endings.map(|endings| match endings {
-            LineEndings::Lf => LineEnding::Lf,
-            LineEndings::Crlf => LineEnding::CrLf,
-            LineEndings::Cr => LineEnding::Cr,
-            LineEndings::Nl => LineEnding::Nl,
-        }),
+        line_endings: step.line_endings.map(LineEnding::from),
         from_record_length: step.from_record_length,
         to_record_length: step.to_record_length,
         trims_padding: step.trims_padding,

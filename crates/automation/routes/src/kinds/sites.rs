@@ -1,14 +1,18 @@
 //! The steps that use a site: `send` and `fetch`.
 
 use flotilla_config::TimeSpan;
-use flotilla_model::State;
+use flotilla_model::{Release, State};
 use flotilla_settings::SettingError;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::plan::{Planned, Rehearsal};
+use crate::site_transfers::{check_commands, check_extras_release};
 use crate::steps::{Declaration, StepTarget, refuse_if};
-use crate::{MenuGroup, Naming, NamingError, NextFiles, StepEffects, StepKind, is_as2_partner};
+use crate::{
+    LineEndings, MenuGroup, Naming, NamingError, NextFiles, SendPlan, StepEffects, StepKind, is_as2_partner,
+    settings_of_site,
+};
 
 /// Limited because the wait blocks a worker.
 const STABLE_MS_MAX: u64 = 600_000;
@@ -37,6 +41,40 @@ pub struct SendStep {
     pub name: Option<String>,
     /// Replace a file of the same name. Otherwise the step fails.
     pub replaces: bool,
+    /// FTPS: commands to send before each upload, such as `SITE RECFM=FB LRECL=80`. Supports placeholders.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(format = "commands-before")]
+    pub before: Vec<String>,
+    /// FTPS: commands to send for each file that has arrived. Supports placeholders; `{name}` is the name at the site.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(format = "commands-after")]
+    pub after: Vec<String>,
+    /// Data sets: the server converts the file's lines to its records and its character set.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub as_text: bool,
+    /// Name of a trigger file that is sent once all files have arrived, such as `{name}.ok` or `READY`. Supports placeholders; `{name}`
+    /// is the name at the site.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(format = "name-template")]
+    pub trigger: Option<String>,
+    /// Lines of the trigger file. Supports placeholders. Default: an empty file.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(format = "line-template")]
+    pub trigger_lines: Vec<String>,
+    /// Character set of the trigger file, such as `IBM1141`. Default: UTF-8.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub trigger_charset: Option<String>,
+    /// Line endings of the trigger file. Default: lf.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(inline)]
+    pub trigger_line_endings: Option<LineEndings>,
+    /// Write each line of the trigger file as a record of this many bytes, padded with spaces.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub trigger_record_length: Option<u32>,
+    /// FTPS: commands to send before each trigger file, in place of `before`. Supports placeholders.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(format = "commands-before")]
+    pub before_trigger: Vec<String>,
 }
 
 impl SendStep {
@@ -45,14 +83,25 @@ impl SendStep {
         can_end_in_doubt: true,
         menu: MenuGroup::Deliver.entry(1, "Send to a site"),
         verb: "Send",
-        sentence: " to [site:{}|…][sites: and {}][accounts:, and to the accounts {}][folder:, folder {}][folders:, with the folders {}][name:, as {}]",
+        sentence: " to [site:{}|…][sites: and {}][accounts:, and to the accounts {}][folder:, folder {}][folders:, with the folders {}][name:, as {}][trigger:, and then the trigger file {}]",
         usual_settings: &["site", "sites", "folder"],
         ..StepKind::USUAL
     };
 }
 
 impl Declaration for SendStep {
+    fn check(&self) -> Result<(), SettingError> {
+        self.check_extras()
+    }
+
+    fn check_release(&self, formats: Release) -> Result<(), SettingError> {
+        check_extras_release(self.first_extra(), formats)
+    }
+
     fn check_references(&self, state: &State) -> Option<Result<(), SettingError>> {
+        if let Err(error) = self.check_extras_at(state) {
+            return Some(Err(error));
+        }
         if self.has_several_destinations() {
             return Some(self.check_references_of_destinations(state));
         }
@@ -81,7 +130,11 @@ impl Declaration for SendStep {
         }
         Ok(run.on_results(match is_as2_partner(run.state, &self.site) {
             true => format!("sends {{files}} to {} over AS2", self.site),
-            false => format!("delivers {{files}} to {}", self.site),
+            false => {
+                let site = settings_of_site(run.state, &self.site).unwrap_or_default();
+                let plan = SendPlan::new(self, &site, &run.values, &run.paths)?;
+                format!("delivers {{files}} to {}{}", self.site, plan.in_words())
+            }
         }))
     }
 }
@@ -117,6 +170,13 @@ pub struct FetchStep {
     pub marker: Option<String>,
     /// Fail if there is no new file.
     pub required: bool,
+    /// FTPS: commands to send before each download, such as `SITE RDW`. Supports placeholders.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(format = "commands-before")]
+    pub before: Vec<String>,
+    /// Data sets: the server converts its records to lines of ASCII that end with CRLF.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub as_text: bool,
 }
 
 impl FetchStep {
@@ -135,7 +195,16 @@ impl Declaration for FetchStep {
     fn check(&self) -> Result<(), SettingError> {
         let is_too_long = self.stable_for.as_ref().is_some_and(|time| time.milliseconds() > STABLE_MS_MAX);
         refuse_if(is_too_long, "stable_for", "the maximum is 10m")?;
+        check_commands("before", &self.before)?;
         crate::fetching::check_fetch(self)
+    }
+
+    fn check_release(&self, formats: Release) -> Result<(), SettingError> {
+        check_extras_release(self.first_extra(), formats)
+    }
+
+    fn check_references(&self, state: &State) -> Option<Result<(), SettingError>> {
+        self.check_extras_at(state).err().map(Err)
     }
 
     fn naming(&self, _: usize) -> Option<Naming<'_>> {
@@ -144,6 +213,9 @@ impl Declaration for FetchStep {
 
     fn dry_run(&self, run: &Rehearsal<'_>) -> Result<Planned, NamingError> {
         let folder = run.values.folder(self.into.as_deref().unwrap_or_default(), 0)?;
-        Ok(Planned::new(format!("fetches new files from {} into /{folder}", self.site)))
+        let commands = self.commands(&settings_of_site(run.state, &self.site).unwrap_or_default(), &run.values)?;
+        let before =
+            if commands.is_empty() { String::new() } else { format!(", each after the commands {commands:?}") };
+        Ok(Planned::new(format!("fetches new files from {} into /{folder}{before}", self.site)))
     }
 }

@@ -13,6 +13,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
 use zeroize::Zeroizing;
 
+use super::data_set_names::DataSetRoot;
 use super::dialling::DataRoute;
 use super::reply::{FtpCommandLine, ReplyAssembler, SiteReply};
 use super::tls::{CLOSED, LoginTls, closed, explain};
@@ -45,6 +46,8 @@ pub(super) struct FtpControl {
     pub dialect: ServerDialect,
     /// An absolute path, so that no name can be taken for an option or a home folder.
     pub base: String,
+    /// Takes the place of `base` on a site with `data_sets`.
+    pub root: DataSetRoot,
     /// The current operation may continue, but the next one needs a new login.
     pub is_retired: bool,
     assembler: ReplyAssembler,
@@ -78,6 +81,7 @@ impl FtpControl {
             route,
             dialect: ServerDialect::default(),
             base: String::new(),
+            root: DataSetRoot::default(),
             is_retired: false,
             assembler: ReplyAssembler::default(),
             outstanding_replies: 0,

@@ -57,8 +57,8 @@ pub(super) struct SiteDataConnection {
     stream: Option<DataStream>,
     /// `None` while bytes flow.
     pub end: Option<DataEnd>,
-    /// A final reply that came instead of a preliminary one.
-    early_reply: Option<SiteReply>,
+    /// The preliminary reply, or a final one that came instead.
+    pub first_reply: SiteReply,
     is_resumed: bool,
     timeout: Duration,
     buffer: BytesMut,
@@ -97,7 +97,7 @@ impl FtpControl {
         Ok(Ok(SiteDataConnection {
             stream,
             end,
-            early_reply: Some(reply).filter(SiteReply::is_positive),
+            first_reply: reply,
             is_resumed: kind == Some(HandshakeKind::Resumed),
             timeout: self.site.timeout,
             buffer: BytesMut::new(),
@@ -136,9 +136,9 @@ impl FtpControl {
     pub(super) async fn end_transfer(&mut self, data: &mut SiteDataConnection) -> Result<SiteReply> {
         let is_broken = matches!(data.end, Some(DataEnd::Broken(_)));
         let limit = if is_broken { COURTESY_WAIT } else { self.site.timeout };
-        let reply = match data.early_reply.take() {
-            Some(reply) => Ok(reply),
-            None => within(limit, self.final_reply()).await.and_then(|reply| reply),
+        let reply = match data.first_reply.is_positive() {
+            true => Ok(data.first_reply.clone()),
+            false => within(limit, self.final_reply()).await.and_then(|reply| reply),
         };
         if let Some(mut stream) = data.stream.take() {
             let _ = discard(&mut stream).now_or_never();

@@ -9,6 +9,7 @@ use super::listing_lines::{LineKind, ListingFormat, ListingLine, ListingParser};
 use super::reply::{FtpCommandLine, SiteReply, can_be_sent};
 use crate::RemoteFile;
 use crate::error::{Result, SiteError};
+use crate::listing::UNREADABLE_LINE;
 use crate::names::{PATH_BYTES_MAX, is_plain, join};
 use crate::protocol::FolderEntries;
 use crate::wording::PathRefusal;
@@ -29,6 +30,9 @@ fn without_paths(mut lines: Vec<ListingLine>, folder: &str) -> Vec<ListingLine> 
 
 impl FtpControl {
     pub(super) async fn read_folder(&mut self, folder: &str) -> Result<FolderEntries> {
+        if self.has_data_sets() {
+            return self.read_data_sets(folder).await;
+        }
         let mut lines = self.listed(folder).await?;
         self.add_times(folder, &mut lines).await?;
         let mut entries = FolderEntries::default();
@@ -36,7 +40,7 @@ impl FtpControl {
             let is_folder = line.kind == LineKind::Folder;
             let why = match line.kind {
                 LineKind::OwnFolder => continue,
-                LineKind::Unreadable => "this line of the listing has an unknown format",
+                LineKind::Unreadable => UNREADABLE_LINE,
                 LineKind::Special => "it is not a regular file",
                 _ if is_plain(&line.name) && !can_be_sent(&line.name) => {
                     "the name contains the byte 255, which FTP cannot carry; ask the partner to rename it"
@@ -192,7 +196,7 @@ impl FtpControl {
     }
 
     /// The inner error is the server's refusal.
-    async fn read_listing(
+    pub(super) async fn read_listing(
         &mut self,
         command: FtpCommandLine,
         format: ListingFormat,

@@ -30,12 +30,18 @@ pub(super) enum PathAnswer {
 
 impl FtpControl {
     pub(super) async fn stat(&mut self, path: &str) -> Result<Option<RemoteFile>> {
+        if self.has_data_sets() {
+            return self.stat_data_set(path).await;
+        }
         let answer = self.examine(path).await?;
         self.check_with_listing(path, answer).await
     }
 
     /// Like [`Self::stat`], but believes a server that vaguely refuses both `SIZE` and `MDTM`, as vsftpd does for every missing file.
     pub(super) async fn glance(&mut self, path: &str) -> Result<Option<RemoteFile>> {
+        if self.has_data_sets() {
+            return self.stat_data_set(path).await;
+        }
         match self.examine(path).await? {
             PathAnswer::Vague(_) if !self.dialect.lacks_mdtm => Ok(None),
             answer => self.check_with_listing(path, answer).await,
@@ -129,11 +135,10 @@ impl FtpControl {
     }
 
     /// The error for a refused command on an existing file. vsftpd, for one, does not say whether the file is missing.
-    pub(super) async fn explain_refusal(&mut self, reply: &SiteReply, path: &str) -> SiteError {
-        let full = self.full(path);
-        if reply.is_vague(&full) && matches!(self.stat(path).await, Ok(None)) {
-            return SiteError::Missing(crate::readable(&full));
+    pub(super) async fn explain_refusal(&mut self, reply: &SiteReply, path: &str, full: &str) -> SiteError {
+        if reply.is_vague(full) && matches!(self.stat(path).await, Ok(None)) {
+            return SiteError::Missing(crate::readable(full));
         }
-        reply.error(&full)
+        reply.error(full)
     }
 }

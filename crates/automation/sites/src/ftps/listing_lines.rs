@@ -23,6 +23,8 @@ pub(super) enum ListingFormat {
     Columns,
     /// The output of `NLST`.
     Names,
+    /// Each line is kept whole, as a name.
+    Lines,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -100,7 +102,7 @@ impl ListingParser {
             }
             Some(first) if self.entries.iter().all(|entry| entry.kind == LineKind::Unreadable) => {
                 Err(SiteError::Refused(format!(
-                    "the listing has an unknown format: {:?}; ask the partner for MLSD, or for the style of Unix or Windows",
+                    "the listing has an unknown format: {:?}; ask the partner for MLSD, or for the style of Unix or Windows. For z/OS, set `data_sets`",
                     printable(&first.name)
                 )))
             }
@@ -114,13 +116,14 @@ impl ListingParser {
         let mut line = std::mem::take(&mut self.line);
         line.pop_if(|byte| *byte == b'\n');
         line.pop_if(|byte| *byte == b'\r');
-        if line.trim_ascii().is_empty() || line.to_ascii_lowercase().starts_with(b"total ") {
+        let is_total = self.format != ListingFormat::Lines && line.to_ascii_lowercase().starts_with(b"total ");
+        if line.trim_ascii().is_empty() || is_total {
             return Ok(());
         }
         let entry = match self.format {
             ListingFormat::Facts => parse_facts(&line),
             ListingFormat::Columns => parse_unix(&line).or_else(|| parse_windows(&line)),
-            ListingFormat::Names => Some(ListingLine::new(&line, LineKind::Untyped, None)),
+            ListingFormat::Names | ListingFormat::Lines => Some(ListingLine::new(&line, LineKind::Untyped, None)),
         };
         let entry = entry.filter(|entry| !entry.name.is_empty());
         self.entries.push(entry.unwrap_or_else(|| ListingLine::new(&line, LineKind::Unreadable, None)));

@@ -200,6 +200,9 @@ async fn prepare(control: &mut FtpControl, address: &SiteAddress) -> Result<()> 
         control.ask("OPTS UTF8 ON").await?;
     }
     required(control.ask("TYPE I").await?, "binary transfers")?;
+    if control.has_data_sets() {
+        return control.find_root(&address.base).await;
+    }
     if address.base.starts_with('/') {
         control.base.clone_from(&address.base);
         return Ok(());
@@ -207,7 +210,7 @@ async fn prepare(control: &mut FtpControl, address: &SiteAddress) -> Result<()> 
     let reply = control.ask("PWD").await?;
     let Some(home) = reply.quoted_path().filter(|home| reply.is_positive() && home.starts_with('/')) else {
         return Err(SiteError::Refused(format!(
-            "the server does not report the home folder as a path ({reply}); write the folder's full path in the address"
+            "the server does not report the home folder as a path ({reply}); write the folder's full path in the address, or set `data_sets` for the data sets of z/OS"
         )));
     };
     control.base = join(&home, &address.base);

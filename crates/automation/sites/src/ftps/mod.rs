@@ -13,10 +13,16 @@
 //! | `entries` | listing folders |
 //! | `padding` | listed names with blanks in front |
 //! | `listing_lines` | the formats of listings |
+//! | `commands` | the commands of a site or a step |
+//! | `data_sets`, `data_set_names`, `data_set_lines` | z/OS: operations, names and listings |
 //! | `fuzzing` | entry points for the fuzz targets |
 
+mod commands;
 mod control;
 mod data;
+mod data_set_lines;
+mod data_set_names;
+mod data_sets;
 mod dialling;
 mod entries;
 mod examining;
@@ -39,6 +45,7 @@ use rustls::ProtocolVersion;
 use tokio::sync::Mutex;
 
 use self::control::FtpControl;
+pub(crate) use self::data_set_names::DataSetRoot;
 pub(crate) use self::dialling::passive_ports;
 use crate::RemoteFile;
 use crate::address::SiteAddress;
@@ -47,6 +54,7 @@ use crate::protocol::{FileTree, FolderEntries, Incoming, SiteProtocol, WriteMode
 use crate::retry_delay::Repeats;
 use crate::site::SiteContext;
 use crate::throttle::Pieces;
+use crate::transfer_options::TransferOptions;
 use crate::wording::PathRefusal;
 
 /// The facts that earlier logins of this node have learned about a site, until its settings change.
@@ -77,13 +85,7 @@ impl FtpsSiteClient {
 impl SiteProtocol for FtpsSiteClient {
     async fn probe(&self) -> Result<String> {
         let mut control = self.control.lock().await;
-        let base = control.full("");
-        let reply = control.ask_with("CWD", &base).await?;
-        let folder = match reply.refusal(&base) {
-            _ if reply.is_positive() => "the folder exists",
-            PathRefusal::Denied => "the server does not report whether the folder exists",
-            _ => return Err(reply.error(&base).advising("check that the folder exists")),
-        };
+        let folder = control.describe_base().await?;
         drop(control.connect_passively().await?);
         control.skip_stray_reply().await?;
         let tls = control.stream.get_ref().1;
@@ -113,8 +115,12 @@ impl SiteProtocol for FtpsSiteClient {
     }
 
     async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming> {
+        self.open_with(file, offset, &TransferOptions::default()).await
+    }
+
+    async fn open_with(&self, file: &RemoteFile, offset: u64, options: &TransferOptions) -> Result<Incoming> {
         let control = Arc::clone(&self.control).lock_owned().await;
-        Ok(Incoming::new(transfers::download(control, file, offset).await?, None))
+        Ok(Incoming::new(transfers::download(control, file, offset, options).await?, None))
     }
 
     async fn remove(&self, path: &str) -> Result<()> {
@@ -146,12 +152,31 @@ impl FileTree for FtpsSiteClient {
     /// No code means "already exists". If the folder is missing after a refusal, the upload will fail.
     async fn make_folder(&self, path: &str) -> Result<()> {
         let mut control = self.control.lock().await;
+        // A prefix needs no creation, and `MKD` would create a library.
+        if control.has_data_sets() {
+            return Ok(());
+        }
         let full = control.full(path);
         control.ask_with("MKD", &full).await.map(drop)
     }
 
-    async fn write(&self, path: &str, mode: WriteMode, _: u64, pieces: Pieces) -> Result<()> {
-        self.control.lock().await.upload(path, mode, pieces).await
+    async fn write(&self, path: &str, mode: WriteMode, length: u64, pieces: Pieces) -> Result<()> {
+        self.write_with(path, mode, length, pieces, &TransferOptions::default()).await
+    }
+
+    async fn write_with(
+        &self,
+        path: &str,
+        mode: WriteMode,
+        _: u64,
+        pieces: Pieces,
+        options: &TransferOptions,
+    ) -> Result<()> {
+        self.control.lock().await.upload(path, mode, pieces, options).await
+    }
+
+    async fn run_commands(&self, options: &TransferOptions) -> Result<()> {
+        self.control.lock().await.send_commands(options).await
     }
 
     async fn rename(&self, from: &str, to: &str, _: bool) -> Result<()> {
@@ -166,14 +191,27 @@ impl FileTree for FtpsSiteClient {
 }
 
 impl FtpControl {
+    async fn describe_base(&mut self) -> Result<String> {
+        if self.has_data_sets() {
+            return Ok(self.describe_root());
+        }
+        let base = self.full("");
+        let reply = self.ask_with("CWD", &base).await?;
+        match reply.refusal(&base) {
+            _ if reply.is_positive() => Ok("the folder exists".into()),
+            PathRefusal::Denied => Ok("the server does not report whether the folder exists".into()),
+            _ => Err(reply.error(&base).advising("check that the folder exists")),
+        }
+    }
+
     async fn remove(&mut self, path: &str) -> Result<()> {
-        let (full, mut repeats) = (self.full(path), Repeats::default());
+        let (full, mut repeats) = (self.locate(path).await?, Repeats::default());
         loop {
             let reply = self.ask_with("DELE", &full).await?;
             if reply.is_positive() {
                 return Ok(());
             }
-            let error = self.explain_refusal(&reply, path).await;
+            let error = self.explain_refusal(&reply, path, &full).await;
             if !(error.is_in_use() && repeats.pause(Duration::ZERO).await) {
                 return Err(error);
             }
@@ -181,10 +219,13 @@ impl FtpControl {
     }
 
     async fn rename(&mut self, from: &str, to: &str) -> Result<()> {
-        let (source, target) = (self.full(from), self.full(to));
+        let (source, target) = (self.locate(from).await?, self.locate(to).await?);
+        if self.has_data_sets() {
+            self.check_leaves_prefix(from, &target)?;
+        }
         let reply = self.ask_with("RNFR", &source).await?;
         if reply.code != 350 {
-            return Err(self.explain_refusal(&reply, from).await);
+            return Err(self.explain_refusal(&reply, from, &source).await);
         }
         let reply = self.ask_with("RNTO", &target).await?;
         if reply.is_positive() {

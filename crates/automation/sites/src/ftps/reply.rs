@@ -29,8 +29,8 @@ impl FtpCommandLine {
     }
 
     /// The error does not repeat the argument.
-    pub(super) fn new(verb: &'static str, argument: &str) -> Result<Self> {
-        if !can_be_sent(argument) {
+    pub(super) fn new(verb: &str, argument: &str) -> Result<Self> {
+        if !can_be_sent(verb) || !can_be_sent(argument) {
             return Err(SiteError::Invalid(format!(
                 "the argument of {verb} contains a line break, a zero byte or the byte 255, which FTP cannot carry"
             )));
@@ -56,7 +56,7 @@ pub(super) fn blames_login(text: &str) -> bool {
     has(&LOGIN_PHRASES) && has(&LOCKED_PHRASES)
 }
 
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct SiteReply {
     pub code: u16,
     /// At least one line, without line endings. The first and the last begin with the code.
@@ -86,6 +86,11 @@ impl SiteReply {
     /// The last line without its code.
     pub(super) fn text(&self) -> &[u8] {
         self.lines.last().and_then(|line| line.get(4..)).unwrap_or_default()
+    }
+
+    /// Each line with its code, shortened for a message.
+    pub(super) fn texts(&self) -> impl Iterator<Item = String> {
+        self.lines.iter().map(|line| printable(&String::from_utf8_lossy(line)))
     }
 
     fn lowercase(&self) -> String {

@@ -9,6 +9,7 @@ use tokio::sync::OwnedMutexGuard;
 
 use super::control::FtpControl;
 use super::data::{DataEnd, SiteDataConnection};
+use super::data_sets::with_crlf;
 use super::listing_lines::parse_number;
 use super::reply::{FtpCommandLine, SiteReply};
 use crate::RemoteFile;
@@ -16,6 +17,7 @@ use crate::error::{Result, SiteError};
 use crate::names::{readable, split};
 use crate::protocol::WriteMode;
 use crate::throttle::Pieces;
+use crate::transfer_options::TransferOptions;
 use crate::wording::PathRefusal;
 
 const UNNOTIFIED: &str = "the data connection closed without the end of TLS";
@@ -37,11 +39,13 @@ pub(super) async fn download(
     mut control: OwnedMutexGuard<FtpControl>,
     file: &RemoteFile,
     start: u64,
+    options: &TransferOptions,
 ) -> Result<Pieces> {
-    let path = control.full(&file.path);
+    let path = control.prepare_transfer(&file.path, options).await?;
     let command = FtpCommandLine::new("RETR", &path)?;
     let socket = control.connect_passively().await?;
-    let mut skips = start > 0 && control.ask_with("REST", &start.to_string()).await?.code == 350;
+    let may_skip = start > 0 && !control.has_data_sets();
+    let mut skips = may_skip && control.ask_with("REST", &start.to_string()).await?.code == 350;
     let mut begun = control.begin_transfer(socket, command).await?;
     // ProFTPD accepts every `REST`, and refuses the offset only now.
     if skips && begun.as_ref().is_err_and(|refusal| matches!(refusal.code, 451 | 501 | 504 | 554)) {
@@ -56,7 +60,7 @@ pub(super) async fn download(
         Err(refusal) => {
             // The server may keep the offset, and apply it to the next file.
             control.is_retired |= skips;
-            return Err(match control.explain_refusal(&refusal, &file.path).await {
+            return Err(match control.explain_refusal(&refusal, &file.path, &path).await {
                 SiteError::Failed(why) => SiteError::NotOpened(why),
                 other => other,
             });
@@ -94,6 +98,9 @@ impl FtpDownload {
     /// The final reply shows that the server has sent everything. Only `close_notify` or the size shows that everything has arrived.
     async fn check_end(&mut self) -> Result<()> {
         let reply = self.control.end_transfer(&mut self.data).await;
+        if let Ok(reply) = &reply {
+            self.control.check_end_of_data_set(reply)?;
+        }
         let (why, advice) = match (reply, self.data.end.take()) {
             // Some servers open the file only after their preliminary reply.
             (Ok(reply), _) if !reply.is_positive() && self.position == 0 => return Err(reply.error(&self.path)),
@@ -120,14 +127,37 @@ impl FtpDownload {
 }
 
 impl FtpControl {
+    /// Sets the type and sends the commands. Returns the path on the server.
+    async fn prepare_transfer(&mut self, path: &str, options: &TransferOptions) -> Result<String> {
+        let full = self.locate(path).await?;
+        if self.has_data_sets() {
+            self.set_type(options.as_text).await?;
+            // Within one job, z/OS can resolve a relative generation to the same data set each time.
+            self.is_retired |= full.contains("(+");
+        }
+        self.send_commands(options).await?;
+        Ok(full)
+    }
+
+    fn check_end_of_data_set(&self, reply: &SiteReply) -> Result<()> {
+        if self.has_data_sets() && reply.is_positive() { reply.check_unaltered() } else { Ok(()) }
+    }
+
     /// FTP cannot create a file exclusively, so `Create` relies on the caller's check that the name is free.
-    pub(super) async fn upload(&mut self, path: &str, mode: WriteMode, pieces: Pieces) -> Result<()> {
-        let full = self.full(path);
-        let command = FtpCommandLine::new("STOR", &full)?;
-        let socket = self.connect_passively().await.map_err(|error| match error {
+    pub(super) async fn upload(
+        &mut self,
+        path: &str,
+        mode: WriteMode,
+        pieces: Pieces,
+        options: &TransferOptions,
+    ) -> Result<()> {
+        let unopened = |error: SiteError| match error {
             SiteError::Interrupted(why) | SiteError::Failed(why) => SiteError::NotOpened(why),
             other => other,
-        })?;
+        };
+        let full = self.prepare_transfer(path, options).await.map_err(unopened)?;
+        let command = FtpCommandLine::new("STOR", &full)?;
+        let socket = self.connect_passively().await.map_err(unopened)?;
         // Many servers take any orderly close for the end of the file. Until the last byte, closing must reset the connection.
         let _ = set_socket_linger(&socket, Some(Duration::ZERO));
         let offset = if let WriteMode::ResumeAt(offset) = mode { offset } else { 0 };
@@ -142,27 +172,35 @@ impl FtpControl {
             Err(refusal) => {
                 // The server may keep the offset, and apply it to the next file.
                 self.is_retired |= offset > 0;
-                return Err(self.explain_refused_upload(&refusal, path).await);
+                return Err(self.explain_refused_upload(&refusal, path, &full).await);
             }
         };
-        data.send_all(pieces).await?;
+        if let Some(name) = data.first_reply.stored_data_set().filter(|_| self.has_data_sets()) {
+            options.report.note_data_set(name);
+        }
+        // z/OS reports its wait for another job in preliminary replies, and the refusal only after them.
+        let is_unopened = self.has_data_sets() && !data.first_reply.texts().any(|line| line.contains("Storing"));
+        data.send_all(if options.as_text { with_crlf(pieces) } else { pieces }).await?;
         let reply = self.end_transfer(&mut data).await;
         match (reply, data.end) {
+            (Ok(reply), _) if is_unopened && reply.error(&full).is_in_use() => Err(unopened(reply.error(&full))),
             (Ok(reply), _) if !reply.is_positive() => Err(reply.error(&full).after_opening()),
-            (Ok(_), Some(DataEnd::Notified)) => Ok(()),
+            (Ok(reply), Some(DataEnd::Notified)) => {
+                self.check_end_of_data_set(&reply).map_err(SiteError::after_opening)
+            }
             (Err(error), Some(DataEnd::Notified)) => Err(SiteError::NotClosed(error.to_string())),
             (_, Some(DataEnd::Broken(why))) => Err(SiteError::Interrupted(why)),
             _ => Err(SiteError::Interrupted("the server closed the data connection before the upload".into())),
         }
     }
 
-    async fn explain_refused_upload(&mut self, refusal: &SiteReply, path: &str) -> SiteError {
-        let full = self.full(path);
-        match refusal.error(&full) {
+    async fn explain_refused_upload(&mut self, refusal: &SiteReply, path: &str, full: &str) -> SiteError {
+        match refusal.error(full) {
             // vsftpd creates the file before it accepts the data connection.
             error if matches!(refusal.code, 425 | 426 | 522) => error,
             SiteError::Failed(why) => SiteError::NotOpened(why),
-            error @ SiteError::Refused(_) if path.contains('/') && refusal.refusal(&full) != PathRefusal::Denied => {
+            error if self.has_data_sets() => error,
+            error @ SiteError::Refused(_) if path.contains('/') && refusal.refusal(full) != PathRefusal::Denied => {
                 let folder = self.full(split(path).0);
                 match self.ask_with("CWD", &folder).await {
                     Ok(reply) if reply.is_vague(&folder) || reply.refusal(&folder) == PathRefusal::Missing => {

@@ -21,6 +21,7 @@ pub(super) const KINDS: &[SiteKind] = &[SFTP, FTPES, FTPS, WEBDAV, S3, FOLDER];
 const REMOTE: &[&str] = &["user", "password", "edges", "proxy", "proxy_user", "proxy_password"];
 const TLS: &[&str] = &["authorities_pem", "certificates", "client_certificate"];
 const RENAMING: &[&str] = &["skip_temporary_name", "read_back"];
+const MAINFRAME: &[&str] = &["data_sets", "before_send", "after_send", "before_fetch"];
 
 const SERVER: &str = "Server and folder";
 
@@ -60,7 +61,7 @@ const FTPES: SiteKind = SiteKind {
     schemes: &["ftpes"],
     example: "host/folder",
     accepts_host: has_host,
-    fields: &[REMOTE, TLS, RENAMING, &["passive_ports", "idle_timeout", "skip_epsv", "skip_tls13"]],
+    fields: &[REMOTE, TLS, RENAMING, MAINFRAME, &["passive_ports", "idle_timeout", "skip_epsv", "skip_tls13"]],
     wording: &[(
         "urls",
         SERVER,

@@ -5,6 +5,7 @@
 //! | `combined_habits` | combinations that could truncate or duplicate a file, against mock servers |
 //! | `sftp`, `http`, `folder` | each kind of site |
 //! | `ftps`, `ftps_habits` | FTPS against vsftpd and ProFTPD, and against pyftpdlib with the habits of difficult servers |
+//! | `zos` | commands and data sets, against an imitation of z/OS |
 //! | `http_errors` | errors and restrictions of S3 and WebDAV, against mock servers |
 //! | `pipelined_reads` | the outstanding requests of reads and listings, against mock servers |
 //! | `uploads` | the read-back beside an upload, and the order of renames |
@@ -29,3 +30,4 @@ mod sftp;
 mod support;
 mod unclear_answers;
 mod uploads;
+mod zos;

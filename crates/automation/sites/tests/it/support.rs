@@ -8,7 +8,9 @@ use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use anyhow::{Context, Result};
 use bytes::Bytes;
 use flotilla_config::SiteSettings;
-use flotilla_sites::{Chunks, Delivery, FurtherSecrets, RemoteFile, Session, Site, SiteConfig, Source};
+use flotilla_sites::{
+    Chunks, Delivery, FurtherSecrets, RemoteFile, Session, Site, SiteConfig, Source, TransferOptions,
+};
 use flotilla_test_servers::habits::HabitServer;
 use futures::{StreamExt, TryStreamExt, stream};
 use ring::digest::{SHA256, digest};
@@ -34,6 +36,7 @@ impl TestFile {
             length: length as u64,
             sha256,
             replaces: false,
+            options: TransferOptions::default(),
         };
         Self { bytes, delivery, advances: AtomicU64::new(0) }
     }

@@ -5,9 +5,8 @@ use flotilla_routes::{
     FetchStep, InTest, Naming, NextFiles, SendStep, StepChange, StepEffects, StepKind, TestedFile, TestedFiles,
     TestedStepOutcome,
 };
-use flotilla_sites::{Session, SiteError};
+use flotilla_sites::{Session, SiteError, TransferOptions};
 
-use super::send::check_distinct;
 use super::{StepFailure, StepRun, listed, settings_of};
 use crate::instrumentation::StepWatch;
 
@@ -84,16 +83,18 @@ impl StepRun<'_> {
         if self.sends_as2(step) {
             return self.test_as2(step, &paths).await;
         }
-        check_distinct(&paths)?;
+        let plan = Box::pin(self.plan_send(step, &paths)).await?;
         let names = listed(paths.iter());
         let (session, login) = self.log_in(&step.site).await?;
+        let commands = [plan.before.concat(), plan.after.concat()].concat();
+        session.check_options(&TransferOptions { commands, as_text: step.as_text, ..TransferOptions::default() })?;
         let remark = if step.replaces { None } else { self.taken_names(&step.site, &session, &paths).await? };
         let at_site = self.files.iter().zip(&paths).map(|(one, path)| TestedFile {
             account: None,
             path: path.to_string(),
             size_bytes: one.file.length,
         });
-        let detail = format!("{login}; a real run would deliver {names}");
+        let detail = format!("{login}; a real run would deliver {names}{}", plan.in_words());
         Ok(Tested { outcome: TestedStepOutcome::LoggedIn, detail, at_site: Some(at_site.collect()), remark })
     }
 
@@ -125,7 +126,8 @@ impl StepRun<'_> {
         if let Some(tested) = self.test_of_closed_site(&step.site) {
             return Ok(tested);
         }
-        let session = self.connect(&step.site).await?;
+        let options = self.fetch_options(step)?;
+        let session = self.connect(&step.site).await?.downloading_with(options)?;
         self.answer_of(&step.site, Box::pin(session.listing(&folder, false)).await).await?;
         let detail = format!("logged in to {} and listed the folder; nothing was fetched", step.site);
         Ok(Tested::new(TestedStepOutcome::LoggedIn, detail))

@@ -176,6 +176,7 @@ impl StepInput {
             ("every", _) => "Such as 15 min or 2 h.".clone_into(&mut self.help),
             _ if !options.is_empty() => self.help.clear(),
             (_, FieldKind::List) => self.help += " Separate several with commas.",
+            (name, FieldKind::Arguments) if name != "arguments" => self.help += " Write one on each line.",
             (_, FieldKind::Arguments) => self.help += " Write one on each line; `\"\"` is an empty argument.",
             (_, FieldKind::Milliseconds) => self.help += " In ms, or with a unit: 10 s.",
             _ => {}
@@ -197,7 +198,7 @@ impl StepInput {
         };
         let suggestions: &[&str] = match (kind, self.setting.as_str()) {
             (_, "older_than" | "for") => &["7 days", "30 days", "90 days", "12 months"],
-            ("convert", "from" | "to") => {
+            ("convert", "from" | "to") | ("send", "trigger_charset") => {
                 &["UTF-8", "UTF-16", "Windows-1252", "ISO-8859-1", "IBM037", "IBM273", "IBM500", "IBM1047"]
             }
             _ => &[],

@@ -64,6 +64,12 @@ const GROUPS: &[(&str, &[Entry])] = &[
         Entry("max_rate", Line, "Bytes per second per node", "Such as 10 MB. Default: no limit."),
         Entry("timeout", Line, "Time without progress", "Default: 30s."),
     ]),
+    ("Mainframes and commands", &[
+        Entry("data_sets", Switch, "Names are data sets of z/OS", "A path in the address is then a prefix, such as PROD.SEPA."),
+        Entry("before_send", Lines, "Commands before each upload", "One per line, such as SITE RECFM=FB LRECL=80."),
+        Entry("after_send", Lines, "Commands for each file that has arrived", "One per line, such as SITE CHMOD 640 /in/{name}."),
+        Entry("before_fetch", Lines, "Commands before each download", "One per line, such as SITE RDW."),
+    ]),
     ("Unusual servers", &[
         Entry("skip_checksum", Switch, "Do not read sent files back", "For servers that allow no downloads, or serve each file only once."),
         Entry("skip_temporary_name", Switch, "Write files under their final name", "For servers that allow no renames, or collect every file immediately."),
@@ -101,6 +107,14 @@ pub(super) fn groups(kinds: &[&SiteKind], view: &IntegrationView) -> Vec<InputGr
     let mut values = view.service.as_ref().map(Service::pairs).unwrap_or_default();
     for (_, list) in values.iter_mut().filter(|(name, _)| name == "host_keys" || name == "certificates") {
         *list = list.replace(',', "\n");
+    }
+    // A command may contain commas.
+    if let Some(Service::Site(site)) = &view.service {
+        for (name, commands) in
+            [("before_send", &site.before_send), ("after_send", &site.after_send), ("before_fetch", &site.before_fetch)]
+        {
+            values.insert(0, (name.to_owned(), commands.join("\n")));
+        }
     }
     values.push(("urls".to_owned(), view.urls.join("\n")));
     values.push(("authorities_pem".to_owned(), view.authorities_pem.clone()));

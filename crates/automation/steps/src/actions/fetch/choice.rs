@@ -49,8 +49,13 @@ impl Choice<'_> {
 
     /// Returns the files oldest first, and adds the skipped ones to the tally.
     pub(super) fn among(&self, listing: &Listing, tally: &mut Tally) -> Vec<Chosen> {
-        for entry in listing.left_out.iter().filter(|entry| self.is_wanted(&entry.path, entry.is_folder)) {
+        for entry in &listing.left_out {
+            let is_wanted = self.is_wanted(&entry.path, entry.is_folder);
             match &entry.cause {
+                _ if !is_wanted && entry.is_unreadable_line() => {
+                    tally.note(&entry.path, "an unreadable line of the listing")
+                }
+                _ if !is_wanted => {}
                 SiteError::Missing(_) => tally.note(&entry.path, "it has disappeared"),
                 _ if !entry.is_folder && self.temporary.contain(split(&entry.path).1) => {
                     tally.note(&entry.path, "a temporary name");

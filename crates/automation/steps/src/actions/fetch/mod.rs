@@ -29,8 +29,8 @@ use std::time::{Duration, Instant};
 use flotilla_clock::now_ms;
 use flotilla_integrations::LoginPurpose;
 use flotilla_model::{EventId, EventKind, EventRecord, EventState, files};
-use flotilla_routes::{FetchStep, Naming, Times, archive_of};
-use flotilla_sites::{Listing, Session, readable};
+use flotilla_routes::{FetchStep, Naming, Times, archive_of, settings_of_site};
+use flotilla_sites::{Listing, Session, TransferOptions, readable};
 use parking_lot::Mutex;
 
 use self::choice::{Choice, Chosen, HELD_BACK, count_by_marker, keep_stable};
@@ -52,17 +52,25 @@ struct Fetching<'a> {
     naming: Naming<'a>,
     folder: String,
     move_to: Option<String>,
+    options: TransferOptions,
     /// Read before the listing, so that a file that another run fetches in the meantime is not mistaken for deleted.
     known: Arc<FetchedFiles>,
     pace: Mutex<Pace>,
 }
 
 impl StepRun<'_> {
+    pub(super) fn fetch_options(&self, step: &FetchStep) -> Result<TransferOptions, StepFailure> {
+        let site = settings_of_site(&self.state(), &step.site).unwrap_or_default();
+        let commands = step.commands(&site, &self.values()).map_err(StepFailure::permanent)?;
+        Ok(TransferOptions { commands, as_text: step.as_text, ..TransferOptions::default() })
+    }
+
     pub(super) async fn fetch(&self, step: &FetchStep, naming: Naming<'_>) -> Report {
         self.wait_for_zones()?;
         let at_site = |pattern: &str| self.values().folder(pattern, 0).map_err(StepFailure::permanent);
         let folder = at_site(step.folder.as_deref().unwrap_or_default())?;
         let move_to = step.move_to.as_deref().map(at_site).transpose()?;
+        let options = self.fetch_options(step)?;
         let event = &self.work.event;
         let created_ms = self.state().partners.accounts().get(&event.account).map_or(0, |row| row.incarnation());
         let source = hash(&format!("{} {created_ms} {} {} {folder}", event.account, step.site, step.recursive));
@@ -74,7 +82,8 @@ impl StepRun<'_> {
         let known = reading.await?.ok_or_else(|| {
             StepFailure::permanent(format!("{} is the bucket of an object store: fetch from another site", step.site))
         })?;
-        let fetching = Fetching { run: self, step, naming, folder, move_to, known, pace: Mutex::new(Pace::new()) };
+        let fetching =
+            Fetching { run: self, step, naming, folder, move_to, options, known, pace: Mutex::new(Pace::new()) };
         let mut tally = Tally::default();
         let ended = fetching.all(&mut tally).await;
         let earlier = fetching.report_failures(&tally, ended).await?;
@@ -177,6 +186,7 @@ impl Fetching<'_> {
     }
 
     async fn list(&self, session: Session) -> Result<(Session, Listing), StepFailure> {
+        let session = session.downloading_with(self.options.clone())?;
         let listing = session.listing(&self.folder, self.step.recursive).await;
         Ok((session, self.run.answer_of(&self.step.site, listing).await?))
     }

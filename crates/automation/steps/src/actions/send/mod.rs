@@ -1,7 +1,9 @@
 //! The `send` step. A delivery is logged as in doubt just before the only action that is visible to the partner, and as done just after it.
 //!
-//! The files are sent in waves (`wave`). An attempt that finds deliveries in doubt first checks the site (`settling`).
+//! The files are sent in waves (`wave`). An attempt that finds deliveries in doubt first checks the site (`settling`). Commands and trigger
+//! files follow once all files have arrived (`follow_ups`).
 
+mod follow_ups;
 mod settling;
 mod wave;
 
@@ -10,16 +12,13 @@ use std::sync::Arc;
 
 use flotilla_clock::now_ms;
 use flotilla_integrations::{ConnectError, LoginPurpose};
-use flotilla_model::{
-    DELIVERIES_MAX, Deliveries, DeliveryState, Feature, FilePath, IntegrationName, RunChange, StepResult,
-};
-use flotilla_routes::{SendStep, SendWait, wait_before_send};
-use flotilla_settings::Service;
-use flotilla_sites::{Delivery, Session, SiteError};
+use flotilla_model::{DELIVERIES_MAX, Deliveries, DeliveryState, Feature, FilePath, RunChange, StepResult};
+use flotilla_routes::{SendPlan, SendStep, SendWait, is_new_generation, settings_of_site, wait_before_send};
+use flotilla_sites::{Delivery, Session, SiteError, Source, TransferOptions};
 
+use self::follow_ups::TriggerContents;
 use self::wave::{WaveEnd, wave_length};
 use super::{Report, StepFailure, StepRun, WAITING_MS_MAX, listed};
-use crate::content_source::ContentReader;
 
 /// After a failure that may come from too many files in flight, their number is divided by this.
 const OVERLOAD_DIVISOR: usize = 4;
@@ -36,9 +35,9 @@ impl From<SiteError> for StepFailure {
     }
 }
 
-pub(super) fn check_distinct(paths: &[FilePath]) -> Result<(), StepFailure> {
+fn check_distinct<'a>(paths: impl IntoIterator<Item = &'a FilePath>) -> Result<(), StepFailure> {
     let mut names = BTreeSet::new();
-    paths.iter().find(|path| !names.insert(*path)).map_or(Ok(()), |path| {
+    paths.into_iter().find(|path| !names.insert(*path)).map_or(Ok(()), |path| {
         Err(StepFailure::permanent(format!("several files would be named {path}: use {{folder}} or {{counter}}")))
     })
 }
@@ -82,9 +81,7 @@ impl StepRun<'_> {
     }
 
     pub(super) fn is_in_order(&self, site: &str) -> bool {
-        let service =
-            IntegrationName::parse(site).ok().and_then(|name| Service::of(self.state().integrations.get(&name)?));
-        matches!(service, Some(Service::Site(settings)) if settings.in_order)
+        settings_of_site(&self.state(), site).is_some_and(|settings| settings.in_order)
     }
 
     /// At a site with `in_order`, the account's events send their files in the order of their numbers.
@@ -99,9 +96,21 @@ impl StepRun<'_> {
         }
     }
 
+    /// Checks the names, and expands the commands and trigger files. A missing site is reported when the step connects.
+    pub(super) async fn plan_send(&self, step: &SendStep, paths: &[FilePath]) -> Result<SendPlan, StepFailure> {
+        let site = settings_of_site(&self.state(), &step.site).unwrap_or_default();
+        check_distinct(paths.iter().filter(|path| !(site.data_sets && is_new_generation(path))))?;
+        if SendPlan::is_needless(step, &site) {
+            return Ok(SendPlan::default());
+        }
+        let (step, paths) = (step.clone(), paths.to_vec());
+        self.computed(move |_, values| SendPlan::new(&step, &site, values, &paths)).await
+    }
+
     pub(super) async fn send(&self, step: &SendStep, paths: Vec<FilePath>) -> Report {
-        check_distinct(&paths)?;
-        let mut report = Box::pin(self.send_rest(step, &paths)).await;
+        let plan = Box::pin(self.plan_send(step, &paths)).await?;
+        let mut report =
+            Box::pin(self.send_rest(Shipment { step, paths: &paths, plan: &plan, part: SendPart::Files })).await;
         if let Err(StepFailure::Failed { message, .. } | StepFailure::OutcomeUnknown { message }) = &mut report {
             *message += &self.describe_deliveries(&step.site, &paths);
         }
@@ -131,54 +140,83 @@ impl StepRun<'_> {
         self.state().runs.deliveries(self.work.event.id, self.index)
     }
 
-    /// The positions and lengths of the files that are not known to be delivered.
-    fn undelivered(&self) -> Vec<(u32, u64)> {
-        let known = self.deliveries();
-        let files = (0..).zip(&self.files).map(|(position, one)| (position, one.file.length));
-        files.filter(|(position, _)| known.state_of(*position) != DeliveryState::Delivered).collect()
+    async fn send_rest(&self, shipment: Shipment<'_>) -> Report {
+        let mut report = format!("sent {} to {}", listed(shipment.paths.iter()), shipment.step.site);
+        if let Some(proof) = self.send_part(shipment).await? {
+            report += &format!(": {proof}");
+        }
+        Ok(report + &Box::pin(self.follow_up(shipment)).await?)
     }
 
-    async fn send_rest(&self, step: &SendStep, paths: &[FilePath]) -> Report {
-        let sent = format!("sent {} to {}", listed(paths.iter()), step.site);
-        if self.undelivered().is_empty() {
-            return Ok(sent);
+    /// Returns how the last file was verified, or `None` if earlier attempts have delivered all.
+    async fn send_part(&self, shipment: Shipment<'_>) -> Result<Option<String>, StepFailure> {
+        if shipment.undelivered(self).is_empty() {
+            return Ok(None);
         }
-        let session = self.connect(&step.site).await?;
+        let site = &shipment.step.site;
+        let session = self.connect(site).await?;
         let is_reused = session.is_reused();
-        let proof = match self.sending(step, paths, session).send_all(self.work.lease.attempt > 1).await {
+        match self.sending(shipment, session).send_all(self.work.lease.attempt > 1).await {
             // An old login may have lost its rights or its back end. A delivery in doubt waits for the retry, since it may still arrive.
             Err(StepFailure::Failed { retryable, .. })
                 if is_reused && !(retryable && self.deliveries().in_doubt().next().is_some()) =>
             {
-                let session = self.connect_as(&step.site, LoginPurpose::StepWithNewLogin).await?;
-                self.sending(step, paths, session).send_all(true).await?
+                let session = self.connect_as(site, LoginPurpose::StepWithNewLogin).await?;
+                self.sending(shipment, session).send_all(true).await.map(Some)
             }
-            proof => proof?,
-        };
-        Ok(format!("{sent}: {proof}"))
+            proof => proof.map(Some),
+        }
     }
 
-    fn sending<'a>(&'a self, step: &'a SendStep, paths: &'a [FilePath], session: Session) -> Sending<'a> {
+    fn sending<'a>(&'a self, shipment: Shipment<'a>, session: Session) -> Sending<'a> {
         Sending {
             run: self,
-            site: &step.site,
+            site: &shipment.step.site,
             session,
-            paths,
-            replaces: step.replaces,
+            shipment,
             key: self.steps.idempotency_key(&self.work.event, self.index),
             generation: self.state().runs.upload_generation(self.work.event.id),
         }
     }
 }
 
-/// One attempt at a `send` step, with its connection.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum SendPart {
+    Files,
+    Triggers,
+}
+
+/// Everything that a step has to send, and the part of it that is due.
+#[derive(Clone, Copy)]
+struct Shipment<'a> {
+    step: &'a SendStep,
+    /// The path at the site for each of the run's files.
+    paths: &'a [FilePath],
+    plan: &'a SendPlan,
+    part: SendPart,
+}
+
+impl Shipment<'_> {
+    /// The positions and lengths of the part's files that are not known to be delivered.
+    fn undelivered(&self, run: &StepRun<'_>) -> Vec<(u32, u64)> {
+        let mut files: Vec<(u32, u64)> = match self.part {
+            SendPart::Files => (0..).zip(&run.files).map(|(position, one)| (position, one.file.length)).collect(),
+            SendPart::Triggers => {
+                self.triggers().map(|(position, one)| (position, one.contents.len() as u64)).collect()
+            }
+        };
+        let known = run.deliveries();
+        files.retain(|(position, _)| known.state_of(*position) != DeliveryState::Delivered);
+        files
+    }
+}
+
+/// One attempt at one part of a `send` step, with its connection.
 struct Sending<'a> {
     run: &'a StepRun<'a>,
     site: &'a str,
     session: Session,
-    /// The path at the site for each of the run's files.
-    paths: &'a [FilePath],
-    replaces: bool,
+    shipment: Shipment<'a>,
     key: String,
     /// See [`Delivery::generation`].
     generation: u32,
@@ -188,7 +226,7 @@ struct Sending<'a> {
 struct Outgoing {
     position: u32,
     delivery: Delivery,
-    source: ContentReader,
+    source: Box<dyn Source>,
 }
 
 impl Sending<'_> {
@@ -196,10 +234,10 @@ impl Sending<'_> {
     ///
     /// `may_repeat` means that the files may have been uploaded before.
     async fn send_all(mut self, mut may_repeat: bool) -> Report {
-        let allowed = self.session.deliveries_in_flight(self.run.undelivered().len()).await?;
+        let allowed = self.session.deliveries_in_flight(self.shipment.undelivered(self.run).len()).await?;
         let mut files_max = allowed.min(DELIVERIES_MAX);
         let (mut proof, mut remark) = (Box::pin(self.settle_all()).await?, String::new());
-        let undelivered = self.run.undelivered();
+        let undelivered = self.shipment.undelivered(self.run);
         let mut pending = undelivered.as_slice();
         while !pending.is_empty() {
             if std::mem::take(&mut may_repeat) {
@@ -233,10 +271,30 @@ impl Sending<'_> {
     }
 
     fn outgoing(&self, position: u32) -> Outgoing {
-        let (file, path) = (&self.run.files[position as usize].file, self.paths[position as usize].to_string());
-        let (length, sha256, id) = (file.length, file.sha256.0, format!("{}-{position}", self.key));
-        let delivery = Delivery { path, id, generation: self.generation, length, sha256, replaces: self.replaces };
-        Outgoing { position, delivery, source: self.run.source(file) }
+        let Shipment { step, paths, plan, .. } = self.shipment;
+        let (path, commands, length, sha256, source): (_, _, _, _, Box<dyn Source>) =
+            match self.shipment.trigger_at(position) {
+                Some(trigger) => {
+                    let contents = TriggerContents::new(&trigger.contents, self.run.progress);
+                    let length = trigger.contents.len() as u64;
+                    (&trigger.path, Some(&trigger.before), length, contents.sha256(), Box::new(contents))
+                }
+                None => {
+                    let (index, file) = (position as usize, &self.run.files[position as usize].file);
+                    (&paths[index], plan.before.get(index), file.length, file.sha256.0, Box::new(self.run.source(file)))
+                }
+            };
+        let commands = commands.cloned().unwrap_or_default();
+        let delivery = Delivery {
+            path: path.to_string(),
+            id: format!("{}-{position}", self.key),
+            generation: self.generation,
+            length,
+            sha256,
+            replaces: step.replaces,
+            options: TransferOptions { commands, as_text: step.as_text, ..TransferOptions::default() },
+        };
+        Outgoing { position, delivery, source }
     }
 
     /// Writes the states of files to the log, in one entry.

@@ -12,7 +12,9 @@ impl Sending<'_> {
     /// Succeeds once all files in doubt are delivered. Returns how the last one was verified.
     pub(super) async fn settle_all(&self) -> Report {
         let (known, mut unsettled, mut proof) = (self.run.deliveries(), Vec::new(), String::new());
-        let positions: Vec<_> = known.in_doubt().collect();
+        let mut positions: Vec<_> =
+            self.shipment.undelivered(self.run).into_iter().map(|(position, _)| position).collect();
+        positions.retain(|position| known.state_of(*position) != DeliveryState::NotDelivered);
         // All files are looked for first, because the partner may collect them while one waits for an operator.
         for position in positions {
             let file = self.outgoing(position);
@@ -42,7 +44,7 @@ impl Sending<'_> {
 
     /// After a failure the delivery stays in doubt, because the earlier attempt's request may still take effect.
     async fn settle(&self, file: &Outgoing, mut finding: CommitOutcome) -> Report {
-        let (session, delivery, source) = (&self.session, &file.delivery, &file.source);
+        let (session, delivery, source) = (&self.session, &file.delivery, &*file.source);
         if finding == CommitOutcome::NotDelivered {
             let error = match session.stage_again(delivery, source).await {
                 Ok(staged) => match session.commit(staged, source).await {

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_model::DeliveryState;
+use flotilla_model::{DeliveryState, FilePath, RunChange};
 use flotilla_sites::{CommitError, SiteError, Source, Staged};
 use futures::future::join_all;
 
+use super::follow_ups::remarks_of;
 use super::{Outgoing, Sending, may_be_delivered, unknown};
 use crate::actions::StepFailure;
 
@@ -48,7 +49,7 @@ impl Sending<'_> {
     pub(super) async fn deliver(&self, files: &[Outgoing]) -> Result<WaveEnd, StepFailure> {
         let (mut uploads, mut failures) = (Vec::new(), Failures::new());
         for file in files {
-            uploads.push(Box::pin(self.session.stage(&file.delivery, &file.source)));
+            uploads.push(Box::pin(self.session.stage(&file.delivery, &*file.source)));
         }
         // No upload is cancelled when another fails, because only its end shows whether the partner has taken the temporary file.
         let (mut ready, mut errors) = (Vec::new(), BTreeMap::new());
@@ -91,7 +92,8 @@ impl Sending<'_> {
         failures: &mut Failures,
     ) -> Result<String, StepFailure> {
         // The last file of the step may be a trigger, so it waits until all others have arrived.
-        let has_last = files[..ready.len()].last().is_some_and(|file| file.position as usize + 1 == self.paths.len());
+        let has_last =
+            files[..ready.len()].last().is_some_and(|file| file.position as usize + 1 == self.shipment.paths.len());
         let others = ready.len() - usize::from(has_last);
         let last = ready.split_off(others);
         let proof = self.commit_together(files, ready, failures).await?;
@@ -114,15 +116,16 @@ impl Sending<'_> {
         }
         for (file, staged) in files.iter().zip(ready) {
             states.push((file.position, DeliveryState::InDoubt));
-            commits.push((staged, &file.source));
+            commits.push((staged, &*file.source));
         }
         self.record(std::mem::take(&mut states)).await?;
         let mut outcomes = Box::pin(self.session.commit_in_order(commits)).await.into_iter();
+        self.record_data_sets(files).await?;
         let mut refusal = None;
         for file in files {
             let (state, failure) = match outcomes.next() {
                 Some(Ok(words)) => {
-                    proof = words;
+                    proof = words + &remarks_of(&file.delivery.options);
                     (DeliveryState::Delivered, None)
                 }
                 None => (DeliveryState::NotDelivered, None),
@@ -147,6 +150,18 @@ impl Sending<'_> {
             self.note_site(refusal.as_ref()).await;
         }
         Ok(proof)
+    }
+
+    /// Replaces the name of each file with the one that z/OS has given it, also if its upload has failed afterwards.
+    async fn record_data_sets(&self, files: &[Outgoing]) -> Result<(), StepFailure> {
+        for file in files.iter().filter(|file| (file.position as usize) < self.shipment.paths.len()) {
+            let name = file.delivery.options.report.data_set().filter(|name| *name != file.delivery.path);
+            if let Some(path) = name.and_then(|name| FilePath::parse(&name).ok()) {
+                let site = self.site.to_owned();
+                self.run.change(RunChange::NameAtSite { site, first: file.position, paths: vec![path] }).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Removes the temporary files behind the first one that was not delivered. That file keeps its upload for the next attempt.

@@ -1,0 +1,124 @@
+//! The work of a `send` step after all its files have arrived: the commands for each file, and then the trigger files.
+//!
+//! Each has a state in the log like a file. A failure here therefore repeats no delivery, and a crash neither skips nor repeats anything.
+
+use std::io;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use flotilla_actors::ports::Progress;
+use flotilla_model::{DeliveryState, RunChange, SendFollowUp};
+use flotilla_routes::TriggerFile;
+use flotilla_sites::{Chunks, CommitError, Source, TransferOptions};
+use futures::{StreamExt, stream};
+use ring::digest::{SHA256, digest};
+
+use super::{SendPart, Shipment};
+use crate::actions::{Report, StepFailure, StepRun, listed};
+
+pub(super) struct TriggerContents {
+    bytes: Bytes,
+    progress: Progress,
+}
+
+impl TriggerContents {
+    pub(super) fn new(bytes: &[u8], progress: &Progress) -> Self {
+        Self { bytes: Bytes::copy_from_slice(bytes), progress: progress.clone() }
+    }
+
+    pub(super) fn sha256(&self) -> [u8; 32] {
+        let mut sha256 = [0; 32];
+        sha256.copy_from_slice(digest(&SHA256, &self.bytes).as_ref());
+        sha256
+    }
+}
+
+#[async_trait]
+impl Source for TriggerContents {
+    async fn read_from(&self, offset: u64) -> io::Result<Chunks> {
+        let rest = self.bytes.slice((offset as usize).min(self.bytes.len())..);
+        Ok(stream::iter([Ok(rest)]).boxed())
+    }
+
+    fn advanced(&self) {
+        self.progress.advanced();
+    }
+}
+
+/// The end of a report, with the server's comments on the commands.
+pub(super) fn remarks_of(options: &TransferOptions) -> String {
+    match options.report.remarks() {
+        remarks if remarks.is_empty() => String::new(),
+        remarks => format!("; the server has remarked {remarks:?}"),
+    }
+}
+
+impl<'a> Shipment<'a> {
+    fn position_of(self, work: SendFollowUp, index: u32) -> u32 {
+        work.position(index, self.paths.len() as u32)
+    }
+
+    pub(super) fn triggers(self) -> impl Iterator<Item = (u32, &'a TriggerFile)> {
+        self.plan.triggers.iter().map(move |trigger| (self.position_of(SendFollowUp::Trigger, trigger.index), trigger))
+    }
+
+    pub(super) fn trigger_at(self, position: u32) -> Option<&'a TriggerFile> {
+        let index = position.checked_sub(self.position_of(SendFollowUp::Trigger, 0))?;
+        let triggers = &self.plan.triggers;
+        triggers.binary_search_by_key(&index, |trigger| trigger.index).ok().map(|place| &triggers[place])
+    }
+}
+
+impl StepRun<'_> {
+    /// Returns the end of the step's report.
+    pub(super) async fn follow_up(&self, shipment: Shipment<'_>) -> Report {
+        let mut report = self.run_commands(shipment).await?;
+        if !shipment.plan.triggers.is_empty() {
+            let mut sent = self.send_part(Shipment { part: SendPart::Triggers, ..shipment }).await;
+            if let Err(StepFailure::Failed { message, .. } | StepFailure::OutcomeUnknown { message }) = &mut sent {
+                message.insert_str(0, "trigger file: ");
+            }
+            sent?;
+            report += &format!("; then the trigger {}", listed(shipment.plan.triggers.iter().map(|one| &one.path)));
+        }
+        Ok(report)
+    }
+
+    async fn run_commands(&self, shipment: Shipment<'_>) -> Report {
+        let (known, site) = (self.deliveries(), &shipment.step.site);
+        let first = shipment.position_of(SendFollowUp::Commands, 0);
+        let unknown = |index: u32, cause: String| {
+            let path = &shipment.paths[index as usize];
+            let message =
+                format!("{path} has arrived at {site}, but the commands after it have an unknown outcome: {cause}");
+            StepFailure::OutcomeUnknown { message }
+        };
+        if let Some(index) = known.in_doubt().find_map(|position| position.checked_sub(first)) {
+            return Err(unknown(index, "they were interrupted; ask the partner whether they took effect".into()));
+        }
+        let is_due = |index: u32| known.state_of(first + index) != DeliveryState::Delivered;
+        let due: Vec<(u32, &Vec<String>)> = (0..)
+            .zip(&shipment.plan.after)
+            .filter(|(index, commands)| !commands.is_empty() && is_due(*index))
+            .collect();
+        if due.is_empty() {
+            return Ok(String::new());
+        }
+        let (session, mut options) = (self.connect(site).await?, TransferOptions::default());
+        for (index, commands) in due {
+            let record = |state| self.change(RunChange::Deliveries { files: vec![(first + index, state)] });
+            options.commands.clone_from(commands);
+            record(DeliveryState::InDoubt).await?;
+            match session.run_commands(&options).await {
+                Ok(()) => record(DeliveryState::Delivered).await?,
+                Err(CommitError::Unknown(error)) => return Err(unknown(index, error.to_string())),
+                Err(CommitError::NotDone(error)) => {
+                    record(DeliveryState::NotDelivered).await?;
+                    return self.answer_of(site, Err(error)).await;
+                }
+            }
+            self.progress.advanced();
+        }
+        Ok(format!("; then the commands{}", remarks_of(&options)))
+    }
+}
