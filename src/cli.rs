@@ -50,6 +50,7 @@ use crate::commands::expect::ExpectCommand;
 use crate::commands::file_archive::ArchiveCommand;
 use crate::commands::files::FilesCommand;
 use crate::commands::group::GroupCommand;
+use crate::commands::guard::GuardCommand;
 use crate::commands::history::HistoryArguments;
 use crate::commands::integration::IntegrationCommand;
 use crate::commands::join_token::JoinTokenCommand;
@@ -168,6 +169,9 @@ pub(crate) enum Command {
     /// Files that must arrive, be delivered or be fetched by a deadline.
     #[command(subcommand)]
     Expect(ExpectCommand),
+    /// The memory of guard steps: earlier files, sequence numbers and usual sizes.
+    #[command(subcommand)]
+    Guard(GuardCommand),
     /// OpenPGP keys for route steps.
     #[command(subcommand)]
     Pgp(PgpCommand),

@@ -40,6 +40,7 @@ pub(super) const HEADINGS: &[(&str, &[Entry])] = &[
             ("route", "Steps that process arriving files and events"),
             ("schedule", "Steps that run at fixed times"),
             ("expect", "Deadlines for files"),
+            ("guard", "The memory of guards: earlier files, sequences and sizes"),
             ("integration", "Directories, scanners, mail, databases and object stores"),
             ("quarantine", "Files that a virus scanner has refused"),
             ("processing", "Start and stop processing on nodes"),

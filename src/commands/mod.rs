@@ -5,7 +5,7 @@
 //! | `node`, `join_token`, `nodes`, `primary`, `reserve`, `upgrade`, `clock`, `sync`, `backup`, `restore`, `recover`, `edge`, `parameter` | nodes and the cluster; `node` has `init`, `join` and `run`, and `nodes` is `flotilla node` |
 //! | `file_archive`, `resubmission` | the archive of received and sent files; sending a file again |
 //! | `account`, `account_import`, `account_activity`, `account_settings`, `group`, `ssh_keys`, `files`, `quarantine`, `erase` | partners and their files |
-//! | `route`, `schedule`, `expect`, `integration`, `service`, `site`, `pgp`, `as2` | file processing |
+//! | `route`, `schedule`, `expect`, `guard`, `integration`, `service`, `site`, `pgp`, `as2` | file processing |
 //! | `queue`, `processing` | events |
 //! | `transfers`, `transfer_export`, `transfer_holds`, `activity`, `receipts`, `audit`, `audit_chain`, `audit_check`, `audit_status`, `tracking`, `log` | logs |
 //! | `administrator`, `administrator_certificate`, `second_factor`, `api_token`, `approvals`, `session`, `profile` | administrators |
@@ -49,6 +49,7 @@ pub(crate) mod expect;
 pub(crate) mod file_archive;
 pub(crate) mod files;
 pub(crate) mod group;
+pub(crate) mod guard;
 pub(crate) mod history;
 pub(crate) mod integration;
 pub(crate) mod join_token;
@@ -146,6 +147,7 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
         Command::Expect(command) => expect::run(command, format).await,
         Command::Pgp(command) => pgp::run(command, format).await,
         Command::As2(command) => as2::run(command, format).await,
+        Command::Guard(command) => guard::run(command, format).await,
         Command::Quarantine(command) => quarantine::run(command, format).await,
         Command::Archive(command) => file_archive::run(command, format).await,
         Command::Tracking(command) => tracking::run(command, format).await,

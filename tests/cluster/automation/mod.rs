@@ -12,6 +12,7 @@
 //! | `sites` | schedules and monitors while nodes die |
 //! | `late_schedules` | the metrics of late and skipped firings |
 //! | `expected_files` | deadlines and their mail while nodes die |
+//! | `guards` | equal payments through two nodes, while the primary dies |
 //! | `habits` | `fetch` and `send` against mocks of difficult servers |
 //! | `fetching` | wrong passwords, unreadable files, markers, the probe |
 //! | `ftps_sites` | a site over FTPS |
@@ -33,6 +34,7 @@ mod failures;
 mod fetching;
 mod file_archive;
 mod ftps_sites;
+mod guards;
 mod habits;
 mod holds;
 mod late_schedules;

@@ -6,7 +6,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `account`, `account_import`, `group`, `partner_access`, `rule_text`, `ssh`, `file` | partners and their files |
-//! | `route`, `dry_run`, `automation`, `expectation`, `integration`, `integration_change`, `as2` | file processing |
+//! | `route`, `dry_run`, `automation`, `expectation`, `guard`, `integration`, `integration_change`, `as2` | file processing |
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
 //! | `file_archive` | the archive of received and sent files; resubmissions |
 //! | `route_test` | the test of a route on a copy |
@@ -53,6 +53,7 @@ mod expectation;
 mod file;
 mod file_archive;
 mod group;
+mod guard;
 mod history;
 mod hold;
 mod integration;
@@ -161,6 +162,7 @@ pub use file_archive::{
     ResubmissionView, Resubmitted,
 };
 pub use group::{GroupChange, GroupView};
+pub use guard::{GuardMemoryView, GuardSeriesChange, GuardSeriesQuery, GuardSeriesView, GuardsQuery};
 pub use history::{History, HistoryQuery, MachineSample, NodeHistory, ProcessSample, SAMPLE_EVERY_MS, Sample};
 pub use hold::{
     DecideManyRequest, DecideRequest, EarlierFileView, HeldFileView, HeldFilesView, HoldDecisionView, HoldView,

@@ -67,6 +67,7 @@ const DEEDS: &[(&str, &str)] = &[
     ("four-eyes.set", "changed the settings of four eyes"),
     ("group.put", "changed the partner group {}"),
     ("group.remove", "removed the partner group {}"),
+    ("guard.set", "changed the sequence or the usual size of the {}"),
     ("integration.pause", "paused {}"),
     ("integration.put", "set up the integration {}"),
     ("integration.remove", "removed the integration {}"),

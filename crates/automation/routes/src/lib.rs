@@ -21,6 +21,7 @@
 //! | `send_order` | the events that a `send` to a site with `in_order` waits for |
 //! | `fetching` | markers, and the folder for fetched files |
 //! | `converting` | the place of `convert` in a route |
+//! | `guarding` | the templates, the cut-off and the order of files of `guard` |
 //! | `schedule`, `firings` | times and missed runs, and the schedules that are due |
 //! | `expectations`, `deadlines` | the settings of expected files, and the instants of their deadlines |
 //! | `cron_lines` | new and ambiguous cron lines |
@@ -41,6 +42,7 @@ mod destinations;
 mod expectations;
 mod fetching;
 mod firings;
+mod guarding;
 mod kinds;
 mod names;
 mod partner;
@@ -78,6 +80,7 @@ pub use fetching::{Marker, archive_of};
 pub use firings::{ScheduleCommand, SchedulePlanner};
 pub use flotilla_model::Reference;
 pub use flotilla_values::Decimal;
+pub use guarding::{guard_check, wait_before_guard};
 pub use kinds::*;
 pub use names::{Naming, NamingError};
 pub use partner::{

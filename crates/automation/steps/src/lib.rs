@@ -126,9 +126,7 @@ impl Steps {
                 return WorkOutcome { steps: progress.ended(), end };
             }
             let (started_ms, start) = (now_ms(), Instant::now());
-            if !step.is_idempotent()
-                && let Err(end) = Box::pin(self.begin(&work, index)).await
-            {
+            if let Err(end) = self.prepare(&work, (index, step), &progress, is_basic).await {
                 return WorkOutcome { steps: progress.ended(), end };
             }
             if progress.begin(index, step.is_idempotent(), timeout_of(step)).is_err() {
@@ -168,6 +166,20 @@ impl Steps {
             }
         }
         WorkOutcome { steps: progress.ended(), end: WorkEnd::Done }
+    }
+
+    /// Writes what the log must know before the step runs. An error ends the attempt.
+    async fn prepare(
+        &self,
+        work: &WorkItem,
+        (index, step): (u32, &Step),
+        progress: &Progress,
+        is_basic: bool,
+    ) -> Result<(), WorkEnd> {
+        if !is_basic {
+            Box::pin(self.keep_cut_off(work, index, progress)).await.map_err(|failure| end_of(failure, index, step))?;
+        }
+        if step.is_idempotent() { Ok(()) } else { Box::pin(self.begin(work, index)).await }
     }
 
     /// Whether a step has stopped the run for a person's decision. The event becomes held when the worker returns it.

@@ -164,6 +164,7 @@ impl IntegrationMetrics {
         super::edges::register(&self.edges, registry);
         self.register_connections(registry);
         self.register_availability(registry);
+        super::guards::register(&self.log.view().state, registry);
         self.register_backlog(registry);
         self.register_as2_expiry(registry);
     }

@@ -3,12 +3,14 @@
 //! | file | subject |
 //! |---|---|
 //! | `edges` | partners' connections to the Edges |
+//! | `guards` | the memory of guards |
 //! | `mesh` | links to the other nodes |
 //! | `integrations` | the company's services |
 //! | `schedules` | firings that are overdue or skipped |
 //! | `traces` | spans that were sent |
 
 mod edges;
+mod guards;
 mod integrations;
 mod mesh;
 mod schedules;

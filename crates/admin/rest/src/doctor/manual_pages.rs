@@ -17,6 +17,7 @@ pub(super) fn of_check(check: &str) -> &'static str {
         "encryption" => "/manual/runbooks/conversion-failing.html",
         "erasure" => "/manual/runbooks/erasure-overdue.html",
         "four-eyes" => "/manual/how-to/four-eyes.html",
+        "guards" => "/manual/reference/guards.html",
         "hand-over" => "/manual/runbooks/site-closed.html",
         "isolation" => "/manual/how-to/test-a-backup.html",
         "memory" => "/manual/runbooks/memory-filling.html",

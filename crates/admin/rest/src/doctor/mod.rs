@@ -15,6 +15,7 @@
 //! | `dead_letters` | events that wait for an operator |
 //! | `schedules` | stored cron lines that are ambiguous |
 //! | `deadlines` | expected files that are missing or came late |
+//! | `guards` | a memory of guards that is nearly full |
 //! | `undelivered` | stored files that no route takes, or that wait under a temporary name |
 //! | `logins` | passwords that expire, and missing second factors |
 //! | `erasure` | deleted contents that are not erased in time |
@@ -35,6 +36,7 @@ mod deadlines;
 mod encryption;
 mod erasure;
 mod four_eyes;
+mod guards;
 mod logins;
 mod manual_pages;
 mod node_health;
@@ -62,6 +64,7 @@ pub(crate) use deadlines::missed_deadlines;
 pub(crate) use encryption::encryption_progress;
 pub(crate) use erasure::{is_erasure_overdue, overdue_erasure};
 pub(crate) use four_eyes::four_eyes;
+pub(crate) use guards::full_guards;
 pub(crate) use logins::login_problems;
 pub(crate) use node_health::cluster_time;
 pub(crate) use placement::{ineffective_placement, store_fault};

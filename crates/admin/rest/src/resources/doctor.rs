@@ -56,6 +56,7 @@ pub async fn examine(
         items.extend(login_problems(&state, own, now_ms()));
         items.extend(ambiguous_schedules(&state, own));
     }
+    items.extend(crate::doctor::full_guards(&state, query.node.unwrap_or(own)));
     items.extend(missed_deadlines(&state, query.node.unwrap_or(own)));
     items.extend(crate::doctor::dead_letters(&state, query.node.unwrap_or(own)));
     items.extend(crate::doctor::undelivered_files(&state, query.node.unwrap_or(own), now_ms()));

@@ -11,6 +11,7 @@
 //! | `staging` | the proposal of a change that does not fit in one log entry |
 //! | `route_test` | the test of a route on a copy |
 //! | `expectations`, `deadlines` | expected files |
+//! | `guards` | the memory of `guard` steps |
 //! | `events`, `event_filter`, `event_view`, `event_operations`, `holds`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
 //! | `transfers`, `transfer_filter`, `destinations`, `transfer_export`, `activity`, `receipts`, `audit`, `audit_evidence`, `tracking`, `server_log`, `changes` | logs and feeds |
 //! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | the users of this API |
@@ -60,6 +61,7 @@ pub mod expectations;
 pub mod file_archive;
 pub mod files;
 pub mod groups;
+mod guards;
 mod health;
 mod held_changes;
 pub(crate) mod history;
@@ -178,6 +180,7 @@ pub(crate) fn add(routes: &mut Routes) {
     schedules::add(routes);
     expectations::add(routes);
     deadlines::add(routes);
+    guards::add(routes);
     quarantine::add(routes);
     events::add(routes);
     lanes::add(routes);

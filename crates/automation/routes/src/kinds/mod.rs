@@ -11,7 +11,7 @@
 //! | `sites` | `send`, `fetch` |
 //! | `stopping` | `hold`, `fail` |
 //! | `messages` | `log`, `notify` |
-//! | `afterwards`, `checksum`, `command`, `convert`, `publish`, `read`, `scan`, `webhook` | the step of that name |
+//! | `afterwards`, `checksum`, `command`, `convert`, `guard`, `publish`, `read`, `scan`, `webhook` | the step of that name |
 
 mod afterwards;
 mod archives;
@@ -21,6 +21,7 @@ mod control;
 mod convert;
 mod finding;
 mod folders;
+mod guard;
 mod messages;
 mod openpgp;
 mod publish;
@@ -44,6 +45,7 @@ pub use control::*;
 pub use convert::*;
 pub use finding::*;
 pub use folders::*;
+pub use guard::*;
 pub use messages::*;
 pub use openpgp::*;
 pub use publish::*;
@@ -112,6 +114,7 @@ kinds! {
     "wait-for" WaitFor WaitForStep;
     "scan" Scan ScanStep;
     "read" Read ReadStep;
+    "guard" Guard GuardStep;
     "hold" Hold HoldStep;
     "fail" Fail FailStep;
     "copy" Copy CopyStep;

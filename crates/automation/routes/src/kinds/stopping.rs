@@ -90,7 +90,7 @@ pub(crate) fn check_stops(steps: &[Step]) -> Result<(), OrderError> {
     let marker = steps.iter().position(|step| *step == Step::OnFailure).unwrap_or(steps.len());
     for (position, step) in steps.iter().enumerate() {
         let problem = match step.kind() {
-            "hold" | "fail" if position > marker => "cannot follow on-failure: the run has already failed",
+            "guard" | "hold" | "fail" if position > marker => "cannot follow on-failure: the run has already failed",
             "notify"
                 if position < marker
                     && matches!(StepChange::of(step), Some(StepChange::Notify(mail)) if mail.on.is_some()) =>

@@ -17,6 +17,7 @@
 //! | `partner` | the partner's own values in a step |
 //! | `faults` | the failures that are faults of the partner's file |
 //! | `scan`, `notify` | virus scanners and mail |
+//! | `guard` | `guard`, and its cut-off before later deliveries |
 //! | `stopping` | `hold` and `fail` |
 //! | `tested` | a step in a test on a copy |
 
@@ -28,6 +29,7 @@ mod destinations;
 mod faults;
 mod fetch;
 mod file_space;
+mod guard;
 mod notify;
 mod outage;
 mod outage_mails;
@@ -209,6 +211,7 @@ impl<'a> StepRun<'a> {
                 self.wait_for_site(&step.site).await?;
                 self.at_site(&step.site, Box::pin(self.fetch(step, naming))).await
             }
+            StepChange::Guard(step) => self.guard(step).await,
             StepChange::Hold(step) => self.hold(step).await,
             StepChange::Fail(step) => self.fail(step).await,
             StepChange::Publish(step) if stored.is_automation() => self.publish(step).await,

@@ -36,6 +36,7 @@ pub(super) struct ReadStep {
 /// A valid value that takes the place of a wrong one, so that the checks reach the step's other settings.
 fn stand_in(kind: &str, name: &str) -> Option<(&'static str, Value)> {
     let text = match (kind, name) {
+        ("guard", _) => return None,
         (_, "days" | "at" | "every" | "cron") if kind != WHEN => return Some(("cron", json!("@daily"))),
         ("convert", _) | ("webhook", "key") => return None,
         ("notify", "to") => "a@example.org",

@@ -197,6 +197,8 @@ impl StepInput {
             _ => &[],
         };
         let suggestions: &[&str] = match (kind, self.setting.as_str()) {
+            ("guard", "same") => &["contents", "name", "contents,name"],
+            ("guard", "within") => &["1 day", "30 days", "90 days", "400 days"],
             (_, "older_than" | "for") => &["7 days", "30 days", "90 days", "12 months"],
             ("convert", "from" | "to") | ("send", "trigger_charset") => {
                 &["UTF-8", "UTF-16", "Windows-1252", "ISO-8859-1", "IBM037", "IBM273", "IBM500", "IBM1047"]

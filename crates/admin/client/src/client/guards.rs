@@ -1,0 +1,20 @@
+//! The memory of guards.
+
+use flotilla_api::{Done, GuardMemoryView, GuardSeriesChange, GuardSeriesQuery, GuardSeriesView, GuardsQuery, Page};
+use reqwest::Method;
+
+use super::{Client, ClientError};
+
+impl Client {
+    pub async fn guard_memories(&self, query: &GuardsQuery) -> Result<Page<GuardMemoryView>, ClientError> {
+        self.query("guards", query).await
+    }
+
+    pub async fn guard_series(&self, query: &GuardSeriesQuery) -> Result<Page<GuardSeriesView>, ClientError> {
+        self.query("guards/series", query).await
+    }
+
+    pub async fn set_guard_series(&self, change: &GuardSeriesChange) -> Result<Done, ClientError> {
+        self.send(Method::POST, "guards/series/operations/set", change, None).await
+    }
+}

@@ -1,0 +1,121 @@
+//! The part of a `guard` step that needs no memory: templates, totals and the cut-off. The log decides the rest.
+
+mod cut_off;
+mod order;
+#[cfg(test)]
+mod tests;
+
+use flotilla_model::{GuardCheck, GuardedFile, NumberRange, State};
+
+use crate::{Decimal, GuardStep, Placeholders};
+pub(crate) use cut_off::CutOff;
+pub use order::wait_before_guard;
+
+/// Further objections are only counted, so that a run with many files fits into one command.
+const OBJECTIONS_MAX: usize = 20;
+
+/// The templates on both sides of the only `=` outside placeholders.
+pub(crate) fn sides_of(pair: &str) -> Option<(&str, &str)> {
+    let (mut found, mut at) = (Vec::<usize>::new(), 0_usize);
+    while let Some(offset) = pair[at..].find(['{', '=']) {
+        at += offset;
+        let rest = &pair[at..];
+        found.extend(rest.starts_with('=').then_some(at));
+        at += match rest {
+            _ if rest.starts_with("{{") => 2,
+            _ if rest.starts_with('{') => rest.find('}')? + 1,
+            _ => 1,
+        };
+    }
+    let [at] = found[..] else { return None };
+    let (left, right) = (pair[..at].trim(), pair[at + 1..].trim());
+    (!left.is_empty() && !right.is_empty() && !left.ends_with(['<', '>', '!'])).then_some((left, right))
+}
+
+/// One file, and the objections to it.
+struct Examination<'a> {
+    values: &'a Placeholders<'a>,
+    index: usize,
+    objections: &'a mut Vec<String>,
+}
+
+impl Examination<'_> {
+    fn object<T>(&mut self, finding: &str) -> Option<T> {
+        self.objections.push(format!("{} {finding}", self.values.files[self.index].file.path));
+        None
+    }
+
+    /// A file whose value is missing cannot be checked, so it is held.
+    fn text(&mut self, what: &str, template: &str) -> Option<String> {
+        match self.values.fill(template, self.index).as_deref().map(str::trim) {
+            Err(error) => self.object(&format!("has no {what}: {error}")),
+            Ok("") => self.object(&format!("has no {what}: {template} is empty")),
+            Ok(text) if text.len() > GuardedFile::TEXT_BYTES_MAX => {
+                self.object(&format!("has no usable {what}: it is longer than {} bytes", GuardedFile::TEXT_BYTES_MAX))
+            }
+            Ok(text) => Some(text.to_owned()),
+        }
+    }
+
+    fn number(&mut self, template: &str) -> Option<u64> {
+        let text = self.text("sequence number", template)?;
+        let number = text.parse::<u64>().ok().filter(|number| *number <= NumberRange::NUMBER_MAX);
+        number.or_else(|| {
+            self.object(&format!("has the sequence number {text:?}, which is not a number of up to 18 digits"))
+        })
+    }
+
+    fn compare(&mut self, pair: &str) -> Option<()> {
+        let (left, right) = sides_of(pair).or_else(|| self.object(&format!("cannot be checked with {pair:?}")))?;
+        let (one, other) = (self.text("value to compare", left)?, self.text("value to compare", right)?);
+        let is_equal = match (one.parse::<Decimal>(), other.parse::<Decimal>()) {
+            (Ok(one), Ok(other)) => one == other,
+            _ => one == other,
+        };
+        let side = |template: &str, text: &str| {
+            if template == text { text.to_owned() } else { format!("{template} = {text}") }
+        };
+        if is_equal { Some(()) } else { self.object(&format!("has {}, but {}", side(left, &one), side(right, &other))) }
+    }
+
+    fn examine(&mut self, step: &GuardStep) -> GuardedFile {
+        if step.holds_empty && self.values.files[self.index].file.length == 0 {
+            self.object::<()>("is empty");
+        }
+        for pair in &step.equal {
+            self.compare(pair);
+        }
+        let id = step.id.as_ref().and_then(|template| self.text("id", template));
+        let series = match &step.series {
+            Some(template) => self.text("series", template),
+            None => step.has_series().then(String::new),
+        };
+        GuardedFile { id, series, number: step.sequence.as_ref().and_then(|template| self.number(template)) }
+    }
+}
+
+/// The question to the log about the run's files. Whatever cannot be checked is an objection.
+pub fn guard_check(state: &State, step: &GuardStep, values: &Placeholders<'_>, now_ms: u64) -> GuardCheck {
+    let mut objections = Vec::new();
+    let cut_off_ms = cut_off::judge(state, step, now_ms).unwrap_or_else(|objection| {
+        objections.push(objection.to_string());
+        None
+    });
+    let examine = |index| Examination { values, index, objections: &mut objections }.examine(step);
+    let files = (0..values.files.len()).map(examine).collect();
+    if objections.len() > OBJECTIONS_MAX {
+        let more = objections.split_off(OBJECTIONS_MAX).len();
+        objections.insert(0, format!("{more} objections are not listed"));
+    }
+    GuardCheck {
+        shared_memory: step.memory.clone(),
+        period_ms: step.period_ms(),
+        compares_contents: step.compares("contents"),
+        compares_names: step.compares("name"),
+        size_factor: step.size_factor,
+        numbers: NumberRange { first: step.first_number.map(u64::from), last: step.last_number.map(u64::from) },
+        cut_off_ms,
+        objections,
+        files,
+    }
+}

@@ -1,0 +1,46 @@
+//! Guards, while equal payments arrive through two nodes and the primary dies.
+
+use anyhow::Result;
+use flotilla_local_cluster::wait_until;
+
+use crate::common::{DEADLINE, Scene};
+
+const PAYMENTS: u8 = 6;
+
+#[tokio::test]
+async fn of_two_equal_payments_exactly_one_passes_although_the_primary_dies() -> Result<()> {
+    let mut scene = Scene::automated(3, &[]).await?;
+    scene.partner("host", &[]).await?;
+    scene
+        .run("route set alice --step 'guard same=contents sequence={part:2} series={part:3}' --step publish=host")
+        .await?;
+    let primary = scene.primary_as_seen_by(0).await?;
+    for number in 1..=PAYMENTS {
+        let (one, other) = (format!("PAY_{number}_a"), format!("PAY_{number}_b"));
+        tokio::try_join!(
+            scene.upload(primary, "alice", &one, vec![number]),
+            scene.upload((primary + 1) % 3, "alice", &other, vec![number]),
+        )?;
+    }
+    scene.crash(primary).await?;
+    let (passed, held) = wait_until("a verdict on every file", DEADLINE, async || {
+        let (passed, held) = (scene.paths("host").await?, scene.run("transfer list --state held").await?);
+        let held = held["items"].as_array().cloned().unwrap_or_default();
+        Ok((passed.len() + held.len() == 2 * usize::from(PAYMENTS)).then_some((passed, held)))
+    })
+    .await?;
+    let numbers: Vec<_> = passed.iter().filter_map(|path| path.split('_').nth(1)?.parse::<u8>().ok()).collect();
+    assert_eq!(numbers, Vec::from_iter(1..=PAYMENTS), "{held:?}");
+    let names_original = |row: &serde_json::Value| row.to_string().contains("has the same contents as PAY_");
+    assert!(held.iter().all(names_original), "{held:?}");
+    assert!(scene.metrics(0).await?.contains("flotilla_guard_remembered_files 12"));
+
+    // The partner restarts one of its sequences.
+    scene.upload(0, "alice", "PAY_1_a", vec![100]).await?;
+    scene.shows("transfer list --state held", "PAY_1_a repeats the number 1 of PAY_1_a").await?;
+    assert!(scene.refusal("guard set --account alice --next 2").await?.contains("no sequence or size"));
+    scene.run("guard set --account alice --series a --next 2").await?;
+    scene.shows("guard show --account alice", "\"next_number\":2").await?;
+    assert_eq!(scene.process("NEW_2_a", vec![101]).await?, "");
+    scene.shows("guard list", "\"files\":14").await.map(drop)
+}
