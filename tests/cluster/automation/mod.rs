@@ -9,6 +9,7 @@
 //! | `work_area` | intermediate files, and what stays afterwards |
 //! | `on_copy` | tests of routes on a copy |
 //! | `converting` | character sets, line endings and records |
+//! | `values` | values from names and contents, and conditions |
 //! | `sites` | schedules and monitors while nodes die |
 //! | `late_schedules` | the metrics of late and skipped firings |
 //! | `expected_files` | deadlines and their mail while nodes die |
@@ -52,6 +53,7 @@ mod site_connections;
 mod site_logins;
 mod sites;
 mod tracking;
+mod values;
 mod work_area;
 
 use std::path::Path;

@@ -4,7 +4,7 @@ use crate::charset::{Charset, Encoding};
 use crate::japanese_ebcdic::{self, SHIFT_IN, SHIFT_OUT};
 use crate::{TextProblem, tables};
 
-pub(crate) struct Decoder {
+pub struct Decoder {
     charset: Charset,
     /// The charset's encoding, or the byte order that the mark has shown.
     encoding: Encoding,
@@ -14,7 +14,7 @@ pub(crate) struct Decoder {
 }
 
 impl Decoder {
-    pub(crate) fn new(charset: Charset) -> Self {
+    pub fn new(charset: Charset) -> Self {
         Self { charset, encoding: charset.encoding, pending: Vec::new(), is_shifted: false }
     }
 
@@ -24,12 +24,12 @@ impl Decoder {
     }
 
     /// The bytes of an incomplete character.
-    pub(crate) fn pending(&self) -> &[u8] {
+    pub fn pending(&self) -> &[u8] {
         &self.pending
     }
 
     /// Returns the character that this byte completes.
-    pub(crate) fn push(&mut self, byte: u8) -> Result<Option<char>, TextProblem> {
+    pub fn push(&mut self, byte: u8) -> Result<Option<char>, TextProblem> {
         match self.encoding {
             Encoding::Utf8 | Encoding::MultiByte(_) if byte.is_ascii() && self.pending.is_empty() => {
                 return Ok(Some(char::from(byte)));

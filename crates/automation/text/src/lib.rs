@@ -31,6 +31,7 @@ mod watch;
 pub use charset::{Charset, UnknownCharset};
 pub use conversion::{Contradiction, Conversion, LineEnding};
 pub use converter::{TextRemark, convert};
+pub use decoder::Decoder;
 pub use doubt::TextDoubt;
 pub use error::{TextError, TextPosition, TextProblem};
 

@@ -45,6 +45,16 @@ const ROUTES: &str = r#"{
   {"type": "encrypt", "to": ["{partner.key}"], "name": "e", "sign_with": "{partner.new}", "armor": true, "deletes_original": true},
   {"type": "sign", "key": "{partner.new}", "detached": true}
 ],
+"file.received.values": [
+  {"type": "when", "regex": "PAY_\\d{2,4}\\.csv"},
+  {"type": "read", "from": "name", "regex": "PAY_(?<number>\\d{2,4}).*"},
+  {"type": "read", "from": "csv", "values": ["sum=sum(Amount[Type=D])", "rows=count()"], "delimiter": ";", "has_header": true,
+    "decimal_comma": true, "charset": "Windows-1252"},
+  {"type": "when", "values": ["sum>100", "rows=={value.number}"]},
+  {"type": "read", "from": "records", "values": ["id=1-4[first]|number"], "record_length": 80},
+  {"type": "when"},
+  {"type": "move", "folder": "{value.number|slice:1:2}", "name": "{date-1wd(closed)}.csv"}
+],
 "file.received.work": [
   {"type": "decompress"},
   {"type": "afterwards", "original": "delete", "results": "keep", "folder": "done", "for": "30d", "max_size": "1GB"}

@@ -56,7 +56,7 @@ fn common(text: &str, syntax: Syntax) -> Option<String> {
 fn pattern(text: &str, syntax: Syntax) -> Option<String> {
     let message = if foreign::is_regular_expression(text) || (text.starts_with(".*") && syntax != Syntax::SimplePattern)
     {
-        "looks like a regular expression, but only wildcards are special: write * for any text, as in *.csv, or .?* for hidden files"
+        "looks like a regular expression, but only wildcards are special: write * for any text, as in *.csv, or .?* for hidden files. The step when also has the setting regex"
     } else if text.contains("**") {
         "has **, but a pattern matches the name only: write *, and set folder or recursive for subfolders"
     } else if text.contains(['/', '\\']) {

@@ -72,6 +72,9 @@ impl Declaration for WhenStep {
     }
 
     fn dry_run(&self, run: &Rehearsal<'_>) -> Result<Planned, NamingError> {
+        if *self == Self::default() {
+            return Ok(Planned::new("no conditions, so the next steps always run"));
+        }
         if self.values.is_empty() {
             return Ok(Planned::new(run.step.in_words()));
         }

@@ -62,7 +62,7 @@ impl ReadStep {
         in_test: InTest::Runs,
         menu: MenuGroup::Check.entry(4, "Read values"),
         verb: "Read",
-        sentence: " [values:{}|values] from [from:the {}|the name][regex:, which matches {}]",
+        sentence: " [values:{}|values] from [from:{}|the name][regex:, which matches {}]",
         usual_settings: &["from", "regex", "values"],
         ..StepKind::USUAL
     };

@@ -180,7 +180,9 @@ impl<'a> StepRun<'a> {
         let paths = || self.paths(change);
         match change {
             StepChange::Read(step) => self.read_values(step).await,
-            StepChange::When(step) if !step.values.is_empty() => self.test_values(step).await,
+            StepChange::When(step) if runs::is_condition(&self.work.event.route.steps, self.index as usize) => {
+                self.test_values(step).await
+            }
             StepChange::When(_) | StepChange::Schedule(_) | StepChange::OnFailure(_) => Ok(change.in_words()),
             StepChange::Select(step) => self.select(step).await,
             StepChange::WaitFor(step) => self.wait_for(step).await,

@@ -69,6 +69,9 @@ impl StepRun<'_> {
     }
 
     pub(super) async fn test_values(&self, step: &WhenStep) -> Report {
+        if step.values.is_empty() {
+            return Ok("no conditions, so the next steps always run".to_owned());
+        }
         let step = step.clone();
         let verdict = match self.files.as_slice() {
             [] | [_] => step.verdict(&self.values()).map_err(StepFailure::permanent)?,

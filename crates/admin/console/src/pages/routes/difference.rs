@@ -50,7 +50,8 @@ impl Difference {
                 Some('+') => ("added", new_steps.next()),
                 _ => ("same", old_steps.next().and(new_steps.next())),
             };
-            lines.extend(step.map(|step| (change, Sentence::of_view(step))));
+            let is_first = |step: &StepView| [old, new].iter().any(|route| std::ptr::eq(route.steps.as_ptr(), step));
+            lines.extend(step.map(|step| (change, Sentence::of_view(step, is_first(step)))));
         }
         Self { lines }
     }

@@ -230,7 +230,7 @@ impl Draft {
     }
 
     fn is_movable(&self, place: usize) -> bool {
-        self.steps.get(place).is_some_and(|step| !step.is_fixed())
+        place >= self.then().start && self.steps.get(place).is_some_and(|step| !step.is_fixed())
     }
 
     /// Moves a step to the neighbouring place `to`. A step never leaves its block, because the fixed steps do not move.

@@ -124,7 +124,11 @@ impl Editing {
         for (place, step) in self.draft.used_steps() {
             let saved = self.origin.as_ref().zip(step.origin).and_then(|(route, at)| route.view.steps.get(at));
             let was_empty = saved.is_some_and(|view| view.pairs().is_empty());
-            if step.kind == WHEN && step.settings().values().all(|text| text.trim().is_empty()) && !was_empty {
+            if place == 0
+                && step.kind == WHEN
+                && step.settings().values().all(|text| text.trim().is_empty())
+                && !was_empty
+            {
                 continue;
             }
             let read = self.read_step(place, step, errors);

@@ -98,6 +98,10 @@ impl StepInput {
         let of_form = of_form.map(|name| (name.to_owned(), String::new(), FieldKind::Text));
         let mut inputs = Vec::new();
         for (setting, help, kind) in fields.map(|field| (field.name, field.help, field.kind)).chain(of_form) {
+            // The first `when` selects files, and a later one tests values.
+            if step.kind == WHEN && (setting == "values") != (place > 0) {
+                continue;
+            }
             let value = step.get(&setting).to_owned();
             let mut input = Self { label: label(&step.kind, &setting), setting, place, help, value, ..Self::default() };
             if let FieldKind::KeepSecret(hidden) = &kind {
@@ -159,6 +163,7 @@ impl StepInput {
                 let weekly = Choice::new("weekly", "On certain days", !step.has_interval());
                 (Control::Lists, vec![weekly, Choice::new("every", "At an interval", step.has_interval())])
             }
+            ("values", _) if step.kind != WHEN => (Control::Lines, Vec::new()),
             ("at", _) => (Control::Time, Vec::new()),
             ("time_zone", _) => (Control::Lists, list("UTC", ZONES.iter().copied(), value)),
             (name, FieldKind::Choice(all)) => (Control::Lists, worded(name, all, value)),
@@ -200,7 +205,7 @@ impl StepInput {
             ("guard", "same") => &["contents", "name", "contents,name"],
             ("guard", "within") => &["1 day", "30 days", "90 days", "400 days"],
             (_, "older_than" | "for") => &["7 days", "30 days", "90 days", "12 months"],
-            ("convert", "from" | "to") | ("send", "trigger_charset") => {
+            ("read", "charset") | ("convert", "from" | "to") | ("send", "trigger_charset") => {
                 &["UTF-8", "UTF-16", "Windows-1252", "ISO-8859-1", "IBM037", "IBM273", "IBM500", "IBM1047"]
             }
             _ => &[],

@@ -31,6 +31,10 @@ pub(super) fn label(kind: &str, name: &str) -> String {
         ("guard", "days") => "Working days",
         ("guard", "equal") => "Must be equal",
         ("encrypt", "to") => "Recipient’s key",
+        ("read", "from") => "Read from",
+        ("when", "values") => "Conditions",
+        (_, "regex") => "Regular expression for the name",
+        ("read", "charset") => "Character set",
         ("webhook", "key") => "Signing key",
         (_, "to") => "Recipients",
         (_, "keys" | "key") => "Our key",
@@ -67,6 +71,7 @@ pub(super) fn choices_in_words(name: &str) -> &'static [(&'static str, &'static 
         "audience" => {
             &[("", "Contacts are partners"), ("partners", "All are partners"), ("operators", "All are operators")]
         }
+        "from" => &[("name", "The file name"), ("xml", "XML"), ("csv", "CSV"), ("records", "Fixed records")],
         "missed" => &[("once", "Catch up once"), ("all", "Run them all"), ("skip", "Skip them")],
         "format" => &[("zip", "ZIP"), ("gzip", "gzip"), ("zstd", "zstd")],
         "line_endings" => &[
@@ -109,6 +114,9 @@ pub(super) fn value_in_words(name: &str, value: &str) -> String {
             value.split([',', '\n']).map(one).collect::<Vec<_>>().join(", ")
         }
         "arguments" => value.lines().map(argument_in_words).collect::<Vec<_>>().join(" "),
+        "values" => value.split([',', '\n']).map(one).collect::<Vec<_>>().join(", "),
+        "from" if matches!(value, "xml" | "csv") => value.to_uppercase(),
+        "from" if value == "name" => "the name".to_owned(),
         "timeout_ms" => crate::filters::shown(value, "ms"),
         "ca_pem" => format!("{} bytes", value.len()),
         _ => one(value),

@@ -4,6 +4,7 @@ use askama::Template;
 use flotilla_routes::{StepChange, StepKind};
 
 use super::draft::Draft;
+use super::step::{READ, WHEN};
 
 /// The kind of a step, and its name in the menu.
 type Entry = (&'static str, &'static str);
@@ -25,10 +26,12 @@ pub(super) struct StepMenu {
 impl StepMenu {
     pub(super) fn at(draft: &Draft, place: usize) -> Self {
         let (has_files, has_failed) = (draft.has_files_at(place), place >= draft.on_failure().start);
+        let has_values = draft.steps.iter().take(place).any(|step| step.kind == READ);
         let offered = |name: &'static str| {
             let kind = StepKind::named(name);
             // A retry has to find the files of the failed step.
             let fits = (has_files || !kind.needs_files) && !(has_failed && kind.effects.next.differ());
+            let fits = fits && (has_values || name != WHEN) && !(has_failed && [READ, WHEN].contains(&name));
             kind.menu.filter(|_| fits).map(|entry| (entry, name))
         };
         let mut entries: Vec<_> = StepChange::kinds().into_iter().filter_map(offered).collect();

@@ -5,7 +5,7 @@ use flotilla_api::StepView;
 use flotilla_routes::StepKind;
 
 use super::labels::{label, value_in_words};
-use super::step::{ON_FAILURE, Texts};
+use super::step::{ON_FAILURE, Texts, WHEN};
 use super::weekly::WeeklyTime;
 
 /// The endings that several kinds have.
@@ -56,8 +56,20 @@ impl Sentence {
         Self { verb: verb_of(kind).to_owned(), rest, details }
     }
 
-    pub(super) fn of_view(step: &StepView) -> Self {
-        Self::new(step.as_change().kind(), step.pairs().into_iter().collect())
+    /// Like `new`. Behind the first step, a `when` tests values.
+    pub(super) fn placed(kind: &str, settings: Texts, is_first: bool) -> Self {
+        if is_first || kind != WHEN {
+            return Self::new(kind, settings);
+        }
+        let (verb, rest) = match settings.get("values") {
+            Some(all) => ("Only if", format!(" {}, run the next steps", all.replace([',', '\n'], " and "))),
+            None => ("In any case", ", run the next steps".to_owned()),
+        };
+        Self { verb: verb.to_owned(), rest, details: String::new() }
+    }
+
+    pub(super) fn of_view(step: &StepView, is_first: bool) -> Self {
+        Self::placed(step.as_change().kind(), step.pairs().into_iter().collect(), is_first)
     }
 }
 
@@ -79,7 +91,7 @@ pub(in crate::pages) fn step_list(steps: &[StepView]) -> StepList {
             has_failed = true;
             continue;
         }
-        let mut sentence = Sentence::of_view(step);
+        let mut sentence = Sentence::of_view(step, sentences.is_empty());
         if has_failed {
             sentence.verb = format!("If a step fails, {}", sentence.verb.to_lowercase());
         }
@@ -111,6 +123,19 @@ mod tests {
                 assert!(fields.iter().any(|field| field.name == name), "{kind} has no {name}");
             }
         }
+    }
+
+    #[test]
+    fn a_later_when_reads_as_a_condition() {
+        let steps = json!([
+            {"type": "when"},
+            {"type": "read", "from": "xml", "values": ["id=MsgId", "sum=sum(Amt)"]},
+            {"type": "when", "values": ["sum>5", "id~A*"]},
+            {"type": "when"},
+        ]);
+        let expected = "When a file arrives. Read id=MsgId, sum=sum(Amt) from XML. \
+            Only if sum>5 and id~A*, run the next steps. In any case, run the next steps.";
+        assert_eq!(steps_text(&serde_json::from_value::<Vec<StepView>>(steps).unwrap()), expected);
     }
 
     #[test]

@@ -10,6 +10,7 @@ use serde_json::{Map, Value};
 use super::weekly::{Weekdays, WeeklyTime, clock_time};
 
 pub(super) const WHEN: &str = "when";
+pub(super) const READ: &str = "read";
 pub(super) const SCHEDULE: &str = "schedule";
 pub(super) const AFTERWARDS: &str = "afterwards";
 pub(super) const ON_FAILURE: &str = "on-failure";
@@ -54,9 +55,9 @@ impl DraftStep {
         step
     }
 
-    /// Whether the step has a block of its own, and so cannot be added, moved or removed.
+    /// Whether the kind has a block of its own, and so cannot be added, moved or removed. A `when` has one only at the start.
     pub(super) fn is_fixed(&self) -> bool {
-        [WHEN, SCHEDULE, AFTERWARDS, ON_FAILURE].contains(&self.kind.as_str())
+        [SCHEDULE, AFTERWARDS, ON_FAILURE].contains(&self.kind.as_str())
     }
 
     pub(super) fn get(&self, name: &str) -> &str {

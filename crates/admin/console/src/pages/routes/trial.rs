@@ -14,7 +14,7 @@ use super::draft::LISTED_MAX;
 use super::editing::Editing;
 use super::labels::in_console_words;
 use super::sentence::{Sentence, verb_of};
-use super::step::{AFTERWARDS, ON_FAILURE, SCHEDULE, WHEN};
+use super::step::{AFTERWARDS, ON_FAILURE, READ, SCHEDULE, WHEN};
 use crate::error::ApiError;
 use crate::filters;
 use crate::form::{FILE_FIELD, filled};
@@ -188,8 +188,12 @@ impl Trial {
         kind == ON_FAILURE
     }
 
-    fn is_start(&self, kind: &str) -> bool {
-        kind == WHEN || kind == SCHEDULE
+    /// A `when` behind a `read` tests values instead.
+    fn is_start(&self, kind: &str, position: &u32) -> bool {
+        let planned = self.dry_run.iter().flat_map(|run| &run.steps).map(|step| (step.step, &step.kind));
+        let tested = self.test.iter().flat_map(|test| &test.steps).map(|step| (step.step, &step.kind));
+        let follows_read = planned.chain(tested).any(|(earlier, kind)| earlier < *position && kind == READ);
+        (kind == WHEN && !follows_read) || kind == SCHEDULE
     }
 
     fn outcome(&self, test: &RouteTest) -> &'static str {

@@ -18,6 +18,7 @@ use super::menu::StepMenu;
 use super::partners::{Picker, long_list_in_words};
 use super::sentence::{Sentence, verb_of};
 use super::starters::{STARTERS, Starter};
+use super::step::WHEN;
 use super::trial::Trial;
 use crate::error::ApiError;
 use crate::problems::Code;
@@ -120,7 +121,9 @@ impl StepFields {
         }
         let is_wrong = !errors.is_empty() || more.iter().any(|input| input.error.is_some());
         let take = |name: &&str| more.iter().position(|input| input.setting == *name).map(|index| more.remove(index));
-        let mut usual: Vec<_> = StepKind::named(&step.kind).usual_settings.iter().filter_map(take).collect();
+        let names: &[&str] =
+            if step.kind == WHEN && place > 0 { &["values"] } else { StepKind::named(&step.kind).usual_settings };
+        let mut usual: Vec<_> = names.iter().filter_map(take).collect();
         if let Some(first) = usual.first_mut() {
             first.has_focus = shown.focus == Some(place);
         }
@@ -128,7 +131,7 @@ impl StepFields {
             place,
             kind: step.kind.clone(),
             origin: step.origin,
-            sentence: Sentence::new(&step.kind, step.settings()),
+            sentence: Sentence::placed(&step.kind, step.settings(), place == 0),
             is_open: step.is_open || is_wrong || !step.missing().is_empty(),
             is_more_open: more.iter().any(|input| input.error.is_some()) || !step.get("cron").is_empty(),
             usual,
