@@ -7,6 +7,13 @@ use crate::plan::{Planned, Rehearsal};
 use crate::steps::refuse_if;
 use crate::{Naming, NamingError, SendStep, StepChange, check_references, step_of};
 
+const EXTRAS_ADVICE: &str = ". To limit commands and triggers to some sites, name those in `extras_for`";
+
+/// The two sides of `DESTINATION=TEXT`; empty if it has another form.
+fn split_entry(entry: &str) -> (&str, &str) {
+    entry.split_once('=').unwrap_or_default()
+}
+
 impl SendStep {
     pub(crate) fn has_several_destinations(&self) -> bool {
         !(self.sites.is_empty() && self.accounts.is_empty())
@@ -19,30 +26,70 @@ impl SendStep {
         all.filter_map(|(destination, step)| Some((destination, StepChange::of(&step)?))).collect()
     }
 
-    fn has_own_folder(&self, destination: &Destination) -> bool {
-        self.folders.iter().any(|entry| entry.split_once('=').is_some_and(|(name, _)| name == destination.name))
+    /// The first setting that needs several destinations.
+    pub(crate) fn first_setting_by_destination(&self) -> Option<&'static str> {
+        let lists = [("folders", &self.folders), ("names", &self.names), ("extras_for", &self.extras_for)];
+        lists.into_iter().find(|(_, entries)| !entries.is_empty()).map(|(field, _)| field)
     }
 
     /// Moves the error of a destination's step to the setting that its author has written.
     fn error_of(&self, destination: &Destination, error: &SettingError) -> SettingError {
-        let field = match error.field.as_str() {
-            "account" => "accounts",
-            "site" if destination.name != self.site => "sites",
-            "folder" if self.has_own_folder(destination) => "folders",
-            other => other,
-        };
-        let advice = if field == "folder" && error.message.contains("AS2") {
-            ". Use `folders` to give each destination its own"
-        } else {
-            ""
+        let has_entry = |entries: &[String]| entries.iter().any(|entry| split_entry(entry).0 == destination.name);
+        let (field, advice) = match error.field.as_str() {
+            "account" => ("accounts", ""),
+            "site" if destination.name != self.site => ("sites", ""),
+            "folder" if has_entry(&self.folders) => ("folders", ""),
+            "name" if has_entry(&self.names) => ("names", ""),
+            "folder" => ("folder", ". To give single destinations a folder, use `folders`"),
+            "name" => ("name", ". To give single destinations a name, use `names`"),
+            extra if Some(extra) == self.first_extra() || extra == "as_text" => (extra, EXTRAS_ADVICE),
+            other => (other, ""),
         };
         SettingError { field: field.to_owned(), message: format!("{}{advice}", error.message), remedy: error.remedy }
     }
 
+    /// Validates `folders` or `names`.
+    fn check_entries(
+        &self,
+        field: &str,
+        entries: &[String],
+        all: &[(Destination, StepChange)],
+    ) -> Result<(), SettingError> {
+        let is_counted = self.name.iter().chain(&self.folder).any(|text| text.contains("{counter"));
+        for (position, entry) in entries.iter().enumerate() {
+            let (name, text) = split_entry(entry);
+            refuse_if(text.is_empty(), field, &format!("write {entry:?} as DESTINATION=TEXT"))?;
+            let is_known = all.iter().any(|(destination, _)| destination.name == name);
+            refuse_if(!is_known, field, &format!("{name:?} is not a destination of this step"))?;
+            for (other, other_text) in entries[..position].iter().map(|entry| split_entry(entry)) {
+                refuse_if(other == name, field, &format!("{name} is listed twice"))?;
+                let takes_turns = !is_counted && other_text == text && text.contains("{counter");
+                let why = format!("{other} and {name} would take turns at one counter: put it into `name` or `folder`");
+                refuse_if(takes_turns, field, &why)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Refuses commands and triggers that would silently miss a destination.
+    fn check_extras_for(&self) -> Result<(), SettingError> {
+        if let Some(name) = self.extras_for.iter().find(|name| **name != self.site && !self.sites.contains(name)) {
+            return Err(SettingError::new("extras_for", format!("{name:?} is not a site of this step")));
+        }
+        match (self.first_extra(), self.extras_for.is_empty()) {
+            (None, false) => Err(SettingError::new("extras_for", "the step has no commands and no trigger")),
+            (Some(field), true) if !self.accounts.is_empty() => {
+                Err(SettingError::new(field, format!("this setting is only for sites{EXTRAS_ADVICE}")))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Validates a step that has one of the lists.
     pub(crate) fn check_destinations(&self) -> Result<(), SettingError> {
-        refuse_if(!self.has_several_destinations(), "folders", "the step has one destination: use `folder`")?;
-        for (field, names) in [("sites", &self.sites), ("accounts", &self.accounts)] {
+        let field = self.first_setting_by_destination().unwrap_or_default();
+        refuse_if(!self.has_several_destinations(), field, "this setting needs `sites` or `accounts`")?;
+        for (field, names) in [("sites", &self.sites), ("accounts", &self.accounts), ("extras_for", &self.extras_for)] {
             refuse_if(names.iter().any(String::is_empty), field, "a name is empty")?;
         }
         let has_site = !(self.site.is_empty() && self.sites.is_empty());
@@ -53,15 +100,9 @@ impl SendStep {
             "sites",
             &format!("a step has at most {DESTINATIONS_MAX} destinations"),
         )?;
-        let mut named = Vec::new();
-        for entry in &self.folders {
-            let (name, folder) = entry.split_once('=').unwrap_or_default();
-            refuse_if(folder.is_empty(), "folders", &format!("write {entry:?} as DESTINATION=FOLDER"))?;
-            let is_known = all.iter().any(|(destination, _)| destination.name == name);
-            refuse_if(!is_known, "folders", &format!("{name:?} is not a destination of this step"))?;
-            refuse_if(named.contains(&name), "folders", &format!("{name} has two folders"))?;
-            named.push(name);
-        }
+        self.check_entries("folders", &self.folders, &all)?;
+        self.check_entries("names", &self.names, &all)?;
+        self.check_extras_for()?;
         for (position, (destination, step)) in all.iter().enumerate() {
             let field = if destination.is_account { "accounts" } else { "sites" };
             let is_repeated = all[..position].iter().any(|(earlier, _)| earlier == destination);
@@ -146,6 +187,12 @@ mod tests {
             ("sites=a,b folders=a=in,a=out", Some("folders")),
             ("sites=a,b folders=b=../in", Some("folders")),
             ("sites=a,b name={nmae}", Some("name")),
+            ("sites=a,b accounts=c names=a='PROD.IN(+1)' as_text trigger=OK extras_for=a", None),
+            ("sites=a,b names=a={nmae}", Some("names")),
+            ("sites=a,b names=a={counter},b={counter}", Some("names")),
+            ("sites=a accounts=c trigger=OK", Some("trigger")),
+            ("sites=a,b trigger=OK extras_for=c", Some("extras_for")),
+            ("sites=a,b extras_for=a", Some("extras_for")),
             (&many, Some("sites")),
         ] {
             assert_eq!(step_of(&send(line)).err().map(|error| error.field).as_deref(), field, "{line}");

@@ -33,6 +33,13 @@ pub struct SendStep {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(format = "site-folder-template")]
     pub folders: Vec<String>,
+    /// `DESTINATION=NAME` for each destination that does not use `name`. Supports placeholders.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(format = "name-template")]
+    pub names: Vec<String>,
+    /// With several destinations: the sites that get the commands, `as_text` and the trigger. Default: all.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub extras_for: Vec<String>,
     /// Supports placeholders. Default: the site's own folder.
     #[schema(format = "site-folder-template")]
     pub folder: Option<String>,
@@ -83,7 +90,7 @@ impl SendStep {
         can_end_in_doubt: true,
         menu: MenuGroup::Deliver.entry(1, "Send to a site"),
         verb: "Send",
-        sentence: " to [site:{}|…][sites: and {}][accounts:, and to the accounts {}][folder:, folder {}][folders:, with the folders {}][name:, as {}][trigger:, and then the trigger file {}]",
+        sentence: " to [site:{}|…][sites: and {}][accounts:, and to the accounts {}][folder:, folder {}][folders:, with the folders {}][name:, as {}][names:, with the names {}][trigger:, and then the trigger file {}]",
         usual_settings: &["site", "sites", "folder"],
         ..StepKind::USUAL
     };
@@ -99,11 +106,11 @@ impl Declaration for SendStep {
     }
 
     fn check_references(&self, state: &State) -> Option<Result<(), SettingError>> {
-        if let Err(error) = self.check_extras_at(state) {
-            return Some(Err(error));
-        }
         if self.has_several_destinations() {
             return Some(self.check_references_of_destinations(state));
+        }
+        if let Err(error) = self.check_extras_at(state) {
+            return Some(Err(error));
         }
         let problem = |field, text| Err(SettingError::new(field, format!("{} is an AS2 partner: {text}", self.site)));
         let has_folder = self.name.as_ref().is_some_and(|name| name.contains('/'));

@@ -202,15 +202,9 @@ impl SendStep {
         check_trigger(self)
     }
 
-    /// Refuses the settings that a destination would have to ignore. Each of several sites is checked again as a step of its own.
+    /// Refuses the settings that a destination would have to ignore.
     pub(crate) fn check_extras_at(&self, state: &State) -> Result<(), SettingError> {
         let site = self.site.as_str();
-        if let Some(field) = self.first_extra().filter(|_| !self.accounts.is_empty()) {
-            return Err(SettingError::new(
-                field,
-                "this setting is only for sites: give the accounts a step of their own",
-            ));
-        }
         if let Some(field) = self.first_extra().filter(|_| is_as2_partner(state, site)) {
             return Err(SettingError::new(field, format!("{site} is an AS2 partner, which gets only messages")));
         }

@@ -89,7 +89,7 @@ fn check(change: &StepChange) -> Result<(), SettingError> {
         return Err(SettingError::new("type", format!("a step's settings must not exceed {SETTINGS_BYTES_MAX} bytes")));
     }
     if let StepChange::Send(step) = change
-        && (step.has_several_destinations() || !step.folders.is_empty())
+        && (step.has_several_destinations() || step.first_setting_by_destination().is_some())
     {
         return step.check_destinations();
     }

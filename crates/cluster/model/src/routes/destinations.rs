@@ -14,8 +14,8 @@ use crate::state::State;
 /// The maximum number of destinations in one step. A transfer records the state of twice as many.
 pub const DESTINATIONS_MAX: usize = 16;
 
-/// The settings of `send` that also apply to an account.
-const SETTINGS_OF_COPY: [&str; 3] = ["folder", "name", "replaces"];
+/// The settings of `send` that apply to every destination. The others are its extras, such as commands and trigger files.
+const COMMON_SETTINGS: [&str; 3] = ["folder", "name", "replaces"];
 
 /// A site, an AS2 partner or an account that gets files.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -60,13 +60,9 @@ fn take_texts(settings: &mut Settings, field: &str) -> Vec<String> {
     items.iter().filter_map(Value::as_str).filter(|text| !text.is_empty()).map(str::to_owned).collect()
 }
 
-fn step_for(destination: &Destination, mut settings: Settings, folder: Option<&str>) -> Step {
-    if let Some(folder) = folder {
-        settings.insert("folder".to_owned(), folder.into());
-    }
+fn step_for(destination: &Destination, mut settings: Settings) -> Step {
     let (kind, field) = if destination.is_account { (ActionKind::Copy, "account") } else { (ActionKind::Send, "site") };
     if destination.is_account {
-        settings.retain(|field, _| SETTINGS_OF_COPY.contains(&field.as_str()));
         // Without a folder, `copy` would keep that of the file.
         settings.entry("folder".to_owned()).or_insert_with(|| "/".into());
     }
@@ -92,12 +88,20 @@ impl Step {
             Self::Action { kind: ActionKind::Send, settings } => serde_json::from_str(settings).unwrap_or_default(),
             _ => return Vec::new(),
         };
-        let [site, sites, accounts, folders] =
-            ["site", "sites", "accounts", "folders"].map(|field| take_texts(&mut settings, field));
+        let [site, sites, accounts, folders, names, extras_for] =
+            ["site", "sites", "accounts", "folders", "names", "extras_for"]
+                .map(|field| take_texts(&mut settings, field));
         let sites = site.iter().chain(&sites).map(|name| Destination::site(name));
         let with_step = |destination: Destination| {
-            let folder = folders.iter().find_map(|entry| entry.strip_prefix(&destination.name)?.strip_prefix('='));
-            let step = step_for(&destination, settings.clone(), folder);
+            let mut own = settings.clone();
+            if destination.is_account || !(extras_for.is_empty() || extras_for.contains(&destination.name)) {
+                own.retain(|field, _| COMMON_SETTINGS.contains(&field.as_str()));
+            }
+            for (field, entries) in [("folder", &folders), ("name", &names)] {
+                let text = entries.iter().find_map(|entry| entry.strip_prefix(&destination.name)?.strip_prefix('='));
+                own.extend(text.map(|text| (field.to_owned(), Value::from(text))));
+            }
+            let step = step_for(&destination, own);
             (destination, step)
         };
         sites.chain(accounts.iter().map(|name| Destination::account(name))).map(with_step).collect()

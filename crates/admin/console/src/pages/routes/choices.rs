@@ -96,7 +96,9 @@ impl Choices {
     pub(super) fn list_for(&self, step: &str, setting: &str) -> Option<NameList<'_>> {
         let new_key = Some(("/console/new-key", "Add a key"));
         let (kind, partners, add) = match (step, setting) {
-            ("send", "site" | "sites") => (DESTINATION, Some(PARTNERS_SITE), Some(("/console/new-site", "Add a site"))),
+            ("send", "site" | "sites" | "extras_for") => {
+                (DESTINATION, Some(PARTNERS_SITE), Some(("/console/new-site", "Add a site")))
+            }
             (_, "site") => (Integration::SITE, Some(PARTNERS_SITE), Some(("/console/new-site", "Add a site"))),
             ("encrypt", "to") | (_, "signed_by") => (Integration::PGP_KEY, Some(PARTNERS_KEY), new_key),
             ("sign", "key") | (_, "keys" | "sign_with") => (OUR_KEY, None, new_key),

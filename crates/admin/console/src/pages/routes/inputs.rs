@@ -134,6 +134,7 @@ impl StepInput {
             (true, _) => "Choose…",
             (false, "account") => "The file’s own account",
             (false, "signed_by") => "No signature is required",
+            (false, "extras_for") => "All sites",
             (false, _) => "None",
         };
         let chosen: Vec<_> =
@@ -141,7 +142,11 @@ impl StepInput {
         self.lists = chosen.iter().map(|chosen| list(empty, options(), chosen)).collect();
         if is_multiple && !self.value.is_empty() && options().count() > chosen.len() {
             self.lists.push(list(
-                if matches!(self.setting.as_str(), "sites" | "accounts") { "No more" } else { "No further key" },
+                if matches!(self.setting.as_str(), "sites" | "accounts" | "extras_for") {
+                    "No more"
+                } else {
+                    "No further key"
+                },
                 options(),
                 "",
             ));

@@ -13,6 +13,8 @@ pub(super) fn label(kind: &str, name: &str) -> String {
         ("publish", "variable") => "Find it by a variable",
         ("publish", "starts_route") => "Start the account’s route",
         ("send" | "fetch", "folder") => "Folder at the site",
+        ("send", "names") => "Names at single destinations",
+        ("send", "extras_for") => "Commands and trigger only for",
         ("send", "sites") => "More sites",
         ("send", "folders") => "Folders of single destinations",
         ("send" | "fetch", "before") => "Commands before each file",
