@@ -27,7 +27,9 @@
 //! | `file_archive` | sending a deleted file again |
 //! | `recover` | recovery of files that exist only in an object store |
 //! | `restored` | counters, the database and the bucket after a restore |
+//! | `bank_day` | the bank of the manual, with all its flows and faults |
 
+mod bank_day;
 mod contents;
 mod converting;
 mod expected_files;

@@ -12,13 +12,13 @@ use crate::common::{DEADLINE, Scene};
 
 /// A port in front of a server, which drops all connections until it is opened.
 #[derive(Default)]
-struct Switch {
-    is_open: AtomicBool,
+pub(super) struct Switch {
+    pub(super) is_open: AtomicBool,
     dropped: AtomicUsize,
 }
 
 impl Switch {
-    async fn start(target: u16) -> Result<(Arc<Self>, u16)> {
+    pub(super) async fn start(target: u16) -> Result<(Arc<Self>, u16)> {
         let (switch, listener) = (Arc::new(Self::default()), TcpListener::bind("127.0.0.1:0").await?);
         let (shared, port) = (Arc::clone(&switch), listener.local_addr()?.port());
         tokio::spawn(async move {

@@ -507,6 +507,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         ),
         tests: &[
             cluster(&[
+                "automation::bank_day::",
                 "automation::holds::",
                 "automation::object_store::",
                 "automation::outages::",
@@ -694,6 +695,7 @@ const KEY_FILES: Tests =
     Tests::of("flotilla-ssh-keys", &["private::tests::keys_from_real_programs_decrypt_only_with_their_passphrase"]);
 const SSHD_CLUSTERS: Tests = cluster(&[
     SECRET_PARTS,
+    "automation::bank_day::",
     "automation::fetching::",
     "automation::outages::",
     "automation::sites::each_of_200_firings_delivers_once_while_nodes_die",

@@ -233,3 +233,21 @@ async fn the_draft_of_a_removed_route_can_be_saved_as_a_new_route() {
     assert_eq!(stored(&harness, Some("ann"), "file.received").route.steps, [Step::Log { message: "mine".into() }]);
     harness.stop().await;
 }
+
+#[actix_web::test]
+async fn the_templates_for_payments_and_statements_need_only_their_destination() {
+    let (harness, root) = start().await;
+    let site = json!({"urls": ["https://host.example"], "service": {"site": {}}});
+    harness.local().put_integration("host", &serde_json::from_value(site).unwrap()).await.unwrap();
+    harness.local().put_group("customers", &flotilla_api::GroupChange::default(), None).await.unwrap();
+    for (template, typed, kinds) in [
+        ("payments", ("site.3", "host"), &["when", "read", "guard", "send", "afterwards"][..]),
+        ("statements", ("group.2", "customers"), &["when", "read", "publish", "afterwards"]),
+    ] {
+        let page = root.read(&format!("{EDITOR}?account=ann&template={template}")).await;
+        save(&root, &page, &[("name", template), typed]).await;
+        let saved = stored(&harness, Some("ann"), &format!("file.received.{template}"));
+        assert_eq!(saved.route.steps.iter().map(Step::kind).collect::<Vec<_>>(), kinds);
+    }
+    harness.stop().await;
+}

@@ -20,6 +20,10 @@ pub(in crate::pages) struct Starter {
 
 pub(super) const WORKING_DAYS: &[(&str, &str)] = &[("days", "mon,tue,wed,thu,fri"), ("at", "06:00")];
 
+const SEPA_VALUES: &str = "id=GrpHdr/MsgId,declared_count=GrpHdr/NbOfTxs,declared_sum=GrpHdr/CtrlSum,\
+    count=count(CdtTrfTxInf),sum=sum(InstdAmt)";
+const SEPA_TOTALS: &str = "{value.count}={value.declared_count},{value.sum}={value.declared_sum}";
+
 pub(super) const STARTERS: &[Starter] = &[
     Starter {
         name: "forward",
@@ -39,6 +43,29 @@ pub(super) const STARTERS: &[Starter] = &[
             ("decompress", &[]),
             ("rename", &[("name", "{account}_{date}_{name}")]),
             ("send", &[]),
+        ],
+    },
+    Starter {
+        name: "payments",
+        title: "Guard payments",
+        about: "Hold SEPA payments that are duplicates or have wrong totals, and send the others to a site.",
+        trigger: EventKind::FILE_RECEIVED,
+        steps: &[
+            (WHEN, &[("names", "*.xml")]),
+            ("read", &[("from", "xml"), ("values", SEPA_VALUES)]),
+            ("guard", &[("same", "contents"), ("id", "{value.id}"), ("within", "90d"), ("equal", SEPA_TOTALS)]),
+            ("send", &[]),
+        ],
+    },
+    Starter {
+        name: "statements",
+        title: "Distribute statements",
+        about: "Give each file to the partner whose number is in its name.",
+        trigger: EventKind::FILE_RECEIVED,
+        steps: &[
+            (WHEN, &[("names", "camt053_*")]),
+            ("read", &[("regex", "camt053_(?<customer>[0-9]+)_.*")]),
+            ("publish", &[("variable", "number={value.customer}"), ("folder", "out")]),
         ],
     },
     Starter {
@@ -73,7 +100,11 @@ impl Starter {
             draft.steps.push(choices.new_step(ON_FAILURE, &[]));
             // The partner learns only of faults in its file, so one of our own addresses gets the reason.
             let to: Vec<_> = [PARTNERS_CONTACT].into_iter().chain(choices.own_address.as_deref()).collect();
-            draft.steps.push(choices.new_step("notify", &[("to", &to.join(","))]));
+            let mut mail = choices.new_step("notify", &[("to", &to.join(","))]);
+            if self.steps.iter().any(|(kind, _)| *kind == "guard") {
+                mail.set("on", "both");
+            }
+            draft.steps.push(mail);
         }
         // A route with a work area cannot have the step `delete`.
         draft.has_work_area = self.steps.iter().all(|(kind, _)| *kind != "delete");
