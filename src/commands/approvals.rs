@@ -26,7 +26,8 @@ pub(crate) enum ApprovalsCommand {
     Enable {
         #[command(flatten)]
         connection: ConnectionArguments,
-        /// The kinds of change that wait, separated by commas. `access` always waits. [default: the current ones, or all]
+        /// The kinds of change that wait, separated by commas. `access` always waits. [default: the current ones, or all except
+        /// resubmissions]
         #[arg(long, value_delimiter = ',', value_parser = kind_parser())]
         kinds: Option<Vec<ChangeKind>>,
         /// How long a request waits before it expires, such as 8h. [default: the current time, or 3 days]

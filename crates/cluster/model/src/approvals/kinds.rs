@@ -266,10 +266,10 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
         C::Encryption(ChangeErasure { change: ErasureChange::Request { .. }, .. }) => None,
         C::Files(RemoveFile { .. } | EndQuarantine { .. }) | C::Encryption(ChangeErasure { .. }) => Some(K::Files),
 
-        // A decision about no held event is refused, and is not worth an approver's time.
-        C::Queue(ChangeEvents { events, action: EventAction::Release(_) | EventAction::Reject(_), .. }) => {
-            events.iter().any(|event| state.runs.hold(*event).is_some()).then_some(K::HeldFiles)
-        }
+        // A decision that answers no present hold is refused, and is not worth an approver's time.
+        C::Queue(ChangeEvents {
+            events, action: EventAction::Release(request) | EventAction::Reject(request), ..
+        }) => request.answers_any(state, events).then_some(K::HeldFiles),
         C::Queue(ResubmitTransfer { transfer, .. }) => {
             let is_rejected = state.transfer(*transfer).is_some_and(crate::Transfer::is_rejected);
             return is_rejected.then_some(K::HeldFiles).into_iter().chain([K::Resubmissions]).collect();

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::hold::{Hold, HoldDecision};
 use super::holding::one_line;
 use crate::audit::{Author, SYSTEM};
+use crate::ids::EventId;
 use crate::outcome::Rejection;
 use crate::queue::{self, EventEnd, EventRecord, EventState};
 use crate::runs::FileFault;
@@ -19,6 +20,19 @@ pub struct DecisionRequest {
     /// late therefore cannot answer a later hold of the same run.
     pub attempts: Vec<u32>,
     pub comment: String,
+}
+
+impl DecisionRequest {
+    /// Whether the decision would change at least one of its events now.
+    pub(crate) fn answers_any(&self, state: &State, events: &[EventId]) -> bool {
+        let is_held = |id: &EventId| {
+            state.queue.events().get(id).is_some_and(|event| matches!(event.state, EventState::Held { .. }))
+        };
+        let answers = |(id, attempt): (&EventId, &u32)| {
+            is_held(id) && state.runs.hold(*id).is_some_and(|hold| hold.attempt == *attempt)
+        };
+        events.iter().zip(&self.attempts).any(answers)
+    }
 }
 
 /// Decides about the event at `position` in its command. A rejected run ends without its failure steps: they would leave a failed event,

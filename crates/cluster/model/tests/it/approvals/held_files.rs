@@ -37,6 +37,20 @@ fn an_approval_for_one_hold_does_not_release_the_next() {
     assert_eq!(claimed(&mut state, 1, 1), [event]);
     holds(&mut state, event, "sent twice");
     assert_eq!(approve(&mut state, "bob", spare), Err(ApprovalRefusal::Stale { request: spare }.into()));
+    let late = by(&mut state, "olga", &release(event, 1));
+    assert!(matches!(late, Ok(Outcome::EventsChanged { changed: 0, .. })), "{late:?}");
     held(&mut state, "olga", &reject(event, 2));
     assert_eq!(state_name(&state, event), "held");
+}
+
+#[test]
+fn one_person_cannot_undo_a_rejection_by_resubmitting_the_file() {
+    let (mut state, event) = with_held_payment();
+    let request = held(&mut state, "olga", &reject(event, 1));
+    approve(&mut state, "bob", request).unwrap();
+    held(
+        &mut state,
+        "olga",
+        &Command::Queue(ResubmitTransfer { transfer: TransferId(1), node: NodeId(1), now_ms: CREATED_MS }),
+    );
 }
