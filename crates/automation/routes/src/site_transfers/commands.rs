@@ -77,12 +77,13 @@ pub(crate) fn check_commands(field: &str, templates: &[String]) -> Result<(), Se
     Err(SettingError::new(field, problem))
 }
 
-/// The partner's values are inserted into steps only.
+/// The rules for the lists of a site.
 pub(crate) fn check_commands_of_site(settings: &Value) -> Result<(), SettingError> {
     ["before_send", "after_send", "before_fetch"].into_iter().try_for_each(|field| {
         let templates: Vec<String> = serde_json::from_value(settings[field].clone()).unwrap_or_default();
-        if templates.iter().any(|template| template.contains(PARTNER)) {
-            return Err(SettingError::new(field, "a site has no partner's values: put this command into the step"));
+        if templates.iter().any(|template| template.contains(PARTNER) || template.contains("{counter")) {
+            let why = "a site has no counter and no partner's values: put this command into the step";
+            return Err(SettingError::new(field, why));
         }
         check_commands(field, &templates)
     })

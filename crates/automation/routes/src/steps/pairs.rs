@@ -3,7 +3,7 @@
 use flotilla_settings::{Field, Service, SettingError, Settings, pairs_in_words, pairs_of, without_defaults};
 use serde_json::{Map, Value};
 
-use crate::{StepChange, StepView};
+use crate::{StepChange, StepView, Syntax};
 
 /// The settings of a kind of step or service. The two never share a name.
 pub fn settings_of_kind(kind: &str) -> Option<Settings> {
@@ -27,9 +27,18 @@ impl StepChange {
         })
     }
 
-    /// The settings that differ from their defaults.
+    /// The settings that differ from their defaults. A command or a line may contain commas, so each has a pair of its own.
     pub(crate) fn pairs(&self) -> Vec<(String, String)> {
-        pairs_of(&without_defaults(self))
+        let (values, mut pairs) = (without_defaults(self), Vec::new());
+        for (name, text) in pairs_of(&values) {
+            match (Syntax::of(self.kind(), &name), values[&name].as_array()) {
+                (Syntax::CommandBefore | Syntax::CommandAfter | Syntax::LineTemplate, Some(lines)) => {
+                    pairs.extend(lines.iter().filter_map(Value::as_str).map(|line| (name.clone(), line.to_owned())));
+                }
+                _ => pairs.push((name, text)),
+            }
+        }
+        pairs
     }
 
     /// The settings as they are written on the command line.
