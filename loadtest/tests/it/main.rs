@@ -1,4 +1,9 @@
 //! The short forms of the harness's commands, against real nodes.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `scenarios`, `faults`, `histories` | load with faults, and its verification |
+//! | `compare`, `partners`, `statements` | measurements |
 
 #![allow(clippy::unwrap_used, reason = "test code")]
 

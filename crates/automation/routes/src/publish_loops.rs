@@ -79,8 +79,8 @@ fn receiver_of(step: &PublishStep) -> Option<Runner> {
     GroupName::parse(step.group.as_deref()?).ok().filter(|_| follows_file).map(Runner::Member)
 }
 
-/// The route that certainly takes the step's files. `names` holds patterns that cover their names, if any are known.
-fn next_visit<'a>(state: &'a State, step: &PublishStep, names: &[String]) -> Option<Visit<'a>> {
+/// The route that certainly takes the step's files. Their names meet the conditions of `names`, if it is known.
+fn next_visit<'a>(state: &'a State, step: &PublishStep, names: Option<&Selector>) -> Option<Visit<'a>> {
     let runner = receiver_of(step)?;
     let candidates: Vec<(&str, &Arc<Route>)> = match &runner {
         Runner::Account(account) => routes::file_routes(state, &state.partners.accounts().get(account)?.name).collect(),
@@ -102,7 +102,8 @@ fn next_visit<'a>(state: &'a State, step: &PublishStep, names: &[String]) -> Opt
     };
     let (kind, route) = candidates.into_iter().find(|(_, route)| selector_of(route).is_none_or(may_take))?;
     let metadata = vec![(PROTOCOL.to_owned(), Protocol::Publish.name().to_owned())];
-    let selector = Box::new(Selector { folder, names: names.to_vec(), metadata, ..Selector::default() });
+    let (names, regex) = names.map(|known| (known.names.clone(), known.regex.clone())).unwrap_or_default();
+    let selector = Box::new(Selector { folder, names, regex, metadata, ..Selector::default() });
     let takes_all = takes_all_files_of(&route.steps, &[Step::When { selector, settings: String::new() }]);
     takes_all.then(|| Visit { runner, kind: kind.to_owned(), route })
 }
@@ -116,11 +117,11 @@ struct Search<'a> {
 
 impl<'a> Search<'a> {
     /// Returns the position of a step of the visited route that leads into a loop. `chain` then ends with the repeated route.
-    fn follow(&mut self, visit: Visit<'a>, names: &[String]) -> Option<usize> {
+    fn follow(&mut self, visit: Visit<'a>, names: Option<&Selector>) -> Option<usize> {
         let route = visit.route;
         self.chain.push(visit);
         for (position, step, keeps_name) in starting_steps(route) {
-            let names = if keeps_name { names } else { &[] };
+            let names = names.filter(|_| keeps_name);
             let Some(next) = next_visit(self.state, &step, names) else { continue };
             // After a change of the name, the file may name another member.
             if !keeps_name && matches!(next.runner, Runner::Member(_)) {
@@ -143,7 +144,7 @@ impl<'a> Search<'a> {
 pub fn check_publish_loops(state: &State, account: Option<&AccountName>, kind: &KindPattern) -> Result<(), OrderError> {
     let Some(row) = state.routes.route_in_use(account, kind) else { return Ok(()) };
     let runner = account.map_or(Runner::Any, |account| Runner::Account(account.clone()));
-    let names = selector_of(&row.route).map_or(&[][..], |selector| &selector.names);
+    let names = selector_of(&row.route);
     let mut search = Search { state, chain: Vec::new(), seen: BTreeSet::new() };
     let Some(position) = search.follow(Visit { runner, kind: kind.to_string(), route: &row.route }, names) else {
         return Ok(());
@@ -175,6 +176,7 @@ mod tests {
             ("when folder=in; publish account=partner0 folder=done starts_route", "", "", false),
             ("when folder=in; publish account=partner0 folder=in/{date} starts_route", "", "", true),
             ("when names=*.csv; publish account=partner0 starts_route", "", "", true),
+            ("when regex=a.*; publish account=partner0 starts_route", "", "", true),
             ("when names=*.csv; compress; publish account=partner0 starts_route", "", "", false),
             ("when metadata=protocol=sftp; publish account=partner0 starts_route", "", "", false),
             ("checksum; on-failure; publish account=partner0 starts_route", "", "", false),

@@ -12,10 +12,11 @@ use flotilla_model::{
 };
 use flotilla_settings::{SettingError, is_variable_name};
 
+use crate::placeholders::Filtered;
 use crate::plan::{Planned, Rehearsal};
-use crate::{Naming, NamingError, Placeholders, PublishStep, StepChange, steps_for_partner};
+use crate::{Naming, NamingError, Place, Placeholders, PublishStep, StepChange, Unfitness, steps_for_partner};
 
-const RECEIVER: &str = "{receiver";
+const RECEIVER: &str = "receiver";
 /// The number of files whose reasons a failure names.
 const REASONS_MAX: usize = 5;
 
@@ -34,30 +35,31 @@ pub enum PublishError {
     Placeholder,
     #[error("the account {account} has no value for {{receiver.{name}}}: set it with --variable {name}=VALUE")]
     MissingVariable { account: AccountName, name: String },
-    #[error("{{receiver.{name}}} of the account {account} cannot be part of a file or folder name: {value:?}")]
-    UnfitVariable { account: AccountName, name: String, value: String },
+    #[error("{{{name}}} of the account {account} {problem}: {value:?}")]
+    UnfitValue { account: AccountName, name: String, problem: Unfitness, value: String },
 }
 
-/// Replaces the receiver's placeholders. `value` gets the name of a variable, or `None` for the name of the account.
+/// Replaces the receiver's placeholders. `value` gets each of them, with the name of its variable if it has one.
 fn with_values(
     text: &str,
-    value: impl Fn(Option<&str>) -> Result<String, PublishError>,
+    value: impl Fn(&Filtered<'_>, Option<&str>) -> Result<String, PublishError>,
 ) -> Result<String, PublishError> {
     let (mut replaced, mut rest) = (String::new(), text);
     while let Some(start) = rest.find('{') {
-        let Some(behind) = rest[start..].strip_prefix(RECEIVER) else {
+        if !rest[start + 1..].starts_with(RECEIVER) {
             let end = start + if rest[start..].starts_with("{{") { 2 } else { 1 };
             replaced += &rest[..end];
             rest = &rest[end..];
             continue;
-        };
-        let (suffix, behind) = behind.split_once('}').ok_or(PublishError::Placeholder)?;
-        let name = suffix.strip_prefix('.').filter(|name| is_variable_name(name));
-        if name.is_none() && !suffix.is_empty() {
+        }
+        let (placeholder, behind) = rest[start + 1..].split_once('}').ok_or(NamingError::NotClosed)?;
+        let parsed = Filtered::parse(placeholder)?;
+        let name = parsed.source.strip_prefix("receiver.").filter(|name| is_variable_name(name));
+        if name.is_none() && parsed.source != RECEIVER {
             return Err(PublishError::Placeholder);
         }
         replaced += &rest[..start];
-        replaced += &value(name)?.replace('{', "{{");
+        replaced += &value(&parsed, name)?.replace('{', "{{");
         rest = behind;
     }
     Ok(replaced + rest)
@@ -65,7 +67,7 @@ fn with_values(
 
 /// The text with an example for each of the receiver's values, so that the rest of it can be checked.
 pub(crate) fn with_example_receiver(text: &str) -> Result<String, PublishError> {
-    with_values(text, |_| Ok("a".to_owned()))
+    with_values(text, |_, _| Ok("a".to_owned()))
 }
 
 pub(crate) fn check_receiver_values(field: &str, text: &str) -> Result<(), SettingError> {
@@ -73,17 +75,22 @@ pub(crate) fn check_receiver_values(field: &str, text: &str) -> Result<(), Setti
 }
 
 fn for_receiver(state: &State, account: &AccountName, text: &str) -> Result<String, PublishError> {
-    with_values(text, |name| {
-        let Some(name) = name else { return Ok(account.to_string()) };
-        let variables = state.settings_of(account).variables();
-        let value = variables.iter().find_map(|entry| entry.strip_prefix(name)?.strip_prefix('='));
-        let (account, name) = (account.clone(), name.to_owned());
-        match value {
-            None => Err(PublishError::MissingVariable { account, name }),
-            Some(value) if value.contains('/') || FilePath::parse(value).is_err() => {
-                Err(PublishError::UnfitVariable { account, name, value: value.to_owned() })
-            }
-            Some(value) => Ok(value.to_owned()),
+    with_values(text, |parsed, name| {
+        let variable = |name: &str| {
+            let variables = state.settings_of(account).variables();
+            let value = variables.iter().find_map(|entry| entry.strip_prefix(name)?.strip_prefix('='));
+            let missing = || PublishError::MissingVariable { account: account.clone(), name: name.to_owned() };
+            value.filter(|value| !value.is_empty()).ok_or_else(missing)
+        };
+        let value = parsed.apply(name.map_or(Ok(account.as_str()), variable)?)?;
+        match Place::Path.check(&value) {
+            Ok(()) => Ok(value),
+            Err(problem) => Err(PublishError::UnfitValue {
+                account: account.clone(),
+                name: parsed.source.to_owned(),
+                problem,
+                value,
+            }),
         }
     })
 }

@@ -111,9 +111,9 @@ fn a_step_without_new_settings_keeps_its_form_and_its_literal_folder() {
 fn the_dry_run_names_the_receiver_and_its_route() {
     let mut state = customers(&["470050"]);
     put_route(&mut state, None, "when folder=out; rename name={partner.number}.xml");
-    let line = "publish variable=number={part:2} group=customers folder=out/{receiver.branch} name={receiver}.{ext} starts_route";
+    let line = "publish variable=number={part:2} group=customers folder=out/{receiver.branch} name={receiver|upper}.{ext} starts_route";
     let Forecast { does, sends, problem } = forecast(&state, line, &["camt_470050.xml"]);
-    assert_eq!(does, "gives the file to partner1 as out/{north}/partner1.xml, which starts the shared route r");
+    assert_eq!(does, "gives the file to partner1 as out/{north}/PARTNER1.xml, which starts the shared route r");
     assert_eq!((sends.as_deref(), problem), (Some("when folder=out\nrename name=470050.xml"), None));
     for (folder, reason) in [("{receiver.home}", "cannot be part of"), ("{receiver.city}", "--variable city=VALUE")] {
         let line = format!("publish account={{stem}} group=customers folder={folder}");

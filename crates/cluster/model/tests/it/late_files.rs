@@ -457,6 +457,35 @@ fn a_published_file_appears_once_even_if_both_sites_published_it() {
 }
 
 #[test]
+fn a_receiver_gets_one_run_whichever_site_has_started_it() {
+    for (is_late, is_published_here) in [(true, false), (false, false), (false, true)] {
+        let mut state = cluster(vec![action(ActionKind::Publish)]);
+        apply(&mut state, [route("b", "file.received", vec![action(ActionKind::Send)])]);
+        if !is_late {
+            upload(&mut state, "a", "pay", 1, 1);
+        }
+        let mut sites = Sites::parting_at(state, &[]);
+        if is_late {
+            upload(&mut sites.old, "a", "pay", 1, 1);
+        }
+        for (state, node) in
+            [(&mut sites.old, 1), (&mut sites.new, 4)].into_iter().take(1 + usize::from(is_published_here))
+        {
+            let event = claimed(state, node, 1)[0];
+            let incarnation = state.partners.accounts().get(&name("b")).unwrap().incarnation();
+            let file =
+                PublishedFile { position: 0, account: name("b"), incarnation, path: path("pay"), replaces: false };
+            change(state, event, RunChange::Publish { files: vec![file], starts_route: true });
+            ended(state, event, WorkEnd::Done);
+        }
+        assert_eq!(sites.restore().omitted, Vec::<String>::new());
+        let owners: Vec<_> = sites.new.queue.events().values().map(|event| event.account.as_str()).collect();
+        assert_eq!(owners, ["b"], "late: {is_late}, published here: {is_published_here}");
+        assert_eq!(files(&sites.new), ["a/pay=1", "b/pay=1"]);
+    }
+}
+
+#[test]
 fn a_step_that_both_sites_ran_leaves_one_result_or_is_named() {
     let moves = |state: &mut State, node: u64, to: &str| {
         let event = claimed(state, node, 1)[0];
