@@ -51,6 +51,11 @@ fn one_person_cannot_undo_a_rejection_by_resubmitting_the_file() {
     held(
         &mut state,
         "olga",
-        &Command::Queue(ResubmitTransfer { transfer: TransferId(1), node: NodeId(1), now_ms: CREATED_MS }),
+        &Command::Queue(ResubmitTransfer {
+            transfer: TransferId(1),
+            archived: Vec::new(),
+            node: NodeId(1),
+            now_ms: CREATED_MS,
+        }),
     );
 }
