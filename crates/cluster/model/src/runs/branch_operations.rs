@@ -1,7 +1,7 @@
 //! Operator actions on a run that has started deliveries, and on one such delivery. An action on the run also applies to its deliveries.
 
-use super::branches::{DeliveryOrigin, route_of_delivery};
 use super::current_route::current_route;
+use super::delivery_events::{DeliveryOrigin, route_of_delivery};
 use super::run::StepProgress;
 use crate::interned::Shared;
 use crate::outcome::Rejection;

@@ -4,37 +4,22 @@
 //! `branch_operations` has the operators' actions.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use super::Runs;
 use super::changes::begin_failure_branch;
-use super::run::{RunNotes, StepProgress, WorkFile};
-use super::work_files::{check_run_files, set_work_files};
-use crate::WrongEventState;
-use crate::ids::{EventId, NodeId};
-use crate::interned::Shared;
-use crate::names::{AccountName, LaneName};
+use super::delivery_events::{DeliveryOrigin, add_delivery, route_of_delivery};
+use super::run::{RunNotes, StepProgress};
+use crate::ids::EventId;
 use crate::outcome::Rejection;
-use crate::queue::{self, EventEnd, EventHeader, EventKind, EventRecord, EventState, Subject};
-use crate::routes::{DESTINATIONS_MAX, Destination, Route, Step};
+use crate::queue::{self, EventEnd, EventHeader, EventKind, EventRecord, EventState};
+use crate::routes::{DESTINATIONS_MAX, Destination, Step};
 use crate::state::State;
 use crate::transfers::{self, TransferState};
 
 /// The room for the reasons of all failed deliveries, in characters.
 const REASONS_MAX: usize = 1600;
-
-/// The source and the destination of an event that delivers files.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct DeliveryOrigin {
-    pub destination: Destination,
-    /// The run whose step has started the delivery; `None` for a resend.
-    pub run: Option<EventId>,
-    /// The kind of that run's event.
-    pub(crate) run_kind: String,
-    pub(crate) occurred_ms: u64,
-}
 
 /// The deliveries that a step of a run has started.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -77,31 +62,6 @@ impl Branches {
 
     fn given_up(&self) -> impl Iterator<Item = &Branch> {
         self.started.iter().filter(|branch| branch.end.is_some_and(|end| end != EventEnd::Completed))
-    }
-}
-
-impl EventRecord {
-    /// Set if the event delivers files to one destination.
-    pub fn delivery(&self) -> Option<&DeliveryOrigin> {
-        if let EventKind::Delivery(origin) = &self.kind { Some(origin) } else { None }
-    }
-
-    pub(crate) fn is_resend(&self) -> bool {
-        self.delivery().is_some_and(|origin| origin.run.is_none())
-    }
-
-    /// The event whose route does the work: for a delivery, the run that has started it.
-    pub fn run_id(&self) -> EventId {
-        self.delivery().and_then(|origin| origin.run).unwrap_or(self.id)
-    }
-
-    /// When the file arrived, or when the run was scheduled.
-    pub fn occurred_ms(&self) -> u64 {
-        match &self.kind {
-            EventKind::Scheduled { due_ms, .. } => *due_ms,
-            EventKind::Delivery(origin) => origin.occurred_ms,
-            EventKind::FileReceived | EventKind::Own(_) => self.created_ms,
-        }
     }
 }
 
@@ -153,28 +113,6 @@ impl Runs {
     }
 }
 
-/// The run's route up to the step, which delivers to one destination only. Reports therefore carry the number that the step has in the route.
-pub(super) fn route_of_delivery(route: &Route, index: u32, step: Step) -> Arc<Route> {
-    let steps = route.steps.iter().take(index as usize).cloned().chain([step]).collect();
-    Arc::new(Route { steps, version: route.version, lane: route.lane.clone(), priority: route.priority })
-}
-
-fn add_delivery(
-    state: &mut State,
-    header: EventHeader,
-    created_ms: u64,
-    files: Vec<WorkFile>,
-) -> Result<EventRecord, Rejection> {
-    state.header.last_event += 1;
-    let (id, ready) = (EventId(state.header.last_event), EventState::Ready { since_ms: state.header.clock_ms });
-    let next_step = header.route.steps.len().saturating_sub(1) as u32;
-    let subject = Subject::Data(bytes::Bytes::from_static(b"{}").into());
-    let event = EventRecord { next_step, ..EventRecord::new(id, Shared::new(header), subject, ready, created_ms) };
-    queue::add_event(state, event.clone());
-    set_work_files(state, id, files)?;
-    Ok(event)
-}
-
 /// Starts the deliveries that the step has not started yet. A run with very many files needs several commands for that.
 pub(super) fn start_deliveries(state: &mut State, run: &EventRecord, step: u32) -> Result<(), Rejection> {
     let destinations = run.route.steps.get(step as usize).map(Step::destinations).unwrap_or_default();
@@ -214,43 +152,6 @@ pub(super) fn start_deliveries(state: &mut State, run: &EventRecord, step: u32) 
     }
     state.runs.set_branches(run.id, Some(branches));
     Ok(())
-}
-
-/// Starts a delivery that no run waits for. A rejection changes nothing.
-pub(crate) fn start_resend(
-    state: &mut State,
-    account: &AccountName,
-    (destination, step): (Destination, Step),
-    files: Vec<WorkFile>,
-    node: NodeId,
-) -> Result<EventId, Rejection> {
-    let lane = LaneName::of(account);
-    check_run_files(state, files.len())?;
-    state.queue.check_room(state.parameters.queue_bounds(), 0, 0)?;
-    state.queue.check_lane(&lane)?;
-    let rows = files.iter().filter_map(|one| state.transfers.get(&one.file.transfer));
-    let mut open = rows.flat_map(|row| row.open_runs()).filter_map(|id| state.queue.events().get(&id));
-    let is_owed = |event: &&EventRecord| {
-        !event.is_resend() && event.delivery().is_some_and(|origin| origin.destination == destination)
-    };
-    if let Some(event) = open.find(is_owed) {
-        let name = format!("{}, and still has to deliver the file to {destination}", event.state.name());
-        return Err(WrongEventState { event: event.id, state: name }.into());
-    }
-    let now_ms = state.header.clock_ms;
-    let origin =
-        DeliveryOrigin { destination, run: None, run_kind: EventKind::DELIVERY.to_owned(), occurred_ms: now_ms };
-    let header = EventHeader {
-        kind: EventKind::Delivery(Box::new(origin)),
-        account: account.clone(),
-        lane: queue::lane_or_new(state, &lane),
-        priority: queue::Priority::default(),
-        origin: node,
-        route: route_of_delivery(&Route::default(), 0, step),
-    };
-    let event = add_delivery(state, header, now_ms, files)?;
-    transfers::note_delivery(state, &event, TransferState::InProgress);
-    Ok(event.id)
 }
 
 /// Blocks a run whose step waits for its deliveries. Returns `false` if the run waits for something else.

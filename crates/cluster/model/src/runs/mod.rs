@@ -10,6 +10,7 @@
 //! | `deliveries` | steps that have several files in flight |
 //! | `publishing` | files that go to receivers of their own, and start their routes |
 //! | `branches`, `branch_operations` | steps with several destinations, and operator actions on them |
+//! | `delivery_events` | events that deliver files to one destination |
 //! | `work_area`, `work_area_changes` | files that exist only in a run |
 //! | `fetched` | files fetched from sites |
 //! | `file_fault`, `lost_reports` | failures that a partner may learn of; steps that were never reported |
@@ -24,6 +25,7 @@ mod command;
 mod conditions;
 mod current_route;
 mod deliveries;
+mod delivery_events;
 mod fetched;
 mod file_fault;
 mod lost_reports;
@@ -44,10 +46,8 @@ use crate::names::AccountName;
 use crate::table::Table;
 
 pub(crate) use branch_operations::act_on_deliveries;
-pub use branches::{BranchProgress, DeliveryOrigin};
-pub(crate) use branches::{
-    await_deliveries, await_failed_deliveries, note_dead_letter, note_end_of_delivery, start_resend,
-};
+pub use branches::BranchProgress;
+pub(crate) use branches::{await_deliveries, await_failed_deliveries, note_dead_letter, note_end_of_delivery};
 pub(crate) use changes::{begin_failure_branch, end_failure_branch};
 pub use command::{ChangeRun, PublishFile, RunCommand};
 pub use conditions::{condition_of, governed_steps, is_condition, skips_every_delivery};
@@ -55,6 +55,8 @@ pub use current_route::is_current_route_of;
 pub(crate) use current_route::retry_with_current_route;
 pub use deliveries::{DELIVERIES_MAX, Deliveries, DeliveryState, SendFollowUp};
 pub(crate) use deliveries::{report_deliveries, resolve_deliveries};
+pub use delivery_events::DeliveryOrigin;
+pub(crate) use delivery_events::start_resend;
 pub use file_fault::{FileFault, failure_for_partner, file_fault};
 pub(crate) use lost_reports::record_spare_reports;
 pub use publishing::{PublishedFile, waiting_since_ms};
