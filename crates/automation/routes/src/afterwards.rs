@@ -122,7 +122,7 @@ fn check_nothing_is_passed_over(steps: &[Step], afterwards: &AfterwardsStep) -> 
 /// For routes that a file starts: `select` replaces that file, which stays an original. Files that `when` names are taken to be triggers.
 pub(crate) fn check_arrival_is_not_passed_over(steps: &[Step]) -> Result<(), OrderError> {
     let Some((end, afterwards)) = afterwards_of(steps) else { return Ok(()) };
-    let is_trigger = matches!(steps.first(), Some(Step::When { selector, .. }) if !selector.names.is_empty());
+    let is_trigger = matches!(steps.first(), Some(Step::When { selector, .. }) if !selector.names.is_empty() || selector.regex.is_some());
     match steps[..end].iter().take_while(|step| !delivers(step)).position(|step| step.kind() == "select") {
         Some(position)
             if !is_trigger && ends_originals(&afterwards) && are_used(&steps[position..end], &afterwards) =>

@@ -272,6 +272,8 @@ impl<'a> StepRun<'a> {
 
     fn values(&self) -> Placeholders<'_> {
         Placeholders {
+            // The folders of `fetch` belong to none of the run's files.
+            is_joint: self.work.event.route.steps.get(self.index as usize).is_some_and(|step| step.kind() == "fetch"),
             first_number: self.noted().first_number.unwrap_or(1),
             ..Placeholders::of(&self.work.event, &self.files, &self.lookups)
         }
