@@ -47,6 +47,7 @@ macro_rules! action_kinds {
                 }
             }
 
+            #[expect(clippy::needless_update, reason = "a row may state every fact")]
             pub(crate) fn facts(self) -> ActionFacts {
                 match self {
                     $(Self::$variant => ActionFacts { $($fact: $value,)* ..USUAL },)*
