@@ -30,6 +30,7 @@ impl FileNotice {
             Outcome::Undelivered => ("Not delivered", true),
             Outcome::Unfinished if state.undelivered(row).is_some() => ("Not delivered", true),
             Outcome::InDoubt | Outcome::Unconfirmed => ("Delivery not confirmed", true),
+            Outcome::Held => ("Held", false),
             Outcome::Unfinished => ("In progress", false),
         };
         Some(Self { text: reason.map_or_else(|| title.to_owned(), |reason| format!("{title}: {reason}")), is_problem })
