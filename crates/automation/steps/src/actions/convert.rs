@@ -27,6 +27,7 @@ fn without_contents(error: &TextError) -> String {
             "the record contains a line break; check that the file has records and no binary fields".to_owned()
         }
         TextProblem::MissingMark
+        | TextProblem::MissingShiftIn
         | TextProblem::ReversedMark
         | TextProblem::ForeignMark { .. }
         | TextProblem::Utf32

@@ -48,6 +48,7 @@ fn is_unfit(problem: &TextProblem) -> bool {
         P::Unreadable { .. }
             | P::Truncated { .. }
             | P::MissingMark
+            | P::MissingShiftIn
             | P::ReversedMark
             | P::ForeignMark { .. }
             | P::Utf32
