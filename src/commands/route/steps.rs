@@ -90,8 +90,11 @@ fn with_backslashes_kept(step: &str) -> String {
     while let Some(character) = rest.next() {
         kept.push(character);
         let precedes_name = rest.peek().is_some_and(|next| next.is_alphanumeric() || ".{".contains(*next));
+        // In a regular expression, `\(` without its backslash would open a group.
+        let is_in_regex = kept.rsplit(char::is_whitespace).next().is_some_and(|word| word.starts_with("regex="));
+        let escapes_sign = is_in_regex && rest.peek().is_some_and(|next| !" \"'".contains(*next));
         match (character, quote) {
-            ('\\', None) if precedes_name => kept.push('\\'),
+            ('\\', None) if precedes_name || escapes_sign => kept.push('\\'),
             ('\\', None | Some('"')) => kept.extend(rest.next()),
             ('"' | '\'', None) => quote = Some(character),
             _ if quote == Some(character) => quote = None,

@@ -16,7 +16,7 @@ async fn values_name_a_file_and_choose_its_steps() -> Result<()> {
     let scene = Scene::automated(1, &[]).await?;
     scene.partner("host", &[]).await?;
     scene.run("account set alice --variable limit=100").await?;
-    let steps = r"--step 'when regex=pay_[0-9]+[.]xml' --step 'read regex=pay_(?<customer>[0-9]+).*'
+    let steps = r"--step 'when regex=pay_\d+\(?\.xml' --step 'read regex=pay_(?<customer>[0-9]+).*'
         --step 'read from=xml values=id=GrpHdr/MsgId,sum=sum(InstdAmt)'
         --step 'when values=sum>{partner.limit}' --step 'copy account=host folder=large name={value.id|lower}.xml'
         --step 'when values=sum>0,sum<={partner.limit}' --step 'copy account=host folder={value.customer} name={value.id}'
