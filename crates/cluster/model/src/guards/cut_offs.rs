@@ -28,6 +28,10 @@ pub(crate) fn hold_after_cut_off(state: &mut State, event: &EventRecord, step: u
     state.runs.change_notes(event.id, |notes| {
         notes.additions.change(|added| added.cut_offs_ms.retain(|at_ms| *at_ms > missed_ms));
     });
-    let reason = format!("step {} had not finished by the cut-off at {}", step + 1, in_utc(missed_ms));
+    let mut reason = format!("step {} had not finished by the cut-off at {}", step + 1, in_utc(missed_ms));
+    let delivered = state.runs.deliveries(event.id, step).delivered().count();
+    if delivered > 0 {
+        reason += &format!("; it has delivered {delivered} of its {} files", state.runs.work_files(event).len());
+    }
     holds::hold_run(state, event, step, &HoldRequest { reason, earlier: None, repeats_step: true });
 }

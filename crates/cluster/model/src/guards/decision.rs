@@ -106,7 +106,7 @@ impl<'a> Judgement<'a> {
             && self.state.guards.files_with(&self.memory, fingerprint).iter().any(|row| row.event == self.event.id);
         let order = sequence.order_of(position, is_own);
         let finding = match order {
-            Order::InOrder => None,
+            Order::Expected => None,
             Order::Gap(first, last) if first == last => {
                 Some(format!("has the number {number}, but {first} is missing"))
             }

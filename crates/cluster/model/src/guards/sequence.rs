@@ -26,7 +26,7 @@ pub(super) struct Sequence {
 /// The place of a number in its sequence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Order {
-    InOrder,
+    Expected,
     /// The numbers from the first to the second are missing before it.
     Gap(u64, u64),
     /// The number has been seen, or precedes all that have been.
@@ -93,7 +93,7 @@ impl Sequence {
         match self.seen.iter().rfind(|(start, _)| *start < position) {
             _ if is_seen && !is_own => Order::Behind,
             None => Order::Behind,
-            Some((_, end)) if *end >= position - 1 => Order::InOrder,
+            Some((_, end)) if *end >= position - 1 => Order::Expected,
             Some((_, end)) => Order::Gap(self.number_at(end + 1), self.number_at(position - 1)),
         }
     }
@@ -103,7 +103,7 @@ impl Sequence {
         if order != Order::Behind {
             self.add_ranges(&[(position, position)]);
         }
-        if order == Order::InOrder {
+        if order == Order::Expected {
             self.current = self.current.max(position);
         }
     }
@@ -147,7 +147,7 @@ impl Sequence {
 
 #[cfg(test)]
 mod tests {
-    use super::Order::{Behind, Gap, InOrder};
+    use super::Order::{Behind, Expected, Gap};
     use super::*;
 
     fn orders(sequence: &mut Sequence, numbers: impl IntoIterator<Item = u64>) -> Vec<Order> {
@@ -164,13 +164,13 @@ mod tests {
     #[test]
     fn a_number_is_in_order_if_it_is_new_and_follows_a_seen_one() {
         for (case, next, cycle, numbers, expected) in [
-            ("from zero", 0, None, vec![0, 1, 1], vec![InOrder, InOrder, Behind]),
-            ("a late file", 5, None, vec![5, 7, 8, 6, 6], vec![InOrder, Gap(6, 6), InOrder, InOrder, Behind]),
-            ("a mistyped number", 5, None, vec![900, 5, 8], vec![Gap(5, 899), InOrder, Gap(6, 7)]),
-            ("a restart", 50, None, vec![1, 2, 50], vec![Behind, Behind, InOrder]),
-            ("around the end", 98, Some((1, 99)), vec![98, 99, 1, 99], vec![InOrder, InOrder, InOrder, Behind]),
-            ("a gap at the end", 99, Some((0, 99)), vec![1, 99, 0, 2], vec![Gap(99, 0), InOrder, InOrder, InOrder]),
-            ("two numbers", 1, Some((1, 2)), vec![1, 2, 2, 1], vec![InOrder, InOrder, Behind, InOrder]),
+            ("from zero", 0, None, vec![0, 1, 1], vec![Expected, Expected, Behind]),
+            ("a late file", 5, None, vec![5, 7, 8, 6, 6], vec![Expected, Gap(6, 6), Expected, Expected, Behind]),
+            ("a mistyped number", 5, None, vec![900, 5, 8], vec![Gap(5, 899), Expected, Gap(6, 7)]),
+            ("a restart", 50, None, vec![1, 2, 50], vec![Behind, Behind, Expected]),
+            ("around the end", 98, Some((1, 99)), vec![98, 99, 1, 99], vec![Expected, Expected, Expected, Behind]),
+            ("a gap at the end", 99, Some((0, 99)), vec![1, 99, 0, 2], vec![Gap(99, 0), Expected, Expected, Expected]),
+            ("two numbers", 1, Some((1, 2)), vec![1, 2, 2, 1], vec![Expected, Expected, Behind, Expected]),
         ] {
             assert_eq!(orders(&mut Sequence::expecting(next, cycle, 0), numbers), expected, "{case}");
         }
@@ -179,7 +179,7 @@ mod tests {
     #[test]
     fn numbers_repeat_in_each_cycle() {
         let mut sequence = Sequence::expecting(1, Some((1, 9)), 0);
-        assert_eq!(orders(&mut sequence, (1..=9).cycle().take(40)), [InOrder; 40]);
+        assert_eq!(orders(&mut sequence, (1..=9).cycle().take(40)), [Expected; 40]);
         assert_eq!((sequence.next_number(), sequence.position_of(10)), (5, None));
     }
 
@@ -188,7 +188,7 @@ mod tests {
         let mut sequence = Sequence::expecting(1, None, 0);
         orders(&mut sequence, (1..200).step_by(2));
         assert_eq!(sequence.gaps().count(), RANGES_MAX - 1);
-        assert_eq!(orders(&mut sequence, [2, 198]), [Behind, InOrder]);
+        assert_eq!(orders(&mut sequence, [2, 198]), [Behind, Expected]);
     }
 
     #[test]
