@@ -7,7 +7,7 @@ use flotilla_sites::{Session, SiteError, Slot};
 
 use crate::site_logins::{Login, is_held_back, trouble};
 use crate::site_pools::{LONG_WAIT, SWEEP_EVERY};
-use crate::{ServiceError, Services};
+use crate::{ServiceError, Services, SiteAvailability};
 
 /// Other nodes may still have idle connections for this long after a recorded login.
 const CONNECTED_MS: u64 = 16 * 60_000;
@@ -66,13 +66,26 @@ impl Services {
             && row.is_some_and(|row| row.failure.is_none() && row.answered_ms + CONNECTED_MS > now_ms())
     }
 
+    /// The number of failures in the site's outage, if steps wait for its end.
+    fn awaited_failures(&self, name: &str) -> Option<u64> {
+        let (state, name) = (self.log.view().state, IntegrationName::parse(name).ok()?);
+        let outage = state.integrations.site_states().get(&name)?.open_outage()?;
+        SiteAvailability::of(&state, &name, now_ms()).has_retry_time().then_some(outage.failures)
+    }
+
     async fn connect_once(&self, name: &str, caller: LoginPurpose) -> Result<Session, ConnectError> {
+        let failures = self.awaited_failures(name);
         // Waiting for a slot can take a long time, so read the settings and claim the login turn afterwards.
         let (asked_ms, mut slot) = (now_ms(), self.slot(name, caller).await?);
         let ((key, row), site) = (self.row(Integration::SITE, name)?, self.site(name)?);
         if caller == LoginPurpose::Step && site.check_idle_connection(&mut slot).await {
             self.check_not_held_back(&key)?;
             return Ok(site.connect_in(slot).await?);
+        }
+        // The steps that have queued behind a failed login join the site's line, instead of each trying a login of its own.
+        let is_step = matches!(caller, LoginPurpose::Step | LoginPurpose::StepWithNewLogin);
+        if is_step && self.awaited_failures(name).is_some_and(|now| Some(now) != failures) {
+            return Err(ConnectError::Busy(name.to_owned()));
         }
         slot.close_connection();
         let login = self.begin_login(key, &row, caller, asked_ms).await?;
