@@ -117,7 +117,7 @@ pub(super) async fn run(
 /// A schedule selects its files again in each run, including those that a discarded run has sent but not moved away.
 async fn warn_of_sent_files(client: &Client, operation: &Operation, ids: &[u64]) {
     const ADVICE: &str = "move the sent files out of the schedule's folder, or its next run sends them again";
-    if !matches!(operation, Operation::Discard | Operation::Cancel | Operation::Decide { is_release: false, .. }) {
+    if !matches!(operation, Operation::Discard | Operation::Cancel) {
         return;
     }
     if ids.len() > EXAMINED_MAX {

@@ -77,12 +77,9 @@ pub fn check_not_held(state: &State, transfer: TransferId) -> Result<(), Rejecti
 
 /// Whether a run of `route` has to leave a file alone, whatever name the file has by now.
 ///
-/// No run takes a held file. A rejected file is left to routes that clean up, and to routes that judge it again.
+/// No run takes a held file. A rejected file is left to routes that only clean up: even the guard that has held it may pass it tomorrow.
 pub fn is_withheld(state: &State, transfer: TransferId, route: Option<&Route>) -> bool {
     let Some(row) = state.transfer(transfer) else { return false };
-    let delivers_unjudged = |route: &Route| {
-        let first_judge = route.steps.iter().position(|step| matches!(step.kind(), "hold" | "guard"));
-        passing_steps(&route.steps[..first_judge.unwrap_or(route.steps.len())]).next().is_some()
-    };
-    row.is_held() || (row.is_rejected() && route.is_none_or(delivers_unjudged))
+    let delivers = |route: &Route| passing_steps(&route.steps).next().is_some();
+    row.is_held() || (row.is_rejected() && route.is_none_or(delivers))
 }

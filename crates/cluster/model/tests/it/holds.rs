@@ -150,7 +150,7 @@ fn a_late_decision_does_not_answer_a_later_hold() {
 }
 
 #[test]
-fn a_rejected_file_stays_and_is_left_to_schedules_that_judge_it_or_clean_up() {
+fn a_rejected_file_stays_and_is_left_to_schedules_that_only_clean_up() {
     let (mut state, event) = with_held_payment();
     apply(&mut state, [reject(event, 1)]);
     assert_eq!((state_name(&state, event), states(&state)), ("ended", vec![FailedSubtransmission]));
@@ -160,8 +160,7 @@ fn a_rejected_file_stays_and_is_left_to_schedules_that_judge_it_or_clean_up() {
     assert!(!state.transfers.contains(&TransferId(1)) && row(&state, 1).is_rejected());
     for (later, takes) in [
         (&[ActionKind::Send][..], false),
-        (&[ActionKind::Send, ActionKind::Hold], false),
-        (&[ActionKind::Hold, ActionKind::Send], true),
+        (&[ActionKind::Hold, ActionKind::Send], false),
         (&[ActionKind::Delete], true),
     ] {
         apply(&mut state, [schedule(&[&[ActionKind::Select][..], later].concat())]);
@@ -193,7 +192,7 @@ fn a_scheduled_run_holds_all_its_files_under_any_name_and_lets_the_next_run_star
 }
 
 #[test]
-fn a_run_whose_transfers_have_left_the_log_is_shown_in_a_row_of_its_own() {
+fn a_run_without_transfers_is_shown_in_a_row_of_its_own() {
     let mut state = cluster(Vec::new());
     apply(&mut state, [fire(Firing::Now)]);
     let event = claimed(&mut state, 1, 1)[0];
