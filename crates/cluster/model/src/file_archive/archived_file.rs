@@ -7,6 +7,7 @@ use crate::added::Added;
 use crate::files::ArrivalNotes;
 use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
+use crate::runs::NamedValues;
 use crate::state::State;
 use crate::transfers::{Protocol, Transfer, TransferState};
 
@@ -61,6 +62,8 @@ pub struct ArchivedDelivery {
     pub(super) requested_path: Option<FilePath>,
     /// The step's settings as JSON, except for the destination and the name. `None` if they all have their defaults.
     pub(super) settings: Option<String>,
+    /// The file's values that these settings use, such as in a trigger file.
+    pub(super) values: NamedValues,
 }
 
 impl ArchivedFile {

@@ -7,13 +7,13 @@ use serde::{Deserialize, Serialize};
 use super::FileArchive;
 use super::archived_file::{ArchivedArrival, ArchivedAs, ArchivedDelivery, ArchivedFile};
 use super::removal::{expire, remove_file};
-use super::resending::settings_to_repeat;
+use super::resending::{settings_to_repeat, values_to_repeat};
 use crate::files::{Arrival, WayIn};
 use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::queue::{EventRecord, FileSubject};
 use crate::routes::Routing;
-use crate::runs::DeliveryState;
+use crate::runs::{DeliveryState, NamedValues};
 use crate::state::State;
 use crate::transfers::Transfer;
 use crate::{Destination, partners};
@@ -171,8 +171,9 @@ pub(crate) fn keep_sent(state: &mut State, event: &EventRecord, step: u32, posit
         };
         if let Some(file) = file.filter(|_| days > 0).map(|file| FileSubject { path, ..file.clone() }) {
             let settings = event.route.steps.get(step as usize).and_then(settings_to_repeat);
+            let values = values_to_repeat(state, event, key.2 as usize, settings.as_deref().unwrap_or_default());
             let delivery = delivery_by(event, Destination::site(&site));
-            keep_delivery(state, event, ArchivedDelivery { requested_path, settings, ..delivery }, file, days);
+            keep_delivery(state, event, ArchivedDelivery { requested_path, settings, values, ..delivery }, file, days);
         }
     }
 }
@@ -184,6 +185,7 @@ fn delivery_by(event: &EventRecord, destination: Destination) -> ArchivedDeliver
         is_resend: event.is_resend(),
         requested_path: None,
         settings: None,
+        values: NamedValues::new(),
     }
 }
 

@@ -1,5 +1,6 @@
 //! Sends archived files to their destination again: the same bytes under the same names, without the steps that made them.
 
+use std::borrow::Cow;
 use std::collections::{BTreeSet, HashSet};
 
 use serde_json::{Map, Value};
@@ -10,14 +11,14 @@ use crate::names::FilePath;
 use crate::outcome::{Outcome, Rejection};
 use crate::queue::{EventRecord, FileSubject};
 use crate::routes::{ActionKind, Step};
-use crate::runs::{self, WorkFile};
+use crate::runs::{self, NamedValues, RunValues, WorkFile};
 use crate::state::State;
 use crate::{
     Destination, FileHeld, FormerAccount, NoSuchArchivedFile, NotOneDelivery, ResendUnderWay, TooManyFiles, holds,
 };
 
 /// The settings of a `send` step that a resend replaces.
-const ADDRESS: [&str; 7] = ["type", "site", "sites", "accounts", "folder", "folders", "name"];
+const ADDRESS: [&str; 9] = ["type", "site", "sites", "accounts", "extras_for", "folder", "folders", "name", "names"];
 
 /// The step's other settings, such as `replaces` and commands for the site.
 pub(super) fn settings_to_repeat(step: &Step) -> Option<String> {
@@ -26,6 +27,22 @@ pub(super) fn settings_to_repeat(step: &Step) -> Option<String> {
     let is_default = |value: &Value| matches!(value, Value::Null | Value::Bool(false));
     settings.retain(|name, value| !ADDRESS.contains(&name.as_str()) && !is_default(value));
     (!settings.is_empty()).then(|| Value::Object(settings).to_string())
+}
+
+/// The values of the run's file at `position` that the settings mention.
+pub(super) fn values_to_repeat(state: &State, event: &EventRecord, position: usize, settings: &str) -> NamedValues {
+    if !settings.contains("{value.") {
+        return NamedValues::new();
+    }
+    let values =
+        state.runs.stored_values(event.id).map_or_else(|| Cow::Owned(state.runs.values_of(event)), Cow::Borrowed);
+    let own = match state.runs.files().get(&event.id) {
+        Some(files) => values.own_of(files, position),
+        None => values.own_of(&state.runs.work_files(event), position),
+    };
+    let used = values.common.iter().chain(own.into_iter().flatten());
+    let used = used.filter(|(name, _)| settings.contains(&format!("{{value.{name}")));
+    used.map(|(name, value)| (name.clone(), value.clone())).collect()
 }
 
 /// The numbers of the files that the transfer's latest run has sent to the site or account with this name, in their order. A resend may
@@ -73,6 +90,8 @@ pub(crate) fn resend(
     }
     holds::check_not_held(state, transfer)?;
     state.members.check_member(node)?;
+    let values = rows.iter().filter_map(|row| Some((row.blob, row.delivery()?.values.clone())));
+    let values = RunValues::new(NamedValues::new(), values.collect());
     let files: Vec<_> = rows.into_iter().map(work_file).collect();
     check_not_under_way(state, transfer, &delivery.destination, &files)?;
     let (account, way) = (first.account.clone(), (delivery.destination.clone(), step_for(delivery, &files)));
@@ -80,6 +99,9 @@ pub(crate) fn resend(
     let mut next = state.clone();
     next.advance_clock(now_ms);
     let event = runs::start_resend(&mut next, &account, way, files, node)?;
+    if !values.own().is_empty() {
+        next.runs.set_values(event, values);
+    }
     *state = next;
     Ok(Outcome::Resubmitted { event })
 }

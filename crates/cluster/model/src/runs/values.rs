@@ -87,11 +87,15 @@ impl EventRecord {
 impl Runs {
     /// The values for the next step of an event.
     pub fn values_of(&self, event: &EventRecord) -> RunValues {
-        if let Some(stored) = self.run_notes(event.id).and_then(|notes| notes.additions.get()?.values.as_ref()) {
+        if let Some(stored) = self.stored_values(event.id) {
             return stored.clone();
         }
         let found = |(_, regex): (usize, String)| NameRegex::stored(&regex)?.values_in(event.file()?.path.file_name());
         RunValues::new(event.route.first_readers().into_iter().filter_map(found).flatten().collect(), Vec::new())
+    }
+
+    pub(crate) fn stored_values(&self, event: EventId) -> Option<&RunValues> {
+        self.run_notes(event)?.additions.get()?.values.as_ref()
     }
 
     pub(crate) fn set_values(&mut self, event: EventId, values: RunValues) {

@@ -214,6 +214,23 @@ fn a_resend_asks_for_a_new_generation_of_a_data_set() {
 }
 
 #[test]
+fn a_resend_has_the_values_that_its_trigger_needs() {
+    let settings = r#"{"type":"send","site":"site","trigger":"{value.id}.ok"}"#.to_owned();
+    let mut state = cluster(vec![Step::Action { kind: ActionKind::Send, settings }]);
+    apply(&mut state, [keep("a", Some(10))]);
+    let event = arrives(&mut state, "x", 1);
+    let found = [("id", "7"), ("iban", "DE02")].map(|(name, value)| (name.to_owned(), value.to_owned()));
+    change(&mut state, event, RunChange::SetValues(RunValues::new(found.into(), Vec::new())));
+    change(&mut state, event, name_at_bank(&["x"]));
+    change(&mut state, event, RunChange::Deliveries { files: vec![(0, Delivered)] });
+    ended(&mut state, event, WorkEnd::Done);
+    let event = started(&mut state, again(1, &[2]));
+    let row = state.queue.events().get(&event).unwrap();
+    let (values, files) = (state.runs.values_of(row), state.runs.work_files(row));
+    assert_eq!([values.get(&files, 0, "id"), values.get(&files, 0, "iban")], [Some("7"), None]);
+}
+
+#[test]
 fn a_new_account_gets_nothing_of_a_removed_one() {
     let mut state = sent();
     apply(&mut state, [RemoveAccount { name: name("a") }.into(), account("a"), keep("a", Some(100))]);
