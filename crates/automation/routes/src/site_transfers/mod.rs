@@ -246,6 +246,9 @@ fn check_site(
     as_text: bool,
     names: &[(&str, &Option<String>)],
 ) -> Result<(), SettingError> {
+    let row = IntegrationName::parse(site).ok().and_then(|name| state.integrations.get(&name));
+    // A row without addresses stands in for a faulty site of a configuration file, and says nothing about its settings.
+    let Some(row) = row.filter(|row| !row.urls.is_empty()) else { return Ok(()) };
     let quoted = names.iter().find(|(_, name)| name.as_deref().is_some_and(is_quoted)).map(|(field, _)| *field);
     let for_data_sets = quoted.or(as_text.then_some("as_text"));
     if let Some(field) = for_data_sets.filter(|_| settings_of_site(state, site).is_some_and(|site| !site.data_sets)) {
@@ -253,9 +256,8 @@ fn check_site(
         let why = format!("this is for the data sets of z/OS: set data_sets for the site {site}, or {remedy}");
         return Err(SettingError::new(field, why));
     }
-    let row = IntegrationName::parse(site).ok().and_then(|name| state.integrations.get(&name));
     let is_other = |url: &String| !url.to_ascii_lowercase().starts_with("ftp");
-    match for_ftps.filter(|_| row.is_some_and(|row| row.urls.iter().any(is_other))) {
+    match for_ftps.filter(|_| row.urls.iter().any(is_other)) {
         Some(field) => Err(SettingError::new(field, format!("{site} is no FTPS site, so it takes no commands"))),
         None => Ok(()),
     }
