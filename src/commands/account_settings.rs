@@ -118,6 +118,7 @@ pub(crate) fn describe(
     let lines = |(setting, value): (&'static AccountSetting, Value)| {
         let texts = match (setting.kind, value.as_u64()) {
             (ValueKind::Rate, Some(rate)) => vec![format!("{}/s", bytes(rate))],
+            (ValueKind::Days, Some(days)) => vec![format!("{days} {}", if days == 1 { "day" } else { "days" })],
             (kind, _) => kind.lines(&value),
         };
         texts.into_iter().map(|text| (setting.line, text))

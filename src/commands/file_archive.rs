@@ -181,7 +181,7 @@ fn table_of(rows: &[ArchivedFileView]) -> Table {
             owner(row),
             row.transfer.to_string(),
             row.path.clone(),
-            or_dash(row.destination.as_ref()),
+            or_dash(row.sent_to()),
             bytes(row.size_bytes),
             format!("{:.0}", row.kept_until),
         ]
@@ -193,7 +193,7 @@ fn table_of(rows: &[ArchivedFileView]) -> Table {
 }
 
 fn one(row: &ArchivedFileView) -> String {
-    let way = match &row.destination {
+    let way = match row.sent_to() {
         Some(destination) => format!("sent to     {destination}"),
         None => format!("came from   {}", or_dash(row.remote.as_ref())),
     };

@@ -17,9 +17,11 @@ pub struct ArchivedFileView {
     pub direction: String,
     /// The path at the arrival, or at the destination.
     pub path: String,
-    /// For a sent file: the site, or `account NAME`.
+    /// For a sent file: the name of the site, the AS2 partner or the account.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub destination: Option<String>,
+    /// The destination is an account.
+    pub is_to_account: bool,
     /// For a received file: the client's address, or the site from which it was fetched.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remote: Option<String>,
@@ -31,6 +33,13 @@ pub struct ArchivedFileView {
     pub kept_until: Timestamp,
     /// A virus scanner has not released the contents, so they can be neither downloaded nor sent.
     pub is_withheld: bool,
+}
+
+impl ArchivedFileView {
+    /// The destination for people, such as `account host`.
+    pub fn sent_to(&self) -> Option<String> {
+        self.destination.as_ref().map(|name| format!("{}{name}", if self.is_to_account { "account " } else { "" }))
+    }
 }
 
 /// Response of `GET archive`.
@@ -110,7 +119,7 @@ pub struct ResubmissionQuery {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct EarlierDeliveryView {
     pub at: Timestamp,
-    /// A site, `account NAME`, or a step such as `the webhook of step 2`.
+    /// A site, `the account NAME`, or a step such as `the webhook of step 2`.
     pub destination: String,
     /// The file's path there.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -1,7 +1,7 @@
 //! The kinds of value that settings have, and how users type and read them.
 
 use flotilla_clock::{from_ms, now_ms};
-use flotilla_config::{Mismatch, TimeRole, parse_rate, parse_time};
+use flotilla_config::{Mismatch, TimeRole, parse_rate, parse_seconds, parse_time};
 use flotilla_model::Protocol;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -49,6 +49,8 @@ pub enum ValueKind {
     Switch { off_flag: &'static str, shown: &'static str },
     /// `Option<u32>`
     Count,
+    /// `Option<u32>`: a number of days.
+    Days,
     /// `Option<u64>`, in bytes per second.
     Rate,
     /// `Option<String>`: the name of another resource.
@@ -81,14 +83,14 @@ impl ValueKind {
 
     /// Whether `null` removes the setting.
     pub fn is_nullable(self) -> bool {
-        matches!(self, Self::Count | Self::Rate | Self::Name | Self::Choice(_) | Self::Expiry)
+        matches!(self, Self::Count | Self::Days | Self::Rate | Self::Name | Self::Choice(_) | Self::Expiry)
     }
 
     /// The value of the flag that removes the setting.
     pub fn keyword(self) -> Option<&'static str> {
         match self {
             Self::Text | Self::Paragraph | Self::Switch { .. } => None,
-            Self::Count | Self::Rate => Some("0"),
+            Self::Count | Self::Days | Self::Rate => Some("0"),
             Self::Name | Self::Shares | Self::Variables => Some("none"),
             Self::Expiry => Some("never"),
             Self::Words { keyword } => Some(keyword),
@@ -100,6 +102,7 @@ impl ValueKind {
     /// Explains how to type a value, if that is not obvious.
     pub fn syntax(self) -> Option<&'static str> {
         match self {
+            Self::Days => Some("Give a number of days, such as 90 or 90d."),
             Self::Rate => Some("Give a size, such as 5MB."),
             Self::Expiry => Some(
                 "Give the last day, such as 2027-12-31, a time such as '2027-12-31 18:00', or a duration such as 90d.",
@@ -129,6 +132,7 @@ impl ValueKind {
             Self::Count => {
                 limit(text.parse::<u32>().map_err(|error| ValueTextError::NotANumber(error.to_string()))?.into())
             }
+            Self::Days => limit(days(text)?.into()),
             Self::Rate => limit(parse_bandwidth(text).map_err(|error| ValueTextError::NotANumber(error.to_string()))?),
             Self::Words { .. } => json!(words(text)?),
             Self::Protocols | Self::CodeProtocols => json!(protocols(text)?),
@@ -163,6 +167,18 @@ fn choice(choices: &[(&'static str, &str)], text: &str) -> Result<&'static str, 
     let wrong =
         || ValueTextError::UnknownChoice { text: text.to_owned(), known: words().collect::<Vec<_>>().join(", ") };
     words().find(|word| word.eq_ignore_ascii_case(text)).ok_or_else(wrong)
+}
+
+/// A number alone counts days, and any other duration must be a whole number of them.
+fn days(text: &str) -> Result<u32, ValueTextError> {
+    const DAY_S: u64 = 86_400;
+    if let Ok(count) = text.trim().parse() {
+        return Ok(count);
+    }
+    let seconds = parse_seconds(text).ok().filter(|seconds| seconds % DAY_S == 0 && text.contains(char::is_alphabetic));
+    let count = seconds.and_then(|seconds| u32::try_from(seconds / DAY_S).ok());
+    count
+        .ok_or_else(|| ValueTextError::NotANumber(format!("{text:?} is not a whole number of days, such as 90 or 90d")))
 }
 
 /// 0 means no limit.
@@ -234,6 +250,12 @@ mod tests {
         assert_eq!(expiry("2027-12-31T00:00:00Z").ok(), "2027-12-31T00:00:00Z".parse().ok());
         assert!(expiry("soon").is_err());
         assert!(expiry("90d").unwrap() > from_ms(now_ms()) + (89 * 24).hours());
+    }
+
+    #[test]
+    fn days_are_whole() {
+        assert_eq!(["90", "90d", "48h", "0"].map(|text| days(text).ok()), [Some(90), Some(90), Some(2), Some(0)]);
+        assert_eq!(["36h", "-1", "", "8640000000"].map(|text| days(text).ok()), [None; 4]);
     }
 
     #[test]

@@ -266,10 +266,10 @@ account_settings! {
         accounts: true, groups: true, in_force: true,
         load: |settings| settings.archive_days(),
         store: ArchiveDays(check_archive_days),
-        kind: ValueKind::Count,
+        kind: ValueKind::Days,
         example: "90",
         flag: "--archive-days DAYS",
-        line: "archive days",
+        line: "archive",
         column: Some("archive_days"),
         form: FormField {
             name: "archive_days",

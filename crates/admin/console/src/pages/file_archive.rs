@@ -71,12 +71,13 @@ struct ArchivePage {
 }
 
 fn cells(row: ArchivedFileView) -> [String; 10] {
+    let destination = row.sent_to().unwrap_or_default();
     [
         row.id.to_string(),
         row.account,
         row.direction,
         row.path,
-        row.destination.unwrap_or_default(),
+        destination,
         row.size_bytes.to_string(),
         row.sha256,
         row.transfer.to_string(),

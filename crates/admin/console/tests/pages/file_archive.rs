@@ -75,7 +75,7 @@ async fn a_delivered_file_is_resubmitted_only_after_its_deliveries_were_shown() 
     let before = events();
     for fields in [&[][..], &[("seen", "0")]] {
         let question = root.send("/console/files/3/resubmit", fields).await.text().await.unwrap();
-        assert!(question.contains("to account bob as in/a.txt"), "{question}");
+        assert!(question.contains("to the account bob as in/a.txt"), "{question}");
         assert_eq!((value(&question, "seen").as_str(), events()), ("1", before));
     }
     let done = root.send("/console/files/3/resubmit", &[("seen", "1")]).await;
@@ -98,6 +98,6 @@ async fn the_approver_of_a_resend_sees_the_file_and_its_earlier_deliveries() {
     assert_eq!(harness.log.state().approvals.waiting(), 1);
     assert_eq!(approvals::difference_of(&harness.log.state(), 1).unwrap()[0].operation, "transfer.resend");
     let page = Console::of(&harness, "eve").await.read("/console/approvals/1").await;
-    assert!(page.contains("in/a.txt of ann, 10 bytes") && page.contains("to account bob as in/a.txt at"), "{page}");
+    assert!(page.contains("in/a.txt of ann, 10 bytes") && page.contains("to the account bob as in/a.txt at"), "{page}");
     harness.stop().await;
 }

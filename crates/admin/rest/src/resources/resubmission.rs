@@ -71,11 +71,23 @@ fn prepare(
     let archived = match (&query.to, query.archived) {
         (None, None) => Vec::new(),
         (Some(name), None) => sent_to(state, transfer, name)?,
-        (None, Some(number)) => super::file_archive::find(state, number, &Scope::All).map(|_| vec![number])?,
+        (None, Some(number)) => vec![sent_file(state, transfer, number)?],
         (Some(_), Some(_)) => return Err(ApiError::invalid("to", "give either a destination or an archived file")),
     };
     let (view, node) = (describe(state, transfer, &archived), admin.parts().facts.status().node);
     Ok((Command::Queue(ResubmitTransfer { transfer, archived, node, now_ms: now_ms() }), view))
+}
+
+fn sent_file(state: &State, transfer: TransferId, number: u64) -> Result<u64, ApiError> {
+    let row = super::file_archive::find(state, number, &Scope::All)?;
+    if row.transfer != transfer {
+        return Err(ApiError::invalid("archived", format!("file {number} belongs to transfer {}", row.transfer)));
+    }
+    if row.delivery().is_none() {
+        let error = ApiError::invalid("archived", format!("file {number} was received, and has no destination"));
+        return Err(error.remedy("choose a sent file, or none to run the route again"));
+    }
+    Ok(number)
 }
 
 fn sent_to(state: &State, transfer: TransferId, name: &str) -> Result<Vec<u64>, ApiError> {

@@ -250,7 +250,7 @@ fn a_file_for_another_account_is_kept_if_either_account_has_an_archive() {
     let place =
         RunChange::Place { account: Some(name("b")), paths: vec![path("out/y")], moves: false, replaces: false };
     change(&mut state, event, place);
-    assert_eq!(listed(&state), ["out/y to account b"]);
+    assert_eq!(listed(&state), ["out/y to the account b"]);
     assert_eq!(earlier_deliveries(&state, TransferId(1)).count, 1);
 }
 

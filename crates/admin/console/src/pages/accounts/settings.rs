@@ -129,6 +129,7 @@ fn parse(setting: &AccountSetting, text: &str) -> Result<Value, ApiError> {
         ValueKind::Rate => json!(quota::read_megabytes(field, text)?),
         ValueKind::Name | ValueKind::Choice(_) => json!(filled(text)),
         ValueKind::Expiry => json!(filled(text).map(|day| end_of(field, &day)).transpose()?),
+        ValueKind::Days if text.is_empty() => Value::Null,
         kind if kind.is_list() && text.is_empty() => json!([]),
         kind => kind.parse(text).map_err(|error| ApiError::invalid(field, error.to_string()))?,
     })
