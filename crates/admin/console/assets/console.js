@@ -262,7 +262,7 @@ function replace(part, text) {
 // A part that somebody reads with the pointer, selects text in or presses a button of is not taken away from under them.
 function isInUse(part) {
   const selection = window.getSelection();
-  return part.querySelector("button:active, [aria-busy], .reading:not([hidden])") || (!selection.isCollapsed && selection.containsNode(part, true));
+  return part.querySelector("button:active, input[name=comment]:focus, [aria-busy], .reading:not([hidden])") || (!selection.isCollapsed && selection.containsNode(part, true));
 }
 
 const seen = new WeakMap();

@@ -70,9 +70,10 @@ pub(super) async fn waiting(
     crate::resources::transfers::waiting(&visitor.admin, visitor.read_of()?, account, Part::first(count)).await
 }
 
-/// Returns the first `count` held events that the visitor may see, oldest hold first.
-pub(super) async fn held(visitor: &Visitor, count: usize) -> Result<Found<EventView>, ApiError> {
-    let query = EventQuery { state: Some(flotilla_model::EventState::HELD.to_owned()), ..EventQuery::default() };
+/// Returns the first `count` held events, oldest hold first. Covers one account, or all that the visitor may see.
+pub(super) async fn held(visitor: &Visitor, account: Option<&str>, count: usize) -> Result<Found<EventView>, ApiError> {
+    let (state, account) = (Some(flotilla_model::EventState::HELD.to_owned()), account.map(str::to_owned));
+    let query = EventQuery { state, account, ..EventQuery::default() };
     let part = Part { sort: "since".to_owned(), ..Part::first(count) };
     crate::resources::events::search(&visitor.admin, visitor.read_of()?, query, None, part).await
 }
@@ -81,7 +82,7 @@ async fn read_live(visitor: &Visitor, frame: &Frame, list: &ListRequest) -> Resu
     let (found, _) = read(visitor, None, &list.part()).await?;
     let pager = list.pager("/console/attention", "-events", found.total);
     let waiting = waiting(visitor, None, WAITING_SHOWN).await?;
-    let held = held(visitor, WAITING_SHOWN).await?;
+    let held = held(visitor, None, WAITING_SHOWN).await?;
     Ok(Live { causes: found.items, waiting, held, pager, may_operate: frame.may_operate, csrf: frame.csrf.clone() })
 }
 

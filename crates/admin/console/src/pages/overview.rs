@@ -195,7 +195,7 @@ async fn now(visitor: &Visitor, frame: &Frame) -> Result<Now, ApiError> {
     let nodes = statuses::all(&visitor.admin).await;
     let health = Health::new(&visitor.admin, &cluster::status(&visitor.admin), &nodes);
     let (causes, all) = attention::read(visitor, None, &Part::first(CAUSES_SHOWN)).await?;
-    let held = attention::held(visitor, CAUSES_SHOWN).await?;
+    let held = attention::held(visitor, None, CAUSES_SHOWN).await?;
     Ok(Now {
         // Failed events and expected files have panels of their own.
         alerts: health
