@@ -193,7 +193,7 @@ fn one(row: &TransferView) -> String {
         format!("AS2       {}: {}, partner {}, {receipt} a receipt\n", one.name, one.message_id, one.partner)
     });
     format!(
-        "transfer  {}\naccount   {}\npath      {}\nsize      {} ({} bytes)\nSHA-256   {}\nprotocol  {} from {}\n\
+        "transfer  {}\naccount   {}\npath      {}\nsize      {} ({} bytes)\nSHA-256   {}\nprotocol  {}{}\n\
          in        node {}, {} to {}\nreplicas  nodes {}\nstate     {}{}\nended     {}\nworker    {} on node {}\n\
          trace     {}\n{}\n{}",
         row.id,
@@ -203,7 +203,7 @@ fn one(row: &TransferView) -> String {
         row.size_bytes,
         row.sha256,
         row.protocol,
-        row.remote,
+        if row.remote.is_empty() { String::new() } else { format!(" from {}", row.remote) },
         row.node,
         row.started_at,
         row.stored_at,

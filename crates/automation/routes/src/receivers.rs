@@ -115,16 +115,17 @@ impl PublishStep {
         values: &Placeholders<'_>,
         index: usize,
     ) -> Result<&'a Account, PublishError> {
-        let Some(group) = &self.group else {
-            let name = AccountName::parse(&self.account)?;
+        let group = self.group.as_deref().map(GroupName::parse).transpose()?;
+        if let Some(name) = self.fixed_account().filter(|_| group.is_none()) {
+            let name = AccountName::parse(name)?;
             return state.partners.accounts().get(&name).ok_or(PublishError::NoAccount(name));
-        };
+        }
         let key = match &self.variable {
             Some(entry) => ReceiverKey::Variable(values.fill(entry, index)?),
             None => ReceiverKey::Name(values.fill(&self.account, index)?),
         };
         let since_ms = runs::waiting_since_ms(state, &values.files[index], values.at_ms);
-        Ok(state.partners.find_receiver(&GroupName::parse(group)?, &key, since_ms)?)
+        Ok(state.partners.find_receiver(group.as_ref(), &key, since_ms)?)
     }
 
     fn path(
@@ -138,6 +139,16 @@ impl PublishStep {
         let name = for_receiver(state, account, self.name.as_deref().unwrap_or("{name}"))?;
         Ok(Naming::new(&folder, None).path_of(&values.fill_name(&name, index)?, values, index)?)
     }
+}
+
+/// A warning for each step with which a file can choose among all accounts.
+pub fn receiver_warnings(steps: &[Step]) -> Vec<String> {
+    let is_unlimited = |step: &Step| matches!(StepChange::of(step), Some(StepChange::Publish(step)) if step.group.is_none() && step.fixed_account().is_none());
+    let unlimited = steps.iter().zip(1..).filter(|(step, _)| step.kind() == "publish" && is_unlimited(step));
+    let warning = |(_, number): (&Step, u32)| {
+        format!("with step {number}, a file can name any account as its receiver: set group to limit that")
+    };
+    unlimited.map(warning).collect()
 }
 
 /// Names a route that an account has, which may be a shared one.

@@ -76,6 +76,7 @@ pub(super) fn reach(
     reach.warnings = shared.map(|kind| warnings(state, kind, steps, accounts)).unwrap_or_default();
     let owner = accounts.first().filter(|_| shared.is_none());
     reach.warnings.extend(flotilla_routes::audience_warnings(state, owner, steps));
+    reach.warnings.extend(flotilla_routes::receiver_warnings(steps));
     reach
 }
 

@@ -7,6 +7,7 @@ use flotilla_settings::{SettingError, is_variable_name};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::partner::PARTNER;
 use crate::plan::{Planned, Rehearsal};
 use crate::receivers::{self, check_receiver_values};
 use crate::steps::{Declaration, StepTarget, name_at, refuse_if};
@@ -15,18 +16,19 @@ use crate::{InTest, MenuGroup, NamingError, StepEffects, StepKind};
 /// Gives each file to another account, without copying bytes. The account can depend on the file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct PublishStep {
-    /// Required, unless `variable` is set. The account that gets the file. With `group`, it supports placeholders, such as `{part:2}`.
+    /// Required, unless `variable` is set. The account that gets the file. Supports placeholders, such as `{part:2}`.
     #[serde(default)]
     #[schema(format = "name-template")]
     pub account: String,
-    /// Default: the account's top folder. Supports placeholders and `{receiver.NAME}` only if `group`, `name` or `starts_route` is set.
+    /// Default: the account's top folder. Supports placeholders and `{receiver.NAME}`, except in a step that has only a fixed `account`,
+    /// `folder` and `replaces`.
     #[serde(default)]
     #[schema(format = "folder-template")]
     pub folder: String,
     /// Replace a file of the same name that its receiver has not fetched. Otherwise a number is added to the new file's name.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub replaces: bool,
-    /// Only the accounts of this group can get a file. Needed if the account depends on the file.
+    /// Only the accounts of this group can get a file. Needed with `starts_route` if the account depends on the file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
     /// Finds the account by one of its variables, such as `number={value.customer}`. The value supports placeholders.
@@ -64,7 +66,9 @@ impl PublishStep {
     fn new_setting(&self) -> Option<&'static str> {
         let texts = [("group", &self.group), ("variable", &self.variable), ("name", &self.name)];
         let text = texts.into_iter().find(|(_, text)| text.as_deref().is_some_and(|text| !text.is_empty()));
-        text.map(|(setting, _)| setting).or(self.starts_route.then_some("starts_route"))
+        text.map(|(setting, _)| setting)
+            .or(self.starts_route.then_some("starts_route"))
+            .or(self.account.contains('{').then_some("account"))
     }
 
     /// The account, if it is the same for all files.
@@ -85,10 +89,15 @@ impl PublishStep {
         self.fixed_account().iter().try_for_each(|account| name_at::<AccountName>("account", account).map(drop))?;
         match &self.group {
             Some(group) => name_at::<GroupName>("group", group).map(drop),
-            None => refuse_if(
-                self.fixed_account().is_none(),
+            None if self.starts_route && self.fixed_account().is_none() => Err(SettingError::new(
                 "group",
-                "name the group of the receivers, so that a file cannot choose any account of the cluster",
+                "name the group of the receivers, so that a file cannot start the route of any account",
+            )),
+            // With its value inserted, the account would count as a fixed one, and a takeover of its name would go unnoticed.
+            None => refuse_if(
+                self.account.contains(PARTNER),
+                "group",
+                "name the group of the receivers if the account is a partner's value",
             ),
         }
     }

@@ -63,12 +63,12 @@ fn forecast(state: &State, line: &str, names: &[&str]) -> Forecast {
 }
 
 #[test]
-fn a_receiver_that_depends_on_the_file_needs_a_group() {
+fn wrong_settings_are_refused_by_name() {
     for (settings, field) in [
         ("folder=out", "account"),
-        ("account={part:2}", "group"),
-        ("account={partner.bank} starts_route", "group"),
-        ("variable=number={part:2}", "group"),
+        ("account={part:2} starts_route", "group"),
+        ("account={partner.bank}", "group"),
+        ("variable=number={part:2} starts_route", "group"),
         ("variable={part:2} group=g", "variable"),
         ("account=bob variable=number=1 group=g", "variable"),
         ("account={nmae} group=g", "account"),
@@ -135,4 +135,13 @@ fn each_file_of_a_run_has_its_own_receiver_or_its_own_reason() {
     );
     let outsider = forecast(&state, "publish account={stem} group=customers", &["partner0.xml"]);
     assert_eq!(outsider.problem.unwrap(), "no account of the group customers has the name \"partner0\"");
+}
+
+#[test]
+fn without_a_group_a_file_can_name_any_account() {
+    let does = forecast(&customers(&[]), "publish account={stem} folder=out/{ext}", &["partner0.xml"]).does;
+    assert_eq!(does, "gives the file to partner0 as out/xml/partner0.xml");
+    let warnings =
+        receiver_warnings(&steps("publish account=a; publish account={stem} group=g; publish variable=a={stem}"));
+    assert!(matches!(&warnings[..], [only] if only.starts_with("with step 3,")), "{warnings:?}");
 }

@@ -1,4 +1,4 @@
-//! Finds the account of a group that has a name or a variable, for a `publish` step whose receiver depends on the file.
+//! Finds the account that has a name or a variable, in a group or in the whole cluster, for a `publish` step whose receiver depends on the file.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -24,16 +24,20 @@ pub enum ReceiverKey {
 /// Why a file has no receiver.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReceiverError {
-    #[error("no account of the group {group} has {key}")]
-    Unknown { group: GroupName, key: ReceiverKey },
-    #[error("several accounts of the group {group} have {key}: {accounts}")]
-    Ambiguous { group: GroupName, key: ReceiverKey, accounts: String },
+    #[error("no account{} has {key}", of_group(.group.as_ref()))]
+    Unknown { group: Option<GroupName>, key: ReceiverKey },
+    #[error("several accounts{} have {key}: {accounts}", of_group(.group.as_ref()))]
+    Ambiguous { group: Option<GroupName>, key: ReceiverKey, accounts: String },
     #[error("the account {account}, which has {key}, is disabled")]
     Disabled { account: AccountName, key: ReceiverKey },
     #[error(
         "another account had {key} before {account}, and the file may be meant for that one: if it is meant for {account}, upload it again"
     )]
     TakenOver { account: AccountName, key: ReceiverKey },
+}
+
+fn of_group(group: Option<&GroupName>) -> String {
+    group.map(|group| format!(" of the group {group}")).unwrap_or_default()
 }
 
 impl fmt::Display for ReceiverKey {
@@ -46,7 +50,7 @@ impl fmt::Display for ReceiverKey {
 }
 
 impl ReceiverKey {
-    fn hash_in(&self, group: &GroupName) -> u64 {
+    fn hash_in(&self, group: Option<&GroupName>) -> u64 {
         match self {
             Self::Name(name) => name_hash(group, &name.to_ascii_lowercase()),
             Self::Variable(entry) => variable_hash(group, entry),
@@ -61,19 +65,19 @@ impl ReceiverKey {
     }
 }
 
-fn name_hash(group: &GroupName, folded_name: &str) -> u64 {
-    row_digest(&group.as_str(), &(0_u8, folded_name))
+fn name_hash(group: Option<&GroupName>, folded_name: &str) -> u64 {
+    row_digest(&group.map_or("", GroupName::as_str), &(0_u8, folded_name))
 }
 
-fn variable_hash(group: &GroupName, entry: &str) -> u64 {
-    row_digest(&group.as_str(), &(1_u8, entry))
+fn variable_hash(group: Option<&GroupName>, entry: &str) -> u64 {
+    row_digest(&group.map_or("", GroupName::as_str), &(1_u8, entry))
 }
 
 impl Account {
-    /// A hash for each key that finds the account, in each of its groups. Vacancies are stored under these hashes.
+    /// A hash for each key that finds the account, in each of its groups and in the whole cluster. Vacancies are stored under these hashes.
     pub(super) fn receiver_hashes(&self) -> BTreeSet<u64> {
         let (own, mut hashes) = (AccountSettings::own(&self.settings), BTreeSet::new());
-        for group in own.groups() {
+        for group in own.groups().iter().map(Some).chain([None]) {
             hashes.insert(name_hash(group, &folded(&self.name)));
             hashes.extend(own.variables().iter().map(|entry| variable_hash(group, entry)));
         }
@@ -85,15 +89,17 @@ impl Partners {
     /// The receiver of a file that has been in the cluster since `since_ms`. The cost does not grow with the number of accounts.
     pub fn find_receiver(
         &self,
-        group: &GroupName,
+        group: Option<&GroupName>,
         key: &ReceiverKey,
         since_ms: u64,
     ) -> Result<&Account, ReceiverError> {
         let hash = key.hash_in(group);
-        let is_meant = |row: &&Account| key.is_of(row) && AccountSettings::own(&row.settings).groups().contains(group);
+        let is_meant = |row: &&Account| {
+            key.is_of(row) && group.is_none_or(|group| AccountSettings::own(&row.settings).groups().contains(group))
+        };
         let found: Vec<_> = self.accounts.with_receiver_hash(hash).filter(is_meant).take(NAMED_MAX + 1).collect();
         match found.as_slice() {
-            [] => Err(ReceiverError::Unknown { group: group.clone(), key: key.clone() }),
+            [] => Err(ReceiverError::Unknown { group: group.cloned(), key: key.clone() }),
             [row] if self.was_taken_over(hash, row, since_ms) => {
                 Err(ReceiverError::TakenOver { account: row.name.clone(), key: key.clone() })
             }
@@ -102,7 +108,7 @@ impl Partners {
             several => {
                 let names: Vec<_> = several.iter().take(NAMED_MAX).map(|row| row.name.as_str()).collect();
                 let accounts = names.join(", ") + if several.len() > NAMED_MAX { " and more" } else { "" };
-                Err(ReceiverError::Ambiguous { group: group.clone(), key: key.clone(), accounts })
+                Err(ReceiverError::Ambiguous { group: group.cloned(), key: key.clone(), accounts })
             }
         }
     }

@@ -13,7 +13,7 @@ use crate::names::AccountName;
 use crate::state::State;
 use crate::table::row_digest;
 
-/// The last time at which a name or a variable lost an account of a group. The row holds no name, so nothing has to be erased.
+/// The last time at which a name or a variable lost an account of a group, or of the cluster. The row holds no name, so nothing has to be erased.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Vacancy {

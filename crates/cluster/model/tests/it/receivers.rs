@@ -30,7 +30,11 @@ fn bank(steps: Vec<Step>) -> State {
 }
 
 fn found(state: &State, key: ReceiverKey, since_ms: u64) -> String {
-    match reloaded(state).partners.find_receiver(&name("banks"), &key, since_ms) {
+    found_in(state, Some(&name("banks")), key, since_ms)
+}
+
+fn found_in(state: &State, group: Option<&GroupName>, key: ReceiverKey, since_ms: u64) -> String {
+    match reloaded(state).partners.find_receiver(group, &key, since_ms) {
         Ok(row) => row.name.to_string(),
         Err(ReceiverError::Unknown { .. }) => "unknown".to_owned(),
         Err(ReceiverError::Ambiguous { accounts, .. }) => format!("ambiguous: {accounts}"),
@@ -78,6 +82,8 @@ fn only_one_enabled_account_of_the_group_is_a_receiver() {
     ] {
         assert_eq!(found(&state, key.clone(), CREATED_MS), expected, "{key}");
     }
+    assert_eq!(found_in(&state, None, ReceiverKey::Name("b".to_owned()), CREATED_MS), "b");
+    assert_eq!(found_in(&state, None, number("1"), CREATED_MS), "ambiguous: ann, b");
 }
 
 #[test]
@@ -115,6 +121,7 @@ fn a_waiting_file_follows_a_correction_but_reaches_no_successor() {
         passes(&mut state, 10);
         apply(&mut state, after);
         assert_eq!(found(&state, key.clone(), since_ms), expected, "{case}");
+        assert_eq!(found_in(&state, None, key.clone(), since_ms), expected, "{case}, without a group");
         assert_ne!(found(&state, key, state.clock_ms() + 1), "taken over", "a later file after {case}");
     }
 }

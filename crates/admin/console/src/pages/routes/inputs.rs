@@ -110,8 +110,9 @@ impl StepInput {
                 }
                 input.stored_secret = Some(hidden.clone());
             }
-            // Within a group, the account can be a text with placeholders.
-            let is_template = input.setting == "account" && !step.get("group").is_empty();
+            // A list cannot offer placeholders. Choosing a group turns it into a text field.
+            let is_template =
+                input.setting == "account" && (!step.get("group").is_empty() || input.value.contains('{'));
             match choices.list_for(&step.kind, &input.setting).filter(|_| !is_template) {
                 Some(names) => input.offer(&names, kind == FieldKind::List),
                 None => input.choose_control(step, &kind),
