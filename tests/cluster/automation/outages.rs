@@ -57,7 +57,7 @@ async fn an_outage_causes_few_connections_and_one_mail_for_each_cause() -> Resul
         scene.upload(0, "alice", &format!("{number}.csv"), vec![1]).await?;
     }
     scene.shows("site show bank", &format!("moving; {FILES} files wait")).await?;
-    scene.shows("transfer list", "for bank, which is paused by").await?;
+    scene.shows("transfer list", "for bank, paused by").await?;
     scene.shows("audit list", "integration.pause").await?;
     assert!(scene.metrics(0).await?.contains(&format!("flotilla_site_waiting_files{{integration=\"bank\"}} {FILES}")));
     assert_eq!(scene.run("doctor").await?.to_string().matches("bank: paused by").count(), 1);

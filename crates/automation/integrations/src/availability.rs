@@ -198,22 +198,21 @@ impl<'a> SiteAvailability<'a> {
 
     /// The condition and the length of the line.
     pub fn summary(&self) -> String {
-        // The record of logins also tells whether the site is held back.
-        let trouble = self.row.and_then(|row| crate::site_logins::trouble(self.name, row));
-        let condition = match (self.outage(), trouble) {
-            (Some(outage), Some(trouble)) if !self.is_closed() => {
-                Some(format!("down since {}: {trouble}", time_in_words(outage.since_ms)))
-            }
-            _ => self.condition(),
+        let line = self.line_length().in_words();
+        let Some(outage) = self.outage().filter(|_| !self.is_closed()) else {
+            return self.condition().into_iter().chain(line).collect::<Vec<_>>().join("; ");
         };
-        condition.into_iter().chain(self.line_length().in_words()).collect::<Vec<_>>().join("; ")
+        // The record of logins also tells whether the site is held back. The cause comes last, because tables cut long texts.
+        let trouble = self.row.and_then(|row| crate::site_logins::trouble(self.name, row));
+        let (since, line) = (time_in_words(outage.since_ms), line.map(|line| format!(", {line}")).unwrap_or_default());
+        format!("down since {since}{line}: {}", trouble.as_deref().unwrap_or(&outage.reason))
     }
 
     /// Why an event that has waited since this time still waits.
     pub fn wait_in_words(&self, since_ms: u64) -> String {
         let since = time_in_words(since_ms);
         match self.condition().filter(|_| self.is_closed() || self.has_retry_time()) {
-            Some(condition) => format!("waiting since {since} for {}, which is {condition}", self.name),
+            Some(condition) => format!("waiting since {since} for {}, {condition}", self.name),
             None => format!("waiting since {since} for its turn at {}, behind earlier files", self.name),
         }
     }

@@ -178,7 +178,7 @@ fn ten_thousand_events_wait_behind_one_probe_and_leave_in_order() {
     bench.pass(60);
     assert!((55..100).contains(&bench.connections), "{}", bench.connections);
     assert!(bench.commands < 100, "{}", bench.commands);
-    assert_eq!(bench.summary(), "down since 2024-10-04 00:00 UTC: refused; 10000 runs wait");
+    assert_eq!(bench.summary(), "down since 2024-10-04 00:00 UTC, 10000 runs wait: refused");
     assert!(bench.state.queue.events().values().all(|event| event.failures == 0));
 
     bench.is_down = false;
@@ -227,7 +227,7 @@ fn a_pause_survives_new_settings_and_restarts_the_retry_time() {
     assert_eq!(bench.connections, before);
     assert_eq!(
         current_wait(&bench.state, bench.state.queue.events().first().unwrap(), bench.now_ms).unwrap(),
-        "log: waiting since 2024-10-04 00:00 UTC for bank, which is paused by ops since 2024-10-04 00:05 UTC: moving"
+        "log: waiting since 2024-10-04 00:00 UTC for bank, paused by ops since 2024-10-04 00:05 UTC: moving"
     );
     bench.pause(None);
     bench.pass(8);
