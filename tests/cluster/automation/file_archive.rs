@@ -14,7 +14,7 @@ async fn a_deleted_file_is_sent_again_to_one_destination_and_through_its_route()
         scene.run(&format!("site add {site} --server file://{}/{site}", sites.path().display())).await?;
     }
     scene.run("account set alice --archive-days 30").await?;
-    let steps = "--step 'convert to=IBM037' --step 'send sites=bank,dwh folder=in name=P{counter}' --step afterwards";
+    let steps = "--step 'convert to=IBM037' --step 'send sites=bank,dwh folder=in name=P{counter}' --step 'afterwards original=delete'";
     scene.run(&format!("route set alice {steps}")).await?;
     scene.converged().await?;
     let transfer = scene.upload(2, "alice", "pay.txt", b"ABC".to_vec()).await?;

@@ -26,7 +26,7 @@ pub(super) fn add(routes: &mut Routes) {
     routes
         .delete("/archive", remove_of_account)
         .named("deleteArchivedFiles", "Removes the archived files of an account before their time is over")
-        .explained("The files are removed in the background, many thousands a second.")
+        .explained("The files are removed in the background.")
         .refuses(&[Code::NotFound]);
     routes.get("/archive/{id}", show).named("getArchivedFile", "One archived file");
     routes
