@@ -46,6 +46,9 @@ pub(super) fn next_steps(made: &FirstNode) -> String {
     if !follow_up.counters.is_empty() {
         lines.push(counters(&follow_up.counters));
     }
+    if let Some(warning) = &follow_up.guard_warning {
+        lines.push(format!("Warning: {warning}.\n"));
+    }
     if let Some(prefix) = &follow_up.former_object_prefix {
         lines.push(format!(
             "The objects below {prefix} in the bucket belong to the original cluster. The new cluster neither reads nor deletes them.\n"

@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::reserve_data::{PromotedState, ReserveData, ReserveFolder};
 use super::{OldNodeState, OldNodeStatus, PromoteError};
 use crate::setup::recover::missing_files;
-use crate::setup::restore::unopened;
+use crate::setup::restore::{guard_warning, unopened};
 use crate::setup::{ContinuedCounter, MissingFile, lost_key_warning, unopened_data_keys};
 
 /// The result of examining a reserve.
@@ -58,6 +58,7 @@ impl PromotionFindings {
         if is_forced {
             let other_reserves = old_nodes.iter().filter(|old| former.members.is_reserve(old.node));
             warnings.extend(other_reserves.map(|old| other_reserve(old, complete_ms)));
+            warnings.extend(guard_warning(former));
         }
         if is_closure_unchecked {
             warnings.push(

@@ -22,6 +22,9 @@ pub struct ContinuedCounter {
 pub struct FollowUp {
     pub is_isolated: bool,
     pub counters: Vec<ContinuedCounter>,
+    /// Set if `guard` steps remember files: their memory lacks the later ones.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub guard_warning: Option<String>,
     /// Edges that serve the new cluster only after `edge take-over`.
     pub edges: Vec<String>,
     /// The folder of the original cluster's objects in its buckets, if it had any.
@@ -42,6 +45,7 @@ impl FollowUp {
         Self {
             is_isolated: options.is_stopped,
             counters,
+            guard_warning: guard_warning(state),
             edges: edges.map(|(name, _)| name.to_string()).collect(),
             former_object_prefix: (!state.contents.objects().is_empty())
                 .then(|| format!("{:032x}/", state.cluster().id)),
@@ -49,6 +53,13 @@ impl FollowUp {
             zone: options.place.zone.as_ref().map(ToString::to_string),
         }
     }
+}
+
+/// The warning for a state that may lack the last decisions of its guards.
+pub(in crate::setup) fn guard_warning(state: &State) -> Option<String> {
+    let text = "guards do not know the files that the original cluster judged later, so a repetition of one passes: \
+                compare with your partners before they send files again";
+    (state.guards.usage().files > 0).then(|| text.to_owned())
 }
 
 /// Advances each counter past the numbers that the original cluster may have used. Without `chosen_gap`, they are estimated.
