@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::FileArchive;
 use super::archived_file::{ArchivedArrival, ArchivedAs, ArchivedDelivery, ArchivedFile};
 use super::removal::{expire, remove_file};
-use super::resending::{settings_to_repeat, values_to_repeat};
+use super::resending::{counter_to_repeat, settings_to_repeat, values_to_repeat};
 use crate::files::{Arrival, WayIn};
 use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath};
@@ -171,7 +171,9 @@ pub(crate) fn keep_sent(state: &mut State, event: &EventRecord, step: u32, posit
         };
         if let Some(file) = file.filter(|_| days > 0).map(|file| FileSubject { path, ..file.clone() }) {
             let settings = event.route.steps.get(step as usize).and_then(settings_to_repeat);
-            let values = values_to_repeat(state, event, key.2 as usize, settings.as_deref().unwrap_or_default());
+            let text = settings.as_deref().unwrap_or_default();
+            let mut values = values_to_repeat(state, event, key.2 as usize, text);
+            values.extend(counter_to_repeat(state, key, text));
             let delivery = delivery_by(event, Destination::site(&site));
             keep_delivery(state, event, ArchivedDelivery { requested_path, settings, values, ..delivery }, file, days);
         }

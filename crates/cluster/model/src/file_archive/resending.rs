@@ -6,12 +6,12 @@ use std::collections::{BTreeSet, HashSet};
 use serde_json::{Map, Value};
 
 use super::archived_file::{ArchivedDelivery, ArchivedFile};
-use crate::ids::{NodeId, TransferId};
+use crate::ids::{EventId, NodeId, TransferId};
 use crate::names::FilePath;
 use crate::outcome::{Outcome, Rejection};
 use crate::queue::{EventRecord, FileSubject};
 use crate::routes::{ActionKind, Step};
-use crate::runs::{self, NamedValues, RunValues, WorkFile};
+use crate::runs::{self, NamedValues, RunValues, StepProgress, WorkFile};
 use crate::state::State;
 use crate::{
     Destination, FileHeld, FormerAccount, NoSuchArchivedFile, NotOneDelivery, ResendUnderWay, TooManyFiles, holds,
@@ -19,6 +19,9 @@ use crate::{
 
 /// The settings of a `send` step that a resend replaces.
 const ADDRESS: [&str; 9] = ["type", "site", "sites", "accounts", "extras_for", "folder", "folders", "name", "names"];
+
+/// The name under which a file's `{counter}` is kept among its values. No `read` step can give a value this name.
+const COUNTER: &str = "{counter}";
 
 /// The step's other settings, such as `replaces` and commands for the site.
 pub(super) fn settings_to_repeat(step: &Step) -> Option<String> {
@@ -43,6 +46,16 @@ pub(super) fn values_to_repeat(state: &State, event: &EventRecord, position: usi
     let used = values.common.iter().chain(own.into_iter().flatten());
     let used = used.filter(|(name, _)| settings.contains(&format!("{{value.{name}")));
     used.map(|(name, value)| (name.clone(), value.clone())).collect()
+}
+
+/// The `{counter}` of the run's file at `position`, as one more value, if the settings mention it.
+pub(super) fn counter_to_repeat(
+    state: &State,
+    (event, step, position): (EventId, u32, u32),
+    settings: &str,
+) -> Option<(String, String)> {
+    let first = state.runs.step_progress(event, step).first_number.filter(|_| settings.contains("{counter"))?;
+    Some((COUNTER.to_owned(), (first + u64::from(position)).to_string()))
 }
 
 /// The numbers of the files that the transfer's latest run has sent to the site or account with this name, in their order. A resend may
@@ -80,6 +93,12 @@ pub(crate) fn resend(
     if !rows.iter().all(is_alike) || !numbers.is_sorted_by(|earlier, later| earlier < later) {
         return Err(NotOneDelivery { transfer }.into());
     }
+    // A step numbers its files consecutively.
+    let counter = |row: &ArchivedFile| row.delivery()?.values.get(COUNTER)?.parse::<u64>().ok();
+    let first_number = counter(first);
+    if rows.iter().zip(0_u64..).any(|(row, offset)| counter(row) != first_number.map(|number| number + offset)) {
+        return Err(NotOneDelivery { transfer }.into());
+    }
     for name in std::iter::once(first.account.clone()).chain(first.receiver()) {
         if !first.knows_account(state, &name) {
             return Err(FormerAccount { name }.into());
@@ -102,6 +121,7 @@ pub(crate) fn resend(
     if !values.own().is_empty() {
         next.runs.set_values(event, values);
     }
+    next.runs.set_progress(event, StepProgress { first_number, ..StepProgress::default() });
     *state = next;
     Ok(Outcome::Resubmitted { event })
 }

@@ -38,7 +38,7 @@ impl Runs {
         Ok(())
     }
 
-    pub(super) fn set_progress(&mut self, event: EventId, progress: StepProgress) {
+    pub(crate) fn set_progress(&mut self, event: EventId, progress: StepProgress) {
         self.update_run(event, |run| run.progress = progress);
     }
 

@@ -90,7 +90,7 @@ pub(super) fn check_marks(
     if marks().count() < state.limits.marks {
         return Ok(None);
     }
-    let is_gone = |row: &PartialUpload| row.replaced().is_some_and(|blob| !state.contents.has_contents(blob));
+    let is_gone = |row: &PartialUpload| row.replaced().is_some_and(|blob| !state.has_live_contents(blob));
     let useless = marks().find(|(_, row)| row.path == *path || is_gone(row));
     let lapsed = || marks().find(|(_, row)| matches!(row.condition, PutCondition::Lapsed(_)));
     let full = Rejection::Uploads(TooManyUploads { limit: state.limits.marks as u64 });

@@ -215,12 +215,14 @@ fn a_resend_asks_for_a_new_generation_of_a_data_set() {
 
 #[test]
 fn a_resend_has_the_values_that_its_trigger_needs() {
-    let settings = r#"{"type":"send","site":"site","trigger":"{value.id}.ok"}"#.to_owned();
+    let settings = r#"{"type":"send","site":"site","trigger":"{value.id}-{counter}.ok"}"#.to_owned();
     let mut state = cluster(vec![Step::Action { kind: ActionKind::Send, settings }]);
     apply(&mut state, [keep("a", Some(10))]);
     let event = arrives(&mut state, "x", 1);
     let found = [("id", "7"), ("iban", "DE02")].map(|(name, value)| (name.to_owned(), value.to_owned()));
     change(&mut state, event, RunChange::SetValues(RunValues::new(found.into(), Vec::new())));
+    state.runs.continue_counter(&name("a"), "p", 41);
+    change(&mut state, event, RunChange::TakeNumbers { pattern: "p".to_owned(), count: 1 });
     change(&mut state, event, name_at_bank(&["x"]));
     change(&mut state, event, RunChange::Deliveries { files: vec![(0, Delivered)] });
     ended(&mut state, event, WorkEnd::Done);
@@ -228,6 +230,7 @@ fn a_resend_has_the_values_that_its_trigger_needs() {
     let row = state.queue.events().get(&event).unwrap();
     let (values, files) = (state.runs.values_of(row), state.runs.work_files(row));
     assert_eq!([values.get(&files, 0, "id"), values.get(&files, 0, "iban")], [Some("7"), None]);
+    assert_eq!(state.runs.step_progress(event, 0).first_number, Some(42));
 }
 
 #[test]
