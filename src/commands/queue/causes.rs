@@ -17,5 +17,8 @@ pub(super) fn table_of(rows: &[CauseView]) -> Table {
         ]
     };
     Table::new(["events", "account", "state", "since", "latest event", "step", "reason"], rows.iter().map(line))
-        .or_if_empty("No event has failed or has an unknown outcome.")
+        .or_if_empty(
+            "No event has failed or has an unknown outcome. Events that still run their steps after on-failure are not \
+             counted: see 'flotilla transfer list --state failed'.",
+        )
 }

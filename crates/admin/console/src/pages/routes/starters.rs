@@ -64,7 +64,7 @@ pub(super) const STARTERS: &[Starter] = &[
         trigger: EventKind::FILE_RECEIVED,
         steps: &[
             (WHEN, &[("names", "camt053_*")]),
-            ("read", &[("regex", "camt053_(?<customer>[0-9]+)_.*")]),
+            ("read", &[("regex", "(?i)camt053_(?<customer>[0-9]+)_.*")]),
             ("publish", &[("variable", "number={value.customer}"), ("folder", "out")]),
         ],
     },
