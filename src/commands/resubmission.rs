@@ -71,7 +71,11 @@ fn files(plan: &ResubmissionView) -> String {
 fn warnings(plan: &ResubmissionView) -> Vec<String> {
     let older = (plan.unlisted() > 0).then(|| format!("{} older deliveries are not listed", plan.unlisted()));
     let deliveries = plan.earlier_deliveries.iter().map(|one| {
-        let verb = if one.is_outcome_unknown { "perhaps delivered" } else { "already delivered" };
+        let verb = match (one.is_outcome_unknown, one.is_under_way) {
+            (true, _) => "perhaps delivered",
+            (_, true) => "still under way",
+            _ => "already delivered",
+        };
         let path = one.path.as_ref().map(|path| format!(" as {path}")).unwrap_or_default();
         format!("{verb} to {}{path} at {:.0}", one.destination, one.at)
     });

@@ -126,6 +126,9 @@ pub struct EarlierDeliveryView {
     pub path: Option<String>,
     /// The file may or may not have arrived.
     pub is_outcome_unknown: bool,
+    /// An event is delivering the file, or waits to do so.
+    #[serde(default)]
+    pub is_under_way: bool,
 }
 
 /// The effect of a resubmission, and the deliveries that it may repeat.

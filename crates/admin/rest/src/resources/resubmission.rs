@@ -74,8 +74,26 @@ fn prepare(
         (None, Some(number)) => vec![sent_file(state, transfer, number)?],
         (Some(_), Some(_)) => return Err(ApiError::invalid("to", "give either a destination or an archived file")),
     };
+    check_starts_no_route(state, transfer, &archived)?;
     let (view, node) = (describe(state, transfer, &archived), admin.parts().facts.status().node);
     Ok((Command::Queue(ResubmitTransfer { transfer, archived, node, now_ms: now_ms() }), view))
+}
+
+/// Refuses to repeat a publication that has started its receiver's route, and names the receiver's own transfer.
+fn check_starts_no_route(state: &State, transfer: TransferId, archived: &[u64]) -> Result<(), ApiError> {
+    let mut sent = archived.iter().filter_map(|number| state.archive.get(number)?.delivery());
+    let Some(name) = sent.find(|one| one.has_started_route()).map(|one| one.destination.name.as_str()) else {
+        return Ok(());
+    };
+    let is_own = |row: &Transfer| row.published_from() == Some(transfer) && row.account.as_str() == name;
+    let own = state.transfers.range(transfer..).rev().find(|(_, row)| is_own(row));
+    let remedy = match own {
+        Some((id, _)) => format!("resubmit transfer {id} of {name}, whole or to one of its destinations"),
+        None => format!("resubmit the transfer of {name}, or run the whole route of transfer {transfer} again"),
+    };
+    let message =
+        format!("this file has started the route of {name}; sent again, it would only lie in the account's folder");
+    Err(ApiError::new(Code::WrongState, message).remedy(remedy))
 }
 
 fn sent_file(state: &State, transfer: TransferId, number: u64) -> Result<u64, ApiError> {
@@ -123,6 +141,7 @@ fn describe(state: &State, transfer: TransferId, archived: &[u64]) -> Resubmissi
         destination: one.destination,
         path: one.path.map(|path| path.to_string()),
         is_outcome_unknown: one.is_in_doubt,
+        is_under_way: one.is_under_way,
     };
     ResubmissionView {
         account: files.first().map(|(account, _)| account.to_string()).unwrap_or_default(),

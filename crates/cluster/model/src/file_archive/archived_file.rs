@@ -66,6 +66,16 @@ pub struct ArchivedDelivery {
     pub(super) values: NamedValues,
 }
 
+impl ArchivedDelivery {
+    /// The settings of a `publish` step that has started the receiver's route.
+    pub(super) const STARTS_ROUTE: &str = r#"{"starts_route":true}"#;
+
+    /// Whether the file went on through its receiver's route. A resend would leave it in the folder, unprocessed.
+    pub fn has_started_route(&self) -> bool {
+        self.settings.as_deref() == Some(Self::STARTS_ROUTE)
+    }
+}
+
 impl ArchivedFile {
     /// `None` for a received file.
     pub fn delivery(&self) -> Option<&ArchivedDelivery> {

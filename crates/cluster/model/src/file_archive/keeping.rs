@@ -100,7 +100,8 @@ pub(crate) fn keep_arrival(state: &mut State, arrival: &Arrival<'_>, routing: &R
             // The number that a taken name has caused is not part of what was sent.
             let file = arrival.file.subject(arrival.sent_as.clone());
             let file = FileSubject { transfer: arrival.given_as.unwrap_or(file.transfer), ..file };
-            keep_delivery(state, run, delivery_by(run, destination), file, days);
+            let settings = arrival.given_as.map(|_| ArchivedDelivery::STARTS_ROUTE.to_owned());
+            keep_delivery(state, run, ArchivedDelivery { settings, ..delivery_by(run, destination) }, file, days);
         }
     }
     match routing {

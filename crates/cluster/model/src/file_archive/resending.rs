@@ -90,7 +90,10 @@ pub(crate) fn resend(
             |one: &ArchivedDelivery| (&one.destination, &one.settings) == (&delivery.destination, &delivery.settings);
         (row.transfer, &row.account) == (transfer, &first.account) && row.delivery().is_some_and(is_same_way)
     };
-    if !rows.iter().all(is_alike) || !numbers.is_sorted_by(|earlier, later| earlier < later) {
+    if delivery.has_started_route()
+        || !rows.iter().all(is_alike)
+        || !numbers.is_sorted_by(|earlier, later| earlier < later)
+    {
         return Err(NotOneDelivery { transfer }.into());
     }
     // A step numbers its files consecutively.

@@ -12,6 +12,7 @@ use super::run_states::{other_run, other_transfers, reason_of};
 use super::status::{OtherRun, TransferNotes};
 use super::transfer::{Transfer, TransferState};
 use crate::added::OptionWith;
+use crate::files::Receiver;
 use crate::ids::EventId;
 use crate::names::FilePath;
 use crate::queue::{EventRecord, EventState, StepReport, StepResult};
@@ -186,10 +187,25 @@ pub fn deliveries_of(state: &State, row: &Transfer) -> Vec<TransferDelivery> {
         {
             let delivered = TransferDelivery::new(destination, DeliveryStatus::Delivered, None);
             all.push(TransferDelivery { at_ms: Some(receiver.at_ms), names: vec![receiver.path.clone()], ..delivered });
+            all.extend(given_again(state, row, receiver));
         }
     }
     all.sort_by_key(|one| one.event);
     all
+}
+
+/// The later runs that have given the file to the same account. The row has only the first, so these are known from the archive alone.
+fn given_again(state: &State, row: &Transfer, receiver: &Receiver) -> Vec<TransferDelivery> {
+    let mut runs: BTreeMap<EventId, TransferDelivery> = BTreeMap::new();
+    let destination = Destination::account(receiver.account.as_str());
+    for (_, file) in state.archive.of_transfer(row.id) {
+        if let Some(sent) = file.delivery().filter(|sent| sent.destination == destination && !sent.is_resend) {
+            let new = TransferDelivery::new(destination.clone(), DeliveryStatus::Delivered, Some(sent.run));
+            let delivery = runs.entry(sent.run).or_insert(TransferDelivery { at_ms: Some(file.at_ms), ..new });
+            delivery.names.push(file.path.clone());
+        }
+    }
+    runs.into_values().filter(|one| one.at_ms > Some(receiver.at_ms)).collect()
 }
 
 fn recorded(state: &State, row: &Transfer, run: &OtherRun) -> Option<TransferDelivery> {

@@ -21,8 +21,10 @@ pub struct EarlierDelivery {
     /// A site, `account NAME`, or a step such as `the webhook of step 2`.
     pub destination: String,
     pub path: Option<FilePath>,
-    /// The file may or may not have arrived, or is on its way.
+    /// The file may or may not have arrived.
     pub is_in_doubt: bool,
+    /// An event is delivering the file, or waits to do so.
+    pub is_under_way: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -38,7 +40,11 @@ impl EarlierDelivery {
     pub fn in_words(&self) -> String {
         let at = Timestamp::from_second((self.at_ms / 1000) as i64).unwrap_or_default();
         let path = self.path.as_ref().map(|path| format!(" as {path}")).unwrap_or_default();
-        let doubt = if self.is_in_doubt { ", with an unknown outcome" } else { "" };
+        let doubt = match (self.is_in_doubt, self.is_under_way) {
+            (true, _) => ", with an unknown outcome",
+            (_, true) => ", still under way",
+            _ => "",
+        };
         format!("to {}{path} at {at}{doubt}", self.destination)
     }
 }
@@ -47,7 +53,13 @@ impl EarlierDelivery {
 pub fn earlier_deliveries(state: &State, id: TransferId) -> EarlierDeliveries {
     let archived = state.archive.of_transfer(id).filter_map(|(_, row)| {
         let destination = row.delivery()?.destination.to_string();
-        Some(EarlierDelivery { at_ms: row.at_ms, destination, path: Some(row.path.clone()), is_in_doubt: false })
+        Some(EarlierDelivery {
+            at_ms: row.at_ms,
+            destination,
+            path: Some(row.path.clone()),
+            is_in_doubt: false,
+            is_under_way: false,
+        })
     });
     let (mut all, row): (BTreeSet<_>, _) = (archived.collect(), state.transfer(id));
     if let Some(row) = row {
@@ -66,7 +78,13 @@ pub fn earlier_deliveries(state: &State, id: TransferId) -> EarlierDeliveries {
 }
 
 fn add_logged(state: &State, row: &Transfer, all: &mut BTreeSet<EarlierDelivery>) {
-    let certain = |at_ms, destination, path| EarlierDelivery { at_ms, destination, path, is_in_doubt: false };
+    let certain = |at_ms, destination, path| EarlierDelivery {
+        at_ms,
+        destination,
+        path,
+        is_in_doubt: false,
+        is_under_way: false,
+    };
     for receiver in row.receivers() {
         let destination = Destination::account(receiver.account.as_str()).to_string();
         let is_archived = |one: &EarlierDelivery| one.destination == destination && one.at_ms <= receiver.at_ms;
@@ -88,6 +106,7 @@ fn add_logged(state: &State, row: &Transfer, all: &mut BTreeSet<EarlierDelivery>
     for one in deliveries_of(state, row).into_iter().filter(|one| is_open(one.status)) {
         let delivery =
             certain(one.at_ms.unwrap_or(row.stored_ms), one.destination.to_string(), one.names.first().cloned());
-        all.insert(EarlierDelivery { is_in_doubt: true, ..delivery });
+        let is_under_way = one.status == DeliveryStatus::InProgress;
+        all.insert(EarlierDelivery { is_in_doubt: !is_under_way, is_under_way, ..delivery });
     }
 }

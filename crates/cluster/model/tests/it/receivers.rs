@@ -212,3 +212,24 @@ fn a_group_stays_while_a_route_finds_its_receivers_in_it() {
     let refusal = state.apply(&Command::Partners(RemovePartnerGroup { name: name("empty"), expected_version: None }));
     assert!(refusal.unwrap_err().to_string().contains("the route of a finds its receivers in it"));
 }
+
+#[test]
+fn a_file_that_has_started_its_receivers_route_is_not_resent_and_a_resubmission_is_listed() {
+    let mut state = bank(publishing());
+    apply(&mut state, [with("a", vec![StoredSetting::ArchiveDays(Some(10))])]);
+    let (transfer, node) = (TransferId(1), NodeId(1));
+    let again = |archived| Command::Queue(ResubmitTransfer { transfer, archived, node, now_ms: CREATED_MS });
+    let publish = |state: &mut State, event| {
+        let published = starting(state, "ann");
+        change(state, event, published);
+        ended(state, event, WorkEnd::Done);
+        passes(state, 1000);
+    };
+    let first = upload(&mut state, 1);
+    publish(&mut state, first);
+    assert_eq!(state.apply(&again(vec![2])), Err(NotOneDelivery { transfer }.into()));
+    apply(&mut state, [again(Vec::new())]);
+    let second = claimed(&mut state, 1, 1)[0];
+    publish(&mut state, second);
+    assert_eq!(deliveries_of(&state, state.transfers.get(&transfer).unwrap()).len(), 2);
+}
