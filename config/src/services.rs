@@ -46,7 +46,7 @@ pub struct SiteSettings {
     /// Names of the Edges through which the nodes connect, in the order in which they are tried. Default: the nodes connect directly.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub edges: Vec<String>,
-    /// Maximum connections of the whole cluster, including idle ones. Default: 4 for each node.
+    /// Maximum connections of the whole cluster, including idle ones. Default: 4 for each node; with `data_sets`, 1 in all.
     pub max_connections: Option<u32>,
     /// SFTP and FTPS: how long an unused connection stays open for later steps. `0s` logs out after each step. Default: 90s.
     #[serde(skip_serializing_if = "Option::is_none")]

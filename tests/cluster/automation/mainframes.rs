@@ -1,9 +1,11 @@
 //! Generations, commands, trigger files and `fetch`, from the command line through to an imitation of z/OS.
 
 use anyhow::Result;
+use flotilla_local_cluster::wait_until;
 use flotilla_test_servers::habits::{DataSetKind, HabitServer, ZosFault, ZosServer};
+use futures::future::try_join_all;
 
-use crate::common::Scene;
+use crate::common::{DEADLINE, Scene};
 
 async fn start() -> Result<(Scene, ZosServer)> {
     let (scene, server) = tokio::try_join!(Scene::automated(1, &[]), ZosServer::start())?;
@@ -42,6 +44,25 @@ async fn a_generation_and_its_trigger_arrive_once_whatever_fails_between_them() 
     let expected =
         ["PROD.GO.G0001V00=4 BYTES ", "PROD.GO.G0002V00=3 BYTES ", "PROD.IN.G0001V00=a   b   ", "PROD.IN.G0002V00=cd "];
     assert_eq!(stored, expected);
+    Ok(())
+}
+
+#[tokio::test]
+async fn each_generation_is_followed_by_its_own_trigger_whatever_else_is_sent() -> Result<()> {
+    let (scene, server) = start().await?;
+    server.define_group("PROD.IN");
+    server.define_group("PROD.GO");
+    let send = shlex::try_quote(r#"send site=host name="'PROD.IN(+1)'" trigger="'PROD.GO(+1)'""#)?;
+    scene.run(&format!("route set alice --step {send}")).await?;
+    scene.run(&format!("schedule set alice job --every 1h --paused --step select --step {send}")).await?;
+    try_join_all(["a", "b", "c"].map(|name| scene.upload(0, "alice", name, vec![1]))).await?;
+    scene.drained(0).await?;
+    scene.run("schedule run alice job").await?;
+    wait_until("all files and triggers have arrived", DEADLINE, async || {
+        Ok((server.data_sets().len() == 12).then_some(()))
+    })
+    .await?;
+    assert_eq!(server.commands(&["STOR"]), ["STOR 'PROD.IN(+1)'", "STOR 'PROD.GO(+1)'"].repeat(6));
     Ok(())
 }
 

@@ -81,7 +81,7 @@ impl PoolEntry {
             return;
         }
         let limit = match row.and_then(Service::of) {
-            Some(Service::Site(settings)) => settings.max_connections,
+            Some(Service::Site(settings)) => flotilla_sites::connections_limit(&settings),
             _ => None,
         };
         (self.version, self.shared_limit) = (version, limit);

@@ -92,7 +92,7 @@ pub use pool::{ConnectionPool, PoolUsage, Slot};
 pub use proxy::{HttpProxy, ProxyError, proxy_errors};
 pub use session::{RemoteFile, Session};
 pub use sftp::{fuzzing, presented_host_keys};
-pub use site::{CONNECTIONS_DEFAULT, FurtherSecrets, Site, SiteConfig};
+pub use site::{CONNECTIONS_DEFAULT, FurtherSecrets, Site, SiteConfig, connections_limit};
 pub use throttle::{Chunks, Source};
 pub use transfer_options::{TransferOptions, TransferReport};
 pub use whole_file::Download;

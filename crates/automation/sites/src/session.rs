@@ -15,7 +15,7 @@ use crate::listing::ListedNames;
 use crate::names::check_path;
 use crate::pool::{ConnectionPool, Slot};
 use crate::protocol::{FileTree, SiteLink};
-use crate::site::{CONNECTIONS_DEFAULT, SiteContext};
+use crate::site::{CONNECTIONS_DEFAULT, SiteContext, connections_limit};
 use crate::transfer_options::TransferOptions;
 use crate::upload::KnownFolders;
 
@@ -161,7 +161,7 @@ impl Session {
         if matches!(self.address.kind.concurrency, SiteConcurrency::OneConnection { .. }) {
             return;
         }
-        let limit = self.site.config.settings.max_connections;
+        let limit = connections_limit(self.settings());
         let wanted =
             files.min(self.allowed_files(FILES_DEFAULT)).min(limit.unwrap_or(CONNECTIONS_DEFAULT) as usize - 1);
         let wait = if limit.is_some() { GRANT_WAIT } else { Duration::ZERO };

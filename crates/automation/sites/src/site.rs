@@ -22,6 +22,14 @@ use crate::throttle::Pacer;
 pub const CONNECTIONS_DEFAULT: u32 = 4;
 const TIMEOUT_DEFAULT: Duration = Duration::from_secs(30);
 
+/// The connections of the whole cluster to a site, if they are limited.
+///
+/// z/OS lets one session at a time write to a generation group or a library, and a job pairs a trigger with the newest generation. So
+/// the steps take turns at a site with data sets, unless it sets its own limit.
+pub fn connections_limit(settings: &SiteSettings) -> Option<u32> {
+    settings.max_connections.or(settings.data_sets.then_some(1))
+}
+
 /// Everything needed to reach a site.
 pub struct SiteConfig {
     /// Alternative addresses for the same files, in the order in which they are tried.
@@ -77,7 +85,7 @@ impl Site {
         let settings = &config.settings;
         check(&config.urls, settings)?;
         let timeout = settings.timeout.as_ref().map_or(TIMEOUT_DEFAULT, TimeSpan::duration);
-        let connections = settings.max_connections.unwrap_or(CONNECTIONS_DEFAULT) as usize;
+        let connections = connections_limit(settings).unwrap_or(CONNECTIONS_DEFAULT) as usize;
         let context = SiteContext {
             timeout,
             pacer: Pacer::new(settings.max_rate.as_ref().map(Size::bytes)),

@@ -113,6 +113,9 @@ pub struct SendPlan {
     /// The commands after each file, likewise.
     pub after: Vec<Vec<String>>,
     pub triggers: Vec<TriggerFile>,
+    /// Each file has a trigger of its own, which must arrive before the next file. A job that a trigger starts reads the newest
+    /// generation, and a site with `in_order` depends on the order of all files.
+    pub is_paired: bool,
 }
 
 impl SendPlan {
@@ -150,6 +153,8 @@ impl SendPlan {
             plan.after.push(after);
         }
         plan.triggers = plan_triggers(step, site, &values, paths)?;
+        let has_generations = site.data_sets && paths.iter().any(is_new_generation);
+        plan.is_paired = plan.triggers.len() == paths.len() && (has_generations || site.in_order);
         Ok(plan)
     }
 

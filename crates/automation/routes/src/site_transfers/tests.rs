@@ -101,6 +101,16 @@ fn files_share_a_trigger_of_one_name_unless_it_is_a_new_generation() {
 }
 
 #[test]
+fn a_generation_gets_its_own_trigger_before_the_next_one_is_sent() {
+    for (name, trigger, is_paired) in
+        [("'IN(+1)'", "'GO(+1)'", true), ("'IN(+1)'", "'READY'", false), ("{name}", "{name}.OK", false)]
+    {
+        let planned = plan(json!({"name": name, "trigger": trigger}), true, &["a", "b"]).unwrap();
+        assert_eq!(planned.is_paired, is_paired, "{name} {trigger}");
+    }
+}
+
+#[test]
 fn contradictory_settings_are_refused_by_name() {
     for (mut settings, field) in [
         (json!({"name": "'A.B(+1)'", "after": ["RNFR a", "RNTO b"], "trigger": "'A.T(+1)'"}), None),

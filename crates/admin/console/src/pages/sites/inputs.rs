@@ -57,7 +57,7 @@ const GROUPS: &[(&str, &[Entry])] = &[
     ]),
     ("Limits", &[
         Entry("passive_ports", Line, "Ports of the server for data connections", "Such as 50000-50100. Default: 1024-65535."),
-        Entry("max_connections", Line, "Connections of the whole cluster", "Default: 4 for each node."),
+        Entry("max_connections", Line, "Connections of the whole cluster", "Default: 4 for each node; with data sets, 1 in all."),
         Entry("idle_timeout", Line, "Keep unused connections open for", "Default: 90s. With 0s, each step logs in and out."),
         Entry("files_in_flight", Line, "Files that a step transfers at the same time", "Default over SFTP: 64 to send, 32 to fetch. Otherwise 4."),
         Entry("in_order", Switch, "Transfer files strictly in order", "For partners that wait for a trigger file."),

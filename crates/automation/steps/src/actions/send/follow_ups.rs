@@ -9,12 +9,12 @@ use bytes::Bytes;
 use flotilla_actors::ports::Progress;
 use flotilla_model::{DeliveryState, RunChange, SendFollowUp};
 use flotilla_routes::TriggerFile;
-use flotilla_sites::{Chunks, CommitError, Source, TransferOptions};
+use flotilla_sites::{Chunks, CommitError, Session, Source, TransferOptions};
 use futures::{StreamExt, stream};
 use ring::digest::{SHA256, digest};
 
 use super::{SendPart, Shipment};
-use crate::actions::{Report, StepFailure, StepRun, listed};
+use crate::actions::{Report, StepFailure, StepRun};
 
 pub(super) struct TriggerContents {
     bytes: Bytes,
@@ -54,12 +54,8 @@ pub(super) fn remarks_of(options: &TransferOptions) -> String {
 }
 
 impl<'a> Shipment<'a> {
-    fn position_of(self, work: SendFollowUp, index: u32) -> u32 {
+    pub(super) fn position_of(self, work: SendFollowUp, index: u32) -> u32 {
         work.position(index, self.paths.len() as u32)
-    }
-
-    pub(super) fn triggers(self) -> impl Iterator<Item = (u32, &'a TriggerFile)> {
-        self.plan.triggers.iter().map(move |trigger| (self.position_of(SendFollowUp::Trigger, trigger.index), trigger))
     }
 
     pub(super) fn trigger_at(self, position: u32) -> Option<&'a TriggerFile> {
@@ -70,21 +66,17 @@ impl<'a> Shipment<'a> {
 }
 
 impl StepRun<'_> {
-    /// Returns the end of the step's report.
-    pub(super) async fn follow_up(&self, shipment: Shipment<'_>) -> Report {
-        let mut report = self.run_commands(shipment).await?;
-        if !shipment.plan.triggers.is_empty() {
-            let mut sent = self.send_part(Shipment { part: SendPart::Triggers, ..shipment }).await;
-            if let Err(StepFailure::Failed { message, .. } | StepFailure::OutcomeUnknown { message }) = &mut sent {
-                message.insert_str(0, "trigger file: ");
-            }
-            sent?;
-            report += &format!("; then the trigger {}", listed(shipment.plan.triggers.iter().map(|one| &one.path)));
+    /// Returns the part of the step's report about the commands.
+    pub(super) async fn follow_up(&self, shipment: Shipment<'_>, kept: &mut Option<Session>) -> Report {
+        let report = self.run_commands(shipment, kept).await?;
+        let mut sent = self.send_part(Shipment { part: SendPart::Triggers, ..shipment }, kept).await;
+        if let Err(StepFailure::Failed { message, .. } | StepFailure::OutcomeUnknown { message }) = &mut sent {
+            message.insert_str(0, "trigger file: ");
         }
-        Ok(report)
+        sent.map(|_| report)
     }
 
-    async fn run_commands(&self, shipment: Shipment<'_>) -> Report {
+    async fn run_commands(&self, shipment: Shipment<'_>, kept: &mut Option<Session>) -> Report {
         let (known, site) = (self.deliveries(), &shipment.step.site);
         let first = shipment.position_of(SendFollowUp::Commands, 0);
         let unknown = |index: u32, cause: String| {
@@ -97,14 +89,14 @@ impl StepRun<'_> {
             return Err(unknown(index, "they were interrupted; ask the partner whether they took effect".into()));
         }
         let is_due = |index: u32| known.state_of(first + index) != DeliveryState::Delivered;
-        let due: Vec<(u32, &Vec<String>)> = (0..)
-            .zip(&shipment.plan.after)
+        let due: Vec<(u32, &Vec<String>)> = shipment
+            .due(&shipment.plan.after)
             .filter(|(index, commands)| !commands.is_empty() && is_due(*index))
             .collect();
         if due.is_empty() {
             return Ok(String::new());
         }
-        let (session, mut options) = (self.connect(site).await?, TransferOptions::default());
+        let (session, mut options) = (self.session_at(site, kept).await?, TransferOptions::default());
         for (index, commands) in due {
             let record = |state| self.change(RunChange::Deliveries { files: vec![(first + index, state)] });
             options.commands.clone_from(commands);

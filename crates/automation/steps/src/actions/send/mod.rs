@@ -12,7 +12,9 @@ use std::sync::Arc;
 
 use flotilla_clock::now_ms;
 use flotilla_integrations::{ConnectError, LoginPurpose};
-use flotilla_model::{DELIVERIES_MAX, Deliveries, DeliveryState, Feature, FilePath, RunChange, StepResult};
+use flotilla_model::{
+    DELIVERIES_MAX, Deliveries, DeliveryState, Feature, FilePath, RunChange, SendFollowUp, StepResult,
+};
 use flotilla_routes::{SendPlan, SendStep, SendWait, is_new_generation, settings_of_site, wait_before_send};
 use flotilla_sites::{Delivery, Session, SiteError, Source, TransferOptions};
 
@@ -109,8 +111,8 @@ impl StepRun<'_> {
 
     pub(super) async fn send(&self, step: &SendStep, paths: Vec<FilePath>) -> Report {
         let plan = Box::pin(self.plan_send(step, &paths)).await?;
-        let mut report =
-            Box::pin(self.send_rest(Shipment { step, paths: &paths, plan: &plan, part: SendPart::Files })).await;
+        let shipment = Shipment { step, paths: &paths, plan: &plan, part: SendPart::Files, only: None };
+        let mut report = Box::pin(self.send_rest(shipment)).await;
         if let Err(StepFailure::Failed { message, .. } | StepFailure::OutcomeUnknown { message }) = &mut report {
             *message += &self.describe_deliveries(&step.site, &paths);
         }
@@ -140,28 +142,55 @@ impl StepRun<'_> {
         self.state().runs.deliveries(self.work.event.id, self.index)
     }
 
+    /// All parts use one session, so that no other step can come between a file and its trigger at a site with one connection.
     async fn send_rest(&self, shipment: Shipment<'_>) -> Report {
-        let mut report = format!("sent {} to {}", listed(shipment.paths.iter()), shipment.step.site);
-        if let Some(proof) = self.send_part(shipment).await? {
-            report += &format!(": {proof}");
+        let Shipment { step, paths, plan, .. } = shipment;
+        let turns: Vec<_> = if plan.is_paired { (0..paths.len() as u32).map(Some).collect() } else { vec![None] };
+        let (mut session, mut proof, mut commands) = (None, String::new(), String::new());
+        for only in turns {
+            let shipment = Shipment { only, ..shipment };
+            if let Some(words) = Box::pin(self.send_part(shipment, &mut session)).await? {
+                proof = format!(": {words}");
+            }
+            commands = Box::pin(self.follow_up(shipment, &mut session)).await?;
         }
-        Ok(report + &Box::pin(self.follow_up(shipment)).await?)
+        let mut report = format!("sent {} to {}{proof}{commands}", listed(paths.iter()), step.site);
+        if !plan.triggers.is_empty() {
+            report += &format!("; then the trigger {}", listed(plan.triggers.iter().map(|one| &one.path)));
+        }
+        Ok(report)
+    }
+
+    /// Connects, unless an earlier part of the step has.
+    async fn session_at(&self, site: &str, kept: &mut Option<Session>) -> Result<Session, StepFailure> {
+        let session = match kept.take() {
+            Some(session) => session,
+            None => self.connect(site).await?,
+        };
+        Ok(kept.insert(session).clone())
     }
 
     /// Returns how the last file was verified, or `None` if earlier attempts have delivered all.
-    async fn send_part(&self, shipment: Shipment<'_>) -> Result<Option<String>, StepFailure> {
+    async fn send_part(
+        &self,
+        shipment: Shipment<'_>,
+        kept: &mut Option<Session>,
+    ) -> Result<Option<String>, StepFailure> {
         if shipment.undelivered(self).is_empty() {
             return Ok(None);
         }
         let site = &shipment.step.site;
-        let session = self.connect(site).await?;
+        let session = self.session_at(site, kept).await?;
         let is_reused = session.is_reused();
         match self.sending(shipment, session).send_all(self.work.lease.attempt > 1).await {
             // An old login may have lost its rights or its back end. A delivery in doubt waits for the retry, since it may still arrive.
             Err(StepFailure::Failed { retryable, .. })
                 if is_reused && !(retryable && self.deliveries().in_doubt().next().is_some()) =>
             {
+                // The site may have only this slot.
+                drop(kept.take());
                 let session = self.connect_as(site, LoginPurpose::StepWithNewLogin).await?;
+                *kept = Some(session.clone());
                 self.sending(shipment, session).send_all(true).await.map(Some)
             }
             proof => proof.map(Some),
@@ -194,15 +223,24 @@ struct Shipment<'a> {
     paths: &'a [FilePath],
     plan: &'a SendPlan,
     part: SendPart,
+    /// The index of the one file whose turn it is, if files and triggers alternate.
+    only: Option<u32>,
 }
 
 impl Shipment<'_> {
+    /// The items that are due, of a list with one item for each file.
+    fn due<'i, T>(&self, items: &'i [T]) -> impl Iterator<Item = (u32, &'i T)> + use<'i, T> {
+        let (first, count) = self.only.map_or((0, items.len()), |index| (index, 1));
+        (first..).zip(items.iter().skip(first as usize).take(count))
+    }
+
     /// The positions and lengths of the part's files that are not known to be delivered.
     fn undelivered(&self, run: &StepRun<'_>) -> Vec<(u32, u64)> {
         let mut files: Vec<(u32, u64)> = match self.part {
-            SendPart::Files => (0..).zip(&run.files).map(|(position, one)| (position, one.file.length)).collect(),
+            SendPart::Files => self.due(&run.files).map(|(position, one)| (position, one.file.length)).collect(),
             SendPart::Triggers => {
-                self.triggers().map(|(position, one)| (position, one.contents.len() as u64)).collect()
+                let position = |index| self.position_of(SendFollowUp::Trigger, index);
+                self.due(&self.plan.triggers).map(|(_, one)| (position(one.index), one.contents.len() as u64)).collect()
             }
         };
         let known = run.deliveries();
