@@ -35,6 +35,26 @@ struct Comparison<'a> {
     operand: &'a str,
 }
 
+/// The alternatives of an operand, each with the text that is written outside of its placeholders.
+fn alternatives(operand: &str) -> Vec<(&str, String)> {
+    let (mut all, mut start, mut written, mut is_inside) = (Vec::new(), 0, String::new(), false);
+    for (at, character) in operand.char_indices() {
+        match character {
+            // The second brace of `{{` ends what the first one has begun.
+            '{' => is_inside = !(is_inside && operand[..at].ends_with('{')),
+            '}' if is_inside => is_inside = false,
+            _ if is_inside => {}
+            '|' => {
+                all.push((operand[start..at].trim(), std::mem::take(&mut written)));
+                start = at + 1;
+            }
+            _ => written.push(character),
+        }
+    }
+    all.push((operand[start..].trim(), written));
+    all
+}
+
 impl<'a> Comparison<'a> {
     fn parse(text: &'a str) -> Option<Self> {
         let (name, rest) = text.split_at(text.find(['=', '!', '~', '<', '>'])?);
@@ -49,16 +69,41 @@ impl<'a> Comparison<'a> {
         })
     }
 
+    /// Why the condition would hardly ever be met, although its author expects it.
+    fn problem(&self) -> Option<&'static str> {
+        let all = alternatives(self.operand);
+        let has = |marks: &[char]| all.iter().any(|(_, written)| written.contains(marks));
+        Some(match self.operator {
+            Operator::Number(_)
+                if all.len() > 1 || (!self.operand.contains('{') && self.operand.parse::<Decimal>().is_err()) =>
+            {
+                "compares numbers: write one such as 1000000 or -0.50"
+            }
+            _ if all.iter().any(|(text, _)| text.is_empty()) => "has an empty alternative: write NAME=ONE|OTHER",
+            _ if has(&['"', '[', '^', '\\', '(', ';']) || all.iter().any(|(text, _)| text.starts_with('\'')) => {
+                "looks like a list, a regular expression or a quotation: write NAME=ONE|OTHER or NAME~PATTERN, and {literal:TEXT} \
+                 for a text that is meant literally"
+            }
+            Operator::Text { .. } if has(&['*', '?']) => {
+                "has a wildcard, but compares exactly: write ~ or !~ for a pattern, or {literal:*} if the sign is meant"
+            }
+            _ => return None,
+        })
+    }
+
     /// Also returns the value.
     fn is_met(&self, values: &Placeholders<'_>, index: usize) -> Result<(bool, String), NamingError> {
         let value = values.fill(&format!("{{value.{}}}", self.name), index)?;
         let number = |text: &str| {
             text.parse::<Decimal>().map_err(|_| NamingError::NotComparable(format!("{}: {text:?}", self.name)))
         };
+        let filled = |place: Place| -> Result<Vec<String>, NamingError> {
+            alternatives(self.operand).into_iter().map(|(text, _)| values.fill_as(text, index, place)).collect()
+        };
         let is_met = match self.operator {
-            Operator::Text { is_equal } => (value == values.fill(self.operand, index)?) == is_equal,
+            Operator::Text { is_equal } => filled(Place::Text)?.contains(&value) == is_equal,
             Operator::Pattern { matches } => {
-                matches_pattern(&values.fill_as(self.operand, index, Place::Operand)?, &value) == matches
+                filled(Place::Operand)?.iter().any(|pattern| matches_pattern(pattern, &value)) == matches
             }
             Operator::Number(accepts) => accepts(number(&value)?.cmp(&number(&values.fill(self.operand, index)?)?)),
         };
@@ -80,12 +125,10 @@ impl WhenStep {
                 None => {
                     "is not a condition: write NAME=TEXT, NAME!=TEXT, NAME~PATTERN, NAME!~PATTERN, or compare numbers with ==, <, <=, > or >="
                 }
-                Some(Comparison { operator: Operator::Number(_), operand, .. })
-                    if !operand.contains('{') && operand.parse::<Decimal>().is_err() =>
-                {
-                    "compares numbers: write one such as 1000000 or -0.50"
-                }
-                Some(_) => continue,
+                Some(comparison) => match comparison.problem() {
+                    Some(problem) => problem,
+                    None => continue,
+                },
             };
             return Err(SettingError::new("values", format!("{text:?} {problem}")));
         }

@@ -35,7 +35,7 @@ pub enum Unfitness {
     Path,
     #[error("would be a wildcard")]
     Wildcard,
-    #[error("would change the operator")]
+    #[error("would change the operator, or add an alternative")]
     Operator,
     #[error("cannot be part of a command, which takes only letters, digits and ._-+@#$")]
     Word,
@@ -72,7 +72,7 @@ impl Place {
                 Err(Unfitness::Path)
             }
             Self::Pattern | Self::Operand if value.contains(['*', '?']) => Err(Unfitness::Wildcard),
-            Self::Operand if value.starts_with('=') => Err(Unfitness::Operator),
+            Self::Operand if value.starts_with('=') || value.contains('|') => Err(Unfitness::Operator),
             Self::Word if !value.chars().all(is_of_word) => Err(Unfitness::Word),
             _ => Ok(()),
         }

@@ -1,8 +1,9 @@
 //! The rows of CSV, as spreadsheets and banks write it.
+//!
+//! The library `csv` accepts misplaced quotes, and then joins the rows between them. A sum would silently lose their amounts.
 
 use std::io::BufRead;
 
-use csv_core::{ReadRecordResult, Reader, ReaderBuilder};
 use flotilla_text::Charset;
 
 use crate::rows::{Cell, Row, RowField, RowSource, Rows};
@@ -14,10 +15,19 @@ const DELIMITERS: &[u8] = b";\t|,";
 
 pub(crate) struct CsvRows<'a> {
     text: Text<'a>,
-    parser: Reader,
-    /// The parser's output for one call.
-    scratch: (Vec<u8>, Vec<usize>),
+    delimiter: u8,
     header_columns: Option<usize>,
+}
+
+/// The place of a byte within its field.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum InField {
+    Start,
+    Unquoted,
+    Quoted,
+    /// The last quote closes the field, unless another one follows.
+    AfterQuote,
+    Closed,
 }
 
 /// The only usual delimiter that the line has outside quotes.
@@ -50,8 +60,7 @@ impl<'a> CsvRows<'a> {
         text.consume(hint_bytes);
         let delimiter =
             delimiter.or(found).ok_or(ReadError::File { position, problem: ReadProblem::UnclearDelimiter })?;
-        let parser = ReaderBuilder::new().delimiter(delimiter).build();
-        Ok(Self { text, parser, scratch: (vec![0; 4096], vec![0; 256]), header_columns: None })
+        Ok(Self { text, delimiter, header_columns: None })
     }
 
     /// Reads the header, if the file has one, and returns the sources with numbers in place of the columns' names.
@@ -80,27 +89,46 @@ impl<'a> CsvRows<'a> {
         Ok(sources)
     }
 
+    /// Reads up to the line break that ends the row.
     fn read_row(&mut self, row: &mut Row) -> Result<(), ReadError> {
-        let position = ReadPosition::Line(self.text.line());
-        let failed = |problem| Err(ReadError::File { position, problem });
+        let (position, delimiter) = (ReadPosition::Line(self.text.line()), self.delimiter);
+        let failed = |problem: ReadProblem| -> Result<(), ReadError> { Err(ReadError::File { position, problem }) };
         row.position = position;
         row.bytes.clear();
         row.ends.clear();
+        let mut place = InField::Start;
         loop {
-            let input = self.text.peek()?;
-            // The library would accept the end of the file within quotes. A line break ends the row only outside of them.
-            let (is_end, (bytes, ends)) = (input.is_empty(), &mut self.scratch);
-            let (result, read, written, ended) =
-                self.parser.read_record(if is_end { b"\n" } else { input }, bytes, ends);
-            row.bytes.extend_from_slice(&bytes[..written]);
-            row.ends.extend_from_slice(&ends[..ended]);
-            self.text.consume(if is_end { 0 } else { read });
-            match result {
-                _ if row.ends.len() > COLUMNS_MAX => return failed(ReadProblem::TooManyColumns),
-                ReadRecordResult::Record => return Ok(()),
-                _ if is_end => return failed(ReadProblem::OpenQuote),
-                _ => {}
+            let mut used = 0;
+            for &byte in self.text.peek()? {
+                place = match (place, byte) {
+                    (InField::Quoted, b'"') => InField::AfterQuote,
+                    (InField::Quoted, _) | (InField::AfterQuote, b'"') => {
+                        row.bytes.push(byte);
+                        InField::Quoted
+                    }
+                    _ if is_break(byte) => break,
+                    _ if byte == delimiter => {
+                        row.ends.push(row.bytes.len());
+                        InField::Start
+                    }
+                    (InField::Start, b'"') => InField::Quoted,
+                    (InField::AfterQuote | InField::Closed, _) if is_blank(&[byte]) => InField::Closed,
+                    (InField::AfterQuote | InField::Closed, _) => return failed(ReadProblem::TextAfterQuote),
+                    _ => {
+                        row.bytes.push(byte);
+                        InField::Unquoted
+                    }
+                };
+                used += 1;
             }
+            if row.ends.len() >= COLUMNS_MAX {
+                return failed(ReadProblem::TooManyColumns);
+            }
+            if used == 0 {
+                row.ends.push(row.bytes.len());
+                return if place == InField::Quoted { failed(ReadProblem::OpenQuote) } else { Ok(()) };
+            }
+            self.text.consume(used);
         }
     }
 }

@@ -54,6 +54,8 @@ pub enum ReadProblem {
     UnclearDelimiter,
     #[error("a quoted field is not closed")]
     OpenQuote,
+    #[error("text follows the closing quote of a field; a quote within a quoted field must be doubled")]
+    TextAfterQuote,
     #[error("the row has more than {COLUMNS_MAX} columns")]
     TooManyColumns,
     #[error("the row has more columns than the header; a field with a delimiter needs quotes")]

@@ -41,7 +41,7 @@ pub struct WhenStep {
     /// A regular expression that the whole file name must match, such as `PAY_\d{6}\.xml`.
     #[schema(format = "parsed")]
     pub regex: Option<String>,
-    /// Conditions on values, such as `currency=EUR`, `type!=TEST`, `iban~DE*` or `sum>1000000`. Without any, the next steps always run.
+    /// Conditions on values, such as `currency=EUR|USD`, `type!=TEST`, `iban~DE*` or `sum>1000000`. Without any, the next steps always run.
     #[schema(format = "text-template")]
     pub values: Vec<String>,
 }

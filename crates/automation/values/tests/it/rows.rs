@@ -22,6 +22,8 @@ fn csv_that_could_give_a_wrong_total_fails_with_its_line() {
     for (values, file, expected) in [
         ("a=sum(b)", "a,b\nx,1\n\nx,1,50\n", "! line 4: the row has more columns than the header"),
         ("a=sum(b)", "a,b\nx,1\n\"x,2\nx,3\n", "! line 3: a quoted field is not closed"),
+        ("a=sum(b)", "a,b\n\"A,1\nB,2\n\"C,3\nD,4\n", "! line 2: text follows the closing quote"),
+        ("a=sum(b)", "a,b\n5\" disk,1\n\"x\" ,\"2\"", "3"),
         ("a=sum(b)", "a,b\nx,1\nx\n", "! line 3: the value a lies beyond the end of the row"),
         ("a=sum(b)", "a,b\nx,\n", "! line 2: the value a is not a number such as 1234.50"),
         ("a=sum(b)", "a;b\nx;1,234\n", "! line 2: the value a is not a number"),
