@@ -1,6 +1,6 @@
 //! `flotilla transfer resubmit`
 
-use std::io::IsTerminal;
+use std::io::{IsTerminal, stderr, stdin, stdout};
 
 use anyhow::Result;
 use clap::Args;
@@ -26,7 +26,7 @@ pub(crate) struct ResubmitArguments {
     /// Like --to, for one file that `flotilla archive list` shows.
     #[arg(long, value_name = "ID", conflicts_with = "to")]
     archived: Option<u64>,
-    /// Do not ask, even if the file was delivered before. Without a terminal, the command never asks.
+    /// Do not ask, even if the file was delivered before. The command never asks with --json, or if its input or output is redirected.
     #[arg(long)]
     yes: bool,
 }
@@ -34,7 +34,10 @@ pub(crate) struct ResubmitArguments {
 pub(super) async fn run(arguments: ResubmitArguments, format: Format) -> Result<()> {
     let ResubmitArguments { connection, id, to, archived, yes } = arguments;
     let (client, query) = (connect(&connection)?, ResubmissionQuery { to, archived });
-    let (asks, is_resend) = (!yes && std::io::stdin().is_terminal(), query != ResubmissionQuery::default());
+    // A script that was started from a terminal still has it as its input, and would hide the question in its redirected output.
+    let is_by_hand = stdin().is_terminal() && stdout().is_terminal() && stderr().is_terminal();
+    let (asks, is_resend) =
+        (!yes && is_by_hand && !matches!(format, Format::Json), query != ResubmissionQuery::default());
     let mut shown = None;
     if asks || is_resend {
         match client.resubmission(id, &query).await {

@@ -186,12 +186,20 @@ pub fn deliveries_of(state: &State, row: &Transfer) -> Vec<TransferDelivery> {
             .all(|one| one.destination != destination || one.is_resend || one.status != DeliveryStatus::Delivered)
         {
             let delivered = TransferDelivery::new(destination, DeliveryStatus::Delivered, None);
-            all.push(TransferDelivery { at_ms: Some(receiver.at_ms), names: vec![receiver.path.clone()], ..delivered });
+            all.push(TransferDelivery { at_ms: Some(receiver.at_ms), names: names_at(row, receiver), ..delivered });
             all.extend(given_again(state, row, receiver));
         }
     }
     all.sort_by_key(|one| one.event);
     all
+}
+
+/// The row's receiver has only the first of the names that steps have given to its files there.
+fn names_at(row: &Transfer, receiver: &Receiver) -> Vec<FilePath> {
+    let there =
+        row.names().iter().filter(|name| matches!(&name.place, NameScope::Account(one) if *one == receiver.account));
+    let others = there.map(|name| &name.path).filter(|path| **path != receiver.path);
+    std::iter::once(&receiver.path).chain(others).cloned().collect()
 }
 
 /// The later runs that have given the file to the same account. The row has only the first, so these are known from the archive alone.
