@@ -31,6 +31,8 @@ pub enum PublishError {
     Name(#[from] NameError),
     #[error("there is no account {0}")]
     NoAccount(AccountName),
+    #[error("the account {account}, which has {key}, has expired")]
+    Expired { account: AccountName, key: ReceiverKey },
     #[error("write {{receiver}} or {{receiver.NAME}}, with lower-case letters, digits and '_' in NAME")]
     Placeholder,
     #[error("the account {account} has no value for {{receiver.{name}}}: set it with --variable {name}=VALUE")]
@@ -125,7 +127,12 @@ impl PublishStep {
             None => ReceiverKey::Name(values.fill(&self.account, index)?),
         };
         let since_ms = runs::waiting_since_ms(state, &values.files[index], values.at_ms);
-        Ok(state.partners.find_receiver(group.as_ref(), &key, since_ms)?)
+        let found = state.partners.find_receiver(group.as_ref(), &key, since_ms)?;
+        let now_ms = state.clock_ms().max(values.at_ms);
+        if state.settings_of(&found.name).expires_ms().is_some_and(|expires_ms| expires_ms <= now_ms) {
+            return Err(PublishError::Expired { account: found.name.clone(), key });
+        }
+        Ok(found)
     }
 
     fn path(

@@ -145,3 +145,14 @@ fn without_a_group_a_file_can_name_any_account() {
         receiver_warnings(&steps("publish account=a; publish account={stem} group=g; publish variable=a={stem}"));
     assert!(matches!(&warnings[..], [only] if only.starts_with("with step 3,")), "{warnings:?}");
 }
+
+#[test]
+fn an_expired_account_gets_no_file() {
+    for (expires_ms, has_expired) in [(START_MS + 1, false), (START_MS, true)] {
+        let (mut state, settings) = (customers(&["7"]), vec![StoredSetting::ExpiresMs(Some(expires_ms))]);
+        let put = PutAccount { settings, ..PutAccount::new(account(1), START_MS) };
+        apply(&mut state, [Command::Partners(PutAccount(put))]);
+        let problem = forecast(&state, "publish variable=number={stem} group=customers", &["7.xml"]).problem;
+        assert_eq!(problem.map(|text| text.contains("has expired")), has_expired.then_some(true));
+    }
+}
