@@ -1,4 +1,4 @@
-//! Stops a run for a decision, and keeps other runs from its files.
+//! Stops a run for a decision.
 //!
 //! The step's command stores the hold, but leaves the lease alone, so that the worker can still report its steps. However the attempt
 //! then ends, the event becomes held.
@@ -10,7 +10,6 @@ use crate::audit::shortened_to;
 use crate::ids::{EventId, TransferId};
 use crate::outcome::Rejection;
 use crate::queue::{EventRecord, EventState};
-use crate::routes::{Route, passing_steps};
 use crate::state::State;
 use crate::tracking::{self, TransferChange};
 use crate::transfers::{self, TransferState};
@@ -73,13 +72,4 @@ pub fn check_not_held(state: &State, transfer: TransferId) -> Result<(), Rejecti
         Some(event) => Err(WrongEventState { event, state: EventState::HELD.to_owned() }.into()),
         None => Ok(()),
     }
-}
-
-/// Whether a run of `route` has to leave a file alone, whatever name the file has by now.
-///
-/// No run takes a held file. A rejected file is left to routes that only clean up: even the guard that has held it may pass it tomorrow.
-pub fn is_withheld(state: &State, transfer: TransferId, route: Option<&Route>) -> bool {
-    let Some(row) = state.transfer(transfer) else { return false };
-    let delivers = |route: &Route| passing_steps(&route.steps).next().is_some();
-    row.is_held() || (row.is_rejected() && route.is_none_or(delivers))
 }

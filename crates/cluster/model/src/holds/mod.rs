@@ -7,7 +7,8 @@
 //! | file | subject |
 //! |---|---|
 //! | `hold` | a hold and its decision, in the run and in the transfers |
-//! | `holding` | stopping a run, and keeping other runs from its files |
+//! | `holding` | stopping a run |
+//! | `withheld` | the files that other runs must not select |
 //! | `decisions` | releasing and rejecting |
 //! | `mail` | the mail about a new hold |
 
@@ -15,10 +16,13 @@ mod decisions;
 mod hold;
 mod holding;
 mod mail;
+mod withheld;
 
 pub use decisions::DecisionRequest;
 pub(crate) use decisions::decide;
 pub use hold::{Hold, HoldDecision, HoldRequest};
 pub(crate) use holding::{await_decision, hold_run};
-pub use holding::{check_not_held, is_withheld, transfers_held_by};
+pub use holding::{check_not_held, transfers_held_by};
 pub use mail::announced_hold;
+pub(crate) use withheld::bars_delivery;
+pub use withheld::is_withheld;

@@ -135,6 +135,11 @@ pub(crate) fn revive_event(state: &mut State, event: &EventRecord, next_step: u3
     if holds::await_decision(state, event.id) {
         return;
     }
+    // A row that was kept apart would show the failure for ever.
+    let row = event.file().and_then(|file| state.transfer(file.transfer));
+    if let Some(id) = row.filter(|row| holds::bars_delivery(state, row)).map(|row| row.id) {
+        transfers::return_to_log(state, id);
+    }
     state.runs.set_file_fault(event.id, None);
     if let Some(route) = route {
         transfers::note_replaced_steps(state, event, &route.steps);

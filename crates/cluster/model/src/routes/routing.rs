@@ -85,7 +85,7 @@ pub(crate) fn plan_new_name(
         return if is_held { Err(FileHeld { path: from.clone() }.into()) } else { Ok(Routing::None) };
     };
     // A new name must not start a route that would deliver the file without a release.
-    if crate::holds::is_withheld(state, row.id, None) {
+    if row.is_held() || row.is_rejected() {
         return Ok(Routing::None);
     }
     let names = files::temporary_names(state);

@@ -12,6 +12,9 @@ use crate::state::State;
 use crate::tracking::{self, TransferChange};
 use crate::{as2, parameter_names};
 
+/// The number of old rows that an eviction passes over.
+const STAYING_ROWS_MAX: usize = 100;
+
 impl Transfers {
     /// Updates a transfer, and keeps the counts of failed and undelivered files in line with it. Use this for every change that can alter
     /// the standing or the mark.
@@ -72,6 +75,19 @@ impl Transfers {
     }
 }
 
+/// Takes the next row to evict. The row of a published file cannot be kept apart, so it stays while it bars a delivery.
+fn take_oldest(state: &mut State) -> Option<TransferId> {
+    let stays = |row: &Transfer| !row.brought_contents() && crate::holds::bars_delivery(state, row);
+    let may_go = |id: &TransferId| !state.transfers.get(id).is_some_and(stays);
+    let found = state.transfers.ended.iter().take(STAYING_ROWS_MAX + 1).copied().find(may_go);
+    let Some(id) = found else {
+        let is_over_limit = state.transfers.ended.len() > STAYING_ROWS_MAX;
+        return if is_over_limit { state.transfers.ended.remove_first() } else { None };
+    };
+    state.transfers.ended.remove(&id);
+    Some(id)
+}
+
 /// Keeps the transfer log within its limit by removing the oldest finished transfers.
 pub(crate) fn prune(state: &mut State) {
     let limit = state.parameters.number(parameter_names::MAX_TRANSFERS, 200_000) as usize;
@@ -80,7 +96,7 @@ pub(crate) fn prune(state: &mut State) {
         if state.transfers.rows.len() <= limit.max(1) {
             return;
         }
-        let Some(row) = state.transfers.ended.remove_first().and_then(|id| state.transfers.rows.remove(&id)) else {
+        let Some(row) = take_oldest(state).and_then(|id| state.transfers.rows.remove(&id)) else {
             return;
         };
         if row.brought_contents() {

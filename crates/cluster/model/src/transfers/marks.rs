@@ -145,8 +145,8 @@ pub(super) fn keep_if_waiting(state: &mut State, row: Arc<Transfer>) {
     let waits = files::has_arrivals(state)
         && undelivered_kinds(state)(&row).is_some_and(|kind| kind != UndeliveredKind::DeliverySkipped)
         && !TemporaryNames::HELPERS.contain(row.path.file_name());
-    // Without its row, a schedule could deliver a rejected file.
-    let waits = waits && state.has_live_contents(row.blob);
+    let waits = (waits && state.has_live_contents(row.blob)) || crate::holds::bars_delivery(state, &row);
+    // The resubmission of a rejected file needs an approval, even if only the archive has the file.
     if (waits || row.is_rejected()) && row.brought_contents() && state.contents.has_contents(row.blob) {
         state.contents.keep_waiting_transfer(Arc::unwrap_or_clone(row));
     }

@@ -3,7 +3,7 @@
 use flotilla_model::TransferState::{Failed, FailedSubtransmission, Held, InProgress, Processed};
 use flotilla_model::*;
 
-use crate::automation::{action, apply, arrives, change, change_of, cluster, fire, names, operate, route};
+use crate::automation::{action, apply, arrives, change, change_of, cluster, failed, fire, names, operate, route};
 use crate::common::*;
 use crate::limits::reloaded;
 use crate::transfer_status::{schedule, states, story};
@@ -166,6 +166,45 @@ fn a_rejected_file_stays_and_is_left_to_schedules_that_only_clean_up() {
         apply(&mut state, [schedule(&[&[ActionKind::Select][..], later].concat())]);
         assert_eq!(schedule_takes(&mut state, "renamed", 1), takes, "{later:?}");
     }
+}
+
+#[test]
+fn a_file_that_has_not_passed_its_checks_is_not_sent_after_its_event_has_ended() {
+    use ActionKind::{Delete, Guard, Select, Send};
+    for (end, last_step, has_passed) in [
+        (EventAction::Cancel, "read", false),
+        (EventAction::Discard, "guard", false),
+        (EventAction::Discard, "send", true),
+    ] {
+        let mut state = cluster(vec![action(Guard), action(Send)]);
+        let event = arrives(&mut state, "pay", 1);
+        let (node, worker, result) = (NodeId(1), WorkerId(1), StepResult::Failed { message: "no".to_owned() });
+        let kind = last_step.to_owned();
+        let steps = vec![StepReport { step: 0, kind, attempt: 1, node, worker, started_ms: 1, duration_us: 1, result }];
+        let results = vec![WorkResult { event, attempt: 1, worker, steps, end: failed() }];
+        apply(&mut state, [Command::Queue(Complete { node, session: SessionId(1), results, now_ms: CREATED_MS })]);
+        apply(&mut state, [operate(event, end), set("TransferLog.maxRecords", 1)]);
+        apply(&mut state, (2..6).map(|blob| stored("b", "other", blob, 1)));
+        for (steps, takes) in
+            [(&[Select, Send][..], has_passed), (&[Select, Guard, Send], true), (&[Select, Delete], true)]
+        {
+            apply(&mut state, [schedule(steps)]);
+            assert_eq!(schedule_takes(&mut state, "pay", 1), takes, "{last_step}: {steps:?}");
+        }
+    }
+}
+
+#[test]
+fn a_retry_returns_the_row_of_an_unchecked_file_to_the_log() {
+    let mut state = cluster(payment_steps());
+    let event = arrives(&mut state, "pay", 1);
+    ended(&mut state, event, failed());
+    apply(&mut state, [set("TransferLog.maxRecords", 1)]);
+    apply(&mut state, (2..6).map(|blob| stored("b", "other", blob, 1)));
+    assert!(!state.transfers.contains(&TransferId(1)));
+    apply(&mut state, [operate(event, EventAction::Retry { steps: None })]);
+    state.check_invariants().unwrap();
+    assert_eq!(row(&state, 1).state, InProgress);
 }
 
 #[test]

@@ -165,6 +165,22 @@ fn a_receiver_gets_one_transfer_and_one_run_of_its_own() {
 }
 
 #[test]
+fn the_rejection_of_a_published_file_stays_in_a_full_log() {
+    let mut state = bank(publishing());
+    apply(&mut state, [route("ann", "file.received", crate::holds::payment_steps())]);
+    let event = upload(&mut state, 1);
+    let wanted = starting(&state, "ann");
+    change(&mut state, event, wanted);
+    ended(&mut state, event, WorkEnd::Done);
+    let own = claimed(&mut state, 1, 1)[0];
+    crate::holds::holds(&mut state, own, "why");
+    apply(&mut state, [crate::holds::reject(own, 1), set("TransferLog.maxRecords", 1)]);
+    apply(&mut state, (2..6).map(|blob| stored("b", "other", blob, 1)));
+    state.check_invariants().unwrap();
+    assert!(!state.transfers.contains(&TransferId(1)) && state.transfers.get(&TransferId(2)).unwrap().is_rejected());
+}
+
+#[test]
 fn a_route_that_has_handled_the_file_does_not_start_again() {
     let mut state = bank(publishing());
     apply(&mut state, [route("ann", "file.received", publishing())]);
