@@ -56,8 +56,13 @@ pub(super) fn resubmit_transfer(
             .map(|former| transfers::owed_steps(state, former));
         state.transfers.note_new_steps(id, owed.unwrap_or_default(), &route.steps);
     }
+    let was_processed = row.state == TransferState::Processed && row.mark().is_none() && former.is_none();
+    let may_be_held = route.steps.iter().any(|step| matches!(step.kind(), "guard" | "hold"));
     let file = FileSubject { path: row.path, blob: row.blob, length: row.length, sha256: row.sha256, transfer: id };
     let event = announce_file(state, &row.account, file, (node, None), route, &lane);
+    if was_processed && may_be_held {
+        state.runs.change_notes(event, |notes| notes.additions.change(|added| added.repeats_processed = true));
+    }
     state.transfers.change(id, |row| {
         row.state = TransferState::InProgress;
         row.event = Some(event);

@@ -93,6 +93,8 @@ pub(crate) struct RunAdditions {
     pub(crate) branches: Option<super::branches::Branches>,
     /// The cut-offs that were still ahead when their guards ran.
     pub(crate) cut_offs_ms: Vec<u64>,
+    /// The run repeats a transfer that had been processed. Noted only if its route can hold it.
+    pub(crate) repeats_processed: bool,
 }
 
 impl Serialize for RunNotes {

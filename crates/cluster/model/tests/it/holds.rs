@@ -208,6 +208,26 @@ fn a_retry_returns_the_row_of_an_unchecked_file_to_the_log() {
 }
 
 #[test]
+fn the_rejection_of_a_resubmission_leaves_a_processed_transfer_processed() {
+    for (end, expected) in [(WorkEnd::Done, Processed), (failed(), FailedSubtransmission)] {
+        let mut state = cluster(payment_steps());
+        let first = arrives(&mut state, "pay", 1);
+        ended(&mut state, first, end);
+        let (transfer, node) = (TransferId(1), NodeId(1));
+        apply(
+            &mut state,
+            [Command::Queue(ResubmitTransfer { transfer, archived: Vec::new(), node, now_ms: CREATED_MS })],
+        );
+        let again = claimed(&mut state, 1, 1)[0];
+        holds(&mut state, again, "a repetition");
+        apply(&mut state, [reject(again, 1)]);
+        state.check_invariants().unwrap();
+        assert_eq!((states(&state), row(&state, 1).holds().len()), (vec![expected], 1));
+        assert_eq!(row(&state, 1).last_fault().is_some(), expected != Processed);
+    }
+}
+
+#[test]
 fn a_scheduled_run_holds_all_its_files_under_any_name_and_lets_the_next_run_start() {
     let mut state = cluster(Vec::new());
     apply(&mut state, [schedule(&[ActionKind::Select, ActionKind::Hold, ActionKind::Send])]);
