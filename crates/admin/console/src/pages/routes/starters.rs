@@ -60,7 +60,7 @@ pub(super) const STARTERS: &[Starter] = &[
     Starter {
         name: "statements",
         title: "Distribute statements",
-        about: "Give each file to the partner whose number is in its name.",
+        about: "Put each file into the folder of the partner whose number is in its name.",
         trigger: EventKind::FILE_RECEIVED,
         steps: &[
             (WHEN, &[("names", "camt053_*")]),
