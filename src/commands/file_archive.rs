@@ -148,6 +148,7 @@ async fn remove_of_account(client: &Client, query: ArchiveRemovalQuery, yes: boo
     let now = flotilla_api::from_ms(flotilla_clock::now_ms());
     let query = ArchiveRemovalQuery { until: Some(query.until.map_or(now, |until| until.min(now))), ..query };
     let (count, size) = totals(client, &query.account, query.until).await?;
+    remark_on_files_sent_to(client, &query.account, query.until).await;
     let files = format!(
         "{count} archived {} of {} ({})",
         if count == 1 { "file" } else { "files" },
@@ -160,8 +161,22 @@ async fn remove_of_account(client: &Client, query: ArchiveRemovalQuery, yes: boo
     answer(format, &call(client.delete_archived_files(&query).await)?, |_| format!("removing {files}"))
 }
 
+/// Points out the files that are listed under their senders. They are the senders' evidence, so removing the receiver's files spares them.
+async fn remark_on_files_sent_to(client: &Client, account: &str, until: Option<Timestamp>) {
+    let all = ArchiveQuery { to: Some(account.to_owned()), until, limit: Some(1), ..ArchiveQuery::default() };
+    let own = ArchiveQuery { account: Some(account.to_owned()), ..all.clone() };
+    let (Ok(all), Ok(own)) = (client.archived_files(&all).await, client.archived_files(&own).await) else { return };
+    if let count @ 1.. = all.total_files.unwrap_or(0).saturating_sub(own.total_files.unwrap_or(0)) {
+        remark(&format!(
+            "files that other accounts have sent to {account} stay in the archive under their senders ({count} in all); \
+             'flotilla archive list --to {account}' shows them, and 'flotilla archive remove ID' deletes one"
+        ));
+    }
+}
+
 /// Points out that the archive outlives a removed account. A node of an earlier release has no archive, and answers with an error.
 pub(super) async fn remark_on_files_of(client: &Client, account: &str) {
+    remark_on_files_sent_to(client, account, None).await;
     if let Ok((count @ 1.., _)) = totals(client, account, None).await {
         remark(&format!(
             "the archive keeps {count} of its files until their time is over; 'flotilla archive remove --account {account}' deletes them"

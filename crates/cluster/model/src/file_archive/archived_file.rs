@@ -58,7 +58,7 @@ pub struct ArchivedDelivery {
     pub run: EventId,
     /// An operator has had the file sent again.
     pub is_resend: bool,
-    /// The path that the step asked for, if the site has answered with another, as a mainframe does for a new generation.
+    /// The path that the step asked for, if the file has got another: a number in an account, or a new generation on a mainframe.
     pub(super) requested_path: Option<FilePath>,
     /// The step's settings as JSON, except for the destination and the name. `None` if they all have their defaults.
     pub(super) settings: Option<String>,

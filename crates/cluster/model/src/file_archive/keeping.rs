@@ -97,11 +97,18 @@ pub(crate) fn keep_arrival(state: &mut State, arrival: &Arrival<'_>, routing: &R
         let days = days_of(state, &run.account).max(days_of(state, arrival.account));
         if days > 0 {
             let destination = Destination::account(arrival.account.as_str());
-            // The number that a taken name has caused is not part of what was sent.
-            let file = arrival.file.subject(arrival.sent_as.clone());
+            let file = arrival.file.subject(arrival.path.clone());
+            // A resend asks for the name without the number that a taken name has caused.
+            let requested_path = (arrival.sent_as != arrival.path).then(|| arrival.sent_as.clone());
             let file = FileSubject { transfer: arrival.given_as.unwrap_or(file.transfer), ..file };
             let settings = arrival.given_as.map(|_| ArchivedDelivery::STARTS_ROUTE.to_owned());
-            keep_delivery(state, run, ArchivedDelivery { settings, ..delivery_by(run, destination) }, file, days);
+            keep_delivery(
+                state,
+                run,
+                ArchivedDelivery { requested_path, settings, ..delivery_by(run, destination) },
+                file,
+                days,
+            );
         }
     }
     match routing {

@@ -294,3 +294,15 @@ fn nothing_of_the_archive_is_stored_during_an_upgrade() {
     assert_eq!(state.check_formats(&again(1, &[])), Ok(()));
     assert_eq!(Command::decode(&again(1, &[2]).encode(Vec::new()).unwrap()).unwrap().0, again(1, &[2]));
 }
+
+#[test]
+fn a_file_that_has_got_a_number_is_archived_under_it() {
+    let mut state = cluster(vec![action(ActionKind::Copy)]);
+    apply(&mut state, [stored("b", "y", 9, 1), keep("b", Some(10))]);
+    let event = arrives(&mut state, "x", 1);
+    let place = RunChange::Place { account: Some(name("b")), paths: vec![path("y")], moves: false, replaces: false };
+    change(&mut state, event, place);
+    assert_eq!(listed(&state), ["y (2) to the account b"]);
+    let resend = started(&mut state, again(2, &[1]));
+    assert_eq!(settings_of(&state, resend)["name"], "y");
+}
