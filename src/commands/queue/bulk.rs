@@ -10,7 +10,7 @@ use flotilla_client::{Client, ClientError};
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 
-use super::{call, select};
+use super::{call, reasons, select};
 use crate::commands::queue::arguments::{HoldArguments, SelectionArguments};
 use crate::exit::{CHECK_FAILED, coded, in_full};
 use crate::output::{Format, answer, remark};
@@ -101,7 +101,10 @@ pub(super) async fn run(
     let say = |count| progress.set_message(format!("{count} events found"));
     let found = select::ids(client, query, selection.limit.unwrap_or(usize::MAX), say).await;
     progress.finish_and_clear();
-    let ids = found?;
+    let mut ids = found?;
+    if matches!(operation, Operation::Decide { is_release: true, .. }) {
+        ids = reasons::review(client, ids, selection.filter.reason.as_deref()).await?;
+    }
     warn_of_sent_files(client, &operation, &ids).await;
     if selection.dry_run {
         let changes = Changes { selected: ids.len() as u64, is_dry_run: true, ..Changes::default() };

@@ -5,6 +5,7 @@
 //! | `arguments` | the command line |
 //! | `list`, `show`, `stats`, `lanes`, `causes` | the command of that name |
 //! | `select` | selection of events |
+//! | `reasons` | the reasons of held events, before many are released |
 //! | `bulk` | `retry`, `cancel`, `discard`, `resolve`, `release`, `reject` |
 
 pub(crate) mod arguments;
@@ -12,6 +13,7 @@ mod bulk;
 mod causes;
 mod lanes;
 mod list;
+mod reasons;
 mod select;
 mod show;
 mod stats;
