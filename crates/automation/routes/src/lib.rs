@@ -91,6 +91,7 @@ pub use placeholders::{Lookups, Placeholders, values_with_results};
 pub use places::{Place, Unfitness};
 pub use plan::{Forecast, Plan};
 pub use publish_loops::check_publish_loops;
+pub use reading::condition_warnings;
 pub use receivers::{PublishError, receiver_warnings, started_route, unpublished_in_words};
 pub use recipients::{audience_warnings, is_partner_address};
 pub use retention::{Deletions, deletions};

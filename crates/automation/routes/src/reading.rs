@@ -62,6 +62,13 @@ pub(crate) fn check_values(steps: &[Step]) -> Result<(), OrderError> {
         {
             return wrong(problem);
         }
+        if runs::condition_of(steps, position)
+            .is_some_and(|when| steps[when..position].iter().any(|one| one.kind() == "fail"))
+        {
+            return wrong(
+                "would never run, because it shares the condition of fail: put a when without conditions before it",
+            );
+        }
         if let Some(name) = names_used_by(&change).iter().find(|name| !known.contains(*name)) {
             let advice = match Vec::from_iter(known.iter().map(String::as_str)).join(", ") {
                 names if names.is_empty() => "put a read step before it".to_owned(),
@@ -79,6 +86,22 @@ pub(crate) fn check_values(steps: &[Step]) -> Result<(), OrderError> {
         }
     }
     Ok(())
+}
+
+/// A warning if the condition of a `hold` also governs every delivery, so that only held files would ever be delivered.
+pub fn condition_warnings(steps: &[Step]) -> Vec<String> {
+    let warning = |when: usize| {
+        let governed = runs::governed_steps(steps, when);
+        let holds = tests_values(&steps[when]) && steps[governed.clone()].iter().any(|step| step.kind() == "hold");
+        (holds && runs::skips_every_delivery(steps, |index| governed.contains(&index))).then(|| {
+            format!(
+                "the condition of step {} also governs the delivery, so only held files are delivered: \
+                 put a when without conditions after hold",
+                when + 1
+            )
+        })
+    };
+    (0..steps.len()).filter_map(warning).collect()
 }
 
 /// The route as it runs if one of its conditions is not met, or none of them. Each excluded step is replaced by one without any effect.

@@ -77,6 +77,7 @@ pub(super) fn reach(
     let owner = accounts.first().filter(|_| shared.is_none());
     reach.warnings.extend(flotilla_routes::audience_warnings(state, owner, steps));
     reach.warnings.extend(flotilla_routes::receiver_warnings(steps));
+    reach.warnings.extend(flotilla_routes::condition_warnings(steps));
     reach
 }
 

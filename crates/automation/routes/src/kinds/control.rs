@@ -41,7 +41,7 @@ pub struct WhenStep {
     /// A regular expression that the whole file name must match, such as `PAY_\d{6}\.xml`.
     #[schema(format = "parsed")]
     pub regex: Option<String>,
-    /// Conditions on values, such as `currency=EUR|USD`, `type!=TEST`, `iban~DE*` or `sum>1000000`. Without any, the next steps always run.
+    /// Conditions on values, such as `currency=EUR|USD`, `type!=TEST`, `iban~DE*` or `sum>1000000`. Leave this empty to end the previous condition.
     #[schema(format = "text-template")]
     pub values: Vec<String>,
 }
@@ -51,7 +51,7 @@ impl WhenStep {
         is_preliminary: true,
         accepts_held_files: true,
         in_test: InTest::Runs,
-        menu: MenuGroup::Check.entry(5, "Only if …"),
+        menu: MenuGroup::Check.entry(5, "Begin or end a condition"),
         verb: "When",
         sentence: " a file[names: named {}][regex: whose name matches {}] arrives[folder: in folder {}][days:, {}][hours:, during {}][time_zone:, {} time][min_size:, of at least {}][max_size:, of at most {}][metadata:, with {}]",
         usual_settings: &["names", "folder"],

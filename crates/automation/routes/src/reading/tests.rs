@@ -64,6 +64,8 @@ fn a_value_is_read_before_it_is_used() {
         ("READ; when values=sum>5; when values=sum<9; delete", Some(1)),
         ("READ; delete; on-failure; move folder={value.kind}", None),
         ("READ; delete; on-failure; when values=sum>5; delete", Some(3)),
+        ("READ; when values=sum>5; fail reason=x; send site=s", Some(3)),
+        ("READ; when values=sum>5; fail reason=x; when; send site=s", None),
         ("delete; on-failure; READ", Some(2)),
         ("READ; select names={value.kind}*; move folder={value.kind}", None),
         ("select folder=a; READ; delete; select folder=b; move folder={value.kind}", Some(4)),
@@ -121,5 +123,13 @@ fn the_dry_run_follows_values_and_conditions() {
     ] {
         let found = forecast(lines, name);
         assert!(found.contains(expected), "{lines} for {name}: {found}");
+    }
+}
+
+#[test]
+fn a_delivery_that_only_held_files_reach_gets_a_warning() {
+    for (rest, warnings) in [("send site=s", 1), ("when; send site=s", 0), ("send site=s; when; send site=t", 0)] {
+        let steps = route(&format!("READ; when values=sum>5; hold reason=x; {rest}"));
+        assert_eq!(condition_warnings(&steps).len(), warnings, "{rest}");
     }
 }

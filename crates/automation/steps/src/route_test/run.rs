@@ -92,6 +92,11 @@ impl<'a> TestRun<'a> {
             }
             self.result.steps.push(TestedStep { step: index, kind: step.kind().to_owned(), outcome, detail, files });
         }
+        if self.log.view().state.runs.has_excluded_every_delivery(&self.work.event) {
+            self.result
+                .remarks
+                .push("The conditions exclude every delivery, so a real run would deliver nothing.".to_owned());
+        }
         self.check_skipped_failure_steps(&route.steps);
         let Self { log, work, before, blobs, is_complete, mut result, .. } = self;
         if is_complete {

@@ -119,6 +119,7 @@ pub(super) fn value_in_words(name: &str, value: &str) -> String {
         "values" => value.split([',', '\n']).map(one).collect::<Vec<_>>().join(", "),
         "from" if matches!(value, "xml" | "csv") => value.to_uppercase(),
         "from" if value == "name" => "the name".to_owned(),
+        "on" if value == "both" => "a failure or a hold".to_owned(),
         "timeout_ms" => crate::filters::shown(value, "ms"),
         "ca_pem" => format!("{} bytes", value.len()),
         _ => one(value),

@@ -62,7 +62,9 @@ impl Sentence {
             return Self::new(kind, settings);
         }
         let (verb, rest) = match settings.get("values") {
-            Some(all) => ("Only if", format!(" {}, run the next steps", all.replace([',', '\n'], " and "))),
+            Some(all) => {
+                ("Only if", format!(" {}, run all steps up to the next condition", all.replace([',', '\n'], " and ")))
+            }
             None => ("In any case", ", run the next steps".to_owned()),
         };
         Self { verb: verb.to_owned(), rest, details: String::new() }
@@ -134,7 +136,7 @@ mod tests {
             {"type": "when"},
         ]);
         let expected = "When a file arrives. Read id=MsgId, sum=sum(Amt) from XML. \
-            Only if sum>5 and id~A*, run the next steps. In any case, run the next steps.";
+            Only if sum>5 and id~A*, run all steps up to the next condition. In any case, run the next steps.";
         assert_eq!(steps_text(&serde_json::from_value::<Vec<StepView>>(steps).unwrap()), expected);
     }
 
