@@ -131,8 +131,6 @@ impl SendPlan {
         values: &Placeholders<'_>,
         paths: &[FilePath],
     ) -> Result<Self, NamingError> {
-        // A resend keeps the commands and the trigger, but has a fixed name without `{counter}`.
-        step.check_extras()?;
         let (folder, name) = (step.folder.as_deref().unwrap_or_default(), step.name.as_deref().unwrap_or_default());
         let mut files = Vec::new();
         for (one, path) in values.files.iter().zip(paths) {
