@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use flotilla_as2::Headers;
 use flotilla_clock::now_ms;
-use flotilla_model::{FailureText, Protocol, State};
+use flotilla_model::{FailureText, Integration, Protocol, State};
 use reqwest::{Method, StatusCode};
 
 use crate::as2_checks::partner_warning;
@@ -61,6 +61,40 @@ fn with_causes(error: As2HttpError) -> FailureText {
 }
 
 impl Services {
+    /// The inner error is that of the request.
+    async fn status_of_get(
+        &self,
+        partner: &As2Partner,
+        url: &str,
+        edges: &[String],
+    ) -> Result<Result<StatusCode, FailureText>, Box<dyn Error + Send + Sync>> {
+        // The request has no body that an Edge could read.
+        let mut client = self.as2_client(partner, url, edges, Payload::Encrypted)?;
+        client.timeout = TEST_TIMEOUT;
+        let (headers, on_progress) = (&Headers::default(), Arc::new(|| ()));
+        let request = As2Request { method: Method::GET, headers, body: None, reads_body: false, on_progress };
+        Ok(match tokio::time::timeout(TEST_TIMEOUT, client.exchange(request)).await {
+            Ok(exchange) => exchange.result.map_err(with_causes).map(|response| response.status),
+            Err(_) => Err(format!("no response within {} s", TEST_TIMEOUT.as_secs()).into()),
+        })
+    }
+
+    /// Records that a partner with `ask_before_repeating` is still down, if a request without a message shows that. A message would have an
+    /// unknown outcome after a server error. For other partners, and after any other result, the next message decides.
+    pub async fn check_as2_partner(&self, name: &str) {
+        let Some(partner) = self.as2_partner(name).ok().filter(|partner| partner.settings.ask_before_repeating) else {
+            return;
+        };
+        // A message goes to the first address that accepts a connection.
+        for url in &partner.urls {
+            let Ok(Ok(status)) = self.status_of_get(&partner, url, &partner.settings.edges).await else { continue };
+            if matches!(status.as_u16(), 502..=504) {
+                self.note_outage(Integration::AS2_PARTNER, name, Some(&format!("the response was {status}"))).await;
+            }
+            return;
+        }
+    }
+
     /// `url` is empty for a partner that only sends. `edges` are the partner's Edges, or one of them.
     pub(crate) async fn test_as2_partner(
         &self,
@@ -76,15 +110,7 @@ impl Services {
         if url.is_empty() {
             return Ok("the keys and the account are usable; there is no address to connect to".to_owned());
         }
-        // The request has no body that an Edge could read.
-        let mut client = self.as2_client(&partner, url, edges, Payload::Encrypted)?;
-        client.timeout = TEST_TIMEOUT;
-        let (headers, on_progress) = (&Headers::default(), Arc::new(|| ()));
-        let request = As2Request { method: Method::GET, headers, body: None, reads_body: false, on_progress };
-        let result = match tokio::time::timeout(TEST_TIMEOUT, client.exchange(request)).await {
-            Ok(exchange) => exchange.result.map_err(with_causes).and_then(|response| judge(response.status)),
-            Err(_) => Err(format!("no response within {} s", TEST_TIMEOUT.as_secs()).into()),
-        };
+        let result = self.status_of_get(&partner, url, edges).await?.and_then(judge);
         let warning = partner_warning(&partner.settings, &partner.urls).map(|text| format!("; warning: {text}"));
         let with_warning = |text: &str| format!("{text}{}", warning.as_deref().unwrap_or_default());
         result.map(|text| with_warning(&text)).map_err(|text| with_warning(&text).into())

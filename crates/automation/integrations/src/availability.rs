@@ -8,6 +8,8 @@ use flotilla_model::{
 use flotilla_settings::{Service, SettingError};
 use flotilla_timetable::{Windows, Zone};
 
+use crate::site_targets::Targets;
+
 /// The settings that sites and AS2 partners share.
 #[derive(Default)]
 pub(crate) struct OutageSettings {
@@ -235,12 +237,28 @@ impl<'a> SiteAvailability<'a> {
         self.wait_in_words(self.wait_of(event, step).map_or(now_ms, |wait| wait.since_ms))
     }
 
+    /// Whether this attempt of the event has come from the site's line.
+    pub fn has_released(&self, event: &EventRecord, step: u32) -> bool {
+        self.wait_of(event, step).is_some_and(|wait| wait.attempt + 1 == event.attempt)
+    }
+
+    /// Whether an earlier event still waits, or is on its way to write the same file.
+    fn is_behind(&self, event: &EventRecord, step: u32) -> bool {
+        let queue = &self.state.queue;
+        let mut earlier = queue.released_for(self.name).take_while(|other| other.id < event.id);
+        let overlaps = |other: &EventRecord| {
+            Targets::in_line(self.state, other).overlap(&Targets::of(self.state, event, step), false)
+        };
+        let is_at_step = |other: &EventRecord| other.site_wait().is_some_and(|wait| other.next_step <= wait.step);
+        queue.waiting_for(self.name).next().is_some_and(|first| first.id < event.id)
+            || earlier.any(|other| other.account == event.account && is_at_step(other) && overlaps(other))
+    }
+
     /// `event` is leased, and about to run this step.
     pub fn access_of(&self, event: &EventRecord, step: u32, now_ms: u64) -> SiteAccess {
         let wait = self.wait_of(event, step);
-        let is_released = wait.is_some_and(|wait| wait.attempt + 1 == event.attempt);
+        let is_released = self.has_released(event, step);
         let waits = || SiteAccess::Wait { reason: self.reason_to_wait(event, step, now_ms) };
-        let is_behind = || self.state.queue.waiting_for(self.name).next().is_some_and(|first| first.id < event.id);
         match (self.awaited_outage(), &self.settings.retry_for) {
             _ if self.is_closed() => waits(),
             (Some(outage), Some(time)) if wait.is_some_and(|wait| self.is_time_up(wait.since_ms)) => {
@@ -251,7 +269,7 @@ impl<'a> SiteAvailability<'a> {
             }
             (Some(outage), _) if is_released && outage.probe == Some(event.id) => SiteAccess::Probe,
             (Some(_), _) => waits(),
-            _ if !is_released && is_behind() => waits(),
+            _ if !is_released && self.is_behind(event, step) => waits(),
             _ => SiteAccess::Open,
         }
     }

@@ -14,7 +14,7 @@
 //! | `sites` | connecting to a site, and testing it |
 //! | `site_logins` | login turns, and holding a site back |
 //! | `availability` | pauses, maintenance windows and outages, and what they mean for a step |
-//! | `site_lines`, `outage_reports` | releasing the events that wait for a site; the events about an outage |
+//! | `site_lines`, `site_targets`, `outage_reports` | releasing the events that wait for a site; the events about an outage |
 //! | `site_pools` | waiting for a connection, and closing idle ones |
 //! | `slot_sharing`, `slot_plan` | a site's connection limit, shared with the other nodes |
 
@@ -38,6 +38,7 @@ mod settings;
 mod site_lines;
 mod site_logins;
 mod site_pools;
+mod site_targets;
 mod sites;
 mod slot_plan;
 mod slot_sharing;

@@ -33,7 +33,10 @@ pub fn outage_reports(state: &State, node: NodeId, now_ms: u64) -> impl Iterator
         let outage = row.outage.as_ref().filter(|outage| !outage.is_closed)?;
         let site = || SiteAvailability::of(state, name, now_ms);
         let (news, notice) = match outage.ended_ms {
-            None if !outage.is_reported && (row.rejected_logins > 0 || has_lasted(outage, site)) => {
+            None if outage.refusal.is_some() && !outage.is_refusal_reported => {
+                (OutageNews::RefusalReported { number: outage.number }, Some(refusal(&site(), outage)))
+            }
+            None if !outage.is_reported && has_lasted(outage, site) => {
                 (OutageNews::Reported { number: outage.number }, Some(beginning(&site(), outage)))
             }
             Some(ended_ms) if !state.queue.has_line(name) || ended_ms + CLOSED_AFTER_MS <= now_ms => {
@@ -56,6 +59,8 @@ fn has_lasted<'a>(outage: &SiteOutage, site: impl Fn() -> SiteAvailability<'a>) 
 
 struct Notice {
     kind: &'static str,
+    /// Tells the notices of one outage apart.
+    occasion: &'static str,
     title: String,
     text: String,
 }
@@ -70,7 +75,18 @@ fn beginning(site: &SiteAvailability<'_>, outage: &SiteOutage) -> Notice {
         None => "The site has no `retry_for`, so its files fail when their retries are used up.".to_owned(),
     };
     let text = format!("{name} has been down since {since}: {}. {effect}", outage.reason);
-    Notice { kind: SITE_DOWN, title: format!("{name} is down"), text }
+    Notice { kind: SITE_DOWN, occasion: "down", title: format!("{name} is down"), text }
+}
+
+fn refusal(site: &SiteAvailability<'_>, outage: &SiteOutage) -> Notice {
+    let (name, since) = (site.name, time_in_words(outage.since_ms));
+    let line = site.line_length().in_words().map(|line| format!(" Now {line}.")).unwrap_or_default();
+    let text = format!(
+        "{name} has been down since {since}, and waiting will probably not help: {}. \
+         Confirm the change with the partner, and correct the site.{line}",
+        outage.refusal.as_deref().unwrap_or_default()
+    );
+    Notice { kind: SITE_DOWN, occasion: "refused", title: format!("{name} is down, and needs an operator"), text }
 }
 
 fn end(site: &SiteAvailability<'_>, outage: &SiteOutage, ended_ms: u64) -> Notice {
@@ -80,7 +96,7 @@ fn end(site: &SiteAvailability<'_>, outage: &SiteOutage, ended_ms: u64) -> Notic
         "{name} answers again. It was down from {since} until {until}.{line} \
          Files that have failed meanwhile need a retry: 'flotilla queue causes' lists them."
     );
-    Notice { kind: SITE_UP, title: format!("{name} answers again"), text }
+    Notice { kind: SITE_UP, occasion: "up", title: format!("{name} answers again"), text }
 }
 
 impl Notice {
@@ -103,7 +119,8 @@ impl Notice {
             "text": self.text,
         });
         // The key keeps a second primary from publishing the event again.
-        let idempotency_key = EventKey::parse(&format!("{} {} {}", self.kind, site.name, outage.since_ms)).ok();
+        let idempotency_key =
+            EventKey::parse(&format!("site {} {} {}", self.occasion, site.name, outage.since_ms)).ok();
         let event = NewEvent { idempotency_key, ..NewEvent::new(kind, Payload::new(data.to_string().as_bytes())) };
         let routes = state.routes.kind_routes().iter().filter(|((_, kind), _)| kind.as_str() == self.kind);
         let publish = |account: &AccountName| {

@@ -1,15 +1,17 @@
 //! Decides which events leave the lines of sites. The decision depends only on the state and the time, so a new primary continues it.
 
-use std::collections::BTreeSet;
-
 use flotilla_model::{
-    Command, EventId, EventRecord, IntegrationName, NodeId, NoteSite, OutageNews, SiteNews, SiteOutage, State,
+    Command, EventId, EventRecord, EventState, IntegrationName, NodeId, NoteSite, OutageNews, SiteNews, SiteOutage,
+    State,
 };
 
 use crate::SiteAvailability;
+use crate::site_targets::Targets;
 
 /// The events of one line that run at the same time, unless the site has more connections. More would only occupy workers.
 const RUNNING_MAX: usize = 16;
+/// An event of the line that is due within this time waits for a free connection, and continues by itself.
+const DUE_SOON_MS: u64 = 60_000;
 /// Probes follow each other after a tenth of the outage's length, within these bounds.
 const PROBE_PAUSE_MS_MIN: u64 = 2000;
 const PROBE_PAUSE_MS_MAX: u64 = 60_000;
@@ -44,7 +46,9 @@ pub fn plan_lines(state: &State, node: NodeId, now_ms: u64) -> LinePlan {
         let mut leaving = line.leaving(outage).peekable();
         let news = if leaving.peek().is_some() {
             plan.is_moving = true;
-            Some(line.next_of(leaving)).filter(|events| !events.is_empty()).map(|events| OutageNews::Release { events })
+            Some(line.next_of(leaving, now_ms))
+                .filter(|events| !events.is_empty())
+                .map(|events| OutageNews::Release { events })
         } else {
             outage.and_then(|outage| line.probe(outage, now_ms)).map(|event| OutageNews::Probe { event })
         };
@@ -80,20 +84,26 @@ impl<'a> Line<'a> {
         self.state.queue.waiting_for(site.name).take(examined).filter(move |event| !is_down || is_up(event))
     }
 
-    /// With `in_order`, each account has one event at the site.
-    fn next_of(&self, leaving: impl Iterator<Item = &'a EventRecord>) -> Vec<EventId> {
-        let (settings, running): (_, Vec<_>) = (&self.site.settings, self.running().collect());
-        let running_max = RUNNING_MAX.max(settings.max_connections.unwrap_or(0) as usize);
-        let mut room = running_max.saturating_sub(running.len());
-        let mut accounts: BTreeSet<_> = running.iter().copied().map(|event| &event.account).collect();
+    /// An event stays behind each earlier one that may write the same file.
+    fn next_of(&self, leaving: impl Iterator<Item = &'a EventRecord>, now_ms: u64) -> Vec<EventId> {
+        let settings = &self.site.settings;
+        let mut ahead: Vec<_> = self.running().map(|event| Targets::in_line(self.state, event)).collect();
+        let mut room = RUNNING_MAX.max(settings.max_connections.unwrap_or(0) as usize).saturating_sub(ahead.len());
         let mut events = Vec::new();
         for event in leaving.take(SiteOutage::RELEASED_MAX) {
             // No worker claims such an event, so it must not keep the others waiting.
             if self.is_in_paused_lane(event) {
                 events.push(event.id);
-            } else if room > 0 && (accounts.insert(&event.account) || !settings.in_order) {
-                events.push(event.id);
-                room -= 1;
+            } else if room > 0 {
+                let targets = Targets::in_line(self.state, event);
+                if matches!(event.state, EventState::Waiting { not_before_ms } if not_before_ms <= now_ms + DUE_SOON_MS)
+                {
+                    room -= 1;
+                } else if !ahead.iter().any(|other| other.overlap(&targets, settings.in_order)) {
+                    events.push(event.id);
+                    room -= 1;
+                }
+                ahead.push(targets);
             }
         }
         events

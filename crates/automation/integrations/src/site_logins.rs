@@ -167,26 +167,39 @@ impl<'a> Login<'a> {
         if news.is_some() {
             self.turn_requested_ms = None;
         }
-        let down = error.filter(|_| is_down).and_then(|error| self.news_of_outage(&error.to_string()));
-        self.record(news.into_iter().chain(down).collect()).await;
+        let is_unanswered = error.is_some_and(SiteError::is_unanswered_login);
+        let is_excused = is_unanswered
+            && news.is_some()
+            && row.excuses_unanswered_login()
+            && self.services.log.view().state.formats().has(Feature::SiteOutages);
+        // A concurrent login that broke off too is part of the same, possibly excused, failure.
+        let may_pass = is_excused || (is_unanswered && news.is_none());
+        let excuse = is_excused.then_some(SiteNews::Outage(OutageNews::LoginUnanswered));
+        let down = error.filter(|_| is_down);
+        let down = down.and_then(|error| self.news_of_outage(&error.to_string(), !error.is_retryable() && !may_pass));
+        self.record(news.into_iter().chain(excuse).chain(down).collect()).await;
     }
 
     /// Records that the site is down, or with `None` that it answers, without touching the record of logins.
     pub(crate) async fn note_outage(self, reason: Option<&str>) {
         let news = match reason {
-            Some(reason) => self.news_of_outage(reason),
+            Some(reason) => self.news_of_outage(reason, false),
             None => self.row().is_some_and(|row| row.open_outage().is_some()).then_some(SiteNews::Answered),
         };
         self.record(news.into_iter().collect()).await;
     }
 
     /// With `retry_for`, each failure is recorded, because it is what makes its step wait. The line keeps such failures rare.
-    fn news_of_outage(&self, reason: &str) -> Option<SiteNews> {
+    fn news_of_outage(&self, reason: &str, is_refusal: bool) -> Option<SiteNews> {
         let state = self.services.log.view().state;
-        let is_known = self.row()?.open_outage().is_some_and(|outage| outage.failed_ms + REPEAT_MS > now_ms());
+        let is_known = self
+            .row()?
+            .open_outage()
+            .is_some_and(|outage| outage.failed_ms + REPEAT_MS > now_ms() && (!is_refusal || outage.refusal.is_some()));
         let is_news = !is_known || OutageSettings::of(state.integrations.get(&self.name)?).retry_for.is_some();
-        (is_news && state.formats().has(Feature::SiteOutages))
-            .then(|| SiteNews::Outage(OutageNews::Down { reason: reason.to_owned() }))
+        let reason = reason.to_owned();
+        let news = if is_refusal { OutageNews::Refused { reason } } else { OutageNews::Down { reason } };
+        (is_news && state.formats().has(Feature::SiteOutages)).then_some(SiteNews::Outage(news))
     }
 
     async fn record(&self, news: Vec<SiteNews>) {

@@ -8,6 +8,9 @@ pub(crate) const IN_USE: &str = "; another program at the site may have the file
 /// Ends the message about a server that cannot reach its files.
 pub(crate) const STORAGE_FAILED: &str = "; the site's storage may be unavailable";
 
+/// Ends the message about a login in which the connection ended after the password was sent.
+pub(crate) const UNANSWERED: &str = "; either the connection broke, or the server has rejected the password";
+
 /// Part of each message about a timeout.
 pub(crate) const NO_PROGRESS: &str = "no progress for";
 
@@ -81,6 +84,11 @@ impl SiteError {
                 | Self::Exists(_)
                 | Self::Vanished(_)
         )
+    }
+
+    /// Whether a login counts as rejected only because its connection ended without an answer.
+    pub fn is_unanswered_login(&self) -> bool {
+        matches!(self, Self::LoginRejected(why) if why.ends_with(UNANSWERED))
     }
 
     /// Whether other files and folders would fail in the same way.

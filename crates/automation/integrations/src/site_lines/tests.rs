@@ -295,3 +295,40 @@ fn a_short_outage_is_not_reported() {
     bench.pass(2);
     assert_eq!((bench.delivered.len(), bench.reports.len(), bench.summary()), (2, 0, String::new()));
 }
+
+#[test]
+fn events_that_write_the_same_name_leave_one_after_the_other() {
+    let mut bench = Bench::new("");
+    let settings = r#"{"type":"send","site":"bank","name":"rates.csv","replaces":true}"#.to_owned();
+    let (kind, steps) = (KindPattern::parse("work").unwrap(), vec![Step::Action { kind: ActionKind::Send, settings }]);
+    bench.apply(PutKindRoute {
+        account: account("ann"),
+        kind,
+        steps,
+        lane: None,
+        priority: None,
+        expected_version: None,
+    });
+    bench.pause(Some("x"));
+    bench.publish("ann", 5);
+    bench.pass(1);
+    bench.pause(None);
+    bench.pass(1);
+    assert_eq!((bench.delivered, bench.running_max), (vec![1, 2, 3, 4, 5], 1));
+}
+
+#[test]
+fn a_cause_that_needs_an_operator_is_reported_once_more() {
+    let mut bench = Bench::new(r#""retry_for":"1h""#);
+    bench.is_down = true;
+    bench.publish("ann", 2);
+    bench.pass(2);
+    assert_eq!(bench.reports.len(), 2);
+    let version = bench.state.integrations.get(&site()).unwrap().version;
+    for _ in 0..2 {
+        let news = SiteNews::Outage(OutageNews::Refused { reason: "another host key".to_owned() });
+        bench.apply(NoteSite { name: site(), version, node: NODE, news, now_ms: bench.now_ms });
+        bench.pass(1);
+        assert_eq!(bench.reports.len(), 4);
+    }
+}

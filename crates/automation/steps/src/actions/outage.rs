@@ -9,6 +9,8 @@ use super::{Report, StepFailure, StepRun, Tested};
 
 /// The primary releases an event from the site's line long before this delay ends.
 const WAIT_MS: u64 = 24 * 3_600_000;
+/// The delay of an event that keeps its place in the line while it waits for a free connection.
+const BUSY_MS: u64 = 1000;
 
 /// The number of the site's outage and of its failures, which changes whenever a node finds the site down.
 fn failures_of(state: &State, site: &IntegrationName) -> Option<(u64, u64)> {
@@ -26,11 +28,13 @@ impl StepRun<'_> {
         };
         match access {
             SiteAccess::Open => Ok(()),
-            // AS2 has no request that delivers nothing, so the message itself is the probe.
-            SiteAccess::Probe if is_as2_partner(&self.state(), site.as_str()) => Ok(()),
             SiteAccess::Probe => {
                 let before = failures_of(&self.state(), &site);
-                Box::pin(self.steps.services.check_site(site.as_str())).await;
+                if is_as2_partner(&self.state(), site.as_str()) {
+                    Box::pin(self.steps.services.check_as2_partner(site.as_str())).await;
+                } else {
+                    Box::pin(self.steps.services.check_site(site.as_str())).await;
+                }
                 if self.has_failed_since(&site, before) { Err(self.wait_for_outage(site).await) } else { Ok(()) }
             }
             SiteAccess::Wait { reason } => Err(self.join_line(site, reason).await),
@@ -52,14 +56,25 @@ impl StepRun<'_> {
             Err(StepFailure::Waiting { .. }) if !is_as2 => false,
             _ => return report,
         };
-        if !SiteAvailability::of(&self.state(), &site, now_ms()).has_retry_time() {
-            return report;
-        }
+        let (has_retry_time, is_from_line) = {
+            let state = self.state();
+            let availability = SiteAvailability::of(&state, &site, now_ms());
+            (availability.has_retry_time(), availability.has_released(self.event_in(&state), self.index))
+        };
+        let is_held_back = self.steps.services.is_held_back(&site);
         // A broken transfer does not tell whether the file or the site is the cause. A new login does.
-        if !is_as2 && !self.has_failed_since(&site, before) && (may_pass || self.steps.services.is_held_back(&site)) {
+        if has_retry_time && !is_as2 && !self.has_failed_since(&site, before) && (may_pass || is_held_back) {
             Box::pin(self.steps.services.check_site(site.as_str())).await;
         }
-        if self.has_failed_since(&site, before) { Err(self.wait_for_outage(site).await) } else { report }
+        match report {
+            _ if has_retry_time && self.has_failed_since(&site, before) => Err(self.wait_for_outage(site).await),
+            // Later events must not overtake one that only lacks a connection.
+            Err(StepFailure::Waiting { message, .. }) if is_from_line && !is_held_back => {
+                self.change(RunChange::AtSite { site, change: SiteChange::Wait }).await?;
+                Err(StepFailure::Waiting { message, delay_ms: BUSY_MS })
+            }
+            report => report,
+        }
     }
 
     /// A test on a copy does not contact a site that is paused or in maintenance.

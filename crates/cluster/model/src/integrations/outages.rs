@@ -50,6 +50,11 @@ pub struct SiteOutage {
     pub is_reported: bool,
     #[serde(skip_serializing_if = "is_default")]
     pub is_closed: bool,
+    /// The first cause that will not pass without an operator, such as another host key.
+    #[serde(skip_serializing_if = "is_default")]
+    pub refusal: Option<String>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_refusal_reported: bool,
     /// The mails about runs that have failed because of the outage.
     #[serde(skip_serializing_if = "is_default")]
     pub mails: Vec<OutageMail>,
@@ -78,6 +83,12 @@ pub enum OutageNews {
     Reported { number: u64 },
     /// The end of the outage is final. Ignored if the site has failed again.
     Closed { number: u64 },
+    /// Like `Down`, for a cause that will not pass without an operator.
+    Refused { reason: String },
+    /// Like `Reported`, for that cause.
+    RefusalReported { number: u64 },
+    /// The login that was just reported as rejected may have been a broken connection.
+    LoginUnanswered,
 }
 
 impl SiteOutage {
@@ -200,6 +211,18 @@ pub(super) fn note_outage(state: &mut State, name: &IntegrationName, news: &Outa
     let at_ms = state.header.clock_ms;
     match news {
         OutageNews::Down { reason } => state.integrations.change_site(name, |row| row.note_down(reason, at_ms)),
+        OutageNews::Refused { reason } => state.integrations.change_site(name, |row| {
+            row.note_down(reason, at_ms);
+            if let Some(outage) = row.outage.as_mut().filter(|outage| outage.refusal.is_none()) {
+                outage.refusal = Some(outage.reason.clone());
+            }
+        }),
+        OutageNews::RefusalReported { number } => state.integrations.change_outage(name, *number, |outage| {
+            (outage.is_reported, outage.is_refusal_reported) = (true, true);
+        }),
+        OutageNews::LoginUnanswered => state.integrations.change_site(name, |row| {
+            row.unanswered_logins = row.rejected_logins.min(row.unanswered_logins + 1);
+        }),
         OutageNews::Release { events } => release(state, name, events),
         OutageNews::Probe { event } => {
             release(state, name, &[*event]);

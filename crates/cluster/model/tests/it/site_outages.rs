@@ -132,3 +132,20 @@ fn another_run_takes_over_a_mail_only_if_the_first_has_given_up() {
     end(&mut state, second, WorkEnd::Done);
     assert_eq!(ask(&mut state, third), second);
 }
+
+#[test]
+fn only_two_unanswered_logins_after_a_success_get_a_short_pause() {
+    let mut state = cluster(vec![action(ActionKind::Send)]);
+    assert!(!row(&state).excuses_unanswered_login());
+    tell(&mut state, SiteNews::Answered);
+    for minutes in [1, 10, 24 * 60] {
+        let is_excused = row(&state).excuses_unanswered_login();
+        tell(&mut state, SiteNews::LoginRejected { reason: "cut".to_owned() });
+        if is_excused {
+            tell(&mut state, SiteNews::Outage(OutageNews::LoginUnanswered));
+        }
+        assert_eq!(row(&state).held_until_ms(), Some(row(&state).rejected_ms + minutes * 60_000));
+    }
+    tell(&mut state, SiteNews::Answered);
+    assert!(row(&state).excuses_unanswered_login());
+}

@@ -10,7 +10,7 @@ use russh::{Disconnect, MethodKind, MethodSet};
 
 use super::algorithms::RSA_SHA1;
 use super::{SshConnection, broken};
-use crate::error::{Result, SiteError, printable};
+use crate::error::{Result, SiteError, UNANSWERED, printable};
 use crate::site::SiteContext;
 
 const PROMPT_ROUNDS_MAX: usize = 4;
@@ -162,6 +162,8 @@ impl SshConnection {
             || (login.key_verdict == ProofVerdict::Rejected && farewell.is_some());
         if has_answered {
             SiteError::LoginRejected(login.failure(&[]))
+        } else if is_rejection && farewell.is_none() {
+            SiteError::LoginRejected(format!("{closed} of {:?}{UNANSWERED}", login.user))
         } else if is_rejection && !farewell.as_ref().is_some_and(is_busy) {
             SiteError::LoginRejected(format!("{}; {closed}", login.failure(&[])))
         } else {
