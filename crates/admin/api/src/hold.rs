@@ -33,13 +33,17 @@ pub struct EarlierFileView {
     /// Absent if the transfer has left the log, or belongs to another account.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
+    /// The transfer's present state. Set together with `path`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub state: Option<String>,
 }
 
 impl EarlierFileView {
-    /// Such as `transfer 17 (in/pay.xml)`.
+    /// Such as `transfer 17 (in/pay.xml), now Processed`.
     pub fn in_words(&self) -> String {
+        let now = self.state.as_deref().map(|state| format!(", now {}", crate::wording::transfer_state(state)));
         match &self.path {
-            Some(path) => format!("transfer {} ({path})", self.transfer),
+            Some(path) => format!("transfer {} ({path}){}", self.transfer, now.unwrap_or_default()),
             None if self.is_in_log => format!("transfer {} (of another account)", self.transfer),
             None => format!("transfer {} (no longer in the log)", self.transfer),
         }

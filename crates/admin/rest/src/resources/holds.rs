@@ -127,8 +127,13 @@ pub(super) fn keep_attempts_of(action: &mut EventAction, asked: &[EventId], kept
 pub(super) fn describe(state: &State, account: &AccountName, hold: &Hold) -> HoldView {
     let earlier = |id: TransferId| {
         let row = state.transfer(id);
-        let path = row.filter(|row| row.account == *account).map(|row| row.path.to_string());
-        EarlierFileView { transfer: id.0, is_in_log: row.is_some(), path }
+        let own = row.filter(|row| row.account == *account);
+        EarlierFileView {
+            transfer: id.0,
+            is_in_log: row.is_some(),
+            path: own.map(|row| row.path.to_string()),
+            state: own.map(|row| row.standing().state.name().to_owned()),
+        }
     };
     HoldView {
         event: hold.event.0,

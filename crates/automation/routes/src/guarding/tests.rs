@@ -79,6 +79,10 @@ fn a_setting_that_is_wrong_or_has_no_effect_is_refused() {
         (json!({"sequence": "{part:2}", "first_number": 0, "last_number": 1}), None),
         (json!({"cut_off": "4pm"}), Some("cut_off")),
         (json!({"equal": ["{size}"]}), Some("equal")),
+        (json!({"equal": ["sum=declared"]}), Some("equal")),
+        (json!({"id": "{transfer}"}), Some("id")),
+        (json!({"same": ["name"], "within": "3m"}), Some("within")),
+        (json!({"same": ["name"], "within": "3min"}), None),
     ] {
         settings["type"] = json!("guard");
         let change: StepChange = serde_json::from_value(settings.clone()).unwrap();

@@ -6,6 +6,7 @@ use flotilla_settings::SettingError;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::afterwards::begins_with_bare_m;
 use crate::guarding::{CutOff, sides_of};
 use crate::plan::{Planned, Rehearsal};
 use crate::steps::{Declaration, name_at, refuse_if};
@@ -115,6 +116,8 @@ impl Declaration for GuardStep {
         refuse_if(self.same.iter().any(is_unknown), "same", "write contents, name or both; ids have the setting id")?;
         let has_months = self.within.as_ref().is_some_and(TimeSpan::has_months);
         refuse_if(has_months, "within", "months and years differ in length: write days, such as 90d")?;
+        let is_ambiguous = self.within.as_ref().is_some_and(|time| begins_with_bare_m(&time.to_string()));
+        refuse_if(is_ambiguous, "within", "m could be meant as minutes or as months: write min, or days, such as 90d")?;
         let is_in_range = (1000..=GuardCheck::PERIOD_MS_MAX).contains(&self.period_ms());
         refuse_if(!is_in_range, "within", "must be between 1 second and 3660 days")?;
         self.memory.iter().try_for_each(|name| name_at::<AccountName>("memory", name).map(drop))?;
@@ -127,6 +130,10 @@ impl Declaration for GuardStep {
         }
         let is_no_pair = |pair: &String| sides_of(pair).is_none();
         refuse_if(self.equal.iter().any(is_no_pair), "equal", "write two sides with one =, as in {value.a}={value.b}")?;
+        let lacks_placeholder = self.equal.iter().any(|pair| !pair.contains('{'));
+        refuse_if(lacks_placeholder, "equal", "compares fixed texts: use placeholders, as in {value.a}={value.b}")?;
+        let is_unique = self.id.as_ref().is_some_and(|id| id.contains("{transfer}") || id.contains("{event}"));
+        refuse_if(is_unique, "id", "would differ for every upload: use a value of the file, such as {value.id}")?;
         CutOff::of(self).map(drop)
     }
 

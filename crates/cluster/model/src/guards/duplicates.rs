@@ -53,13 +53,13 @@ impl Judgement<'_> {
     pub(super) fn earlier_files(&mut self, fingerprint: Fingerprint, since_ms: u64) -> Option<String> {
         let mut rows = self.state.guards.files_with(&self.memory, fingerprint);
         rows.retain(|row| row.event != self.event.id && row.judged_ms > since_ms);
-        // A file that has passed matters most: a held one may have been rejected.
-        rows.sort_by_key(|row| row.was_held);
+        // A file that has passed, or was released, matters most.
+        rows.sort_by_key(|row| (!row.fate(self.state).0, row.was_held));
         let Some(first) = rows.first() else {
             return self.claimed.get(&fingerprint).map(|index| format!("{} in this run", self.files[*index].file.path));
         };
         self.earlier_transfer.get_or_insert(first.transfer);
-        let in_words = |row: &RememberedFile| row.in_words(&self.event.account);
+        let in_words = |row: &RememberedFile| row.in_words(self.state, &self.event.account);
         let named: Vec<String> = rows.iter().take(NAMED_MAX).map(in_words).collect();
         Some(format!("{}{}", named.join(", "), if rows.len() > NAMED_MAX { " and further files" } else { "" }))
     }

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::{GuardMemory, Guards, in_utc};
 use crate::ids::{EventId, TransferId};
 use crate::names::AccountName;
+use crate::state::State;
 
 /// The rows that can expire in one millisecond are numbered with this many bits. The rest of a slot lasts until the year 2527.
 const SLOT_BITS: u32 = 20;
@@ -77,11 +78,27 @@ impl RememberedFile {
         self.shared_memory.clone().map_or_else(|| GuardMemory::Account(self.account.clone()), GuardMemory::Shared)
     }
 
+    /// Whether the file may have been delivered, and the words for what has followed its hold. Only its transfer knows that.
+    pub(super) fn fate(&self, state: &State) -> (bool, &'static str) {
+        if !self.was_held {
+            return (true, "");
+        }
+        let Some(row) = state.transfer(self.transfer) else { return (true, ", probably released since") };
+        match row.holds().iter().rfind(|hold| hold.event == self.event).map(|hold| hold.decision.as_ref()) {
+            Some(Some(decision)) if decision.is_release => (true, ", then released"),
+            Some(Some(_)) if row.is_rejected() => (false, ", then rejected"),
+            Some(Some(_)) => (true, ", then rejected, but its transfer has another run"),
+            Some(None) => (false, ", undecided so far"),
+            None => (true, ", perhaps released since"),
+        }
+    }
+
     /// Names the file to an operator who looks at a file of `account`.
-    pub(super) fn in_words(&self, account: &AccountName) -> String {
+    pub(super) fn in_words(&self, state: &State, account: &AccountName) -> String {
         let owner = if self.account == *account { String::new() } else { format!(" of {}", self.account) };
         let verdict = if self.was_held { "held" } else { "passed" };
-        format!("{}{owner} (transfer {}, {verdict} {})", self.name, self.transfer, in_utc(self.judged_ms))
+        let (_, fate) = self.fate(state);
+        format!("{}{owner} (transfer {}, {verdict} {}{fate})", self.name, self.transfer, in_utc(self.judged_ms))
     }
 }
 

@@ -135,6 +135,21 @@ fn a_rejection_forgets_nothing_and_the_file_that_passed_is_named_first() {
 }
 
 #[test]
+fn a_reason_tells_a_released_file_from_a_rejected_one() {
+    let mut state = guarded();
+    for file in ["first", "second"] {
+        judged(&mut state, ("a", file, 10), GuardCheck { objections: vec!["late".to_owned()], ..by_contents() });
+    }
+    answer(&mut state, EventId(2), EventAction::Reject);
+    answer(&mut state, EventId(1), EventAction::Release);
+    let released = next_event(&mut state);
+    ended(&mut state, released, WorkEnd::Done);
+    let reason = judged(&mut state, ("a", "third", 10), by_contents());
+    assert!(reason.contains("then released), second (") && reason.ends_with("then rejected)"), "{reason}");
+    assert_eq!(state.runs.hold(EventId(3)).unwrap().earlier, Some(TransferId(1)));
+}
+
+#[test]
 fn a_run_is_not_its_own_duplicate_but_a_resubmission_is() {
     let mut state = guarded();
     let check = || GuardCheck { compares_contents: true, ..numbered(5) };
