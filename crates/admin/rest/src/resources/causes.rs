@@ -16,6 +16,7 @@ use crate::server::{ReadOf, Scope};
 const EVENTS_MAX: usize = 100_000;
 /// A number with at least this many digits is assumed to be case-specific, such as a time, a port or an order number.
 const DIGITS_MIN: usize = 4;
+const TEMPORARY_PREFIX: &str = ".flotilla-";
 
 pub(super) fn add(routes: &mut Routes) {
     routes
@@ -104,8 +105,20 @@ pub(super) fn cause_of(row: &EventRecord) -> Option<String> {
     trouble(row).map(|(reason, ..)| cause(reason))
 }
 
-/// Removes the case-specific numbers from a reason.
+/// Removes the identifier from each temporary name at a site, such as `.flotilla-cf22…-6.part`.
+fn without_temporary_names(reason: &str) -> String {
+    let mut parts = reason.split(TEMPORARY_PREFIX);
+    let mut text = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        text.push_str(TEMPORARY_PREFIX);
+        text.push_str(part.trim_start_matches(|character: char| character.is_ascii_hexdigit() || character == '-'));
+    }
+    text
+}
+
+/// Removes the case-specific numbers and temporary names from a reason.
 pub(super) fn cause(reason: &str) -> String {
+    let reason = without_temporary_names(reason);
     let mut cause = String::with_capacity(reason.len());
     let mut digits = String::new();
     for character in reason.chars().chain(['\0']) {
@@ -131,5 +144,7 @@ mod tests {
         assert_eq!(cause("404 Not Found: order 81234"), cause("404 Not Found: order 9900"));
         assert_ne!(cause("404 Not Found: order 81234"), cause("500 Server Error: order 81234"));
         assert_eq!(cause("at 20261221T101500"), cause("at 20261222T084501"));
+        assert_eq!(cause("full: /e/.flotilla-cf225a-6.part"), cause("full: /e/.flotilla-0b7e1f-12.part"));
+        assert_ne!(cause("full: /e/.flotilla-cf225a-6.part"), cause("full: /f/.flotilla-cf225a-6.part"));
     }
 }
