@@ -52,6 +52,9 @@ pub(crate) fn problem_of_command(template: &str, time: CommandTime) -> Option<St
         _ if text.contains(char::is_control) => {
             "contains a line break or a control character: give each command separately"
         }
+        _ if text.replace(GAP, "").len() > COMMAND_BYTES_MAX => {
+            return Some(format!("is longer than {COMMAND_BYTES_MAX} bytes: split it into several commands"));
+        }
         _ if text.trim() != text => "begins or ends with a blank: remove it",
         ["QUOTE" | "LITERAL", ..] => "begins with a word of command-line clients: write only the command behind it",
         ["TYPE" | "ASCII" | "BINARY", ..] => "would change the type of the transfer: set as_text in the step for text",

@@ -92,8 +92,12 @@ pub fn is_new_generation(path: &FilePath) -> bool {
 
 /// Quotes leave the site's prefix, and parentheses choose a member or a generation. So they must come from the template itself.
 fn check_data_set_marks(field: &str, template: &str, expanded: &str) -> Result<(), SettingError> {
-    let marks = |text: &str| text.matches(['\'', '(', ')']).count();
-    let why = format!("{expanded:?} has a quote or a parenthesis from a value, which could name another data set");
+    let is_generation = |part: &&str| part.starts_with(['+', '-', '0']);
+    let marks =
+        |text: &str| (text.matches(['\'', '(', ')']).count(), text.split('(').skip(1).filter(is_generation).count());
+    let why = format!(
+        "{expanded:?} has a quote, a parenthesis or a generation from a value, which could name another data set"
+    );
     refuse_if(marks(&written(template)) != marks(expanded), field, &why)
 }
 

@@ -65,6 +65,8 @@ fn a_value_adds_no_parameter_and_names_no_other_data_set() {
     }
     for (template, name, is_allowed) in [
         ("'PROD.{stem}(+1)'", "SEPA.xml", true),
+        ("'PROD.LIB({stem})'", "PAY.xml", true),
+        ("'PROD.IN({stem})'", "-1.xml", false),
         ("{name}", "'SYS1.PARMLIB'", false),
         ("'PROD.{name}'", "LIB(MEMBER)", false),
     ] {

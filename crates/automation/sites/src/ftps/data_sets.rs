@@ -141,6 +141,10 @@ impl FtpControl {
             (None, None) => return Err(SiteError::Refused(format!("{name} has no prefix that could be listed"))),
         };
         let entries = self.list_in(folder, FtpCommandLine::new("LIST", last)?).await?;
+        // A library is no file, and no upload may take its name.
+        if entries.folders.iter().any(|listed| listed == last) {
+            return Err(SiteError::Exists(path.into()));
+        }
         // An entry that cannot be fetched, or a line that cannot be read, still takes the name.
         let is_taken = entries.unusable.iter().any(|(listed, ..)| listed == last || listed.contains(' '));
         let file = entries.files.into_iter().find(|file| file.path == last);

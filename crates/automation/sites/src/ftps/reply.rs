@@ -10,6 +10,8 @@ use crate::wording::{PathRefusal, reports_no_entries};
 
 /// Long enough for a legal notice in a greeting.
 const REPLY_BYTES_MAX: usize = 64 * 1024;
+/// The lines of a refusal that a message quotes.
+const QUOTED_LINES_MAX: usize = 4;
 /// Telnet's escape. Some servers remove it from a command together with the bytes behind it, and others do not.
 const TELNET_ESCAPE: u8 = 0xff;
 
@@ -155,7 +157,9 @@ impl SiteReply {
 
     /// The error for a reply other than the expected one.
     pub(super) fn error(&self, path: &str) -> SiteError {
-        let text = format!("the server returned {self} for {:?}", readable(path));
+        // z/OS gives a code in the first line, and the reason in the next.
+        let lines: Vec<_> = self.texts().take(QUOTED_LINES_MAX).collect();
+        let text = format!("the server returned \"{}\" for {:?}", lines.join(" "), readable(path));
         match self.code {
             _ if self.refusal(path) == PathRefusal::Missing => SiteError::Missing(readable(path)),
             _ if self.refusal(path) == PathRefusal::InUse => SiteError::Failed(text + IN_USE),

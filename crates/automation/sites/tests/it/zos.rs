@@ -92,7 +92,12 @@ async fn a_refusal_before_the_transfer_delivers_nothing() -> Result<()> {
         (None, "SITE LRECL=99999", "Lrecl ignored", false),
         (None, "ALLO 1", "500 unknown command", false),
         (Some(("SITE", ZosFault::LostReply)), "SITE LRECL=80", "", true),
-        (Some(("STOR", ZosFault::Reply("550 User not authorized"))), "SITE LRECL=80", "not authorized", false),
+        (
+            Some(("STOR", ZosFault::Reply("550-Code 913\r\n550 User not authorized"))),
+            "SITE LRECL=80",
+            "not authorized",
+            false,
+        ),
         (Some(("STOR", ZosFault::HeldByJob)), "SITE LRECL=80", "another job", true),
     ] {
         if let Some((start, fault)) = fault {
@@ -141,6 +146,7 @@ async fn a_taken_name_is_replaced_only_on_request() -> Result<()> {
     for (path, expected) in [
         ("'PROD.LIB(PAY1)'", "already exists"),
         ("'PROD.OLD'", "already exists"),
+        ("'PROD.LIB'", "already exists"),
         ("'PROD.IN(0)'", "already exists"),
         ("'PROD.LIB'/pay.xml", "not a member's name"),
         ("'PROD.2027'", "not a valid data set name"),
