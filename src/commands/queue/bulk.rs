@@ -128,8 +128,13 @@ async fn warn_of_sent_files(client: &Client, operation: &Operation, ids: &[u64])
     }
     for id in ids {
         // If an event cannot be read, the change request reports that.
-        if client.event(*id).await.is_ok_and(|event| may_have_sent(&event)) {
-            remark(&format!("warning: event {id} may have sent files: {ADVICE}"));
+        match client.event(*id).await.ok().filter(may_have_sent).map(|event| event.started_by) {
+            Some(Some(run)) => remark(&format!(
+                "warning: event {id} is one destination of the scheduled run {run}, which ends without its later steps. The other \
+                 destinations may have the files: {ADVICE}"
+            )),
+            Some(None) => remark(&format!("warning: event {id} may have sent files: {ADVICE}")),
+            None => {}
         }
     }
 }

@@ -102,11 +102,22 @@ fn add_logged(state: &State, row: &Transfer, all: &mut BTreeSet<EarlierDelivery>
             all.insert(certain(report.started_ms, format!("the {} of step {}", report.kind, report.step + 1), None));
         }
     }
-    let is_open = |status| matches!(status, DeliveryStatus::OutcomeUnknown | DeliveryStatus::InProgress);
-    for one in deliveries_of(state, row).into_iter().filter(|one| is_open(one.status)) {
+    for one in deliveries_of(state, row) {
+        let is_archived =
+            || state.archive.of_transfer(row.id).any(|(_, file)| file.delivery().map(|sent| sent.run) == one.event);
+        let (is_in_doubt, is_under_way) = match one.status {
+            DeliveryStatus::InProgress => (false, true),
+            DeliveryStatus::OutcomeUnknown => (true, false),
+            // The row does not record how far the delivery had come, so it may have been discarded with an unknown outcome.
+            DeliveryStatus::GivenUp if !one.names.is_empty() => (true, false),
+            // The row's receivers have only the first delivery to an account.
+            DeliveryStatus::Delivered if one.is_resend && one.destination.is_account && !is_archived() => {
+                (false, false)
+            }
+            _ => continue,
+        };
         let delivery =
             certain(one.at_ms.unwrap_or(row.stored_ms), one.destination.to_string(), one.names.first().cloned());
-        let is_under_way = one.status == DeliveryStatus::InProgress;
-        all.insert(EarlierDelivery { is_in_doubt: !is_under_way, is_under_way, ..delivery });
+        all.insert(EarlierDelivery { is_in_doubt, is_under_way, ..delivery });
     }
 }

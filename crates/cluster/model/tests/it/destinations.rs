@@ -281,3 +281,16 @@ fn a_step_with_one_destination_is_listed_too() {
     end(&mut state, RUN, WorkEnd::Done);
     assert_eq!(statuses(&state), [Delivered]);
 }
+
+#[test]
+fn a_discarded_unknown_outcome_stays_among_the_earlier_deliveries() {
+    let mut state = started_with(&[]);
+    change(&mut state, ONE, RunChange::NameAtSite { site: "one".to_owned(), first: 0, paths: vec![path("x")] });
+    change(&mut state, ONE, RunChange::Deliveries { files: vec![(0, DeliveryState::InDoubt)] });
+    end(&mut state, ONE, failed());
+    apply(&mut state, [operate(ONE, EventAction::Discard)]);
+    deliver(&mut state, TWO);
+    let earlier = transfers::earlier_deliveries(&state, TransferId(1)).listed;
+    let doubts: Vec<_> = earlier.iter().map(|one| (one.destination.as_str(), one.is_in_doubt)).collect();
+    assert_eq!(doubts, [("one", true), ("two", false)]);
+}
