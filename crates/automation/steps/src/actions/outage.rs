@@ -45,6 +45,13 @@ impl StepRun<'_> {
         }
     }
 
+    /// Ends the attempt if the site has been paused, or a window has begun. Steps call this between their files.
+    pub(super) async fn stop_if_closed(&self, site: &str) -> Result<(), StepFailure> {
+        let Ok(site) = IntegrationName::parse(site) else { return Ok(()) };
+        let is_closed = SiteAvailability::of(&self.state(), &site, now_ms()).is_closed();
+        if is_closed { Err(self.wait_for_outage(site).await) } else { Ok(()) }
+    }
+
     /// Runs the work of a step. If it fails because a site with `retry_for` is down, the step waits instead.
     pub(super) async fn at_site(&self, site: &str, work: impl Future<Output = Report>) -> Report {
         let Ok(site) = IntegrationName::parse(site) else { return work.await };

@@ -97,6 +97,7 @@ impl As2Sending<'_> {
                 As2Next::Seal => None,
                 As2Next::Repeat(id) => Some(id),
             };
+            self.run.stop_if_closed(self.site).await?;
             let poster = match &mut poster {
                 Some(poster) => poster,
                 none => {

@@ -142,6 +142,7 @@ impl Fetching<'_> {
         session.reserve_connections(rest.len()).await;
         let files_in_flight = session.files_in_flight();
         while !rest.is_empty() {
+            self.run.stop_if_closed(&self.step.site).await?;
             let files = self.pace.lock().begin_round(files_in_flight, rest.iter().map(|one| one.file.length));
             let (round, started) = (&rest[..files], Instant::now());
             rest = &rest[files..];
@@ -240,7 +241,10 @@ impl Fetching<'_> {
             }
             (Ok(()), Some(failure)) => failure,
             (Err(stop), Some(failure)) if tally.has_lost() && stop != StepFailure::LeaseLost => {
-                format!("{failure}; the run ended early: {}", stop.reported().unwrap_or("the site is held back"))
+                format!(
+                    "{failure}; the run ended early: {}",
+                    stop.reported().unwrap_or("the site is held back or paused")
+                )
             }
             (Err(stop), _) => {
                 tally.log(site, false);

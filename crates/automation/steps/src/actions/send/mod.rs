@@ -278,6 +278,10 @@ impl Sending<'_> {
         let undelivered = self.shipment.undelivered(self.run);
         let mut pending = undelivered.as_slice();
         while !pending.is_empty() {
+            // Files that have arrived still get their triggers.
+            if self.shipment.part == SendPart::Files {
+                self.run.stop_if_closed(self.site).await?;
+            }
             if std::mem::take(&mut may_repeat) {
                 self.raise_generation().await?;
             }
