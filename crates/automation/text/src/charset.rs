@@ -170,6 +170,11 @@ impl Charset {
         matches!(self.encoding, Encoding::SingleByte(table) | Encoding::Shifted(table) if table[0x40] == 0x20)
     }
 
+    /// Whether letters, digits and line endings have the bytes of ASCII.
+    pub fn extends_ascii(self) -> bool {
+        !(self.is_ebcdic() || self.is_utf_16())
+    }
+
     pub(crate) fn is_unicode(self) -> bool {
         self.encoding == Encoding::Utf8 || self.is_utf_16()
     }

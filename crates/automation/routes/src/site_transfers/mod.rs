@@ -8,7 +8,7 @@ mod tests;
 mod triggers;
 
 use flotilla_config::SiteSettings;
-use flotilla_model::{Feature, FilePath, FileSubject, IntegrationName, Release, State, WorkFile};
+use flotilla_model::{Feature, FilePath, FileSubject, IntegrationName, Release, State, Step, WorkFile};
 use flotilla_settings::{Service, SettingError};
 
 use self::commands::expand_commands;
@@ -16,7 +16,10 @@ pub(crate) use self::commands::{CommandTime, check_commands, check_commands_of_s
 pub use self::triggers::TriggerFile;
 use self::triggers::{check_trigger, plan_triggers};
 use crate::steps::refuse_if;
-use crate::{FetchStep, NamingError, Placeholders, SendStep, is_as2_partner};
+use crate::{
+    FetchStep, NamingError, NextFiles, OrderError, Placeholders, SendStep, StepChange, StepEffects, conversion_of,
+    is_as2_partner,
+};
 
 /// Stands for a placeholder in the result of [`written`].
 const GAP: char = '\u{FFFC}';
@@ -268,6 +271,31 @@ fn check_site(
         Some(field) => Err(SettingError::new(field, format!("{site} is no FTPS site, so it takes no commands"))),
         None => Ok(()),
     }
+}
+
+/// Refuses `as_text` for the result of a `convert` that is no lines of ASCII. The server would convert it again, and report no error.
+pub(crate) fn check_text_transfers(steps: &[Step]) -> Result<(), OrderError> {
+    let mut is_binary = false;
+    for (position, step) in steps.iter().enumerate() {
+        match StepChange::of(step) {
+            Some(StepChange::Convert(convert)) => {
+                is_binary = conversion_of(&convert)
+                    .is_ok_and(|made| !made.to.extends_ascii() || made.to_record_length.is_some());
+            }
+            Some(StepChange::Send(send)) if send.as_text && is_binary => {
+                let problem = "send with as_text would let the server convert the result of convert again: \
+                               remove as_text, or that step";
+                return Err(OrderError::at(position, problem));
+            }
+            // Under another condition, or after a failure, the conversion may not have run.
+            Some(StepChange::When(_) | StepChange::OnFailure(_)) => is_binary = false,
+            _ => {
+                let next = StepEffects::of(step).next;
+                is_binary &= matches!(next, NextFiles::Same | NextFiles::Moved | NextFiles::Renamed);
+            }
+        }
+    }
+    Ok(())
 }
 
 /// `field` is the first setting that nodes of the previous release cannot read.

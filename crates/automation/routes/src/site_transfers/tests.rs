@@ -134,3 +134,18 @@ fn contradictory_settings_are_refused_by_name() {
         }
     }
 }
+
+#[test]
+fn a_file_is_not_converted_by_both_the_step_and_the_server() {
+    for (lines, wrong) in [
+        ("convert to=1141; send site=s as_text", Some(1)),
+        ("convert to_record_length=80; rename name=a; send site=s as_text", Some(2)),
+        ("convert to=1141; send site=s", None),
+        ("convert to=latin1; send site=s as_text", None),
+        ("convert to=1141; convert from=1141; send site=s as_text", None),
+    ] {
+        let kind = flotilla_model::KindPattern::parse("file.received").unwrap();
+        let refused = crate::check_order(&kind, &crate::afterwards::tests::steps(lines)).err();
+        assert_eq!(refused.map(|error| error.position), wrong, "{lines}");
+    }
+}

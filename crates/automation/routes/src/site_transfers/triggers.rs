@@ -61,7 +61,8 @@ pub(super) fn check_trigger(step: &SendStep) -> Result<(), SettingError> {
     refuse_if(lacks_folder, "trigger", "a full data set name has no folder, so write this name in single quotes too")?;
     let is_padded_twice = step.as_text && step.trigger_record_length.is_some();
     refuse_if(is_padded_twice, "trigger_record_length", "with as_text, the server makes the records")?;
-    conversion_of(step).map(drop)
+    let is_converted_twice = !conversion_of(step)?.to.extends_ascii() && step.as_text;
+    refuse_if(is_converted_twice, "trigger_charset", "with as_text, the server converts the trigger file from ASCII")
 }
 
 fn path_of(template: &str, file: &FilePath, values: &Placeholders<'_>, index: usize) -> Result<FilePath, NamingError> {
