@@ -18,11 +18,11 @@ const CUSTOMERS: usize = 300;
 
 /// The example as it is on a working day's morning, for a mail server without TLS.
 fn example() -> String {
-    // The number in such a name counts the hours behind UTC.
-    let zone = format!("Etc/GMT{:+}", (flotilla_clock::now_ms() / 3_600_000 % 24) as i64 - 11);
+    let zones = ["Asia/Dhaka", "Africa/Abidjan", "America/Guatemala", "Pacific/Tarawa"];
+    let zone = zones[(flotilla_clock::now_ms() / 3_600_000 % 24 / 6) as usize];
     let mut text = include_str!("../../../docs/examples/bank.toml").to_owned();
     for (from, to) in [
-        ("Europe/Berlin", zone.as_str()),
+        ("Europe/Berlin", zone),
         ("mon-fri", "mon-sun"),
         ("calendar = \"settlement\"\n", ""),
         ("[mail_servers.relay]\n", "[mail_servers.relay]\nwithout_tls = true\n"),
