@@ -36,8 +36,8 @@ async fn of_two_equal_payments_exactly_one_passes_although_the_primary_dies() ->
     assert!(scene.metrics(0).await?.contains("flotilla_guard_remembered_files 12"));
 
     // The partner restarts one of its sequences.
-    scene.upload(0, "alice", "PAY_1_a", vec![100]).await?;
-    scene.shows("transfer list --state held", "PAY_1_a repeats the number 1 of PAY_1_a").await?;
+    scene.upload(0, "alice", "OLD_1_a", vec![100]).await?;
+    scene.shows("transfer list --state held", "OLD_1_a repeats the number 1 of PAY_1_a").await?;
     assert!(scene.refusal("guard set --account alice --next 2").await?.contains("no sequence or size"));
     scene.run("guard set --account alice --series a --next 2").await?;
     scene.shows("guard show --account alice", "\"next_number\":2").await?;

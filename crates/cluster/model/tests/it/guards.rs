@@ -176,6 +176,7 @@ fn a_memory_is_the_accounts_own_unless_it_is_shared_and_outlasts_the_account() {
         assert_eq!(judged(&mut state, (account, "pay", 10), check), "");
     }
     assert!(judged(&mut state, ("a", "pay", 10), shared()).contains("as pay of b (transfer 3,"));
+    apply(&mut state, [Command::Files(RemoveFile { account: name("b"), path: path("pay"), expected: None })]);
     apply(&mut state, [Command::Partners(RemoveAccount { name: name("b") }), account("b")]);
     apply(&mut state, [route("b", "file.received", steps())]);
     assert!(judged(&mut state, ("b", "pay", 10), by_contents()).contains("as pay (transfer 2,"));
@@ -234,7 +235,7 @@ fn the_usual_size_follows_only_the_files_that_pass() {
     for _ in 0..12 {
         assert_eq!(sized(33), "pay has 33 bytes, but the usual size is 100 bytes");
     }
-    assert!(sized(301).contains("usual") && sized(0).contains("usual"));
+    assert!(sized(301).contains("usual") && sized(1).contains("usual"));
     apply(&mut state, [attributed("password", &set_series("a", None, Some(30)))]);
     assert_eq!(judged(&mut state, ("a", "pay", 33), GuardCheck { size_factor: Some(3), files, ..plain() }), "");
 }

@@ -99,7 +99,8 @@ fn the_event_becomes_held_however_its_attempt_ends() {
         |state, event| ended(state, event, WorkEnd::Done),
         |state, event| ended(state, event, WorkEnd::FailedInternally { reason: "no answer".to_owned() }),
         |state, _| apply(state, [started(1, 9)]),
-        |state, _| passes(state, 3_600_000),
+        // One long pause of the clock would prolong the lease.
+        |state, _| (0..3600).for_each(|_| passes(state, 1000)),
         |state, _| assert!(state.settle(&crate::restored::home(false)).is_ok()),
     ];
     for ending in endings {
