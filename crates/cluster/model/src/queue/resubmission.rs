@@ -48,7 +48,9 @@ pub(super) fn resubmit_transfer(
     state.advance_clock(now_ms);
     transfers::return_to_log(state, id);
     if !state.transfers.contains(&id) {
-        state.transfers.add(row.clone());
+        // The monthly figures still count the failure of a dead letter, until the change below ends it.
+        let counted_as = if former.is_some() { TransferState::FailedSubtransmission } else { row.state };
+        state.transfers.add(Transfer { state: counted_as, ..row.clone() });
     }
     if files::has_arrivals(state) {
         let owed = former

@@ -129,6 +129,7 @@ pub(crate) fn spread_success(state: &mut State, event: &EventRecord) {
     if event.delivery().is_some() {
         return super::note_delivery(state, event, TransferState::Processed);
     }
+    super::deliveries::supersede_own(state, event);
     if !state.runs.rows().contains(&event.id) || !legacy::has_full_records(state) {
         return;
     }
