@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 
 use anyhow::{Context, Result};
 use flotilla_local_cluster::wait_until;
-use flotilla_test_servers::habits::{HabitServer, ZosServer};
+use flotilla_test_servers::habits::{DataSet, HabitServer, ZosServer};
 use flotilla_test_servers::{smtp::SmtpServer, sshd::Sshd};
 use futures::future::try_join_all;
 use serde_json::Value;
@@ -158,7 +158,9 @@ async fn every_file_arrives_once_or_is_held_with_its_reason() -> Result<()> {
     scene.drained(0).await?;
 
     let paid = sorted([usual_payment("WAGES"), usual_payment("RENT"), large]);
-    assert_eq!(sorted(host.data_sets().into_values().map(|data_set| data_set.bytes)), paid);
+    // The imitation pads the last record, even for variable lengths.
+    let unpadded = |data_set: DataSet| data_set.bytes.into_iter().take_while(|byte| *byte != 0).collect();
+    assert_eq!(sorted(host.data_sets().into_values().map(unpadded)), paid);
     assert_eq!(sorted(contents_of(&sshd.root.join("WAREHOUSE"))?), paid);
     let still_held: Vec<_> =
         items(&scene, "transfer list --state held").await?.iter().map(|row| row["id"].to_string()).collect();
