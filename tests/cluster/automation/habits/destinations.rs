@@ -25,8 +25,8 @@ async fn hanging_sites_that_outnumber_the_workers_delay_no_other_destination() -
     assert!(hanging.is_holding());
     assert_eq!((scene.paths("alice").await?, scene.paths("bob").await?), (vec!["pay".into()], vec!["new/pay".into()]));
 
+    // The held request ends with its connection.
     scene.crash(0).await?;
-    hanging.release().await;
     assert_eq!(scene.ended(0, transfer).await?.state, "Processed");
     assert_eq!(hanging.ledger().renamed, [b"box/pay"]);
     assert_eq!(good.ledger().renamed, [b"box/in/pay"]);
