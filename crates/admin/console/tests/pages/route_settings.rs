@@ -55,6 +55,21 @@ const ROUTES: &str = r#"{
   {"type": "when"},
   {"type": "move", "folder": "{value.number|slice:1:2}", "name": "{date-1wd(closed)}.csv"}
 ],
+"file.received.payments": [
+  {"type": "guard", "same": ["contents", "name"], "id": "{stem}", "within": "90d", "memory": "payments", "holds_empty": true, "size_factor": 5,
+    "sequence": "{part:2}", "series": "{part:1}", "first_number": 2, "last_number": 99, "cut_off": "16:00", "days": ["mon", "fri"],
+    "calendar": "closed", "time_zone": "Europe/Berlin", "equal": ["{part:3}={size}"]},
+  {"type": "hold", "reason": "check {name}"},
+  {"type": "send", "site": "{partner.site}", "before": ["SITE LRECL=80", "SITE SBDATACONN=(IBM-1141,ISO8859-1)"], "after": ["DELE a"],
+    "as_text": true, "trigger": "{name}.ok", "trigger_lines": ["{name},{size}", "END"], "trigger_line_endings": "crlf",
+    "before_trigger": ["SITE LRECL=8"]},
+  {"type": "send", "site": "{partner.site}", "sites": ["{partner.other}"], "accounts": ["ann"], "folders": ["ann=out"],
+    "names": ["ann=a{name}"], "extras_for": ["{partner.site}"], "trigger": "READY", "trigger_lines": ["GO"], "trigger_charset": "IBM1141",
+    "trigger_record_length": 80},
+  {"type": "fail", "reason": "{name} is not wanted"},
+  {"type": "on-failure"},
+  {"type": "notify", "mail": "{partner.relay}", "to": ["a@example.org"], "on": "both"}
+],
 "file.received.work": [
   {"type": "decompress"},
   {"type": "afterwards", "original": "delete", "results": "keep", "folder": "done", "for": "30d", "max_size": "1GB"}
@@ -63,7 +78,7 @@ const ROUTES: &str = r#"{
   {"type": "schedule", "cron": "0 6 * * mon-fri", "time_zone": "Australia/Sydney", "calendar": "closed", "missed": "skip", "paused": true},
   {"type": "fetch", "site": "{partner.site}", "folder": "f", "into": "i", "marker": "{name}.ok", "move_to": "done", "names": ["*.a", "*.b"],
     "stable_for": "30s", "recursive": true, "required": true},
-  {"type": "fetch", "site": "{partner.site}", "deletes": true}
+  {"type": "fetch", "site": "{partner.site}", "deletes": true, "before": ["SITE RDW"], "as_text": true}
 ],
 "file.scheduled.select": [
   {"type": "schedule", "every": "2h"},

@@ -23,7 +23,9 @@ pub fn visible(text: &str) -> String {
 /// Shows where a value with spaces ends.
 fn quoted(value: &str) -> String {
     let is_word = !value.is_empty() && !value.contains(char::is_whitespace);
-    if is_word { value.to_owned() } else { format!("\"{value}\"") }
+    // An entry of a list has its quotation marks already.
+    let is_quoted = value.len() > 1 && value.starts_with('"') && value.ends_with('"');
+    if is_word || is_quoted { value.to_owned() } else { format!("\"{value}\"") }
 }
 
 impl ChangeDescription {
