@@ -21,6 +21,7 @@ const FORMS: &[&[&str]] = &[
     &["expect", "expects", "expectation", "expectations"],
     &["file", "files"],
     &["group", "groups"],
+    &["guard", "guards"],
     &["host-key", "host-keys"],
     &["integration", "integrations"],
     &["join-token", "join-tokens"],

@@ -215,7 +215,7 @@ mod tests {
 
     #[test]
     fn an_unknown_step_is_named_and_a_backslash_reaches_the_checker() {
-        assert!(parsed("hold", &[]).unwrap_err().to_string().starts_with("there is no step \"hold\""));
+        assert!(parsed("doze", &[]).unwrap_err().to_string().starts_with("there is no step \"doze\""));
         let step = parsed(r"move folder=in\new name='a\b'\ c", &[]).unwrap();
         assert_eq!(step, json!({"type": "move", "folder": r"in\new", "name": r"a\b c"}));
     }
