@@ -12,7 +12,7 @@ use crate::queue::{event, publish};
 use crate::scenes::scene;
 
 /// The first segments of the `GET` operations that show only settings, figures and the cluster itself.
-const WITHOUT_PARTNER_DATA: [&str; 38] = [
+const WITHOUT_PARTNER_DATA: [&str; 39] = [
     "",
     "accounts",
     "acmeCertificates",
@@ -28,6 +28,7 @@ const WITHOUT_PARTNER_DATA: [&str; 38] = [
     "expectations",
     "four-eyes",
     "groups",
+    "guards",
     "integrations",
     "lanes",
     "livez",
