@@ -98,7 +98,7 @@ async fn the_served_operations_match_the_described_ones() {
 }
 
 /// The operations that admit delegates, for their accounts or for their own resources.
-const FOR_DELEGATES: [&str; 63] = [
+const FOR_DELEGATES: [&str; 69] = [
     "addAdministratorCertificate",
     "addSshKeys",
     "cancelAccountUpload",
@@ -122,6 +122,7 @@ const FOR_DELEGATES: [&str; 63] = [
     "getActivityReceipt",
     "getAdministrator",
     "getApproval",
+    "getArchivedFile",
     "getAs2Receipt",
     "getCurrentSession",
     "getEvent",
@@ -138,6 +139,7 @@ const FOR_DELEGATES: [&str; 63] = [
     "listActivity",
     "listAdministratorCertificates",
     "listApprovals",
+    "listArchivedFiles",
     "listCauses",
     "listDeadlines",
     "listEventIds",
@@ -152,6 +154,10 @@ const FOR_DELEGATES: [&str; 63] = [
     "patchAdministrator",
     "putAccount",
     "putAdministrator",
+    "rejectEvent",
+    "rejectEvents",
+    "releaseEvent",
+    "releaseEvents",
     "removeAdministratorCertificate",
     "removePartnerFactor",
     "removeSshKey",
