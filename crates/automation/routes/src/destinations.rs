@@ -187,7 +187,7 @@ mod tests {
             ("sites=a,b folders=a=in,a=out", Some("folders")),
             ("sites=a,b folders=b=../in", Some("folders")),
             ("sites=a,b name={nmae}", Some("name")),
-            ("sites=a,b accounts=c names=a='PROD.IN(+1)' as_text trigger=OK extras_for=a", None),
+            ("sites=a,b accounts=c names=a='PROD.IN(+1)' as_text trigger='PROD.OK' extras_for=a", None),
             ("sites=a,b names=a={nmae}", Some("names")),
             ("sites=a,b names=a={counter},b={counter}", Some("names")),
             ("sites=a accounts=c trigger=OK", Some("trigger")),
