@@ -140,6 +140,12 @@ pub(crate) use cluster::standings;
 
 /// Adds the routes of all resources.
 pub(crate) fn add(routes: &mut Routes) {
+    add_cluster(routes);
+    add_partners_and_flows(routes);
+    add_logs_and_security(routes);
+}
+
+fn add_cluster(routes: &mut Routes) {
     cluster::add(routes);
     primary::add(routes);
     zones::add(routes);
@@ -160,6 +166,9 @@ pub(crate) fn add(routes: &mut Routes) {
     transaction_manager::add(routes);
     parameters::add(routes);
     configuration::add(routes);
+}
+
+fn add_partners_and_flows(routes: &mut Routes) {
     accounts::add(routes);
     account_import::add(routes);
     groups::add(routes);
@@ -184,6 +193,9 @@ pub(crate) fn add(routes: &mut Routes) {
     quarantine::add(routes);
     events::add(routes);
     lanes::add(routes);
+}
+
+fn add_logs_and_security(routes: &mut Routes) {
     transfers::add(routes);
     activity::add(routes);
     receipts::add(routes);

@@ -48,6 +48,13 @@ impl Runs {
         self.rows.insert(event, run);
     }
 
+    /// Reserves values of a counter, and returns the first.
+    fn take_numbers(&mut self, key: (AccountName, String), count: u32) -> u64 {
+        let last = self.counters.get(&key).copied().unwrap_or(0);
+        self.counters.insert(key, last + u64::from(count));
+        last + 1
+    }
+
     pub(crate) fn forget_counters_of(&mut self, account: &AccountName) {
         let counters = self.counters.range((account.clone(), String::new())..).map(|(key, _)| key.clone());
         for key in counters.take_while(|(owner, _)| owner == account).collect::<Vec<_>>() {
@@ -78,6 +85,9 @@ pub(super) fn change_run(state: &mut State, command: &ChangeRun) -> Result<Outco
     }
     if held_at.is_some() {
         return Err(crate::StaleLease { event: event.id }.into());
+    }
+    if uses_own_files(&event, change) {
+        partners::check_same_account(state, &event.account, event.created_ms)?;
     }
     // Whether a file fits depends on the files before it, so not all checks can be done up front.
     let before = state.clone();
@@ -116,9 +126,6 @@ fn apply_run_change(
     change: &RunChange,
     naming: &mut Naming,
 ) -> Result<(), Rejection> {
-    if uses_own_files(event, change) {
-        partners::check_same_account(state, &event.account, event.created_ms)?;
-    }
     let mut progress = state.runs.step_progress(event.id, step);
     match change {
         RunChange::HoldResult { result, holders } => hold_result(state, event.id, result, holders)?,
@@ -127,9 +134,7 @@ fn apply_run_change(
             rename_in_work_area(state, event, paths)?
         }
         RunChange::Place { account, paths, moves, replaces } => {
-            let publishes = matches!(event.route.steps.get(step as usize), Some(Step::Publish { .. }))
-                || account.as_ref().is_some_and(|target| *target != event.account);
-            let way = if publishes { WayIn::Publish } else { WayIn::Step };
+            let way = way_of_placing(event, step, account.as_ref());
             place_files(state, (way, event), account.as_ref(), paths, (*moves, *replaces), naming)?;
         }
         RunChange::Delete => {
@@ -156,21 +161,14 @@ fn apply_run_change(
             (progress.done, progress.is_in_doubt) = (*done, *is_in_doubt);
         }
         RunChange::TakeNumbers { pattern, count } if progress.first_number.is_none() => {
-            let key = (event.account.clone(), pattern.clone());
-            let last = state.runs.counters.get(&key).copied().unwrap_or(0);
-            state.runs.counters.insert(key, last + u64::from(*count));
-            progress.first_number = Some(last + 1);
+            progress.first_number = Some(state.runs.take_numbers((event.account.clone(), pattern.clone()), *count));
         }
         RunChange::Progress { .. } | RunChange::TakeNumbers { .. } => {}
         RunChange::Scanned { refused } => files::scanned(state, event, refused, naming)?,
         RunChange::Fetched { source, name, version, modified_ms, file } => {
             store_fetched(state, event, (*source, *name), *version, *modified_ms, file)?;
             progress.done = 1;
-            state.runs.downloads.remove(&event.id);
-            // An earlier step found no files, but this one did.
-            if state.runs.files.get(&event.id).is_some_and(Vec::is_empty) {
-                drop_work_files(state, event.id);
-            }
+            end_downloads(state, event.id);
         }
         RunChange::SeenAtSite { source, files, fate } => {
             state.runs.seen_at_site(*source, files, *fate, state.header.clock_ms)
@@ -188,6 +186,20 @@ fn apply_run_change(
     }
     state.runs.set_progress(event.id, progress);
     Ok(())
+}
+
+fn end_downloads(state: &mut State, event: EventId) {
+    state.runs.downloads.remove(&event);
+    // An earlier step found no files, but this one did.
+    if state.runs.files.get(&event).is_some_and(Vec::is_empty) {
+        drop_work_files(state, event);
+    }
+}
+
+fn way_of_placing(event: &EventRecord, step: u32, account: Option<&AccountName>) -> WayIn {
+    let publishes = matches!(event.route.steps.get(step as usize), Some(Step::Publish { .. }))
+        || account.is_some_and(|target| *target != event.account);
+    if publishes { WayIn::Publish } else { WayIn::Step }
 }
 
 fn place_files(

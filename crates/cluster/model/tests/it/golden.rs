@@ -158,18 +158,20 @@ fn golden_file(name: &str) -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/golden").join(name)
 }
 
+fn keeps<T: serde::Serialize + serde::de::DeserializeOwned + PartialEq + std::fmt::Debug>(value: T, bytes: &str) {
+    assert_eq!(hex(&postcard::to_stdvec(&value).unwrap()), bytes, "{value:?} is written otherwise");
+    assert_eq!(postcard::from_bytes::<T>(&unhex(bytes)).unwrap(), value);
+}
+
+/// A step is encoded only as part of a command.
+fn keeps_step(step: Step, bytes: &str) {
+    let command = Command::put_file_route(name("a"), vec![step]);
+    keeps_command(&command, &format!("1f01610d{}01{bytes}000000", hex(b"file.received")));
+}
+
 /// Covers the variants of nested values that the command samples do not contain.
 #[test]
 fn steps_and_work_ends_keep_their_encoding() {
-    fn keeps<T: serde::Serialize + serde::de::DeserializeOwned + PartialEq + std::fmt::Debug>(value: T, bytes: &str) {
-        assert_eq!(hex(&postcard::to_stdvec(&value).unwrap()), bytes, "{value:?} is written otherwise");
-        assert_eq!(postcard::from_bytes::<T>(&unhex(bytes)).unwrap(), value);
-    }
-    /// A step is encoded only as part of a command.
-    fn keeps_step(step: Step, bytes: &str) {
-        let command = Command::put_file_route(name("a"), vec![step]);
-        keeps_command(&command, &format!("1f01610d{}01{bytes}000000", hex(b"file.received")));
-    }
     let (url, key) = ("https://x/".to_owned(), Some(Sealed(vec![1, 2])));
     let plain = Webhook { url, key, timeout_ms: 9, idempotent: true, authorities_pem: None };
     keeps_step(Step::Webhook(plain.clone()), "020a68747470733a2f2f782f010201020901");
@@ -204,24 +206,6 @@ fn steps_and_work_ends_keep_their_encoding() {
     keeps(RunChange::StartDeliveries, "18");
     keeps(RunChange::NoteFault { fault: flotilla_model::FileFault::NotOpenPgp }, "1200");
     keeps(RunChange::NoteFault { fault: flotilla_model::FileFault::IncompleteSet }, "1210");
-    let values = flotilla_model::NamedValues::from([("a".to_owned(), "b".to_owned())]);
-    let values = flotilla_model::RunValues::new(values.clone(), vec![(flotilla_model::BlobId(7), values)]);
-    keeps([RunChange::SetValues(values), RunChange::SkipSteps], "1401016101620107010161016215");
-    keeps([flotilla_model::FileFault::UnexpectedName, flotilla_model::FileFault::UnexpectedContents], "1112");
-    keeps_step(Step::Action { kind: ActionKind::Read, settings: "{}".to_owned() }, "0813027b7d");
-    keeps(RunChange::Guard(Box::new(crate::guards::numbered(7))), "190080b8992900000000000000010001000107");
-    keeps(RunChange::HoldAfterCutOff { now_ms: 300 }, "1aac02");
-    keeps_step(Step::Action { kind: ActionKind::Guard, settings: "{}".to_owned() }, "0817027b7d");
-    keeps(
-        RunChange::Hold(HoldRequest { reason: "no".to_owned(), earlier: Some(TransferId(7)), repeats_step: false }),
-        "16026e6f010700",
-    );
-    keeps_step(Step::Action { kind: ActionKind::Hold, settings: "{}".to_owned() }, "0814027b7d");
-    keeps_step(Step::Action { kind: ActionKind::Fail, settings: "{}".to_owned() }, "0815027b7d");
-    keeps(
-        (EventState::Held { since_ms: 300 }, TransferState::Held, TransferChange::Held, FileFault::Refused),
-        "06ac02050c13",
-    );
     keeps([OriginalFate::Kept, OriginalFate::Deleted], "0001");
     keeps_step(Step::Action { kind: ActionKind::Afterwards, settings: "{}".to_owned() }, "0811027b7d");
     keeps_step(Step::Action { kind: ActionKind::As2Receipt, settings: "{}".to_owned() }, "0812027b7d");
@@ -241,6 +225,28 @@ fn steps_and_work_ends_keep_their_encoding() {
     keeps(
         RunChange::SeenAtSite { source: Sha256([0; 32]), files: Vec::new(), fate: RemoteFate::Deleted },
         &format!("0a{}02", "00".repeat(33)),
+    );
+}
+
+#[test]
+fn values_guards_and_holds_keep_their_encoding() {
+    let values = flotilla_model::NamedValues::from([("a".to_owned(), "b".to_owned())]);
+    let values = flotilla_model::RunValues::new(values.clone(), vec![(flotilla_model::BlobId(7), values)]);
+    keeps([RunChange::SetValues(values), RunChange::SkipSteps], "1401016101620107010161016215");
+    keeps([flotilla_model::FileFault::UnexpectedName, flotilla_model::FileFault::UnexpectedContents], "1112");
+    keeps_step(Step::Action { kind: ActionKind::Read, settings: "{}".to_owned() }, "0813027b7d");
+    keeps(RunChange::Guard(Box::new(crate::guards::numbered(7))), "190080b8992900000000000000010001000107");
+    keeps(RunChange::HoldAfterCutOff { now_ms: 300 }, "1aac02");
+    keeps_step(Step::Action { kind: ActionKind::Guard, settings: "{}".to_owned() }, "0817027b7d");
+    keeps(
+        RunChange::Hold(HoldRequest { reason: "no".to_owned(), earlier: Some(TransferId(7)), repeats_step: false }),
+        "16026e6f010700",
+    );
+    keeps_step(Step::Action { kind: ActionKind::Hold, settings: "{}".to_owned() }, "0814027b7d");
+    keeps_step(Step::Action { kind: ActionKind::Fail, settings: "{}".to_owned() }, "0815027b7d");
+    keeps(
+        (EventState::Held { since_ms: 300 }, TransferState::Held, TransferChange::Held, FileFault::Refused),
+        "06ac02050c13",
     );
 }
 
