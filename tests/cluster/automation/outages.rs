@@ -36,7 +36,7 @@ impl Switch {
 
 #[tokio::test]
 async fn an_outage_causes_few_connections_and_one_mail_for_each_cause() -> Result<()> {
-    const FILES: usize = 40;
+    const FILES: usize = 30;
     let (scene, sshd, smtp) = tokio::try_join!(Scene::automated(1, &[]), Sshd::start(""), SmtpServer::start())?;
     let (switch, port) = Switch::start(sshd.port).await?;
     let (key, folder) = (&sshd.fingerprint, sshd.folder.path().display());

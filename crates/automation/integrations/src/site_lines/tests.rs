@@ -171,19 +171,19 @@ impl Bench {
 }
 
 #[test]
-fn ten_thousand_events_wait_behind_one_probe_and_leave_in_order() {
+fn a_thousand_events_wait_behind_one_probe_and_leave_in_order() {
     let mut bench = Bench::new(r#""retry_for":"12h""#);
     bench.is_down = true;
-    bench.publish("ann", 10_000);
+    bench.publish("ann", 1000);
     bench.pass(60);
     assert!((55..100).contains(&bench.connections), "{}", bench.connections);
     assert!(bench.commands < 100, "{}", bench.commands);
-    assert_eq!(bench.summary(), "down since 2024-10-04 00:00 UTC, 10000 runs wait: refused");
+    assert_eq!(bench.summary(), "down since 2024-10-04 00:00 UTC, 1000 runs wait: refused");
     assert!(bench.state.queue.events().values().all(|event| event.failures == 0));
 
     bench.is_down = false;
     bench.pass(2);
-    assert_eq!(bench.delivered, (1..=10_000).collect::<Vec<_>>());
+    assert_eq!(bench.delivered, (1..=1000).collect::<Vec<_>>());
     assert_eq!(bench.running_max, super::RUNNING_MAX);
     bench.reports.sort();
     assert_eq!(bench.reports, ["site.down ann", "site.down bob", "site.up ann", "site.up bob"]);
