@@ -468,7 +468,10 @@ pub(super) const NEEDS: &[Need<'static>] = &[
     Need {
         name: "ICU's uconv",
         source: Source::Debian(&[program("uconv", "icu-devtools")]),
-        tests: &[Tests::of("flotilla-text", &["references::"])],
+        tests: &[Tests::of(
+            "flotilla-text",
+            &["japanese::every_code_is_read_and_written_as_by_both_programs", "references::"],
+        )],
     },
     Need {
         name: "tinyproxy",
