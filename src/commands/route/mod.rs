@@ -126,8 +126,12 @@ async fn save(arguments: RouteArguments, saving: Saving, format: Format) -> Resu
         return shared::set(&client, &kind, partners, change, saving, format).await;
     };
     let first = change.steps.first().cloned();
+    let stored: Vec<_> = change.steps.iter().filter_map(|step| flotilla_routes::step_of(step).ok()).collect();
     let (done, deletes) = set(&client, &account, &kind, change, saving).await?;
     shared::warn_of_hidden(&client, &account, &kind, first.as_ref()).await;
+    for text in [flotilla_routes::receiver_warnings(&stored), flotilla_routes::condition_warnings(&stored)].concat() {
+        remark(&format!("warning: {text}"));
+    }
     answer(format, &done, |_| format!("{} is set{}", in_words(&account, &kind), deletions_line(deletes)))
 }
 

@@ -79,6 +79,7 @@ fn findings(editing: &Editing, effects: &RouteEffects) -> Vec<Finding> {
             finding("warn", "There is no work area, so intermediate files are written to the partner’s folders.")
         });
     }
+    found.extend(effects.reach.warnings.iter().map(|warning| finding("warn", format!("Check the steps: {warning}."))));
     if effects.repeats_files {
         found.push(finding("warn", "Each run selects the same files again, because no step moves or deletes them."));
     }
