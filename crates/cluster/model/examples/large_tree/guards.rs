@@ -55,6 +55,8 @@ fn fill(cluster: &mut Cluster, files: usize) -> Result<AccountName, Failure> {
         let select = RunChange::Select { files: stored.collect::<Result<_, _>>()?, adds: false };
         let steps = vec![Step::Action { kind: ActionKind::Guard, settings: "{}".to_owned() }];
         cluster.apply(&Command::put_file_route(account.clone(), steps))?;
+        // A millisecond has a million slots, and the search for a free one beyond them is slow.
+        cluster.apply(&Command::Tick { now_ms: NOW_MS + number as u64 })?;
         let event = begin(cluster, &account)?;
         cluster.apply(&change(event, 0, select))?;
         for run in 0..runs {
