@@ -144,7 +144,7 @@ async fn totals(client: &Client, account: &str, until: Option<Timestamp>) -> Res
 }
 
 async fn remove_of_account(client: &Client, query: ArchiveRemovalQuery, yes: bool, format: Format) -> Result<()> {
-    // Files that arrive while the question waits are not among those that it has counted.
+    // The removal must spare files that are archived after the count, while the prompt is open.
     let now = flotilla_api::from_ms(flotilla_clock::now_ms());
     let query = ArchiveRemovalQuery { until: Some(query.until.map_or(now, |until| until.min(now))), ..query };
     let (count, size) = totals(client, &query.account, query.until).await?;

@@ -36,7 +36,7 @@ impl TransferReport {
         self.data_set.lock().clone()
     }
 
-    /// The lines with which the server has commented on commands that it has accepted.
+    /// The server's remarks on accepted commands.
     pub fn remarks(&self) -> Vec<String> {
         self.remarks.lock().clone()
     }

@@ -8,7 +8,7 @@ use super::reply::{FtpCommandLine, SiteReply};
 use crate::error::{Result, SiteError, printable};
 use crate::transfer_options::TransferOptions;
 
-/// z/OS accepts every `SITE` command with 200, and names the parameters that it has not applied in the lines before.
+/// z/OS answers every `SITE` command with 200. Earlier lines of the reply name the ignored parameters.
 const UNAPPLIED_PHRASES: [&str; 8] =
     ["ignored", "unrecognized", "invalid", "not valid", "not supported", "not allowed", "conflicting", "error"];
 

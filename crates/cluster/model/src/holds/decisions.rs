@@ -69,7 +69,7 @@ pub(crate) fn decide(
         queue::revive_event(state, event, decided.continues_at, None);
         return Ok(());
     }
-    // A sender who is told that a delivered payment has failed pays again.
+    // Reporting a delivered payment as failed would make its sender pay again.
     let added = state.runs.run_notes(event.id).and_then(|notes| notes.additions.get());
     if added.is_some_and(|added| added.repeats_processed) {
         queue::finish_event(state, event.id, EventEnd::Cancelled, None);
