@@ -47,6 +47,7 @@ const PASSING: [(&str, &[&str]); 6] = [
             "ChangeEvents",
             "EndQuarantine",
             "FireSchedule",
+            "PauseSite",
             "RemoveArchivedFiles",
             "RemoveFile",
             "RestoreLateFiles",
