@@ -65,6 +65,22 @@ pub enum Feature {
     SiteOutages,
     /// Commands, data set names, trigger files and character sets for mainframes.
     Mainframes,
+    /// Folders that an account or a group declares, with their titles and accepted names.
+    Folders,
+    /// Several logins for one account, and records that name the login.
+    Logins,
+    /// Invitations and password resets.
+    Grants,
+    /// Links to files, file requests, and the `share` step.
+    Links,
+    /// Delegates who administer the members of a group.
+    BusinessUnits,
+    /// Times of last logins, reminders of what expires, and the rule for unused logins.
+    Reviews,
+    /// Second factors that partners switch on themselves, and their recovery codes.
+    RecoveryCodes,
+    /// The reason of a request for approval, and the mails about it.
+    RequestReasons,
 }
 
 /// Each feature, the release that introduced it, and its user-facing name.
@@ -87,6 +103,14 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     (Feature::Archive, Release::new(0, 10), "the archive, and approval of resubmissions"),
     (Feature::SiteOutages, Release::new(0, 10), "pauses and maintenance windows of sites"),
     (Feature::Mainframes, Release::new(0, 10), "settings for mainframes"),
+    (Feature::Folders, Release::new(0, 10), "declared folders"),
+    (Feature::Logins, Release::new(0, 10), "several logins for one partner"),
+    (Feature::Grants, Release::new(0, 10), "invitations and password resets"),
+    (Feature::Links, Release::new(0, 10), "links and file requests"),
+    (Feature::BusinessUnits, Release::new(0, 10), "delegates for a group"),
+    (Feature::Reviews, Release::new(0, 10), "reviews of access and of what expires"),
+    (Feature::RecoveryCodes, Release::new(0, 10), "recovery codes of partners"),
+    (Feature::RequestReasons, Release::new(0, 10), "reasons and mails for approvals"),
 ];
 
 impl Release {
