@@ -37,7 +37,7 @@ const PASSING: [(&str, &[&str]); 6] = [
     ),
     (
         "they direct files, which the kind routes guards",
-        &["ChangeSharedRoutes", "PutExpectation", "PutKindRoute", "PutRoute", "RemoveExpectation"],
+        &["ChangeSharedRoutes", "PutExpectation", "PutKindRoute", "PutRoute", "RemoveExpectation", "SetGuardSeries"],
     ),
     (
         "they run, stop or delete what is there",
