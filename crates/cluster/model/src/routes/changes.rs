@@ -18,7 +18,8 @@ const MAX_STEPS: usize = 32;
 const FORMER_MAX_KINDS: usize = 64;
 
 impl Routes {
-    fn kinds_of(&self, account: &AccountName) -> impl Iterator<Item = &KindPattern> {
+    /// The kinds of an account's own routes and schedules, except for its default route for files.
+    pub fn kinds_of(&self, account: &AccountName) -> impl Iterator<Item = &KindPattern> {
         let from = (account.clone(), KindPattern::lowest());
         self.kind_routes.range(from..).take_while(move |((owner, _), _)| owner == account).map(|((_, kind), _)| kind)
     }

@@ -57,6 +57,9 @@ impl Transfers {
         if row.brought_contents() {
             self.by_blob.insert(row.blob, row.id);
         }
+        if !row.is_run() && self.newest.get(&row.account).is_none_or(|newest| *newest < row.id) {
+            self.newest.insert(row.account.clone(), row.id);
+        }
         self.rows.insert(row.id, row);
     }
 
@@ -101,6 +104,9 @@ pub(crate) fn prune(state: &mut State) {
         };
         if row.brought_contents() {
             state.transfers.by_blob.remove(&row.blob);
+        }
+        if state.transfers.newest.get(&row.account) == Some(&row.id) {
+            state.transfers.newest.remove(&row.account);
         }
         state.as2.forget_arrival(row.id);
         as2::forget_dispatches(state, row.id);

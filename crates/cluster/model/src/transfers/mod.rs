@@ -81,11 +81,18 @@ pub struct Transfers {
     // Derived from the tables, and not stored.
     by_blob: OrderedMap<BlobId, TransferId>,
     ended: OrderedSet<TransferId>,
+    /// Only for display: a restart can find an older row after the newest one was evicted.
+    newest: OrderedMap<AccountName, TransferId>,
 }
 
 impl Transfers {
     pub(crate) fn by_blob(&self) -> &OrderedMap<BlobId, TransferId> {
         &self.by_blob
+    }
+
+    /// The last file that an account of this name has received, while the log has its row.
+    pub fn newest_of(&self, account: &AccountName) -> Option<&Transfer> {
+        self.rows.get(self.newest.get(account)?)
     }
 
     pub(crate) fn ended(&self) -> &OrderedSet<TransferId> {
