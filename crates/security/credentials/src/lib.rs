@@ -15,6 +15,7 @@
 //! | `passwords` | hashing, and its concurrency limits |
 //! | `random` | generated secrets that people copy by hand |
 //! | `waiting_room` | limits on unauthenticated connections |
+//! | `weak_passwords` | passwords that are easy to guess |
 
 mod basic;
 mod cache;
@@ -25,6 +26,7 @@ mod other_hashes;
 mod passwords;
 mod random;
 mod waiting_room;
+mod weak_passwords;
 
 pub use basic::{BasicCredentials, parse_basic};
 pub use generated_hashes::hash_generated_password;
@@ -34,5 +36,6 @@ pub use passwords::{
     CredentialError, Limits, PASSWORD_BYTES_MAX, PASSWORD_CHARACTERS_MIN, PasswordRules, Passwords, check_hash,
     check_password, is_of_other_kind,
 };
-pub use random::{random_bytes, random_password, random_recovery_code};
+pub use random::{random_bytes, random_password, random_recovery_codes, recovery_code_hash};
 pub use waiting_room::{PreLoginSlot, WAITING_BY_ADDRESS_MAX, WaitingRoom};
+pub use weak_passwords::Weakness;

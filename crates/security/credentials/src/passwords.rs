@@ -11,7 +11,7 @@ use zeroize::Zeroizing;
 use crate::cache::VerifiedCache;
 use crate::generated_hashes::is_generated_hash;
 use crate::other_hashes::OtherHash;
-use crate::{random_bytes, random_password};
+use crate::{Weakness, random_bytes, random_password};
 
 /// Longer passwords are refused, because any client could otherwise make the node hash arbitrarily long input.
 pub const PASSWORD_BYTES_MAX: usize = 1024;
@@ -34,6 +34,8 @@ pub enum CredentialError {
         "the password must use at least {0} of these character classes: lower-case letters, capitals, digits, other characters"
     )]
     TooUniform(usize),
+    #[error(transparent)]
+    Weak(Weakness),
     #[error("the password is the current one or was used recently")]
     UsedBefore,
     #[error("the password hash is not accepted: {0}")]

@@ -1,5 +1,6 @@
 //! Random bytes, and random passwords that are easy to copy by hand: groups of five, without look-alike characters.
 
+use ring::digest::{SHA256, digest};
 use ring::rand::{SecureRandom, SystemRandom};
 
 use crate::{CredentialError, PasswordRules};
@@ -9,6 +10,7 @@ const ALPHABET: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
 const PASSWORD_GROUPS: usize = 5;
 /// 100 bits, so that even an unsalted hash resists an attacker who can read the log.
 const RECOVERY_CODE_GROUPS: usize = 4;
+const RECOVERY_CODES: usize = 10;
 const GROUP_LENGTH: usize = 5;
 /// The maximum values of the parameters `Passwords.minLength` and `Passwords.minKinds`.
 const STRICTEST: PasswordRules = PasswordRules { characters_min: 24, kinds_min: 3 };
@@ -37,9 +39,17 @@ pub(crate) fn has_generated_form(password: &str) -> bool {
     password.split('-').count() == PASSWORD_GROUPS && password.split('-').all(is_group)
 }
 
-/// A code of 100 bits, such as `7k2mq-0h4ya-…` (four groups of five characters), for when a second factor is lost.
-pub fn random_recovery_code() -> Result<String, CredentialError> {
-    random_groups::<{ RECOVERY_CODE_GROUPS * GROUP_LENGTH }>()
+/// Ten codes of 100 bits, such as `7k2mq-0h4ya-…` (four groups of five characters), for when a second factor is lost.
+pub fn random_recovery_codes() -> Result<Vec<String>, CredentialError> {
+    (0..RECOVERY_CODES).map(|_| random_groups::<{ RECOVERY_CODE_GROUPS * GROUP_LENGTH }>()).collect()
+}
+
+/// Hashes a recovery code, ignoring case and separators.
+pub fn recovery_code_hash(code: &str) -> [u8; 32] {
+    let plain: String = code.chars().filter(char::is_ascii_alphanumeric).map(|c| c.to_ascii_lowercase()).collect();
+    let mut hash = [0; 32];
+    hash.copy_from_slice(digest(&SHA256, plain.as_bytes()).as_ref());
+    hash
 }
 
 fn random_groups<const LENGTH: usize>() -> Result<String, CredentialError> {
@@ -60,7 +70,7 @@ mod tests {
         let (first, second) = (random_password().unwrap(), random_password().unwrap());
         assert_ne!(first, second);
         assert_eq!(first.len(), PASSWORD_GROUPS * GROUP_LENGTH + PASSWORD_GROUPS - 1);
-        assert_eq!(random_recovery_code().unwrap().len(), 23);
+        assert_eq!(random_recovery_codes().unwrap()[0].len(), 23);
         assert_eq!(STRICTEST.check(&first), Ok(()));
     }
 }

@@ -1,14 +1,14 @@
 //! A new second factor, which is shown once to its administrator.
 
-use flotilla_credentials::{CODE_SECRET_BYTES, CredentialError, authenticator, random_bytes};
+use flotilla_credentials::{
+    CODE_SECRET_BYTES, CredentialError, authenticator, random_bytes, random_recovery_codes, recovery_code_hash,
+};
 use flotilla_model::{AccountName, Sealed, Sha256};
 use flotilla_pki::{KeyError, Purpose, SecretSet};
 use thiserror::Error;
 use zeroize::Zeroizing;
 
-use super::{random_recovery_code, recovery_code_hash, second_factor_context};
-
-const RECOVERY_CODES: usize = 10;
+use super::second_factor_context;
 
 #[derive(Debug, Error)]
 pub(crate) enum EnrolmentError {
@@ -36,11 +36,10 @@ impl Enrolment {
         let secret = Zeroizing::new(random_bytes::<CODE_SECRET_BYTES>()?);
         let shown = authenticator(secret.as_ref(), name.as_str(), issuer).ok_or(EnrolmentError::Uri)?;
         let key = secrets.current().derive(Purpose::SealedValues);
-        let recovery_codes: Vec<String> =
-            (0..RECOVERY_CODES).map(|_| random_recovery_code()).collect::<Result<_, _>>()?;
+        let recovery_codes = random_recovery_codes()?;
         Ok(Self {
             sealed: Sealed(key.seal(&second_factor_context(name), secret.as_ref())?),
-            recovery_code_hashes: recovery_codes.iter().map(|code| recovery_code_hash(code)).collect(),
+            recovery_code_hashes: recovery_codes.iter().map(|code| Sha256(recovery_code_hash(code))).collect(),
             uri: shown.uri,
             secret: shown.secret,
             recovery_codes,

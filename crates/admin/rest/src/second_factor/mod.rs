@@ -4,10 +4,9 @@
 mod enrolment;
 
 use flotilla_api::second_factor_context;
-use flotilla_credentials::{code_step, random_recovery_code};
+use flotilla_credentials::{code_step, recovery_code_hash};
 use flotilla_model::{AccountName, FactorProof, Sealed, SecondFactor, Sha256};
 use flotilla_pki::{Purpose, SecretSet};
-use ring::digest::{SHA256, digest};
 
 pub(crate) use enrolment::Enrolment;
 
@@ -36,19 +35,11 @@ pub(crate) fn proof_of(
     secrets: &SecretSet,
     now_ms: u64,
 ) -> Option<FactorProof> {
-    let hash = recovery_code_hash(code);
+    let hash = Sha256(recovery_code_hash(code));
     if factor.recovery_codes.contains(&hash) {
         return Some(FactorProof::RecoveryCode { hash });
     }
     step_of(name, &factor.secret, code, secrets, now_ms).map(|step| FactorProof::Code { step })
-}
-
-/// Hashes a recovery code, ignoring case and separators.
-fn recovery_code_hash(code: &str) -> Sha256 {
-    let plain: String = code.chars().filter(char::is_ascii_alphanumeric).map(|c| c.to_ascii_lowercase()).collect();
-    let mut hash = Sha256([0; 32]);
-    hash.0.copy_from_slice(digest(&SHA256, plain.as_bytes()).as_ref());
-    hash
 }
 
 #[cfg(test)]
