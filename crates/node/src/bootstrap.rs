@@ -60,6 +60,7 @@ impl FirstCommand {
                     password,
                     role: Some(role),
                     accounts: None,
+                    groups: Vec::new(),
                     must_change_password,
                     now_ms,
                 })

@@ -402,6 +402,7 @@ fn fill(log: &MemoryLog) {
             password: Some(Password::Hash(hash())),
             role: Some(role),
             accounts: None,
+            groups: Vec::new(),
             must_change_password,
             now_ms: NOW_MS,
         }));

@@ -5,7 +5,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `account`, `account_import`, `group`, `partner_access`, `rule_text`, `ssh`, `file` | partners and their files |
+//! | `account`, `account_import`, `group`, `partner_access`, `rule_text`, `declared_folder`, `ssh`, `file` | partners and their files |
 //! | `route`, `dry_run`, `automation`, `expectation`, `guard`, `integration`, `integration_change`, `as2` | file processing |
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
 //! | `file_archive` | the archive of received and sent files; resubmissions |
@@ -43,6 +43,7 @@ mod change_description;
 mod clock;
 mod cluster;
 mod configuration;
+mod declared_folder;
 mod destination;
 mod doctor;
 mod dry_run;
@@ -143,6 +144,7 @@ pub use configuration::{
     ALL_ITEMS, ConfigurationExport, ConfigurationFile, ConfigurationReport, ConfigurationRequest, ExportQuery,
     ItemAction, ItemChange, KeyChange, ManualChangeView,
 };
+pub use declared_folder::DeclaredFolderView;
 pub use destination::DestinationView;
 pub use doctor::{Diagnosis, DoctorQuery, Finding, FindingLevel};
 pub use dry_run::{DryRun, DryRunRequest, DryStep};

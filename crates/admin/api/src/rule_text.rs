@@ -37,10 +37,12 @@ pub enum RuleTextError {
     SeveralRules(String),
     #[error("{0:?} is not a shared folder: write something like {example}", example = SHARE_EXAMPLE)]
     NotAShare(String),
+    #[error("{text:?} declares no folder: write something like '{example}'; the directions are send, collect and both")]
+    NotAFolder { text: String, example: &'static str },
 }
 
 /// The positions of the `wanted` characters outside double quotes.
-fn unquoted<'a>(text: &'a str, wanted: &'a [char]) -> impl Iterator<Item = usize> + 'a {
+pub(crate) fn unquoted<'a>(text: &'a str, wanted: &'a [char]) -> impl Iterator<Item = usize> + 'a {
     let mut is_quoted = false;
     text.char_indices().filter_map(move |(at, character)| {
         is_quoted ^= character == '"';
@@ -100,7 +102,7 @@ fn rights(words: &[&str]) -> Result<Vec<Right>, RuleTextError> {
 }
 
 /// Parses a path, bare or in double quotes, and strips leading and trailing slashes.
-fn path(text: &str) -> Result<String, RuleTextError> {
+pub(crate) fn path(text: &str) -> Result<String, RuleTextError> {
     let text = text.trim().trim_matches('/');
     if let Some(quoted) = text.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'))
         && !quoted.replace("\"\"", "").contains('"')
@@ -119,7 +121,7 @@ fn path(text: &str) -> Result<String, RuleTextError> {
 }
 
 /// Formats `name`, preceded by `prefix`, so that [`path`] parses it back unchanged.
-fn written(prefix: &str, name: &str) -> String {
+pub(crate) fn written(prefix: &str, name: &str) -> String {
     if !name.contains([',', ';']) && path(name).is_ok_and(|read| read == name) {
         format!("{prefix}{name}")
     } else {

@@ -46,6 +46,7 @@ names! {
         [Protocol::Https, Protocol::Sftp, Protocol::Ftps, Protocol::Ftp, Protocol::As2]
     };
     Right: "`list`: see names; `read`: download; `write`: upload, overwrite and create folders; `delete`; `rename`, including moves to other folders.", flotilla_model::Right::ALL;
+    FolderDirection: "What the partner does in a folder: `send` (list and write), `collect` (list and read), or `both` (all rights).", flotilla_model::FolderDirection::ALL;
     ChangeKind: "A kind of change that can wait for an approval.", flotilla_model::ChangeKind::ALL;
     ApprovalStatus: "The status of a request. `granted` means that it is approved, and that its requester has yet to repeat the operation.", flotilla_model::ApprovalStatus::ALL;
     KeyAlgorithm: "A key type.", flotilla_pki::KeyAlgorithm::ALL;

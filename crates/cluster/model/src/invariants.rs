@@ -174,6 +174,9 @@ fn check_access(state: &State) -> Result<(), Violation> {
         ensure(delegation.accounts.iter().all(|account| state.partners.accounts().contains(account)), || {
             format!("{name} manages an account that does not exist")
         })?;
+        ensure(delegation.groups.iter().all(|group| state.partners.groups().contains(group)), || {
+            format!("{name} manages a group that does not exist")
+        })?;
     }
     Ok(())
 }

@@ -198,9 +198,10 @@ pub use parameters::{
     Parameter, ParameterChange, ParameterChanges, ParameterCommand, ParameterRejection, ParameterVersion, Parameters,
 };
 pub use partners::{
-    Account, AccountSettings, Accounts, DirectoryRefusals, FolderRights, NewAccount, OpenPartnerSession,
-    PartnerCommand, PartnerFactor, PartnerGroup, PartnerRejection, PartnerSession, PartnerSessions, Partners,
-    PutAccount, PutPartnerGroup, ReceiverError, ReceiverKey, Right, SshAccessChange, SshKey, StoredSetting,
+    Account, AccountSettings, Accounts, DeclaredFolder, DirectoryRefusals, FolderDirection, FolderRights, FolderRule,
+    NewAccount, OpenPartnerSession, PartnerCommand, PartnerFactor, PartnerFolder, PartnerGroup, PartnerRejection,
+    PartnerSession, PartnerSessions, Partners, PutAccount, PutPartnerGroup, ReceiverError, ReceiverKey, Right,
+    SshAccessChange, SshKey, StoredSetting,
 };
 pub use password::{DirectoryPerson, Password};
 #[cfg(feature = "planted-bugs")]

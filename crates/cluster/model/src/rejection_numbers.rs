@@ -133,6 +133,7 @@ numbered! {
         TooManyProperties = 115,
         LockOwnerTooLong = 116,
         TimeTooLate = 117,
+        NameNotAccepted = 159,
     }
     Uploads(UploadRejection) {
         NoSuchUpload = 76,

@@ -302,6 +302,7 @@ fn put_administrator(name: &AccountName, password: Password, role: Option<Admini
         password: Some(password),
         role,
         accounts: None,
+        groups: Vec::new(),
         must_change_password: false,
         now_ms: now_ms(),
     })

@@ -292,6 +292,7 @@ mod tests {
                     password: Some(flotilla_model::Password::Hash("x".to_owned())),
                     role: None,
                     accounts: None,
+                    groups: Vec::new(),
                     must_change_password: false,
                     now_ms: 1,
                 }),

@@ -35,7 +35,9 @@ impl From<Rejection> for Problem {
         let code: &'static Code = match &rejection {
             Rejection::Files(NoSuchFile { .. } | NoSuchFolder { .. }) => &codes::NOT_FOUND,
             Rejection::Files(FolderShared { .. }) => &codes::NO_RIGHT,
-            Rejection::Routes(NotRouted { .. }) => &codes::NOT_ROUTED,
+            Rejection::Routes(NotRouted { .. }) | Rejection::Files(flotilla_model::NameNotAccepted { .. }) => {
+                &codes::NOT_ROUTED
+            }
             Rejection::Files(FileHeld { .. }) => &codes::FILE_HELD,
             Rejection::Files(NameTaken { .. }) => &codes::FOLDER_EXISTS,
             Rejection::Files(FolderNotEmpty { .. }) => &codes::PATH_IS_FOLDER,

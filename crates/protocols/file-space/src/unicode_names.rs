@@ -19,9 +19,11 @@ pub fn spelled(state: &State, account: &AccountName, path: &str) -> String {
         }
         let short = ComposingNormalizerBorrowed::new_nfc().normalize(name);
         let long = DecomposingNormalizerBorrowed::new_nfd().normalize(name);
-        let is_there = |name: &&str| state.entry(account, &format!("{found}{name}")).is_some();
+        let is_there = |name: &&str| state.stored_entry(account, &format!("{found}{name}")).is_some();
         let known = [name, &short, &long].into_iter().find(is_there);
-        let name = known.unwrap_or(&short);
+        // Earlier releases did not compose the folders of rules, which exist without being stored.
+        let is_implied = || state.entry(account, &format!("{found}{long}")).is_some();
+        let name = known.unwrap_or_else(|| if is_implied() { &long } else { &short });
         found.push_str(name);
     }
     // A few characters are longer in NFC. If that exceeds a limit, the path keeps the client's spelling.

@@ -1,11 +1,54 @@
-//! Rights on folders and shared folders, converted between their JSON form and the model.
+//! Declared folders, rights on folders and shared folders, converted between their JSON form and the model.
 
-use flotilla_model::{AccountName, FilePath, FolderRights, SharedFolder, State, StoredSetting};
+use flotilla_model::{
+    AccountName, DeclaredFolder, FilePath, FolderDirection, FolderRights, SharedFolder, State, StoredSetting,
+};
 use flotilla_settings::composed;
 use icu_normalizer::DecomposingNormalizerBorrowed;
 
 use super::check::{InvalidSetting, listed_name};
-use crate::{FolderRightsView, SharedFolderView};
+use crate::{DeclaredFolderView, FolderRightsView, SharedFolderView};
+
+/// Every operation of a partner reads the account's folders.
+const FOLDERS_MAX: usize = 100;
+const NAMES_MAX: usize = 20;
+const TITLE_CHARACTERS_MAX: usize = 100;
+
+pub(super) fn show_folder(row: &DeclaredFolder) -> DeclaredFolderView {
+    let DeclaredFolder { path, direction, title, names } = row.clone();
+    DeclaredFolderView { path: path.to_string(), direction, title, names }
+}
+
+/// Keeps the order, in which the partner's page shows the folders.
+pub(super) fn check_folders(folders: Vec<DeclaredFolderView>) -> Result<Vec<DeclaredFolder>, InvalidSetting> {
+    if folders.len() > FOLDERS_MAX {
+        return Err(InvalidSetting::new(format!("at most {FOLDERS_MAX} folders can be declared")));
+    }
+    let mut read: Vec<DeclaredFolder> = Vec::new();
+    for DeclaredFolderView { path: given, direction, title, names } in folders {
+        if given.trim_matches('/').is_empty() {
+            let invalid = InvalidSetting::new("the top folder cannot be declared");
+            return Err(invalid.remedy("give a path such as in, or set rights on /"));
+        }
+        let (path, title) = (path(&composed(given.trim_matches('/')))?, title.trim().to_owned());
+        let wrong = |what: &str| Err(InvalidSetting::new(format!("the folder /{path} {what}")));
+        if read.iter().any(|other| other.path == path) {
+            return wrong("is declared twice");
+        } else if title.chars().count() > TITLE_CHARACTERS_MAX || title.contains(char::is_control) {
+            return wrong(&format!("needs a title of one line with at most {TITLE_CHARACTERS_MAX} characters"));
+        } else if direction == FolderDirection::Collect && !names.is_empty() {
+            return wrong("cannot have accepted names, because the partner only collects from it");
+        } else if names.len() > NAMES_MAX {
+            return wrong(&format!("has more than {NAMES_MAX} accepted names"));
+        } else if let Some(name) = names.iter().find(|name| name.is_empty() || name.contains([',', ';', '"', '\n'])) {
+            return wrong(&format!(
+                "cannot accept {name:?}: give each pattern by itself, with ? for a comma, semicolon or quote"
+            ));
+        }
+        read.push(DeclaredFolder { path, direction, title, names });
+    }
+    Ok(read)
+}
 
 pub(super) fn show_rights(row: &FolderRights) -> FolderRightsView {
     FolderRightsView { folder: row.folder.clone(), rights: row.rights.clone() }

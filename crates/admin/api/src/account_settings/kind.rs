@@ -8,7 +8,7 @@ use jiff::tz::TimeZone;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use crate::{FolderRightsView, RuleTextError, SharedFolderView};
+use crate::{DeclaredFolderView, FolderRightsView, RuleTextError, SharedFolderView};
 
 /// Text that is not a value of a setting.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -67,6 +67,8 @@ pub enum ValueKind {
     CodeProtocols,
     /// `Vec<FolderRightsView>`
     Rights,
+    /// `Vec<DeclaredFolderView>`
+    Folders,
     /// `Vec<SharedFolderView>`
     Shares,
     /// `Vec<String>`: entries `NAME=VALUE`.
@@ -77,7 +79,13 @@ impl ValueKind {
     pub fn is_list(self) -> bool {
         matches!(
             self,
-            Self::Words { .. } | Self::Protocols | Self::CodeProtocols | Self::Rights | Self::Shares | Self::Variables
+            Self::Words { .. }
+                | Self::Protocols
+                | Self::CodeProtocols
+                | Self::Rights
+                | Self::Folders
+                | Self::Shares
+                | Self::Variables
         )
     }
 
@@ -91,7 +99,7 @@ impl ValueKind {
         match self {
             Self::Text | Self::Paragraph | Self::Switch { .. } => None,
             Self::Count | Self::Days | Self::Rate => Some("0"),
-            Self::Name | Self::Shares | Self::Variables => Some("none"),
+            Self::Name | Self::Folders | Self::Shares | Self::Variables => Some("none"),
             Self::Expiry => Some("never"),
             Self::Words { keyword } => Some(keyword),
             Self::Protocols | Self::Rights => Some("all"),
@@ -110,6 +118,10 @@ impl ValueKind {
             Self::Rights => Some(
                 "Give rules such as `out=list,read`, `in=upload-only` or `/=download-only`, separated by `,` or `;`. Put a folder name \
                 that contains one of these in double quotes.",
+            ),
+            Self::Folders => Some(
+                "Give the path and what the partner does there (send, collect or both), then optionally a title and the accepted names: \
+                `in=send; title=Payment files; names=*.pgp,*.zip`.",
             ),
             Self::Variables => Some("Separate several with `;`."),
             Self::Shares => Some(
@@ -138,6 +150,7 @@ impl ValueKind {
             Self::Protocols | Self::CodeProtocols => json!(protocols(text)?),
             Self::Rights => json!(FolderRightsView::parse_list(text)?),
             Self::Variables => json!(super::variables::parse_list(text)?),
+            Self::Folders => json!(DeclaredFolderView::parse_list(text)?),
             Self::Shares => json!(SharedFolderView::parse_list(text)?),
         })
     }
@@ -146,6 +159,7 @@ impl ValueKind {
     pub fn lines(self, value: &Value) -> Vec<String> {
         let line = match (self, value) {
             (Self::Rights, _) => return entries::<FolderRightsView>(value),
+            (Self::Folders, _) => return entries::<DeclaredFolderView>(value),
             (Self::Variables, _) => return entries::<String>(value),
             (Self::Shares, _) => return entries::<SharedFolderView>(value),
             (_, Value::Null | Value::Bool(false)) => String::new(),

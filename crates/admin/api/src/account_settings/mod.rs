@@ -98,6 +98,7 @@ mod tests {
         for setting in ALL.iter().filter(|setting| setting.kind != ValueKind::Paragraph) {
             let text = match setting.kind {
                 ValueKind::Rights => "%DATE%=none",
+                ValueKind::Folders => "%DATE%=send",
                 ValueKind::Shares => "a=bank/%DATE%=all",
                 ValueKind::Variables => "a=%DATE%",
                 _ => "%DATE%",

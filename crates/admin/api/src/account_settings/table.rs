@@ -166,6 +166,25 @@ account_settings! {
         },
     }
 
+    /// Folders that exist from the first login, each with a direction, a title and the names that it accepts. An account has its own and
+    /// those of its groups.
+    folders: Vec<crate::DeclaredFolderView> {
+        accounts: true, groups: true, in_force: true,
+        load: |settings| settings.folders().map(folders::show_folder).collect(),
+        store: Folders(folders::check_folders),
+        kind: ValueKind::Folders,
+        example: "in=send; title=Payments; names=*.pgp",
+        flag: "--folder PATH=DIRECTION",
+        line: "folders",
+        column: Some("folders"),
+        form: FormField {
+            name: "folders",
+            before: Some("folders_before"),
+            label: "Folders",
+            hint: "One folder on each line: `in=send; title=Payment files; names=*.pgp,*.zip`, `out=collect` or `exchange=both`.",
+        },
+    }
+
     /// Rights on folders and everything below them. Default: all rights everywhere.
     rights: Vec<crate::FolderRightsView> {
         accounts: true, groups: true, in_force: true,

@@ -237,7 +237,15 @@ fn command(
     };
     let role = if is_delegate { Some(AdministratorRole::Delegate) } else { change.role };
     let password = password_hash.map(Password::Hash);
-    Ok(Command::Administrators(PutAdministrator { name, password, role, accounts, must_change_password, now_ms }))
+    Ok(Command::Administrators(PutAdministrator {
+        name,
+        password,
+        role,
+        accounts,
+        groups: Vec::new(),
+        must_change_password,
+        now_ms,
+    }))
 }
 
 fn account_of(text: &str) -> Result<AccountName, ApiError> {

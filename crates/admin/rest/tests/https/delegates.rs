@@ -131,6 +131,7 @@ async fn a_password_change_by_a_delegate_leaves_their_account_list_unchanged() {
         password: None,
         role: Some(AdministratorRole::Delegate),
         accounts: Some(Vec::new()),
+        groups: Vec::new(),
         must_change_password: false,
         now_ms: NOW_MS,
     }));

@@ -187,6 +187,7 @@ async fn the_described_roles_match_the_enforced_ones() {
         password: Some(Password::Hash(String::new())),
         role: Some(AdministratorRole::Delegate),
         accounts: Some(Vec::new()),
+        groups: Vec::new(),
         must_change_password: false,
         now_ms: NOW_MS,
     }));

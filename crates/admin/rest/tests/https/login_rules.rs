@@ -137,6 +137,7 @@ async fn the_factor_is_required_of_directory_users_but_not_with_single_sign_on()
             password: Some(Password::Directory(person)),
             role: None,
             accounts: None,
+            groups: Vec::new(),
             must_change_password: false,
             now_ms: NOW_MS,
         }));

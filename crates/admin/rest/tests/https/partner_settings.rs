@@ -125,6 +125,7 @@ async fn lists_show_the_source_and_the_effective_state() {
             password: password.clone(),
             role: None,
             accounts: None,
+            groups: Vec::new(),
             must_change_password: false,
             now_ms,
         }));

@@ -118,6 +118,11 @@ pub(super) fn texts_of_account(setting: &StoredSetting) -> Vec<(&'static str, Sy
         StoredSetting::Rights(all) => {
             all.iter().map(|rule| ("rights", Syntax::RuleFolder, rule.folder.as_str())).collect()
         }
+        StoredSetting::Folders(all) => {
+            let paths = all.iter().map(|folder| ("folders", Syntax::RuleFolder, folder.path.as_str()));
+            let names = all.iter().flat_map(|folder| &folder.names);
+            paths.chain(names.map(|name| ("folders", Syntax::Pattern, name.as_str()))).collect()
+        }
         StoredSetting::SharedFolders(all) => {
             let paths = all.iter().flat_map(|shared| [&shared.name, &shared.folder]);
             paths.map(|path| ("shared_folders", Syntax::RuleFolder, path.as_str())).collect()

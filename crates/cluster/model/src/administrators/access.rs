@@ -1,7 +1,8 @@
 //! Access for programs and delegates. Programs use API tokens and client certificates, which never have more rights than their owner.
-//! Delegates manage the accounts that are assigned to them.
+//! Delegates manage the accounts that are assigned to them, and the members of their groups.
 
 use std::collections::BTreeSet;
+use std::hash::{Hash, Hasher};
 
 use serde::{Deserialize, Serialize};
 
@@ -9,13 +10,14 @@ use super::Administrators;
 use super::administrator::{AdministratorRole, put_administrator};
 use crate::audit::shortened;
 use crate::ids::Sha256;
-use crate::names::AccountName;
+use crate::named::{self, is_default};
+use crate::names::{AccountName, GroupName};
 use crate::outcome::{Outcome, Rejection};
 use crate::password::Password;
 use crate::state::State;
 use crate::{
     AddAdministratorCertificate, ApiTokenNameTaken, ApiTokenRole, CertificateRegistered, CreateApiToken,
-    LastAdministrator, NoSuchAccount, NoSuchAdministrator, NoSuchAdministratorCertificate, NoSuchApiToken,
+    LastAdministrator, NoSuchAccount, NoSuchAdministrator, NoSuchAdministratorCertificate, NoSuchApiToken, NoSuchGroup,
     TooManyAdministratorCertificates, TooManyApiTokens, TooManyDelegatedAccounts,
 };
 
@@ -77,12 +79,25 @@ impl AdministratorCertificate {
     }
 }
 
-/// The accounts of a delegate.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+/// The accounts and groups of a delegate.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Delegation {
     /// Only existing accounts. A removed account is dropped, so that a new account with the same name is not delegated by accident.
     pub accounts: BTreeSet<AccountName>,
+    /// The delegate may add members to these groups, and change them. Only existing groups. Unlike other added fields, this one is
+    /// written by position if it is set, because a request for approval hashes its author's rights in that encoding.
+    #[serde(default, skip_serializing_if = "is_default", deserialize_with = "named::only::deserialize")]
+    pub groups: BTreeSet<GroupName>,
+}
+
+impl Hash for Delegation {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.accounts.hash(hasher);
+        if !self.groups.is_empty() {
+            self.groups.hash(hasher);
+        }
+    }
 }
 
 impl Administrators {
@@ -157,7 +172,20 @@ impl Administrators {
         }
     }
 
-    /// The accounts of a delegate.
+    pub(crate) fn take_group_from_delegates(&mut self, group: &GroupName) {
+        for (name, _) in self.delegations.clone().iter().filter(|(_, row)| row.groups.contains(group)) {
+            self.delegations.update(name, |row| {
+                row.groups.remove(group);
+            });
+        }
+    }
+
+    /// The groups whose members a delegate administers.
+    pub fn delegated_groups(&self, name: &AccountName) -> BTreeSet<GroupName> {
+        self.delegations.get(name).map(|row| row.groups.clone()).unwrap_or_default()
+    }
+
+    /// The accounts that are assigned to a delegate by name.
     pub fn delegated_accounts(&self, name: &AccountName) -> BTreeSet<AccountName> {
         self.delegations.get(name).map(|row| row.accounts.clone()).unwrap_or_default()
     }
@@ -227,20 +255,23 @@ pub(super) fn add_administrator_certificate(
     Ok(Outcome::Done)
 }
 
-/// Creates or updates a delegate. The delegate loses all accounts that are not listed.
+/// Creates or updates a delegate. The delegate loses all accounts and groups that are not listed.
 pub(super) fn put_delegate(
     state: &mut State,
     name: &AccountName,
     password: Option<&Password>,
     must_change_password: bool,
-    accounts: &[AccountName],
+    (accounts, groups): (&[AccountName], &[GroupName]),
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
-    if accounts.len() > DELEGATED_ACCOUNTS_MAX {
+    if accounts.len() + groups.len() > DELEGATED_ACCOUNTS_MAX {
         return Err(TooManyDelegatedAccounts { limit: DELEGATED_ACCOUNTS_MAX as u64 }.into());
     }
     if let Some(unknown) = accounts.iter().find(|account| !state.partners.accounts().contains(account)) {
         return Err(NoSuchAccount { name: unknown.clone() }.into());
+    }
+    if let Some(unknown) = groups.iter().find(|group| !state.partners.groups().contains(group)) {
+        return Err(NoSuchGroup { name: unknown.clone() }.into());
     }
     let row = state.administrators.get(name);
     if row.is_some_and(|row| state.administrators.is_last_administrator(row)) {
@@ -248,7 +279,7 @@ pub(super) fn put_delegate(
     }
     let role = Some(AdministratorRole::Delegate);
     let outcome = put_administrator(state, name, password, role, must_change_password, now_ms)?;
-    let accounts: BTreeSet<AccountName> = accounts.iter().cloned().collect();
-    state.administrators.delegations.insert(name.clone(), Delegation { accounts });
+    let (accounts, groups) = (accounts.iter().cloned().collect(), groups.iter().cloned().collect());
+    state.administrators.delegations.insert(name.clone(), Delegation { accounts, groups });
     Ok(outcome)
 }

@@ -6,8 +6,8 @@ use super::access::{add_administrator_certificate, create_api_token, put_delegat
 use super::administrator::{put_administrator, remove_administrator, set_administrator_enabled};
 use super::login_changes::{confirm_second_factor, enrol_second_factor, open_login_session, record_failed_logins};
 use crate::{
-    AccountName, AdministratorRole, FactorProof, FailedLogins, LoginSessionId, Outcome, Password, Rejection, Sealed,
-    Sha256, State,
+    AccountName, AdministratorRole, FactorProof, FailedLogins, GroupName, LoginSessionId, Outcome, Password, Rejection,
+    Sealed, Sha256, State,
 };
 
 /// A command that concerns administrators and their credentials.
@@ -21,6 +21,9 @@ pub enum AdministratorCommand {
         /// Makes the administrator a delegate for exactly these accounts. `role` must then be that of a delegate.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         accounts: Option<Vec<AccountName>>,
+        /// With `accounts`: the groups whose members the delegate administers.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        groups: Vec<GroupName>,
         must_change_password: bool,
         now_ms: u64,
     },
@@ -82,9 +85,15 @@ impl AdministratorCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
             Self::PutAdministrator {
-                name, password, accounts: Some(accounts), must_change_password, now_ms, ..
-            } => put_delegate(state, name, password.as_ref(), *must_change_password, accounts, *now_ms),
-            Self::PutAdministrator { name, password, role, accounts: None, must_change_password, now_ms } => {
+                name,
+                password,
+                accounts: Some(accounts),
+                groups,
+                must_change_password,
+                now_ms,
+                ..
+            } => put_delegate(state, name, password.as_ref(), *must_change_password, (accounts, groups), *now_ms),
+            Self::PutAdministrator { name, password, role, accounts: None, must_change_password, now_ms, .. } => {
                 put_administrator(state, name, password.as_ref(), *role, *must_change_password, *now_ms)
             }
             Self::RemoveAdministrator { name } => remove_administrator(state, name),

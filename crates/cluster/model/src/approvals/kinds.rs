@@ -216,11 +216,13 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
             let keeps_role = role_of(name).is_some_and(|old| role.is_none_or(|new| new == old));
             (!(is_own(name) && keeps_role)).then_some(K::Access)
         }
-        C::Administrators(PutAdministrator { name, accounts: Some(accounts), .. }) => {
+        C::Administrators(PutAdministrator { name, accounts: Some(accounts), groups, .. }) => {
             let has = |account| {
                 state.administrators.delegations().get(name).is_some_and(|row| row.accounts.contains(account))
             };
-            let gains_nothing = role_of(name) == Some(AdministratorRole::Delegate) && accounts.iter().all(has);
+            let gains_nothing = role_of(name) == Some(AdministratorRole::Delegate)
+                && accounts.iter().all(has)
+                && groups.iter().all(|group| state.administrators.delegated_groups(name).contains(group));
             (!(is_own(name) && gains_nothing)).then_some(K::Access)
         }
         C::Administrators(EnrolSecondFactor { name, .. } | ConfirmSecondFactor { name, .. }) => {

@@ -56,9 +56,10 @@ pub(super) fn administrators_locked_out(state: &State, command: &Command) -> Vec
             let is_lowered = role.zip(role_of(name)).is_some_and(|(new, old)| !new.includes(old));
             (name, is_lowered || password.is_some())
         }
-        C::Administrators(PutAdministrator { name, password, accounts: Some(accounts), .. }) => {
+        C::Administrators(PutAdministrator { name, password, accounts: Some(accounts), groups, .. }) => {
             let keeps_accounts =
-                state.administrators.delegated_accounts(name).iter().all(|account| accounts.contains(account));
+                state.administrators.delegated_accounts(name).iter().all(|account| accounts.contains(account))
+                    && state.administrators.delegated_groups(name).iter().all(|group| groups.contains(group));
             (name, role_of(name) != Some(AdministratorRole::Delegate) || !keeps_accounts || password.is_some())
         }
         C::Integrations(RemoveIntegration { name, .. }) => {

@@ -148,6 +148,7 @@ pub(super) fn administrator(state: &State, row: &Administrator) -> Row {
     Row::of(row, &["name", "password", "password_record", "sharing", "created_ms", "version"])
         .with_password(&row.password)
         .with("accounts", state.administrators.delegations().get(name).map(|delegation| &delegation.accounts))
+        .with("groups", state.administrators.delegated_groups(name))
         .with("api_tokens", tokens.map(|token| &token.name).collect::<Vec<_>>())
         .with("client_certificates", certificates.map(|(hash, _)| hash.to_string()).collect::<Vec<_>>())
         .with_secret("second_factor", state.administrators.second_factors().get(name).map(|factor| &factor.secret))

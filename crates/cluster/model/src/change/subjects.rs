@@ -107,7 +107,7 @@ impl Lookup<'_> {
             self.state.administrators.delegations().get(name).into_iter().flat_map(|row| row.accounts.iter().cloned());
         let subject =
             Subject::new(format!("administrator {name}"), row.map(|row| rows::administrator(self.state, row)));
-        subject.of(Owners::accounts(accounts))
+        subject.of(Owners { groups: self.state.administrators.delegated_groups(name), ..Owners::accounts(accounts) })
     }
 
     fn route(&self, account: &AccountName, kind: &KindPattern) -> Subject {

@@ -9,6 +9,7 @@ use super::arrivals::{Arrival, arrive_moved};
 use super::budget::{Footprint, check_budget, check_extent, check_growth, check_time};
 use super::file::{FileRecord, Properties, property_bytes};
 use super::folder::{Entry, Folder, FolderMode, Walk};
+use super::implied_folders::check_new_name;
 use super::shared_folder::{OwnedPath, check_unshared};
 use crate::contents::{self, Change};
 use crate::ids::BlobId;
@@ -67,7 +68,8 @@ pub(crate) fn make_folder(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     state.partners.check_open(account)?;
-    if state.entry(account, path.as_str()).is_some() {
+    // Scripts that create a folder which is only implied keep working.
+    if state.stored_entry(account, path.as_str()).is_some() {
         return Err(NameTaken { path: path.clone() }.into());
     }
     check_new_folder(state, account, path)?;
@@ -131,7 +133,7 @@ pub(super) fn let_go_of(state: &mut State, entry: &Entry) {
 
 pub(super) fn move_entry(state: &mut State, command: &MoveEntry) -> Result<Outcome, Rejection> {
     let MoveEntry { account, from, to, replaces, now_ms } = command;
-    let entry = state.entry(account, from.as_str()).cloned();
+    let entry = state.stored_entry(account, from.as_str()).cloned();
     let entry = entry.ok_or_else(|| NoSuchFile { path: from.clone() })?;
     let (old, new) = (state.place(account, from.as_str()), state.place(account, to.as_str()));
     if old == new {
@@ -139,6 +141,7 @@ pub(super) fn move_entry(state: &mut State, command: &MoveEntry) -> Result<Outco
     }
     let replaced = check_new_place(state, account, to, (&old, &new), &entry, *replaces)?;
     check_unshared(state, &old)?;
+    check_new_name(state, account, (from, to), &entry)?;
     check_extent(state, account, to, entry.folder(), Some(&old))?;
     if old.owner != new.owner {
         check_room_of(state, &new, &entry)?;
@@ -179,6 +182,7 @@ pub(super) fn copy_entry(state: &mut State, command: &CopyEntry) -> Result<Outco
     };
     let (old, new) = (state.place(account, from.as_str()), state.place(account, to.as_str()));
     let replaced = check_new_place(state, account, to, (&old, &new), &entry, *replaces)?;
+    check_new_name(state, account, (from, to), &entry)?;
     check_extent(state, account, to, entry.folder(), None)?;
     check_room_of(state, &new, &entry)?;
     entry.folder().map_or(Ok(()), |folder| contents::check_backlog(state, folder))?;
@@ -313,6 +317,10 @@ pub(super) fn change_properties(state: &mut State, command: &ChangeProperties) -
     let changed = changed(former, properties);
     let at = state.place(account, path);
     check_properties(state, &at.owner, former, &changed)?;
+    // A folder that is only implied has no record to change yet.
+    if !path.is_empty() && state.files.entry_at(&at).is_none() {
+        make_folder(state, account, &FilePath::unchecked(path.clone()), *now_ms)?;
+    }
     state.advance_clock(*now_ms);
     let change = |entry: &mut Entry| match entry {
         Entry::File(file) => {

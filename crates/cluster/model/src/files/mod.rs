@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `file`, `folder`, `tree`, `shared_folder` | files, folders and their trees |
+//! | `implied_folders` | folders that the settings name, and the names that they accept |
 //! | `storing`, `entries` | storing, renaming, copying and removing |
 //! | `arrival`, `arrivals` | the one way in for files, and its record |
 //! | `temporary_names`, `numbering` | names during an upload; unused names |
@@ -21,6 +22,7 @@ mod entries;
 mod expiries;
 mod file;
 mod folder;
+mod implied_folders;
 mod lock;
 mod numbering;
 mod quarantine;
@@ -50,6 +52,8 @@ pub(crate) use expiries::{ExpiryKey, FileExpiry, expire_after, expire_files, res
 pub use file::{FileRecord, Properties, TIME_MAX_MS, Usage};
 pub use folder::{Entry, Folder, FolderRecord};
 pub(crate) use folder::{Extent, FolderMode, OwnedBlobWalk, Walk};
+pub use implied_folders::check_name;
+pub(crate) use implied_folders::name_limits;
 pub(crate) use lock::forget_locks;
 pub use lock::{Lock, LockToken, Locks};
 pub use numbering::free_name;

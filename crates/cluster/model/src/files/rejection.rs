@@ -53,4 +53,6 @@ pub enum FileRejection {
     LockOwnerTooLong { limit: u64 },
     #[error("the time is after the year 9999: check its unit")]
     TimeTooLate,
+    #[error("/{path} is not accepted: this folder takes only files named {names}")]
+    NameNotAccepted { path: FilePath, names: String },
 }

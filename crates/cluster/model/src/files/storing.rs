@@ -118,6 +118,10 @@ pub(crate) fn check_file(
     if !met {
         return Err(Rejection::ConditionFailed);
     }
+    // A `fetch` step is not the partner, and nobody could be told of the refusal.
+    if way != WayIn::Fetch {
+        super::check_name(state, account, sent_as)?;
+    }
     let is_final = !legacy::has_folders(state) || !temporary_names(state).contain(path.file_name());
     // The sender has declared the file complete on all other ways.
     let is_placeholder = *length == 0 && way == WayIn::Upload && legacy::has_folders(state);

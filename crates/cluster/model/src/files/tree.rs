@@ -10,6 +10,7 @@ use serde::Deserialize;
 use super::Files;
 use super::file::{FileRecord, Usage};
 use super::folder::{Entry, Extent, Folder, FolderMode, FolderRecord, Walk};
+use super::implied_folders::{implied_entries, implied_entry};
 use super::shared_folder::shared_entries;
 use super::temporary_names::temporary_names;
 use crate::ids::{BlobId, Sha256, TransferId};
@@ -171,11 +172,17 @@ fn is_nothing(top: &Folder) -> bool {
 impl State {
     /// The file at this path.
     pub fn file(&self, account: &AccountName, path: &FilePath) -> Option<&FileRecord> {
-        self.entry(account, path.as_str())?.file()
+        self.stored_entry(account, path.as_str())?.file()
     }
 
     /// The file or folder at this path. The top folder is not an entry.
     pub fn entry(&self, account: &AccountName, path: &str) -> Option<&Entry> {
+        let at = self.place(account, path);
+        self.files.entry_at(&at).or_else(|| implied_entry(self, (account, path), &at))
+    }
+
+    /// Like [`State::entry`], without the folders that exist only because the account's settings name them.
+    pub fn stored_entry(&self, account: &AccountName, path: &str) -> Option<&Entry> {
         self.files.entry_at(&self.place(account, path))
     }
 
@@ -196,9 +203,12 @@ impl State {
         path: &str,
         after: Option<&str>,
     ) -> impl Iterator<Item = (&'a str, &'a Entry)> {
-        let mut shared = if path.is_empty() { shared_entries(self, account) } else { Vec::new() };
-        shared.retain(|(name, _)| after.is_none_or(|after| *name > after));
-        let mut shared = shared.into_iter().peekable();
+        let mut others = if path.is_empty() { shared_entries(self, account) } else { Vec::new() };
+        others.extend(implied_entries(self, account, path));
+        others.retain(|(name, _)| after.is_none_or(|after| *name > after));
+        others.sort_by_key(|(name, _)| *name);
+        others.dedup_by_key(|(name, _)| *name);
+        let mut others = others.into_iter().peekable();
         let own = self.folder(account, path).into_iter().flat_map(move |folder| folder.entries(after));
         // A file with a temporary name is only scanned once it has been renamed, and its sender must be able to find it.
         let is_hidden =
@@ -207,7 +217,7 @@ impl State {
             own.filter(move |(name, entry)| !entry.file().is_some_and(|file| is_hidden(name, file))).peekable();
         std::iter::from_fn(move || {
             let mut is_next = |name: &str| own.peek().is_none_or(|(own, _)| name < *own);
-            if shared.peek().is_some_and(|(name, _)| is_next(name)) { shared.next() } else { own.next() }
+            if others.peek().is_some_and(|(name, _)| is_next(name)) { others.next() } else { own.next() }
         })
     }
 }

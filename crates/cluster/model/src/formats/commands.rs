@@ -46,6 +46,9 @@ impl Command {
             })) => Some(Feature::Guards),
             Self::Files(crate::RemoveArchivedFiles { .. }) => Some(Feature::Archive),
             Self::Queue(crate::ResubmitTransfer { archived, .. }) if !archived.is_empty() => Some(Feature::Archive),
+            Self::Administrators(crate::PutAdministrator { groups, .. }) if !groups.is_empty() => {
+                Some(Feature::BusinessUnits)
+            }
             Self::SetClockBack { .. } => Some(Feature::ClockCorrection),
             Self::Runs(ChangeRun(ChangeRun { change: RunChange::SetValues(_) | RunChange::SkipSteps, .. })) => {
                 Some(Feature::FileValues)

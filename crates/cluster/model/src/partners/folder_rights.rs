@@ -6,6 +6,7 @@ use icu_normalizer::ComposingNormalizerBorrowed;
 use serde::{Deserialize, Serialize};
 
 use super::account_settings::AccountSettings;
+use super::declared_folders::DeclaredFolder;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -45,29 +46,43 @@ impl Right {
     }
 }
 
+/// The rights on a folder, from a rule or from the direction of a declared folder.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FolderRule<'a> {
+    pub folder: &'a str,
+    pub rights: &'a [Right],
+}
+
 impl<'a> AccountSettings<'a> {
+    /// The rules of the setting `rights`, then one for each declared folder that has none.
+    pub fn rules(self) -> impl Iterator<Item = FolderRule<'a>> {
+        let given = self.rights();
+        let has_no_rule = move |rule: &FolderRule<'_>| given.iter().all(|row| composed(&row.folder) != rule.folder);
+        let declared = self.folders().map(DeclaredFolder::rule).filter(has_no_rule);
+        given.iter().map(|row| FolderRule { folder: &row.folder, rights: &row.rights }).chain(declared)
+    }
+
     /// Whether the partner has the right on the entry. The nearest folder with rights decides; if there is none, everything is allowed.
     pub fn allows(self, right: Right, path: &str) -> bool {
-        if self.rights().is_empty() {
+        if self.rules().next().is_none() {
             return true;
         }
         let path = composed(path);
-        let holders = || self.rights().iter().filter(|row| is_within(&path, &composed(&row.folder)));
-        let depth = |row: &FolderRights| row.folder.split_terminator('/').count();
-        let nearest = holders().map(depth).max();
-        // Two rules may name the same folder in different Unicode normalization forms.
-        holders().filter(|row| Some(depth(row)) == nearest).all(|row| row.rights.contains(&right))
+        let holders = self.rules().filter(|rule| is_within(&path, &composed(rule.folder)));
+        // Two rules may name the same folder in different Unicode normalization forms. A refusal then wins.
+        let rank = |rule: FolderRule<'_>| (rule.folder.split_terminator('/').count(), !rule.rights.contains(&right));
+        holders.map(rank).max().is_none_or(|(_, refuses)| !refuses)
     }
 
     /// Whether the partner has the right on the entry and on everything that could be below it.
     pub fn allows_within(self, right: Right, path: &str) -> bool {
-        self.allows(right, path) && self.rules_within(path).all(|row| row.rights.contains(&right))
+        self.allows(right, path) && self.rules_within(path).all(|rule| rule.rights.contains(&right))
     }
 
     /// The rules for the entry itself and for folders below it.
-    pub fn rules_within(self, path: &str) -> impl Iterator<Item = &'a FolderRights> {
+    pub fn rules_within(self, path: &str) -> impl Iterator<Item = FolderRule<'a>> {
         let path = composed(path);
-        self.rights().iter().filter(move |row| is_within(&composed(&row.folder), &path))
+        self.rules().filter(move |rule| is_within(&composed(rule.folder), &path))
     }
 }
 
@@ -76,13 +91,13 @@ pub(crate) fn in_words(rights: &[Right]) -> String {
     if names.is_empty() { "nothing".to_owned() } else { names.join(" ") }
 }
 
-/// Rules apply to all canonically equivalent Unicode spellings. `apply` never reads rules, so a new Unicode version cannot make nodes
-/// diverge.
+/// Rules apply to all canonically equivalent Unicode spellings. `apply` must not depend on this, or a new Unicode version could make
+/// nodes diverge.
 fn composed(path: &str) -> Cow<'_, str> {
     if path.is_ascii() { Cow::Borrowed(path) } else { ComposingNormalizerBorrowed::new_nfc().normalize(path) }
 }
 
-fn is_within(path: &str, folder: &str) -> bool {
+pub(super) fn is_within(path: &str, folder: &str) -> bool {
     folder.is_empty() || path.strip_prefix(folder).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 

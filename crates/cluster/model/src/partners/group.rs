@@ -111,7 +111,7 @@ fn check_shared_folder(state: &State, shared: &SharedFolder) -> Result<(), Rejec
     if !state.partners.accounts.contains(owner) {
         return Err(NoSuchAccount { name: owner.clone() }.into());
     }
-    match state.entry(owner, folder.as_str()) {
+    match state.stored_entry(owner, folder.as_str()) {
         // The folder is itself shared with the owner by another account.
         _ if state.owner_of(owner, folder.as_str()) != *owner => {
             Err(NoSuchFolder { folder: folder.to_string() }.into())
@@ -149,6 +149,7 @@ pub(super) fn remove_partner_group(
         }
     }
     state.partners.groups.remove(name);
+    state.administrators.take_group_from_delegates(name);
     state.expectations.remove_expectations_of(crate::ExpectationOwner::Group(name.clone()));
     Ok(Outcome::Done)
 }

@@ -6,6 +6,7 @@
 //! | `account`, `account_changes` | accounts; adding, changing and removing them |
 //! | `account_import` | many new accounts in one step |
 //! | `account_settings`, `folder_rights` | settings, and how an account inherits them |
+//! | `declared_folders` | folders with a title, a direction and accepted names |
 //! | `group` | groups |
 //! | `receivers`, `vacancies` | the account that has a name or a variable; the names and variables that accounts have given up |
 //! | `session` | logins with a browser |
@@ -18,6 +19,7 @@ mod account_changes;
 mod account_import;
 mod account_settings;
 mod command;
+mod declared_folders;
 mod directory_refusals;
 mod folder_rights;
 mod group;
@@ -38,9 +40,10 @@ pub(crate) use account_import::import_accounts;
 pub use account_import::with_accounts;
 pub use account_settings::{AccountSettings, StoredSetting, asks_for_code, scanner_of};
 pub use command::{NewAccount, OpenPartnerSession, PartnerCommand, PutAccount, PutPartnerGroup};
+pub use declared_folders::{DeclaredFolder, FolderDirection, PartnerFolder, folders_of};
 pub use directory_refusals::DirectoryRefusals;
 pub(crate) use folder_rights::in_words;
-pub use folder_rights::{FolderRights, Right};
+pub use folder_rights::{FolderRights, FolderRule, Right};
 pub use group::PartnerGroup;
 pub use receivers::{ReceiverError, ReceiverKey};
 pub use rejection::PartnerRejection;

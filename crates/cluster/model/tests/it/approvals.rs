@@ -104,6 +104,7 @@ fn password(who: &str, hash: &str) -> Command {
         password,
         role: None,
         accounts: None,
+        groups: Vec::new(),
         must_change_password: false,
         now_ms: CREATED_MS,
     })
@@ -116,6 +117,7 @@ fn role(who: &str, role: AdministratorRole) -> Command {
         password: None,
         role,
         accounts: None,
+        groups: Vec::new(),
         must_change_password: false,
         now_ms: CREATED_MS,
     })

@@ -55,6 +55,7 @@ fn secrets_are_not_recorded() {
         password: Some(Password::Hash("$argon2id$".to_owned())),
         role: Some(AdministratorRole::Operator),
         accounts: None,
+        groups: Vec::new(),
         must_change_password: false,
         now_ms: CREATED_MS,
     });

@@ -242,6 +242,7 @@ pub(crate) fn administrator(text: &str, role: AdministratorRole) -> Command {
         password: Some(Password::Hash("$argon2id$".to_owned())),
         role: Some(role),
         accounts: None,
+        groups: Vec::new(),
         must_change_password: false,
         now_ms: CREATED_MS,
     })

@@ -58,6 +58,7 @@ fn the_last_administrator_cannot_be_disabled() {
         password: None,
         role: Some(AdministratorRole::Auditor),
         accounts: None,
+        groups: Vec::new(),
         must_change_password: false,
         now_ms: CREATED_MS,
     });

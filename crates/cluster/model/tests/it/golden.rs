@@ -53,6 +53,7 @@ fn samples_of_administration() -> Vec<Command> {
             password: Some(Password::Hash("$argon2id$".to_owned())),
             role: Some(AdministratorRole::Administrator),
             accounts: None,
+            groups: Vec::new(),
             must_change_password: true,
             now_ms: CREATED_MS,
         }),

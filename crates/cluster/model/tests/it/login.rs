@@ -51,6 +51,7 @@ fn changing_or_removing_an_administrator_ends_all_their_sessions() {
             password: Some(Password::Hash(password.to_owned())),
             role,
             accounts: None,
+            groups: Vec::new(),
             must_change_password: false,
             now_ms: CREATED_MS,
         })

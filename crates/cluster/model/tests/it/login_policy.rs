@@ -46,6 +46,7 @@ fn put_ada(state: &mut State, password: Option<Password>, now_ms: u64) -> Admini
         password,
         role: None,
         accounts: None,
+        groups: Vec::new(),
         must_change_password: false,
         now_ms,
     });

@@ -48,6 +48,7 @@ fn the_named_twins_of_the_previous_release_are_read() {
         password: Some(Password::Hash("$directory$corp$1".to_owned())),
         role: Some(AdministratorRole::Delegate),
         accounts: Some(vec![name("a")]),
+        groups: Vec::new(),
         must_change_password: false,
         now_ms: 1,
     });

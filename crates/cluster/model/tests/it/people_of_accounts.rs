@@ -16,6 +16,7 @@ pub(crate) fn delegate(who: &str, accounts: &[&str]) -> Command {
         password: Some(Password::Hash("$argon2id$".to_owned())),
         role: Some(AdministratorRole::Delegate),
         accounts: Some(accounts.iter().map(|account| name(account)).collect()),
+        groups: Vec::new(),
         must_change_password: false,
         now_ms: CREATED_MS,
     })

@@ -1,6 +1,8 @@
-//! Rules that depend on the files themselves: scanner holds, name conflicts, and the quota of a folder's owner.
+//! Rules that depend on the files themselves: scanner holds, name conflicts, declared folders, and the quota of a folder's owner.
 
-use flotilla_model::{AccountName, Entry, FilePath, FileRecord, NameTaken, Protocol, Rejection, State, routes};
+use flotilla_model::{
+    AccountName, Entry, FilePath, FileRecord, NameTaken, Protocol, Rejection, Replaces, Right, State, files, routes,
+};
 
 use super::operation::Operation;
 use crate::codes;
@@ -11,6 +13,7 @@ use crate::problem::Problem;
 const SCANNED_ENTRIES_MAX: usize = 10_000;
 
 pub(super) fn check(state: &State, account: &AccountName, operation: &Operation) -> Result<(), Problem> {
+    check_stays(state, account, operation)?;
     let entry = state.entry(account, operation.path());
     match operation {
         Operation::Read(path) => match entry.and_then(Entry::file) {
@@ -21,7 +24,7 @@ pub(super) fn check(state: &State, account: &AccountName, operation: &Operation)
         Operation::Write { path, length } | Operation::SendPiece { path, length } => {
             Ok(state.check_target(account, path, *length).map(drop)?)
         }
-        Operation::MakeFolder(path) if entry.is_some() => {
+        Operation::MakeFolder(path) if entry.is_some() && !can_be_stored(state, account, path.as_str()) => {
             Err(Rejection::Files(NameTaken { path: path.clone() }).into())
         }
         Operation::Move { from, to, .. } | Operation::Copy { from, to, is_shallow: false, .. } => {
@@ -43,8 +46,41 @@ pub(super) fn check(state: &State, account: &AccountName, operation: &Operation)
     }
 }
 
-/// Refuses an upload before its first byte, if the account refuses files that no route takes. The log checks again when the file is
-/// complete, and also at a rename.
+fn is_implied(state: &State, account: &AccountName, path: &str) -> bool {
+    state.stored_entry(account, path).is_none() && state.entry(account, path).is_some()
+}
+
+/// A partner who may write to an implied folder can also create it, as its scripts may always have done.
+fn can_be_stored(state: &State, account: &AccountName, path: &str) -> bool {
+    is_implied(state, account, path) && state.allows(account, Right::Write, path)
+}
+
+/// Refuses to take away a folder that the settings would bring back: a declared one, its parents, and one that is only implied.
+fn check_stays(state: &State, account: &AccountName, operation: &Operation) -> Result<(), Problem> {
+    let (source, target) = match operation {
+        Operation::Remove(path) => (Some(path), None),
+        Operation::Move { from, to, replaces } => (Some(from), (*replaces == Replaces::FileOrFolder).then_some(to)),
+        Operation::Copy { to, replaces: Replaces::FileOrFolder, .. } => (None, Some(to)),
+        _ => return Ok(()),
+    };
+    let is_declared = |path: &&FilePath| {
+        let (mut folders, path) = (state.settings_of(account).folders(), path.as_str());
+        folders.any(|folder| folder.path.as_str() == path || folder.path.folders().any(|above| above == path))
+            && state.folder_exists(account, path)
+    };
+    let implied = source.filter(|path| is_implied(state, account, path.as_str()));
+    match source.into_iter().chain(target).find(is_declared).or(implied) {
+        Some(path) => {
+            let detail =
+                format!("the folder /{path} is set up for this account: it cannot be moved, replaced or removed");
+            Err(Problem::new(&codes::NO_RIGHT, detail))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Refuses an upload before its first byte, if its folder does not accept the name, or the account refuses files that no route takes.
+/// The log checks again when the file is complete, and also at a rename.
 ///
 /// AS2 gets only that check: its path may have got a number, and a message is read to its end anyway.
 pub(super) fn check_routable(
@@ -54,6 +90,7 @@ pub(super) fn check_routable(
 ) -> Result<(), Problem> {
     match operation {
         Operation::Write { path, length } if protocol != Protocol::As2 => {
+            files::check_name(state, account, path)?;
             Ok(routes::check_routable(state, account, path, *length)?)
         }
         _ => Ok(()),

@@ -123,7 +123,7 @@ impl Rights<'_> {
     /// Whether the account has the right at the path or anywhere below it.
     fn has_anywhere(self, right: Right, path: &str) -> bool {
         let settings = self.state.settings_of(self.account);
-        self.has(right, path) || settings.rules_within(path).any(|rule| self.has(right, &rule.folder))
+        self.has(right, path) || settings.rules_within(path).any(|rule| self.has(right, rule.folder))
     }
 
     fn has_rules_within(self, path: &FilePath) -> bool {

@@ -72,7 +72,12 @@ impl Permit {
                 Problem::new(&codes::PRECONDITION_FAILED, format!("the name /{target} already exists"))
             }
             // The rename was the last step of an upload, so it is recorded like a refused one.
-            CommitError::Rejected { rejection: rejection @ Rejection::Routes(NotRouted { .. }), .. } => {
+            CommitError::Rejected {
+                rejection:
+                    rejection @ (Rejection::Routes(NotRouted { .. })
+                    | Rejection::Files(flotilla_model::NameNotAccepted { .. })),
+                ..
+            } => {
                 let caller = self.caller();
                 caller.partners.activity.upload_failed(
                     caller.client,

@@ -11,7 +11,7 @@ const ERRORS_SHOWN: usize = 1000;
 pub(super) const ERRORS_MAX: usize = 5000;
 
 /// The checks are those of single requests, but a file needs other remedies, and its author does not know the types of Rust.
-const REMEDIES: [(&str, &str); 10] = [
+const REMEDIES: [(&str, &str); 11] = [
     ("add it under integrations first", "add it to the file, or create it in the cluster first"),
     ("send null in REST or leave the field blank", "delete the key"),
     ("a new account needs a password", "a new account needs password, password_hash or is_keys_only = true"),
@@ -21,6 +21,7 @@ const REMEDIES: [(&str, &str); 10] = [
     ("expected a sequence", "expected a list in square brackets"),
     ("expected a boolean", "expected true or false"),
     ("expected struct FolderRightsView", "expected a rule such as \"in=upload-only\""),
+    ("expected struct DeclaredFolderView", "expected a folder such as \"in=send; names=*.pgp\""),
     ("expected struct SharedFolderView", "expected a share such as \"prices=bank/out=download-only\""),
 ];
 

@@ -52,6 +52,7 @@ fn from_shorthand(key: &str, value: &Value) -> Option<Result<Value, KeyError>> {
             return Some(number.map(Value::from).map_err(KeyError::from));
         }
         ("rights", Value::Array(_)) => ValueKind::Rights,
+        ("folders", Value::Array(_)) => ValueKind::Folders,
         ("shared_folders", Value::Array(_)) => ValueKind::Shares,
         _ => return None,
     };

@@ -151,6 +151,12 @@ impl Fields {
                         self.entries(&name, texts(&share["rights"]).map(entry));
                     }
                 }
+                "folders" => {
+                    for folder in serde_json::from_value::<Vec<crate::DeclaredFolder>>(value).unwrap_or_default() {
+                        let entry = |right: &crate::Right| short_digest(format!("{}={}", folder.path, right.name()));
+                        self.entries(&name, folder.direction.rights().iter().map(entry));
+                    }
+                }
                 _ => self.hidden(&name, value),
             }
         }

@@ -183,6 +183,7 @@ impl From<OldCommand> for Command {
                     password,
                     role,
                     accounts: None,
+                    groups: Vec::new(),
                     must_change_password,
                     now_ms,
                 })

@@ -39,7 +39,8 @@ impl From<NamedTwin> for Command {
             }
             NamedTwin::PutDelegate { name, password, must_change_password, accounts, now_ms } => {
                 let (role, accounts) = (Some(AdministratorRole::Delegate), Some(accounts));
-                PutAdministrator { name, password, role, accounts, must_change_password, now_ms }.into()
+                PutAdministrator { name, password, role, accounts, groups: Vec::new(), must_change_password, now_ms }
+                    .into()
             }
         }
     }

@@ -61,7 +61,7 @@ impl<'a> AccountSettings<'a> {
     }
 
     /// The account's groups, in order of precedence.
-    fn rows(self) -> impl Iterator<Item = &'a PartnerGroup> {
+    pub(super) fn rows(self) -> impl Iterator<Item = &'a PartnerGroup> {
         self.groups.into_iter().flat_map(move |table| self.groups().iter().filter_map(|name| table.get(name)))
     }
 

@@ -8,6 +8,7 @@ use crate::files::SharedFolder;
 use crate::formats::Feature;
 use crate::named::is_default;
 use crate::names::{GroupName, IntegrationName};
+use crate::partners::declared_folders::DeclaredFolder;
 use crate::partners::folder_rights::FolderRights;
 use crate::routes::UnroutedFiles;
 use crate::transfers::Protocol;
@@ -96,6 +97,8 @@ account_settings! {
     UnroutedFiles(Option<UnroutedFiles>): find_inherited unrouted_files, Arrivals;
     /// Received and sent files stay in the archive for this many days.
     ArchiveDays(Option<u32>): find_inherited archive_days, Archive;
+    /// The folders that this account or group declares. [`AccountSettings::folders`] adds those of an account's groups.
+    Folders(Vec<DeclaredFolder>): find_own own_folders, Folders;
 }
 
 impl StoredSetting {

@@ -2,6 +2,7 @@
 
 use crate::files::SharedFolder;
 use crate::names::{GroupName, IntegrationName};
+use crate::partners::declared_folders::DeclaredFolder;
 use crate::partners::folder_rights::FolderRights;
 use crate::routes::UnroutedFiles;
 use crate::transfers::Protocol;
@@ -121,5 +122,11 @@ impl ListItem for FolderRights {
 impl ListItem for SharedFolder {
     fn text_bytes(&self) -> usize {
         self.name.as_str().len() + self.folder.as_str().len() + self.owner.as_str().len() + self.rights.len()
+    }
+}
+
+impl ListItem for DeclaredFolder {
+    fn text_bytes(&self) -> usize {
+        self.path.as_str().len() + self.title.len() + self.names.iter().map(|name| name.len() + 1).sum::<usize>()
     }
 }

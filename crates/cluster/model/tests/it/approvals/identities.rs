@@ -141,6 +141,7 @@ fn a_new_name_does_not_make_a_new_person() {
                     password,
                     role,
                     accounts: None,
+                    groups: Vec::new(),
                     must_change_password: false,
                     now_ms,
                 }))

@@ -183,6 +183,7 @@ fn nothing_that_an_administrator_can_do_prevents_their_lock_out() {
             password: Some(Password::Hash("own".to_owned())),
             role: None,
             accounts: None,
+            groups: Vec::new(),
             must_change_password: true,
             now_ms: CREATED_MS,
         });

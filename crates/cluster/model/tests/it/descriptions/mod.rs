@@ -85,6 +85,7 @@ fn settings(except: &str) -> Vec<Value> {
         json!({"variables": ["region=north"]}),
         json!({"unrouted_files": "fail"}),
         json!({"archive_days": 91}),
+        json!({"folders": [{"path": "in", "direction": "send", "title": "Payments", "names": ["*.pgp"]}]}),
     ];
     for variant in variants_of::<StoredSetting>() {
         assert!(all.iter().any(|setting| setting.get(&variant).is_some()), "the setting {variant} has no sample");
@@ -133,6 +134,7 @@ fn partners_and_administrators(state: &State) {
                 password,
                 role,
                 accounts: None,
+                groups: Vec::new(),
                 must_change_password,
                 now_ms: CREATED_MS,
             })
@@ -145,6 +147,7 @@ fn partners_and_administrators(state: &State) {
                 password,
                 role: Some(AdministratorRole::Delegate),
                 accounts: Some(accounts),
+                groups: Vec::new(),
                 must_change_password,
                 now_ms: CREATED_MS,
             })
