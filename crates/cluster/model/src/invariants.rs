@@ -157,13 +157,15 @@ fn check_access(state: &State) -> Result<(), Violation> {
         })?;
     }
     let mut of_partners = state.partners.ssh_keys().iter().map(|((owner, _), _)| owner);
-    ensure(of_partners.all(|owner| state.partners.accounts().contains(owner)), || {
-        "an SSH key has no account".to_owned()
-    })?;
+    ensure(of_partners.all(|owner| state.login(owner).is_some()), || "an SSH key has no account".to_owned())?;
     let mut with_factor = state.partners.second_factors().iter().map(|(owner, _)| owner);
-    ensure(with_factor.all(|owner| state.partners.accounts().contains(owner)), || {
-        "a second factor has no account".to_owned()
-    })?;
+    ensure(with_factor.all(|owner| state.login(owner).is_some()), || "a second factor has no account".to_owned())?;
+    for row in state.partners.further_logins().values() {
+        let is_listed = state.logins_of(row.owner()).any(|login| login.row == row);
+        ensure(is_listed && state.partners.account_named(&row.name).is_none(), || {
+            format!("the login {} has no account, or the name of one", row.name)
+        })?;
+    }
     let mut grouped = state.partners.accounts().values().flat_map(|row| state.settings_of(&row.name).groups());
     ensure(grouped.all(|group| state.partners.groups().contains(group)), || {
         "an account is in a group that does not exist".to_owned()
@@ -210,7 +212,7 @@ fn check_uploads(state: &State) -> Result<(), Violation> {
     })?;
     ensure(state.partners.sessions().are_indexed(), || "partners' sessions are not indexed".to_owned())?;
     for (id, session) in state.partners.sessions().iter() {
-        let is_enabled = state.partners.accounts().get(&session.account).is_some_and(|account| account.enabled);
+        let is_enabled = state.login(&session.account).is_some_and(crate::Login::is_enabled);
         ensure(is_enabled, || format!("session {id} belongs to an account that may not log in"))?;
     }
     Ok(())

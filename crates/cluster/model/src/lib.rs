@@ -203,6 +203,7 @@ pub use partners::{
     PartnerSession, PartnerSessions, Partners, PutAccount, PutPartnerGroup, ReceiverError, ReceiverKey, Right,
     SshAccessChange, SshKey, StoredSetting,
 };
+pub use partners::{Login, LoginKind, LoginMeans, LoginOf, LoginUse};
 pub use password::{DirectoryPerson, Password};
 #[cfg(feature = "planted-bugs")]
 pub use planted::PlantedBug;

@@ -82,6 +82,10 @@ numbered! {
         NoSuchPartnerIntegration = 130,
         AccountNamed = 152,
         GroupNamed = 153,
+        LoginNameTaken = 160,
+        NoSuchLogin = 161,
+        TooManyLogins = 162,
+        NotOfLogin = 163,
     }
     Administrators(AdministratorRejection) {
         NoSuchAdministrator = 16,

@@ -184,6 +184,7 @@ fn command(
         name,
         password: password_hash.map(Password::Hash),
         is_same_password: false,
+        login: None,
         enabled: change.is_enabled,
         quota_bytes: change.quota_bytes,
         quota_files: change.quota_files,

@@ -16,6 +16,7 @@ fn account_with_contact(value: &str) -> (State, AccountName) {
         name: name.clone(),
         password: Some(Password::Hash("x".to_owned())),
         is_same_password: false,
+        login: None,
         enabled: None,
         quota_bytes: None,
         quota_files: None,

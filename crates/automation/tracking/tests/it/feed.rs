@@ -136,6 +136,7 @@ impl TestFeed {
                 fetched: Some(blob),
                 failure: None,
                 at_ms: NOW_MS,
+                login: Default::default(),
             };
             self.state.apply(&Command::Tracking(RecordActivity { rows: vec![row.clone()], now_ms: NOW_MS })).unwrap();
             self.push(FeedFact::Activity {
@@ -158,6 +159,7 @@ impl TestFeed {
             fetched: None,
             failure: Some(Activity::failure_of(attempts, "wrong")),
             at_ms: NOW_MS,
+            login: Default::default(),
         };
         self.state.apply(&Command::Tracking(RecordActivity { rows: vec![row.clone()], now_ms: NOW_MS })).unwrap();
         self.push(FeedFact::Activity { number: *self.state.tracking.activity().last().unwrap().0, row: row.into() });

@@ -100,6 +100,7 @@ impl Cluster {
             account_created_ms: None,
             client_modified_ms: None,
             file,
+            login: None,
         })))?;
         Ok((path, blob))
     }

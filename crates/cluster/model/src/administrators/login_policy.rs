@@ -144,7 +144,7 @@ fn password_policy(state: &State, age: &str, since: &str) -> PasswordPolicy {
 /// `None` if the password does not expire, or if the account logs in without a password of this cluster.
 pub fn account_password_expiry(state: &State, row: &Account) -> Option<PasswordExpiry> {
     let expiry = partner_password_policy(state).expiry(&row.password, &row.password_record);
-    expiry.filter(|_| !state.settings_of(&row.name).is_keys_only())
+    expiry.filter(|_| state.login(&row.name).is_none_or(|login| !login.is_keys_only()))
 }
 
 /// `None` if the password does not expire, or if a directory or a provider manages it.

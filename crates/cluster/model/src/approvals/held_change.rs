@@ -18,9 +18,9 @@ use crate::outcome::Rejection;
 use crate::partners::{SshAccessChange, SshKey, StoredSetting};
 use crate::state::State;
 use crate::{
-    AddAdministratorCertificate, ChangeSshAccess, ImportAccounts, PutAccount, PutAdministrator, PutKindRoute,
-    RecordOperation, RemoveAccount, RemoveAdministrator, RemoveSecondFactor, SetAdministratorEnabled, SettleItems,
-    StageBatch,
+    AddAdministratorCertificate, ChangeSshAccess, ImportAccounts, LoginOf, PutAccount, PutAdministrator, PutKindRoute,
+    RecordOperation, RemoveAccount, RemoveAdministrator, RemoveLogin, RemoveSecondFactor, SetAdministratorEnabled,
+    SettleItems, StageBatch,
 };
 
 /// The values that must be unchanged at the approval.
@@ -97,9 +97,16 @@ pub(super) fn guarded_target(state: &State, by: Author<'_>, commands: Vec<Comman
 
 fn facts_for(state: &State, command: &Command) -> Facts {
     use Command as C;
-    let of_account = |name: &AccountName| state.partners.accounts().get(name).map(|row| row.incarnation());
+    let of_account = |name: &AccountName| state.partners.login_row(name).map(|row| row.incarnation());
     let of_administrator = |name: &AccountName| state.administrators.get(name).map(|row| row.created_ms);
     Facts::Complete(match command {
+        C::Partners(
+            PutAccount(PutAccount { name, login: Some(LoginOf { account, .. }), .. }) | RemoveLogin { account, name },
+        ) => {
+            let row = state.partners.further_logins().get(name);
+            let kind = row.and_then(|row| row.login.as_ref()).map(|of| of.kind.name());
+            hash_of(&(of_account(account), kind, row.map(|row| (row.incarnation(), row.enabled, &row.settings))))
+        }
         C::Partners(PutAccount(PutAccount { name, .. }) | RemoveAccount { name }) => {
             hash_of(&state.partners.accounts().get(name).map(|row| {
                 // A directory sets the groups of its users when they log in.

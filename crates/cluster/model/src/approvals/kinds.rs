@@ -238,6 +238,7 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
         C::Partners(
             PutAccount(_)
             | RemoveAccount { .. }
+            | crate::RemoveLogin { .. }
             | ImportAccounts { .. }
             | PutPartnerGroup(_)
             | RemovePartnerGroup { .. }

@@ -9,11 +9,11 @@ use crate::administrators::{Administrator, AdministratorRole};
 use crate::command::Command;
 use crate::formats::Feature;
 use crate::names::AccountName;
-use crate::partners::SshAccessChange;
+use crate::partners::{SshAccessChange, StoredSetting};
 use crate::state::State;
 use crate::{
     ChangeSshAccess, PutAccount, PutAdministrator, RemoveAccount, RemoveAdministrator, RemoveAdministratorCertificate,
-    RemoveIntegration, RevokeApiToken, SetAdministratorEnabled,
+    RemoveIntegration, RemoveLogin, RevokeApiToken, SetAdministratorEnabled,
 };
 
 pub(crate) fn disabling(account: &AccountName) -> Command {
@@ -28,18 +28,24 @@ pub(super) fn is_lock_out(state: &State, command: &Command) -> bool {
 pub(super) fn partner_lock_out(state: &State, command: &Command) -> Option<Command> {
     match command {
         Command::Partners(PutAccount(put)) => {
-            let is_disabled = state.partners.accounts().get(&put.name)?.enabled && put.enabled == Some(false);
-            (is_disabled || put.password.is_some()).then(|| {
+            let row = state.partners.login_row(&put.name).filter(|row| row.login.is_some() == put.login.is_some())?;
+            let is_disabled = row.enabled && put.enabled == Some(false);
+            let closing = StoredSetting::LoginsOnly(true);
+            let is_closed = put.settings.contains(&closing) && !row.settings.contains(&closing);
+            (is_disabled || is_closed || put.password.is_some()).then(|| {
                 Command::Partners(PutAccount(PutAccount {
                     enabled: is_disabled.then_some(false),
                     password: put.password.clone(),
-                    ..PutAccount::new(put.name.clone(), put.now_ms)
+                    settings: Vec::from_iter(is_closed.then_some(closing)),
+                    ..row.change(put.now_ms)
                 }))
             })
         }
-        Command::Partners(RemoveAccount { .. } | ChangeSshAccess { change: SshAccessChange::RemoveKey { .. }, .. }) => {
-            Some(command.clone())
-        }
+        Command::Partners(
+            RemoveAccount { .. }
+            | RemoveLogin { .. }
+            | ChangeSshAccess { change: SshAccessChange::RemoveKey { .. }, .. },
+        ) => Some(command.clone()),
         _ => None,
     }
 }

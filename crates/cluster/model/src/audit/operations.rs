@@ -56,6 +56,13 @@ pub(crate) fn action_of(command: &Command) -> Option<AuditAction> {
         C::Parameters(SetParameters { changes: ParameterChanges::Import(changes), .. }) => {
             audit_action("parameter.import", format!("{} parameters", changes.len()))
         }
+        C::Partners(PutAccount(PutAccount { name, password, login: Some(of), .. })) => audit_action(
+            if password.is_some() { "login.put-with-password" } else { "login.put" },
+            format!("{name} of {}", of.account),
+        ),
+        C::Partners(crate::RemoveLogin { account, name }) => {
+            audit_action("login.remove", format!("{name} of {account}"))
+        }
         C::Partners(PutAccount(put)) if put.password.is_some() => audit_action("account.put-with-password", &put.name),
         C::Partners(PutAccount(put)) => audit_action("account.put", &put.name),
         C::Partners(PutPartnerGroup(PutPartnerGroup { name, .. })) => audit_action("group.put", name),

@@ -24,6 +24,10 @@ impl Owners {
         Self::accounts([name.clone()])
     }
 
+    pub(super) fn of_login(state: &State, login: &AccountName) -> Self {
+        Self::account(state.partners.account_of(login))
+    }
+
     pub(super) fn accounts(names: impl IntoIterator<Item = AccountName>) -> Self {
         Self { accounts: names.into_iter().collect(), ..Self::default() }
     }

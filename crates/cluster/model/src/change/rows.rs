@@ -75,6 +75,11 @@ impl Row {
         self.with("password", password.hash().map(secret)).with("directory", password.directory_person())
     }
 
+    fn with_credentials(self, state: &State, login: &AccountName) -> Self {
+        self.with("ssh_keys", state.partners.ssh_keys_of(login).map(|key| &key.fingerprint).collect::<Vec<_>>())
+            .with_secret("second_factor", state.partners.second_factors().get(login).map(|factor| &factor.secret))
+    }
+
     fn with_settings(self, state: &State, settings: &[StoredSetting]) -> Self {
         settings.iter().fold(self, |row, setting| match setting {
             StoredSetting::Variables(entries) => {
@@ -109,8 +114,15 @@ fn arguments(all: &[String]) -> Value {
 }
 
 pub(super) fn account(state: &State, row: &Account) -> Row {
-    let except = ["name", "password", "password_record", "settings", "created_ms", "first_created_ms", "version"];
+    let except =
+        ["name", "password", "password_record", "settings", "created_ms", "first_created_ms", "version", "login"];
     Row::of(row, &except).with_password(&row.password).with_settings(state, &row.settings)
+}
+
+/// A further login. The credentials are named if they go with it.
+pub(super) fn login(state: &State, row: &Account, has_credentials: bool) -> Row {
+    let fields = account(state, row).with_all(&row.login, &["account"]);
+    if has_credentials { fields.with_credentials(state, &row.name) } else { fields }
 }
 
 /// An account, and the names of everything that is removed with it.
@@ -124,8 +136,8 @@ pub(super) fn account_and_belongings(state: &State, row: &Account) -> Row {
     let delegates =
         state.administrators.delegations().iter().filter(|(_, delegation)| delegation.accounts.contains(name));
     account(state, row)
-        .with("ssh_keys", state.partners.ssh_keys_of(name).map(|key| &key.fingerprint).collect::<Vec<_>>())
-        .with_secret("second_factor", state.partners.second_factors().get(name).map(|factor| &factor.secret))
+        .with_credentials(state, name)
+        .with("logins", state.logins_of(name).skip(1).map(crate::Login::name).collect::<Vec<_>>())
         .with("routes", routes)
         .with("shared_routes", listing.map(|(kind, _)| kind).collect::<Vec<_>>())
         .with("delegates", delegates.map(|(delegate, _)| delegate).collect::<Vec<_>>())

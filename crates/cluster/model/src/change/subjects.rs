@@ -131,6 +131,15 @@ impl Lookup<'_> {
         use Command as C;
         let state = self.state;
         Some(match self.command {
+            C::Partners(
+                PutAccount(crate::PutAccount { name, login: Some(crate::LoginOf { account, .. }), .. })
+                | crate::RemoveLogin { account, name },
+            ) => {
+                let is_removal = matches!(self.command, C::Partners(crate::RemoveLogin { .. }));
+                let row = state.partners.further_logins().get(name).filter(|row| row.owner() == account);
+                let row = row.map(|row| rows::login(state, row, is_removal));
+                Subject::new(format!("login {name} of {account}"), row).of(Owners::account(account))
+            }
             C::Partners(PutAccount(crate::PutAccount { name, .. })) => Subject::new(
                 format!("account {name}"),
                 state.partners.accounts().get(name).map(|row| rows::account(state, row)),
@@ -161,11 +170,11 @@ impl Lookup<'_> {
             }) => {
                 let key = state.partners.ssh_keys().get(&(account.clone(), fingerprint.clone()));
                 let row = key.map(|key| Row::of(key, &["public", "added_by", "added_ms", "used_ms"]));
-                Subject::new(format!("SSH key {fingerprint} of {account}"), row).of(Owners::account(account))
+                Subject::new(format!("SSH key {fingerprint} of {account}"), row).of(Owners::of_login(state, account))
             }
             C::Partners(ChangeSshAccess { account, .. }) => {
                 let secret = state.partners.second_factors().get(account).map(|factor| &factor.secret);
-                self.second_factor(&format!("the partner {account}"), secret).of(Owners::account(account))
+                self.second_factor(&format!("the partner {account}"), secret).of(Owners::of_login(state, account))
             }
             C::Routes(PutKindRoute { account, kind, .. }) => self.route(account, kind),
             C::Routes(ChangeSharedRoutes {
@@ -236,7 +245,8 @@ impl Lookup<'_> {
                 self.brief(format!("file {blob} in the quarantine")).of(Owners::accounts(account))
             }
             C::Partners(EndPartnerSession { id }) => {
-                let account = state.partners.sessions().get(id).map(|row| row.account.clone());
+                let account =
+                    state.partners.sessions().get(id).map(|row| state.partners.account_of(&row.account).clone());
                 self.brief(format!("session {id}")).of(Owners::accounts(account))
             }
             C::Recovery(RestoreLateFiles { cluster, changes, .. }) => {

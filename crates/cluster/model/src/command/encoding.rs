@@ -53,12 +53,15 @@ impl EncodedCommand {
         Some(Command::decode(&self.0).ok()?.0)
     }
 
-    /// The file of a command that was made from a [`FileStored`] alone.
-    pub(crate) fn decode_file(&self) -> Option<FileStored> {
+    /// The file of a command that was made from a [`FileStored`] alone, and the login that sends it.
+    pub(crate) fn decode_file(&self) -> Option<(FileStored, Option<crate::AccountName>)> {
         match self.decode()? {
-            Command::Files(StoreFile(StoreFile { account_created_ms: None, client_modified_ms: None, file })) => {
-                Some(file)
-            }
+            Command::Files(StoreFile(StoreFile {
+                account_created_ms: None,
+                client_modified_ms: None,
+                file,
+                login,
+            })) => Some((file, login)),
             _ => None,
         }
     }

@@ -163,7 +163,7 @@ impl Command {
             Self::As2(As2Command::StoreAs2Message(message)) => Some((message.file.file.blob, message.file.file.length)),
             Self::Uploads(FinishUpload { file, .. })
             | Self::Runs(ChangeRun(ChangeRun { change: crate::RunChange::Fetched { file, .. }, .. })) => {
-                file.decode_file().map(|file| (file.blob, file.length))
+                file.decode_file().map(|(file, _)| (file.blob, file.length))
             }
             _ => None,
         }

@@ -60,6 +60,7 @@ numbered! {
         DirectoryAnswered = 91,
         StageAccounts = 97,
         ImportAccounts = 98,
+        RemoveLogin = 127,
     }
     Administrators(AdministratorCommand) {
         PutAdministrator = 11,

@@ -90,6 +90,7 @@ impl Command {
                         | RemovePartnerGroup { .. }
                         | PutAccount(_)
                         | RemoveAccount { .. }
+                        | crate::RemoveLogin { .. }
                         | ChangeSshAccess {
                             change: SshAccessChange::PutKey(_) | SshAccessChange::RemoveKey { .. },
                             ..
@@ -128,9 +129,7 @@ fn digest_of_items(state: &State, commands: &[Command]) -> Option<u64> {
     let digests = commands.iter().flat_map(Command::configuration_items).map(|item| digest_of_item(state, &item));
     let named = commands.iter().flat_map(Command::references).map(|found| {
         let identity = match found.kind {
-            None => {
-                found.name.parse().ok().and_then(|name| state.partners.accounts().get(&name)).map(Account::incarnation)
-            }
+            None => found.name.parse().ok().and_then(|name| state.partners.login_row(&name)).map(Account::incarnation),
             Some(_) => found.name.parse().ok().and_then(|name| state.integrations.contains(&name).then_some(0)),
         };
         row_digest(&found.name, &identity)

@@ -70,12 +70,14 @@ pub struct ArrivalNotes {
     /// The fault of the file with which its run had failed when an operator ended it.
     pub(crate) fault: Option<FileFault>,
     pub(crate) provenance: Added<Provenance>,
+    pub(crate) login: Added<Option<AccountName>>,
 }
 
 impl Serialize for ArrivalNotes {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { sent_as, kept_bytes, undelivered, receivers, fault, provenance } = self;
-        (provenance.stored_with(sent_as), kept_bytes, undelivered, receivers, fault).serialize(serializer)
+        let Self { sent_as, kept_bytes, undelivered, receivers, fault, provenance, login } = self;
+        (provenance.stored_with(sent_as), kept_bytes, undelivered, receivers, login.stored_with(fault))
+            .serialize(serializer)
     }
 }
 
@@ -83,7 +85,8 @@ impl<'de> Deserialize<'de> for ArrivalNotes {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let (sent_as, kept_bytes, undelivered, receivers, fault) = Deserialize::deserialize(deserializer)?;
         let (sent_as, provenance) = OptionWith::split(sent_as);
-        Ok(Self { sent_as, kept_bytes, undelivered, receivers, fault, provenance })
+        let (fault, login) = OptionWith::split(fault);
+        Ok(Self { sent_as, kept_bytes, undelivered, receivers, fault, provenance, login })
     }
 }
 
@@ -113,6 +116,11 @@ impl Transfer {
     /// The name that the sender used. Routes and expectations match this name.
     pub fn sent_as(&self) -> &FilePath {
         self.arrival.get().and_then(|notes| notes.sent_as.as_ref()).unwrap_or(&self.path)
+    }
+
+    /// The further login that has sent the file. `None` for the account's first login, and for the cluster itself.
+    pub fn login(&self) -> Option<&AccountName> {
+        self.arrival.get()?.login.get()?.as_ref()
     }
 
     /// The bytes that this transfer brought: fewer than `length` after an append. Rows from before release 0.10 report the whole length.

@@ -161,6 +161,7 @@ fn tell_receiver(state: &mut State, arrival: &Arrival<'_>) {
             fetched: None,
             failure: None,
             at_ms: receiver.at_ms,
+            login: crate::Added::default(),
         },
     );
     tracking::forget_activity(state, 2);

@@ -146,11 +146,19 @@ pub struct StoreFile {
     /// The modification time reported by the client.
     pub client_modified_ms: Option<u64>,
     pub file: FileStored,
+    /// The further login that sends the file.
+    #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
+    pub login: Option<AccountName>,
 }
 
 impl From<FileStored> for Command {
     fn from(file: FileStored) -> Self {
-        Self::Files(FileCommand::StoreFile(StoreFile { account_created_ms: None, client_modified_ms: None, file }))
+        Self::Files(FileCommand::StoreFile(StoreFile {
+            account_created_ms: None,
+            client_modified_ms: None,
+            file,
+            login: None,
+        }))
     }
 }
 

@@ -76,6 +76,7 @@ pub(crate) fn expire_files(state: &mut State) -> Result<Outcome, Rejection> {
                 fetched: None,
                 failure: None,
                 at_ms: now_ms,
+                login: crate::Added::default(),
             });
         }
     }

@@ -44,11 +44,17 @@ pub(crate) struct FileTarget {
     is_placeholder: bool,
     /// The scanner that the file is held for.
     scanner: Option<IntegrationName>,
+    /// The further login that sends the file.
+    login: Option<AccountName>,
 }
 
 impl FileTarget {
     pub(crate) fn modified_at(self, client_modified_ms: Option<u64>) -> Self {
         Self { client_modified_ms, ..self }
+    }
+
+    pub(crate) fn sent_by(self, login: Option<AccountName>) -> Self {
+        Self { login, ..self }
     }
 }
 
@@ -67,7 +73,7 @@ impl State {
 }
 
 pub(crate) fn store_file(state: &mut State, command: &StoreFile) -> Result<Outcome, Rejection> {
-    let StoreFile { account_created_ms, client_modified_ms, file } = command;
+    let StoreFile { account_created_ms, client_modified_ms, file, login } = command;
     let account = &file.account;
     let is_another =
         |created_ms| state.partners.accounts().get(account).is_some_and(|row| row.incarnation() != created_ms);
@@ -80,7 +86,7 @@ pub(crate) fn store_file(state: &mut State, command: &StoreFile) -> Result<Outco
     }
     check_time(state, *client_modified_ms)?;
     let target = check_file(state, file, (WayIn::Upload, &file.path), 0, false)?;
-    Ok(record_file(state, file, target.modified_at(*client_modified_ms)))
+    Ok(record_file(state, file, target.modified_at(*client_modified_ms).sent_by(login.clone())))
 }
 
 /// Checks that the file in a `FileStored`, which was sent under the name `sent_as`, can be recorded, given that recording it frees
@@ -144,13 +150,23 @@ pub(crate) fn check_file(
         _ => way,
     };
     let sent_as = sent_as.clone();
-    Ok(FileTarget { way, sent_as, copies, former: old, plan, client_modified_ms: None, is_placeholder, scanner })
+    Ok(FileTarget {
+        way,
+        sent_as,
+        copies,
+        former: old,
+        plan,
+        client_modified_ms: None,
+        is_placeholder,
+        scanner,
+        login: None,
+    })
 }
 
 /// Records the file in a `FileStored`. Call [`check_file`] first.
 pub(crate) fn record_file(state: &mut State, command: &FileStored, target: FileTarget) -> Outcome {
     let FileStored { account, path, blob, length, sha256, now_ms, .. } = command;
-    let FileTarget { way, sent_as, copies, former, plan, client_modified_ms, is_placeholder, scanner } = target;
+    let FileTarget { way, sent_as, copies, former, plan, client_modified_ms, is_placeholder, scanner, login } = target;
     state.advance_clock(*now_ms);
     state.header.last_transfer += 1;
     let transfer = TransferId(state.header.last_transfer);
@@ -172,6 +188,10 @@ pub(crate) fn record_file(state: &mut State, command: &FileStored, target: FileT
         if kept_bytes > 0 || numbered.is_some() {
             row.arrival.change(|notes| (notes.kept_bytes, notes.sent_as) = (kept_bytes, numbered));
         }
+    }
+    state.partners.note_session_use(login.as_ref().unwrap_or(account), command.protocol, *now_ms);
+    if login.is_some() {
+        row.arrival.change(|notes| notes.login.change(|stored| *stored = login));
     }
     let is_block = matches!(command.condition, PutCondition::Block(_));
     let previous_block = former.as_ref().filter(|_| is_block && way == WayIn::Append);

@@ -14,6 +14,8 @@ impl Command {
     /// A cluster feature that the command requires. `None` if the previous release can apply the command.
     pub fn feature(&self) -> Option<Feature> {
         match self {
+            Self::Partners(PutAccount(PutAccount { login: Some(_), .. }) | crate::RemoveLogin { .. })
+            | Self::Files(StoreFile(StoreFile { login: Some(_), .. })) => Some(Feature::Logins),
             Self::Files(StoreFile(StoreFile { file, .. })) if matches!(file.condition, PutCondition::Block(_)) => {
                 Some(Feature::Arrivals)
             }

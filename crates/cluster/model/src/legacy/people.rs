@@ -96,6 +96,7 @@ impl HasOldForm for Account {
             created_ms,
             first_created_ms: None,
             version,
+            login: None,
         }
     }
 }

@@ -5,8 +5,8 @@ use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
 
-use super::Partners;
 use super::account_settings::StoredSetting;
+use super::{LoginOf, Partners, PutAccount};
 use crate::administrators::PasswordRecord;
 use crate::named::is_default;
 use crate::names::AccountName;
@@ -14,7 +14,7 @@ use crate::ordered_map::OrderedSet;
 use crate::password::Password;
 use crate::table::{Table, row_digest};
 
-/// A partner who sends and fetches files.
+/// A partner who sends and fetches files, or a further login of one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Account {
@@ -39,6 +39,9 @@ pub struct Account {
     pub first_created_ms: Option<u64>,
     /// Incremented by every change, which invalidates logins cached for older versions.
     pub version: u64,
+    /// Set in the row of a further login.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub login: Option<LoginOf>,
 }
 
 impl Account {
@@ -53,12 +56,22 @@ impl Account {
         self.first_created_ms.unwrap_or(self.created_ms)
     }
 
+    /// The name of the account whose files this row's login works on.
+    pub fn owner(&self) -> &AccountName {
+        self.login.as_ref().map_or(&self.name, |of| &of.account)
+    }
+
+    /// A command for this row that changes none of its fields.
+    pub fn change(&self, now_ms: u64) -> PutAccount {
+        PutAccount { login: self.login.clone(), ..PutAccount::new(self.name.clone(), now_ms) }
+    }
+
     fn settings_digest(&self) -> u64 {
         if self.settings.is_empty() { 0 } else { row_digest(&self.name, &self.settings) }
     }
 }
 
-/// The table of accounts. It keeps a second digest for their settings, because earlier releases hold those in a table of their own.
+/// The table of accounts, or that of further logins. It keeps a second digest for their settings, because earlier releases hold those in a table of their own.
 #[derive(Clone, Default)]
 pub struct Accounts {
     rows: Table<AccountName, Account>,
@@ -67,6 +80,8 @@ pub struct Accounts {
     by_folded_name: OrderedSet<(String, AccountName)>,
     /// Each name after each of the account's [hashes](Account::receiver_hashes).
     by_receiver_hash: OrderedSet<(u64, AccountName)>,
+    /// The name of each further login after that of its account.
+    by_owner: OrderedSet<(AccountName, AccountName)>,
 }
 
 pub(super) fn folded(name: &AccountName) -> String {
@@ -80,12 +95,18 @@ impl Accounts {
         self.settings_digest = self.settings_digest.wrapping_sub(former).wrapping_add(account.settings_digest());
         self.by_folded_name.insert((folded(&account.name), account.name.clone()));
         self.index_receiver(&account.name, &account.receiver_hashes());
+        if let Some(of) = &account.login {
+            self.by_owner.insert((of.account.clone(), account.name.clone()));
+        }
         self.rows.insert(account.name.clone(), account);
     }
 
     pub(crate) fn remove(&mut self, name: &AccountName) {
         self.by_folded_name.remove(&(folded(name), name.clone()));
         self.index_receiver(name, &BTreeSet::new());
+        if let Some(of) = self.rows.get(name).and_then(|row| row.login.as_ref()) {
+            self.by_owner.remove(&(of.account.clone(), name.clone()));
+        }
         let former = self.rows.remove(name).map_or(0, |account| account.settings_digest());
         self.settings_digest = self.settings_digest.wrapping_sub(former);
     }
@@ -104,6 +125,18 @@ impl Accounts {
     pub(super) fn with_receiver_hash(&self, hash: u64) -> impl Iterator<Item = &Account> {
         let names = self.by_receiver_hash.range((hash, AccountName::lowest())..);
         names.take_while(move |(other, _)| *other == hash).filter_map(|(_, name)| self.rows.get(name))
+    }
+
+    /// The rows whose names differ from this one by no more than case.
+    pub(super) fn similar<'a>(&'a self, name: &AccountName) -> impl Iterator<Item = &'a Account> + use<'a> {
+        let wanted = folded(name);
+        let names = self.by_folded_name.range((wanted.clone(), AccountName::lowest())..);
+        names.take_while(move |(other, _)| *other == wanted).filter_map(|(_, name)| self.rows.get(name))
+    }
+
+    pub(super) fn belonging_to<'a>(&'a self, account: &'a AccountName) -> impl Iterator<Item = &'a Account> {
+        let names = self.by_owner.range((account.clone(), AccountName::lowest())..);
+        names.take_while(move |(owner, _)| owner == account).filter_map(|(_, name)| self.rows.get(name))
     }
 
     pub(crate) fn settings_digest(&self) -> u64 {
@@ -128,11 +161,8 @@ impl Partners {
     /// Looks up an account by a user-supplied name. Case is ignored unless several accounts match.
     pub fn account_named(&self, name: &AccountName) -> Option<&Account> {
         self.accounts.get(name).or_else(|| {
-            let wanted = folded(name);
-            let names = self.accounts.by_folded_name.range((wanted.clone(), AccountName::lowest())..);
-            let mut similar = names.take_while(|(other, _)| *other == wanted);
-            let (_, only) = similar.next().filter(|_| similar.next().is_none())?;
-            self.accounts.get(only)
+            let mut similar = self.accounts.similar(name);
+            similar.next().filter(|_| similar.next().is_none())
         })
     }
 }

@@ -4,6 +4,7 @@ use super::Partners;
 use super::account::Account;
 use super::account_settings::{AccountSettings, StoredSetting};
 use super::group::changed_settings;
+use super::login_changes::forget_login;
 use super::vacancies::note_vacancies;
 use crate::files::{self, OwnedPath};
 use crate::formats::Feature;
@@ -30,10 +31,15 @@ impl Partners {
 pub(super) fn put_account(state: &mut State, command: &PutAccount) -> Result<Outcome, Rejection> {
     let PutAccount { name, password, enabled, quota_bytes, quota_files, settings, expected_version, now_ms, .. } =
         command;
-    let old = state.partners.accounts.get(name).cloned();
+    let old = match &command.login {
+        Some(of) => state.partners.check_login(command, of)?.cloned(),
+        None => state.partners.check_no_login_has(name).map(|()| state.partners.accounts.get(name).cloned())?,
+    };
     let settings = changed_account_settings(state, old.as_ref().map_or(&[], |old| &old.settings), settings)?;
     check_version(*expected_version, old.as_ref().map_or(0, |account| account.version))?;
     let password = password.clone().or_else(|| Some(old.as_ref()?.password.clone()));
+    // A further login may get its credentials later, by invitation.
+    let password = password.or_else(|| command.login.as_ref().map(|_| Password::None));
     let password = password_unless_keys_only(state, password, &settings)?;
     // Earlier releases allowed two accounts with similar names.
     if old.is_none()
@@ -66,8 +72,13 @@ pub(super) fn put_account(state: &mut State, command: &PutAccount) -> Result<Out
         created_ms: old.map_or(state.header.clock_ms, |old| old.created_ms),
         first_created_ms: old.and_then(|old| old.first_created_ms),
         version: state.next_version(),
+        login: command.login.clone(),
     };
-    if !account.enabled || old.is_none_or(|old| old.password != account.password) {
+    if !account.enabled {
+        state.partners.login_names(name).iter().for_each(|login| state.partners.end_sessions(login));
+    } else if old.is_none_or(|old| old.password != account.password)
+        || AccountSettings::own(&account.settings).is_logins_only()
+    {
         state.partners.end_sessions(name);
     }
     let version = account.version;
@@ -87,13 +98,14 @@ pub(super) fn changed_account_settings(
     changed_settings(state, settings, changes)
 }
 
-/// Requires a password, unless these settings limit the account to keys.
+/// Requires a password, unless these settings limit the account to keys or to its further logins.
 pub(super) fn password_unless_keys_only(
     state: &State,
     password: Option<Password>,
     settings: &[StoredSetting],
 ) -> Result<Password, Rejection> {
-    let none = || AccountSettings::of(settings, state).is_keys_only().then_some(Password::None);
+    let settings = AccountSettings::of(settings, state);
+    let none = || (settings.is_keys_only() || settings.is_logins_only()).then_some(Password::None);
     password.or_else(none).ok_or(Rejection::Partners(PasswordMissing))
 }
 
@@ -124,8 +136,7 @@ pub(super) fn remove_account(state: &mut State, name: &AccountName) -> Result<Ou
     uploads::drop_all_of(state, name);
     state.files.drop_locks_within(&top);
     state.files.drop_folders_of(name);
-    state.partners.end_sessions(name);
-    state.partners.forget_ssh_access_of(name);
+    state.partners.login_names(name).iter().for_each(|login| forget_login(state, login));
     state.administrators.take_from_delegates(name);
     state.routes.remove_routes_of(name);
     state.runs.forget_counters_of(name);
@@ -148,6 +159,9 @@ pub(crate) fn check_same_account(state: &State, name: &AccountName, since_ms: u6
 
 /// Stores an account. If it joins a group, the group's schedules apply from now on, and their earlier firings do not count as missed.
 fn insert_account(state: &mut State, account: Account) {
+    if account.login.is_some() {
+        return state.partners.logins.insert(account);
+    }
     let name = account.name.clone();
     note_vacancies(state, &name, Some(&account));
     let groups = crate::AccountSettings::own(&account.settings).groups();

@@ -5,6 +5,8 @@ use serde::{Deserialize, Serialize};
 use super::account_changes::{put_account, remove_account};
 use super::directory_refusals::directory_answered;
 use super::group::{put_partner_group, remove_partner_group};
+use super::login::LoginOf;
+use super::login_changes::remove_login;
 use super::session::open_partner_session;
 use super::ssh::change_ssh_access;
 use crate::{
@@ -25,7 +27,7 @@ pub enum PartnerCommand {
     EndPartnerSession {
         id: LoginSessionId,
     },
-    /// Changes a partner's keys or second factor.
+    /// Changes the keys or the second factor of the login that has the name `account`.
     ChangeSshAccess {
         account: AccountName,
         change: SshAccessChange,
@@ -56,6 +58,11 @@ pub enum PartnerCommand {
         import: u128,
         parts: u32,
     },
+    /// Removes a further login of the account, with its credentials and sessions.
+    RemoveLogin {
+        account: AccountName,
+        name: AccountName,
+    },
 }
 
 impl PartnerCommand {
@@ -66,6 +73,7 @@ impl PartnerCommand {
                 backlog::stage_part(state, *import, *part, accounts, *now_ms)
             }
             Self::RemoveAccount { name } => remove_account(state, name),
+            Self::RemoveLogin { account, name } => remove_login(state, account, name),
             Self::PutPartnerGroup(command) => put_partner_group(state, command),
             Self::RemovePartnerGroup { name, expected_version } => remove_partner_group(state, name, *expected_version),
             Self::DirectoryAnswered { name, was_right, now_ms } => directory_answered(state, name, *was_right, *now_ms),
@@ -78,7 +86,7 @@ impl PartnerCommand {
     }
 }
 
-/// Creates or updates an account. `None` keeps the current value.
+/// Creates or updates an account or a further login. `None` keeps the current value.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PutAccount {
@@ -97,6 +105,9 @@ pub struct PutAccount {
     pub settings: Vec<StoredSetting>,
     pub expected_version: Option<u64>,
     pub now_ms: u64,
+    /// Every command for a further login has this, so a command that means an account never changes a login with that name.
+    #[serde(default, skip_serializing_if = "crate::named::is_default")]
+    pub login: Option<LoginOf>,
 }
 
 impl PutAccount {
@@ -112,6 +123,7 @@ impl PutAccount {
             settings: Vec::new(),
             expected_version: None,
             now_ms,
+            login: None,
         }
     }
 }
@@ -153,8 +165,9 @@ pub struct PutPartnerGroup {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenPartnerSession {
     pub id: LoginSessionId,
+    /// The login's name.
     pub account: AccountName,
-    /// The version of the account row against which the password was checked.
+    /// The version of the login's row against which the password was checked.
     pub account_version: u64,
     pub expires_ms: u64,
     pub remote: String,

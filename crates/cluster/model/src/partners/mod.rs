@@ -7,6 +7,7 @@
 //! | `account_import` | many new accounts in one step |
 //! | `account_settings`, `folder_rights` | settings, and how an account inherits them |
 //! | `declared_folders` | folders with a title, a direction and accepted names |
+//! | `login`, `login_changes`, `login_use` | the logins of an account; the rules for further ones; their last use |
 //! | `group` | groups |
 //! | `receivers`, `vacancies` | the account that has a name or a variable; the names and variables that accounts have given up |
 //! | `session` | logins with a browser |
@@ -23,6 +24,9 @@ mod declared_folders;
 mod directory_refusals;
 mod folder_rights;
 mod group;
+mod login;
+mod login_changes;
+mod login_use;
 mod receivers;
 mod rejection;
 mod session;
@@ -45,6 +49,10 @@ pub use directory_refusals::DirectoryRefusals;
 pub(crate) use folder_rights::in_words;
 pub use folder_rights::{FolderRights, FolderRule, Right};
 pub use group::PartnerGroup;
+pub use login::{Login, LoginKind, LoginOf};
+pub use login_changes::LOGINS_MAX;
+pub(crate) use login_use::note_login;
+pub use login_use::{LoginMeans, LoginUse};
 pub use receivers::{ReceiverError, ReceiverKey};
 pub use rejection::PartnerRejection;
 pub use session::{PartnerSession, PartnerSessions};
@@ -55,6 +63,9 @@ pub use ssh::{PartnerFactor, SshAccessChange, SshKey};
 #[derive(Clone, Default)]
 pub struct Partners {
     accounts: Accounts,
+    /// Further logins. Sessions, keys, second factors and uses are stored under a login's name.
+    logins: Accounts,
+    login_uses: Table<AccountName, LoginUse>,
     groups: Table<GroupName, PartnerGroup>,
     sessions: PartnerSessions,
     ssh_keys: Table<(AccountName, String), SshKey>,
@@ -88,12 +99,15 @@ impl Partners {
     }
 
     pub(crate) fn redate(&mut self, by: Correction) {
-        for row in self.accounts.clone().values().filter(|row| by.covers(row.created_ms)) {
-            let mut row = row.clone();
-            row.first_created_ms.get_or_insert(row.created_ms);
-            by.redate(&mut row.created_ms);
-            self.accounts.insert(row);
+        for table in [&mut self.accounts, &mut self.logins] {
+            for row in table.clone().values().filter(|row| by.covers(row.created_ms)) {
+                let mut row = row.clone();
+                row.first_created_ms.get_or_insert(row.created_ms);
+                by.redate(&mut row.created_ms);
+                table.insert(row);
+            }
         }
+        self.login_uses.change_all(|row| by.redate(&mut row.at_ms));
         let mut sessions = Table::clone(&self.sessions);
         sessions.change_all(|row| by.redate_with(&mut row.created_ms, Some(&mut row.expires_ms)));
         self.sessions = sessions.into();

@@ -55,4 +55,14 @@ pub enum PartnerRejection {
     AccountNamed { name: AccountName, by: String },
     #[error("the group {name} is in use: {by}")]
     GroupNamed { name: GroupName, by: String },
+    #[error("a login named {name} already exists: names of logins and accounts must differ by more than case")]
+    LoginNameTaken { name: AccountName },
+    #[error("the account {account} has no further login {name}")]
+    NoSuchLogin { account: AccountName, name: AccountName },
+    #[error("the limit of {limit} further logins has been reached: remove those that are not needed")]
+    TooManyLogins { limit: u64 },
+    #[error(
+        "a login has only a contact, notes, an end, networks, protocols, rights and credentials: set the rest on its account"
+    )]
+    NotOfLogin,
 }

@@ -15,10 +15,11 @@ use crate::state::State;
 use crate::table::Table;
 use crate::{AccountDisabled, NoSuchAccount, NoSuchLoginSession, OpenPartnerSession};
 
-/// A partner's login session. It lasts until it expires, the partner logs out, the password changes or the account is disabled.
+/// A partner's login session. It lasts until it expires, the partner logs out, the password changes, or the login or its account is disabled.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PartnerSession {
+    /// The login's name.
     pub account: AccountName,
     pub created_ms: u64,
     /// The absolute expiry time, regardless of use. The idle timeout is not tracked in the state.
@@ -110,12 +111,12 @@ impl Partners {
 
 pub(super) fn open_partner_session(state: &mut State, command: &OpenPartnerSession) -> Result<Outcome, Rejection> {
     let OpenPartnerSession { id, account, account_version, expires_ms, remote, user_agent, now_ms } = command;
-    let row = state.partners.accounts.get(account).ok_or_else(|| NoSuchAccount { name: account.clone() })?;
-    if !row.enabled {
+    let login = state.login(account).ok_or_else(|| NoSuchAccount { name: account.clone() })?;
+    if !login.is_enabled() {
         return Err(AccountDisabled { name: account.clone() }.into());
     }
     // Reject the login if the row has changed since the password was checked.
-    check_version(Some(*account_version), row.version)?;
+    check_version(Some(*account_version), login.row.version)?;
     state.advance_clock(*now_ms);
     let own = state.partners.sessions.of(account);
     for oldest in own.iter().take((own.len() + 1).saturating_sub(SESSIONS_MAX)) {

@@ -20,6 +20,15 @@ pub(crate) const FACTORS: Part = table_part!(named, |state| state.partners.secon
 pub(crate) const GROUPS: Part = table_part!(edited, |state| state.partners.groups);
 pub(crate) const DIRECTORY_REFUSALS: Part = table_part!(named, |state| state.partners.directory_refusals);
 pub(crate) const VACANCIES: Part = table_part!(always_named, |state| state.partners.vacancies);
+pub(crate) const LOGINS: Part = table_part!(always_named, |state| state.partners.logins, read: read_logins);
+pub(crate) const LOGIN_USES: Part = table_part!(always_named, |state| state.partners.login_uses);
+
+fn read_logins(state: &mut State, reader: &mut Reader<'_, '_>) -> Result<(), SnapshotError> {
+    for _ in 0..reader.count()? {
+        state.partners.logins.insert(reader.named_row::<AccountName, _>()?.1);
+    }
+    Ok(())
+}
 
 fn read_accounts(state: &mut State, reader: &mut Reader<'_, '_>) -> Result<(), SnapshotError> {
     for _ in 0..reader.count()? {

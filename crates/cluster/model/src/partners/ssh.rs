@@ -112,7 +112,7 @@ pub(super) fn change_ssh_access(
     change: &SshAccessChange,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
-    if !state.partners.accounts.contains(account) {
+    if state.partners.login_row(account).is_none() {
         return Err(NoSuchAccount { name: account.clone() }.into());
     }
     let no_factor = || Rejection::Administrators(NoSecondFactor { name: account.clone() });

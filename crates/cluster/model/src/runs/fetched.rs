@@ -63,7 +63,7 @@ pub(super) fn store_fetched(
     modified_ms: Option<u64>,
     file: &EncodedCommand,
 ) -> Result<(), Rejection> {
-    let Some(mut command) = file.decode_file() else { return Err(Rejection::NestedCommand) };
+    let Some((mut command, None)) = file.decode_file() else { return Err(Rejection::NestedCommand) };
     let FileStored { account, path, blob, .. } = &mut command;
     // The file is only certain to be new if the attempt that saw it started after the deletion.
     let is_sent_again = |row: &FetchedFile| {

@@ -117,8 +117,10 @@ pub(super) const PARTS: &[(RangeInclusive<u32>, usize, Part)] = &[
     (28..=VERSION, 89, crate::file_archive::snapshot::FILES),
     (28..=VERSION, 89, crate::file_archive::snapshot::LAST_NUMBER),
     (28..=VERSION, 89, crate::file_archive::snapshot::OUTGOING),
+    (29..=VERSION, 90, partners::snapshot::LOGINS),
+    (29..=VERSION, 90, partners::snapshot::LOGIN_USES),
 ];
-const PLACES: usize = 90;
+const PLACES: usize = 91;
 /// A later place is skipped while its tables are empty, so that a release without them has the same digest until they are used.
 const FIRST_PLACES: usize = 32;
 

@@ -1,8 +1,9 @@
 //! The activity log: partners' logins, downloads, renames and failed uploads, the files that other accounts give them, and all refusals.
 //! Completed uploads are in the transfer log.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::added::{Added, OptionWith};
 use crate::audit::shortened_to;
 use crate::ids::{BlobId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
@@ -71,7 +72,7 @@ impl ActivityKind {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Activity {
     /// Unless the kind [belongs to an account](ActivityKind::is_of_account), this only groups rows for retention. For display, use
     /// [`Activity::who`].
@@ -92,6 +93,26 @@ pub struct Activity {
     /// Why the operation failed, if it did.
     pub failure: Option<String>,
     pub at_ms: u64,
+    /// See [`Activity::login`] and [`Activity::by`].
+    pub login: Added<Option<AccountName>>,
+}
+
+/// The field order defines the format.
+impl Serialize for Activity {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self { account, kind, protocol, remote, path, target, bytes, fetched, failure, at_ms, login } = self;
+        (account, kind, protocol, remote, path, target, bytes, fetched, login.stored_with(failure), at_ms)
+            .serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Activity {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let (account, kind, protocol, remote, path, target, bytes, fetched, failure, at_ms) =
+            Deserialize::deserialize(deserializer)?;
+        let (failure, login) = OptionWith::split(failure);
+        Ok(Self { account, kind, protocol, remote, path, target, bytes, fetched, failure, at_ms, login })
+    }
 }
 
 /// The file that a download read. The row layout is fixed and has no fields for it, so it is stored as text in [`Activity::target`].
@@ -137,6 +158,19 @@ impl Activity {
         self.target.as_deref().filter(|_| !matches!(self.kind, ActivityKind::Download | ActivityKind::Receive))
     }
 
+    /// The further login that has acted. `None` for the account's first login, and for the cluster itself.
+    pub fn login(&self) -> Option<&AccountName> {
+        self.login.get()?.as_ref()
+    }
+
+    /// Attributes the row to a login of its account.
+    pub fn by(mut self, login: &AccountName) -> Self {
+        if *login != self.account {
+            self.login.change(|stored| *stored = Some(login.clone()));
+        }
+        self
+    }
+
     /// The account that the row belongs to.
     pub fn owner(&self) -> Option<&AccountName> {
         self.kind.is_of_account().then_some(&self.account)
@@ -179,7 +213,7 @@ impl Activity {
         }
     }
 
-    /// The total length of all texts except the account name.
+    /// The total length of all texts except the names.
     pub fn text_bytes(&self) -> usize {
         let optional = [&self.target, &self.failure].into_iter().flatten().map(String::len);
         self.remote.len() + self.path.len() + optional.sum::<usize>()

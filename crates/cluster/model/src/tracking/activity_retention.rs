@@ -5,7 +5,7 @@ use super::activity::{Activity, ActivityKind};
 use super::feed::add_to_feed;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
-use crate::{expectations, files, legacy, parameter_names};
+use crate::{expectations, files, legacy, parameter_names, partners};
 
 pub(crate) fn record_activity(state: &mut State, rows: &[Activity], now_ms: u64) -> Result<Outcome, Rejection> {
     state.advance_clock(now_ms);
@@ -19,8 +19,10 @@ pub(crate) fn record_activity(state: &mut State, rows: &[Activity], now_ms: u64)
         if let Some(blob) = row.fetched {
             files::note_download(state, &row.account, &row.path, blob, row.at_ms);
         }
-        if let (ActivityKind::Login, Some(key), None) = (row.kind, &row.target, &row.failure) {
-            state.partners.note_key_use(&row.account, key, row.at_ms);
+        match (row.kind, &row.failure) {
+            (ActivityKind::Login, None) => partners::note_login(state, &row),
+            (_, None) => state.partners.note_session_use(row.login().unwrap_or(&row.account), row.protocol, row.at_ms),
+            (_, Some(_)) => {}
         }
         add_activity(state, if has_limits { row.shortened() } else { row });
     }

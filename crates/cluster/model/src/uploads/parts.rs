@@ -129,7 +129,7 @@ pub(super) fn finish_upload(
     id: UploadId,
     file: &EncodedCommand,
 ) -> Result<Outcome, Rejection> {
-    let Some(mut command) = file.decode_file() else { return Err(Rejection::NestedCommand) };
+    let Some((mut command, login)) = file.decode_file() else { return Err(Rejection::NestedCommand) };
     let FileStored { account: owner, path, blob, length, .. } = &command;
     let row = state.uploads.upload(account, id).ok_or(NoSuchUpload { id })?;
     if let Some(transfer) = row.transfer {
@@ -164,7 +164,7 @@ pub(super) fn finish_upload(
         state.contents.refer_to(blob);
     }
     drop_parts(state, account, &parts);
-    let outcome = files::record_file(state, &command, target);
+    let outcome = files::record_file(state, &command, target.sent_by(login));
     if is_encrypted {
         contents::release_content(state, blob);
     }

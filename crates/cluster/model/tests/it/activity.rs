@@ -17,6 +17,7 @@ pub(crate) fn downloaded(account: &str, file: &str, blob: u128, at_ms: u64) -> A
         fetched: Some(BlobId(blob)),
         failure: None,
         at_ms,
+        login: Default::default(),
     }
 }
 

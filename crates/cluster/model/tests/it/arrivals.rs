@@ -21,7 +21,7 @@ fn as2(text: &str, blob: u128) -> Command {
     let file = file("a", text, blob, PutCondition::MustNotExist);
     let arrival =
         As2Arrival { partner: name("shop"), message_id: blob.to_string(), protection: String::new(), receipt: None };
-    let file = StoreFile { account_created_ms: None, client_modified_ms: None, file };
+    let file = StoreFile { account_created_ms: None, client_modified_ms: None, file, login: None };
     Command::As2(As2Command::StoreAs2Message(Box::new(StoreAs2Message { file, arrival, receipt_url: None })))
 }
 

@@ -18,7 +18,7 @@ fn message_for(account: &str, partner: &str, message_id: &str, blob: u128, recei
     let file = FileStored { protocol: Protocol::As2, condition: PutCondition::MustNotExist, ..file };
     let receipt = As2Receipt { mic: "AA==, sha-256".to_owned(), is_signed: true, document: format!("receipt {blob}") };
     Command::As2(As2Command::StoreAs2Message(Box::new(StoreAs2Message {
-        file: StoreFile { account_created_ms: None, client_modified_ms: None, file },
+        file: StoreFile { account_created_ms: None, client_modified_ms: None, file, login: None },
         arrival: As2Arrival {
             partner: name(partner),
             message_id: message_id.to_owned(),

@@ -75,7 +75,7 @@ pub(crate) fn stored_for(account: &str, file: &str, blob: u128, account_created_
 /// Adds the account's incarnation and the client's time to a command from `stored`.
 pub(crate) fn store_file(account_created_ms: Option<u64>, client_modified_ms: Option<u64>, file: Command) -> Command {
     let Command::Files(StoreFile(StoreFile { file, .. })) = file else { panic!("{file:?}") };
-    Command::Files(StoreFile(StoreFile { account_created_ms, client_modified_ms, file }))
+    Command::Files(StoreFile(StoreFile { account_created_ms, client_modified_ms, file, login: None }))
 }
 
 /// Three running members (session = node id), accounts `a` and `b`, and a route for `a`.

@@ -25,7 +25,8 @@ fn variant(command: &Command) -> String {
 
 /// The command's name and fields, formatted identically whether the fields are inline or in a struct of the same name.
 fn text_of(command: &Command) -> String {
-    let text = format!("{command:?}");
+    // The samples are older than the field `login`.
+    let text = format!("{command:?}").replace(", login: None", "").replace(", login: Added(None)", "");
     let subject = text.split_once('(').filter(|_| !text.starts_with(command.name()));
     let text = subject.and_then(|(_, rest)| rest.strip_suffix(')')).unwrap_or(&text);
     let within = text.strip_prefix(&format!("{}(", variant(command))).and_then(|rest| rest.strip_suffix(')'));
@@ -34,6 +35,7 @@ fn text_of(command: &Command) -> String {
 
 fn samples_of_administration() -> Vec<Command> {
     vec![
+        RemoveLogin { account: name("a"), name: name("erp@a") }.into(),
         admit(1, None),
         account("a"),
         Command::Members(CreateCluster {

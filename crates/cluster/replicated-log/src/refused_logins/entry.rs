@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use flotilla_model::{AccountName, Activity, ActivityKind, Protocol, State};
+use flotilla_model::{AccountName, Activity, ActivityKind, Added, Protocol, State};
 
 const REASON_CHARACTERS_MAX: usize = 300;
 const DETAIL_CHARACTERS_MAX: usize = 200;
@@ -31,8 +31,8 @@ pub struct RefusedAttempt<'a> {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Name {
-    /// An existing account or administrator.
-    Known(AccountName),
+    /// An existing account or administrator, and the name under which it logs in.
+    Known(AccountName, AccountName),
     /// An unknown name, formatted for display.
     Unknown(String),
     Several,
@@ -58,10 +58,13 @@ impl RefusalKey {
             Some((text, Err(_))) => Name::Unknown(format!("\"{}\"", printable(text, AccountName::MAX_LENGTH))),
             Some((text, Ok(name))) => {
                 let known = match kind {
-                    RefusalKind::PartnerLogin => state.partners.account_named(&name).map(|row| &row.name),
-                    _ => state.administrators.get(&name).map(|row| &row.name),
+                    RefusalKind::PartnerLogin => {
+                        state.login_named(&name).map(|login| (&login.account.name, login.name()))
+                    }
+                    _ => state.administrators.get(&name).map(|row| (&row.name, &row.name)),
                 };
-                known.cloned().map_or_else(|| Name::Unknown(text.to_owned()), Name::Known)
+                let known = known.map(|(account, login)| Name::Known(account.clone(), login.clone()));
+                known.unwrap_or_else(|| Name::Unknown(text.to_owned()))
             }
         };
         let (address, reason) = (Some(address.to_canonical()), printable(reason, REASON_CHARACTERS_MAX));
@@ -79,12 +82,12 @@ impl RefusalKey {
     pub(super) fn row(&self, attempts: u64, at_ms: u64) -> Activity {
         let unknown = || AccountName::parse(UNKNOWN_SHARE).expect("the constant is a valid name");
         let (account, shown) = match &self.name {
-            Name::Known(name) => (name.clone(), name.as_str()),
+            Name::Known(name, _) => (name.clone(), name.as_str()),
             Name::Unknown(shown) => (unknown(), shown.as_str()),
             Name::Several => (unknown(), "(several names)"),
         };
         let (kind, path) = match (self.kind, &self.name) {
-            (RefusalKind::PartnerLogin, Name::Known(_)) => (ActivityKind::Login, String::new()),
+            (RefusalKind::PartnerLogin, Name::Known(..)) => (ActivityKind::Login, String::new()),
             (RefusalKind::PartnerLogin, _) => (ActivityKind::OtherLogin, shown.to_owned()),
             // Account names cannot contain spaces.
             (RefusalKind::AdministratorLogin, _) => (ActivityKind::OtherLogin, format!("administrator {shown}")),
@@ -101,8 +104,9 @@ impl RefusalKey {
             fetched: None,
             failure: Some(Activity::failure_of(attempts, &self.reason)),
             at_ms,
+            login: Added::default(),
         };
-        row.shortened()
+        if let Name::Known(_, login) = &self.name { row.by(login).shortened() } else { row.shortened() }
     }
 }
 

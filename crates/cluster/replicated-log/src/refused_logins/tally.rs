@@ -114,7 +114,7 @@ impl RefusalCounts {
         let fits = |detail: Detail, entry: &RefusalKey| {
             self.counts_by_detail[detail as usize] < COUNTS_MAX || self.counts.contains_key(entry)
         };
-        let is_known = matches!(entry.name, Name::Known(_));
+        let is_known = matches!(entry.name, Name::Known(..));
         let all = if is_known { Detail::AllOfKnownName } else { Detail::AllOfUnknownName };
         if fits(all, &entry) {
             return (all, entry);
@@ -176,7 +176,8 @@ mod tests {
     }
 
     fn known(name: &str) -> Name {
-        Name::Known(AccountName::parse(name).unwrap())
+        let name = AccountName::parse(name).unwrap();
+        Name::Known(name.clone(), name)
     }
 
     fn guess(number: u32) -> Name {

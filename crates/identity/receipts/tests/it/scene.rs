@@ -55,6 +55,7 @@ pub(crate) fn download(account: &str) -> Activity {
         fetched: Some(BlobId(9)),
         failure: None,
         at_ms: NOW_MS,
+        login: Default::default(),
     }
 }
 

@@ -184,7 +184,7 @@ fn an_as2_receipt_is_offered_with_its_transfer() {
         protection: "signed".to_owned(),
         receipt: Some(receipt),
     };
-    let file = StoreFile { account_created_ms: None, client_modified_ms: None, file };
+    let file = StoreFile { account_created_ms: None, client_modified_ms: None, file, login: None };
     scene.apply(Command::As2(As2Command::StoreAs2Message(Box::new(StoreAs2Message {
         file,
         arrival,

@@ -138,6 +138,7 @@ impl Fields {
             match name.as_str() {
                 "expires_ms" => self.plain("expires_at", value),
                 "keys_only" => self.plain("is_keys_only", value),
+                "logins_only" => self.plain("is_logins_only", value),
                 "networks" | "protocols" | "code_protocols" | "rights" => self.plain(&name, value),
                 "groups" => {
                     self.entries(&name, texts(&value));
@@ -266,7 +267,8 @@ pub(super) fn fields_of_item(state: &State, item: &ConfigurationItem) -> Fields 
 }
 
 fn add_account_fields(state: &State, fields: &mut Fields, name: &AccountName) {
-    let Some(row) = state.partners.accounts().get(name) else { return };
+    let Some(row) = state.partners.login_row(name) else { return };
+    fields.plain("kind", row.login.as_ref().map(|of| of.kind));
     fields.add_limits(row.quota_bytes, row.quota_files, &row.settings);
     fields.values.extend((!row.enabled).then(|| ("is_enabled".to_owned(), json!(false))));
     fields.hidden("password", row.password.hash());

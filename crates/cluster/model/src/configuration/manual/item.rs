@@ -24,7 +24,7 @@ pub enum ConfigurationItem {
     Parameter(String, Option<NodeId>),
     Integration(IntegrationName),
     Group(GroupName),
-    /// An account with its SSH keys.
+    /// An account or a further login, with its SSH keys.
     Account(AccountName),
     /// A route or schedule. A shared one has no account.
     Route(Option<AccountName>, KindPattern),
@@ -64,6 +64,7 @@ impl Command {
             Self::Partners(
                 PutAccount(PutAccount { name, .. })
                 | RemoveAccount { name }
+                | crate::RemoveLogin { name, .. }
                 | ChangeSshAccess {
                     account: name,
                     change: SshAccessChange::PutKey(_) | SshAccessChange::RemoveKey { .. },
@@ -97,7 +98,7 @@ pub(crate) fn digest_of_item(state: &State, item: &ConfigurationItem) -> u64 {
                 .partners
                 .ssh_keys_of(name)
                 .map(|key| (&key.fingerprint, &key.label, key.expires_ms, &key.networks));
-            state.partners.accounts().get(name).map(|row| row_digest(&row.version, &keys.collect::<Vec<_>>()))
+            state.partners.login_row(name).map(|row| row_digest(&row.version, &keys.collect::<Vec<_>>()))
         }
         Item::Route(account, kind) => state.routes.route_in_use(account.as_ref(), kind).map(|row| row.route.version),
         Item::Expectation(key) => state.expectations.get(key).map(|row| row.version),

@@ -119,7 +119,7 @@ impl Rule {
             "is_enabled" => Self::Switch(json!(false)),
             "quota_bytes" | "quota_files" => Self::Switch(json!(0)),
             "paused" | "is_suspended" | "is_keys_only" | "hold_until_scanned" | "steps.scan" => Self::Required,
-            "refuse_legacy" | "oaep_only" | "maintenance" => Self::Required,
+            "is_logins_only" | "refuse_legacy" | "oaep_only" | "maintenance" => Self::Required,
             "expires_at" => Self::Expiry,
             "networks" => Self::Networks,
             "protocols" => Self::Protocols,

@@ -194,7 +194,10 @@ impl Command {
             Self::Queue(ChangeEvents { action: EventAction::Retry { steps: Some(steps) }, .. }) => {
                 (Vec::new(), of_steps(steps))
             }
-            Self::Partners(PutAccount(put)) => (vec![&put.name], of_settings(&put.settings)),
+            Self::Partners(PutAccount(put)) => {
+                (vec![put.login.as_ref().map_or(&put.name, |of| &of.account)], of_settings(&put.settings))
+            }
+            Self::Partners(crate::RemoveLogin { account, .. }) => (vec![account], Vec::new()),
             Self::Partners(PutPartnerGroup(put)) => (Vec::new(), of_settings(&put.settings)),
             Self::Integrations(PutIntegration { integration, .. }) => (Vec::new(), integration.references()),
             Self::Administrators(PutAdministrator { accounts: Some(accounts), .. }) => {

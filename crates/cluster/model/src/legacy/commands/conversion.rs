@@ -42,13 +42,14 @@ fn needs_names(command: &Command) -> bool {
         Command::Routes(ChangeSharedRoutes { .. })
             | Command::Expectations(PutExpectation { .. })
             | Command::WithContents { .. }
+            | Command::Files(StoreFile(StoreFile { login: Some(_), .. }))
     ) || matches!(command, Command::Queue(QueueCommand::ResubmitTransfer { archived, .. }) if !archived.is_empty())
 }
 
 /// The old forms that lose nothing, so uploads need no conversion back to check that. The patterns name every field.
 fn exact_old_command(command: &Command) -> Option<OldCommand> {
     Some(match *command {
-        Command::Files(StoreFile(StoreFile { account_created_ms, client_modified_ms, ref file })) => {
+        Command::Files(StoreFile(StoreFile { account_created_ms, client_modified_ms, ref file, login: None })) => {
             let file = file.clone();
             match (account_created_ms, client_modified_ms) {
                 (None, None) => OldCommand::FileStored { file },
@@ -241,10 +242,10 @@ impl From<OldCommand> for Command {
             OldCommand::FileStored { file } => file.into(),
             OldCommand::FileStoredFor { account_created_ms, file: Wrapped(file) } => {
                 let account_created_ms = Some(account_created_ms);
-                Self::Files(StoreFile(StoreFile { account_created_ms, client_modified_ms: None, file }))
+                Self::Files(StoreFile(StoreFile { account_created_ms, client_modified_ms: None, file, login: None }))
             }
             OldCommand::StoreFile { account_created_ms, client_modified_ms, file: Wrapped(file) } => {
-                Self::Files(StoreFile(StoreFile { account_created_ms, client_modified_ms, file }))
+                Self::Files(StoreFile(StoreFile { account_created_ms, client_modified_ms, file, login: None }))
             }
         }
     }

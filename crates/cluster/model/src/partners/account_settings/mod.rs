@@ -106,15 +106,17 @@ pub fn scanner_of<'a>(state: &'a State, account: &AccountName) -> Option<&'a Int
 
 /// Whether a login needs a one-time code in addition to the key or password. Over HTTPS, an account without a second factor has to
 /// enrol one. SFTP cannot display the enrolment, so it admits such an account.
-pub fn asks_for_code(state: &State, account: &AccountName, protocol: Protocol) -> bool {
-    let protocols = state.settings_of(account).code_protocols();
+pub fn asks_for_code(state: &State, login: &AccountName, protocol: Protocol) -> bool {
+    let limits = state.login(login).map(super::Login::limits).unwrap_or_default();
+    let lists = limits.map(AccountSettings::code_protocols);
+    let is_listed = |protocol: Protocol| lists.iter().any(|list| list.contains(&protocol));
     match protocol {
         Protocol::Sftp => {
-            state.partners.second_factor(account).is_some()
-                && (protocols.is_empty() || protocols.contains(&Protocol::Sftp))
+            state.partners.second_factor(login).is_some()
+                && (lists.iter().all(|list| list.is_empty()) || is_listed(Protocol::Sftp))
         }
         Protocol::As2 => false,
-        _ => protocols.contains(&Protocol::Https),
+        _ => is_listed(Protocol::Https),
     }
 }
 

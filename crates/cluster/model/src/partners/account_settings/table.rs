@@ -99,6 +99,8 @@ account_settings! {
     ArchiveDays(Option<u32>): find_inherited archive_days, Archive;
     /// The folders that this account or group declares. [`AccountSettings::folders`] adds those of an account's groups.
     Folders(Vec<DeclaredFolder>): find_own own_folders, Folders;
+    /// Only the account's further logins may log in, and its own name may not.
+    LoginsOnly(bool): find_own is_logins_only, Logins;
 }
 
 impl StoredSetting {

@@ -204,7 +204,7 @@ impl Scene {
         let file = FileStored { protocol: Protocol::As2, condition: PutCondition::MustNotExist, ..self.file(text) };
         let message_id = format!("{}@shop", self.last_blob);
         let arrival = As2Arrival { partner: name("shop"), message_id, protection: String::new(), receipt: None };
-        let file = StoreFile { account_created_ms: None, client_modified_ms: None, file };
+        let file = StoreFile { account_created_ms: None, client_modified_ms: None, file, login: None };
         self.apply(Command::As2(As2Command::StoreAs2Message(Box::new(StoreAs2Message {
             file,
             arrival,
