@@ -27,6 +27,12 @@ const PIB: u64 = 1 << 50;
 
 /// All parameters, sorted by name.
 pub const CATALOGUE: &[Parameter] = &[
+    word(
+        ADMINISTRATOR_MAIL,
+        Kind::NamedAddresses { length_max: 4000 },
+        "",
+        "Administrators' mail addresses, for mail about requests for approval. Needs Mail.server.",
+    ),
     integer(
         LOCKOUT_DURATION,
         (1, DAY_S),

@@ -33,6 +33,10 @@ pub enum Kind {
     Origins {
         length_max: usize,
     },
+    /// Entries of the form `NAME=MAIL_ADDRESS`, separated by commas; may be empty.
+    NamedAddresses {
+        length_max: usize,
+    },
     /// SSH public keys, separated by commas; may be empty.
     PublicKeys {
         length_max: usize,
@@ -107,6 +111,9 @@ impl Parameter {
                 format!(
                     "addresses such as https://portal.example.org, separated by spaces; up to {length_max} characters"
                 )
+            }
+            Kind::NamedAddresses { length_max } => {
+                format!("entries such as ada=ada@example.org, separated by commas; up to {length_max} characters")
             }
             Kind::PublicKeys { length_max } => {
                 format!("public keys such as ssh-ed25519 AAAA…, separated by commas; up to {length_max} characters")

@@ -1,5 +1,6 @@
 //! The names under which parameters are set and stored.
 
+pub(crate) const ADMINISTRATOR_MAIL: &str = "Access.administratorMail";
 pub(crate) const LOCKOUT_DURATION: &str = "Access.lockoutDuration";
 pub(crate) const LOCKOUT_WINDOW: &str = "Access.lockoutWindow";
 pub(crate) const LOGIN_FAILURES: &str = "Access.maxLoginFailures";

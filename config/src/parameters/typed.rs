@@ -125,6 +125,13 @@ impl<L: Fn(&str) -> Option<String>> Parameters<L> {
         self.integer(PASSWORD_KINDS) as usize
     }
 
+    /// Pairs of an administrator's name and a mail address.
+    pub fn administrator_mail(&self) -> Vec<(String, String)> {
+        let text = self.text(ADMINISTRATOR_MAIL);
+        let pairs = text.split(", ").filter_map(|entry| entry.split_once('='));
+        pairs.map(|(name, address)| (name.to_owned(), address.to_owned())).collect()
+    }
+
     pub fn session_idle_timeout(&self) -> Duration {
         Duration::from_secs(self.integer(SESSION_IDLE_TIMEOUT))
     }

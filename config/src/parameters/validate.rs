@@ -112,6 +112,7 @@ fn parse(parameter: &Parameter, text: &str) -> Option<Value> {
             let text = origins.join(" ");
             (text.len() <= length_max && origins.iter().all(|origin| is_origin(origin))).then_some(Value::Text(text))
         }
+        Kind::NamedAddresses { length_max } => named_addresses(text, length_max),
         Kind::PublicKeys { length_max } => {
             // The comment after a key is dropped.
             let bare = |key: &str| key.split_whitespace().take(2).collect::<Vec<_>>().join(" ");
@@ -123,6 +124,20 @@ fn parse(parameter: &Parameter, text: &str) -> Option<Value> {
             (text.is_empty() || is_name(text, length_max)).then(|| Value::Text(text.to_owned()))
         }
     }
+}
+
+fn named_addresses(text: &str, length_max: usize) -> Option<Value> {
+    let entry = |entry: &str| {
+        let (name, address) = entry.split_once('=').map(|(name, address)| (name.trim(), address.trim()))?;
+        let is_word = |word: &str| {
+            !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_graphic() && !b"<>()\"=".contains(&byte))
+        };
+        let (user, host) = address.split_once('@')?;
+        ([name, user, host].into_iter().all(is_word) && !host.contains('@')).then(|| format!("{name}={address}"))
+    };
+    let entries = text.split([',', ';', '\n']).filter(|entry| !entry.trim().is_empty());
+    let text = entries.map(entry).collect::<Option<Vec<_>>>()?.join(", ");
+    (text.len() <= length_max).then_some(Value::Text(text))
 }
 
 fn is_name(text: &str, length_max: usize) -> bool {
@@ -194,6 +209,7 @@ mod tests {
             ("Cluster.Crypto.Alias", "node.2026_a", "node.2026_a"),
             ("Gateway.Crypto.Alias", " site ", "site"),
             ("Gateway.Crypto.Alias", "", ""),
+            ("Access.administratorMail", "ada = a@x.example;bob=b@x.example,", "ada=a@x.example, bob=b@x.example"),
             ("EventQueue.maxRetryCount", "0", "0"),
         ] {
             assert_eq!(validate(name, text).map(|value| value.to_string()), Ok(canonical.to_owned()), "{name}");

@@ -22,6 +22,7 @@ const DEEDS: &[(&str, &str)] = &[
     ("api-token.revoke", "revoked the API token {}"),
     ("approval.approve", "approved {}"),
     ("approval.expire", "ended the undecided or unused {}"),
+    ("approval.explain", "gave the reason for {}"),
     ("approval.reject", "rejected {}"),
     ("approval.request", "asked for approval of {}"),
     ("approval.withdraw", "withdrew {}"),

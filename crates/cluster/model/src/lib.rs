@@ -129,7 +129,7 @@ pub use administrators::{
 pub use apply::{CLOCK_TOLERANCE_MS, REST_MS, rounded_duration};
 pub use approvals::{
     ApprovalChange, ApprovalPolicy, ApprovalRefusal, ApprovalRequest, ApprovalStatus, Approvals, ChangeKind,
-    Difference, EMERGENCY_CREDENTIAL, EmergencyChange, LOCAL_CREDENTIAL,
+    Difference, EMERGENCY_CREDENTIAL, EmergencyChange, LOCAL_CREDENTIAL, RequestOutline,
 };
 pub use as2::{
     As2, As2Answer, As2Arrival, As2Change, As2Command, As2Dispatch, As2DispatchId, As2Envelope, As2Message, As2Next,

@@ -5,6 +5,7 @@ use super::gate::{approved_credential, audit_request, is_requester, set_approval
 use super::held_change::{Deviations, approvable_change};
 use super::keyholders::{CERTIFICATE, Keyholders, creation_of, keyholders, name_of, note_sharing, traced};
 use super::lock_outs::{administrators_locked_out, credentials_at_reset};
+use super::outline::explain;
 use super::{ApprovalChange, ApprovalRefusal, ApprovalRequest, ApprovalStatus, Approvals, approvers};
 use crate::audit::{self, Author, Origin};
 use crate::configuration;
@@ -39,6 +40,7 @@ pub(crate) fn change_approvals(
     let (request, status, operation, note) = match change {
         ApprovalChange::SetPolicy(policy) => return set_approval_policy(state, by, policy.as_ref(), now_ms),
         ApprovalChange::Approve { request } => return approve(state, by, *request, now_ms),
+        ApprovalChange::Explain { request, reason } => return explain(state, by, *request, reason, now_ms),
         ApprovalChange::Reject { request, reason } => {
             let note = if reason.is_empty() { by.0.who.clone() } else { format!("{}: {reason}", by.0.who) };
             (*request, ApprovalStatus::Rejected, "approval.reject", note)
@@ -49,7 +51,7 @@ pub(crate) fn change_approvals(
     };
     state.advance_clock(now_ms);
     audit_request(state, by, operation, request, [None, Some(format!("{} by {note}", status.name()))]);
-    state.approvals.end_request(request, status, Some(format!("by {note}")));
+    state.approvals.end_request(request, status, Some(format!("by {note}")), state.header.clock_ms);
     Ok(Outcome::Done)
 }
 
@@ -75,7 +77,7 @@ fn check_names(state: &State, by: Author<'_>, change: &ApprovalChange) -> Result
         ApprovalChange::Reject { request, .. } => {
             check_approver().and_then(|()| state.approvals.open_request(request, state.header.clock_ms)).map(drop)
         }
-        ApprovalChange::Withdraw { request } => {
+        ApprovalChange::Withdraw { request } | ApprovalChange::Explain { request, .. } => {
             let is_own = is_requester(state.approvals.open_request(request, state.header.clock_ms)?, by);
             is_own.then_some(()).ok_or(ApprovalRefusal::NotTheRequester { request })
         }
@@ -95,7 +97,7 @@ fn check_names(state: &State, by: Author<'_>, change: &ApprovalChange) -> Result
 
 fn check_keyholders(state: &State, by: Author<'_>, change: &ApprovalChange) -> Result<(), Rejection> {
     let request = match *change {
-        ApprovalChange::SetPolicy(_) => return Ok(()),
+        ApprovalChange::SetPolicy(_) | ApprovalChange::Explain { .. } => return Ok(()),
         ApprovalChange::Approve { request } => return Ok(check_second_person(state, by, request)?),
         ApprovalChange::Reject { request, .. } | ApprovalChange::Withdraw { request } => request,
     };
@@ -164,6 +166,7 @@ fn approve(state: &mut State, by: Author<'_>, request: u64, now_ms: u64) -> Resu
     let is_complete = row.approved_by.len() >= needed;
     if is_complete && row.needs_repeat {
         (row.status, row.expires_ms) = (ApprovalStatus::Granted, next.approvals.new_expiry_ms(next.header.clock_ms));
+        row.note_decision(next.header.clock_ms);
     }
     next.approvals.requests.insert(request, row.clone());
     let count = format!("approval {} of {needed}", row.approved_by.len());
@@ -171,7 +174,7 @@ fn approve(state: &mut State, by: Author<'_>, request: u64, now_ms: u64) -> Resu
     let after = note.iter().fold(count, |count, note| format!("{count}; {note}"));
     audit_request(&mut next, by, "approval.approve", request, [None, Some(after)]);
     if is_complete && !row.needs_repeat {
-        next.approvals.end_request(request, ApprovalStatus::Applied, note);
+        next.approvals.end_request(request, ApprovalStatus::Applied, note, next.header.clock_ms);
         let credential = approved_credential(&row.credential, request, &row);
         for ending in credentials_at_reset(state, &row, &change.command).0 {
             audit::carried_out(&mut next, (&row.origin, &credential), &ending, now_ms)?;

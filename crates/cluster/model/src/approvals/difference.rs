@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::held_change::approvable_change;
 use super::keyholders::name_of;
-use super::{ApprovalRefusal, Difference};
+use super::{ApprovalRefusal, Difference, RequestOutline};
 use crate::audit::{self, AuditAction, Author, action_of};
 use crate::change::{ChangeDescriber, ChangeDescription, FieldChange, Subject, details_of};
 use crate::command::{Command, EncodedCommand};
@@ -77,6 +77,12 @@ pub(super) struct Comparison {
     pub(super) intent: Sha256,
     /// The audit rows of the request: `before` and `after`, and the descriptions.
     rows: Vec<([Option<String>; 2], Vec<ChangeDescription>)>,
+}
+
+impl Comparison {
+    pub(super) fn outline(&self) -> RequestOutline {
+        RequestOutline::of(&self.rows.iter().flat_map(|(_, changes)| changes).collect::<Vec<_>>())
+    }
 }
 
 /// Divides the descriptions of a request among its audit rows. `before` and `after` of these rows have only the values that change.

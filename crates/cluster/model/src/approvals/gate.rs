@@ -10,7 +10,7 @@ use super::kinds::{ChangeKind, kinds_of_change};
 use super::safeguards::{RequestNotes, Safeguards};
 use super::{
     ApprovalChange, ApprovalPolicy, ApprovalRefusal, ApprovalRequest, ApprovalStatus, Approvals, EMERGENCY_CREDENTIAL,
-    EmergencyChange, FourEyes, approvers,
+    EmergencyChange, FourEyes, RequestOutline, approvers,
 };
 use crate::audit::{self, Author, Origin, SYSTEM, audit_action, shortened};
 use crate::change::ChangeDescriber;
@@ -58,8 +58,16 @@ impl Approvals {
         format!("on for {}; requests expire after {} s", kinds.join(", "), policy.lifetime_s)
     }
 
-    pub(super) fn end_request(&mut self, request: u64, status: ApprovalStatus, note: Option<String>) {
-        self.requests.update(&request, |row| (row.status, row.notes.ending) = (status, note.map(shortened)));
+    pub(super) fn end_request(&mut self, request: u64, status: ApprovalStatus, note: Option<String>, now_ms: u64) {
+        self.requests.update(&request, |row| {
+            // The use of a permission is no decision.
+            if (row.status, status) == (ApprovalStatus::Granted, ApprovalStatus::Applied) {
+                row.outline.decided_ms = None;
+            } else {
+                row.note_decision(now_ms);
+            }
+            (row.status, row.notes.ending) = (status, note.map(shortened));
+        });
         let keys: Vec<_> = self.commands.range((request, 0)..=(request, u32::MAX)).map(|(key, _)| *key).collect();
         for key in keys {
             self.commands.remove(&key);
@@ -99,7 +107,7 @@ pub(crate) fn gated(state: &mut State, by: Author<'_>, command: &Command, now_ms
         return Ok(Outcome::AwaitsApproval { request, needs_repeat: row.needs_repeat });
     }
     let outcome = passed(state, by, &approved_credential(by.1, request, &row), command, now_ms)?;
-    state.approvals.end_request(request, ApprovalStatus::Applied, None);
+    state.approvals.end_request(request, ApprovalStatus::Applied, None, state.header.clock_ms);
     Ok(outcome)
 }
 
@@ -194,6 +202,11 @@ fn hold(
         notes,
         target,
         intent: comparison.intent,
+        outline: if state.formats().has(Feature::RequestReasons) {
+            comparison.outline()
+        } else {
+            RequestOutline::default()
+        },
     };
     state.approvals.requests.insert(request, row);
     for (position, command) in (0..).zip(commands) {
@@ -274,7 +287,7 @@ pub(crate) fn expire_requests(state: &mut State, until_ms: u64, note: Option<&st
     for request in due.map(|(request, _)| *request).collect::<Vec<_>>() {
         let system = Origin { who: SYSTEM.0.to_owned(), remote: String::new() };
         audit_request(state, (&system, SYSTEM.1), "approval.expire", request, [None, note.map(str::to_owned)]);
-        state.approvals.end_request(request, ApprovalStatus::Expired, note.map(str::to_owned));
+        state.approvals.end_request(request, ApprovalStatus::Expired, note.map(str::to_owned), state.header.clock_ms);
     }
 }
 

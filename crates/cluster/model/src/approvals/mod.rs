@@ -7,6 +7,7 @@
 //! | `held_change`, `difference` | a change while it waits, and its effect |
 //! | `kinds`, `account_access`, `lock_outs` | the kinds of change that a policy can choose |
 //! | `edge_keys` | requests for the keys of an Edge |
+//! | `outline` | the reason and the title of a request |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod account_access;
@@ -18,6 +19,7 @@ mod held_change;
 mod keyholders;
 mod kinds;
 mod lock_outs;
+mod outline;
 mod safeguards;
 pub(crate) mod snapshot;
 
@@ -42,6 +44,7 @@ pub use held_change::remarks_on_request;
 pub(crate) use keyholders::Sharing;
 pub use keyholders::shared_credentials;
 pub use kinds::{ChangeKind, kinds_of_change};
+pub use outline::RequestOutline;
 use safeguards::RequestNotes;
 
 /// Starts the credential of a change that skips the approval. The admin server sets it only for a caller on the node's own host.
@@ -151,6 +154,8 @@ pub struct ApprovalRequest {
     pub(crate) target: Sha256,
     /// Hash of the target and the new values, by which a repeated request is recognised.
     pub(crate) intent: Sha256,
+    #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
+    pub outline: RequestOutline,
 }
 
 impl ApprovalRequest {
@@ -187,6 +192,11 @@ pub enum ApprovalChange {
     },
     Withdraw {
         request: u64,
+    },
+    /// The requester gives the reason for a request, or replaces it.
+    Explain {
+        request: u64,
+        reason: String,
     },
 }
 
@@ -291,7 +301,10 @@ impl Approvals {
     }
 
     pub(crate) fn redate(&mut self, by: Correction) {
-        self.requests.change_all(|row| by.redate_with(&mut row.requested_ms, Some(&mut row.expires_ms)));
+        self.requests.change_all(|row| {
+            by.redate_with(&mut row.requested_ms, Some(&mut row.expires_ms));
+            row.outline.decided_ms.iter_mut().for_each(|at_ms| by.redate(at_ms));
+        });
     }
 }
 

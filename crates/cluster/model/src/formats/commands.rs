@@ -36,6 +36,7 @@ impl Command {
             Self::ChangeApprovals(crate::ApprovalChange::SetPolicy(Some(policy))) => {
                 policy.kinds.iter().find_map(|kind| kind.feature())
             }
+            Self::ChangeApprovals(crate::ApprovalChange::Explain { .. }) => Some(Feature::RequestReasons),
             Self::Configuration(SettleItems { .. }) => Some(Feature::GuardedApply),
             Self::Integrations(crate::PauseSite { .. } | crate::NoteSite { news: crate::SiteNews::Outage(_), .. })
             | Self::Runs(ChangeRun(ChangeRun { change: RunChange::AtSite { .. }, .. })) => Some(Feature::SiteOutages),

@@ -4,6 +4,7 @@ mod held_files;
 mod identities;
 mod kinds;
 mod lock_outs;
+mod reasons;
 
 use flotilla_model::*;
 use flotilla_model::{approvals, configuration};
