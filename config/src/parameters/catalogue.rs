@@ -509,6 +509,18 @@ pub const CATALOGUE: &[Parameter] = &[
         "true",
         "Whether SFTP offers the NIST curves. Clients from before 2018 need them, but some auditors object to them.",
     ),
+    word(
+        SHEET_FTPS_ADDRESS,
+        Kind::HostAndPort,
+        "",
+        "The FTPS address on partners' sheets. If empty, it is derived from the Edges or the nodes.",
+    ),
+    word(
+        SHEET_SFTP_ADDRESS,
+        Kind::HostAndPort,
+        "",
+        "The SFTP address on partners' sheets. If empty, it is derived from the Edges or the nodes.",
+    ),
     integer(
         "Tracking.keptEntries",
         (1, 10_000_000),

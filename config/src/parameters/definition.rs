@@ -41,6 +41,8 @@ pub enum Kind {
     PublicKeys {
         length_max: usize,
     },
+    /// A host and a port; may be empty.
+    HostAndPort,
     /// Like `Name`, but may be empty.
     OptionalName {
         length_max: usize,
@@ -118,6 +120,7 @@ impl Parameter {
             Kind::PublicKeys { length_max } => {
                 format!("public keys such as ssh-ed25519 AAAA…, separated by commas; up to {length_max} characters")
             }
+            Kind::HostAndPort => "a host and a port, such as files.example.org:22".to_owned(),
             Kind::OptionalName { length_max } => format!("up to {length_max} letters, digits, -, _ or ."),
         }
     }

@@ -222,6 +222,14 @@ impl<L: Fn(&str) -> Option<String>> Parameters<L> {
         self.text(FTPS_UNCLEAR_END) == "true"
     }
 
+    pub fn sheet_ftps_address(&self) -> Option<crate::HostPort> {
+        self.text(SHEET_FTPS_ADDRESS).parse().ok()
+    }
+
+    pub fn sheet_sftp_address(&self) -> Option<crate::HostPort> {
+        self.text(SHEET_SFTP_ADDRESS).parse().ok()
+    }
+
     pub fn sftp_nist_curves(&self) -> bool {
         self.text(SFTP_NIST_CURVES) != "false"
     }

@@ -120,6 +120,9 @@ fn parse(parameter: &Parameter, text: &str) -> Option<Value> {
             let text = keys.join(", ");
             (text.len() <= length_max && keys.iter().all(|key| is_public_key(key))).then_some(Value::Text(text))
         }
+        Kind::HostAndPort => {
+            (text.is_empty() || text.parse::<crate::HostPort>().is_ok()).then(|| Value::Text(text.to_owned()))
+        }
         Kind::OptionalName { length_max } => {
             (text.is_empty() || is_name(text, length_max)).then(|| Value::Text(text.to_owned()))
         }

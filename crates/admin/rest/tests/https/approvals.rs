@@ -121,7 +121,13 @@ async fn the_parameters_that_open_accounts_wait_as_a_change_of_accounts() {
     };
     assert_eq!(
         flotilla_config::parameters::names().filter(opens_accounts).collect::<Vec<_>>(),
-        ["Directories.refreshInterval", "Gateway.allowedOrigins", "Sftp.certificateAuthorities"]
+        [
+            "Directories.refreshInterval",
+            "Gateway.allowedOrigins",
+            "Sftp.certificateAuthorities",
+            "Sheet.ftpsAddress",
+            "Sheet.sftpAddress"
+        ]
     );
     harness.stop().await;
 }

@@ -26,7 +26,7 @@ pub use manual::{ConfigurationItem, FileItem, ManualReview, OverwrittenChange, S
 pub(crate) use manual::{note_manual_account, noting_manual_changes};
 pub use references::{
     Reference, RouteInUse, Users, is_later_account, later_accounts_of, missing_accounts, pending_users, routes_in_use,
-    users_of_account, users_of_group, users_of_integration,
+    routes_of_account, users_of_account, users_of_group, users_of_integration,
 };
 pub(crate) use references::{has_lost_references, senders_to};
 pub use rejection::ConfigurationRejection;

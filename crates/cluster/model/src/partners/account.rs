@@ -5,11 +5,11 @@ use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
 
-use super::account_settings::StoredSetting;
+use super::account_settings::{AccountSettings, StoredSetting};
 use super::{LoginOf, Partners, PutAccount};
 use crate::administrators::PasswordRecord;
 use crate::named::is_default;
-use crate::names::AccountName;
+use crate::names::{AccountName, GroupName};
 use crate::ordered_map::OrderedSet;
 use crate::password::Password;
 use crate::table::{Table, row_digest};
@@ -82,6 +82,8 @@ pub struct Accounts {
     by_receiver_hash: OrderedSet<(u64, AccountName)>,
     /// The name of each further login after that of its account.
     by_owner: OrderedSet<(AccountName, AccountName)>,
+    /// Each name after each of the account's groups.
+    by_group: OrderedSet<(GroupName, AccountName)>,
 }
 
 pub(super) fn folded(name: &AccountName) -> String {
@@ -95,6 +97,7 @@ impl Accounts {
         self.settings_digest = self.settings_digest.wrapping_sub(former).wrapping_add(account.settings_digest());
         self.by_folded_name.insert((folded(&account.name), account.name.clone()));
         self.index_receiver(&account.name, &account.receiver_hashes());
+        self.index_groups(&account.name, AccountSettings::own(&account.settings).groups());
         if let Some(of) = &account.login {
             self.by_owner.insert((of.account.clone(), account.name.clone()));
         }
@@ -104,6 +107,7 @@ impl Accounts {
     pub(crate) fn remove(&mut self, name: &AccountName) {
         self.by_folded_name.remove(&(folded(name), name.clone()));
         self.index_receiver(name, &BTreeSet::new());
+        self.index_groups(name, &[]);
         if let Some(of) = self.rows.get(name).and_then(|row| row.login.as_ref()) {
             self.by_owner.remove(&(of.account.clone(), name.clone()));
         }
@@ -120,6 +124,21 @@ impl Accounts {
         for hash in hashes.difference(&former) {
             self.by_receiver_hash.insert((*hash, name.clone()));
         }
+    }
+
+    /// Call this while the table still has the account's former row.
+    fn index_groups(&mut self, name: &AccountName, groups: &[GroupName]) {
+        for group in self.rows.get(name).into_iter().flat_map(|row| AccountSettings::own(&row.settings).groups()) {
+            self.by_group.remove(&(group.clone(), name.clone()));
+        }
+        for group in groups {
+            self.by_group.insert((group.clone(), name.clone()));
+        }
+    }
+
+    pub(super) fn in_group<'a>(&'a self, group: &'a GroupName) -> impl Iterator<Item = &'a AccountName> {
+        let names = self.by_group.range((group.clone(), AccountName::lowest())..);
+        names.take_while(move |(other, _)| other == group).map(|(_, name)| name)
     }
 
     pub(super) fn with_receiver_hash(&self, hash: u64) -> impl Iterator<Item = &Account> {

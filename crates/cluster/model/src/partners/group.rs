@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Partners;
 use super::account_changes::check_version;
-use super::account_settings::{AccountSettings, SETTINGS_MAX_BYTES, StoredSetting, changed};
+use super::account_settings::{SETTINGS_MAX_BYTES, StoredSetting, changed};
 use crate::files::{self, Entry, Folder, OwnedPath, SharedFolder};
 use crate::named::is_default;
 use crate::names::{AccountName, GroupName};
@@ -34,8 +34,7 @@ pub struct PartnerGroup {
 impl Partners {
     /// The accounts that are in the group.
     pub fn accounts_in<'a>(&'a self, group: &'a GroupName) -> impl Iterator<Item = &'a AccountName> {
-        let members = self.accounts.values().filter(|row| AccountSettings::own(&row.settings).groups().contains(group));
-        members.map(|row| &row.name)
+        self.accounts.in_group(group)
     }
 }
 

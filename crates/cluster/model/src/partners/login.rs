@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::account::Account;
 use super::account_settings::{AccountSettings, StoredSetting};
 use super::command::PutAccount;
-use super::folder_rights::{FolderRights, Right};
+use super::folder_rights::{FolderRule, Right};
 use super::{LoginUse, Partners};
 use crate::names::AccountName;
 use crate::state::State;
@@ -129,7 +129,7 @@ impl<'a> Login<'a> {
     }
 
     /// The account's and the login's rules for the entry and for folders below it. Only [`Login::allows`] tells their joint effect.
-    pub fn rules_within(self, path: &str) -> impl Iterator<Item = &'a FolderRights> {
+    pub fn rules_within(self, path: &str) -> impl Iterator<Item = FolderRule<'a>> {
         self.limits().into_iter().flat_map(move |settings| settings.rules_within(path))
     }
 

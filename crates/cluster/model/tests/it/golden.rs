@@ -186,6 +186,8 @@ fn steps_and_work_ends_keep_their_encoding() {
     keeps_step(command_step(true, true), "0c01700005");
     keeps(StoredSetting::KeysOnly(true), "0c01");
     keeps(StoredSetting::ArchiveDays(Some(90)), "11015a");
+    let folder = crate::declared_folders::declared("in", FolderDirection::Collect, &["*"]);
+    keeps(StoredSetting::Folders(vec![folder]), "120102696e0102494e01012a");
     keeps(WorkEnd::Failed { reason: "no".to_owned(), retryable: true }, "01026e6f01");
     keeps(WorkEnd::Postponed { reason: "no".to_owned(), delay_ms: 300 }, "05026e6fac02");
     keeps(WorkEnd::Waiting { reason: "no".to_owned(), delay_ms: 300 }, "06026e6fac02");

@@ -6,7 +6,7 @@
 //! | `properties`, `golden`, `recorded`, `named_fields`, `snapshots`, `formats`, `restored`, `promoted` | invariants, stored formats, upgrades, restores and promotions |
 //! | `late_files` | the restore of an old site's changes after a forced promotion |
 //! | `limits`, `drawn_limits`, `backlog`, `deep_trees` | limits, work that is spread over commands, and states from before the limits |
-//! | `files`, `folders`, `shared_folders`, `uploads`, `attempts`, `copies`, `placement`, `rebalancing`, `carried`, `encryption` | files and contents |
+//! | `files`, `folders`, `declared_folders`, `shared_folders`, `uploads`, `attempts`, `copies`, `placement`, `rebalancing`, `carried`, `encryption` | files and contents |
 //! | `queue`, `lanes`, `ordering`, `times`, `publishing`, `deduplication`, `journal`, `listing`, `event_encryption` | the event queue |
 //! | `operators`, `resubmission`, `current_route`, `work_areas`, `automation`, `deliveries` | what operators and routes do with events |
 //! | `destinations` | steps with several destinations |
@@ -55,6 +55,7 @@ mod clock_correction;
 mod common;
 mod copies;
 mod current_route;
+mod declared_folders;
 mod deduplication;
 mod deep_trees;
 mod deliveries;

@@ -27,8 +27,8 @@ pub(crate) use later_accounts::has_lost_references;
 pub use later_accounts::{is_later_account, later_accounts_of};
 pub(crate) use users::senders_to;
 pub use users::{
-    RouteInUse, Users, missing_accounts, pending_users, routes_in_use, users_of_account, users_of_group,
-    users_of_integration,
+    RouteInUse, Users, missing_accounts, pending_users, routes_in_use, routes_of_account, users_of_account,
+    users_of_group, users_of_integration,
 };
 
 /// The start of every placeholder for a partner's value.

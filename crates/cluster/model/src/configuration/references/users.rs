@@ -73,6 +73,16 @@ pub fn routes_in_use(state: &State) -> impl Iterator<Item = RouteInUse<'_>> {
     main.chain(own).chain(state.routes.shared_routes().iter().map(|(kind, row)| (None, Some(kind), &row.route)))
 }
 
+/// The routes and schedules that apply to an account: its own, and the shared ones that they do not replace.
+pub fn routes_of_account<'a>(state: &'a State, account: &'a AccountName) -> Vec<&'a Route> {
+    let of_kinds = state.routes.kind_routes().range((account.clone(), KindPattern::lowest())..);
+    let own = of_kinds.take_while(|((owner, _), _)| owner == account).map(|(_, route)| route);
+    let is_replaced = |kind: &KindPattern| state.routes.route_in_use(Some(account), kind).is_some();
+    let shared = routes::shared_routes_of(state, account).filter(|(kind, _)| !is_replaced(kind));
+    let all = state.routes.file_routes().get(account).into_iter().chain(own).chain(shared.map(|(_, row)| &row.route));
+    all.map(|route| &**route).collect()
+}
+
 /// The routes and AS2 partners that put files into an account of this name, whether or not it exists.
 pub(crate) fn senders_to(state: &State, name: &AccountName) -> Users {
     let mut users = Users::default();
