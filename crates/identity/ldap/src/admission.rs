@@ -141,7 +141,7 @@ impl Source<'_> {
         let name = match row {
             // A renamed person keeps the account.
             Some(row) => row.name.clone(),
-            None => self.free_name(person, |name| state.partners.account_named(name).map(|row| row.name.clone()))?,
+            None => self.free_name(person, |name| state.login_named(name).map(|login| login.name().clone()))?,
         };
         let mut commands = Vec::new();
         let password = self.password(person);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_model::{AccountName, Activity, ActivityKind, Protocol, State, Transfer, files};
+use flotilla_model::{AccountName, Activity, ActivityKind, Protocol, State, Transfer};
 
 /// The person who asks for a receipt.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -11,6 +11,7 @@ pub enum Reader {
     Administrator,
     /// A delegate with these accounts.
     Delegate(BTreeSet<AccountName>),
+    /// The name of a partner's login.
     Partner(AccountName),
 }
 
@@ -25,9 +26,9 @@ impl Reader {
         match self {
             Self::Administrator => true,
             Self::Delegate(accounts) => accounts.contains(account),
-            Self::Partner(own) => {
-                own == account && state.partners.accounts().get(own).is_some_and(|row| row.created_ms <= at_ms)
-            }
+            Self::Partner(own) => state
+                .login(own)
+                .is_some_and(|login| login.account.name == *account && login.account.created_ms <= at_ms),
         }
     }
 
@@ -35,6 +36,7 @@ impl Reader {
     pub(crate) fn sees_transfer(&self, state: &State, row: &Transfer) -> bool {
         self.sees_account(state, &row.account, row.stored_ms)
             && !row.is_run()
+            && self.sees_place(state, row.path.as_str(), (row.login(), row.stored_ms))
             // A partner has a receipt for each received file, and did not send this one.
             && (self.is_staff() || row.published_from().is_none())
             && (row.protocol != Protocol::Fetch || self.sees_contents(state, row))
@@ -50,14 +52,30 @@ impl Reader {
     pub(crate) fn sees_activity(&self, state: &State, row: &Activity) -> bool {
         let is_transfer = match row.kind {
             ActivityKind::Download | ActivityKind::Upload => true,
-            ActivityKind::Receive => self.is_staff() || files::shows_digest(state, &row.account, &row.path),
+            ActivityKind::Receive => self.sees_file(state, &row.path),
             _ => false,
         };
-        is_transfer && self.sees_account(state, &row.account, row.at_ms)
+        is_transfer
+            && self.sees_account(state, &row.account, row.at_ms)
+            && self.sees_place(state, &row.path, (row.login(), row.at_ms))
     }
 
     fn sees_contents(&self, state: &State, row: &Transfer) -> bool {
-        self.is_staff() || files::shows_digest(state, &row.account, row.path.as_str())
+        self.sees_file(state, row.path.as_str())
+    }
+
+    fn sees_file(&self, state: &State, path: &str) -> bool {
+        let Self::Partner(own) = self else { return true };
+        state.login(own).is_some_and(|login| login.sees_file(path))
+    }
+
+    /// A login with rights of its own learns what it has done itself, and what has happened to files that it may list or read.
+    fn sees_place(&self, state: &State, path: &str, (by, at_ms): (Option<&AccountName>, u64)) -> bool {
+        let Self::Partner(own) = self else { return true };
+        state.login(own).is_some_and(|login| {
+            let is_own = by == Some(own) && login.row.created_ms <= at_ms;
+            login.own_settings().rights().is_empty() || is_own || login.sees_file(path)
+        })
     }
 
     /// The reader, as a receipt names it.

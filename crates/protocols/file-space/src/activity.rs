@@ -7,12 +7,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use flotilla_model::{
-    AccountName, Activity, ActivityKind, BlobId, Command, DownloadedFile, FileRecord, RecordActivity, State,
+    Account, AccountName, Activity, ActivityKind, Added, BlobId, Command, DownloadedFile, FileRecord, RecordActivity,
+    State,
 };
 use flotilla_replicated_log::{ProposalError, RefusalKind, RefusalLog, RefusedAttempt, ReplicatedLog};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 
+use crate::authority::Caller;
 use crate::login::Client;
 use crate::partners::now_ms;
 
@@ -37,8 +39,8 @@ pub struct Recorder {
     refusals: Arc<RefusalLog>,
 }
 
-/// The account, its address, and its SSH key.
-type Login = (AccountName, Client, Option<String>);
+/// The login's name and incarnation, its address, and its SSH key.
+type Login = (AccountName, u64, Client, Option<String>);
 
 #[derive(Default)]
 struct UnreportedActivity {
@@ -106,10 +108,12 @@ impl Recorder {
 
     /// Records a login. Call this after the last factor and the session limit have been checked. `key` is the fingerprint of the SSH key
     /// used.
-    pub fn logged_in(self: &Arc<Self>, account: &AccountName, client: Client, key: Option<&str>) {
+    pub fn logged_in(self: &Arc<Self>, login: &AccountName, client: Client, key: Option<&str>) {
+        let state = Arc::clone(&self.log.view().state);
+        let incarnation = state.partners.login_row(login).map_or(0, Account::incarnation);
         let mut logins = self.logins.lock();
         let target = key.map(str::to_owned);
-        let key = (account.clone(), client, target.clone());
+        let key = (login.clone(), incarnation, client, target.clone());
         if logins.get(&key).is_some_and(|at| at.elapsed() < LOGIN_LASTS) {
             return;
         }
@@ -120,7 +124,8 @@ impl Recorder {
             logins.insert(key, Instant::now());
         }
         drop(logins);
-        self.note(Activity { target, ..activity(ActivityKind::Login, account, client, "") });
+        let row = activity(ActivityKind::Login, state.partners.account_of(login), client, "");
+        self.note(Activity { target, ..row.by(login) });
     }
 
     pub fn refused(&self, account: &AccountName, client: Client, reason: &str) {
@@ -142,29 +147,20 @@ impl Recorder {
     }
 
     /// Records an upload that was interrupted after `bytes` bytes.
-    pub fn broke_off(self: &Arc<Self>, client: Client, account: &AccountName, path: &str, bytes: u64) {
+    pub fn broke_off(self: &Arc<Self>, caller: &Caller, path: &str, bytes: u64) {
         let failure = Some(format!("the upload was interrupted after {bytes} bytes"));
-        self.note(Activity { failure, ..activity(ActivityKind::Upload, account, client, path) });
+        self.note(Activity { failure, ..action(ActivityKind::Upload, caller, path) });
     }
 
     /// Records a refused upload.
-    pub fn upload_failed(self: &Arc<Self>, client: Client, account: &AccountName, path: &str, reason: &str) {
-        self.note(Activity {
-            failure: Some(reason.to_owned()),
-            ..activity(ActivityKind::Upload, account, client, path)
-        });
+    pub fn upload_failed(self: &Arc<Self>, caller: &Caller, path: &str, reason: &str) {
+        self.note(Activity { failure: Some(reason.to_owned()), ..action(ActivityKind::Upload, caller, path) });
     }
 
     /// Records a completed namespace change.
-    pub fn changed(
-        self: &Arc<Self>,
-        client: Client,
-        account: &AccountName,
-        kind: ActivityKind,
-        (path, target): (&str, Option<&str>),
-    ) {
+    pub fn changed(self: &Arc<Self>, caller: &Caller, kind: ActivityKind, (path, target): (&str, Option<&str>)) {
         let target = target.map(str::to_owned);
-        self.note(Activity { target, ..activity(kind, account, client, path) });
+        self.note(Activity { target, ..action(kind, caller, path) });
     }
 
     fn note(self: &Arc<Self>, row: Activity) {
@@ -238,7 +234,12 @@ fn activity(kind: ActivityKind, account: &AccountName, client: Client, path: &st
         fetched: None,
         failure: None,
         at_ms: now_ms(),
+        login: Added::default(),
     }
+}
+
+fn action(kind: ActivityKind, caller: &Caller, path: &str) -> Activity {
+    activity(kind, &caller.account, caller.client, path).by(&caller.login)
 }
 
 /// A download in progress. Dropping it records how far it got.
@@ -252,19 +253,13 @@ pub struct TrackedDownload {
 
 impl TrackedDownload {
     /// `length` is the number of the file's bytes that the client has asked for.
-    pub fn new(
-        recorder: &Arc<Recorder>,
-        (account, client): (&AccountName, Client),
-        path: &str,
-        length: u64,
-        file: &FileRecord,
-    ) -> Self {
+    pub fn new(caller: &Caller, path: &str, length: u64, file: &FileRecord) -> Self {
         let read = DownloadedFile { transfer: file.transfer, length: file.length, sha256: file.sha256 };
         let target = Some(read.to_target());
-        let row = Activity { target, ..activity(ActivityKind::Download, account, client, path) };
+        let row = Activity { target, ..action(ActivityKind::Download, caller, path) };
         // A partial download does not count as a fetch, because a fetched file may be replaced and the rest would be lost.
         let contents = (length == file.length).then_some(file.blob);
-        Self { recorder: Arc::clone(recorder), row, left_bytes: length, contents }
+        Self { recorder: Arc::clone(&caller.partners.activity), row, left_bytes: length, contents }
     }
 
     pub fn sent(&mut self, bytes: usize) {

@@ -40,7 +40,7 @@ pub mod slots;
 mod space;
 mod unicode_names;
 
-pub use authority::{BoxError, Caller, Operation, Permit, Proof, is_from, may_see_digest, settings_digest, shut_out};
+pub use authority::{BoxError, Caller, Operation, Permit, Proof, is_from, settings_digest, shut_out};
 pub use counters::{Counters, OwnedGauge, add};
 pub use error_mapping::BodyError;
 pub use guard::LoginAttempt;

@@ -38,9 +38,9 @@ pub struct Client {
 }
 
 impl Partners {
-    /// The account's stored spelling of a name. Names are case-insensitive.
+    /// The stored spelling of a login's name. Names are case-insensitive.
     pub fn known_name(&self, name: AccountName) -> AccountName {
-        self.state().partners.account_named(&name).map_or(name, |row| row.name.clone())
+        self.state().login_named(&name).map_or(name, |login| login.name().clone())
     }
 
     /// Looks up a partner in the directories after they offer an unknown key. Returns whether anything may have changed.
@@ -48,7 +48,7 @@ impl Partners {
         let Some(directories) = self.directories.as_ref().filter(|_| !state.integrations.is_empty()) else {
             return false;
         };
-        let row = state.partners.accounts().get(name);
+        let row = state.partners.login_row(name);
         let person = row.and_then(|row| row.password.directory_person());
         if row.is_some() && person.is_none() {
             return false;
@@ -62,10 +62,7 @@ impl Partners {
     pub fn reason_against(&self, name: &str, client: Client) -> Option<&'static str> {
         let Ok(name) = AccountName::parse(name) else { return Some("the name is not valid") };
         let state = self.state();
-        state
-            .partners
-            .account_named(&name)
-            .map_or(Some("no account has this name"), |row| shut_out(&state, row, client))
+        state.login_named(&name).map_or(Some("no account has this name"), |login| shut_out(login, client))
     }
 
     /// Starts the check of an AS2 message or receipt. Failures are limited like wrong passwords, but counted apart from them.
@@ -123,8 +120,8 @@ impl CredentialCheck<'_> {
     fn reason_against(&self) -> Option<&'static str> {
         self.partners.reason_against(self.name, self.client).or_else(|| {
             let state = self.partners.state();
-            let row = state.partners.account_named(&AccountName::parse(self.name).ok()?)?;
-            shut_out_with_password(&state, row, self.client)
+            let login = state.login_named(&AccountName::parse(self.name).ok()?)?;
+            shut_out_with_password(login, self.client)
                 .filter(|_| [WRONG_PASSWORD, REFUSED_BY_DIRECTORY].contains(&self.reason))
         })
     }
@@ -156,7 +153,7 @@ impl Drop for CredentialCheck<'_> {
     }
 }
 
-/// Returns the account with this name and password, and the state in which it was found. Every refusal is recorded. Success is not: the
+/// Returns the name of the login with this name and password, and the state in which it was found. Every refusal is recorded. Success is not: the
 /// caller records it with [`Recorder::logged_in`](crate::activity::Recorder::logged_in) once all other checks have passed.
 ///
 /// A wrong password, a blocked account and an unknown name take the same time and get the same response.
@@ -172,9 +169,8 @@ pub async fn check_password(
 }
 
 /// Refuses an expired password. Call this only after the password was checked, because the error reveals that the account exists.
-pub fn check_password_age(state: &State, account: &AccountName) -> Result<(), Problem> {
-    let expiry =
-        state.partners.accounts().get(account).and_then(|row| administrators::account_password_expiry(state, row));
+pub fn check_password_age(state: &State, login: &AccountName) -> Result<(), Problem> {
+    let expiry = state.partners.login_row(login).and_then(|row| administrators::account_password_expiry(state, row));
     let Some(expiry) = expiry.filter(|expiry| expiry.is_over(now_ms())) else { return Ok(()) };
     let detail = format!("the password expired on {expiry}: set a new one on the web page, or ask the administrator");
     Err(Problem::new(&codes::PASSWORD_EXPIRED, detail))
@@ -223,10 +219,10 @@ async fn by_directory(
         return Ok(None);
     }
     // A local account that this node has not applied yet must not be mistaken for a directory user.
-    if !state.partners.accounts().contains(name) {
+    if state.partners.login_row(name).is_none() {
         state = partners.latest_or_refuse().await?;
     }
-    let row = state.partners.accounts().get(name);
+    let row = state.partners.login_row(name);
     let person = row.and_then(|row| row.password.directory_person());
     if row.is_some() && person.is_none() {
         return Ok(None);
@@ -252,8 +248,8 @@ async fn by_directory(
         // This login may have created the account.
         state = partners.latest_or_refuse().await?;
     }
-    let row = state.partners.accounts().get(&account).ok_or_else(refused)?;
-    if shut_out_with_password(&state, row, check.client).is_some() {
+    let login = state.login(&account).filter(|login| login.is_first()).ok_or_else(refused)?;
+    if shut_out_with_password(login, check.client).is_some() {
         add(&partners.counters.logins_failed, 1);
         return Err(refused());
     }
@@ -268,8 +264,7 @@ async fn renew_hash(
     name: &AccountName,
     state: Arc<State>,
 ) -> Arc<State> {
-    let Some(account) =
-        state.partners.accounts().get(name).filter(|row| row.password.hash().is_some_and(is_of_other_kind))
+    let Some(account) = state.partners.login_row(name).filter(|row| row.password.hash().is_some_and(is_of_other_kind))
     else {
         return state;
     };
@@ -279,7 +274,7 @@ async fn renew_hash(
         password: Some(Password::Hash(hash)),
         is_same_password: true,
         expected_version: Some(account.version),
-        ..PutAccount::new(name.clone(), now_ms())
+        ..account.change(now_ms())
     }));
     if let Err(error) = timeout(RENEWAL_TIMEOUT, partners.log.propose(command)).await {
         tracing::debug!(account = %name, %error, "keeping the imported password hash for now");
@@ -313,8 +308,8 @@ async fn matching(
 }
 
 fn stored_hash(state: &State, account: Option<&AccountName>, client: Client) -> Option<String> {
-    let account = state.partners.accounts().get(account?)?;
-    account.password.hash().filter(|_| shut_out_with_password(state, account, client).is_none()).map(str::to_owned)
+    let login = state.login(account?)?;
+    login.row.password.hash().filter(|_| shut_out_with_password(login, client).is_none()).map(str::to_owned)
 }
 
 async fn verify(partners: &Partners, credentials: &BasicCredentials, stored: Option<&str>) -> Result<bool, Problem> {

@@ -31,8 +31,7 @@ impl Download {
         let (Self { permit, record, .. }, offset) = (self, self.offset);
         let (caller, partners) = (permit.caller(), &permit.caller().partners);
         let length = record.length - offset;
-        let client = (&caller.account, caller.client);
-        let mut delivery = TrackedDownload::new(&partners.activity, client, permit.path(), length, record);
+        let mut delivery = TrackedDownload::new(caller, permit.path(), length, record);
         if length > 0 {
             let mut chunks = match permit.open(record, offset..record.length).await {
                 Ok(download) => download.chunks,

@@ -275,15 +275,15 @@ impl Session {
 
     async fn enter(&mut self, credentials: &BasicCredentials) -> Result<(), Problem> {
         let (partners, client) = (&self.shared.partners, self.who());
-        let (account, state) = check_password(partners, credentials, client).await?;
-        if partners::asks_for_code(&state, &account, client.protocol) {
-            partners.activity.refused(&account, client, "a one-time code is needed");
+        let (login, state) = check_password(partners, credentials, client).await?;
+        if partners::asks_for_code(&state, &login, client.protocol) {
+            partners.activity.refused(&login, client, "a one-time code is needed");
             return Err(Problem::new(&codes::CODE_NEEDED, "name and password alone are not enough for this account"));
         }
-        let caller = Caller::new(partners, &state, account.clone(), client, Proof::password(&state, &account));
+        let caller = Caller::new(partners, &state, login.clone(), client, Proof::password(&state, &login));
         let partner = Partner::enter(caller, &state, self.client);
-        let partner = partner.inspect_err(|problem| partners.activity.refused(&account, client, problem.detail()))?;
-        partners.activity.logged_in(&account, client, None);
+        let partner = partner.inspect_err(|problem| partners.activity.refused(&login, client, problem.detail()))?;
+        partners.activity.logged_in(&login, client, None);
         self.partner = Some(Arc::new(partner));
         self.login_slot = None;
         Ok(())

@@ -89,7 +89,7 @@ pub(crate) async fn answer(
         }
         ReceiptTarget::As2 { transfer, name } => {
             let state = latest(context, &caller).await?;
-            let exchanges = as2_exchanges(&state, transfer, &Reader::Partner(caller.account));
+            let exchanges = as2_exchanges(&state, transfer, &Reader::Partner(caller.login));
             let found = exchanges.into_iter().find(|one| one.name == name).ok_or_else(missing)?;
             Ok(attachment(&found.file_name(transfer), AS2_RECEIPT_MEDIA_TYPE, found.receipt.ok_or_else(missing)?))
         }
@@ -121,7 +121,7 @@ async fn search<T: Send + 'static>(
     work: impl FnOnce(&State, &Reader) -> T + Send + 'static,
 ) -> Result<(T, Slot), Problem> {
     let slot = context.large_requests.enter(&caller.account).await?;
-    let (state, reader) = (latest(context, caller).await?, Reader::Partner(caller.account.clone()));
+    let (state, reader) = (latest(context, caller).await?, Reader::Partner(caller.login.clone()));
     Ok((context.large_requests.run(move || work(&state, &reader)).await?, slot))
 }
 

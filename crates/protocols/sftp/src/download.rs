@@ -187,9 +187,8 @@ impl DownloadTask {
     async fn answer(&mut self, id: u32, offset: u64, length: u32) {
         let caller = self.permit.caller();
         if self.delivery.is_none() {
-            let (client, file) = ((&caller.account, caller.client), &self.record);
-            self.delivery =
-                Some(TrackedDownload::new(&caller.partners.activity, client, self.permit.path(), file.length, file));
+            let file = &self.record;
+            self.delivery = Some(TrackedDownload::new(caller, self.permit.path(), file.length, file));
         }
         self.lowest_offset = self.lowest_offset.min(offset);
         if offset >= self.record.length {

@@ -1,41 +1,79 @@
-//! Login restrictions of an account: source addresses, expiry and protocols.
+//! Login restrictions of an account and of each of its logins: source addresses, expiry and protocols.
 
 use std::net::IpAddr;
 
-use flotilla_model::{Account, Protocol, State};
+use flotilla_model::{AccountSettings, Login, Protocol};
 use ipnet::IpNet;
 
 use crate::login::Client;
 use crate::partners::now_ms;
 
-const KEYS_ONLY: &str = "the account is limited to SSH keys";
+/// The reasons for which one set of limits refuses a login.
+struct Reasons {
+    disabled: &'static str,
+    expired: &'static str,
+    protocol: &'static str,
+    keys_only: &'static str,
+    address: &'static str,
+}
 
-/// Why an account cannot log in now, even with the right password. Only for administrators: the client must not learn the reason.
-pub fn shut_out(state: &State, account: &Account, client: Client) -> Option<&'static str> {
-    let settings = state.settings_of(&account.name);
-    let protocols = settings.protocols();
-    if !account.enabled {
-        Some("the account is disabled")
-    } else if account.password.is_gone() {
+/// In the order of [`Login::limits`].
+const REASONS: [Reasons; 2] = [
+    Reasons {
+        disabled: "the account is disabled",
+        expired: "the account has expired",
+        protocol: "the account may not use this protocol",
+        keys_only: "the account is limited to SSH keys",
+        address: "the account may not log in from this address",
+    },
+    Reasons {
+        disabled: "the login is disabled",
+        expired: "the login has expired",
+        protocol: "the login may not use this protocol",
+        keys_only: "the login is limited to SSH keys",
+        address: "the login may not be used from this address",
+    },
+];
+
+impl Reasons {
+    fn against(&self, settings: AccountSettings<'_>, client: Client) -> Option<&'static str> {
+        let protocols = settings.protocols();
+        if settings.expires_ms().is_some_and(|expires_ms| expires_ms <= now_ms()) {
+            Some(self.expired)
+        } else if !protocols.is_empty() && !protocols.contains(&client.protocol) {
+            Some(self.protocol)
+        } else if settings.is_keys_only() && !matches!(client.protocol, Protocol::Sftp | Protocol::As2) {
+            Some(self.keys_only)
+        } else if !is_from(client.address, settings.networks().iter().map(String::as_str)) {
+            Some(self.address)
+        } else {
+            None
+        }
+    }
+}
+
+/// Why a login cannot be used now, even with the right password. Only for administrators: the client must not learn the reason.
+pub fn shut_out(login: Login<'_>, client: Client) -> Option<&'static str> {
+    let ([of_account, own], [for_account, for_login]) = (login.limits(), &REASONS);
+    if !login.account.enabled {
+        Some(for_account.disabled)
+    } else if login.row.password.is_gone() {
         Some("the directory no longer admits this user")
-    } else if settings.expires_ms().is_some_and(|expires_ms| expires_ms <= now_ms()) {
-        Some("the account has expired")
-    } else if client.protocol == Protocol::Ftp && !protocols.contains(&Protocol::Ftp) {
+    } else if !login.is_enabled() && client.protocol != Protocol::As2 {
+        // An AS2 partner acts as the account, but does not log in under its name.
+        Some(for_login.disabled)
+    } else if client.protocol == Protocol::Ftp && !of_account.protocols().contains(&Protocol::Ftp) {
         Some("the account may not log in without TLS")
-    } else if !protocols.is_empty() && !protocols.contains(&client.protocol) {
-        Some("the account may not use this protocol")
-    } else if settings.is_keys_only() && !matches!(client.protocol, Protocol::Sftp | Protocol::As2) {
-        Some(KEYS_ONLY)
-    } else if !is_from(client.address, settings.networks().iter().map(String::as_str)) {
-        Some("the account may not log in from this address")
     } else {
-        None
+        for_account.against(of_account, client).or_else(|| for_login.against(own, client))
     }
 }
 
 /// Like [`shut_out`], for a password login.
-pub(crate) fn shut_out_with_password(state: &State, account: &Account, client: Client) -> Option<&'static str> {
-    shut_out(state, account, client).or_else(|| state.settings_of(&account.name).is_keys_only().then_some(KEYS_ONLY))
+pub(crate) fn shut_out_with_password(login: Login<'_>, client: Client) -> Option<&'static str> {
+    let mut limits = login.limits().into_iter().zip(&REASONS);
+    shut_out(login, client)
+        .or_else(|| limits.find(|(settings, _)| settings.is_keys_only()).map(|(_, reasons)| reasons.keys_only))
 }
 
 /// Whether the address is in one of the networks. An empty list allows every address.

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use flotilla_model::{AccountName, FilePath, IntegrationName, LockToken, Password, SshKey, State, partners};
+use flotilla_model::{
+    AccountName, FilePath, IntegrationName, LockToken, Login, Password, Right, SshKey, State, partners,
+};
 use futures::Stream;
 
 use super::access::{is_from, shut_out};
@@ -34,9 +36,9 @@ pub enum Proof {
 }
 
 impl Proof {
-    /// The proof for a login with the password that the account has in `state`.
-    pub fn password(state: &State, account: &AccountName) -> Self {
-        Self::Password(state.partners.accounts().get(account).map(|row| Arc::new(row.password.clone())))
+    /// The proof for a login with the password that it has in `state`.
+    pub fn password(state: &State, login: &AccountName) -> Self {
+        Self::Password(state.partners.login_row(login).map(|row| Arc::new(row.password.clone())))
     }
 
     pub fn fingerprint(&self) -> Option<&str> {
@@ -58,18 +60,17 @@ impl Proof {
         }
     }
 
-    pub fn is_valid(&self, state: &State, account: &AccountName, client: Client) -> bool {
+    pub fn is_valid(&self, state: &State, login: &AccountName, client: Client) -> bool {
         let is_usable = |key: &SshKey| {
             key.expires_ms.is_none_or(|expires_ms| now_ms() < expires_ms)
                 && is_from(client.address, key.networks.iter().map(String::as_str))
         };
         match self {
-            Self::Password(password) => {
-                state.partners.accounts().get(account).is_some_and(|row| password.as_deref() == Some(&row.password))
-                    && !state.settings_of(account).is_keys_only()
-            }
+            Self::Password(password) => state
+                .login(login)
+                .is_some_and(|login| password.as_deref() == Some(&login.row.password) && !login.is_keys_only()),
             Self::Key(fingerprint) => {
-                state.partners.ssh_keys().get(&(account.clone(), fingerprint.clone())).is_some_and(is_usable)
+                state.partners.ssh_keys().get(&(login.clone(), fingerprint.clone())).is_some_and(is_usable)
             }
             Self::Certificate { expires_s, .. } => now_ms() / 1000 < *expires_s,
             Self::As2Partner { name, version } => {
@@ -82,10 +83,15 @@ impl Proof {
 #[derive(Clone)]
 pub struct Caller {
     pub partners: Arc<Partners>,
+    /// The owner of the files.
     pub account: AccountName,
+    /// The name under which the partner has logged in. Credentials and rights belong to this name.
+    pub login: AccountName,
     pub client: Client,
     /// The account's incarnation, which distinguishes it from a later one with the same name.
     pub(crate) created_ms: u64,
+    /// The same for the login.
+    login_created_ms: u64,
     proof: Proof,
     /// Whether the account's settings required a one-time code at login.
     had_code: bool,
@@ -95,12 +101,15 @@ pub struct Caller {
 
 impl Caller {
     /// Call this after the last factor of a login. `state` is the state against which the partner was admitted.
-    pub fn new(partners: &Arc<Partners>, state: &State, account: AccountName, client: Client, proof: Proof) -> Self {
+    pub fn new(partners: &Arc<Partners>, state: &State, login: AccountName, client: Client, proof: Proof) -> Self {
+        let found = state.login(&login);
         Self {
             partners: Arc::clone(partners),
-            created_ms: state.partners.accounts().get(&account).map_or(0, |row| row.incarnation()),
-            had_code: partners::asks_for_code(state, &account, client.protocol),
-            account,
+            created_ms: found.map_or(0, |found| found.account.incarnation()),
+            login_created_ms: found.map_or(0, |found| found.row.incarnation()),
+            had_code: partners::asks_for_code(state, &login, client.protocol),
+            account: state.partners.account_of(&login).clone(),
+            login,
             client,
             proof,
             locks: Vec::new(),
@@ -112,15 +121,37 @@ impl Caller {
         Self { locks, ..self }
     }
 
+    /// The caller's login. Fails if it has been removed, even if another one has its name now.
+    pub fn login_in<'a>(&self, state: &'a State) -> Result<Login<'a>, Problem> {
+        let is_same = |login: &Login<'_>| {
+            login.account.name == self.account
+                && (login.account.incarnation(), login.row.incarnation()) == (self.created_ms, self.login_created_ms)
+        };
+        let reason = if self.login == self.account { "the account was removed" } else { "the login was removed" };
+        state.login(&self.login).filter(is_same).ok_or_else(|| Problem::new(&codes::ACCOUNT_DISABLED, reason))
+    }
+
+    /// Whether the login has the right on the entry.
+    pub fn allows(&self, state: &State, right: Right, path: &str) -> bool {
+        self.login_in(state).is_ok_and(|login| login.allows(right, path))
+    }
+
+    /// Whether the login may learn the SHA-256 of a file. A listing shows it, and so does a download.
+    pub fn may_see_digest(&self, state: &State, path: &str) -> bool {
+        self.login_in(state).is_ok_and(|login| login.sees_file(path))
+    }
+
+    pub(super) fn rights<'a>(&self, state: &'a State) -> Result<Rights<'a>, Problem> {
+        Ok(Rights::of(state, self.login_in(state)?))
+    }
+
     /// Fails if the partner could no longer log in with the same credentials.
     pub fn check(&self, state: &State) -> Result<(), Problem> {
-        let account = state.partners.accounts().get(&self.account).filter(|row| row.incarnation() == self.created_ms);
-        let account = account.ok_or_else(|| Problem::new(&codes::ACCOUNT_DISABLED, "the account was removed"))?;
-        if let Some(reason) = shut_out(state, account, self.client) {
+        if let Some(reason) = shut_out(self.login_in(state)?, self.client) {
             Err(Problem::new(&codes::ACCOUNT_DISABLED, reason))
-        } else if !self.proof.is_valid(state, &self.account, self.client) {
+        } else if !self.proof.is_valid(state, &self.login, self.client) {
             Err(self.proof.lapsed(|name| state.integrations.contains(name)))
-        } else if !self.had_code && partners::asks_for_code(state, &self.account, self.client.protocol) {
+        } else if !self.had_code && partners::asks_for_code(state, &self.login, self.client.protocol) {
             Err(Problem::new(&codes::ACCOUNT_CHANGED, "the account now needs a one-time code: log in again"))
         } else {
             Ok(())
@@ -131,7 +162,7 @@ impl Caller {
     pub fn authorise(&self, state: Arc<State>, operation: Operation) -> Result<Permit, Problem> {
         self.check(&state)?;
         let operation = operation.normalised(&state, &self.account)?;
-        Rights { state: &state, account: &self.account }.check(&operation)?;
+        self.rights(&state)?.check(&operation)?;
         contents::check(&state, &self.account, &operation)?;
         contents::check_routable(&state, (&self.account, self.client.protocol), &operation)?;
         locks::check(&state, &self.account, &operation, &self.locks)?;

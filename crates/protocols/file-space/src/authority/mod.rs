@@ -24,6 +24,5 @@ pub use access::{is_from, shut_out};
 pub use caller::{Caller, Proof};
 pub use operation::Operation;
 pub use permit::{BoxError, Permit, settings_digest};
-pub use rights::may_see_digest;
 
 pub(crate) use access::shut_out_with_password;

@@ -8,7 +8,6 @@ use flotilla_model::{AccountName, Command, Entry, FilePath, Replaces, State, fil
 use futures::{Stream, StreamExt, stream};
 use tokio::time::sleep;
 
-use super::rights::Rights;
 use super::{Caller, Operation, locks};
 use crate::codes;
 use crate::commit::{CommitError, Committed, Repeat, propose};
@@ -69,7 +68,7 @@ impl Permit {
         {
             return Err(Problem::new(&codes::NO_RIGHT, format!("the share of /{path} has changed in the meantime")));
         }
-        Rights { state: &state, account: self.account() }.check(&self.operation)
+        self.caller.rights(&state)?.check(&self.operation)
     }
 
     /// Waits until [`Permit::check`] fails.
@@ -125,7 +124,7 @@ impl Permit {
     }
 
     pub(crate) fn limit(&self, to: &FilePath, replaces: Replaces) -> Replaces {
-        Rights { state: &self.state, account: self.account() }.limit(to, replaces)
+        self.caller.rights(&self.state).map_or(Replaces::Nothing, |rights| rights.limit(to, replaces))
     }
 
     /// Proposes a command for the operation. An upload may have taken hours, so the account, rights and locks are checked again.
@@ -143,7 +142,8 @@ impl Permit {
     }
 }
 
-/// A digest that changes whenever a setting of any account or group changes.
+/// A digest that changes whenever a setting of any account, login or group changes.
 pub fn settings_digest(state: &State) -> u64 {
-    state.partners.accounts().digest().wrapping_add(state.partners.groups().digest())
+    let logins = state.partners.further_logins().digest();
+    state.partners.accounts().digest().wrapping_add(state.partners.groups().digest()).wrapping_add(logins)
 }

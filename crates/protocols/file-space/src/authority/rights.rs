@@ -1,19 +1,24 @@
 //! The folder rights that each operation needs. They cover everything that the operation reads, changes, replaces or reveals.
 
-use flotilla_model::{AccountName, FilePath, Replaces, Right, State, files};
+use flotilla_model::{AccountName, FilePath, Login, Replaces, Right, State, files};
 
 use super::operation::{Operation, folder_of};
 use crate::codes;
 use crate::problem::Problem;
 
-/// An account's rights in a given state.
+/// A login's rights in a given state.
 #[derive(Clone, Copy)]
 pub(super) struct Rights<'a> {
-    pub(super) state: &'a State,
-    pub(super) account: &'a AccountName,
+    state: &'a State,
+    account: &'a AccountName,
+    login: Login<'a>,
 }
 
-impl Rights<'_> {
+impl<'a> Rights<'a> {
+    pub(super) fn of(state: &'a State, login: Login<'a>) -> Self {
+        Self { state, account: &login.account.name, login }
+    }
+
     /// The result does not reveal whether an entry exists in a place that the account cannot see.
     pub(super) fn check(self, operation: &Operation) -> Result<(), Problem> {
         let (checked, path) = (self.check_rights(operation), operation.path());
@@ -113,21 +118,20 @@ impl Rights<'_> {
     }
 
     fn within(self, right: Right, path: &str) -> Result<(), Problem> {
-        require(self.state.allows_within(self.account, right, path), right, path)
+        require(self.login.allows_within(right, path), right, path)
     }
 
     fn has(self, right: Right, path: &str) -> bool {
-        self.state.allows(self.account, right, path)
+        self.login.allows(right, path)
     }
 
     /// Whether the account has the right at the path or anywhere below it.
     fn has_anywhere(self, right: Right, path: &str) -> bool {
-        let settings = self.state.settings_of(self.account);
-        self.has(right, path) || settings.rules_within(path).any(|rule| self.has(right, rule.folder))
+        self.has(right, path) || self.login.rules_within(path).any(|rule| self.has(right, rule.folder))
     }
 
     fn has_rules_within(self, path: &FilePath) -> bool {
-        self.state.settings_of(self.account).rules_within(path.as_str()).next().is_some()
+        self.login.rules_within(path.as_str()).next().is_some()
     }
 
     fn exists(self, path: &FilePath) -> bool {
@@ -137,11 +141,6 @@ impl Rights<'_> {
     fn is_folder(self, path: &str) -> bool {
         self.state.folder_exists(self.account, path)
     }
-}
-
-/// Whether the account may learn the SHA-256 of a file. A listing shows it, and so does a download.
-pub fn may_see_digest(state: &State, account: &AccountName, path: &str) -> bool {
-    files::shows_digest(state, account, path)
 }
 
 fn stays(from: &FilePath, to: &FilePath) -> bool {

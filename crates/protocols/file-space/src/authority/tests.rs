@@ -106,8 +106,9 @@ fn operation(text: &str) -> Operation {
 
 fn decide(state: &State, text: &str, named: &[LockToken]) -> &'static str {
     let (account, operation) = (&ann(), operation(text).normalised(state, &ann()).unwrap());
-    let checked =
-        Rights { state, account }.check(&operation).and_then(|()| contents::check(state, account, &operation));
+    let checked = Rights::of(state, state.login(account).unwrap())
+        .check(&operation)
+        .and_then(|()| contents::check(state, account, &operation));
     let checked = checked.and_then(|()| locks::check(state, account, &operation, named));
     checked.map_or_else(|problem| problem.code().code, |()| "allowed")
 }
@@ -163,7 +164,10 @@ fn an_operation_needs_rights_on_everything_that_it_touches() {
 fn commands_replace_no_more_than_the_rights_allow() {
     for (rules, expected) in [("", Replaces::FileOrFolder), ("in=w", Replaces::File), ("in=m", Replaces::Nothing)] {
         let state = state(rules);
-        assert_eq!(Rights { state: &state, account: &ann() }.limit(&path("in/x"), Replaces::FileOrFolder), expected);
+        assert_eq!(
+            Rights::of(&state, state.login(&ann()).unwrap()).limit(&path("in/x"), Replaces::FileOrFolder),
+            expected
+        );
     }
 }
 

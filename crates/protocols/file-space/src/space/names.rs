@@ -79,12 +79,7 @@ impl Permit {
                 ..
             } => {
                 let caller = self.caller();
-                caller.partners.activity.upload_failed(
-                    caller.client,
-                    &caller.account,
-                    target.as_str(),
-                    &rejection.to_string(),
-                );
+                caller.partners.activity.upload_failed(caller, target.as_str(), &rejection.to_string());
                 rejection.into()
             }
             error => error.into(),
@@ -136,6 +131,6 @@ impl Permit {
 
     pub(crate) fn record(&self, kind: ActivityKind, target: Option<&str>) {
         let caller = self.caller();
-        caller.partners.activity.changed(caller.client, &caller.account, kind, (self.path(), target));
+        caller.partners.activity.changed(caller, kind, (self.path(), target));
     }
 }

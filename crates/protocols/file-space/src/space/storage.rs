@@ -106,7 +106,8 @@ impl IncomingFile {
     /// The command that creates the file. It is tied to this incarnation of the account, which may be removed and recreated during the
     /// upload.
     fn command(&self, stored: &StoredBlob) -> Command {
-        let Caller { partners, account, client, created_ms, .. } = self.permit.caller();
+        let Caller { partners, account, login, client, created_ms, .. } = self.permit.caller();
+        let login = (login != account).then(|| login.clone());
         let file = FileStored {
             account: account.clone(),
             path: self.path.clone(),
@@ -122,22 +123,23 @@ impl IncomingFile {
             now_ms: now_ms(),
         };
         if let Some(id) = self.finishes {
+            let file = StoreFile { account_created_ms: None, client_modified_ms: None, file, login };
             return Command::Uploads(FinishUpload {
                 account: account.clone(),
                 id,
-                file: EncodedCommand::new(&Command::from(file)),
+                file: EncodedCommand::new(&Command::Files(StoreFile(file))),
             });
         }
         if let Some(As2Addition { wanted, arrival, receipt_url }) = &self.as2 {
             // Only a file that replaces nothing may get another name than its permit has.
             let path = if self.condition == PutCondition::MustNotExist { wanted } else { &self.path };
             let file = FileStored { path: path.clone(), ..file };
-            let file = StoreFile { account_created_ms: Some(*created_ms), client_modified_ms: None, file };
+            let file = StoreFile { account_created_ms: Some(*created_ms), client_modified_ms: None, file, login: None };
             let (arrival, receipt_url) = (arrival.clone(), receipt_url.clone());
             return Command::As2(As2Command::StoreAs2Message(Box::new(StoreAs2Message { file, arrival, receipt_url })));
         }
         let client_modified_ms = self.client_modified_ms;
-        Command::Files(StoreFile(StoreFile { account_created_ms: Some(*created_ms), client_modified_ms, file }))
+        Command::Files(StoreFile(StoreFile { account_created_ms: Some(*created_ms), client_modified_ms, file, login }))
     }
 
     /// Creates a file from the single part of its upload. The part is kept if that fails.

@@ -17,23 +17,23 @@ pub(crate) async fn authenticate(context: &Context, head: RequestHead<'_>) -> Re
         && let Some(session) = Session::of(context, head).await
     {
         session.check_header(head)?;
-        check_password_age(&session.state, &session.account)?;
+        check_password_age(&session.state, &session.login)?;
         return Ok(session.caller.holding(named_locks(head)));
     }
     let credentials = credentials(context, head).map_err(|problem| {
         // The request comes from a page's script whose session has ended. The browser must not prompt for a password.
         if head.headers.contains_key(CSRF_HEADER) { problem.without(header::WWW_AUTHENTICATE) } else { problem }
     })?;
-    let (account, state) = check_password(context, &credentials, head.client()).await?;
+    let (login, state) = check_password(context, &credentials, head.client()).await?;
     // API requests cannot carry a one-time code.
-    if partners::asks_for_code(&state, &account, Protocol::Https) {
-        context.activity.refused(&account, head.client(), "a one-time code is needed");
+    if partners::asks_for_code(&state, &login, Protocol::Https) {
+        context.activity.refused(&login, head.client(), "a one-time code is needed");
         return Err(Problem::new(&codes::CODE_NEEDED, "name and password alone are not enough for this account"));
     }
-    context.activity.logged_in(&account, head.client(), None);
+    context.activity.logged_in(&login, head.client(), None);
     head.note_login();
-    let proof = Proof::password(&state, &account);
-    Ok(Caller::new(&context.partners, &state, account, head.client(), proof).holding(named_locks(head)))
+    let proof = Proof::password(&state, &login);
+    Ok(Caller::new(&context.partners, &state, login, head.client(), proof).holding(named_locks(head)))
 }
 
 fn credentials(context: &Context, head: RequestHead<'_>) -> Result<BasicCredentials, Problem> {

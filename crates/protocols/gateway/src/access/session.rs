@@ -16,14 +16,16 @@ pub(crate) const COOKIE: CookieKind = CookieKind::new("__Host-flotilla-partner",
 const COOKIE_AFTER_CODE: CookieKind =
     CookieKind::new("__Host-flotilla-partner", b"flotilla v1 partner's cookie with code");
 
-/// The kind of cookie that a login to this account gets.
-pub(crate) fn cookie_kind(state: &State, account: &AccountName) -> CookieKind {
-    if partners::asks_for_code(state, account, Protocol::Https) { COOKIE_AFTER_CODE } else { COOKIE }
+/// The kind of cookie that this login gets.
+pub(crate) fn cookie_kind(state: &State, login: &AccountName) -> CookieKind {
+    if partners::asks_for_code(state, login, Protocol::Https) { COOKIE_AFTER_CODE } else { COOKIE }
 }
 
 /// A partner who is logged in, and the state in which the account was found.
 pub(crate) struct Session {
     pub(crate) account: AccountName,
+    /// The name under which the partner has logged in. Credentials and rights belong to this name.
+    pub(crate) login: AccountName,
     pub(crate) state: Arc<State>,
     pub(crate) cookie: SessionCookie,
     pub(crate) caller: Caller,
@@ -44,14 +46,14 @@ impl Session {
         if cookie.is_idle(now_ms, idle_timeout(context, &state)) {
             return None;
         }
-        let account = session.account.clone();
-        let proof = Proof::password(&state, &account);
-        let caller = Caller::new(&context.partners, &state, account.clone(), head.client(), proof);
-        if caller.check(&state).is_err() || (!had_code && partners::asks_for_code(&state, &account, Protocol::Https)) {
+        let login = session.account.clone();
+        let proof = Proof::password(&state, &login);
+        let caller = Caller::new(&context.partners, &state, login.clone(), head.client(), proof);
+        if caller.check(&state).is_err() || (!had_code && partners::asks_for_code(&state, &login, Protocol::Https)) {
             return None;
         }
         head.note_login();
-        Some(Self { account, state, cookie, caller })
+        Some(Self { account: caller.account.clone(), login, state, cookie, caller })
     }
 
     /// Checks the CSRF token from a form field.

@@ -88,8 +88,8 @@ impl Claim<'_> {
             return Err(denial(format!("no AS2 partner has the names {:?} and {ours:?}", self.theirs.as_str()), false));
         };
         let account = relationship.account.clone();
-        let row = state.partners.accounts().get(&account);
-        if let Some(reason) = row.map_or(Some("no account has this name"), |row| shut_out(state, row, self.client)) {
+        let login = state.login(&account).filter(|login| login.is_first());
+        if let Some(reason) = login.map_or(Some("no account has this name"), |login| shut_out(login, self.client)) {
             return Err(Denial { name: account.to_string(), reason: reason.to_owned(), is_ours: false });
         }
         let proof = Proof::As2Partner { name: relationship.name.clone(), version };

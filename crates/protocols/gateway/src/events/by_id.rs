@@ -10,7 +10,7 @@ use flotilla_model::{JournalEntry, Rejection, State};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::access::authenticate;
+use super::authenticate;
 use crate::context::{Context, now_ms};
 use crate::events::frames::raw;
 use crate::request::head::RequestHead;

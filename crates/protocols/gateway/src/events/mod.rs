@@ -36,12 +36,29 @@ use tokio_util::sync::CancellationToken;
 
 use crate::context::Context;
 use crate::request::head::RequestHead;
-use flotilla_file_space::Problem;
-use flotilla_file_space::codes;
+use flotilla_file_space::{Caller, Problem, codes};
+use flotilla_model::Login;
 
 pub(crate) use head::check_media_type;
 pub(crate) use post::BODIES_BYTES_MAX;
 pub(crate) use target::EventTarget;
+
+/// Events name the files of all folders and can stop their routes, so a login that is limited to some folders has no access to them.
+fn check_unrestricted(login: Login<'_>) -> Result<(), Problem> {
+    if login.own_settings().rights().is_empty() {
+        return Ok(());
+    }
+    Err(Problem::new(&codes::NO_RIGHT, "a login with folder rights of its own cannot use events"))
+}
+
+async fn authenticate(context: &Context, head: RequestHead<'_>) -> Result<Caller, Problem> {
+    let caller = crate::access::authenticate(context, head).await?;
+    let state = context.state();
+    // The login may be newer than this node's state.
+    let state = if caller.login_in(&state).is_ok() { state } else { context.latest_or_refuse().await? };
+    check_unrestricted(caller.login_in(&state)?)?;
+    Ok(caller)
+}
 
 /// Handles a request for a path below `/events`. `client_left` is cancelled when the client has closed its end of the connection.
 pub(crate) async fn answer(

@@ -9,7 +9,7 @@ use flotilla_model::{AccountName, EventId, KindPattern, State};
 use serde::Deserialize;
 use tokio_util::sync::CancellationToken;
 
-use crate::access::authenticate;
+use super::authenticate;
 use crate::context::Context;
 use crate::events::event::EventReader;
 use crate::events::follow::Follower;

@@ -12,7 +12,7 @@ use serde::de::{self, DeserializeSeed, Deserializer, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 use tokio::sync::SemaphorePermit;
 
-use crate::access::authenticate;
+use super::authenticate;
 use crate::context::Context;
 use crate::events::batch::{Batch, BatchResults, EventResult};
 use crate::events::event::{EventReader, event_key};

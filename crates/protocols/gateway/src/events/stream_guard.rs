@@ -1,8 +1,8 @@
-//! Checks that a stream may continue: its account is unchanged since the password check, and this node still serves partners.
+//! Checks that a stream may continue: its account and its login are unchanged since the password check, and this node still serves partners.
 
 use std::time::Duration;
 
-use flotilla_model::State;
+use flotilla_model::{Login, State};
 use tokio::sync::watch;
 
 use crate::context::{Context, now_ms};
@@ -10,7 +10,7 @@ use flotilla_file_space::{Caller, Problem, codes};
 
 pub(crate) struct StreamGuard {
     caller: Caller,
-    version: u64,
+    versions: Option<[u64; 2]>,
     accounts: watch::Receiver<u64>,
     standby: watch::Receiver<bool>,
 }
@@ -19,16 +19,16 @@ impl StreamGuard {
     pub(crate) fn new(context: &Context, state: &State, caller: Caller) -> Self {
         let mut accounts = context.observed.accounts.clone();
         accounts.mark_changed();
-        let version = state.partners.accounts().get(&caller.account).map_or(0, |row| row.version);
+        let versions = caller.login_in(state).ok().map(versions_of);
         let mut standby = context.observed.standby.clone();
         standby.mark_changed();
-        Self { caller, version, accounts, standby }
+        Self { caller, versions, accounts, standby }
     }
 
     /// Waits until the stream must end.
     pub(crate) async fn lost(&mut self, context: &Context) -> Problem {
         loop {
-            let expires_ms = context.state().settings_of(&self.caller.account).expires_ms();
+            let expires_ms = context.state().login(&self.caller.login).and_then(Login::expires_ms);
             let changed = tokio::select! {
                 changed = self.accounts.changed() => changed,
                 changed = self.standby.changed() => changed,
@@ -46,11 +46,16 @@ impl StreamGuard {
 
     fn check(&self, state: &State) -> Result<(), Problem> {
         self.caller.check(state)?;
-        match state.partners.accounts().get(&self.caller.account) {
-            Some(row) if row.version == self.version => Ok(()),
-            _ => Err(Problem::new(&codes::ACCOUNT_CHANGED, "the account has changed in the meantime")),
+        let login = self.caller.login_in(state)?;
+        if self.versions != Some(versions_of(login)) {
+            return Err(Problem::new(&codes::ACCOUNT_CHANGED, "the account has changed in the meantime"));
         }
+        super::check_unrestricted(login)
     }
+}
+
+fn versions_of(login: Login<'_>) -> [u64; 2] {
+    [login.account.version, login.row.version]
 }
 
 async fn until(at_ms: Option<u64>) {

@@ -45,7 +45,7 @@ async fn file(
 ) -> Result<HttpResponse, Problem> {
     let operation = if head.method == Method::HEAD { Operation::Describe } else { Operation::Read };
     let permit = caller.permit(operation(path.to_string())).await?;
-    let (client, conditions) = ((&caller.account, caller.client), Conditions::parse(head.headers)?);
+    let conditions = Conditions::parse(head.headers)?;
     let record = match permit.entry()? {
         Entry::File(record) => FileRecord::clone(record),
         Entry::Folder(_) => return Ok(moved_to_folder(permit.path())),
@@ -82,14 +82,14 @@ async fn file(
     let range = range.unwrap_or(0..record.length);
     if head.method == Method::HEAD || range.is_empty() {
         if head.method != Method::HEAD {
-            drop(TrackedDownload::new(&context.activity, client, permit.path(), 0, &record));
+            drop(TrackedDownload::new(caller, permit.path(), 0, &record));
         }
         let nothing = stream::empty::<Result<Bytes, StreamError>>();
         return Ok(response.body(SizedStream::new(range.end - range.start, nothing)));
     }
     let presence = context.enter(permit.state(), &caller.account)?;
     let download = permit.open(&record, range).await?;
-    let mut delivery = TrackedDownload::new(&context.activity, client, permit.path(), download.length, &record);
+    let mut delivery = TrackedDownload::new(caller, permit.path(), download.length, &record);
     let pieces = permit.metered(Direction::Download, pieces(download.chunks));
     let pieces = pieces.map(|piece| piece.map_err(std::io::Error::other));
     let counted = pieces.inspect(move |piece| {

@@ -133,8 +133,8 @@ impl Archive {
             let (length, modified_ms) = (file.length, file.modified_ms());
             give(ArchiveInput::File { name: harmless(name), length, modified_ms }).await?;
             let caller = self.permit.caller();
-            let (client, path) = ((&caller.account, caller.client), below(self.permit.path(), name));
-            deliveries.push(TrackedDownload::new(&caller.partners.activity, client, &path, length, file));
+            let path = below(self.permit.path(), name);
+            deliveries.push(TrackedDownload::new(caller, &path, length, file));
             if length == 0 {
                 continue;
             }

@@ -84,7 +84,7 @@ struct AllowedActions {
 
 impl AllowedActions {
     fn of(session: &Session, folder: &str) -> Self {
-        let may = |right| session.state.allows(&session.account, right, folder);
+        let may = |right| session.caller.allows(&session.state, right, folder);
         let [read, write] = [Right::Read, Right::Write].map(may);
         Self { read, write, delete: may(Right::Delete), rename: may(Right::Rename) }
     }
@@ -168,7 +168,8 @@ pub(super) async fn browse(
 fn folders_with_rights(entered: &Permit) -> Vec<Entry> {
     let (state, path) = (entered.state(), entered.path());
     let (settings, depth) = (state.settings_of(entered.account()), path.split_terminator('/').count());
-    let ruled = settings.rules_within(path).filter_map(|rule| rule.folder.split_terminator('/').nth(depth));
+    let rules = entered.caller().login_in(state).into_iter().flat_map(|login| login.rules_within(path));
+    let ruled = rules.filter_map(|rule| rule.folder.split_terminator('/').nth(depth));
     let shared = settings.shared_folders().filter(|_| path.is_empty()).map(|share| share.name.as_str());
     let entry = |name: &str| {
         let permit = entered.caller().authorise(state.clone(), Operation::Enter(below(path, name))).ok()?;

@@ -36,7 +36,7 @@ impl Frame {
     pub(super) fn of(session: &Session) -> Self {
         Self {
             cluster: session.state.cluster().name.clone(),
-            who: session.account.to_string(),
+            who: session.login.to_string(),
             csrf: session.cookie.csrf_text(),
             password_warning: password_warning(session),
         }
@@ -49,7 +49,7 @@ impl Frame {
 
 fn password_warning(session: &Session) -> Option<String> {
     let (state, now_ms) = (&session.state, now_ms());
-    let expiry = administrators::account_password_expiry(state, state.partners.accounts().get(&session.account)?)?;
+    let expiry = administrators::account_password_expiry(state, state.partners.login_row(&session.login)?)?;
     if expiry.is_over(now_ms) {
         return Some(format!("Your password expired on {expiry}. Choose a new one to continue."));
     }

@@ -55,7 +55,7 @@ struct KeysForm {
 }
 
 fn keys_of(state: &State, session: &Session) -> Vec<SshKey> {
-    state.partners.ssh_keys_of(&session.account).cloned().collect()
+    state.partners.ssh_keys_of(&session.login).cloned().collect()
 }
 
 pub(super) fn show(head: RequestHead<'_>, session: &Session) -> HttpResponse {
@@ -91,7 +91,7 @@ async fn carry_out(
     session: &Session,
     fields: KeysForm,
 ) -> Result<(), Problem> {
-    let (account, now_ms) = (session.account.clone(), now_ms());
+    let (account, now_ms) = (session.login.clone(), now_ms());
     let who = format!("partner {account}");
     // Another node may have changed the keys a moment ago.
     let state = context.log.latest().await.map_err(|error| CommitError::NotDone(error.to_string()))?.state;

@@ -173,7 +173,7 @@ async fn store_session(
     let user_agent = head.headers.get(header::USER_AGENT).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let command = Command::Partners(OpenPartnerSession(OpenPartnerSession {
         id,
-        account_version: state.partners.accounts().get(&account).map_or(0, |row| row.version),
+        account_version: state.partners.login_row(&account).map_or(0, |row| row.version),
         account,
         expires_ms: now_ms.saturating_add(lifetime_ms),
         remote: head.peer.map(|peer| peer.to_string()).unwrap_or_default(),
@@ -205,8 +205,7 @@ pub(super) async fn log_out(
         Err(error) => return Err(error.into()),
     }
     // Also log out at the provider, or the next click on its button would log the partner in again.
-    let person =
-        session.state.partners.accounts().get(&session.account).and_then(|row| row.password.directory_person());
+    let person = session.state.partners.login_row(&session.login).and_then(|row| row.password.directory_person());
     let cookies: Vec<_> = head.headers.get_all(header::COOKIE).filter_map(|value| value.to_str().ok()).collect();
     let provider = match (&context.sign_ons, person) {
         (Some(sign_ons), Some(person)) => sign_ons.logout(Side::Partners, person, &cookies).await,

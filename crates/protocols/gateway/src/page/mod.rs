@@ -85,7 +85,7 @@ async fn dispatch(
     }
     let Some(session) = Session::of(context, head).await else { return Ok(login::first(head)) };
     if !matches!(target, PageTarget::Password | PageTarget::Logout)
-        && check_password_age(&session.state, &session.account).is_err()
+        && check_password_age(&session.state, &session.login).is_err()
     {
         return Ok(frame::see_other(target::PASSWORD));
     }

@@ -47,7 +47,7 @@ pub(super) fn show(context: &Context, session: &Session) -> HttpResponse {
     html(StatusCode::OK, &PasswordPage::new(context, session, None))
 }
 
-/// Changing the password ends all of the account's sessions, including this one, so the login page follows.
+/// Changing the password ends all of the login's sessions, including this one, so the login page follows.
 pub(super) async fn change(
     context: &Context,
     head: RequestHead<'_>,
@@ -79,9 +79,10 @@ async fn set(context: &Context, head: RequestHead<'_>, session: &Session, fields
     if fields.password != fields.again {
         return Err(Problem::new(&codes::PASSWORD_UNFIT, "the two new passwords do not match"));
     }
-    let credentials = BasicCredentials { name: session.account.to_string(), password: Zeroizing::new(fields.old) };
+    let credentials = BasicCredentials { name: session.login.to_string(), password: Zeroizing::new(fields.old) };
     let (name, state) = check_password_of_any_age(context, &credentials, head.client()).await?;
-    if state.partners.accounts().get(&name).is_some_and(|row| row.password.directory_person().is_some()) {
+    let row = state.partners.login_row(&name).ok_or_else(flotilla_file_space::refused)?;
+    if row.password.directory_person().is_some() {
         let reason = "your password is managed by your company's directory: change it there";
         return Err(Problem::new(&codes::PASSWORD_UNFIT, reason));
     }
@@ -91,19 +92,14 @@ async fn set(context: &Context, head: RequestHead<'_>, session: &Session, fields
         kinds_min: parameters.password_kinds_min(),
     };
     rules.check(&fields.password).map_err(|error| Problem::new(&codes::PASSWORD_UNFIT, error))?;
-    let recent = state
-        .partners
-        .accounts()
-        .get(&name)
-        .map(|row| administrators::recent_account_passwords(&state, row))
-        .unwrap_or_default();
+    let recent = administrators::recent_account_passwords(&state, row);
     context.passwords.check_unused(recent, &fields.password).await.map_err(not_hashed)?;
     let hash = context.passwords.hash(&fields.password).await.map_err(not_hashed)?;
     let now_ms = now_ms();
     let change = Command::Partners(PutAccount(PutAccount {
-        expected_version: state.partners.accounts().get(&name).map(|row| row.version),
+        expected_version: Some(row.version),
         password: Some(Password::Hash(hash)),
-        ..PutAccount::new(name.clone(), now_ms)
+        ..row.change(now_ms)
     }));
     let remote = head.peer.map(|peer| peer.to_string()).unwrap_or_default();
     let command = Command::Attributed {

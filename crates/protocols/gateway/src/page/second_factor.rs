@@ -68,7 +68,7 @@ pub(super) async fn ask(
     account: AccountName,
     next: &str,
 ) -> Result<HttpResponse, Problem> {
-    let version = state.partners.accounts().get(&account).map_or(0, |row| row.version);
+    let version = state.partners.login_row(&account).map_or(0, |row| row.version);
     let half = PendingLogin { account, version, next: local(next).to_owned(), begun_ms: now_ms() };
     show(context, head, state, &half, None).await
 }
@@ -106,9 +106,9 @@ pub(super) async fn check(context: &Context, head: RequestHead<'_>, payload: Pay
     let again = || see_other(&format!("{LOGIN}?notice=over"));
     let Some(half) = PendingLogin::open(context, &fields.half) else { return Ok(again()) };
     let state = context.latest_or_refuse().await?;
-    let row = state.partners.accounts().get(&half.account).filter(|row| row.version == half.version);
+    let login = state.login(&half.account).filter(|login| login.row.version == half.version);
     let changed = "the account changed before the one-time code was entered";
-    if let Some(reason) = row.map_or(Some(changed), |row| shut_out(&state, row, head.client())) {
+    if let Some(reason) = login.map_or(Some(changed), |login| shut_out(login, head.client())) {
         context.activity.refused(&half.account, head.client(), reason);
         return Ok(again());
     }

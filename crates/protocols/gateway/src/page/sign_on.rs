@@ -92,8 +92,8 @@ async fn finish(context: &Context, head: RequestHead<'_>, sign_ons: &SignOns) ->
 /// Checks that the account may log in, and returns the state used for the check.
 async fn admit(context: &Context, head: RequestHead<'_>, account: &AccountName) -> Result<Arc<State>, Problem> {
     let state = context.latest_or_refuse().await?;
-    let row = state.partners.accounts().get(account).ok_or_else(flotilla_file_space::refused)?;
-    match shut_out(&state, row, head.client()) {
+    let login = state.login(account).filter(|login| login.is_first()).ok_or_else(flotilla_file_space::refused)?;
+    match shut_out(login, head.client()) {
         Some(reason) => Err(Problem::new(&codes::ACCOUNT_DISABLED, reason)),
         None => Ok(state),
     }

@@ -71,7 +71,7 @@ async fn begin(context: &Context, head: RequestHead<'_>, caller: &Caller) -> Res
     // The pieces already count against the quota.
     let new_bytes = if is_known && !matches!(purpose, ConcatenationRole::Whole(_)) { length } else { 0 };
     let operation = match purpose {
-        ConcatenationRole::Piece if state.allows(account, Right::Write, path.as_str()) => {
+        ConcatenationRole::Piece if caller.allows(&state, Right::Write, path.as_str()) => {
             Operation::SendPiece { path, length: new_bytes }
         }
         ConcatenationRole::Piece => Operation::SendPiece { path: nameless(id)?, length: new_bytes },

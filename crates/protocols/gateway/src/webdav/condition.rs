@@ -7,7 +7,7 @@ use flotilla_model::{AccountName, Lock, LockToken, State};
 use crate::request::etag::Tag;
 use crate::request::head::{RequestHead, text};
 use crate::request::path::PathTarget;
-use flotilla_file_space::{Caller, Operation, Permit, Problem, codes, may_see_digest, spelled};
+use flotilla_file_space::{Caller, Operation, Permit, Problem, codes, spelled};
 
 /// Enough for the tokens and URLs of a folder with many locked files. The size is limited because each list has a copy of its path, and is
 /// compared with each lock.
@@ -39,7 +39,7 @@ pub(crate) async fn permit_change(
         Err(problem) if problem.is_of(&codes::LOCKED) => caller.partners.state(),
         Err(_) => return permit,
     };
-    if header.holds(&state, &caller.account, &path) {
+    if header.holds(&state, &caller.login, &path) {
         return permit;
     }
     Err(Problem::new(&codes::PRECONDITION_FAILED, "the condition of the If header does not hold"))
@@ -93,7 +93,8 @@ impl IfHeader {
     }
 
     /// Whether any list is true, or there are no lists.
-    pub(super) fn holds(&self, state: &State, account: &AccountName, path: &str) -> bool {
+    pub(super) fn holds(&self, state: &State, login: &AccountName, path: &str) -> bool {
+        let account = state.partners.account_of(login);
         if self.lists.is_empty() {
             return true;
         }
@@ -101,21 +102,20 @@ impl IfHeader {
         let locks: Vec<_> = state.locks_of(account).filter(is_named).collect();
         let is_true = |list: &List| {
             let path = &spelled(state, account, list.path.as_deref().unwrap_or(path));
-            list.conditions
-                .iter()
-                .all(|condition| condition.holds(state, account, &locks, path) != condition.is_negated)
+            list.conditions.iter().all(|condition| condition.holds(state, login, &locks, path) != condition.is_negated)
         };
         self.lists.iter().any(is_true)
     }
 }
 
 impl Condition {
-    fn holds(&self, state: &State, account: &AccountName, locks: &[(LockToken, Cow<'_, Lock>)], path: &str) -> bool {
+    fn holds(&self, state: &State, login: &AccountName, locks: &[(LockToken, Cow<'_, Lock>)], path: &str) -> bool {
         match &self.what {
             ConditionOperand::Token(token) => locks.iter().any(|(own, lock)| Some(*own) == *token && lock.covers(path)),
             ConditionOperand::Tag(tag) => {
-                let file = state.entry(account, path).and_then(|entry| entry.file());
-                file.is_some_and(|file| tag.matches_strongly(&file.sha256)) && may_see_digest(state, account, path)
+                let file = state.entry(state.partners.account_of(login), path).and_then(|entry| entry.file());
+                file.is_some_and(|file| tag.matches_strongly(&file.sha256))
+                    && state.login(login).is_some_and(|login| login.sees_file(path))
             }
         }
     }

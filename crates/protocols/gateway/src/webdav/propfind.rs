@@ -17,7 +17,7 @@ use crate::context::Context;
 use crate::files::{ALLOW, Entry, Folder, Listing, ListingChunk, ListingFormat, Remaining};
 use crate::request::head::{RequestHead, text};
 use crate::request::path::{PathTarget, encode};
-use flotilla_file_space::{Operation, Permit, Problem, codes, may_see_digest};
+use flotilla_file_space::{Operation, Permit, Problem, codes};
 
 /// The envelope of a multistatus response (RFC 4918, 14.16).
 pub(super) const FIRST: &str = "<?xml version=\"1.0\" encoding=\"utf-8\"?>\n<D:multistatus xmlns:D=\"DAV:\">\n";
@@ -116,7 +116,7 @@ impl PropertyScope {
             folder: entry.folder.as_ref(),
             locks: locks.iter().filter(|(_, lock)| lock.covers(path)).map(|(token, lock)| (*token, &**lock)).collect(),
             quota: Some(self.quota),
-            shows_etag: path != self.permit.path() || may_see_digest(self.permit.state(), self.permit.account(), path),
+            shows_etag: path != self.permit.path() || self.permit.caller().may_see_digest(self.permit.state(), path),
         };
         resource.write(text, &self.wanted);
     }

@@ -95,7 +95,7 @@ impl Upload {
             None => self.paused.as_ref().filter(|_| self.scratch_row().is_none()).map(|(_, part)| part.parts_bytes()),
         };
         tracing::info!(account = %partner.account, path = self.permit.path(), came, "an upload was interrupted");
-        partner.partners.activity.broke_off(partner.client, &partner.account, self.permit.path(), came);
+        partner.partners.activity.broke_off(&partner, self.permit.path(), came);
         self.tidy_after_failure(false).await;
         Ok(kept)
     }
@@ -167,7 +167,7 @@ impl Upload {
     pub async fn fail(&mut self, problem: &Problem) {
         tracing::info!(account = %self.partner.account, path = self.permit.path(), %problem, "an upload failed");
         let Partner { caller, .. } = &*self.partner;
-        caller.partners.activity.upload_failed(caller.client, &caller.account, self.permit.path(), problem.detail());
+        caller.partners.activity.upload_failed(caller, self.permit.path(), problem.detail());
         // A client that tried to edit bytes in place did not mean to discard the file.
         let was_edit = !self.mode.is_truncate
             && self.start == Some(Start::Replace)
