@@ -452,6 +452,37 @@ pub const CATALOGUE: &[Parameter] = &[
         Unit::Seconds,
         "How long a stopping node returns 503 on /readyz before it closes the partner port.",
     ),
+    word(
+        PAGE_COLOUR,
+        Kind::Colour,
+        "",
+        "The company's colour on the partner's page. Links and buttons get a readable shade of it.",
+    ),
+    word(
+        PAGE_COMPANY,
+        Kind::Line { length_max: 60 },
+        "",
+        "The company's name on the partner's page and in mails. If empty, the cluster's name is shown.",
+    ),
+    word(
+        PAGE_CONTACT,
+        Kind::Line { length_max: 200 },
+        "",
+        "Whom partners ask, such as a mail address and a phone number. Shown on every page, also before the login.",
+    ),
+    word(
+        PAGE_LANGUAGE,
+        Kind::Name { length_max: 12 },
+        "en",
+        "The language of mails to partners, and of their page if the browser asks for none that exists.",
+    ),
+    word(
+        PAGE_LOGIN_NOTICE,
+        Kind::Line { length_max: 4000 },
+        "",
+        "A notice on the partner's login page. A mark such as [de] begins the text for one language.",
+    ),
+    word(PAGE_LOGO, Kind::Picture { bytes_max: 32 << 10 }, "", "The company's logo on the partner's page."),
     integer(
         ADMINISTRATOR_PASSWORD_AGE,
         (0, 3650 * DAY_S),

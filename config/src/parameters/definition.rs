@@ -43,6 +43,16 @@ pub enum Kind {
     },
     /// A host and a port; may be empty.
     HostAndPort,
+    /// Free text on one line; may be empty.
+    Line {
+        length_max: usize,
+    },
+    /// `#rrggbb`; may be empty.
+    Colour,
+    /// A PNG, JPEG or SVG picture as a `data:` address; may be empty.
+    Picture {
+        bytes_max: usize,
+    },
     /// Like `Name`, but may be empty.
     OptionalName {
         length_max: usize,
@@ -121,6 +131,11 @@ impl Parameter {
                 format!("public keys such as ssh-ed25519 AAAA…, separated by commas; up to {length_max} characters")
             }
             Kind::HostAndPort => "a host and a port, such as files.example.org:22".to_owned(),
+            Kind::Line { length_max } => format!("a line of up to {length_max} characters"),
+            Kind::Colour => "a colour such as #123a32".to_owned(),
+            Kind::Picture { bytes_max } => {
+                format!("a PNG, JPEG or SVG picture of up to {bytes_max} bytes, as data:image/png;base64,…")
+            }
             Kind::OptionalName { length_max } => format!("up to {length_max} letters, digits, -, _ or ."),
         }
     }

@@ -252,6 +252,31 @@ impl<L: Fn(&str) -> Option<String>> Parameters<L> {
         Some(self.integer(UPGRADE_FINISH_DELAY)).filter(|seconds| *seconds > 0).map(Duration::from_secs)
     }
 
+    pub fn company_name(&self) -> Option<String> {
+        Some(self.text(PAGE_COMPANY)).filter(|text| !text.is_empty())
+    }
+
+    pub fn partner_contact(&self) -> Option<String> {
+        Some(self.text(PAGE_CONTACT)).filter(|text| !text.is_empty())
+    }
+
+    pub fn partner_colour(&self) -> Option<String> {
+        Some(self.text(PAGE_COLOUR)).filter(|text| !text.is_empty())
+    }
+
+    pub fn partner_logo(&self) -> Option<String> {
+        Some(self.text(PAGE_LOGO)).filter(|text| !text.is_empty())
+    }
+
+    pub fn partner_login_notice(&self) -> Option<String> {
+        Some(self.text(PAGE_LOGIN_NOTICE)).filter(|text| !text.is_empty())
+    }
+
+    /// A tag such as `de`.
+    pub fn partner_language(&self) -> String {
+        self.text(PAGE_LANGUAGE)
+    }
+
     /// The stored value if this version accepts it, otherwise the default.
     fn value(&self, name: &'static str) -> Option<Value> {
         let stored = (self.0)(name).and_then(|text| validate(name, &text).ok());

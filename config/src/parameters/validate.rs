@@ -123,6 +123,24 @@ fn parse(parameter: &Parameter, text: &str) -> Option<Value> {
         Kind::HostAndPort => {
             (text.is_empty() || text.parse::<crate::HostPort>().is_ok()).then(|| Value::Text(text.to_owned()))
         }
+        Kind::Line { length_max } => {
+            let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+            (text.chars().count() <= length_max && !text.contains(char::is_control)).then_some(Value::Text(text))
+        }
+        Kind::Colour => {
+            let digits = text.strip_prefix('#').unwrap_or(text).to_lowercase();
+            let is_colour = digits.len() == 6 && digits.bytes().all(|byte| byte.is_ascii_hexdigit());
+            if text.is_empty() {
+                Some(Value::Text(digits))
+            } else {
+                is_colour.then(|| Value::Text(format!("#{digits}")))
+            }
+        }
+        Kind::Picture { bytes_max } => {
+            // The program `base64` breaks its lines.
+            let text: String = text.split_ascii_whitespace().collect();
+            (text.is_empty() || is_picture(&text, bytes_max)).then_some(Value::Text(text))
+        }
         Kind::OptionalName { length_max } => {
             (text.is_empty() || is_name(text, length_max)).then(|| Value::Text(text.to_owned()))
         }
@@ -141,6 +159,28 @@ fn named_addresses(text: &str, length_max: usize) -> Option<Value> {
     let entries = text.split([',', ';', '\n']).filter(|entry| !entry.trim().is_empty());
     let text = entries.map(entry).collect::<Option<Vec<_>>>()?.join(", ");
     (text.len() <= length_max).then_some(Value::Text(text))
+}
+
+/// Whether the text is a `data:` address with complete Base64, whose contents begin like a picture of its type.
+fn is_picture(text: &str, bytes_max: usize) -> bool {
+    let Some((kind, body)) = text.strip_prefix("data:image/").and_then(|rest| rest.split_once(";base64,")) else {
+        return false;
+    };
+    // An SVG begins with `<s`, `<?`, `<!` or a byte order mark.
+    let beginnings = [
+        ("png", "iVBORw0KGg"),
+        ("jpeg", "/9j/"),
+        ("svg+xml", "PH"),
+        ("svg+xml", "PD"),
+        ("svg+xml", "PC"),
+        ("svg+xml", "77u/"),
+    ];
+    let digits = body.trim_end_matches('=');
+    beginnings.iter().any(|(known, beginning)| kind == *known && body.starts_with(beginning))
+        && body.len().is_multiple_of(4)
+        && body.len() - digits.len() <= 2
+        && digits.len() * 3 / 4 <= bytes_max
+        && digits.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'/'))
 }
 
 fn is_name(text: &str, length_max: usize) -> bool {
@@ -245,6 +285,19 @@ mod tests {
     fn the_passive_legacy_mode_is_refused_with_an_explanation() {
         let error = validate("Cluster.mode", "passive_legacy").unwrap_err();
         assert!(error.remedy.contains("configuration of its own") && error.remedy.contains("write passive"), "{error}");
+    }
+
+    #[test]
+    fn the_partners_page_accepts_only_colours_and_pictures() {
+        let stored = |name, text: &str| validate(name, text).ok().map(|value| value.to_string());
+        assert_eq!(stored(keys::PAGE_COLOUR, "12AB3c").as_deref(), Some("#12ab3c"));
+        assert_eq!(stored(keys::PAGE_COLOUR, "red; }"), None);
+        let logo = stored(keys::PAGE_LOGO, "data:image/svg+xml;base64,PHN2\nZy8+");
+        assert_eq!(logo.as_deref(), Some("data:image/svg+xml;base64,PHN2Zy8+"));
+        let large = format!("data:image/jpeg;base64,/9j/{}", "AAAA".repeat(20_000));
+        for text in ["logo.png", "data:image/png;base64,PHN2Zy8+", "data:image/svg+xml;base64,PHN2Zy8", &large] {
+            assert_eq!(stored(keys::PAGE_LOGO, text), None, "{text:.40}");
+        }
     }
 
     #[test]

@@ -10,6 +10,7 @@ use crate::codes::Code;
 pub struct Problem {
     code: &'static Code,
     detail: String,
+    explanation: Option<Box<str>>,
     field: Option<&'static str>,
     retry_after_s: Option<u64>,
     headers: Vec<(HeaderName, HeaderValue)>,
@@ -17,7 +18,14 @@ pub struct Problem {
 
 impl Problem {
     pub fn new(code: &'static Code, detail: impl fmt::Display) -> Self {
-        Self { code, detail: detail.to_string(), field: None, retry_after_s: None, headers: Vec::new() }
+        Self {
+            code,
+            detail: detail.to_string(),
+            explanation: None,
+            field: None,
+            retry_after_s: None,
+            headers: Vec::new(),
+        }
     }
 
     /// A malformed header.
@@ -29,6 +37,16 @@ impl Problem {
     pub fn field(mut self, field: &'static str) -> Self {
         self.field = Some(field);
         self
+    }
+
+    /// Adds the sentence that a page shows, in its reader's language.
+    pub fn explained(mut self, explanation: impl fmt::Display) -> Self {
+        self.explanation = Some(explanation.to_string().into());
+        self
+    }
+
+    pub fn explanation(&self) -> Option<&str> {
+        self.explanation.as_deref()
     }
 
     pub fn with(mut self, name: HeaderName, value: impl fmt::Display) -> Self {

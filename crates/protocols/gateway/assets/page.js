@@ -20,6 +20,9 @@
   };
   localTimes(document);
 
+  // The fragment of a guest's link never reaches the server, so the language switch has to carry it along.
+  for (const choice of document.querySelectorAll('.languages a')) choice.addEventListener('click', () => { choice.hash = window.location.hash; });
+
   const element = (name, parent, text, type) => {
     const made = document.createElement(name);
     if (text) made.textContent = text;

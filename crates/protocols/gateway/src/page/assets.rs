@@ -1,48 +1,76 @@
-//! Style sheet, script and icon. Their URLs contain a content hash, so browsers can cache them indefinitely.
+//! Style sheet, scripts and icon. Their URLs contain a content hash, so browsers can cache them indefinitely.
 
+use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::LazyLock;
 
 use actix_web::HttpResponse;
 use actix_web::http::header;
+use bytes::Bytes;
+use flotilla_languages::Language;
 
-pub(super) struct Assets {
-    pub(super) style: Asset,
-    pub(super) script: Asset,
-    pub(super) icon: Asset,
+const SCRIPT: &str = "text/javascript; charset=utf-8";
+
+pub(crate) struct Assets {
+    pub(crate) style: Asset,
+    pub(crate) script: Asset,
+    pub(crate) icon: Asset,
+    /// For each language, a script that defines the texts of the other scripts.
+    texts: BTreeMap<&'static str, Asset>,
 }
 
 pub(crate) struct Asset {
     /// The URL path of the asset.
-    pub(super) path: String,
+    pub(crate) path: String,
     media_type: &'static str,
-    contents: &'static str,
+    contents: Bytes,
 }
 
 pub(super) static ASSETS: LazyLock<Assets> = LazyLock::new(|| Assets {
     style: Asset::new("page.css", "text/css; charset=utf-8", include_str!("../../assets/page.css")),
-    script: Asset::new("page.js", "text/javascript; charset=utf-8", include_str!("../../assets/page.js")),
+    script: Asset::new("page.js", SCRIPT, include_str!("../../assets/page.js")),
     icon: Asset::new("icon.svg", "image/svg+xml", include_str!("../../assets/icon.svg")),
+    texts: Language::all().map(|language| (language.tag(), Asset::new("texts.js", SCRIPT, &texts(language)))).collect(),
 });
+
+fn texts(language: Language) -> String {
+    let tables = ["language.", "script.", "problem."].into_iter();
+    let texts: BTreeMap<_, _> = tables.flat_map(|table| language.patterns(table)).collect();
+    format!("window.flotillaTexts = {};\n", serde_json::json!(texts))
+}
 
 impl Assets {
     pub(super) fn find(&'static self, path: &str) -> Option<&'static Asset> {
-        [&self.style, &self.script, &self.icon].into_iter().find(|asset| asset.path == path)
+        [&self.style, &self.script, &self.icon].into_iter().chain(self.texts.values()).find(|asset| asset.path == path)
+    }
+
+    pub(super) fn texts(&self, language: Language) -> &Asset {
+        &self.texts[language.tag()]
     }
 }
 
 impl Asset {
-    fn new(name: &str, media_type: &'static str, contents: &'static str) -> Self {
-        // The hash only distinguishes versions; it has no security role.
-        let mut hasher = DefaultHasher::new();
-        contents.hash(&mut hasher);
-        Self { path: format!("/web/assets/{:016x}/{name}", hasher.finish()), media_type, contents }
+    pub(crate) fn new(name: &str, media_type: &'static str, contents: &str) -> Self {
+        let path = format!("/web/assets/{}/{name}", version(contents));
+        Self { path, media_type, contents: Bytes::copy_from_slice(contents.as_bytes()) }
     }
 
-    pub(super) fn answer(&self) -> HttpResponse {
-        HttpResponse::Ok()
-            .content_type(self.media_type)
-            .insert_header((header::CACHE_CONTROL, "public, max-age=31536000, immutable"))
-            .body(self.contents)
+    pub(crate) fn answer(&self) -> HttpResponse {
+        cached(self.media_type, self.contents.clone())
     }
+}
+
+/// A hash that only distinguishes versions; it has no security role.
+pub(super) fn version(contents: &str) -> String {
+    let mut hasher = DefaultHasher::new();
+    contents.hash(&mut hasher);
+    format!("{:016x}", hasher.finish())
+}
+
+pub(super) fn cached(media_type: &str, contents: impl Into<Bytes>) -> HttpResponse {
+    let contents: Bytes = contents.into();
+    HttpResponse::Ok()
+        .content_type(media_type)
+        .insert_header((header::CACHE_CONTROL, "public, max-age=31536000, immutable"))
+        .body(contents)
 }

@@ -18,7 +18,7 @@ use crate::access::Session;
 use crate::context::Context;
 use crate::files::{Entry, Folder, PIECE_BYTES};
 use crate::page::form::bad;
-use crate::page::frame::{Frame, html, notice};
+use crate::page::frame::{Frame, html};
 use crate::page::members::below;
 use crate::page::target::FILES;
 use crate::request::head::RequestHead;
@@ -52,7 +52,7 @@ struct BrowseQuery {
 #[template(path = "files.html")]
 struct FilesPage {
     frame: Frame,
-    notice: Option<&'static str>,
+    notice: Option<String>,
     /// The folder's path without a trailing slash; empty for the root.
     folder: String,
     /// Names and URLs of the folder's ancestors and of the folder itself.
@@ -120,7 +120,7 @@ pub(super) async fn browse(
     };
     let query = actix_web::web::Query::<BrowseQuery>::from_query(head.uri.query().unwrap_or_default());
     let BrowseQuery { after, contains } = query.map_err(bad)?.into_inner();
-    let (frame, room) = (Frame::of(&session), room(&session));
+    let (frame, room) = (Frame::of(&session, head), room(&session));
     let entered = Folder::of(session.caller.permit(Operation::Enter(path)).await?)?.permit;
     let path = entered.path().to_owned();
     let may = AllowedActions::of(&session, &path);
@@ -147,8 +147,8 @@ pub(super) async fn browse(
     });
     let lines = entries.into_iter().map(|entry| Line::new(&entered, entry)).collect();
     let page = FilesPage {
+        notice: frame.notice(head).map(|text| text.to_string()).or(folder.is_none().then(|| HIDDEN.to_owned())),
         frame,
-        notice: notice(head.uri.query()).or(folder.is_none().then_some(HIDDEN)),
         above: above(&path),
         folder: path,
         may,

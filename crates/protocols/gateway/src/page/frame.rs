@@ -4,93 +4,139 @@ use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::http::header::{self, HeaderValue};
 use askama::Template;
-use flotilla_model::administrators;
+use flotilla_file_space::Problem;
+use flotilla_languages::{Language, Text};
+use flotilla_model::{State, administrators};
 
 use crate::access::Session;
 use crate::context::{Context, now_ms};
 use crate::page::assets::{ASSETS, Assets};
-use flotilla_file_space::Problem;
+use crate::page::target::{KEYS, LOGIN, PASSWORD, ROOT};
+use crate::page::{brand, language, refusals};
+use crate::request::head::RequestHead;
 
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; \
     form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
-pub(super) struct Frame {
-    pub(super) cluster: String,
+pub(crate) struct Frame {
+    pub(crate) language: Language,
+    /// The name of the company, or else of the cluster.
+    pub(crate) company: String,
+    /// The addresses of the company's style sheet and logo.
+    pub(crate) colours: Option<String>,
+    pub(crate) logo: Option<String>,
+    /// Whom partners ask.
+    pub(crate) contact: Vec<ContactWord>,
+    /// The address to which the language switch returns.
+    pub(crate) here: String,
     /// Empty if nobody is logged in.
-    pub(super) who: String,
-    pub(super) csrf: String,
+    pub(crate) who: String,
+    pub(crate) csrf: String,
     /// Set if the password has expired or expires soon.
-    pub(super) password_warning: Option<String>,
+    pub(crate) password_warning: Option<Text>,
+}
+
+/// A word of the contact, with a link if it is a mail or web address.
+pub(crate) struct ContactWord {
+    pub(crate) text: String,
+    pub(crate) link: Option<String>,
+    pub(crate) punctuation: String,
+}
+
+impl ContactWord {
+    fn new(word: &str) -> Self {
+        let (text, punctuation) = word.split_at(word.trim_end_matches([',', ';', '.']).len());
+        let is_mail =
+            text.contains('@') && text.chars().all(|letter| letter.is_alphanumeric() || "@.-_+".contains(letter));
+        let link = if is_mail {
+            Some(format!("mailto:{text}"))
+        } else {
+            text.starts_with("https://").then(|| text.to_owned())
+        };
+        Self { text: text.to_owned(), link, punctuation: punctuation.to_owned() }
+    }
 }
 
 impl Frame {
-    pub(super) fn of_anybody(context: &Context) -> Self {
+    fn new(state: &State, head: RequestHead<'_>) -> Self {
+        let (parameters, (colours, logo)) = (brand::parameters(state), brand::addresses(state));
+        // Most addresses that receive a form show no page.
+        let has_page = head.method == "GET" || [LOGIN, PASSWORD, KEYS].contains(&head.uri.path());
         Self {
-            cluster: context.state().cluster().name.clone(),
+            language: language::of(state, head),
+            company: parameters.company_name().unwrap_or_else(|| state.cluster().name.clone()),
+            colours,
+            logo,
+            contact: parameters
+                .partner_contact()
+                .unwrap_or_default()
+                .split_whitespace()
+                .map(ContactWord::new)
+                .collect(),
+            here: head.uri.path_and_query().filter(|_| has_page).map_or(ROOT, |address| address.as_str()).to_owned(),
             who: String::new(),
             csrf: String::new(),
             password_warning: None,
         }
     }
 
-    pub(super) fn of(session: &Session) -> Self {
-        Self {
-            cluster: session.state.cluster().name.clone(),
-            who: session.login.to_string(),
-            csrf: session.cookie.csrf_text(),
-            password_warning: password_warning(session),
-        }
+    pub(crate) fn of_anybody(context: &Context, head: RequestHead<'_>) -> Self {
+        Self::new(&context.state(), head)
     }
 
-    pub(super) fn assets(&self) -> &'static Assets {
+    pub(crate) fn of(session: &Session, head: RequestHead<'_>) -> Self {
+        let frame = Self::new(&session.state, head);
+        let password_warning = password_warning(session, frame.language);
+        Self { who: session.login.to_string(), csrf: session.cookie.csrf_text(), password_warning, ..frame }
+    }
+
+    pub(crate) fn assets(&self) -> &'static Assets {
         &ASSETS
     }
+
+    pub(crate) fn script_texts(&self) -> &'static str {
+        &ASSETS.texts(self.language).path
+    }
+
+    pub(crate) fn languages(&self) -> Vec<Language> {
+        Language::all().collect()
+    }
+
+    pub(crate) fn text(&self, key: &str) -> Text {
+        self.language.text(key)
+    }
+
+    pub(crate) fn explain(&self, problem: &Problem) -> String {
+        refusals::explain(self.language, problem)
+    }
+
+    /// The notice about the previous action or the next step. Only fixed texts are shown, never the query itself.
+    pub(crate) fn notice(&self, head: RequestHead<'_>) -> Option<Text> {
+        let name = head.uri.query()?.split('&').find_map(|pair| pair.strip_prefix("notice="))?;
+        self.language.optional_text(&format!("notice.{name}"))
+    }
 }
 
-fn password_warning(session: &Session) -> Option<String> {
+fn password_warning(session: &Session, language: Language) -> Option<Text> {
     let (state, now_ms) = (&session.state, now_ms());
     let expiry = administrators::account_password_expiry(state, state.partners.login_row(&session.login)?)?;
-    if expiry.is_over(now_ms) {
-        return Some(format!("Your password expired on {expiry}. Choose a new one to continue."));
-    }
-    expiry.is_near(now_ms).then(|| format!("Your password expires on {expiry}. Choose a new one before then."))
-}
-
-/// The notice about the previous action or the next step. Only fixed texts are shown, never the query itself.
-pub(super) fn notice(query: Option<&str>) -> Option<&'static str> {
-    let name = query?.split('&').find_map(|pair| pair.strip_prefix("notice="))?;
-    match name {
-        "sent" => Some("Your files were sent."),
-        "deleted" => Some("The file was deleted."),
-        "all-deleted" => Some("The selected items were deleted."),
-        "folder-deleted" => Some("The folder was deleted."),
-        "renamed" => Some("The file or folder was renamed."),
-        "made" => Some("The folder was created."),
-        "key-added" => Some("The key was added. You can use it for SFTP now."),
-        "key-removed" => Some("The key was removed."),
-        "password" => Some("The password was changed. Log in with the new one."),
-        "over" => Some("Your session has ended. Log in again."),
-        "out" => Some("You have logged out."),
-        _ => None,
-    }
+    let text =
+        if expiry.is_over(now_ms) { language.text("password.expired") } else { language.text("password.expires") };
+    expiry.is_near(now_ms).then(|| text.with("time", language.time(expiry.at_ms)))
 }
 
 #[derive(Template)]
 #[template(path = "problem.html")]
-struct ProblemPage<'a> {
+struct ProblemPage {
     frame: Frame,
-    title: &'a str,
-    detail: &'a str,
-    remedy: &'a str,
+    explanation: String,
+    code: &'static str,
 }
 
 /// Renders an error page.
-pub(super) fn problem(context: &Context, problem: Problem) -> HttpResponse {
-    let frame = Frame::of_anybody(context);
-    let code = problem.code();
-    let (detail, remedy) = (sentence(problem.detail()), sentence(code.remedy));
-    let page = ProblemPage { frame, title: code.title, detail: &detail, remedy: &remedy };
-    let mut response = html(code.status, &page);
+pub(crate) fn problem(context: &Context, head: RequestHead<'_>, problem: Problem) -> HttpResponse {
+    let (frame, code) = (Frame::of_anybody(context, head), problem.code());
+    let mut response = html(code.status, &ProblemPage { explanation: frame.explain(&problem), frame, code: code.code });
     for (name, value) in problem.headers() {
         response.headers_mut().insert(name, value);
     }
@@ -100,14 +146,14 @@ pub(super) fn problem(context: &Context, problem: Problem) -> HttpResponse {
 }
 
 /// Turns an API message, which is lower case and has no full stop, into a sentence.
-pub(super) fn sentence(text: &str) -> String {
+pub(crate) fn sentence(text: &str) -> String {
     let mut letters = text.chars();
     let first = letters.next().map(|letter| letter.to_uppercase().to_string()).unwrap_or_default();
     format!("{first}{}{}", letters.as_str(), if text.ends_with(['.', '?', '!']) { "" } else { "." })
 }
 
 /// Renders a page, falling back to a line of text if rendering fails.
-pub(super) fn html(status: StatusCode, template: &impl Template) -> HttpResponse {
+pub(crate) fn html(status: StatusCode, template: &impl Template) -> HttpResponse {
     match template.render() {
         Ok(body) => HttpResponse::build(status).content_type("text/html; charset=utf-8").body(body),
         Err(error) => {
@@ -117,14 +163,16 @@ pub(super) fn html(status: StatusCode, template: &impl Template) -> HttpResponse
     }
 }
 
-pub(super) fn see_other(location: &str) -> HttpResponse {
+pub(crate) fn see_other(location: &str) -> HttpResponse {
     HttpResponse::SeeOther().insert_header((header::LOCATION, location)).finish()
 }
 
 /// Adds headers that forbid external content, framing and caching.
-pub(super) fn guarded(mut response: HttpResponse) -> HttpResponse {
+pub(crate) fn guarded(mut response: HttpResponse) -> HttpResponse {
     let headers = response.headers_mut();
-    headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
+    if !headers.contains_key(header::CONTENT_SECURITY_POLICY) {
+        headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
+    }
     headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("no-referrer"));
     if !headers.contains_key(header::CACHE_CONTROL) {
         headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));

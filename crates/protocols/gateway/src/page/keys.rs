@@ -8,6 +8,7 @@ use actix_web::web::Payload;
 use askama::Template;
 use flotilla_file_space::commit::{CommitError, Repeat, commit};
 use flotilla_file_space::{Problem, codes};
+use flotilla_languages::{Language, Text};
 use flotilla_model::{
     ChangeSshAccess, Command, EncodedCommand, NoSuchSshKey, Origin, Rejection, SshAccessChange, SshKey, SshKeyTooLong,
     State, TooManySshKeys,
@@ -18,11 +19,12 @@ use serde::Deserialize;
 use crate::access::Session;
 use crate::context::{Context, now_ms};
 use crate::page::form::read_signed;
-use crate::page::frame::{Frame, html, notice, see_other};
+use crate::page::frame::{Frame, html, see_other};
+use crate::page::language;
+use crate::page::refusals::of_ssh_keys;
+use crate::page::target::KEYS;
 use crate::request::head::RequestHead;
-use crate::request::time::date;
 
-const KEYS: &str = "/web/keys";
 /// The maximum number of distinct lines in a form: enough for all keys that an account may have, plus comments.
 const LINES_MAX: usize = 500;
 
@@ -30,7 +32,7 @@ const LINES_MAX: usize = 500;
 #[template(path = "keys.html")]
 struct KeysPage {
     frame: Frame,
-    notice: Option<&'static str>,
+    notice: Option<Text>,
     error: Option<String>,
     keys: Vec<SshKey>,
     /// The submitted text, if it was refused.
@@ -39,7 +41,7 @@ struct KeysPage {
 
 impl KeysPage {
     fn day(&self, at_ms: &u64) -> String {
-        date(*at_ms)
+        self.frame.language.date(*at_ms)
     }
 }
 
@@ -59,8 +61,8 @@ fn keys_of(state: &State, session: &Session) -> Vec<SshKey> {
 }
 
 pub(super) fn show(head: RequestHead<'_>, session: &Session) -> HttpResponse {
-    let (keys, notice) = (keys_of(&session.state, session), notice(head.uri.query()));
-    html(StatusCode::OK, &KeysPage { frame: Frame::of(session), notice, error: None, keys, text: String::new() })
+    let (keys, frame) = (keys_of(&session.state, session), Frame::of(session, head));
+    html(StatusCode::OK, &KeysPage { notice: frame.notice(head), frame, error: None, keys, text: String::new() })
 }
 
 pub(super) async fn change(
@@ -78,8 +80,8 @@ pub(super) async fn change(
     match carry_out(context, head, &session, fields).await {
         Ok(()) => Ok(see_other(&format!("{KEYS}?notice={notice}"))),
         Err(problem) => {
-            let (frame, keys) = (Frame::of(&session), keys_of(&context.state(), &session));
-            let error = Some(problem.detail().to_owned());
+            let (frame, keys) = (Frame::of(&session, head), keys_of(&context.state(), &session));
+            let error = Some(frame.explain(&problem));
             Ok(html(problem.code().status, &KeysPage { frame, notice: None, error, keys, text }))
         }
     }
@@ -95,11 +97,12 @@ async fn carry_out(
     let who = format!("partner {account}");
     // Another node may have changed the keys a moment ago.
     let state = context.log.latest().await.map_err(|error| CommitError::NotDone(error.to_string()))?.state;
+    let language = language::of(&state, head);
     let changes = if fields.remove.is_empty() {
         let label = Some(fields.label.trim()).filter(|label| !label.is_empty());
         let text = without_repeated_lines(&fields.public_keys)?;
         let new = NewKeys { text: &text, label, added_by: &who, now_ms, ..NewKeys::default() };
-        let keys = new.read().map_err(|error| Problem::new(&codes::BAD_FORM, error))?;
+        let keys = new.read().map_err(|error| of_ssh_keys(language, error))?;
         let keys: BTreeMap<_, _> = keys.into_iter().map(|key| (key.fingerprint.clone(), key)).collect();
         let mut changes = Vec::new();
         for key in keys.into_values() {
@@ -117,7 +120,10 @@ async fn carry_out(
     let commands: Vec<Command> = changes.into_iter().map(command).collect();
     // A refusal partway through would apply only some of the changes, so try them all on a copy of the state first.
     let mut trial = State::clone(&state);
-    commands.iter().try_for_each(|command| trial.apply(command).map(drop)).map_err(refusal)?;
+    commands
+        .iter()
+        .try_for_each(|command| trial.apply(command).map(drop))
+        .map_err(|rejection| refusal(language, rejection))?;
     let remote = head.peer.map(|peer| peer.to_string()).unwrap_or_default();
     for command in commands {
         let command = Command::Attributed {
@@ -127,7 +133,7 @@ async fn carry_out(
             now_ms,
         };
         commit(context, command, Repeat::Never).await.map_err(|error| match error {
-            CommitError::Rejected { rejection, .. } => refusal(rejection),
+            CommitError::Rejected { rejection, .. } => refusal(language, rejection),
             error => error.into(),
         })?;
     }
@@ -166,14 +172,16 @@ fn has_same_settings(old: &SshKey, new: &SshKey) -> bool {
     (&old.public, &old.label, &old.networks, old.expires_ms) == (&new.public, &new.label, &new.networks, new.expires_ms)
 }
 
-fn refusal(rejection: Rejection) -> Problem {
+fn refusal(language: Language, rejection: Rejection) -> Problem {
     match rejection {
-        Rejection::Partners(TooManySshKeys { limit }) => Problem::new(
-            &codes::BAD_FORM,
-            format!("an account may have at most {limit} keys: remove those that you do not need"),
-        ),
+        Rejection::Partners(TooManySshKeys { limit }) => {
+            Problem::new(&codes::BAD_FORM, "the account has too many keys")
+                .explained(language.text("keys.too-many").count(limit))
+        }
         Rejection::Partners(SshKeyTooLong { .. }) => Problem::new(&codes::BAD_FORM, rejection),
-        Rejection::Partners(NoSuchSshKey { .. }) => Problem::new(&codes::NOT_FOUND, "the account has no such key"),
+        Rejection::Partners(NoSuchSshKey { .. }) => {
+            Problem::new(&codes::NOT_FOUND, "the account has no such key").explained(language.text("keys.missing"))
+        }
         rejection => rejection.into(),
     }
 }

@@ -6,6 +6,7 @@ use actix_web::http::header;
 use actix_web::web::{Payload, Query};
 use askama::Template;
 use flotilla_credentials::{BasicCredentials, random_bytes};
+use flotilla_languages::Text;
 use flotilla_model::{
     AccountName, Command, EndPartnerSession, IntegrationName, NoSuchLoginSession, OpenPartnerSession, Protocol,
     Rejection, State, partners,
@@ -17,8 +18,9 @@ use zeroize::Zeroizing;
 
 use crate::access::{COOKIE, Session, cookie_kind};
 use crate::context::{Context, now_ms};
+use crate::page::brand::login_notice;
 use crate::page::form::{read, read_signed};
-use crate::page::frame::{Frame, html, notice, see_other, sentence};
+use crate::page::frame::{Frame, html, see_other};
 use crate::page::second_factor;
 use crate::page::sign_on::{forward, set};
 use crate::page::target::{FILES, LOGIN, ROOT};
@@ -35,7 +37,9 @@ struct LoginPage<'a> {
     frame: Frame,
     name: &'a str,
     next: &'a str,
-    notice: Option<&'static str>,
+    notice: Option<Text>,
+    /// The company's own notice.
+    terms: Option<String>,
     error: Option<String>,
     /// OpenID providers.
     sign_ons: Vec<IntegrationName>,
@@ -63,8 +67,12 @@ pub(super) fn show(context: &Context, head: RequestHead<'_>) -> HttpResponse {
     let query = head.uri.query().unwrap_or_default();
     let query = Query::<LoginQuery>::from_query(query).map(Query::into_inner);
     let LoginQuery { next } = query.unwrap_or_default();
-    let (frame, notice) = (Frame::of_anybody(context), notice(head.uri.query()));
-    html(StatusCode::OK, &LoginPage { frame, name: "", next: &next, notice, error: None, sign_ons: offered(context) })
+    let frame = Frame::of_anybody(context, head);
+    let (notice, terms) = (frame.notice(head), login_notice(&context.state(), frame.language));
+    html(
+        StatusCode::OK,
+        &LoginPage { frame, name: "", next: &next, notice, terms, error: None, sign_ons: offered(context) },
+    )
 }
 
 /// Redirects to the login page, which then returns to the requested page. A submitted form is not processed.
@@ -103,15 +111,16 @@ pub(super) async fn log_in(
         Ok(answer) => return Ok(answer),
         Err(problem) => problem,
     };
+    let frame = Frame::of_anybody(context, head);
+    // One answer for all reasons, so that a stranger cannot learn which names exist.
     let error = if problem.is_of(&codes::UNAUTHORIZED) {
-        "The name or the password is wrong, or the account is disabled.".to_owned()
-    } else if problem.is_of(&codes::TOO_MANY_ATTEMPTS) {
-        "There were too many wrong passwords. Wait a few seconds and try again.".to_owned()
+        frame.text("login.refused").with("address", head.address()).to_string()
     } else {
-        sentence(problem.detail())
+        frame.explain(&problem)
     };
     let page = LoginPage {
-        frame: Frame::of_anybody(context),
+        terms: login_notice(&context.state(), frame.language),
+        frame,
         name: &name,
         next: &next,
         notice: None,
@@ -212,7 +221,7 @@ pub(super) async fn log_out(
         _ => None,
     };
     let Some(provider) = provider else { return Ok(left("out")) };
-    let mut answer = without_cookie(forward(context, "You are logged out", &provider.location));
+    let mut answer = without_cookie(forward(context, head, "login.logged-out", &provider.location));
     set(&mut answer, &provider.cookies)?;
     Ok(answer)
 }

@@ -16,19 +16,24 @@
 //! | `archive`, `members` | several files as one download |
 //! | `receipts` | the list of transfers and their receipts |
 //! | `form`, `frame`, `assets` | parts of all pages: form fields, layout, style sheet and script |
+//! | `brand` | the company's colour, logo and login notice |
+//! | `language`, `refusals` | the choice of the language, and errors in it |
 
 mod archive;
 mod assets;
+mod brand;
 mod browse;
 mod change;
 mod fields;
 mod form;
-mod frame;
+pub(crate) mod frame;
 mod keys;
+pub(crate) mod language;
 mod login;
 mod members;
 mod password;
 mod receipts;
+pub(crate) mod refusals;
 mod second_factor;
 mod send;
 mod sign_on;
@@ -59,7 +64,7 @@ pub(crate) async fn answer(
     let answer = dispatch(context, head, target, payload).await;
     let response = answer.unwrap_or_else(|problem| {
         tracing::debug!(method = %head.method, path = head.uri.path(), ?problem, "a page was refused");
-        frame::problem(context, problem)
+        frame::problem(context, head, problem)
     });
     frame::guarded(response)
 }
@@ -74,6 +79,8 @@ async fn dispatch(
     match (target, is_get) {
         (PageTarget::Start, true) => return Ok(frame::see_other(target::FILES)),
         (PageTarget::Asset(asset), true) => return Ok(asset.answer()),
+        (PageTarget::Brand, true) => return brand::answer(&context.state(), head.uri.path()),
+        (PageTarget::Language, true) => return Ok(language::switch(head)),
         (PageTarget::SignOn, _) => return sign_on::answer(context, head, payload).await,
         (PageTarget::Login, true) => return Ok(login::show(context, head)),
         (PageTarget::Login, false) if head.method == "POST" => return login::log_in(context, head, payload).await,
@@ -92,7 +99,7 @@ async fn dispatch(
     match (target, head.method.as_str()) {
         (PageTarget::Alive, "GET" | "HEAD") => Ok(HttpResponse::NoContent().finish()),
         (PageTarget::Files, "GET" | "HEAD") => browse::browse(context, head, session).await,
-        (PageTarget::Password, "GET" | "HEAD") => Ok(password::show(context, &session)),
+        (PageTarget::Password, "GET" | "HEAD") => Ok(password::show(context, head, &session)),
         (PageTarget::Password, "POST") => password::change(context, head, session, payload).await,
         (PageTarget::Keys, "GET" | "HEAD") => Ok(keys::show(head, &session)),
         (PageTarget::Keys, "POST") => keys::change(context, head, session, payload).await,

@@ -4,7 +4,7 @@ use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::Payload;
 use askama::Template;
-use flotilla_credentials::{BasicCredentials, CredentialError, PasswordRules};
+use flotilla_credentials::{BasicCredentials, PasswordRules};
 use flotilla_model::{Command, EncodedCommand, Origin, Password, PutAccount, Rejection, administrators};
 use serde::Deserialize;
 use zeroize::Zeroizing;
@@ -12,14 +12,15 @@ use zeroize::Zeroizing;
 use crate::access::Session;
 use crate::context::{Context, now_ms};
 use crate::page::form::read_signed;
-use crate::page::frame::{Frame, html, sentence};
+use crate::page::frame::{Frame, html};
+use crate::page::language;
 use crate::page::login::left;
+use crate::page::refusals::{explain, of_password};
 use crate::request::head::RequestHead;
 use flotilla_file_space::Problem;
 use flotilla_file_space::check_password_of_any_age;
 use flotilla_file_space::codes;
 use flotilla_file_space::commit::{CommitError, Repeat, commit};
-use flotilla_file_space::error_mapping::RETRY_AFTER_S;
 
 #[derive(Template)]
 #[template(path = "password.html")]
@@ -30,9 +31,9 @@ struct PasswordPage {
 }
 
 impl PasswordPage {
-    fn new(context: &Context, session: &Session, error: Option<String>) -> Self {
+    fn new(context: &Context, head: RequestHead<'_>, session: &Session, error: Option<String>) -> Self {
         let characters_min = context.parameters(&context.state()).password_characters_min();
-        Self { frame: Frame::of(session), characters_min, error }
+        Self { frame: Frame::of(session, head), characters_min, error }
     }
 }
 
@@ -43,8 +44,8 @@ struct Passwords {
     again: String,
 }
 
-pub(super) fn show(context: &Context, session: &Session) -> HttpResponse {
-    html(StatusCode::OK, &PasswordPage::new(context, session, None))
+pub(super) fn show(context: &Context, head: RequestHead<'_>, session: &Session) -> HttpResponse {
+    html(StatusCode::OK, &PasswordPage::new(context, head, session, None))
 }
 
 /// Changing the password ends all of the login's sessions, including this one, so the login page follows.
@@ -58,43 +59,39 @@ pub(super) async fn change(
     match set(context, head, &session, fields).await {
         Ok(()) => Ok(left("password")),
         Err(problem) => {
+            let language = language::of(&session.state, head);
             let error = if problem.is_of(&codes::UNAUTHORIZED) {
-                "The old password is wrong.".to_owned()
+                language.text("password.old-wrong").to_string()
             } else {
-                sentence(problem.detail())
+                explain(language, &problem)
             };
-            Ok(html(problem.code().status, &PasswordPage::new(context, &session, Some(error))))
+            Ok(html(problem.code().status, &PasswordPage::new(context, head, &session, Some(error))))
         }
     }
 }
 
-fn not_hashed(error: CredentialError) -> Problem {
-    match error {
-        CredentialError::UsedBefore => Problem::new(&codes::PASSWORD_UNFIT, error),
-        _ => Problem::new(&codes::PASSWORDS_BUSY, error).retry_after_s(RETRY_AFTER_S),
-    }
-}
-
 async fn set(context: &Context, head: RequestHead<'_>, session: &Session, fields: Passwords) -> Result<(), Problem> {
+    let language = language::of(&session.state, head);
     if fields.password != fields.again {
-        return Err(Problem::new(&codes::PASSWORD_UNFIT, "the two new passwords do not match"));
+        return Err(Problem::new(&codes::PASSWORD_UNFIT, "the two new passwords do not match")
+            .explained(language.text("password.mismatch")));
     }
     let credentials = BasicCredentials { name: session.login.to_string(), password: Zeroizing::new(fields.old) };
     let (name, state) = check_password_of_any_age(context, &credentials, head.client()).await?;
     let row = state.partners.login_row(&name).ok_or_else(flotilla_file_space::refused)?;
     if row.password.directory_person().is_some() {
         let reason = "your password is managed by your company's directory: change it there";
-        return Err(Problem::new(&codes::PASSWORD_UNFIT, reason));
+        return Err(Problem::new(&codes::PASSWORD_UNFIT, reason).explained(language.text("password.directory")));
     }
     let parameters = context.parameters(&state);
     let rules = PasswordRules {
         characters_min: parameters.password_characters_min(),
         kinds_min: parameters.password_kinds_min(),
     };
-    rules.check(&fields.password).map_err(|error| Problem::new(&codes::PASSWORD_UNFIT, error))?;
+    rules.check(&fields.password).map_err(|error| of_password(language, error))?;
     let recent = administrators::recent_account_passwords(&state, row);
-    context.passwords.check_unused(recent, &fields.password).await.map_err(not_hashed)?;
-    let hash = context.passwords.hash(&fields.password).await.map_err(not_hashed)?;
+    context.passwords.check_unused(recent, &fields.password).await.map_err(|error| of_password(language, error))?;
+    let hash = context.passwords.hash(&fields.password).await.map_err(|error| of_password(language, error))?;
     let now_ms = now_ms();
     let change = Command::Partners(PutAccount(PutAccount {
         expected_version: Some(row.version),

@@ -45,6 +45,6 @@ pub(super) async fn show(
         (query.state.name(), ListedState::ALL.into_iter().filter(applies).map(ListedState::name).collect());
     let (listing, slot) = list(context, &session.caller, source, query).await?;
     let log = if is_activity { "activity" } else { "transfers" };
-    let page = ReceiptsPage { frame: Frame::of(&session), is_activity, log, contains, state, states, listing };
+    let page = ReceiptsPage { frame: Frame::of(&session, head), is_activity, log, contains, state, states, listing };
     Ok(holding(html(StatusCode::OK, &page), slot))
 }

@@ -15,8 +15,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::context::{Context, now_ms};
 use crate::page::form::read;
-use crate::page::frame::{Frame, html, see_other, sentence};
+use crate::page::frame::{Frame, html, see_other};
+use crate::page::language;
 use crate::page::login::{local, open_session, refuse_other_sites};
+use crate::page::refusals::explain;
 use crate::page::target::LOGIN;
 use crate::request::head::RequestHead;
 
@@ -91,7 +93,7 @@ async fn show(
     };
     let (status, error) = problem.map_or((StatusCode::OK, None), |(status, error)| (status, Some(error)));
     let half = half.seal(context).ok_or_else(internal)?;
-    Ok(html(status, &CodePage { frame: Frame::of_anybody(context), half, authenticator, error }))
+    Ok(html(status, &CodePage { frame: Frame::of_anybody(context, head), half, authenticator, error }))
 }
 
 #[derive(Deserialize)]
@@ -113,18 +115,19 @@ pub(super) async fn check(context: &Context, head: RequestHead<'_>, payload: Pay
         return Ok(again());
     }
     let factor = state.partners.second_factors().get(&half.account);
+    let language = language::of(&state, head);
     match check_code(context, (&half.account, head.client()), factor, &fields.code).await {
         Ok(true) => {}
         Ok(false) => {
-            let error = "This code is wrong or was used before. Enter the code that the app shows now.".to_owned();
+            let error = language.text("code.wrong").to_string();
             return show(context, head, &state, &half, Some((StatusCode::UNAUTHORIZED, error))).await;
         }
         Err(problem) if problem.is_of(&codes::TOO_MANY_ATTEMPTS) => {
-            let error = "There were too many wrong codes. Wait a few seconds and try again.".to_owned();
+            let error = language.text("code.too-many").to_string();
             return show(context, head, &state, &half, Some((problem.code().status, error))).await;
         }
         Err(problem) => {
-            let error = (problem.code().status, sentence(problem.detail()));
+            let error = (problem.code().status, explain(language, &problem));
             return show(context, head, &state, &half, Some(error)).await;
         }
     }

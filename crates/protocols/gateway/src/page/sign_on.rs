@@ -6,6 +6,7 @@ use actix_web::HttpResponse;
 use actix_web::http::{StatusCode, header};
 use actix_web::web::Payload;
 use askama::Template;
+use flotilla_languages::Text;
 use flotilla_model::{AccountName, IntegrationName, State};
 use flotilla_oidc::{Side, SignOnError, SignOns};
 use serde::Deserialize;
@@ -24,12 +25,13 @@ use flotilla_file_space::{Problem, codes, shut_out};
 #[template(path = "forward.html")]
 struct ForwardPage<'a> {
     frame: Frame,
-    title: &'static str,
+    title: Text,
     next: &'a str,
 }
 
-pub(super) fn forward(context: &Context, title: &'static str, next: &str) -> HttpResponse {
-    html(StatusCode::OK, &ForwardPage { frame: Frame::of_anybody(context), title, next })
+pub(super) fn forward(context: &Context, head: RequestHead<'_>, title_key: &str, next: &str) -> HttpResponse {
+    let frame = Frame::of_anybody(context, head);
+    html(StatusCode::OK, &ForwardPage { title: frame.text(title_key), frame, next })
 }
 
 #[derive(Default, Deserialize)]
@@ -83,7 +85,7 @@ async fn finish(context: &Context, head: RequestHead<'_>, sign_ons: &SignOns) ->
     let admitted = admit(context, head, &arrival.name).await;
     let state = admitted.inspect_err(|problem| record(Some(arrival.name.as_str()), problem.detail()))?;
     let cookie = open_session(context, head, arrival.name, &state).await?;
-    let mut answer = forward(context, "You are logged in", local(&arrival.next));
+    let mut answer = forward(context, head, "login.logged-in", local(&arrival.next));
     set(&mut answer, &[cookie])?;
     set(&mut answer, &arrival.cookies)?;
     Ok(answer)

@@ -3,6 +3,7 @@
 use actix_web::http::{Method, header};
 
 use crate::page::assets::{ASSETS, Asset};
+use crate::page::brand::BRAND;
 use crate::receipts::ReceiptSource;
 use crate::request::head::RequestHead;
 
@@ -10,6 +11,7 @@ pub(super) const ROOT: &str = "/web/";
 pub(super) const FILES: &str = "/web/files/";
 pub(super) const LOGIN: &str = "/web/login";
 pub(super) const PASSWORD: &str = "/web/password";
+pub(super) const KEYS: &str = "/web/keys";
 pub(super) const SIGN_ON: &str = "/web/sso/";
 
 /// The page that a path names.
@@ -18,6 +20,10 @@ pub(crate) enum PageTarget {
     /// The server's root URL, opened in a browser.
     Start,
     Asset(&'static Asset),
+    /// The company's style sheet or logo.
+    Brand,
+    /// The language switch.
+    Language,
     Login,
     /// The one-time code that follows the password.
     Code,
@@ -50,6 +56,7 @@ impl PageTarget {
             "" => Some(Self::Start),
             "login" => Some(Self::Login),
             "login/code" => Some(Self::Code),
+            "language" => Some(Self::Language),
             "logout" => Some(Self::Logout),
             "password" => Some(Self::Password),
             "keys" => Some(Self::Keys),
@@ -61,6 +68,7 @@ impl PageTarget {
             "make-folder" => Some(Self::MakeFolder),
             "archive" => Some(Self::Archive),
             "alive" => Some(Self::Alive),
+            _ if path.starts_with(BRAND) => Some(Self::Brand),
             _ if path.starts_with(SIGN_ON) => Some(Self::SignOn),
             _ if path.starts_with(FILES) => Some(Self::Files),
             _ => ASSETS.find(path).map(Self::Asset),
