@@ -113,6 +113,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ("POST /configurations/file/operations/apply", "apply"),
     ("POST /accounts/operations/import", "account import"),
     ("DELETE /accounts/{name}", "account remove"),
+    ("GET /accounts/{name}/sheet", "account sheet"),
     ("GET /accounts/{name}/sessions", "account session list"),
     ("DELETE /accounts/{name}/sessions/{id}", "account session end"),
     ("GET /accounts/{name}/ssh-keys", "account key list"),

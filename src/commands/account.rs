@@ -75,6 +75,8 @@ pub(crate) enum AccountCommand {
     },
     /// Create accounts from a CSV file or an `SFTPGo` backup. Either all are created or none; existing accounts are not changed.
     Import(AccountImportArguments),
+    /// Print the addresses, fingerprints, folders, deadlines and keys that a partner needs.
+    Sheet(super::sheet::SheetArguments),
     /// Remove an account that has no files.
     Remove {
         #[command(flatten)]
@@ -200,6 +202,7 @@ pub(super) async fn run(command: AccountCommand, format: Format) -> Result<()> {
         }
         AccountCommand::Enable { connection, name } => set_enabled(&connection, &name, true, format).await,
         AccountCommand::Disable { connection, name } => set_enabled(&connection, &name, false, format).await,
+        AccountCommand::Sheet(arguments) => super::sheet::run(arguments, format).await,
         AccountCommand::Import(arguments) => account_import::run(arguments, format).await,
         AccountCommand::Key(command) => ssh_keys::keys(command, format).await,
         AccountCommand::SecondFactor(command) => ssh_keys::factor(command, format).await,

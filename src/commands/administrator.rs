@@ -1,7 +1,7 @@
 //! `flotilla admin`
 
 use anyhow::{Result, bail};
-use clap::{ArgGroup, Subcommand};
+use clap::{ArgGroup, Args, Subcommand};
 use flotilla_api::{AdministratorChange, AdministratorView, Done, LoginState, SourceKind};
 use flotilla_client::Client;
 use flotilla_model::AdministratorRole;
@@ -41,12 +41,11 @@ pub(crate) enum AdministratorCommand {
         #[command(flatten)]
         connection: ConnectionArguments,
         name: String,
-        /// administrator: full access; operator: manage events and nodes; auditor: read only; delegate: manage the named accounts.
+        /// administrator: full access; operator: manage events and nodes; auditor: read only; delegate: manage the named accounts and groups.
         #[arg(long, default_value = "auditor", value_parser = ROLES)]
         role: String,
-        /// An account that the delegate manages; may be repeated.
-        #[arg(long = "account", value_name = "NAME")]
-        accounts: Vec<String>,
+        #[command(flatten)]
+        delegation: DelegationArguments,
         /// Read the password from the first line of standard input.
         #[arg(long)]
         password_stdin: bool,
@@ -54,24 +53,23 @@ pub(crate) enum AdministratorCommand {
         #[arg(long)]
         must_change: bool,
     },
-    /// Change an administrator's role, accounts or password, and keep the rest.
+    /// Change an administrator's role, accounts, groups or password, and keep the rest.
     #[command(group(
         ArgGroup::new("change")
             .required(true)
             .multiple(true)
-            .args(["role", "accounts", "password_stdin", "new_password", "must_change"])
+            .args(["role", "accounts", "no_accounts", "groups", "password_stdin", "new_password", "must_change"])
     ))]
     Set {
         #[command(flatten)]
         connection: ConnectionArguments,
         name: String,
-        /// administrator: full access; operator: manage events and nodes; auditor: read only; delegate: manage the named accounts. A new
+        /// administrator: full access; operator: manage events and nodes; auditor: read only; delegate: manage the named accounts and groups. A new
         /// role ends the administrator's sessions.
         #[arg(long, value_parser = ROLES)]
         role: Option<String>,
-        /// An account that the delegate manages; may be repeated. Replaces the previous list.
-        #[arg(long = "account", value_name = "NAME")]
-        accounts: Vec<String>,
+        #[command(flatten)]
+        delegation: DelegationArguments,
         /// Read a new password from the first line of standard input.
         #[arg(long)]
         password_stdin: bool,
@@ -99,12 +97,11 @@ pub(crate) enum AdministratorCommand {
         #[command(flatten)]
         connection: ConnectionArguments,
         name: String,
-        /// administrator: full access; operator: manage events and nodes; auditor: read only; delegate: manage the named accounts.
+        /// administrator: full access; operator: manage events and nodes; auditor: read only; delegate: manage the named accounts and groups.
         #[arg(value_parser = ROLES)]
         role: String,
-        /// An account that the delegate manages; may be repeated. Replaces the previous list.
-        #[arg(long = "account", value_name = "NAME")]
-        accounts: Vec<String>,
+        #[command(flatten)]
+        delegation: DelegationArguments,
     },
     /// Unlock an administrator who was locked out after failed logins.
     Unlock {
@@ -138,33 +135,56 @@ pub(crate) enum AdministratorCommand {
     },
 }
 
+#[derive(Debug, Args)]
+pub(crate) struct DelegationArguments {
+    /// An account that the delegate manages; may be repeated. Replaces the previous list.
+    #[arg(long = "account", value_name = "NAME")]
+    accounts: Vec<String>,
+    /// Take all single accounts from the delegate.
+    #[arg(long, conflicts_with = "accounts")]
+    no_accounts: bool,
+    /// A group whose members the delegate may add and change; may be repeated. Replaces the previous list; `none` empties it.
+    #[arg(long = "group", value_name = "NAME")]
+    groups: Vec<String>,
+}
+
 /// Parses a role from its user-facing name.
 pub(super) fn named_role(name: &str) -> Result<AdministratorRole> {
     let role: Result<_, serde::de::value::Error> = Deserialize::deserialize(name.into_deserializer());
     Ok(role?)
 }
 
-/// Validates the accounts that a delegate manages. Other roles do not accept accounts.
-fn of_delegate(role: &str, accounts: Vec<String>) -> Result<Option<Vec<String>>> {
-    match (role, accounts.is_empty()) {
-        ("delegate", true) => Err(coded(USAGE, "name the accounts that the delegate manages: --account NAME")),
-        ("delegate", false) => Ok(Some(accounts)),
-        (_, true) => Ok(None),
-        _ => Err(coded(USAGE, "--account requires --role delegate")),
-    }
-}
-
 fn given(name: &str, password_stdin: bool) -> Result<Option<String>> {
     if password_stdin { read_new_password(name).map(Some) } else { Ok(None) }
 }
 
-/// The part of a change that sets a role, a delegate's accounts, or both.
-fn role_change(role: Option<&str>, accounts: Vec<String>) -> Result<AdministratorChange> {
-    let accounts = match role {
-        Some(role) => of_delegate(role, accounts)?,
-        None => Some(accounts).filter(|accounts| !accounts.is_empty()),
+/// The part of a change that sets a role, a delegate's accounts and groups, or both. A list that is not given stays as it is.
+fn role_change(role: Option<&str>, delegation: DelegationArguments) -> Result<AdministratorChange> {
+    let DelegationArguments { accounts, groups, no_accounts } = delegation;
+    let groups = match groups.as_slice() {
+        [] => None,
+        [only] if only == "none" => Some(Vec::new()),
+        _ => Some(groups),
     };
-    Ok(AdministratorChange { role: role.map(named_role).transpose()?, accounts, ..AdministratorChange::default() })
+    let accounts = Some(accounts).filter(|accounts| no_accounts || !accounts.is_empty());
+    match (role, accounts.is_some() || groups.is_some()) {
+        (Some("delegate"), false) => {
+            return Err(coded(USAGE, "name the accounts that the delegate manages: --account NAME or --group NAME"));
+        }
+        (Some("delegate") | None, _) | (_, false) => {}
+        _ => {
+            return Err(coded(
+                USAGE,
+                format!("--{} requires --role delegate", if accounts.is_some() { "account" } else { "group" }),
+            ));
+        }
+    }
+    Ok(AdministratorChange {
+        role: role.map(named_role).transpose()?,
+        accounts,
+        groups,
+        ..AdministratorChange::default()
+    })
 }
 
 async fn change_existing(client: &Client, name: &str, change: &AdministratorChange) -> Result<Done> {
@@ -208,13 +228,13 @@ pub(super) async fn run(command: AdministratorCommand, format: Format) -> Result
             let row = call(connect(&connection)?.administrator(&name).await)?;
             answer(format, &row, one)
         }
-        AdministratorCommand::Add { connection, name, role, accounts, password_stdin, must_change } => {
-            let mut change = role_change(Some(&role), accounts)?;
+        AdministratorCommand::Add { connection, name, role, delegation, password_stdin, must_change } => {
+            let mut change = role_change(Some(&role), delegation)?;
             change.must_change_password = must_change.then_some(true);
             save_with_password(&connect(&connection)?, &name, change, password_stdin, Saving::Add, format).await
         }
-        AdministratorCommand::Set { connection, name, role, accounts, password_stdin, new_password, must_change } => {
-            let mut change = role_change(role.as_deref(), accounts)?;
+        AdministratorCommand::Set { connection, name, role, delegation, password_stdin, new_password, must_change } => {
+            let mut change = role_change(role.as_deref(), delegation)?;
             change.must_change_password = must_change.then_some(true);
             let client = connect(&connection)?;
             if password_stdin || new_password {
@@ -229,8 +249,8 @@ pub(super) async fn run(command: AdministratorCommand, format: Format) -> Result
                 AdministratorChange { must_change_password: must_change.then_some(true), ..Default::default() };
             save_with_password(&connect(&connection)?, &name, change, password_stdin, Saving::Set, format).await
         }
-        AdministratorCommand::Role { connection, name, role, accounts } => {
-            let change = role_change(Some(&role), accounts)?;
+        AdministratorCommand::Role { connection, name, role, delegation } => {
+            let change = role_change(Some(&role), delegation)?;
             let done = change_existing(&connect(&connection)?, &name, &change).await?;
             answer(format, &done, |_| format!("administrator {name} has the role {role}"))
         }
@@ -272,9 +292,12 @@ fn table_of(rows: &[AdministratorView]) -> Table {
 }
 
 fn role(row: &AdministratorView) -> String {
-    match &row.accounts {
-        Some(accounts) => format!("{} of {}", row.role.name(), accounts.join(", ")),
-        None => row.role.name().to_owned(),
+    let groups = row.groups.iter().map(|group| format!("the group {group}"));
+    let managed: Vec<String> = groups.chain(row.accounts.iter().flatten().cloned()).collect();
+    if managed.is_empty() {
+        row.role.name().to_owned()
+    } else {
+        format!("{} of {}", row.role.name(), managed.join(", "))
     }
 }
 

@@ -1,6 +1,5 @@
 //! `flotilla as2`. Partners and identities are integrations; these commands add what files of certificates and keys need.
 
-use std::io::Write;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail, ensure};
@@ -9,18 +8,16 @@ use flotilla_api::{As2CertificateView, IntegrationRequest, IntegrationView, NewA
 use flotilla_client::Client;
 use flotilla_model::Integration;
 use flotilla_pki::{certificates_to_pem, read_certificates};
-use serde_json::json;
 
 use super::certificate::read_file;
 use super::integration::{IntegrationNoun, IntegrationTarget, SitePauseArguments, read_authorities};
 use super::service::{self, ChangeArguments};
-use super::{call, settings};
+use super::{call, settings, sheet};
 use crate::cli::{ConnectionArguments, units};
 use crate::connection::connect;
 use crate::list::ListArguments;
 use crate::output::{Format, Table, answer, or_dash, remark};
 use crate::standard_input::read_line;
-use crate::whole_file::WholeFile;
 
 /// A shorter start of a fingerprint could select a certificate by accident.
 const FINGERPRINT_DIGITS_MIN: usize = 8;
@@ -231,19 +228,6 @@ fn without(stored: &[As2CertificateView], fingerprint: &str) -> Result<String> {
     }
 }
 
-async fn sheet(target: &IntegrationTarget, out: Option<PathBuf>, format: Format) -> Result<()> {
-    let sheet = call(connect(&target.connection)?.as2_sheet(&target.name).await)?;
-    for warning in &sheet.warnings {
-        remark(warning);
-    }
-    let Some(out) = out else { return answer(format, &sheet, |sheet| sheet.text()) };
-    let mut file = WholeFile::begin(&out)?;
-    file.write_all(sheet.text().as_bytes())?;
-    file.finish()?;
-    let name = out.display().to_string();
-    answer(format, &json!({ "file": name }), |_| format!("{name} written"))
-}
-
 pub(super) async fn run(command: As2Command, format: Format) -> Result<()> {
     match command {
         As2Command::List { connection, list } => list.print(format, NOUN.rows(&connection).await?, table_of),
@@ -256,7 +240,9 @@ pub(super) async fn run(command: As2Command, format: Format) -> Result<()> {
         As2Command::Pause(arguments) => NOUN.pause(arguments, format).await,
         As2Command::Resume(target) => NOUN.resume(&target, format).await,
         As2Command::Remove(target) => NOUN.remove(&target, format).await,
-        As2Command::Sheet { target, out } => sheet(&target, out, format).await,
+        As2Command::Sheet { target, out } => {
+            sheet::show(&call(connect(&target.connection)?.as2_sheet(&target.name).await)?, out, format)
+        }
         As2Command::AddCertificate { target, file } => {
             let new = read_all(&[file])?;
             change_certificates(&target, format, |stored| Ok(pem_of(stored) + &new)).await

@@ -15,7 +15,7 @@
 //! | `status`, `doctor`, `zones`, `metrics`, `statistics`, `report`, `history` | monitoring |
 //! | `configuration`, `configuration_values` | `export` and `apply`, and the values that `apply` reads |
 //! | `documentation`, `man_pages` | `manual` and `man` |
-//! | `added`, `member`, `owner`, `settings`, `differences` | code shared by several commands |
+//! | `added`, `sheet`, `member`, `owner`, `settings`, `differences` | code shared by several commands |
 
 pub(crate) mod account;
 mod account_activity;
@@ -81,6 +81,7 @@ pub(crate) mod secret;
 mod service;
 pub(crate) mod session;
 mod settings;
+mod sheet;
 pub(crate) mod site;
 pub(crate) mod ssh_keys;
 pub(crate) mod statistics;

@@ -130,6 +130,15 @@ pub struct UploadView {
     pub transfer: Option<u64>,
 }
 
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[serde(deny_unknown_fields)]
+pub struct SheetQuery {
+    /// Only what this login of the account may use. Default: all its logins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub login: Option<String>,
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -24,6 +24,9 @@ pub struct AdministratorView {
     /// The accounts that a delegate manages; delegates only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accounts: Option<Vec<String>>,
+    /// The groups whose members a delegate administers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub groups: Vec<String>,
     /// Whether a login needs a code in addition to the password.
     #[serde(default)]
     pub has_second_factor: bool,
@@ -69,9 +72,12 @@ pub struct AdministratorChange {
     /// The password is temporary, and can only be used to set a new one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub must_change_password: Option<bool>,
-    /// The only accounts that a delegate may manage; delegates only. If absent, the current list is kept.
+    /// The accounts that a delegate may manage, besides the members of `groups`; delegates only. If absent, the current list is kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accounts: Option<Vec<String>>,
+    /// The groups whose members a delegate may add and change; delegates only. If absent, the current list is kept.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub groups: Option<Vec<String>>,
 }
 
 fn yes() -> bool {
@@ -85,6 +91,7 @@ impl std::fmt::Debug for AdministratorChange {
             .field("sets_password", &self.password.is_some())
             .field("role", &self.role)
             .field("accounts", &self.accounts)
+            .field("groups", &self.groups)
             .finish()
     }
 }

@@ -99,11 +99,11 @@ pub use flotilla_routes::{
     TestedFile, TestedFiles, TestedStep, TestedStepOutcome, WebhookStep,
 };
 pub use flotilla_settings::{
-    As2CertificateView, As2Sheet, As2SheetLine, As2SheetSection, ExpectationSettings, ExpectedMove, IntegrationProblem,
-    Password, SecretChanges, SecretPart, Service, SiteHabits,
+    ExpectationSettings, ExpectedMove, IntegrationProblem, Password, SecretChanges, SecretPart, Service, SiteHabits,
 };
+pub use flotilla_sheets::{As2CertificateView, Sheet, SheetLine, SheetSection};
 
-pub use account::{AccountChange, AccountView, AccountsQuery, PartnerSessionView, UploadView};
+pub use account::{AccountChange, AccountView, AccountsQuery, PartnerSessionView, SheetQuery, UploadView};
 pub use account_import::{AccountImport, AccountToImport, ImportResult, ImportedAccount};
 pub use acme::{
     ACME_PROFILE_MARK, AcmeCertificateRequest, AcmeCertificateView, AcmeChallengeName, AcmeExternalAccountRequest,

@@ -9,7 +9,8 @@ use flotilla_model::Integration;
 use flotilla_pki::{
     Bundle, BundleError, CertificateInfo, EncryptedKeyError, Pkcs12Error, certificates_to_pem, read_certificates,
 };
-use flotilla_settings::{As2CertificateView, Password, Service, SettingError};
+use flotilla_settings::{Password, Service, SettingError};
+use flotilla_sheets::As2CertificateView;
 use zeroize::Zeroizing;
 
 /// The certificates of a partner or, for an identity, its own one. Empty for other integrations.

@@ -3,42 +3,39 @@
 use flotilla_clock::to_ms;
 use flotilla_config::ReceiptMode;
 use flotilla_model::{IntegrationName, State};
-use flotilla_settings::{As2CertificateView, As2Sheet, As2SheetLine, As2SheetSection, Service};
+use flotilla_settings::Service;
+use flotilla_sheets::{As2CertificateView, Sheet, SheetLine, SheetSection};
 
 use crate::as2_certificates::as2_certificates;
 use crate::as2_partners::As2Partner;
 use crate::edges::receipt_addresses;
 
-fn section(title: &str, lines: Vec<As2SheetLine>) -> As2SheetSection {
-    As2SheetSection { title: title.to_owned(), lines }
-}
-
 fn required_unless(is_optional: bool) -> &'static str {
     if is_optional { "optional" } else { "required" }
 }
 
-fn receiving(partner: &As2Partner, our_urls: &[String]) -> As2SheetSection {
+fn receiving(partner: &As2Partner, our_urls: &[String]) -> SheetSection {
     let settings = &partner.settings;
     let (sha1, triple_des) = if settings.refuse_legacy { ("", "") } else { (", or SHA-1", ", or 3DES") };
     let signature = format!("{}: SHA-256, SHA-384 or SHA-512{sha1}", required_unless(settings.accept_unsigned));
     let encryption = required_unless(settings.accept_unencrypted);
     let mut lines =
-        vec![As2SheetLine::new("AS2-From", &settings.their_name), As2SheetLine::new("AS2-To", &settings.our_name)];
-    lines.extend(our_urls.iter().map(|url| As2SheetLine::new("URL", url)));
+        vec![SheetLine::new("AS2-From", &settings.their_name), SheetLine::new("AS2-To", &settings.our_name)];
+    lines.extend(our_urls.iter().map(|url| SheetLine::new("URL", url)));
     lines.extend([
-        As2SheetLine::new("Signature", signature),
-        As2SheetLine::new("Encryption", format!("{encryption}: AES-128, AES-192 or AES-256 (CBC or GCM){triple_des}")),
-        As2SheetLine::new("Key transport", if settings.oaep_only { "RSA-OAEP" } else { "RSA-OAEP or PKCS#1 v1.5" }),
-        As2SheetLine::new("Compression", "optional"),
+        SheetLine::new("Signature", signature),
+        SheetLine::new("Encryption", format!("{encryption}: AES-128, AES-192 or AES-256 (CBC or GCM){triple_des}")),
+        SheetLine::new("Key transport", if settings.oaep_only { "RSA-OAEP" } else { "RSA-OAEP or PKCS#1 v1.5" }),
+        SheetLine::new("Compression", "optional"),
     ]);
     let addresses = receipt_addresses(&partner.urls, settings).join(" or ");
     let later = if addresses.is_empty() { String::new() } else { format!(", or asynchronous to {addresses}") };
     let signed = if settings.identities.is_empty() { "not signed" } else { "signed on request" };
-    lines.push(As2SheetLine::new("Receipt (MDN)", format!("{signed}; synchronous{later}")));
-    section("Messages that you send to us", lines)
+    lines.push(SheetLine::new("Receipt (MDN)", format!("{signed}; synchronous{later}")));
+    SheetSection::new("Messages that you send to us", lines)
 }
 
-fn sending(partner: &As2Partner) -> As2SheetSection {
+fn sending(partner: &As2Partner) -> SheetSection {
     let settings = &partner.settings;
     let unless = |is_skipped: bool, text: String| if is_skipped { "none".to_owned() } else { text };
     let signature = format!("{} with {}", partner.digest, partner.signature_scheme);
@@ -52,22 +49,22 @@ fn sending(partner: &As2Partner) -> As2SheetSection {
         ReceiptMode::None => "none".to_owned(),
     };
     let mut lines =
-        vec![As2SheetLine::new("AS2-From", &settings.our_name), As2SheetLine::new("AS2-To", &settings.their_name)];
-    lines.extend(partner.urls.iter().map(|url| As2SheetLine::new("URL", url)));
-    lines.extend(settings.user.iter().map(|user| As2SheetLine::new("HTTP login", format!("Basic, as {user}"))));
-    lines.extend(settings.subject.iter().map(|subject| As2SheetLine::new("Subject", subject)));
+        vec![SheetLine::new("AS2-From", &settings.our_name), SheetLine::new("AS2-To", &settings.their_name)];
+    lines.extend(partner.urls.iter().map(|url| SheetLine::new("URL", url)));
+    lines.extend(settings.user.iter().map(|user| SheetLine::new("HTTP login", format!("Basic, as {user}"))));
+    lines.extend(settings.subject.iter().map(|subject| SheetLine::new("Subject", subject)));
     lines.extend([
-        As2SheetLine::new("Signature", unless(settings.skip_signing, signature)),
-        As2SheetLine::new("Encryption", unless(settings.skip_encryption, encryption)),
-        As2SheetLine::new("Compression", partner.compression.map_or_else(|| "none".to_owned(), |one| one.to_string())),
-        As2SheetLine::new("Content type", settings.content_type.as_deref().unwrap_or("application/octet-stream")),
-        As2SheetLine::new("Receipt (MDN)", receipt),
+        SheetLine::new("Signature", unless(settings.skip_signing, signature)),
+        SheetLine::new("Encryption", unless(settings.skip_encryption, encryption)),
+        SheetLine::new("Compression", partner.compression.map_or_else(|| "none".to_owned(), |one| one.to_string())),
+        SheetLine::new("Content type", settings.content_type.as_deref().unwrap_or("application/octet-stream")),
+        SheetLine::new("Receipt (MDN)", receipt),
     ]);
-    section("Messages that we send to you", lines)
+    SheetSection::new("Messages that we send to you", lines)
 }
 
-/// Returns `None` unless `name` is an AS2 partner. `node_urls` are the nodes' HTTPS addresses for partners.
-pub fn as2_sheet(state: &State, name: &IntegrationName, node_urls: &[String], now_ms: u64) -> Option<As2Sheet> {
+/// Returns `None` unless `name` is an AS2 partner. `node_urls` are the cluster's HTTPS addresses for partners.
+pub fn as2_sheet(state: &State, name: &IntegrationName, node_urls: &[String], now_ms: u64) -> Option<Sheet> {
     let row = state.integrations.get(name)?;
     let Service::As2Partner(settings) = Service::of(row)? else { return None };
     let partner = As2Partner::new(name.clone(), row.urls.clone(), settings, Vec::new()).ok()?;
@@ -75,8 +72,10 @@ pub fn as2_sheet(state: &State, name: &IntegrationName, node_urls: &[String], no
     let our_urls: Vec<String> = match &partner.settings.our_receipt_url {
         Some(url) => vec![url.clone()],
         None => {
-            let remedy = "if the partner connects through a load balancer or an Edge, set our_receipt_url";
-            warnings.push(format!("the sheet has the nodes' own addresses; {remedy}"));
+            let remedy = "if the partner uses another one, set Gateway.publicUrl or the partner's our_receipt_url";
+            if flotilla_model::grants::public_url(state).is_none() {
+                warnings.push(format!("the sheet has the addresses of the Edges or the nodes; {remedy}"));
+            }
             node_urls.iter().map(|url| format!("{url}/as2")).collect()
         }
     };
@@ -90,9 +89,9 @@ pub fn as2_sheet(state: &State, name: &IntegrationName, node_urls: &[String], no
     for (at, certificate) in our_certificates.iter().enumerate() {
         let title =
             if at == signer { "Our certificate for signatures and encryption" } else { "Our other certificate" };
-        sections.push(As2SheetSection::of_certificate(title, certificate));
+        sections.push(SheetSection::of_certificate(title, certificate));
     }
     let theirs = as2_certificates(row);
-    sections.extend(theirs.iter().map(|one| As2SheetSection::of_certificate("Your certificate, as we have it", one)));
-    Some(As2Sheet { sections, our_certificates, warnings })
+    sections.extend(theirs.iter().map(|one| SheetSection::of_certificate("Your certificate, as we have it", one)));
+    Some(Sheet { title: Sheet::AS2_TITLE.to_owned(), sections, our_certificates, our_keys: Vec::new(), warnings })
 }

@@ -6,12 +6,11 @@
 //! | `form`, `argument_lines` | settings as users type them, derived from their schemas |
 //! | `stored` | settings as the state stores them |
 //! | `service`, `secret` | the settings of a service, and the parts of its secret |
-//! | `reports`, `as2` | the reports of a node about a service |
+//! | `reports` | the reports of a node about a service |
 //! | `expectation` | the settings of expected files |
 //! | `names`, `rights` | the syntax that the settings of accounts share with those of steps |
 
 mod argument_lines;
-mod as2;
 mod expectation;
 mod form;
 mod names;
@@ -21,7 +20,6 @@ mod secret;
 mod service;
 mod stored;
 
-pub use as2::{As2CertificateView, As2Sheet, As2SheetLine, As2SheetSection};
 pub use expectation::{ExpectationSettings, ExpectedMove};
 pub use form::{Field, FieldKind, SettingError, Settings, pairs_in_words, pairs_of};
 pub use names::{VARIABLE_NAME_BYTES_MAX, composed, is_variable_name};

@@ -245,7 +245,10 @@ impl Parts {
         if !core.consensus.view().state.members.get(&facts.node).is_none_or(Member::is_full) {
             return Ok(());
         }
+        let port_of = |protocol| facts.partner_ports.address(protocol).map(|address| address.port());
+        let (sftp_port, ftps_port) = (port_of(flotilla_model::Protocol::Sftp), port_of(flotilla_model::Protocol::Ftps));
         let parts = PortParts {
+            node_addresses: flotilla_sheets::NodeAddresses { sftp_port, ftps_port },
             cluster_id: ground.cluster_id,
             consensus: core.consensus.clone(),
             partners,

@@ -66,6 +66,7 @@ pub(crate) struct PortParts {
     /// The limit for each port.
     pub(crate) connections_max: usize,
     pub(crate) loops: Loops,
+    pub(crate) node_addresses: flotilla_sheets::NodeAddresses,
 }
 
 /// One port's share of the node's [`GatewayStatus`]. The other figures come from the [`Counters`] that all ports share.

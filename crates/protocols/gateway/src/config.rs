@@ -34,6 +34,8 @@ pub struct GatewayConfig {
     pub heartbeat: Duration,
     /// Records restarts of the gateway's background loop.
     pub loops: Loops,
+    /// The ports of this node's other servers, for the sheet.
+    pub node_addresses: flotilla_sheets::NodeAddresses,
 }
 
 impl GatewayConfig {
@@ -50,6 +52,7 @@ impl GatewayConfig {
             body_progress_bytes: 4096,
             heartbeat: Duration::from_secs(15),
             loops: Loops::default(),
+            node_addresses: flotilla_sheets::NodeAddresses::default(),
         }
     }
 }

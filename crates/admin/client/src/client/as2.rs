@@ -4,7 +4,7 @@ use reqwest::Method;
 
 use super::calls::segment;
 use super::{Client, ClientError};
-use flotilla_api::{As2Sheet, Done, IntegrationCheck, IntegrationRequest, NewAs2Identity};
+use flotilla_api::{Done, IntegrationCheck, IntegrationRequest, NewAs2Identity, Sheet};
 
 impl Client {
     /// Also creates the account and the identity if the settings name none. Generating a key can take long on a busy node.
@@ -18,7 +18,7 @@ impl Client {
         self.read(self.request(Method::POST, &path).json(request).timeout(IntegrationCheck::DEADLINE)).await
     }
 
-    pub async fn as2_sheet(&self, partner: &str) -> Result<As2Sheet, ClientError> {
+    pub async fn as2_sheet(&self, partner: &str) -> Result<Sheet, ClientError> {
         self.get(&format!("integrations/{}/as2Sheet", segment(partner))).await
     }
 }

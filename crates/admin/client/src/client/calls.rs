@@ -149,6 +149,14 @@ impl Client {
         self.get(&format!("accounts/{}", segment(name))).await
     }
 
+    pub async fn account_sheet(
+        &self,
+        name: &str,
+        query: &flotilla_api::SheetQuery,
+    ) -> Result<flotilla_api::Sheet, ClientError> {
+        self.query(&format!("accounts/{}/sheet", segment(name)), query).await
+    }
+
     pub async fn put_account(
         &self,
         name: &str,

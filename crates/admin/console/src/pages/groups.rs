@@ -31,7 +31,7 @@ struct GroupsPage {
 }
 
 async fn list(visitor: Visitor, list: ListRequest) -> Answer {
-    let groups = groups::list(visitor.admin.clone(), visitor.read()?).await?.into_inner().items;
+    let groups = groups::list(visitor.admin.clone(), visitor.read_of()?).await?.into_inner().items;
     let found = select(groups.into_iter(), &list.part(), |row, column| match column {
         "accounts" => SortKey::Number(row.accounts.len() as u64),
         _ => SortKey::Text(&row.name),
@@ -77,7 +77,7 @@ impl GroupPage {
 }
 
 async fn show(visitor: Visitor, name: web::Path<String>, list: ListRequest) -> Answer {
-    let group = groups::show(visitor.admin.clone(), visitor.read()?, name).await?.document;
+    let group = groups::show(visitor.admin.clone(), visitor.read_of()?, name).await?.document;
     let frame = visitor.frame(group.name.clone(), Section::Accounts);
     let found = select(group.accounts.iter(), &list.part(), |name, _| SortKey::Text(name)).map(String::clone);
     let pager = list.pager(&format!("{PATH}/{}", group.name), "", found.total);

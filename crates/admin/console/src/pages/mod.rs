@@ -5,7 +5,7 @@
 //! | `overview`, `attention`, `search`, `statistics` | the start page, and entry points to the other pages |
 //! | `files`, `file`, `expected_files`, `expectations`, `quarantine`, `activity`, `receipts`, `report` | file tracking, and partner activity |
 //! | `queue`, `event`, `bulk`, `control`, `schedules` | events, the nodes that process them, and schedules |
-//! | `accounts`, `groups`, `routes`, `sites`, `as2`, `integrations`, `services` | partners, their routes, and the company's systems |
+//! | `accounts`, `groups`, `sheets`, `routes`, `sites`, `as2`, `integrations`, `services` | partners, their routes, and the company's systems |
 //! | `setup`, `cluster`, `parameters`, `certificates`, `secret` | the cluster and its keys |
 //! | `file_archive`, `resubmission` | the archive, and the question before a file is sent again |
 //! | `doctor`, `log`, `audit` | diagnostics and logs |
@@ -48,6 +48,7 @@ mod second_factor;
 mod secret;
 mod services;
 mod setup;
+mod sheets;
 mod sign_on;
 mod sites;
 mod statistics;
@@ -86,6 +87,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .configure(secret::configure)
         .configure(parameters::configure)
         .configure(certificates::configure)
+        .configure(sheets::configure)
         .configure(accounts::configure)
         .configure(groups::configure)
         .configure(integrations::configure)

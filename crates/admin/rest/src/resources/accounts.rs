@@ -26,12 +26,13 @@ pub(super) fn add(routes: &mut Routes) {
     routes.get("/accounts/{name}", show).named("getAccount", "One account");
     routes.put("/accounts/{name}", change).named("putAccount", "Creates or changes an account").explained(
         "Omitted fields stay unchanged; `null` removes a quota or an expiry. A new account needs a password or a password hash, unless it is \
-            limited to keys. A delegate can only set the password of one of their accounts.",
+            limited to keys. A delegate for a group can add and change its members, within the group's settings. Any other delegate \
+            can only set the password of one of their accounts.",
     );
     routes
         .patch("/accounts/{name}", patch)
         .named("patchAccount", "Changes an existing account")
-        .explained("`null` removes a quota or an expiry. A delegate can only set the password.");
+        .explained("`null` removes a quota or an expiry. The limits on delegates are those of `PUT`.");
     routes
         .delete("/accounts/{name}", remove)
         .named("deleteAccount", "Removes an account that has no files")
@@ -96,12 +97,22 @@ pub async fn change(
     Body(change): Body<AccountChange>,
 ) -> Result<Versioned<Done>, ApiError> {
     let name = name_in_path(&name)?;
-    require(&scope, &name, &change)?;
+    let is_of_unit = require(&scope, &name, &change)?;
+    // The history of passwords must not answer for the accounts of others.
+    if is_of_unit && !scope.covers(&name) {
+        let trial = command(name.clone(), change.clone(), None, change.stored_settings()?, None);
+        scope.require_commands(&admin.fresh_view().await?.state, &[trial])?;
+    }
     let password_hash = hash(&admin, &name, &change).await?;
     let settings = change.stored_settings()?;
-    let command = command(name, change, password_hash, settings, expected_version);
     // The local view is enough for these checks, and a lock-out must not wait for more.
-    let state = admin.view().state;
+    let state = if is_of_unit { admin.fresh_view().await?.state } else { admin.view().state };
+    // An account that somebody else creates in the meantime must not be taken over.
+    let is_new = scope.is_of_delegate() && !state.partners.accounts().contains(&name);
+    let command = command(name, change, password_hash, settings, if is_new { Some(0) } else { expected_version });
+    if is_of_unit {
+        scope.require_commands(&state, std::slice::from_ref(&command))?;
+    }
     settings_check::check(&state, &command)?;
     settings_check::check_new_accounts_in(&state, std::slice::from_ref(&command))?;
     Ok(changed(&admin.change(&caller, command).await?))
@@ -115,10 +126,14 @@ async fn patch(
     MergePatch(change): MergePatch<AccountChange>,
 ) -> Result<Versioned<Done>, ApiError> {
     let name = name_in_path(&name)?;
-    require(&scope, &name, &change)?;
+    scope.require(&name)?;
+    let is_of_unit = require(&scope, &name, &change)?;
     let (password_hash, settings) = (hash(&admin, &name, &change).await?, change.stored_settings()?);
     let make = |state: &State| {
         let Account { version, settings: former, .. } = find(state, &name)?;
+        if is_of_unit {
+            scope.require_commands(state, &[command(name.clone(), change.clone(), None, settings.clone(), None)])?;
+        }
         settings_check::first(flotilla_routes::Checker::of(state).account(&settings, former))?;
         let version = *version;
         let (name, change) = (name.clone(), change.clone());
@@ -129,15 +144,26 @@ async fn patch(
     Ok(changed(&amend(&admin, &caller, expected_version, make).await?))
 }
 
-/// A delegate may only change the password of one of their accounts.
-fn require(scope: &Scope, name: &AccountName, change: &AccountChange) -> Result<(), ApiError> {
+/// Returns whether the caller acts as a delegate for a group, whose command must then pass [`Scope::require_commands`]. For an account
+/// that is assigned by name, a delegate may only change the password.
+fn require(scope: &Scope, name: &AccountName, change: &AccountChange) -> Result<bool, ApiError> {
+    let Some(groups) = scope.groups() else { return Ok(false) };
+    let forbidden = |detail: &str| Err(ApiError::new(Code::Forbidden, detail).remedy("ask an administrator"));
+    if scope.administers(name) || (!groups.is_empty() && !scope.covers(name)) {
+        // The rules for passwords cannot judge a hash.
+        return if change.password_hash.is_some() {
+            forbidden("a delegate cannot set a password hash")
+        } else {
+            Ok(true)
+        };
+    }
     scope.require(name)?;
     let only_password = AccountChange { password: change.password.clone(), ..AccountChange::default() };
-    if scope.is_of_delegate() && *change != only_password {
-        let detail = "a delegate may only change the password of an account";
-        return Err(ApiError::new(Code::Forbidden, detail).remedy("ask an administrator"));
+    if *change == only_password {
+        Ok(false)
+    } else {
+        forbidden("a delegate may only change the password of an account")
     }
-    Ok(())
 }
 
 impl Patch for AccountChange {
@@ -211,7 +237,7 @@ pub(super) fn find<'a>(state: &'a State, name: &AccountName) -> Result<&'a Accou
     state.partners.accounts().get(name).ok_or_else(|| ApiError::not_found(format!("there is no account {name}")))
 }
 
-fn describe(account: &Account, state: &State) -> AccountView {
+pub(super) fn describe(account: &Account, state: &State) -> AccountView {
     let (usage, settings) = (state.files.usage(&account.name), state.settings_of(&account.name).without_groups());
     let expiry = administrators::account_password_expiry(state, account);
     AccountView {

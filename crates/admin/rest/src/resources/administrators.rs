@@ -3,7 +3,7 @@
 use actix_web::web;
 use flotilla_api::{AdministratorChange, AdministratorView, Done, Page, from_ms};
 use flotilla_model::{
-    AccountName, Administrator, AdministratorRole, Command, Password, PutAdministrator, RemoveAdministrator,
+    AccountName, Administrator, AdministratorRole, Command, GroupName, Password, PutAdministrator, RemoveAdministrator,
     SetAdministratorEnabled, State, UnlockAdministrator, VersionedRow, administrators,
 };
 
@@ -34,7 +34,8 @@ pub(super) fn add(routes: &mut Routes) {
         .named("putAdministrator", "Creates or changes an administrator")
         .explained("Everyone can set their own password, but not with a token or certificate, and in a session only with `old_password`; other changes require the role `administrator`. A new \
             administrator needs a password, and is an `auditor` by default. Changing the password or role ends their sessions. A `delegate` \
-            can see and manage only what belongs to `accounts`, and immediately loses access to an account that is removed from the list.")
+            can see and manage only what belongs to `accounts` and to the members of `groups`, and immediately loses access to an account \
+            that leaves them.")
         .refuses(&[Code::Forbidden, Code::LastOfItsKind]);
     routes
         .patch("/administrators/{name}", patch)
@@ -90,8 +91,9 @@ pub async fn change(
     let password_hash = hash(&admin, &caller, &name, change.password.as_deref()).await?;
     let state = admin.view().state;
     let role = change.role.or(state.administrators.get(&name).map(|row| row.role));
-    if state.administrators.contains(&name) && role == Some(AdministratorRole::Delegate) && change.accounts.is_none() {
-        // The list of accounts must stay unchanged, and this node's copy of it may be stale.
+    let keeps_a_list = change.accounts.is_none() || change.groups.is_none();
+    if state.administrators.contains(&name) && role == Some(AdministratorRole::Delegate) && keeps_a_list {
+        // A list that is not given must stay unchanged, and this node's copy of it may be stale.
         return change_row(&admin, &caller, &name, expected_version, &change, password_hash).await;
     }
     let command = command(&state, &name, &change, password_hash)?;
@@ -141,8 +143,8 @@ impl Patch for AdministratorChange {
 /// Everyone may change their own password; other changes require the administrator role. A user with a temporary password must replace it
 /// first, and only another administrator can lift that requirement.
 fn require(state: &State, caller: &Caller, name: &AccountName, change: &AdministratorChange) -> Result<(), ApiError> {
-    let AdministratorChange { password, role, must_change_password, accounts, .. } = change;
-    let sets_password = password.is_some() && role.is_none() && accounts.is_none();
+    let AdministratorChange { password, role, must_change_password, accounts, groups, .. } = change;
+    let sets_password = password.is_some() && role.is_none() && accounts.is_none() && groups.is_none();
     if caller.must_change_password && !(sets_password && must_change_password.is_none()) {
         return Err(new_password_first(state, &caller.name));
     }
@@ -235,6 +237,18 @@ fn command(
         }
         None => is_delegate.then(|| state.administrators.delegated_accounts(&name).into_iter().collect()),
     };
+    let groups = match &change.groups {
+        Some(groups) if is_delegate => {
+            let parse =
+                |text: &String| GroupName::parse(text).map_err(|error| ApiError::invalid("groups", error.to_string()));
+            groups.iter().map(parse).collect::<Result<_, _>>()?
+        }
+        Some(_) => {
+            let error = ApiError::invalid("groups", "only a delegate can be assigned groups");
+            return Err(error.remedy("set the role to delegate, or omit the groups"));
+        }
+        None => state.administrators.delegated_groups(&name).into_iter().filter(|_| is_delegate).collect(),
+    };
     let role = if is_delegate { Some(AdministratorRole::Delegate) } else { change.role };
     let password = password_hash.map(Password::Hash);
     Ok(Command::Administrators(PutAdministrator {
@@ -242,7 +256,7 @@ fn command(
         password,
         role,
         accounts,
-        groups: Vec::new(),
+        groups,
         must_change_password,
         now_ms,
     }))
@@ -320,6 +334,7 @@ fn describe(row: &Administrator, state: &State, now_ms: u64) -> AdministratorVie
         has_password_expired: has_password_expired(state, row, now_ms),
         must_enrol_second_factor: must_enrol(state, row),
         has_second_factor: state.administrators.second_factor(&row.name).is_some(),
+        groups: state.administrators.delegated_groups(&row.name).iter().map(ToString::to_string).collect(),
         accounts: (row.role == AdministratorRole::Delegate)
             .then(|| state.administrators.delegated_accounts(&row.name).iter().map(ToString::to_string).collect()),
     }

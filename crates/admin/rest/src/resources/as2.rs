@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use actix_web::web;
-use flotilla_api::{As2Sheet, Done, IntegrationRequest, NewAs2Identity, Password, Service};
+use flotilla_api::{Done, IntegrationRequest, NewAs2Identity, Password, Service, Sheet};
 use flotilla_config::{As2IdentitySettings, As2PartnerSettings};
 use flotilla_credentials::random_bytes;
 use flotilla_integrations::{NewSecrets, as2_partners_with, open_as2_identity};
@@ -13,7 +13,7 @@ use flotilla_model::{
 };
 use flotilla_replicated_log::ProposalError;
 
-use super::{changed, cluster, done, integrations, staging, typed_name};
+use super::{changed, done, integrations, sheets, staging, typed_name};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
@@ -194,12 +194,10 @@ pub async fn add_partner(
     }
 }
 
-pub async fn sheet(admin: web::Data<Admin>, _: Read, name: web::Path<String>) -> Result<web::Json<As2Sheet>, ApiError> {
+pub async fn sheet(admin: web::Data<Admin>, _: Read, name: web::Path<String>) -> Result<web::Json<Sheet>, ApiError> {
     let name: IntegrationName = typed_name(&name)?;
-    let mut urls: Vec<String> = cluster::status(&admin).nodes.into_iter().map(|node| node.transfer_url).collect();
-    urls.retain(|url| !url.is_empty());
-    urls.sort();
-    urls.dedup();
-    let sheet = flotilla_integrations::as2_sheet(&admin.latest_view().await.state, &name, &urls, now_ms());
+    let state = admin.latest_view().await.state;
+    let urls = sheets::https_urls(&state, &sheets::node_addresses(&admin));
+    let sheet = flotilla_integrations::as2_sheet(&state, &name, &urls, now_ms());
     sheet.map(web::Json).ok_or_else(|| ApiError::not_found(format!("there is no AS2 partner {name}")))
 }

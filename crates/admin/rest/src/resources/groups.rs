@@ -10,7 +10,7 @@ use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::problems::Code;
-use crate::server::{Administer, Body, IfMatch, Precondition, Read, Tagged, Versioned, now_ms};
+use crate::server::{Administer, Body, IfMatch, Precondition, ReadOf, Scope, Tagged, Versioned, now_ms};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Accounts);
@@ -30,14 +30,30 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::WrongState]);
 }
 
-pub async fn list(admin: web::Data<Admin>, _: Read) -> Result<web::Json<Page<GroupView>>, ApiError> {
+/// A delegate sees only their own groups, and does not learn whether others exist.
+fn require(scope: &Scope, name: Option<&GroupName>) -> Result<(), ApiError> {
+    if scope.groups().is_none_or(|own| name.map_or(!own.is_empty(), |name| own.contains(name))) {
+        return Ok(());
+    }
+    Err(ApiError::new(Code::Forbidden, "a delegate sees only the groups that they manage")
+        .remedy("ask an administrator"))
+}
+
+pub async fn list(admin: web::Data<Admin>, ReadOf(scope): ReadOf) -> Result<web::Json<Page<GroupView>>, ApiError> {
+    require(&scope, None)?;
     let state = admin.view().state;
-    let items = state.partners.groups().iter().map(|(name, group)| describe(&state, name, group)).collect();
+    let rows = state.partners.groups().iter().filter(|(name, _)| scope.groups().is_none_or(|own| own.contains(*name)));
+    let items = rows.map(|(name, group)| describe(&state, name, group)).collect();
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-pub async fn show(admin: web::Data<Admin>, _: Read, name: web::Path<String>) -> Result<Tagged<GroupView>, ApiError> {
+pub async fn show(
+    admin: web::Data<Admin>,
+    ReadOf(scope): ReadOf,
+    name: web::Path<String>,
+) -> Result<Tagged<GroupView>, ApiError> {
     let (name, state) = (typed_name(&name)?, admin.view().state);
+    require(&scope, Some(&name))?;
     let group = state.partners.groups().get(&name);
     let group = group.ok_or_else(|| ApiError::not_found(format!("there is no group {name}")))?;
     Ok(Tagged { version: group.version, document: describe(&state, &name, group) })

@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `accounts`, `account_import`, `groups`, `ssh_keys`, `partner_factor`, `new_password`, `login_state` | partners and their logins |
+//! | `accounts`, `account_import`, `groups`, `sheets`, `ssh_keys`, `partner_factor`, `new_password`, `login_state` | partners and their logins |
 //! | `files`, `account_sessions`, `account_uploads`, `quarantine`, `erasure` | their files, sessions and unfinished uploads |
 //! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `integration_search`, `site_checks`, `site_pause`, `site_probe`, `pgp_keys`, `as2`, `mappings` | file processing |
 //! | `shared_routes`, `route_reach`, `route_versions` | routes for many accounts; the saved versions of routes |
@@ -105,6 +105,7 @@ pub mod sessions;
 pub(crate) mod settings_check;
 mod shared_certificate;
 pub mod shared_routes;
+pub mod sheets;
 pub mod site_checks;
 pub mod site_pause;
 mod site_probe;
@@ -174,6 +175,7 @@ fn add_partners_and_flows(routes: &mut Routes) {
     groups::add(routes);
     account_sessions::add(routes);
     account_uploads::add(routes);
+    sheets::add(routes);
     ssh_keys::add(routes);
     partner_factor::add(routes);
     files::add(routes);

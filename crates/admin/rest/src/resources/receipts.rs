@@ -109,7 +109,7 @@ async fn signed(admin: &Admin, scope: &Scope, record: Record) -> Result<Option<H
 fn reader(scope: &Scope) -> Reader {
     match scope {
         Scope::All => Reader::Administrator,
-        Scope::Accounts(accounts) => Reader::Delegate(accounts.clone()),
+        Scope::Accounts(accounts) => Reader::Delegate(accounts.iter().cloned().collect()),
     }
 }
 

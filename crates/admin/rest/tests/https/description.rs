@@ -98,7 +98,7 @@ async fn the_served_operations_match_the_described_ones() {
 }
 
 /// The operations that admit delegates, for their accounts or for their own resources.
-const FOR_DELEGATES: [&str; 69] = [
+const FOR_DELEGATES: [&str; 72] = [
     "addAdministratorCertificate",
     "addSshKeys",
     "cancelAccountUpload",
@@ -119,6 +119,7 @@ const FOR_DELEGATES: [&str; 69] = [
     "exportMonthlyReport",
     "exportTransfers",
     "getAccount",
+    "getAccountSheet",
     "getActivityReceipt",
     "getAdministrator",
     "getApproval",
@@ -126,6 +127,7 @@ const FOR_DELEGATES: [&str; 69] = [
     "getAs2Receipt",
     "getCurrentSession",
     "getEvent",
+    "getGroup",
     "getMonthlyReport",
     "getReceiptCertificate",
     "getRoute",
@@ -145,6 +147,7 @@ const FOR_DELEGATES: [&str; 69] = [
     "listEventIds",
     "listEvents",
     "listFiles",
+    "listGroups",
     "listRoutes",
     "listSchedules",
     "listSharedRoutes",

@@ -125,12 +125,6 @@ pub(super) fn shared_entries<'a>(state: &'a State, account: &'a AccountName) -> 
     entries
 }
 
-/// Whether the partner may learn the SHA-256 of a file. A listing shows it, and so does a download.
-pub fn shows_digest(state: &State, account: &AccountName, path: &str) -> bool {
-    let folder = path.rsplit_once('/').map_or("", |(folder, _)| folder);
-    state.allows(account, Right::List, folder) || state.allows(account, Right::Read, path)
-}
-
 fn is_shared_for(state: &State, account: &AccountName, right: Right, path: &str) -> bool {
     shared_at(state, account, path).is_none_or(|(folder, _)| folder.rights.contains(&right))
 }

@@ -124,7 +124,6 @@ pub(crate) fn check_file(
     if !met {
         return Err(Rejection::ConditionFailed);
     }
-    // A `fetch` step is not the partner, and nobody could be told of the refusal.
     if way != WayIn::Fetch {
         super::check_name(state, account, sent_as)?;
     }

@@ -15,6 +15,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
     config
         .service(web::resource("/administrators/{name}").get(show))
         .service(web::resource("/administrators/{name}/role").post(set_role))
+        .service(web::resource("/administrators/{name}/groups").post(change_groups))
         .service(web::resource("/administrators/{name}/password").post(set_password))
         .service(web::resource("/administrators/{name}/{deed}").post(act));
 }
@@ -27,12 +28,36 @@ struct AdministratorPage {
     frame: Frame,
     row: AdministratorView,
     roles: [AdministratorRole; 3],
+    /// The groups that the visitor can add to those of `row`.
+    other_groups: Vec<String>,
 }
 
 async fn show(visitor: Visitor, name: Name) -> Answer {
     let frame = visitor.frame(name.as_str(), Section::Administrators);
     let row = administrators::show(visitor.admin.clone(), visitor.anybody()?, name).await?.document;
-    Ok(page(&AdministratorPage { frame, row, roles: ROLES }))
+    let state = visitor.admin.view().state;
+    let groups = state.partners.groups().iter().filter(|_| frame.may_administer).map(|(name, _)| name.to_string());
+    let other_groups = groups.filter(|name| !row.groups.contains(name)).collect();
+    Ok(page(&AdministratorPage { frame, row, roles: ROLES, other_groups }))
+}
+
+#[derive(Deserialize)]
+struct GroupChoice {
+    group: String,
+    remove: Option<String>,
+    version: u64,
+}
+
+async fn change_groups(Form { visitor, fields }: Form<GroupChoice>, name: Name) -> Answer {
+    let shown = administrators::show(visitor.admin.clone(), visitor.anybody()?, Name::from(name.to_string())).await?;
+    let mut groups = shown.document.groups;
+    groups.retain(|group| *group != fields.group);
+    groups.extend(fields.remove.is_none().then_some(fields.group));
+    let (role, groups) = (Some(AdministratorRole::Delegate), Some(groups));
+    let change = AdministratorChange { role, groups, ..AdministratorChange::default() };
+    let (path, expected) = (of_name(&name, "administrator-saved"), Precondition(Some(fields.version)));
+    administrators::change(visitor.admin.clone(), visitor.anybody()?, name, expected, Body(change)).await?;
+    Ok(see_other(&path))
 }
 
 #[derive(Deserialize)]

@@ -1,11 +1,11 @@
-//! *AS2*: the lists of partners and of our identities, their certificates, and the sheet for a partner. Both are integrations.
+//! *AS2*: the lists of partners and of our identities, and their certificates. Both are integrations.
 
 mod identity;
 mod partner;
 
 use actix_web::web;
 use askama::Template;
-use flotilla_api::{As2Sheet, IntegrationView};
+use flotilla_api::IntegrationView;
 use flotilla_model::Integration;
 use flotilla_pki::{certificates_to_pem, read_certificates};
 use serde::Deserialize;
@@ -13,7 +13,7 @@ use serde::Deserialize;
 use crate::download::download;
 use crate::error::ApiError;
 use crate::pagination::{ListRequest, Pager};
-use crate::resources::{as2, integration_search, integrations};
+use crate::resources::{integration_search, integrations};
 use crate::{Answer, Frame, Section, Visitor, filters, page};
 
 pub(super) use identity::identity_page;
@@ -27,8 +27,6 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .service(web::resource("/as2/new-identity").get(identity::add))
         .service(web::resource("/as2/new-identity/generate").post(identity::generate))
         .service(web::resource("/as2/new-identity/import").post(identity::import))
-        .service(web::resource("/as2/sheets/{name}").get(show_sheet))
-        .service(web::resource("/as2/sheets/{name}/text").get(download_sheet))
         .service(web::resource("/as2/certificates/{name}/{fingerprint}").get(download_certificate));
 }
 
@@ -84,30 +82,4 @@ async fn download_certificate(visitor: Visitor, path: web::Path<(String, String)
     let found = find(&visitor, &name).await?.as2_certificates.into_iter().find(|one| one.fingerprint == fingerprint);
     let found = found.ok_or_else(|| ApiError::not_found(format!("{name} has no such certificate")))?;
     Ok(download(&format!("{name}-{fingerprint:.8}.crt"), "application/x-pem-file", found.pem.into_bytes()))
-}
-
-#[derive(Template)]
-#[template(path = "as2_sheet.html")]
-struct SheetPage {
-    frame: Frame,
-    name: String,
-    sheet: As2Sheet,
-}
-
-async fn sheet_of(visitor: &Visitor, name: &str) -> Result<As2Sheet, ApiError> {
-    Ok(as2::sheet(visitor.admin.clone(), visitor.read()?, web::Path::from(name.to_owned())).await?.into_inner())
-}
-
-async fn show_sheet(visitor: Visitor, name: web::Path<String>) -> Answer {
-    let sheet = sheet_of(&visitor, &name).await?;
-    Ok(page(&SheetPage {
-        frame: visitor.frame("AS2 connection details", Section::As2),
-        name: name.into_inner(),
-        sheet,
-    }))
-}
-
-async fn download_sheet(visitor: Visitor, name: web::Path<String>) -> Answer {
-    let text = sheet_of(&visitor, &name).await?.text();
-    Ok(download(&format!("as2-{}.txt", name.as_str()), "text/plain; charset=utf-8", text.into_bytes()))
 }

@@ -75,7 +75,7 @@ impl WhichExpectation {
                 Ok(vec![account])
             }
             (None, Some(group)) => {
-                Ok(groups::show(admin, visitor.read()?, web::Path::from(group)).await?.document.accounts)
+                Ok(groups::show(admin, visitor.read_of()?, web::Path::from(group)).await?.document.accounts)
             }
             _ => Err(ApiError::invalid("account", "name either an account or a group")),
         }

@@ -8,7 +8,9 @@
 //! | `emergency` | changes without approval |
 //! | `refused_change` | the record of changes that a caller was not allowed to make |
 //! | `extract`, `scope` | guards of handlers, and the accounts that a caller may see |
+//! | `business_unit` | the changes that a delegate for a group may make |
 
+mod business_unit;
 mod caller;
 mod certificate;
 mod emergency;

@@ -1,8 +1,9 @@
 //! The accounts whose resources a caller may see and control.
 
 use std::collections::BTreeSet;
+use std::ops::Deref;
 
-use flotilla_model::{AccountName, AdministratorRole, State};
+use flotilla_model::{AccountName, AdministratorRole, GroupName, State};
 
 use super::Caller;
 use crate::error::ApiError;
@@ -13,7 +14,29 @@ pub enum Scope {
     /// All accounts: the scope of every role except delegate.
     All,
     /// The accounts of a delegate.
-    Accounts(BTreeSet<AccountName>),
+    Accounts(DelegatedAccounts),
+}
+
+/// Dereferences to all accounts of a delegate: those that are assigned by name, and the members of their groups.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct DelegatedAccounts {
+    all: BTreeSet<AccountName>,
+    members: BTreeSet<AccountName>,
+    groups: BTreeSet<GroupName>,
+}
+
+impl Deref for DelegatedAccounts {
+    type Target = BTreeSet<AccountName>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.all
+    }
+}
+
+impl<const N: usize> From<[AccountName; N]> for DelegatedAccounts {
+    fn from(accounts: [AccountName; N]) -> Self {
+        Self { all: accounts.into(), ..Self::default() }
+    }
 }
 
 impl Scope {
@@ -22,8 +45,11 @@ impl Scope {
         if caller.role != AdministratorRole::Delegate {
             return Self::All;
         }
-        let accounts = AccountName::parse(&caller.name).map(|name| state.administrators.delegated_accounts(&name));
-        Self::Accounts(accounts.unwrap_or_default())
+        let Ok(name) = AccountName::parse(&caller.name) else { return Self::Accounts(DelegatedAccounts::default()) };
+        let groups = state.administrators.delegated_groups(&name);
+        let members: BTreeSet<_> = groups.iter().flat_map(|group| state.partners.accounts_in(group)).cloned().collect();
+        let all = &state.administrators.delegated_accounts(&name) | &members;
+        Self::Accounts(DelegatedAccounts { all, members, groups })
     }
 
     pub(crate) fn covers(&self, account: &AccountName) -> bool {
@@ -39,6 +65,31 @@ impl Scope {
             return Ok(());
         }
         let detail = format!("the account {account} is not among the accounts that you manage");
+        Err(ApiError::new(Code::Forbidden, detail).remedy("ask an administrator"))
+    }
+
+    /// The groups whose members a delegate administers. `None` for every other role.
+    pub fn groups(&self) -> Option<&BTreeSet<GroupName>> {
+        match self {
+            Self::All => None,
+            Self::Accounts(accounts) => Some(&accounts.groups),
+        }
+    }
+
+    /// Whether the scope has the account as a whole, with its logins. An account that is only assigned by name does not count.
+    pub fn administers(&self, account: &AccountName) -> bool {
+        match self {
+            Self::All => true,
+            Self::Accounts(accounts) => accounts.members.contains(account),
+        }
+    }
+
+    pub(crate) fn require_administers(&self, account: &AccountName) -> Result<(), ApiError> {
+        self.require(account)?;
+        if self.administers(account) {
+            return Ok(());
+        }
+        let detail = format!("only a delegate for a group of the account {account} may do this");
         Err(ApiError::new(Code::Forbidden, detail).remedy("ask an administrator"))
     }
 

@@ -30,7 +30,8 @@ macro_rules! account_settings {
         }
 
         impl StoredSetting {
-            pub(super) fn is_empty(&self) -> bool {
+            /// Whether the setting, in a change, removes the one of its kind.
+            pub fn is_empty(&self) -> bool {
                 match self {
                     $(Self::$variant(value) => is_default(value),)*
                 }

@@ -1,0 +1,237 @@
+//! The changes that a delegate for a group may make. See `docs/design/business-units.md`.
+//!
+//! The rules read commands, so that every form and request meets the same ones. Whatever they do not name is refused.
+
+use std::collections::BTreeSet;
+use std::mem::discriminant;
+
+use flotilla_model::{
+    Account, AccountName, ActionKind, ChangeSshAccess, Command, GroupName, PartnerGroup, Protocol, PutAccount,
+    RemoveLogin, State, Step, StoredSetting, configuration,
+};
+use serde_json::Value;
+
+use super::Scope;
+use crate::error::ApiError;
+use crate::problems::Code;
+
+fn forbidden(detail: impl Into<String>) -> ApiError {
+    ApiError::new(Code::Forbidden, detail.into()).remedy("ask an administrator")
+}
+
+/// One answer for every reason, because each of them concerns other units.
+fn not_available(name: &AccountName) -> ApiError {
+    let detail = format!("{name} is not a member of your groups, and cannot be added under this name");
+    ApiError::new(Code::Forbidden, detail).remedy("to add a partner, choose an unused name and one of your groups")
+}
+
+impl Scope {
+    /// Requires that the caller may make these changes to `state`, in this order.
+    pub(crate) fn require_commands(&self, state: &State, commands: &[Command]) -> Result<(), ApiError> {
+        let Some(groups) = self.groups() else { return Ok(()) };
+        let mut state = state.clone();
+        for command in commands {
+            let unit = Unit { state: &state, groups };
+            match command {
+                Command::Partners(PutAccount(put)) => {
+                    unit.check_put(put)?;
+                    // Later commands may concern a new account or login.
+                    if state.partners.login_row(&put.name).is_none() && commands.len() > 1 {
+                        state.apply(command)?;
+                    }
+                }
+                Command::Partners(ChangeSshAccess { account, .. } | RemoveLogin { account, .. }) => {
+                    unit.check_member(state.partners.account_of(account))?;
+                }
+                _ => return Err(forbidden("a delegate may only change partners, their logins and their keys")),
+            }
+        }
+        Ok(())
+    }
+}
+
+#[derive(Clone, Copy)]
+struct Unit<'a> {
+    state: &'a State,
+    groups: &'a BTreeSet<GroupName>,
+}
+
+impl Unit<'_> {
+    fn check_member(self, account: &AccountName) -> Result<(), ApiError> {
+        let is_member = self.state.settings_of(account).groups().iter().any(|group| self.groups.contains(group));
+        if is_member { Ok(()) } else { Err(not_available(account)) }
+    }
+
+    fn check_put(self, put: &PutAccount) -> Result<(), ApiError> {
+        // A login can only narrow what its account may do.
+        if let Some(of) = &put.login {
+            return self.check_member(&of.account);
+        }
+        let old = self.state.partners.accounts().get(&put.name);
+        let former = self.state.settings_of(&put.name).groups();
+        let given =
+            put.settings.iter().find_map(|one| if let StoredSetting::Groups(new) = one { Some(new) } else { None });
+        let groups = given.map_or(former, Vec::as_slice);
+        let are_own = |names: &[GroupName]| !names.is_empty() && names.iter().all(|name| self.groups.contains(name));
+        match old {
+            Some(_) => self.check_member(&put.name)?,
+            None if are_own(groups) => self.check_new_name(&put.name)?,
+            None => return Err(not_available(&put.name)),
+        }
+        // A group brings shared folders and routes, and takes precedence over later ones.
+        let moves = old.is_some() && groups != former;
+        if moves && !(are_own(groups) && are_own(former)) {
+            let detail =
+                "a delegate may only move an account between their own groups, and not one that is also in others";
+            return Err(forbidden(detail).at("groups"));
+        }
+        let rows: Vec<_> = groups.iter().filter_map(|name| self.state.partners.groups().get(name)).collect();
+        check_quotas(put, old, &rows, moves)?;
+        let stored = old.map_or(&[][..], |row| &row.settings);
+        let is_given = |one: &&StoredSetting| put.settings.iter().any(|new| discriminant(new) == discriminant(*one));
+        for setting in put.settings.iter().chain(stored.iter().filter(|one| !is_given(one))) {
+            let before = stored.iter().find(|one| discriminant(*one) == discriminant(setting));
+            let is_changed = before.map_or(!setting.is_empty(), |before| before != setting);
+            if is_changed {
+                check_kind(setting, before)?;
+            }
+            if is_changed || (moves && !setting.is_empty()) {
+                self.check_within_groups(setting, before.filter(|_| !moves), &rows)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// A name must not lead to records or files that were meant for somebody else. This reads the logs and all routes once.
+    fn check_new_name(self, name: &AccountName) -> Result<(), ApiError> {
+        let state = self.state;
+        let is_used = state.login_named(name).is_some()
+            || state
+                .transfers
+                .values()
+                .any(|row| row.account == *name || row.receivers().iter().any(|one| one.account == *name))
+            || state.tracking.activity().values().any(|row| row.owner() == Some(name))
+            || state.queue.events().values().any(|row| row.account == *name)
+            || state.queue.journal().iter().any(|row| row.account == *name)
+            || configuration::missing_accounts(state).contains_key(name);
+        if is_used {
+            return Err(not_available(name));
+        }
+        if configuration::routes_in_use(state).any(|(.., route)| route.steps.iter().any(finds_any_account_by_name)) {
+            let detail =
+                "a route finds its receivers by name among all accounts, so a new account could get files of others";
+            return Err(forbidden(detail)
+                .remedy("ask an administrator to add the account, or to give that publish step a group"));
+        }
+        Ok(())
+    }
+
+    /// What a group sets is binding. `before` is the account's former setting of this kind.
+    fn check_within_groups(
+        self,
+        setting: &StoredSetting,
+        before: Option<&StoredSetting>,
+        rows: &[&PartnerGroup],
+    ) -> Result<(), ApiError> {
+        let (state, field) = (self.state, field_of(setting));
+        let mut of_groups = rows.iter().flat_map(|row| &row.settings);
+        let overrides =
+            !matches!(setting, StoredSetting::Notes(_) | StoredSetting::Folders(_) | StoredSetting::KeysOnly(_));
+        if overrides && of_groups.any(|one| discriminant(one) == discriminant(setting)) {
+            return Err(
+                forbidden(format!("a group of the account sets {field}, so a delegate cannot override it")).at(field)
+            );
+        }
+        let paths: Vec<&str> = match (setting, before) {
+            (StoredSetting::Folders(new), Some(StoredSetting::Folders(old))) => {
+                new.iter().filter(|one| !old.contains(one)).map(|one| one.path.as_str()).collect()
+            }
+            (StoredSetting::Folders(new), _) => new.iter().map(|one| one.path.as_str()).collect(),
+            (StoredSetting::Rights(new), _) => new.iter().map(|one| one.folder.as_str()).collect(),
+            _ => Vec::new(),
+        };
+        let is_within = |path: &str, folder: &str| {
+            path.strip_prefix(folder).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+        };
+        for settings in rows.iter().map(|row| state.settings_of_group(row)) {
+            let ruled = settings.rules().map(|rule| rule.folder).filter(|folder| !folder.is_empty());
+            let shared = settings.own_shared_folders().iter().map(|share| share.name.as_str());
+            if let Some(folder) = ruled.chain(shared).find(|folder| paths.iter().any(|path| is_within(path, folder))) {
+                return Err(forbidden(format!(
+                    "a group of the account sets up /{folder}, so a delegate cannot change it"
+                ))
+                .at(field));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The name of the setting in requests.
+fn field_of(setting: &StoredSetting) -> String {
+    let stored = serde_json::to_value(setting).unwrap_or_default();
+    match stored.as_object().and_then(|fields| fields.keys().next()).map_or("", String::as_str) {
+        "expires_ms" => "expires_at".to_owned(),
+        name => name.to_owned(),
+    }
+}
+
+/// Refuses the settings that name a site, a key or a scanner, that make routes find the account, or that are the company's policy.
+fn check_kind(setting: &StoredSetting, before: Option<&StoredSetting>) -> Result<(), ApiError> {
+    use StoredSetting as S;
+    let has_ftp = |setting: &S| matches!(setting, S::Protocols(all) if all.contains(&Protocol::Ftp));
+    if has_ftp(setting) && !before.is_some_and(has_ftp) {
+        return Err(forbidden("only an administrator can allow FTP without encryption").at("protocols"));
+    }
+    let is_allowed = matches!(
+        setting,
+        S::Contact(_)
+            | S::Notes(_)
+            | S::Groups(_)
+            | S::Folders(_)
+            | S::Rights(_)
+            | S::ExpiresMs(_)
+            | S::Networks(_)
+            | S::Protocols(_)
+            | S::CodeProtocols(_)
+            | S::KeysOnly(_)
+            | S::LoginsOnly(_)
+            | S::SessionsMax(_)
+            | S::BytesPerSecond(_)
+    );
+    let field = field_of(setting);
+    if is_allowed { Ok(()) } else { Err(forbidden(format!("only an administrator can change {field}")).at(field)) }
+}
+
+fn check_quotas(put: &PutAccount, old: Option<&Account>, rows: &[&PartnerGroup], moves: bool) -> Result<(), ApiError> {
+    for (field, given, stored, is_of_group) in [
+        (
+            "quota_bytes",
+            put.quota_bytes,
+            old.and_then(|row| row.quota_bytes),
+            rows.iter().any(|row| row.quota_bytes.is_some()),
+        ),
+        (
+            "quota_files",
+            put.quota_files,
+            old.and_then(|row| row.quota_files),
+            rows.iter().any(|row| row.quota_files.is_some()),
+        ),
+    ] {
+        let new = given.unwrap_or(stored);
+        if is_of_group && (new != stored || (moves && new.is_some())) {
+            return Err(
+                forbidden(format!("a group of the account sets {field}, so a delegate cannot override it")).at(field)
+            );
+        }
+    }
+    Ok(())
+}
+
+fn finds_any_account_by_name(step: &Step) -> bool {
+    let Step::Action { kind: ActionKind::Publish, settings } = step else { return false };
+    let settings: Value = serde_json::from_str(settings).unwrap_or_default();
+    // An administrator sets a partner's values, but a file's name and contents come from outside.
+    let depends_on_file = |name: &str| name.replace("{partner.", "").contains('{');
+    settings["group"].is_null() && settings["account"].as_str().is_some_and(depends_on_file)
+}
