@@ -17,6 +17,7 @@ use tokio::runtime::Handle;
 use crate::authority::Caller;
 use crate::login::Client;
 use crate::partners::now_ms;
+use crate::problem::Problem;
 
 const GATHERED_FOR: Duration = Duration::from_secs(1);
 /// Limits on the rows and bytes in one proposal, which shares log entries with uploads.
@@ -153,8 +154,9 @@ impl Recorder {
     }
 
     /// Records a refused upload.
-    pub fn upload_failed(self: &Arc<Self>, caller: &Caller, path: &str, reason: &str) {
-        self.note(Activity { failure: Some(reason.to_owned()), ..action(ActivityKind::Upload, caller, path) });
+    pub fn upload_failed(self: &Arc<Self>, caller: &Caller, path: &str, problem: &Problem) {
+        let (failure, target) = (Some(problem.detail().to_owned()), Some(problem.code().code.to_owned()));
+        self.note(Activity { failure, target, ..action(ActivityKind::Upload, caller, path) });
     }
 
     /// Records a completed namespace change.

@@ -84,7 +84,7 @@ pub struct Activity {
     /// Empty for a login. Rows that belong to no account store the login name here. For display, use [`Activity::shown_path`].
     pub path: String,
     /// The new name after a rename or copy. For a login, the key, token or certificate; for a refused change, the request. For a download
-    /// or a received file, a [`DownloadedFile`]. For display, use [`Activity::shown_target`].
+    /// or a received file, a [`DownloadedFile`]; for a refused upload, the problem's code. For display, use [`Activity::shown_target`].
     pub target: Option<String>,
     /// Bytes sent to the client, or the size of a received file.
     pub bytes: u64,
@@ -153,9 +153,16 @@ impl Activity {
         Some(DownloadedFile { transfer, length, sha256: Sha256::parse(words.next()?)? })
     }
 
-    /// The new name, the credential or the request. A download or a received file has none.
+    /// The new name, the credential or the request. A download, an upload or a received file has none.
     pub fn shown_target(&self) -> Option<&str> {
-        self.target.as_deref().filter(|_| !matches!(self.kind, ActivityKind::Download | ActivityKind::Receive))
+        self.target
+            .as_deref()
+            .filter(|_| !matches!(self.kind, ActivityKind::Download | ActivityKind::Upload | ActivityKind::Receive))
+    }
+
+    /// The code of the problem with which an upload was refused. `None` for an interrupted upload, and for rows from before release 0.10.
+    pub fn refusal_code(&self) -> Option<&str> {
+        self.target.as_deref().filter(|_| self.kind == ActivityKind::Upload)
     }
 
     /// The further login that has acted. `None` for the account's first login, and for the cluster itself.
@@ -252,6 +259,17 @@ impl ActivityIndex {
         let mut index = Self::default();
         rows.for_each(|(number, row)| index.add(*number, row));
         index
+    }
+
+    /// The numbers below `before` of an account's refusals or of its other rows, the highest first.
+    pub(crate) fn numbers_of<'a>(
+        &'a self,
+        account: &AccountName,
+        of_refusals: bool,
+        before: u64,
+    ) -> impl Iterator<Item = u64> + use<'a> {
+        let (shares, share) = (if of_refusals { &self.refusals } else { &self.actions }, (account.clone(), true));
+        shares.rows.range((share.clone(), 0)..(share, before)).rev().map(|(_, number)| *number)
     }
 
     fn shares_of(&mut self, row: &Activity) -> &mut Shares {

@@ -14,7 +14,7 @@ mod feed;
 pub(crate) mod snapshot;
 
 use crate::apply::Correction;
-use crate::names::IntegrationName;
+use crate::names::{AccountName, IntegrationName};
 use crate::table::Table;
 
 use activity::ActivityIndex;
@@ -38,6 +38,21 @@ pub struct Tracking {
 impl Tracking {
     pub fn activity(&self) -> &Table<u64, Activity> {
         &self.activity
+    }
+
+    /// The rows of an account of this name whose numbers are below `before`, newest first. Refused logins are left out.
+    pub fn actions_of<'a>(
+        &'a self,
+        account: &AccountName,
+        before: u64,
+    ) -> impl Iterator<Item = (u64, &'a Activity)> + use<'a> {
+        let numbers = self.activity_index.numbers_of(account, false, before);
+        numbers.filter_map(move |number| Some((number, self.activity.get(&number)?)))
+    }
+
+    /// The refused logins of an account of this name, newest first.
+    pub fn refusals_of<'a>(&'a self, account: &AccountName) -> impl Iterator<Item = &'a Activity> + use<'a> {
+        self.activity_index.numbers_of(account, true, u64::MAX).filter_map(move |number| self.activity.get(&number))
     }
 
     pub fn feed(&self) -> &Table<u64, FeedEntry> {

@@ -57,8 +57,8 @@ impl Transfers {
         if row.brought_contents() {
             self.by_blob.insert(row.blob, row.id);
         }
-        if !row.is_run() && self.newest.get(&row.account).is_none_or(|newest| *newest < row.id) {
-            self.newest.insert(row.account.clone(), row.id);
+        if !row.is_run() {
+            self.by_account.insert((row.account.clone(), row.id));
         }
         self.rows.insert(row.id, row);
     }
@@ -105,9 +105,7 @@ pub(crate) fn prune(state: &mut State) {
         if row.brought_contents() {
             state.transfers.by_blob.remove(&row.blob);
         }
-        if state.transfers.newest.get(&row.account) == Some(&row.id) {
-            state.transfers.newest.remove(&row.account);
-        }
+        state.transfers.by_account.remove(&(row.account.clone(), row.id));
         state.as2.forget_arrival(row.id);
         as2::forget_dispatches(state, row.id);
         if let Some(event) = row.event.filter(|event| state.queue.events().contains(event)) {

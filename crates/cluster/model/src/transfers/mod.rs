@@ -81,8 +81,8 @@ pub struct Transfers {
     // Derived from the tables, and not stored.
     by_blob: OrderedMap<BlobId, TransferId>,
     ended: OrderedSet<TransferId>,
-    /// Only for display: a restart can find an older row after the newest one was evicted.
-    newest: OrderedMap<AccountName, TransferId>,
+    /// Without the rows of runs that had no file.
+    by_account: OrderedSet<(AccountName, TransferId)>,
 }
 
 impl Transfers {
@@ -92,7 +92,17 @@ impl Transfers {
 
     /// The last file that an account of this name has received, while the log has its row.
     pub fn newest_of(&self, account: &AccountName) -> Option<&Transfer> {
-        self.rows.get(self.newest.get(account)?)
+        self.of_account(account, TransferId(u64::MAX)).next()
+    }
+
+    /// The files of an account of this name whose ids are below `before`, newest first.
+    pub fn of_account<'a>(
+        &'a self,
+        account: &AccountName,
+        before: TransferId,
+    ) -> impl Iterator<Item = &'a Transfer> + use<'a> {
+        let ids = self.by_account.range((account.clone(), TransferId(0))..(account.clone(), before));
+        ids.rev().filter_map(move |(_, id)| self.rows.get(id))
     }
 
     pub(crate) fn ended(&self) -> &OrderedSet<TransferId> {

@@ -1,7 +1,5 @@
 //! The stored tables of the transfer log and the monthly figures.
 
-use std::collections::BTreeMap;
-
 use super::report::{Month, MonthlyFigures, Volume};
 use crate::names::AccountName;
 use crate::snapshot::{Part, Reader, SnapshotError, Writer, table_part};
@@ -18,11 +16,8 @@ pub(crate) const REPORT_START: Part = table_part!(named, |state| state.transfers
 fn index_transfers(state: &mut State) {
     let bringing = state.transfers.rows.values().filter(|row| row.brought_contents());
     state.transfers.by_blob = bringing.map(|row| (row.blob, row.id)).collect();
-    let mut newest = BTreeMap::new();
-    for row in state.transfers.rows.values().filter(|row| !row.is_run()) {
-        newest.insert(&row.account, row.id);
-    }
-    state.transfers.newest = newest.into_iter().map(|(account, id)| (account.clone(), id)).collect();
+    let files = state.transfers.rows.values().filter(|row| !row.is_run());
+    state.transfers.by_account = files.map(|row| (row.account.clone(), row.id)).collect();
     state.transfers.ended =
         state.transfers.rows.iter().filter(|(_, row)| row.is_finished()).map(|(id, _)| *id).collect();
 }

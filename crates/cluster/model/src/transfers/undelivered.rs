@@ -138,6 +138,11 @@ impl Transfer {
         }
     }
 
+    /// Whether the file has a temporary name that nobody is going to change.
+    pub fn is_helper_file(&self) -> bool {
+        TemporaryNames::HELPERS.contain(self.path.file_name())
+    }
+
     /// Whether the file waits for another file of its sender.
     pub fn awaits_trigger(&self) -> bool {
         self.mark() == Some(&Undelivered::AwaitsRun { needs_trigger: true })

@@ -79,7 +79,11 @@ impl Permit {
                 ..
             } => {
                 let caller = self.caller();
-                caller.partners.activity.upload_failed(caller, target.as_str(), &rejection.to_string());
+                caller.partners.activity.upload_failed(
+                    caller,
+                    target.as_str(),
+                    &Problem::new(&codes::NOT_ROUTED, &rejection),
+                );
                 rejection.into()
             }
             error => error.into(),

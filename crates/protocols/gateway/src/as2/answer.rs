@@ -36,7 +36,7 @@ impl IncomingMessage<'_> {
         let reason = format!("AS2 partner {partner}: {cause} (Message-ID {message_id})");
         add(&self.context.metrics.as2_refused, 1);
         let path = path.as_ref().map_or("", |path| path.as_str());
-        self.context.activity.upload_failed(&self.caller, path, &reason);
+        self.context.activity.upload_failed(&self.caller, path, &Problem::new(&codes::AS2_REFUSED, reason));
     }
 
     fn signs_receipt(&self) -> bool {

@@ -32,7 +32,7 @@ pub(crate) async fn permit_upload(
 /// Records a refused or interrupted upload in the activity log. An unknown outcome is no failure, because the file may have been stored.
 pub(crate) fn record_failure(caller: &Caller, path: &str, problem: &Problem) {
     if !problem.is_of(&codes::OUTCOME_UNKNOWN) {
-        caller.partners.activity.upload_failed(caller, path, problem.detail());
+        caller.partners.activity.upload_failed(caller, path, problem);
     }
 }
 

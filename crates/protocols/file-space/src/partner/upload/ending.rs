@@ -167,7 +167,7 @@ impl Upload {
     pub async fn fail(&mut self, problem: &Problem) {
         tracing::info!(account = %self.partner.account, path = self.permit.path(), %problem, "an upload failed");
         let Partner { caller, .. } = &*self.partner;
-        caller.partners.activity.upload_failed(caller, self.permit.path(), problem.detail());
+        caller.partners.activity.upload_failed(caller, self.permit.path(), problem);
         // A client that tried to edit bytes in place did not mean to discard the file.
         let was_edit = !self.mode.is_truncate
             && self.start == Some(Start::Replace)

@@ -78,7 +78,7 @@ impl Partner {
             |problem: &&Problem| !problem.is_of(&codes::NOT_FOUND) && !problem.is_of(&codes::FOLDER_EXISTS);
         let opened = self.open_upload(path, mode).await;
         if let Some(problem) = opened.as_ref().err().filter(is_failure) {
-            self.partners.activity.upload_failed(self, path, problem.detail());
+            self.partners.activity.upload_failed(self, path, problem);
         }
         opened
     }
