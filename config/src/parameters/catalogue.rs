@@ -424,6 +424,12 @@ pub const CATALOGUE: &[Parameter] = &[
         Unit::None,
         "Maximum concurrent uploads per node; one account may use up to half. Further uploads get 503.",
     ),
+    word(
+        "Gateway.publicUrl",
+        Kind::PublicUrl,
+        "",
+        "The address under which partners reach the partner port. Mailed links begin with it.",
+    ),
     integer(
         GUARD_ENTRIES,
         (1, 100_000_000),
@@ -451,6 +457,26 @@ pub const CATALOGUE: &[Parameter] = &[
         "0",
         Unit::Seconds,
         "How long a stopping node returns 503 on /readyz before it closes the partner port.",
+    ),
+    integer(
+        "Mail.maxPerRecipient",
+        (1, 100_000),
+        "30",
+        Unit::None,
+        "Maximum mails to one address in an hour. Invitations, resets, links and codes are counted separately.",
+    ),
+    integer(
+        "Mail.maxPerSender",
+        (1, 100_000),
+        "200",
+        Unit::None,
+        "Maximum mails for one account in an hour. Invitations, resets and links are counted separately.",
+    ),
+    word(
+        "Mail.server",
+        Kind::OptionalName { length_max: 64 },
+        "",
+        "The mail integration for the cluster's own mail, such as invitations. If empty, none is sent.",
     ),
     word(
         PAGE_COLOUR,
@@ -498,6 +524,13 @@ pub const CATALOGUE: &[Parameter] = &[
         "How many recent passwords, including the current one, cannot be chosen again.",
     ),
     integer(
+        INVITATION_LIFETIME,
+        (3600, 90 * DAY_S),
+        "604800",
+        Unit::Seconds,
+        "How long the link of an invitation works.",
+    ),
+    integer(
         PASSWORD_KINDS,
         (1, 3),
         "1",
@@ -511,6 +544,12 @@ pub const CATALOGUE: &[Parameter] = &[
         "0",
         Unit::Seconds,
         "How long a partner's password is valid, such as 90d; 0 means that it does not expire.",
+    ),
+    word(
+        "Passwords.partnerReset",
+        Kind::Boolean,
+        "true",
+        "Whether partners can reset a forgotten password by mail. Needs Mail.server and Gateway.publicUrl.",
     ),
     integer(
         "Quarantine.retention",

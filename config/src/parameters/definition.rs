@@ -43,6 +43,8 @@ pub enum Kind {
     },
     /// A host and a port; may be empty.
     HostAndPort,
+    /// One HTTPS origin; may be empty.
+    PublicUrl,
     /// Free text on one line; may be empty.
     Line {
         length_max: usize,
@@ -132,6 +134,7 @@ impl Parameter {
             }
             Kind::HostAndPort => "a host and a port, such as files.example.org:22".to_owned(),
             Kind::Line { length_max } => format!("a line of up to {length_max} characters"),
+            Kind::PublicUrl => "an address without a path, such as https://files.example.org".to_owned(),
             Kind::Colour => "a colour such as #123a32".to_owned(),
             Kind::Picture { bytes_max } => {
                 format!("a PNG, JPEG or SVG picture of up to {bytes_max} bytes, as data:image/png;base64,…")

@@ -209,6 +209,10 @@ impl<L: Fn(&str) -> Option<String>> Parameters<L> {
         self.integer(GATEWAY_EVENT_STREAMS) as usize
     }
 
+    pub fn invitation_lifetime(&self) -> Duration {
+        Duration::from_secs(self.integer(INVITATION_LIFETIME))
+    }
+
     pub fn gateway_uploads_max(&self) -> usize {
         self.integer(GATEWAY_UPLOADS) as usize
     }

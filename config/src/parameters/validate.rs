@@ -127,6 +127,11 @@ fn parse(parameter: &Parameter, text: &str) -> Option<Value> {
             let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
             (text.chars().count() <= length_max && !text.contains(char::is_control)).then_some(Value::Text(text))
         }
+        Kind::PublicUrl => {
+            let text = text.to_lowercase().trim_end_matches('/').to_owned();
+            let is_url = text.len() <= 200 && text.starts_with("https://") && is_origin(&text);
+            (text.is_empty() || is_url).then_some(Value::Text(text))
+        }
         Kind::Colour => {
             let digits = text.strip_prefix('#').unwrap_or(text).to_lowercase();
             let is_colour = digits.len() == 6 && digits.bytes().all(|byte| byte.is_ascii_hexdigit());

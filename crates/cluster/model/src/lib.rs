@@ -16,6 +16,7 @@
 //! | `transfers`, `tracking`, `audit` | the transfer log and monthly figures; activity and the feed; the audit log |
 //! | `expectations`, `as2` | expected files; AS2 messages |
 //! | `guards` | what `guard` steps remember of earlier files |
+//! | `grants` | mailed secrets for invitations, password resets and links; the cluster's own mail |
 //! | `file_archive` | received and sent files that are kept for a time |
 //! | `recovery`, `backlog` | restores and promotions; work that is spread over several commands |
 //!
@@ -46,6 +47,7 @@ mod failure_text;
 pub mod file_archive;
 pub mod files;
 mod formats;
+pub mod grants;
 pub mod guards;
 pub mod holds;
 mod ids;
@@ -96,6 +98,8 @@ pub use ExpectationCommand::*;
 pub use ExpectationRejection::*;
 pub use FileCommand::*;
 pub use FileRejection::*;
+pub use GrantCommand::*;
+pub use GrantRejection::*;
 pub use GuardCommand::*;
 pub use IntegrationCommand::*;
 pub use IntegrationRejection::*;
@@ -170,6 +174,10 @@ pub use files::{
     Receiver, Replaces, SharedFolder, StoreFile, TIME_MAX_MS, TemporaryNames, Usage, WayIn,
 };
 pub use formats::{Feature, Release};
+pub use grants::{
+    GivenCredential, Grant, GrantCommand, GrantEnd, GrantId, GrantMailNote, GrantPurpose, GrantRejection, GrantStatus,
+    Grants, GuestAction, Invitation, MailTopic, ProductMail, TestFile,
+};
 pub use guards::{
     GuardBudget, GuardCheck, GuardCommand, GuardMemory, GuardSeries, GuardedFile, Guards, MemoryUsage, NumberRange,
     SeriesKey,

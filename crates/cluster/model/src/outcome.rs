@@ -67,6 +67,10 @@ pub enum Outcome {
     LateFilesRestored {
         refused: Vec<(u32, Rejection)>,
     },
+    /// A guest's code was wrong. The try has been counted, so this is no rejection.
+    CodeRefused {
+        tries_left: u32,
+    },
 }
 
 /// The result of publishing one of an application's events.
@@ -154,6 +158,9 @@ pub enum Rejection {
     #[serde(skip)]
     #[error(transparent)]
     Recovery(RecoveryRejection),
+    #[serde(skip)]
+    #[error(transparent)]
+    Grants(crate::GrantRejection),
 }
 
 fn how_to_finish(older: &[String]) -> String {

@@ -90,3 +90,9 @@ pub const PASSWORD_HISTORY: &str = "Passwords.history";
 pub const ADMINISTRATOR_PASSWORDS_EXPIRE_SINCE: &str = "Passwords.administratorExpirySince";
 /// The time at which [`PARTNER_PASSWORD_AGE`] was last changed from 0. Not in the catalogue.
 pub const PARTNER_PASSWORDS_EXPIRE_SINCE: &str = "Passwords.partnerExpirySince";
+/// The mail integration for the cluster's own mail.
+pub const MAIL_SERVER: &str = "Mail.server";
+pub const MAILS_PER_RECIPIENT: &str = "Mail.maxPerRecipient";
+pub const MAILS_PER_SENDER: &str = "Mail.maxPerSender";
+pub const PUBLIC_URL: &str = "Gateway.publicUrl";
+pub const PARTNER_RESET: &str = "Passwords.partnerReset";

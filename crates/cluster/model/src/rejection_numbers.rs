@@ -5,9 +5,9 @@
 use crate::numbered::{numbered, serde_by_number};
 use crate::{
     AdministratorRejection, AuditRejection, ConfigurationRejection, ContentRejection, EncryptionRejection,
-    ExpectationRejection, FileRejection, IntegrationRejection, MemberRejection, ParameterRejection, PartnerRejection,
-    QueueRejection, RecoveryRejection, Rejection, RouteRejection, RunRejection, TransferRejection, TrustRejection,
-    UploadRejection,
+    ExpectationRejection, FileRejection, GrantRejection, IntegrationRejection, MemberRejection, ParameterRejection,
+    PartnerRejection, QueueRejection, RecoveryRejection, Rejection, RouteRejection, RunRejection, TransferRejection,
+    TrustRejection, UploadRejection,
 };
 
 numbered! {
@@ -208,6 +208,16 @@ numbered! {
         NoSuchExpectation = 131,
         TooManyExpectations = 132,
         ExpectationTooLarge = 133,
+    }
+    Grants(GrantRejection) {
+        GrantsUnavailable = 164,
+        NoSuchGrant = 165,
+        GrantClosed = 166,
+        CodeExpired = 167,
+        CannotInvite = 168,
+        NotMailAddress = 169,
+        TooManyMails = 170,
+        TooManyGrants = 171,
     }
     Recovery(RecoveryRejection) {
         NotTheOldSite = 149,

@@ -89,6 +89,7 @@ pub async fn commit(partners: &Partners, command: Command, repeat: Repeat) -> Re
             | Command::Partners(OpenPartnerSession(_) | EndPartnerSession { .. } | ChangeSshAccess { .. })
             | Command::Trust(ChangeSshHostKeys { .. })
             | Command::Attributed { .. }
+            | Command::Grants(flotilla_model::ActAsGuest { .. } | flotilla_model::RequestReset { .. })
             | Command::Uploads(CancelUpload { .. })
             | Command::As2(QueueAs2Receipt { .. })
             | Command::Files(Unlock { .. })

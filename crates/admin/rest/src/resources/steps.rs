@@ -99,6 +99,7 @@ pub(super) fn describe(step: &Step) -> StepView {
 fn change_of(step: &Step) -> StepChange {
     StepChange::of(step).unwrap_or_else(|| {
         let message = match step {
+            Step::Action { kind: ActionKind::ProductMail, .. } => "send a mail of the cluster".to_owned(),
             Step::Action { kind: ActionKind::As2Receipt, .. } => "send the receipt for an AS2 message".to_owned(),
             _ => format!("this node cannot read the settings of the step {}", step.kind()),
         };

@@ -124,6 +124,8 @@ async fn the_parameters_that_open_accounts_wait_as_a_change_of_accounts() {
         [
             "Directories.refreshInterval",
             "Gateway.allowedOrigins",
+            "Gateway.publicUrl",
+            "Mail.server",
             "Sftp.certificateAuthorities",
             "Sheet.ftpsAddress",
             "Sheet.sftpAddress"

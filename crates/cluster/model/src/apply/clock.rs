@@ -45,6 +45,7 @@ impl State {
         administrators::forget_logins(self);
         self.partners.forget_sessions(self.header.clock_ms);
         uploads::expire_old(self);
+        crate::grants::expire(self);
         files::forget_locks(self);
         self.administrators.forget_requests(self.header.clock_ms);
         approvals::expire_requests(self, self.header.clock_ms, None);

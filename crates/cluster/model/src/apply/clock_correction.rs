@@ -189,5 +189,6 @@ impl State {
         self.tracking.redate(by);
         self.expectations.redate(by);
         self.as2.redate(by);
+        self.grants.redate(by);
     }
 }

@@ -51,6 +51,7 @@ impl State {
                 | C::Configuration(StageBatch { .. })
                 | C::Recovery(RecoveryCommand::StageLateContents(_) | RestoreLateFiles { .. })
                 | C::Runs(ChangeRun(_))
+                | C::Grants(_)
                 | C::Partners(PutAccount(_) | PutPartnerGroup(_))
         );
         if may_need_feature {
@@ -86,6 +87,7 @@ impl State {
             C::Expectations(command) => command.apply(self),
             C::As2(command) => command.apply(self),
             C::Guards(command) => command.apply(self),
+            C::Grants(command) => command.apply(self),
             C::Recovery(command) => command.apply(self),
         }
     }

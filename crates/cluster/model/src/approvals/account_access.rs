@@ -27,7 +27,7 @@ const GROUPS_WITHOUT_LOGINS: [&str; 16] = [
     "Passwords",
 ];
 /// The parameters of the other groups that let nobody into an account. A parameter that neither list covers waits as a change of accounts.
-const PARAMETERS_WITHOUT_LOGINS: [&str; 9] = [
+const PARAMETERS_WITHOUT_LOGINS: [&str; 11] = [
     "As2.maxMessageIds",
     "As2.maxReceipts",
     "As2.messageIdRetention",
@@ -36,6 +36,8 @@ const PARAMETERS_WITHOUT_LOGINS: [&str; 9] = [
     "Gateway.idleTimeout",
     "Gateway.maxEventStreams",
     "Gateway.maxUploads",
+    "Mail.maxPerRecipient",
+    "Mail.maxPerSender",
     "Sftp.nistCurves",
 ];
 
@@ -48,6 +50,8 @@ fn affects_logins(parameter: &str) -> bool {
 pub(super) fn opens_accounts(state: &State, command: &Command) -> bool {
     match command {
         Command::Parameters(SetParameters { changes, .. }) => changes.iter().any(|change| affects_logins(&change.name)),
+        // Invitations and password resets pass through this server.
+        Command::Integrations(PutIntegration { name, .. }) if crate::grants::is_mail_server(state, name) => true,
         // An Edge states the partner's address, on which the networks of accounts and keys depend.
         Command::Integrations(PutIntegration { name, integration, .. }) if integration.kind == Integration::EDGE => {
             state

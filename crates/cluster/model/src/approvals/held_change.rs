@@ -121,6 +121,10 @@ fn facts_for(state: &State, command: &Command) -> Facts {
             change: SshAccessChange::PutKey(_) | SshAccessChange::RemoveKey { .. },
             ..
         }) => hash_of(&of_account(account)),
+        // The approver has seen the address.
+        C::Grants(crate::Invite { login, .. }) => {
+            hash_of(&state.login(login).map(|login| (login.row.incarnation(), login.mail())))
+        }
         C::Administrators(RemoveAdministrator { name } | SetAdministratorEnabled { name, is_enabled: false, .. }) => {
             hash_of(&of_administrator(name))
         }

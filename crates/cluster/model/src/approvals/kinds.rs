@@ -252,6 +252,10 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
         }
         // Either kind protects a guard: the change could let a file pass that a person would have had to release.
         C::Guards(_) => return vec![K::Routes, K::HeldFiles],
+        C::Grants(crate::Invite { .. }) => Some(K::Accounts),
+        // A link in the wrong hands must be stopped without delay.
+        C::Grants(crate::RevokeGrant { .. }) => None,
+        C::Grants(_) => Some(K::Access),
         C::Audit(ChangeAuditLog { .. }) => Some(K::Keys),
         // A cancellation only restores daily operation.
         C::Members(ChangeReserve { change: crate::ReserveChange::CancelHandOver, .. }) => None,

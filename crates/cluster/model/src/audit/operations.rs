@@ -102,6 +102,8 @@ pub(crate) fn action_of(command: &Command) -> Option<AuditAction> {
             audit_action("shared-route.remove", kind)
         }
         C::Routes(FireSchedule { account, kind, .. }) => audit_action("schedule.run", format!("{kind} of {account}")),
+        C::Grants(crate::Invite { login, .. }) => audit_action("account.invite", login),
+        C::Grants(crate::RevokeGrant { id }) => audit_action("grant.revoke", format!("grant {id}")),
         C::Guards(crate::SetGuardSeries { key, .. }) => audit_action("guard.set", key),
         C::Expectations(PutExpectation { key, .. }) => audit_action("expectation.put", key),
         C::Expectations(RemoveExpectation { key, .. }) => audit_action("expectation.remove", key),

@@ -9,6 +9,7 @@
 //! | `subjects`, `details` | the subject of each command; what a command asks for beyond it |
 //! | `rows`, `events`, `brief` | the fields of edited rows; of events; subjects whose state is a few words |
 //! | `resubmissions` | the files and the earlier deliveries of a resubmission |
+//! | `grants` | invitations and other grants |
 //! | `compare` | the fields that differ |
 //! | `partners` | the partners that a change affects |
 //! | `values`, `secrets`, `armoured` | values as text; secrets within texts; certificates and keys as fingerprints |
@@ -20,6 +21,7 @@ mod compare;
 mod describer;
 mod details;
 mod events;
+mod grants;
 mod partners;
 mod resubmissions;
 mod rows;

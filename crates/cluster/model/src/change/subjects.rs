@@ -52,7 +52,7 @@ impl Subject {
         Self { owners, ..self }
     }
 
-    fn drawing(self, field: &'static str) -> Self {
+    pub(super) fn drawing(self, field: &'static str) -> Self {
         Self { drawn: Some(field), ..self }
     }
 
@@ -185,6 +185,7 @@ impl Lookup<'_> {
                 Subject::new(kind.shared_in_words(), row.map(rows::shared_route))
                     .of(row.map(Owners::of_shared_route).unwrap_or_default())
             }
+            C::Grants(command) => return super::grants::subject(state, command),
             C::Guards(crate::SetGuardSeries { key, .. }) => {
                 let row = state.guards.series().get(key).map(|row| {
                     let numbers =

@@ -103,6 +103,8 @@ pub enum Command {
     Recovery(RecoveryCommand),
     #[serde(skip)]
     Guards(crate::GuardCommand),
+    #[serde(skip)]
+    Grants(crate::GrantCommand),
 }
 
 /// A row whose version a change can be made conditional on. Rows whose commands have their own version field are not listed.

@@ -6,8 +6,9 @@
 use crate::numbered::numbered;
 use crate::{
     AdministratorCommand, As2Command, AuditCommand, Command, ConfigurationCommand, ContentCommand, EncryptionCommand,
-    ExpectationCommand, FileCommand, GuardCommand, IntegrationCommand, MemberCommand, ParameterCommand, PartnerCommand,
-    QueueCommand, RecoveryCommand, RouteCommand, RunCommand, TrackingCommand, TrustCommand, UploadCommand,
+    ExpectationCommand, FileCommand, GrantCommand, GuardCommand, IntegrationCommand, MemberCommand, ParameterCommand,
+    PartnerCommand, QueueCommand, RecoveryCommand, RouteCommand, RunCommand, TrackingCommand, TrustCommand,
+    UploadCommand,
 };
 
 numbered! {
@@ -161,6 +162,14 @@ numbered! {
         StoreAs2Message = 117,
         QueueAs2Receipt = 118,
         RecordAs2Receipt = 119,
+    }
+    Grants(GrantCommand) {
+        SendMail = 128,
+        Invite = 129,
+        RevokeGrant = 130,
+        RequestReset = 131,
+        NoteGrantMail = 132,
+        ActAsGuest = 133,
     }
     Guards(GuardCommand) {
         SetGuardSeries = 125,

@@ -103,6 +103,7 @@ impl Command {
                             ..
                         }
                 )
+                | Self::Grants(crate::Invite { .. })
                 | Self::Expectations(PutExpectation { .. } | RemoveExpectation { .. })
         )
     }

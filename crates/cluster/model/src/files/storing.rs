@@ -211,6 +211,9 @@ pub(crate) fn record_file(state: &mut State, command: &FileStored, target: FileT
     if sent_as != *path {
         transfers::note_name(state, transfer, account, &sent_as, NameBound::OF_STEPS);
     }
+    if !state.grants.is_empty() {
+        crate::grants::note_test_file(state, transfer);
+    }
     Outcome::FileStored { transfer, event, replaced }
 }
 

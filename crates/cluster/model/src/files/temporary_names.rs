@@ -5,7 +5,11 @@ use crate::{legacy, parameter_names};
 
 /// Space-separated, case-insensitive patterns, each with at most one `*`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct TemporaryNames<'a>(&'a str);
+pub struct TemporaryNames<'a> {
+    patterns: &'a str,
+    /// Whether the names of test files count too.
+    has_tests: bool,
+}
 
 impl<'a> TemporaryNames<'a> {
     /// The patterns used by WinSCP, lftp, rclone, Spring Integration, Hadoop, browsers and scripts, plus Office and macOS helper files,
@@ -15,15 +19,25 @@ impl<'a> TemporaryNames<'a> {
     const DEFAULT_BEFORE_ATTEMPTS: &'static str =
         "*.filepart *.part *.partial *.tmp *.temp *.crdownload *.uploading ~$* ._* .DS_Store";
     /// The helper files among the default patterns.
-    pub(crate) const HELPERS: Self = Self("~$* ._* .DS_Store");
+    pub(crate) const HELPERS: Self = Self { patterns: "~$* ._* .DS_Store", has_tests: true };
+    /// A partner tests its connection with a file of this ending. No route takes it and no deadline counts it, whatever the patterns are.
+    pub const TEST_ENDING: &'static str = ".flotilla-test";
 
     pub fn new(patterns: &'a str) -> Self {
-        Self(patterns)
+        Self { patterns, has_tests: false }
+    }
+
+    pub(crate) fn is_of_test(name: &str) -> bool {
+        let start = name.len().saturating_sub(Self::TEST_ENDING.len());
+        name.as_bytes()[start..].eq_ignore_ascii_case(Self::TEST_ENDING.as_bytes())
     }
 
     /// Whether a file name, without its folders, matches one of the patterns.
     pub fn contain(self, name: &str) -> bool {
-        self.0.split_whitespace().any(|pattern| match pattern.split_once('*') {
+        if self.has_tests && Self::is_of_test(name) {
+            return true;
+        }
+        self.patterns.split_whitespace().any(|pattern| match pattern.split_once('*') {
             Some((beginning, end)) => {
                 name.len() >= beginning.len() + end.len()
                     && name.as_bytes()[..beginning.len()].eq_ignore_ascii_case(beginning.as_bytes())
@@ -37,7 +51,8 @@ impl<'a> TemporaryNames<'a> {
 pub fn temporary_names(state: &State) -> TemporaryNames<'_> {
     let default =
         if legacy::has_full_records(state) { TemporaryNames::DEFAULT } else { TemporaryNames::DEFAULT_BEFORE_ATTEMPTS };
-    TemporaryNames(state.parameters.effective(parameter_names::TEMPORARY_NAMES, None).map_or(default, |row| &row.value))
+    let patterns = state.parameters.effective(parameter_names::TEMPORARY_NAMES, None).map_or(default, |row| &row.value);
+    TemporaryNames { patterns, has_tests: state.formats().has(crate::Feature::Grants) }
 }
 
 #[cfg(test)]

@@ -52,6 +52,7 @@ impl Command {
             Self::Administrators(crate::PutAdministrator { groups, .. }) if !groups.is_empty() => {
                 Some(Feature::BusinessUnits)
             }
+            Self::Grants(_) => Some(Feature::Grants),
             Self::SetClockBack { .. } => Some(Feature::ClockCorrection),
             Self::Runs(ChangeRun(ChangeRun { change: RunChange::SetValues(_) | RunChange::SkipSteps, .. })) => {
                 Some(Feature::FileValues)

@@ -41,6 +41,9 @@ pub(super) fn put_account(state: &mut State, command: &PutAccount) -> Result<Out
     // A further login may get its credentials later, by invitation.
     let password = password.or_else(|| command.login.as_ref().map(|_| Password::None));
     let password = password_unless_keys_only(state, password, &settings)?;
+    if old.is_none() {
+        crate::grants::check_account_name(state, name)?;
+    }
     // Earlier releases allowed two accounts with similar names.
     if old.is_none()
         && legacy::refuses_similar_accounts(state)
@@ -81,8 +84,10 @@ pub(super) fn put_account(state: &mut State, command: &PutAccount) -> Result<Out
     {
         state.partners.end_sessions(name);
     }
-    let version = account.version;
+    let (version, owner) = (account.version, account.owner().clone());
+    let has_new_password = !command.is_same_password && old.is_some_and(|old| old.password != account.password);
     insert_account(state, account);
+    crate::grants::review_logins(state, &owner, has_new_password.then_some(name));
     Ok(Outcome::Version(version))
 }
 
@@ -131,6 +136,7 @@ pub(super) fn remove_account(state: &mut State, name: &AccountName) -> Result<Ou
             return Err(AccountNamed { name: name.clone(), by: users.to_string() }.into());
         }
     }
+    crate::grants::forget_account(state, name);
     note_vacancies(state, name, None);
     state.partners.accounts.remove(name);
     uploads::drop_all_of(state, name);

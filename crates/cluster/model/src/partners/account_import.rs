@@ -127,6 +127,7 @@ pub fn with_accounts(state: &State, accounts: &[NewAccount], now_ms: u64) -> (St
 fn create_account(state: &mut State, account: &NewAccount, now_ms: u64) -> Result<(), Rejection> {
     let NewAccount { name, password_hash, enabled, quota_bytes, quota_files, settings, keys } = account.clone();
     state.partners.check_no_login_has(&name)?;
+    crate::grants::check_account_name(state, &name)?;
     let settings = changed_account_settings(state, &[], &settings)?;
     let password = password_unless_keys_only(state, password_hash.map(Password::Hash), &settings)?;
     let (created_ms, version) = (state.header.clock_ms, state.next_version());

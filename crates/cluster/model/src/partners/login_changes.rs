@@ -81,6 +81,7 @@ pub(super) fn remove_login(state: &mut State, account: &AccountName, name: &Acco
         return Err(NoSuchLogin { account: account.clone(), name: name.clone() }.into());
     }
     forget_login(state, name);
+    crate::grants::review_logins(state, account, None);
     // A new login with this name gets another incarnation.
     state.header.clock_ms += 1;
     Ok(Outcome::Done)

@@ -90,6 +90,7 @@ pub(super) fn forget_outdated_rows(state: &mut State) {
     // Users who have logged out or lost access since the backup must not get their sessions back.
     state.administrators.forget_all_logins();
     state.partners.end_all_sessions();
+    crate::grants::cancel_all(state);
     // The original cluster has already finished or reported these downloads.
     state.runs.forget_all_downloads();
     // The connections belong to the original cluster.

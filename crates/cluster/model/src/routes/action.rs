@@ -85,6 +85,8 @@ action_kinds! {
     /// A `publish` step that does not fit [`crate::Step::Publish`].
     Publish "publish", feature: Some(Feature::FoundReceivers), names: &[("account", None)], is_delivery: true;
     Guard "guard", feature: Some(Feature::Guards), names: &[("calendar", Some(Integration::CALENDAR))];
+    /// Sends a [`crate::ProductMail`]. Only the cluster creates this step.
+    ProductMail "product-mail", feature: Some(Feature::Grants);
 }
 
 /// Applications cannot publish kinds that begin with `file.`, so they cannot start these routes.

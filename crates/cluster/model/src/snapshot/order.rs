@@ -119,8 +119,10 @@ pub(super) const PARTS: &[(RangeInclusive<u32>, usize, Part)] = &[
     (28..=VERSION, 89, crate::file_archive::snapshot::OUTGOING),
     (29..=VERSION, 90, partners::snapshot::LOGINS),
     (29..=VERSION, 90, partners::snapshot::LOGIN_USES),
+    (29..=VERSION, 91, crate::grants::snapshot::GRANTS),
+    (29..=VERSION, 91, crate::grants::snapshot::MAIL_COUNTS),
 ];
-const PLACES: usize = 91;
+const PLACES: usize = 92;
 /// A later place is skipped while its tables are empty, so that a release without them has the same digest until they are used.
 const FIRST_PLACES: usize = 32;
 

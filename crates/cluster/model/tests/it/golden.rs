@@ -134,6 +134,7 @@ pub(crate) fn samples() -> BTreeMap<String, Command> {
     samples.extend(crate::expectations::samples());
     samples.extend(crate::file_archive::samples());
     samples.extend(crate::guards::samples());
+    samples.extend(crate::grants::samples());
     samples.extend(crate::shared_routes::samples());
     let mut runner = TestRunner::deterministic();
     samples.extend((0..2000).map(|_| any_command().new_tree(&mut runner).unwrap().current()));

@@ -75,6 +75,7 @@ mod files;
 mod folders;
 mod formats;
 mod golden;
+mod grants;
 mod guards;
 mod holds;
 mod integrations;

@@ -258,6 +258,7 @@ fn filled_completely() -> State {
     crate::as2_inbox::fill(&mut state);
     crate::guards::fill(&mut state);
     crate::file_archive::fill(&mut state);
+    crate::grants::fill(&mut state);
     crate::backlog::fill(&mut state);
     crate::zones::fill(&mut state);
     // The hand-over comes last, because it closes the site.

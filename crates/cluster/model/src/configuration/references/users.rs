@@ -155,6 +155,9 @@ pub fn users_of_integration(state: &State, name: &IntegrationName) -> Users {
             users.add(|| format!("a route uses it through a variable of the account {owner}"));
         }
     }
+    if crate::grants::is_mail_server(state, name) {
+        users.add(|| format!("the parameter {} names it", crate::parameter_names::MAIL_SERVER));
+    }
     for (key, _) in state.expectations.iter().filter(|(_, row)| of_expectation(row).any(|one| is_meant(&one))) {
         users.add(|| format!("the expectation {key} uses it"));
     }

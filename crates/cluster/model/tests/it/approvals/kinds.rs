@@ -32,6 +32,7 @@ const PASSING: [(&str, &[&str]); 6] = [
             "OpenLoginSession",
             "RemoveAdministratorCertificate",
             "RevokeApiToken",
+            "RevokeGrant",
             "UnlockAdministrator",
         ],
     ),

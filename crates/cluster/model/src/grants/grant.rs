@@ -1,0 +1,151 @@
+//! A grant, and the states that it passes through.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::guests::{GuestSession, MailedCode};
+use super::invitations::Invitation;
+use super::purpose::GrantPurpose;
+use crate::apply::Correction;
+use crate::named::is_default;
+use crate::{AccountName, EventId, Sha256};
+
+/// Identifies a grant, and is no secret. Numbers are never used again, even after a restore.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct GrantId(pub u64);
+
+impl fmt::Display for GrantId {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(formatter)
+    }
+}
+
+/// The permission that a mailed link gives to its recipient.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Grant {
+    pub purpose: GrantPurpose,
+    /// The grant is removed with this account.
+    pub account: AccountName,
+    /// Who has asked for the grant, in words.
+    pub maker: String,
+    /// The only address that gets the link and the codes.
+    pub recipient: String,
+    /// The language of the mails; empty for the cluster's.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub language: String,
+    pub created_ms: u64,
+    pub expires_ms: u64,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub uses_max: Option<u32>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub uses: u32,
+    /// Why and when the grant has ended. The guests of a used grant stay until then.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub end: Option<(GrantEnd, u64)>,
+    /// The event that mails the link.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub mail_event: Option<EventId>,
+    /// When the mail server accepted the link.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub mailed_ms: Option<u64>,
+    /// One for each of the latest attempts to mail the link, because a failed attempt may have been delivered.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) secret_hashes: Vec<Sha256>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) code: Option<MailedCode>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) guests: Vec<GuestSession>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum GrantEnd {
+    Expired,
+    /// A person has ended the grant.
+    Revoked,
+    /// The grant's login has changed, or the cluster was restored.
+    Cancelled,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum GrantStatus {
+    Open,
+    Used,
+    Expired,
+    Revoked,
+    Cancelled,
+}
+
+impl GrantStatus {
+    /// The user-facing name.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Open => "open",
+            Self::Used => "used",
+            Self::Expired => "expired",
+            Self::Revoked => "revoked",
+            Self::Cancelled => "cancelled",
+        }
+    }
+}
+
+impl Grant {
+    /// A grant with any number of uses. `apply` dates it.
+    pub fn new(
+        purpose: GrantPurpose,
+        account: AccountName,
+        maker: String,
+        recipient: String,
+        language: String,
+        expires_ms: u64,
+    ) -> Self {
+        Self {
+            purpose,
+            account,
+            maker,
+            recipient,
+            language,
+            created_ms: 0,
+            expires_ms,
+            uses_max: None,
+            uses: 0,
+            end: None,
+            mail_event: None,
+            mailed_ms: None,
+            secret_hashes: Vec::new(),
+            code: None,
+            guests: Vec::new(),
+        }
+    }
+
+    pub fn status(&self, now_ms: u64) -> GrantStatus {
+        match self.end {
+            _ if self.uses_max.is_some_and(|most| self.uses >= most) => GrantStatus::Used,
+            Some((GrantEnd::Revoked, _)) => GrantStatus::Revoked,
+            Some((GrantEnd::Cancelled, _)) => GrantStatus::Cancelled,
+            None if now_ms < self.expires_ms => GrantStatus::Open,
+            Some((GrantEnd::Expired, _)) | None => GrantStatus::Expired,
+        }
+    }
+
+    pub fn invitation(&self) -> Option<&Invitation> {
+        if let GrantPurpose::Invitation(invitation) = &self.purpose { Some(invitation) } else { None }
+    }
+
+    pub(super) fn change_invitation(&mut self, change: impl FnOnce(&mut Invitation)) {
+        if let GrantPurpose::Invitation(invitation) = &mut self.purpose {
+            change(invitation);
+        }
+    }
+
+    pub(super) fn redate(&mut self, by: Correction) {
+        by.redate_with(&mut self.created_ms, Some(&mut self.expires_ms));
+        self.end.iter_mut().map(|(_, at_ms)| at_ms).chain(&mut self.mailed_ms).for_each(|at_ms| by.redate(at_ms));
+        self.code.iter_mut().for_each(|code| by.redate(&mut code.asked_ms));
+        self.guests.iter_mut().for_each(|guest| by.redate(&mut guest.entered_ms));
+        self.change_invitation(|row| row.test_file.iter_mut().for_each(|file| by.redate(&mut file.at_ms)));
+    }
+}

@@ -1,0 +1,72 @@
+//! The purposes of grants, and every decision that depends on them.
+
+use serde::{Deserialize, Serialize};
+
+use super::grant::{Grant, GrantId};
+use super::invitations::{Invitation, drop_test_file, may_reset};
+use crate::{AccountName, State};
+
+const HOUR_MS: u64 = 3_600_000;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum GrantPurpose {
+    Invitation(Invitation),
+    /// The guest chooses a new password for the login.
+    Reset {
+        login: AccountName,
+    },
+}
+
+impl GrantPurpose {
+    /// The user-facing name.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Self::Invitation(_) => "invitation",
+            Self::Reset { .. } => "reset",
+        }
+    }
+
+    /// The login whose credentials the guest sets.
+    pub fn login(&self) -> Option<&AccountName> {
+        match self {
+            Self::Invitation(Invitation { login, .. }) | Self::Reset { login } => Some(login),
+        }
+    }
+
+    /// Whether a guest must also enter a mailed code, so that a forwarded link is useless.
+    pub fn needs_code(&self) -> bool {
+        match self {
+            Self::Invitation(_) | Self::Reset { .. } => false,
+        }
+    }
+
+    /// Whether each guest's session counts as a use. Otherwise a mail scanner that clicks could use the grant up.
+    pub(super) fn is_used_by_entering(&self) -> bool {
+        self.needs_code()
+    }
+
+    /// How long a guest's session lasts, unless the grant ends earlier.
+    pub(super) fn session_ms(&self) -> u64 {
+        match self {
+            Self::Invitation(_) => 2 * HOUR_MS,
+            Self::Reset { .. } => HOUR_MS,
+        }
+    }
+
+    /// Whether the present settings allow a guest to use the grant.
+    pub fn is_enabled(&self, state: &State) -> bool {
+        match self {
+            Self::Invitation(Invitation { login, .. }) => super::invitations::obstacle(state, login).is_none(),
+            Self::Reset { login } => may_reset(state, login),
+        }
+    }
+}
+
+/// Releases whatever a grant holds. Called exactly once, when the grant ends.
+pub(super) fn let_go(state: &mut State, id: GrantId, grant: &Grant) {
+    match &grant.purpose {
+        GrantPurpose::Invitation(_) => drop_test_file(state, id),
+        GrantPurpose::Reset { .. } => {}
+    }
+}
