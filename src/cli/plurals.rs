@@ -28,6 +28,7 @@ const FORMS: &[&[&str]] = &[
     &["key", "keys"],
     &["late-file", "late-files"],
     &["log", "logs"],
+    &["login", "logins"],
     &["metric", "metrics"],
     &["node", "nodes", "server", "servers"],
     &["param", "params", "parameter", "parameters"],

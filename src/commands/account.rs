@@ -83,6 +83,9 @@ pub(crate) enum AccountCommand {
         connection: ConnectionArguments,
         name: String,
     },
+    /// People and programs that log in under names of their own.
+    #[command(subcommand)]
+    Login(super::login::AccountLoginCommand),
     /// SSH keys, for SFTP.
     #[command(subcommand)]
     Key(AccountKeyCommand),
@@ -132,9 +135,9 @@ fn change(name: &str, arguments: &AccountArguments) -> Result<AccountChange> {
     })
 }
 
-/// Whether a new account with these settings is limited to keys, directly or through a group.
+/// Whether a new account with these settings is limited to its further logins, or to keys, directly or through a group.
 async fn is_keys_only(client: &Client, change: &AccountChange) -> Result<bool> {
-    let mut is_keys_only = change.is_keys_only == Some(true);
+    let mut is_keys_only = change.is_keys_only == Some(true) || change.is_logins_only == Some(true);
     for group in change.groups.iter().flatten() {
         is_keys_only |= call(client.group(group).await)?.is_keys_only;
     }
@@ -204,6 +207,7 @@ pub(super) async fn run(command: AccountCommand, format: Format) -> Result<()> {
         AccountCommand::Disable { connection, name } => set_enabled(&connection, &name, false, format).await,
         AccountCommand::Sheet(arguments) => super::sheet::run(arguments, format).await,
         AccountCommand::Import(arguments) => account_import::run(arguments, format).await,
+        AccountCommand::Login(command) => super::login::run(command, format).await,
         AccountCommand::Key(command) => ssh_keys::keys(command, format).await,
         AccountCommand::SecondFactor(command) => ssh_keys::factor(command, format).await,
         AccountCommand::Session(command) => account_activity::sessions(command, format).await,

@@ -86,9 +86,10 @@ fn table_of_sessions(rows: &[PartnerSessionView]) -> Table {
             row.expires_at.to_string(),
             row.remote.clone(),
             row.user_agent.clone(),
+            crate::output::or_dash(row.login.as_ref()),
         ]
     };
-    Table::new(["session", "since", "until", "from", "browser"], rows.iter().map(line))
+    Table::new(["session", "since", "until", "from", "browser", "login"], rows.iter().map(line))
 }
 
 fn table_of_uploads(rows: &[UploadView]) -> Table {

@@ -49,6 +49,9 @@ pub(crate) struct SearchArguments {
     /// Only activity of this account.
     #[arg(long)]
     account: Option<String>,
+    /// Only activity of this login.
+    #[arg(long)]
+    login: Option<String>,
     /// Only this kind: login, download, delete, rename, copy, make-folder, upload or refused-change.
     #[arg(long)]
     kind: Option<String>,
@@ -71,12 +74,13 @@ pub(crate) struct SearchArguments {
 
 impl SearchArguments {
     fn query(self, cursor: Option<u64>) -> ActivityQuery {
-        let Self { account, kind, failed, contains, remote, since, until } = self;
+        let Self { account, login, kind, failed, contains, remote, since, until } = self;
         units::warn_of_empty_period(since, until);
         ActivityQuery {
             limit: None,
             cursor,
             account,
+            login,
             kind,
             succeeded: failed.then_some(false),
             contains,
@@ -137,7 +141,7 @@ fn table_of(rows: &[ActivityView]) -> Table {
         let result = row.failure.clone().unwrap_or_else(|| "done".to_owned());
         [
             row.at.to_string(),
-            row.account.clone(),
+            super::login::with_login(&row.account, row.login.as_deref()),
             row.kind.clone(),
             path,
             size,

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `node`, `join_token`, `nodes`, `primary`, `reserve`, `upgrade`, `clock`, `sync`, `backup`, `restore`, `recover`, `edge`, `parameter` | nodes and the cluster; `node` has `init`, `join` and `run`, and `nodes` is `flotilla node` |
 //! | `file_archive`, `resubmission` | the archive of received and sent files; sending a file again |
-//! | `account`, `account_import`, `account_activity`, `account_settings`, `group`, `ssh_keys`, `files`, `quarantine`, `erase` | partners and their files |
+//! | `account`, `account_import`, `account_activity`, `account_settings`, `login`, `group`, `ssh_keys`, `files`, `quarantine`, `erase` | partners and their files |
 //! | `route`, `schedule`, `expect`, `guard`, `integration`, `service`, `site`, `pgp`, `as2` | file processing |
 //! | `queue`, `processing` | events |
 //! | `transfers`, `transfer_export`, `transfer_holds`, `activity`, `receipts`, `audit`, `audit_chain`, `audit_check`, `audit_status`, `tracking`, `log` | logs |
@@ -54,6 +54,7 @@ pub(crate) mod history;
 pub(crate) mod integration;
 pub(crate) mod join_token;
 pub(crate) mod log;
+mod login;
 pub(crate) mod man_pages;
 mod member;
 pub(crate) mod metrics;

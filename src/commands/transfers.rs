@@ -22,6 +22,9 @@ pub(crate) struct SearchArguments {
     /// Only transfers of this account.
     #[arg(long)]
     account: Option<String>,
+    /// Only files that this login has sent.
+    #[arg(long)]
+    login: Option<String>,
     /// Only transfers in this state: in-progress, processed, held, failed (everything that went wrong), outcome-unknown, undelivered (everything
     /// that nothing delivers), no-route, temporary-name, delivery-skipped or awaits-run.
     #[arg(long)]
@@ -48,10 +51,10 @@ pub(crate) struct SearchArguments {
 
 impl SearchArguments {
     fn query(self, cursor: Option<u64>) -> TransferQuery {
-        let Self { account, state, direction, contains, remote, sha256, since, until } = self;
+        let Self { account, login, state, direction, contains, remote, sha256, since, until } = self;
         units::warn_of_empty_period(since, until);
         let state = state.map(|state| wording::transfer_state_value(&state).to_owned());
-        TransferQuery { limit: None, cursor, account, direction, state, contains, remote, sha256, since, until }
+        TransferQuery { limit: None, cursor, account, login, direction, state, contains, remote, sha256, since, until }
     }
 }
 
@@ -186,8 +189,14 @@ fn one(row: &TransferView) -> String {
     let facts = [event, sent_as, appended, continued, sender].into_iter().flatten().chain(receivers).chain(own);
     let facts = facts.chain(row.holds.iter().map(super::transfer_holds::lines));
     let names = row.names.iter().map(|name| format!("name      {}, {}\n", name.path, name.place()));
-    let downloads =
-        row.deliveries.iter().map(|done| format!("fetched   {} by {} from {}\n", done.at, done.account, done.remote));
+    let downloads = row.deliveries.iter().map(|done| {
+        format!(
+            "fetched   {} by {} from {}\n",
+            done.at,
+            super::login::with_login(&done.account, done.login.as_deref()),
+            done.remote
+        )
+    });
     let messages = row.as2_messages.iter().map(|one| {
         let receipt = if one.has_receipt { "with" } else { "without" };
         format!("AS2       {}: {}, partner {}, {receipt} a receipt\n", one.name, one.message_id, one.partner)
@@ -197,7 +206,7 @@ fn one(row: &TransferView) -> String {
          in        node {}, {} to {}\nreplicas  nodes {}\nstate     {}{}\nended     {}\nworker    {} on node {}\n\
          trace     {}\n{}\n{}",
         row.id,
-        row.account,
+        super::login::with_login(&row.account, row.login.as_deref()),
         row.path,
         bytes(row.size_bytes),
         row.size_bytes,

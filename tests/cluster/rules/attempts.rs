@@ -257,10 +257,12 @@ fn over_quota(limit: Limit, source: Source) -> Plan {
     match source {
         // The member's own quota does not count in the owner's folder.
         Source::Member => Plan::with_files("own/a box/a").allows(into("box")).refuses(into("own")),
-        Source::Account | Source::Group | Source::Share => Plan::with_files("box/a box/b own")
-            .refuses(into("box"))
-            .refuses([PutInParts.on("box/joined")])
-            .refuses((limit == Limit::QuotaBytes).then(|| Append.on("box/b")))
-            .refuses((source == Source::Share).then(|| Move.between("own", "box/moved"))),
+        Source::Account | Source::Group | Source::Share | Source::Login | Source::AboveLogin => {
+            Plan::with_files("box/a box/b own")
+                .refuses(into("box"))
+                .refuses([PutInParts.on("box/joined")])
+                .refuses((limit == Limit::QuotaBytes).then(|| Append.on("box/b")))
+                .refuses((source == Source::Share).then(|| Move.between("own", "box/moved")))
+        }
     }
 }

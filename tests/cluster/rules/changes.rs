@@ -74,7 +74,7 @@ pub(super) async fn run(
     status: Option<Status>,
     findings: &mut Findings,
 ) -> Result<()> {
-    let mut fixture = Fixture::new(server, account, Some(LIBRARY.to_owned()), way).await?;
+    let mut fixture = Fixture::new(server, account, Some(LIBRARY.to_owned()), (source, way)).await?;
     let has_key = matches!(change, Change::KeyRemoved | Change::KeysOnlyWithKey);
     let key = if has_key { fixture.use_key().await? } else { String::new() };
     fixture.set(Source::Group, json!({"bytes_per_second": BYTES_PER_SECOND})).await?;
@@ -202,12 +202,16 @@ impl ChangeCell<'_> {
 
     /// Returns the time from which the change applies.
     async fn apply(&self) -> Result<Instant> {
-        let Fixture { server, account, .. } = self.fixture;
+        let Fixture { server, account, login, .. } = self.fixture;
         let set = async |settings| self.fixture.set(self.source, settings).await;
         let delete = async |resource: &str| server.administer(Method::DELETE, resource, Value::Null).await.map(drop);
         match self.change {
             Change::Notes => set(json!({"notes": "a new contract"})).await?,
             Change::Disabled => set(json!({"is_enabled": false})).await?,
+            Change::LoginsOnly => set(json!({"is_logins_only": true})).await?,
+            Change::Removed if self.source == Source::Login => {
+                delete(&format!("accounts/{account}/logins/{login}")).await?
+            }
             Change::Removed => {
                 // An account cannot be removed before its AS2 partners.
                 let partners = self.fixture.as2_folders.lock().await.len();

@@ -122,6 +122,8 @@ impl Server {
 pub(super) struct Fixture<'a> {
     pub(super) server: &'a Server,
     pub(super) account: String,
+    /// The name with which the cell logs in.
+    pub(super) login: String,
     /// The account that shares the folder `box`, or `None` if the folder is the account's own.
     pub(super) owner: Option<String>,
     /// Whether SFTP logs in with a key instead of the password.
@@ -131,8 +133,15 @@ pub(super) struct Fixture<'a> {
 }
 
 impl<'a> Fixture<'a> {
-    pub(super) async fn new(server: &'a Server, account: String, owner: Option<String>, way: Way) -> Result<Self> {
-        let fixture = Self { server, account, owner, uses_key: false, as2_folders: tokio::sync::Mutex::default() };
+    pub(super) async fn new(
+        server: &'a Server,
+        account: String,
+        owner: Option<String>,
+        (source, way): (Source, Way),
+    ) -> Result<Self> {
+        let login = if source.has_further_login() { format!("erp@{account}") } else { account.clone() };
+        let fixture =
+            Self { server, account, login, owner, uses_key: false, as2_folders: tokio::sync::Mutex::default() };
         let mut group = json!({});
         if let Some(owner) = &fixture.owner {
             if owner != LIBRARY {
@@ -145,13 +154,16 @@ impl<'a> Fixture<'a> {
         }
         fixture.set(Source::Group, group).await?;
         server.add_account(&fixture.account, &[&fixture.account]).await?;
+        if source.has_further_login() {
+            fixture.set(Source::Login, json!({"kind": "program", "password_hash": PASSWORD_HASH})).await?;
+        }
         Ok(fixture)
     }
 
     /// Gives the account an SSH key, and returns its resource.
     pub(super) async fn use_key(&mut self) -> Result<String> {
         self.uses_key = true;
-        let keys = format!("accounts/{}/ssh-keys", self.account);
+        let keys = format!("accounts/{}/ssh-keys", self.login);
         self.server.administer(Method::POST, &keys, json!({"public_keys": public_key()?})).await?;
         let listed = self.server.administer(Method::GET, &keys, Value::Null).await?;
         let id = &listed.get("items").unwrap_or(&listed)[0]["id"];
@@ -164,7 +176,8 @@ impl<'a> Fixture<'a> {
 
     pub(super) async fn set(&self, source: Source, settings: Value) -> Result<()> {
         let resource = match (source, &self.owner) {
-            (Source::Account | Source::Member, _) => format!("accounts/{}", self.account),
+            (Source::Login, _) => format!("accounts/{}/logins/{}", self.account, self.login),
+            (Source::Account | Source::Member | Source::AboveLogin, _) => format!("accounts/{}", self.account),
             (Source::Group, _) => format!("groups/{}", self.account),
             (Source::Share, owner) => format!("accounts/{}", owner.as_deref().unwrap_or_default()),
         };

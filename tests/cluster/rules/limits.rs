@@ -46,7 +46,7 @@ pub(super) async fn run(
     findings: &mut Findings,
 ) -> Result<()> {
     let owner = matches!(source, Source::Share | Source::Member).then(|| format!("{account}-owner"));
-    let fixture = Fixture::new(server, account, owner, way).await?;
+    let fixture = Fixture::new(server, account, owner, (source, way)).await?;
     let cell = LimitCell { fixture: &fixture, limit, source, way, plan: Plan::of(limit, source, way), status };
     let is_refusing = cell.plan.attempts.iter().any(|(verdict, _)| *verdict == Verdict::Refused);
     ensure!(!cell.plan.attempts.is_empty(), "the cell tries nothing");

@@ -108,6 +108,8 @@ async fn every_rule_holds_for_every_access_method() -> Result<()> {
     let name = |(rule, source, way): (Rule, Source, Way)| format!("{rule:?} on {source:?} over {way:?}");
     let cells =
         table::rows().into_iter().flat_map(|(rule, source)| Way::all().into_iter().map(move |way| (rule, source, way)));
+    // An AS2 partner has no login of its own.
+    let cells = cells.filter(|(_, source, way)| !source.has_further_login() || *way != Way::As2);
     let cells = cells.filter(|cell| name(*cell).contains(&filter)).enumerate();
     let runs = cells.map(async |(number, cell)| Some((name(cell), run_cell(server, number, cell).await?)));
     let results: Vec<_> = stream::iter(runs).buffer_unordered(CELLS_AT_A_TIME).collect().await;

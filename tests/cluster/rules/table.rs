@@ -16,6 +16,16 @@ pub(super) enum Source {
     Share,
     /// On the account, for a folder that is shared with it.
     Member,
+    /// On a further login, with which the cell logs in.
+    Login,
+    /// On the account, while the cell logs in with a further login.
+    AboveLogin,
+}
+
+impl Source {
+    pub(super) fn has_further_login(self) -> bool {
+        matches!(self, Self::Login | Self::AboveLogin)
+    }
 }
 
 /// The spelling of `ä`.
@@ -62,6 +72,8 @@ pub(super) enum Change {
     Notes,
     Disabled,
     Removed,
+    /// Only the account's further logins may log in.
+    LoginsOnly,
     Expired,
     /// The expiry time is reached; no setting changes at that moment.
     ExpiryReached,
@@ -106,12 +118,12 @@ const NO_TREES: Expected = NotApplicable("no request reaches below the folder th
 
 /// All rows. Adding an account option or a right causes a compile error until its rows are listed here.
 pub(super) fn rows() -> Vec<(Rule, Source)> {
-    use Source::{Account, Group, Member, Share};
+    use Source::{AboveLogin, Account, Group, Login, Member, Share};
     let limit = |limit, sources: &[Source]| sources.iter().map(|source| (Rule::Limit(limit), *source)).collect();
     let change = |change, sources: &[Source]| sources.iter().map(|source| (Rule::Change(change), *source)).collect();
     let of_right = |right| -> [Vec<_>; 3] {
         [
-            limit(Limit::Without(right), &[Account, Share]),
+            limit(Limit::Without(right), &[Account, Share, Login]),
             limit(Limit::WithoutBelow(right), &[Group, Member]),
             limit(Limit::Only(right), &[Account]),
         ]
@@ -131,18 +143,18 @@ pub(super) fn rows() -> Vec<(Rule, Source)> {
         // Partners do not notice the archive.
         StoredSetting::ArchiveDays(_) => [],
         StoredSetting::ExpiresMs(_) =>
-            [change(Change::Expired, &[Account, Group]), change(Change::ExpiryReached, &[Group])],
-        StoredSetting::Networks(_) => [change(Change::OtherNetwork, &[Account, Group])],
-        StoredSetting::Protocols(_) => [change(Change::OtherProtocols, &[Account, Group])],
+            [change(Change::Expired, &[Account, Group, Login]), change(Change::ExpiryReached, &[Group])],
+        StoredSetting::Networks(_) => [change(Change::OtherNetwork, &[Account, Group, Login])],
+        StoredSetting::Protocols(_) => [change(Change::OtherProtocols, &[Account, Group, Login])],
         StoredSetting::CodeProtocols(_) => [change(Change::CodeForHttps, &[Account, Group])],
         StoredSetting::Rights(_) => rights.into_iter().chain([
-            limit(Limit::NoRights, &[Account]),
+            limit(Limit::NoRights, &[Account, Login, AboveLogin]),
             limit(Limit::TemporaryName, &[Account]),
             spelled(Spelling::Composed, Spelling::Composed),
             spelled(Spelling::Composed, Spelling::Decomposed),
             spelled(Spelling::Decomposed, Spelling::Composed),
             spelled(Spelling::Decomposed, Spelling::Decomposed),
-            change(Change::RightsWithdrawn, &[Account]),
+            change(Change::RightsWithdrawn, &[Account, Login]),
         ]),
         // A direction is a rule of `Rights`, and a refused name takes the way of `UnroutedFiles`. `tests/cluster/folders.rs` has the rest.
         StoredSetting::Folders(_) => [],
@@ -154,6 +166,7 @@ pub(super) fn rows() -> Vec<(Rule, Source)> {
         ],
         StoredSetting::KeysOnly(_) =>
             [change(Change::KeysOnly, &[Account, Group]), change(Change::KeysOnlyWithKey, &[Account])],
+        StoredSetting::LoginsOnly(_) => [change(Change::LoginsOnly, &[Account])],
         StoredSetting::UnroutedFiles(_) => [limit(Limit::Unrouted, &[Group])],
         StoredSetting::SessionsMax(_) => [limit(Limit::Sessions, &[Account])],
         StoredSetting::BytesPerSecond(_) => [limit(Limit::Bandwidth, &[Account])],
@@ -165,10 +178,10 @@ pub(super) fn rows() -> Vec<(Rule, Source)> {
         limit(Limit::LockedFile, &[Account, Share]),
         limit(Limit::LockedFolder, &[Account, Share]),
         change(Change::Locked, &[Account]),
-        change(Change::Disabled, &[Account]),
-        change(Change::Removed, &[Account]),
-        change(Change::NewPassword, &[Account]),
-        change(Change::KeyRemoved, &[Account]),
+        change(Change::Disabled, &[Account, Login, AboveLogin]),
+        change(Change::Removed, &[Account, Login]),
+        change(Change::NewPassword, &[Account, Login]),
+        change(Change::KeyRemoved, &[Account, Login]),
     ];
     of_settings.into_iter().chain(of_accounts_and_files).flatten().collect()
 }
@@ -288,13 +301,14 @@ fn after_change(change: Change, source: Source, way: Way) -> Expected {
             Events if source == Source::Account => NotApplicable("every change of the account itself ends a stream"),
             Https | WebDav | Tus | Zip | Page | Events | Way::Sftp | Ftps | Way::Ftp | As2 => NoRefusal,
         },
-        Disabled | Removed | Expired | ExpiryReached | OtherNetwork | OtherProtocols | NewPassword | KeysOnly => {
+        Disabled | Removed | Expired | ExpiryReached | OtherNetwork | OtherProtocols | NewPassword | KeysOnly
+        | LoginsOnly => {
             match way {
                 Https | WebDav | Tus | Zip | Page | Events => Refusal(Http(401)),
                 Way::Sftp => Refusal(NoLogin),
                 Ftps | Way::Ftp => Refusal(Ftp(530)),
                 // AS2 uses no password.
-                As2 if matches!(change, NewPassword | KeysOnly) => NoRefusal,
+                As2 if matches!(change, NewPassword | KeysOnly | LoginsOnly) => NoRefusal,
                 As2 => Refusal(Http(403)),
             }
         }
@@ -313,6 +327,7 @@ fn after_change(change: Change, source: Source, way: Way) -> Expected {
             }
         },
         RightsWithdrawn => match way {
+            Events if source == Source::Login => Refusal(Http(403)),
             Https | WebDav | Tus | Zip | Page | As2 => Refusal(Http(403)),
             Way::Sftp => Refusal(Sftp(3)),
             Ftps | Way::Ftp => Refusal(Ftp(550)),

@@ -104,6 +104,9 @@ impl std::fmt::Debug for AccountChange {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct PartnerSessionView {
     pub id: String,
+    /// The further login that has the session. Absent for the account's first login.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub login: Option<String>,
     pub created_at: Timestamp,
     /// The time at which the session ends, regardless of activity.
     pub expires_at: Timestamp,

@@ -11,6 +11,9 @@ pub struct ActivityView {
     pub at: Timestamp,
     /// The account name. For a refusal, this may be an unknown name, an invalid name in quotes, or `administrator NAME`.
     pub account: String,
+    /// The further login that has acted. Absent for the account's first login.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub login: Option<String>,
     /// `login`, `download`, `delete`, `rename`, `copy`, `make-folder`, `upload`, `receive` or `refused-change`. `receive` is a file that
     /// has come from another account.
     pub kind: String,
@@ -47,6 +50,9 @@ pub struct ActivityQuery {
     pub cursor: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub account: Option<String>,
+    /// Only the rows of the login with this name. An account's name means its first login.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub login: Option<String>,
     /// Only rows with this `kind`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kind: Option<String>,

@@ -5,7 +5,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `account`, `account_import`, `group`, `partner_access`, `rule_text`, `declared_folder`, `ssh`, `file` | partners and their files |
+//! | `account`, `account_import`, `group`, `partner_access`, `partner_login`, `rule_text`, `declared_folder`, `ssh`, `file` | partners and their files |
 //! | `route`, `dry_run`, `automation`, `expectation`, `guard`, `integration`, `integration_change`, `as2` | file processing |
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
 //! | `file_archive` | the archive of received and sent files; resubmissions |
@@ -67,6 +67,7 @@ mod old_site;
 mod page;
 mod parameter;
 mod partner_access;
+mod partner_login;
 mod problem;
 mod queue;
 mod report;
@@ -185,6 +186,7 @@ pub use parameter::{
     ParametersChange,
 };
 pub use partner_access::{AccessView, FolderRightsView, SharedFolderView};
+pub use partner_login::{LastUseView, PartnerLoginChange, PartnerLoginView};
 pub use problem::Problem;
 pub use queue::{EventStatistics, LaneChange, LaneQuery, LaneView, QueueStatus, RoomStatus};
 pub use report::{AccountReport, MonthlyReport, MonthlyReportQuery, ReportFigures, ReportNote};

@@ -27,9 +27,10 @@ pub enum SourceKind {
 }
 
 /// Whether a user can log in now and, if not, why. If several reasons apply, the longest-lasting one is reported.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum LoginState {
+    #[default]
     Enabled,
     Disabled,
     /// The account or one of its groups has expired.

@@ -47,6 +47,7 @@ names! {
     };
     Right: "`list`: see names; `read`: download; `write`: upload, overwrite and create folders; `delete`; `rename`, including moves to other folders.", flotilla_model::Right::ALL;
     FolderDirection: "What the partner does in a folder: `send` (list and write), `collect` (list and read), or `both` (all rights).", flotilla_model::FolderDirection::ALL;
+    LoginKind: "Who uses a login. The kind grants and withholds nothing.", flotilla_model::LoginKind::ALL;
     ChangeKind: "A kind of change that can wait for an approval.", flotilla_model::ChangeKind::ALL;
     ApprovalStatus: "The status of a request. `granted` means that it is approved, and that its requester has yet to repeat the operation.", flotilla_model::ApprovalStatus::ALL;
     KeyAlgorithm: "A key type.", flotilla_pki::KeyAlgorithm::ALL;

@@ -12,6 +12,9 @@ pub struct TransferView {
     pub id: TransferId,
     pub account: String,
     pub path: String,
+    /// The further login that has sent the file. Absent for the account's first login.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub login: Option<String>,
     /// `https`, `webdav`, `sftp`, `ftps`, `ftp`, `as2`, `fetch` or `publish`. `schedule` marks a run that failed without a file: its `path` names the
     /// schedule, and `sha256`, `blob` and `trace` are empty. `internal` marks a file that a delegate's account has received from an account
     /// of somebody else: the row then describes the received file, and nothing of its sender.
@@ -181,6 +184,9 @@ impl TransferView {
 pub struct DeliveryView {
     pub at: Timestamp,
     pub account: String,
+    /// The further login that has fetched the file. Absent for the account's first login.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub login: Option<String>,
     pub path: String,
     pub remote: String,
 }
@@ -226,6 +232,9 @@ pub struct TransferQuery {
     /// Only files that this account has sent, or has received from another account.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub account: Option<String>,
+    /// Only the uploads of the login with this name. An account's name means its first login.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub login: Option<String>,
     /// Selects only the account's `sent` or `received` files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub direction: Option<String>,

@@ -102,6 +102,7 @@ pub(super) fn page_for(section: Section, path: &str) -> &'static str {
         Section::Report => "/manual/how-to/monthly-report.html",
         Section::Accounts if is_below("groups") => "/manual/how-to/groups.html",
         Section::Accounts if path.ends_with("/retention") => "/manual/how-to/retention.html",
+        Section::Accounts if path.contains("/logins/") => "/manual/how-to/several-logins.html",
         Section::Accounts if is_below("accounts/") => "/manual/how-to/manage-accounts.html",
         Section::Accounts => "/manual/how-to/accounts-and-routes.html",
         Section::Routes if is_below("routes/versions") => "/manual/how-to/route-versions.html",

@@ -58,6 +58,8 @@ const NOTICES: &[(&str, &str)] = &[
     ("schedule-started", "The run has started."),
     ("key-added", "The SSH key was added."),
     ("key-removed", "The SSH key was removed."),
+    ("login-removed", "The login was removed."),
+    ("login-saved", "The login was saved."),
     ("manager-started", "Processing has started."),
     ("manager-stopped", "Processing has stopped. Steps in progress can finish."),
     ("moved", "The order of promotion was changed."),

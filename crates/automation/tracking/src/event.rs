@@ -29,6 +29,9 @@ pub fn cloud_event(cluster: &str, position: u64, entry: &FeedEntry) -> Value {
             let mut data = activity_fields(*number, row);
             // This field has no column, because the exporter may lack the privilege to add one to an existing table.
             data["attempts"] = row.attempts().into();
+            if let Some(login) = row.login() {
+                data["login"] = login.as_str().into();
+            }
             if let Some(file) = row.received_file() {
                 data["transfer"] = file.transfer.0.into();
             }
@@ -122,6 +125,9 @@ fn add_arrival(data: &mut Value, row: &Transfer) {
     if let Some(why) = row.undelivered() {
         data["undelivered"] = why.kind.name().into();
         data["undelivered_reason"] = why.reason.into();
+    }
+    if let Some(login) = row.login() {
+        data["login"] = login.as_str().into();
     }
     if *row.sent_as() != row.path {
         data["sent_as"] = row.sent_as().as_str().into();

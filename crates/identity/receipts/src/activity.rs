@@ -66,5 +66,10 @@ pub(crate) fn download(state: &State, row: &Activity, reader: &Reader) -> Delive
 }
 
 fn client(row: &Activity) -> Party {
-    Party::Client { account: row.account.to_string(), protocol: row.protocol.name(), address: row.remote.clone() }
+    Party::Client {
+        account: row.account.to_string(),
+        login: row.login().map(ToString::to_string),
+        protocol: row.protocol.name(),
+        address: row.remote.clone(),
+    }
 }

@@ -144,6 +144,9 @@ pub(crate) enum Party {
     /// A partner's program.
     Client {
         account: String,
+        /// The further login of the account.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        login: Option<String>,
         protocol: &'static str,
         address: String,
     },

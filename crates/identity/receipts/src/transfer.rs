@@ -118,7 +118,12 @@ pub(crate) fn sender(row: &Transfer, reader: &Reader) -> Party {
     if row.protocol == Protocol::Publish {
         return Party::Withheld;
     }
-    Party::Client { account: row.account.to_string(), protocol: row.protocol.name(), address: row.remote.clone() }
+    Party::Client {
+        account: row.account.to_string(),
+        login: row.login().map(ToString::to_string),
+        protocol: row.protocol.name(),
+        address: row.remote.clone(),
+    }
 }
 
 /// Sites are often named after other partners.

@@ -73,12 +73,12 @@ impl<'a> Visitor<'a> {
     }
 
     async fn log_in(&self) -> Outcome<Connection> {
-        let Fixture { server, account, uses_key, .. } = self.fixture;
+        let Fixture { server, login, uses_key, .. } = self.fixture;
         Ok(match self.way {
-            Way::Https | Way::WebDav | Way::Tus | Way::Events => Connection::Http(HttpPartner::basic(server, account)),
-            Way::Zip | Way::Page => Connection::Http(HttpPartner::log_in(server, account).await?),
-            Way::Sftp => Connection::Sftp(Box::new(SftpPartner::log_in(server, account, *uses_key).await?)),
-            Way::Ftps | Way::Ftp => Connection::Ftp(FtpPartner::log_in(server, account, self.way == Way::Ftps).await?),
+            Way::Https | Way::WebDav | Way::Tus | Way::Events => Connection::Http(HttpPartner::basic(server, login)),
+            Way::Zip | Way::Page => Connection::Http(HttpPartner::log_in(server, login).await?),
+            Way::Sftp => Connection::Sftp(Box::new(SftpPartner::log_in(server, login, *uses_key).await?)),
+            Way::Ftps | Way::Ftp => Connection::Ftp(FtpPartner::log_in(server, login, self.way == Way::Ftps).await?),
             Way::As2 => Connection::As2,
         })
     }

@@ -148,6 +148,24 @@ account_settings! {
         },
     }
 
+    /// Only the account's further logins can log in, and its own name cannot. The account then needs no password.
+    is_logins_only: bool {
+        accounts: true, groups: false, in_force: false,
+        load: |settings| settings.is_logins_only(),
+        store: LoginsOnly(Ok),
+        kind: ValueKind::Switch { off_flag: "--allow-own-login", shown: "disabled" },
+        example: "yes",
+        flag: "--logins-only",
+        line: "own login",
+        column: Some("logins_only"),
+        form: FormField {
+            name: "logins_only",
+            before: Some("logins_only_before"),
+            label: "Further logins only: nobody logs in under the account's own name",
+            hint: "",
+        },
+    }
+
     /// Protocols that require a one-time code: `https` or `sftp`. Default: SFTP, if the account has a second factor.
     code_protocols: Vec<flotilla_model::Protocol> as Vec<crate::schemas::Protocol> {
         accounts: true, groups: true, in_force: true,

@@ -6,7 +6,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `endpoints`, `resolver` | the nodes to use, and their addresses |
-//! | `calls` | accounts, routes, parameters and other plain calls |
+//! | `calls`, `logins` | accounts, routes, parameters and other plain calls |
 //! | `shared_routes` | shared routes, and the versions of all routes |
 //! | `access`, `acme`, `approvals`, `as2`, `automation`, `backup`, `certificates`, `cluster`, `configuration`, `encryption`, `expectations`, `file_archive`, `files`, `guards`, `late_files`, `queue`, `reports` | calls about that subject |
 
@@ -28,6 +28,7 @@ mod file_archive;
 mod files;
 mod guards;
 mod late_files;
+mod logins;
 mod queue;
 mod reports;
 mod resolver;

@@ -5,7 +5,7 @@
 //! | `overview`, `attention`, `search`, `statistics` | the start page, and entry points to the other pages |
 //! | `files`, `file`, `expected_files`, `expectations`, `quarantine`, `activity`, `receipts`, `report` | file tracking, and partner activity |
 //! | `queue`, `event`, `bulk`, `control`, `schedules` | events, the nodes that process them, and schedules |
-//! | `accounts`, `groups`, `sheets`, `routes`, `sites`, `as2`, `integrations`, `services` | partners, their routes, and the company's systems |
+//! | `accounts`, `partner_login`, `groups`, `sheets`, `routes`, `sites`, `as2`, `integrations`, `services` | partners, their routes, and the company's systems |
 //! | `setup`, `cluster`, `parameters`, `certificates`, `secret` | the cluster and its keys |
 //! | `file_archive`, `resubmission` | the archive, and the question before a file is sent again |
 //! | `doctor`, `log`, `audit` | diagnostics and logs |
@@ -35,6 +35,7 @@ mod log;
 mod login;
 mod overview;
 mod parameters;
+mod partner_login;
 mod password;
 mod quarantine;
 mod queue;
@@ -89,6 +90,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .configure(certificates::configure)
         .configure(sheets::configure)
         .configure(accounts::configure)
+        .configure(partner_login::configure)
         .configure(groups::configure)
         .configure(integrations::configure)
         .configure(routes::configure)

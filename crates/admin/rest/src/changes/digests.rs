@@ -30,7 +30,9 @@ fn mark(kind: ChangeKind, state: &State) -> u64 {
             state.servers().hash(&mut hasher);
         }
         ChangeKind::Parameters => state.parameters.digest().hash(&mut hasher),
-        ChangeKind::Accounts => state.partners.accounts().digest().hash(&mut hasher),
+        ChangeKind::Accounts => {
+            (state.partners.accounts().digest(), state.partners.further_logins().digest()).hash(&mut hasher)
+        }
         ChangeKind::Routes => (
             state.routes.file_routes().digest(),
             state.routes.kind_routes().digest(),

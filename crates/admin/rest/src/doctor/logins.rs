@@ -13,7 +13,7 @@ pub(crate) fn login_problems(state: &State, node: NodeId, now_ms: u64) -> Vec<Fi
     let administrators = state.administrators.values().filter(|row| row.enabled);
     let administrators =
         administrators.filter_map(|row| Some((administrators::password_expiry(state, row)?, &row.name)));
-    let accounts = state.partners.accounts().values().filter(|row| row.enabled);
+    let accounts = state.all_logins().filter(|login| login.is_enabled()).map(|login| login.row);
     let accounts = accounts.filter_map(|row| Some((administrators::account_password_expiry(state, row)?, &row.name)));
     let mut findings = Vec::new();
     for (owners, rows, remedy) in [

@@ -66,6 +66,7 @@ fn meaning(name: &str) -> &'static str {
         "node" => "The id of a node",
         "alias" => "The alias of a certificate",
         "account" => "The name of an account",
+        "login" => "The name of a login",
         "kind" => "`file.received.NAME` or `file.scheduled.NAME`",
         "version" => "The number of a version",
         "id" => "Its id",

@@ -18,7 +18,7 @@ pub(super) fn add(routes: &mut Routes) {
     routes
         .delete("/accounts/{name}/sessions/{id}", end)
         .named("endAccountSession", "Ends a session on the partner page")
-        .explained("Takes effect on every node immediately. Changing the account's password ends all of its sessions.");
+        .explained("Takes effect on every node immediately. Changing a login's password ends all of its sessions.");
 }
 
 pub async fn list(
@@ -31,9 +31,10 @@ pub async fn list(
     let (state, now_ms) = (admin.view().state, now_ms());
     accounts::find(&state, &name)?;
     let rows = state.partners.sessions().iter().rev();
-    let own = rows.filter(|(_, row)| row.account == name && row.expires_ms > now_ms);
+    let own = rows.filter(|(_, row)| *state.partners.account_of(&row.account) == name && row.expires_ms > now_ms);
     let describe = |(id, row): (&LoginSessionId, &flotilla_model::PartnerSession)| PartnerSessionView {
         id: id.to_string(),
+        login: (row.account != name).then(|| row.account.to_string()),
         created_at: from_ms(row.created_ms),
         expires_at: from_ms(row.expires_ms),
         remote: row.remote.clone(),
@@ -52,7 +53,8 @@ pub async fn end(
     scope.require(&name)?;
     let missing = || ApiError::not_found(format!("account {name} has no session {id:.40}"));
     let id = LoginSessionId::parse(&id).ok_or_else(missing)?;
-    let is_own = admin.view().state.partners.sessions().get(&id).is_some_and(|row| row.account == name);
+    let state = admin.view().state;
+    let is_own = state.partners.sessions().get(&id).is_some_and(|row| *state.partners.account_of(&row.account) == name);
     if !is_own {
         return Err(missing());
     }

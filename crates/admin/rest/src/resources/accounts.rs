@@ -103,7 +103,7 @@ pub async fn change(
         let trial = command(name.clone(), change.clone(), None, change.stored_settings()?, None);
         scope.require_commands(&admin.fresh_view().await?.state, &[trial])?;
     }
-    let password_hash = hash(&admin, &name, &change).await?;
+    let password_hash = hash(&admin, &name, &change, |state| state.partners.accounts().contains(&name)).await?;
     let settings = change.stored_settings()?;
     // The local view is enough for these checks, and a lock-out must not wait for more.
     let state = if is_of_unit { admin.fresh_view().await?.state } else { admin.view().state };
@@ -128,7 +128,10 @@ async fn patch(
     let name = name_in_path(&name)?;
     scope.require(&name)?;
     let is_of_unit = require(&scope, &name, &change)?;
-    let (password_hash, settings) = (hash(&admin, &name, &change).await?, change.stored_settings()?);
+    let (password_hash, settings) = (
+        hash(&admin, &name, &change, |state| state.partners.accounts().contains(&name)).await?,
+        change.stored_settings()?,
+    );
     let make = |state: &State| {
         let Account { version, settings: former, .. } = find(state, &name)?;
         if is_of_unit {
@@ -173,16 +176,26 @@ impl Patch for AccountChange {
     }
 }
 
-async fn hash(admin: &Admin, name: &AccountName, change: &AccountChange) -> Result<Option<String>, ApiError> {
+/// `is_meant` tells whether the account or login that has the name is the one that the request may change.
+pub(super) async fn hash(
+    admin: &Admin,
+    name: &AccountName,
+    change: &AccountChange,
+    is_meant: impl Fn(&State) -> bool,
+) -> Result<Option<String>, ApiError> {
     check_brought_hash(change)?;
     let recent = |state: &State| {
-        state.partners.accounts().get(name).map(|row| administrators::recent_account_passwords(state, row))
+        state
+            .partners
+            .login_row(name)
+            .filter(|_| is_meant(state))
+            .map(|row| administrators::recent_account_passwords(state, row))
     };
     match (&change.password, &change.password_hash) {
         (Some(password), _) => Ok(Some(hash_chosen(admin, password, recent).await?)),
         (None, Some(hash)) => {
             let (recent, state) = (recent_hashes(admin, recent).await?, admin.view().state);
-            check_hash_unused(&recent, state.partners.accounts().get(name).and_then(|row| row.password.hash()), hash)?;
+            check_hash_unused(&recent, state.partners.login_row(name).and_then(|row| row.password.hash()), hash)?;
             Ok(Some(hash.clone()))
         }
         (None, None) => Ok(None),

@@ -104,6 +104,9 @@ impl ActivityFilter {
             && self.kind.is_none_or(|kind| row.kind.name() == kind.name())
             && query.succeeded.is_none_or(|succeeded| row.failure.is_none() == succeeded)
             && query.account.as_deref().is_none_or(|account| row.who() == account)
+            && query.login.as_deref().is_none_or(|login| {
+                row.kind != ActivityKind::Receive && row.login().map_or(row.who(), |name| name.as_str()) == login
+            })
             && query.remote.as_deref().is_none_or(|part| row.remote.contains(part))
             && query.since.is_none_or(|since| row.at_ms >= to_ms(since))
             && query.until.is_none_or(|until| row.at_ms < to_ms(until))
@@ -116,6 +119,7 @@ fn describe(id: u64, row: &Activity) -> ActivityView {
         id,
         at: from_ms(row.at_ms),
         account: row.who().to_owned(),
+        login: row.login().map(ToString::to_string),
         kind: row.kind.name().to_owned(),
         protocol: row.protocol_name().to_owned(),
         remote: row.remote.clone(),
@@ -129,10 +133,10 @@ fn describe(id: u64, row: &Activity) -> ActivityView {
 }
 
 /// The columns of the CSV export.
-pub const COLUMNS: [&str; 10] =
-    ["id", "at", "account", "kind", "protocol", "remote", "path", "target", "bytes", "failure"];
+pub const COLUMNS: [&str; 11] =
+    ["id", "at", "account", "kind", "protocol", "remote", "path", "target", "bytes", "failure", "login"];
 
-pub fn cells(row: ActivityView) -> [String; 10] {
+pub fn cells(row: ActivityView) -> [String; 11] {
     [
         row.id.to_string(),
         row.at.to_string(),
@@ -144,5 +148,6 @@ pub fn cells(row: ActivityView) -> [String; 10] {
         row.target.unwrap_or_default(),
         row.size_bytes.to_string(),
         row.failure.unwrap_or_default(),
+        row.login.unwrap_or_default(),
     ]
 }

@@ -2,7 +2,7 @@
 
 use flotilla_api::{LoginSource, LoginState, SourceKind};
 use flotilla_ldap::REFUSALS_MAX;
-use flotilla_model::{Account, AccountName, Administrator, Password, State};
+use flotilla_model::{Account, AccountName, Administrator, Login, Password, State};
 
 pub(super) fn source(state: &State, password: &Password) -> LoginSource {
     let Some(person) = password.directory_person() else { return LoginSource::default() };
@@ -27,6 +27,16 @@ pub(super) fn of_account(state: &State, row: &Account, now_ms: u64) -> LoginStat
         LoginState::Locked
     } else {
         LoginState::Enabled
+    }
+}
+
+pub(super) fn of_login(state: &State, login: Login<'_>, now_ms: u64) -> LoginState {
+    if !login.is_enabled() {
+        LoginState::Disabled
+    } else if login.expires_ms().is_some_and(|expires_ms| expires_ms <= now_ms) {
+        LoginState::Expired
+    } else {
+        of_account(state, login.row, now_ms)
     }
 }
 

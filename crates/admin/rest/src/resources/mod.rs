@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `accounts`, `account_import`, `groups`, `sheets`, `ssh_keys`, `partner_factor`, `new_password`, `login_state` | partners and their logins |
+//! | `accounts`, `account_import`, `groups`, `sheets`, `ssh_keys`, `partner_factor`, `logins`, `new_password`, `login_state` | partners and their logins |
 //! | `files`, `account_sessions`, `account_uploads`, `quarantine`, `erasure` | their files, sessions and unfinished uploads |
 //! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `integration_search`, `site_checks`, `site_pause`, `site_probe`, `pgp_keys`, `as2`, `mappings` | file processing |
 //! | `shared_routes`, `route_reach`, `route_versions` | routes for many accounts; the saved versions of routes |
@@ -75,13 +75,14 @@ mod lane_metrics;
 pub mod lanes;
 mod late_files;
 mod login_state;
+pub mod logins;
 mod mappings;
 pub mod member_zone;
 mod metrics;
 mod new_password;
 mod old_site;
 pub mod parameters;
-pub(crate) mod partner_factor;
+pub mod partner_factor;
 pub mod pgp_keys;
 pub mod primary;
 pub mod quarantine;
@@ -174,6 +175,7 @@ fn add_partners_and_flows(routes: &mut Routes) {
     account_import::add(routes);
     groups::add(routes);
     account_sessions::add(routes);
+    logins::add(routes);
     account_uploads::add(routes);
     sheets::add(routes);
     ssh_keys::add(routes);

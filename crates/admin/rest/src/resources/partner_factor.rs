@@ -8,7 +8,7 @@ use flotilla_pki::Purpose;
 use flotilla_ssh_keys::partner_factor_context;
 use zeroize::Zeroizing;
 
-use super::{accounts, done, name_in_path};
+use super::{done, logins, name_in_path};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
@@ -42,9 +42,8 @@ pub(crate) async fn enrol(
     name: web::Path<String>,
 ) -> Result<web::Json<PartnerFactorEnrolment>, ApiError> {
     let name = name_in_path(&name)?;
-    scope.require(&name)?;
     let state = admin.fresh_view().await?.state;
-    accounts::find(&state, &name)?;
+    logins::require(&state, &scope, &name)?;
     let internal = |error: &dyn std::fmt::Display| ApiError::internal(error.to_string());
     let secret = Zeroizing::new(random_bytes::<CODE_SECRET_BYTES>().map_err(|error| internal(&error))?);
     let shown = authenticator(secret.as_ref(), name.as_str(), &state.cluster().name);
@@ -62,8 +61,8 @@ pub(crate) async fn confirm(
     Body(confirmation): Body<SecondFactorConfirmation>,
 ) -> Result<web::Json<Done>, ApiError> {
     let name = name_in_path(&name)?;
-    scope.require(&name)?;
     let state = admin.fresh_view().await?.state;
+    logins::require(&state, &scope, &name)?;
     let missing =
         || ApiError::not_found(format!("{name} has no second factor")).remedy("set one up: POST second-factor");
     let sealed = &state.partners.second_factors().get(&name).ok_or_else(missing)?.secret;
@@ -77,12 +76,12 @@ pub(crate) async fn confirm(
     Ok(done(&admin.change(&caller, change(name, SshAccessChange::SpendCode { secret, step })).await?))
 }
 
-pub(crate) async fn remove(
+pub async fn remove(
     admin: web::Data<Admin>,
     AdministerOf(caller, scope): AdministerOf,
     name: web::Path<String>,
 ) -> Result<web::Json<Done>, ApiError> {
     let name = name_in_path(&name)?;
-    scope.require(&name)?;
+    logins::require(&admin.fresh_view().await?.state, &scope, &name)?;
     Ok(done(&admin.change(&caller, change(name, SshAccessChange::RemoveFactor)).await?))
 }

@@ -25,7 +25,7 @@ pub(super) fn check(state: &State, command: &Command) -> Result<(), ApiError> {
     let checker = Checker::of(state);
     match command {
         Command::Partners(PutAccount(put)) => {
-            let former = state.partners.accounts().get(&put.name).map_or(&[][..], |row| &row.settings);
+            let former = state.partners.login_row(&put.name).map_or(&[][..], |row| &row.settings);
             Ok(first(checker.account(&put.settings, former))?)
         }
         Command::Partners(PutPartnerGroup(put)) => {
@@ -98,8 +98,8 @@ pub(super) fn check_new_accounts<'a>(
 
 /// Like [`check_new_accounts`], for the accounts that the commands create.
 pub(super) fn check_new_accounts_in(state: &State, commands: &[Command]) -> Result<(), ApiError> {
-    let names = commands
-        .iter()
-        .filter_map(|command| if let Command::Partners(PutAccount(put)) = command { Some(&put.name) } else { None });
+    let names = commands.iter().filter_map(|command| {
+        if let Command::Partners(PutAccount(put)) = command { put.login.is_none().then_some(&put.name) } else { None }
+    });
     check_new_accounts(state, names)
 }

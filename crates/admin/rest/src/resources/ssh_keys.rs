@@ -1,11 +1,11 @@
-//! `accounts/NAME/ssh-keys`: a partner's public keys for SFTP logins.
+//! `accounts/NAME/ssh-keys`: a partner's public keys for SFTP logins. `NAME` may be that of a further login.
 
 use actix_web::web;
 use flotilla_api::{Done, Page, SshKeyView, SshKeysRequest, from_ms, to_ms};
 use flotilla_model::{AccountName, ChangeSshAccess, Command, SshAccessChange, SshKey, State};
 use flotilla_ssh_keys::{NewKeys, NewKeysError};
 
-use super::{accounts, done, name_in_path};
+use super::{done, logins, name_in_path};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
@@ -32,9 +32,8 @@ pub async fn list(
     name: web::Path<String>,
 ) -> Result<web::Json<Page<SshKeyView>>, ApiError> {
     let name = name_in_path(&name)?;
-    scope.require(&name)?;
     let state = admin.view().state;
-    accounts::find(&state, &name)?;
+    logins::require(&state, &scope, &name)?;
     Ok(web::Json(page(&state, &name)))
 }
 
@@ -49,9 +48,8 @@ pub async fn put(
     Body(request): Body<SshKeysRequest>,
 ) -> Result<web::Json<Page<SshKeyView>>, ApiError> {
     let name = name_in_path(&name)?;
-    scope.require(&name)?;
     let state = admin.fresh_view().await?.state;
-    accounts::find(&state, &name)?;
+    logins::require(&state, &scope, &name)?;
     let keys = NewKeys {
         text: &request.public_keys,
         label: request.label.as_deref(),
@@ -94,8 +92,8 @@ pub async fn remove(
 ) -> Result<web::Json<Done>, ApiError> {
     let (name, id) = path.into_inner();
     let name = name_in_path(&name)?;
-    scope.require(&name)?;
     let state = admin.fresh_view().await?.state;
+    logins::require(&state, &scope, &name)?;
     let key = state.partners.ssh_keys_of(&name).find(|key| id_of(key) == id);
     let missing = || ApiError::not_found(format!("account {name} has no key {id:.60}"));
     let fingerprint = key.ok_or_else(missing)?.fingerprint.clone();

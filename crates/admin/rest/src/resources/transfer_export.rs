@@ -61,7 +61,7 @@ fn end_of_last_gap(state: &State, query: &TransferQuery, first: u64, last: u64) 
 }
 
 /// The columns of the CSV export. New ones are added at the end, because spreadsheets refer to them by position.
-pub const COLUMNS: [&str; 13] = [
+pub const COLUMNS: [&str; 14] = [
     "transfer",
     "account",
     "path",
@@ -75,9 +75,10 @@ pub const COLUMNS: [&str; 13] = [
     "failure",
     "undelivered",
     "undelivered_reason",
+    "login",
 ];
 
-pub fn cells(row: TransferView) -> [String; 13] {
+pub fn cells(row: TransferView) -> [String; 14] {
     [
         row.id.to_string(),
         row.account,
@@ -92,5 +93,6 @@ pub fn cells(row: TransferView) -> [String; 13] {
         row.failure.unwrap_or_default(),
         row.undelivered.unwrap_or_default(),
         row.undelivered_reason.unwrap_or_default(),
+        row.login.unwrap_or_default(),
     ]
 }

@@ -195,6 +195,7 @@ impl TransferFilter {
         self.has_state(kind_of, row)
             && query.since.is_none_or(|since| row.stored_ms >= to_ms(since))
             && query.until.is_none_or(|until| row.stored_ms < to_ms(until))
+            && query.login.as_deref().is_none_or(|login| row.login().unwrap_or(&row.account).as_str() == login)
             && query.remote.as_deref().is_none_or(|part| row.remote.contains(part))
             && (self.sha256.is_empty() || has_hash(row, &self.sha256))
             && (self.contains.is_empty()

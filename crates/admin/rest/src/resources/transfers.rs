@@ -137,6 +137,7 @@ pub async fn show(
         let deliveries = deliveries.map(|done| DeliveryView {
             at: from_ms(done.at_ms),
             account: done.account.to_string(),
+            login: done.login().map(ToString::to_string),
             path: done.path.clone(),
             remote: done.remote.clone(),
         });
@@ -213,6 +214,7 @@ fn describe_row(row: &Transfer) -> TransferView {
         account: row.account.to_string(),
         path: row.path.to_string(),
         protocol: row.protocol_name().to_owned(),
+        login: row.login().map(ToString::to_string),
         remote: row.remote.clone(),
         size_bytes: row.length,
         sha256: of_contents(row.sha256.to_string()),

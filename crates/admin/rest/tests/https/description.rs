@@ -48,6 +48,7 @@ fn filled(path: &str) -> String {
         .replace("{kind}", "file.received.all")
         .replace("{version}", "7")
         .replace("{account}", "ann")
+        .replace("{login}", "ann")
         .replace("{name}", "ann")
 }
 
@@ -98,7 +99,7 @@ async fn the_served_operations_match_the_described_ones() {
 }
 
 /// The operations that admit delegates, for their accounts or for their own resources.
-const FOR_DELEGATES: [&str; 72] = [
+const FOR_DELEGATES: [&str; 76] = [
     "addAdministratorCertificate",
     "addSshKeys",
     "cancelAccountUpload",
@@ -108,6 +109,7 @@ const FOR_DELEGATES: [&str; 72] = [
     "confirmSecondFactor",
     "createApiToken",
     "deleteFile",
+    "deleteLogin",
     "discardEvent",
     "discardEvents",
     "endAccountSession",
@@ -128,6 +130,7 @@ const FOR_DELEGATES: [&str; 72] = [
     "getCurrentSession",
     "getEvent",
     "getGroup",
+    "getLogin",
     "getMonthlyReport",
     "getReceiptCertificate",
     "getRoute",
@@ -148,6 +151,7 @@ const FOR_DELEGATES: [&str; 72] = [
     "listEvents",
     "listFiles",
     "listGroups",
+    "listLogins",
     "listRoutes",
     "listSchedules",
     "listSharedRoutes",
@@ -157,6 +161,7 @@ const FOR_DELEGATES: [&str; 72] = [
     "patchAdministrator",
     "putAccount",
     "putAdministrator",
+    "putLogin",
     "rejectEvent",
     "rejectEvents",
     "releaseEvent",

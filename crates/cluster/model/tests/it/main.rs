@@ -90,6 +90,7 @@ mod manual_changes;
 mod named_fields;
 mod operators;
 mod ordering;
+mod partner_logins;
 mod partner_sessions;
 mod people_of_accounts;
 mod placement;

@@ -253,6 +253,7 @@ fn filled_completely() -> State {
     crate::encryption::fill(&mut state);
     crate::event_encryption::fill(&mut state);
     crate::receivers::fill(&mut state);
+    crate::partner_logins::fill(&mut state);
     crate::approvals::fill(&mut state);
     crate::audit_evidence::fill(&mut state);
     crate::as2_inbox::fill(&mut state);

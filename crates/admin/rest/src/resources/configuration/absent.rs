@@ -74,7 +74,7 @@ impl Planner<'_> {
             }
             let owners = if item.section == Section::GroupExpectations { Section::Groups } else { Section::Accounts };
             needed.extend(item.owner.iter().map(|owner| (Item::new(owners, owner), item)));
-            if item.section >= Section::Expectations {
+            if item.section >= Section::Expectations || item.section == Section::Logins {
                 continue;
             }
             let key = item.route_key().ok();
@@ -100,6 +100,10 @@ impl Planner<'_> {
                 Command::Partners(RemovePartnerGroup { name: typed_name(&item.name)?, expected_version })
             }
             Section::Accounts => Command::Partners(RemoveAccount { name: typed_name(&item.name)? }),
+            Section::Logins => Command::Partners(flotilla_model::RemoveLogin {
+                account: typed_name(item.owner.as_deref().unwrap_or_default())?,
+                name: typed_name(&item.name)?,
+            }),
             Section::Expectations | Section::GroupExpectations => {
                 Command::Expectations(RemoveExpectation { key: item.expectation_key()?, expected_version })
             }

@@ -4,7 +4,7 @@ use std::fmt;
 
 use flotilla_api::RouteQuery;
 use flotilla_model::{
-    AccountName, ConfigurationItem, ExpectationKey, ExpectationOwner, Integration, KindPattern, State,
+    Account, AccountName, ConfigurationItem, ExpectationKey, ExpectationOwner, Integration, KindPattern, State,
 };
 
 use super::writer::key_text;
@@ -27,6 +27,8 @@ pub(super) enum Section {
     Services(&'static str),
     Groups,
     Accounts,
+    /// The further logins of accounts.
+    Logins,
     /// Unlike other integrations, these refer to accounts.
     As2Partners,
     Routes,
@@ -37,7 +39,7 @@ pub(super) enum Section {
     GroupExpectations,
 }
 
-pub(super) const SECTIONS: [(&str, Section); 15] = [
+pub(super) const SECTIONS: [(&str, Section); 16] = [
     ("parameters", Section::Parameters),
     ("calendars", Section::Services(Integration::CALENDAR)),
     ("mail_servers", Section::Services(Integration::MAIL)),
@@ -46,6 +48,7 @@ pub(super) const SECTIONS: [(&str, Section); 15] = [
     ("sites", Section::Services(Integration::SITE)),
     ("groups", Section::Groups),
     ("accounts", Section::Accounts),
+    ("logins", Section::Logins),
     ("as2_partners", Section::As2Partners),
     ("routes", Section::Routes),
     ("schedules", Section::Schedules),
@@ -72,7 +75,7 @@ impl Section {
 
     /// Whether each item belongs to an account or a group.
     pub(super) fn has_owners(self) -> bool {
-        matches!(self, Self::Routes | Self::Schedules | Self::Expectations | Self::GroupExpectations)
+        matches!(self, Self::Logins | Self::Routes | Self::Schedules | Self::Expectations | Self::GroupExpectations)
     }
 }
 
@@ -87,6 +90,12 @@ pub(super) struct Item {
 impl Item {
     pub(super) fn new(section: Section, name: &str) -> Self {
         Self { section, owner: None, name: name.to_owned() }
+    }
+
+    /// The item of an account or of a further login.
+    pub(super) fn of_login(row: &Account) -> Self {
+        let section = if row.login.is_some() { Section::Logins } else { Section::Accounts };
+        Self { section, owner: row.login.as_ref().map(|of| of.account.to_string()), name: row.name.to_string() }
     }
 
     /// `account` is `None` for a shared route.
@@ -108,7 +117,7 @@ impl Item {
         Self { section, owner: Some(owner), name: key.name.to_string() }
     }
 
-    /// `None` if no file can contain the item. An integration has to exist in `state`.
+    /// `None` if no file can contain the item. An integration, an account or a login has to exist in `state`.
     pub(super) fn of(item: &ConfigurationItem, state: &State) -> Option<Self> {
         Some(match item {
             ConfigurationItem::Parameter(name, _) => Self::new(Section::Parameters, name),
@@ -116,7 +125,7 @@ impl Item {
                 Self::new(Section::of_kind(&state.integrations.get(name)?.kind)?, name.as_str())
             }
             ConfigurationItem::Group(name) => Self::new(Section::Groups, name.as_str()),
-            ConfigurationItem::Account(name) => Self::new(Section::Accounts, name.as_str()),
+            ConfigurationItem::Account(name) => Self::of_login(state.partners.login_row(name)?),
             ConfigurationItem::Route(account, kind) => Self::of_route(account.as_ref(), kind),
             ConfigurationItem::Expectation(key) => Self::of_expectation(key),
             ConfigurationItem::Lane(_) => return None,
@@ -129,7 +138,7 @@ impl Item {
             Section::Parameters => ConfigurationItem::Parameter(self.name.clone(), None),
             Section::Services(_) | Section::As2Partners => ConfigurationItem::Integration(self.name.parse().ok()?),
             Section::Groups => ConfigurationItem::Group(self.name.parse().ok()?),
-            Section::Accounts => ConfigurationItem::Account(self.name.parse().ok()?),
+            Section::Accounts | Section::Logins => ConfigurationItem::Account(self.name.parse().ok()?),
             Section::Routes | Section::Schedules | Section::SharedRoutes | Section::SharedSchedules => {
                 let (account, kind) = self.route_key().ok()?;
                 ConfigurationItem::Route(account, kind)

@@ -1,10 +1,10 @@
-//! Plans groups, accounts and their SSH keys.
+//! Plans groups, accounts, their further logins and their SSH keys.
 
 use flotilla_api::account_settings::{HasSettings, ValueKind, use_stored_spelling};
-use flotilla_api::{AccountChange, GroupChange, from_ms, to_ms};
+use flotilla_api::{AccountChange, GroupChange, PartnerLoginChange, from_ms, to_ms};
 use flotilla_credentials::{check_hash, is_of_other_kind};
 use flotilla_model::{
-    AccountName, ChangeSshAccess, Command, GroupName, Integration, Password, PutAccount, PutIntegration,
+    AccountName, ChangeSshAccess, Command, GroupName, Integration, LoginOf, Password, PutAccount, PutIntegration,
     PutPartnerGroup, SshAccessChange, SshKey, StoredSetting, administrators,
 };
 use flotilla_ssh_keys::NewKeys;
@@ -16,7 +16,7 @@ use super::keys::{Secret, parse};
 use super::plan::{Planner, in_words, new_secret, wait};
 use super::reader::Entry;
 use crate::error::ApiError;
-use crate::resources::{new_password, typed_name};
+use crate::resources::{logins, new_password, typed_name};
 use crate::server::now_ms;
 
 #[derive(Deserialize)]
@@ -85,8 +85,6 @@ impl Planner<'_> {
             Ok((change.stored_settings().map_err(ApiError::from)?, change))
         });
         let (hash, (settings, change)) = hash.zip(read).filter(|_| entry.unread.is_empty())?;
-        let had_password = self.state.partners.accounts().get(&name).is_some_and(|row| row.password.hash().is_some());
-        let secrets = hash.iter().map(|_| new_secret("password", had_password)).collect();
         let unknown = change.groups.iter().flatten().find(|group| {
             group.trim().parse().is_ok_and(|group: GroupName| !self.state.partners.groups().contains(&group))
         });
@@ -101,6 +99,43 @@ impl Planner<'_> {
             settings,
             ..PutAccount::new(name.clone(), now_ms())
         };
+        self.put_with_keys(entry, put, keys)
+    }
+
+    pub(super) fn login(&mut self, entry: &Entry) -> Option<()> {
+        let account: AccountName = self.check(entry, typed_name(entry.item.owner.as_deref().unwrap_or_default()))?;
+        let name: AccountName = self.check(entry, typed_name(&entry.item.name))?;
+        let mut fields = with_removals::<PartnerLoginChange>(entry.fields.clone(), self.fields(&entry.item));
+        self.settle_expiry(entry, &mut fields);
+        let keys = fields.remove("ssh_keys").map(|keys| self.read_keys(entry, &name, keys));
+        let hash = self.password(entry, &name, &mut fields);
+        let read = self.typed(entry, "", fields, |fields| {
+            let change: PartnerLoginChange = parse(fields)?;
+            Ok((change.as_account_change().stored_settings().map_err(ApiError::from)?, change))
+        });
+        let (hash, (settings, change)) = hash.zip(read).filter(|_| entry.unread.is_empty())?;
+        let Some(kind) = change.kind else {
+            return self.fail(entry, "", "a login needs kind = \"person\" or \"program\"");
+        };
+        let put = PutAccount {
+            password: hash.map(Password::Hash),
+            enabled: Some(change.is_enabled.unwrap_or(true)),
+            settings,
+            login: Some(LoginOf { account, kind }),
+            ..PutAccount::new(name.clone(), now_ms())
+        };
+        self.put_with_keys(entry, put, keys)?;
+        let warnings = self.state.login(&name).map(logins::warnings).unwrap_or_default();
+        self.report.warnings.extend(warnings.iter().map(|warning| format!("{}: {warning}", entry.item)));
+        Some(())
+    }
+
+    /// `keys` is `None` if the entry lists none, and `Some(None)` if its list is faulty.
+    fn put_with_keys(&mut self, entry: &Entry, put: PutAccount, keys: Option<Option<Vec<SshKey>>>) -> Option<()> {
+        let name = put.name.clone();
+        let had_password = self.row_of(entry, &name).is_some_and(|row| row.password.hash().is_some());
+        let secrets =
+            put.password.iter().filter_map(Password::hash).map(|_| new_secret("password", had_password)).collect();
         self.put_entry(entry, Command::Partners(PutAccount(put)), secrets)?;
         match keys {
             Some(keys) => self.replace_keys(entry, &name, keys?),
@@ -113,9 +148,14 @@ impl Planner<'_> {
         }
     }
 
+    /// The stored row of an account's or a login's entry.
+    fn row_of(&self, entry: &Entry, name: &AccountName) -> Option<&flotilla_model::Account> {
+        self.state.partners.login_row(name).filter(|row| Item::of_login(row) == entry.item)
+    }
+
     /// Takes the password out of `fields`. Returns a hash only if the password changes.
     fn password(&mut self, entry: &Entry, name: &AccountName, fields: &mut Fields) -> Option<Option<String>> {
-        let stored = self.state.partners.accounts().get(name).and_then(|row| row.password.hash()).map(str::to_owned);
+        let stored = self.row_of(entry, name).and_then(|row| row.password.hash()).map(str::to_owned);
         let (key, value) = match (fields.remove("password"), fields.remove("password_hash")) {
             (Some(_), Some(_)) => return self.fail(entry, "password_hash", "give a password or its hash, not both"),
             (None, Some(hash)) => ("password_hash", Some(hash)),
@@ -127,10 +167,7 @@ impl Planner<'_> {
             Secret::Given(text) => text,
         };
         let recent = self
-            .state
-            .partners
-            .accounts()
-            .get(name)
+            .row_of(entry, name)
             .map(|row| administrators::recent_account_passwords(&self.state, row))
             .unwrap_or_default();
         if key == "password_hash" {

@@ -118,6 +118,7 @@ impl Planner<'_> {
                 Section::As2Partners => self.service(entry, Integration::AS2_PARTNER),
                 Section::Groups => self.group(entry).map(|shares| groups.push((entry, shares))),
                 Section::Accounts => self.account(entry),
+                Section::Logins => self.login(entry),
                 Section::Expectations | Section::GroupExpectations => self.expectation(entry),
                 Section::Routes | Section::Schedules | Section::SharedRoutes | Section::SharedSchedules => {
                     self.route(entry)

@@ -95,7 +95,9 @@ impl Planner<'_> {
 
     /// Names the partners' own keys that stay although the account's list lacks them, or that the list cannot remove later.
     pub(super) fn name_partner_keys(&mut self, entries: &[Entry]) {
-        for Entry { item, fields, .. } in entries.iter().filter(|entry| entry.item.section == Section::Accounts) {
+        for Entry { item, fields, .. } in
+            entries.iter().filter(|entry| matches!(entry.item.section, Section::Accounts | Section::Logins))
+        {
             let (Ok(name), listed) = (item.name.parse::<AccountName>(), fields.get("ssh_keys")) else { continue };
             let text = listed.map(Value::to_string).unwrap_or_default();
             let own = self.state.partners.ssh_keys_of(&name).filter(|key| key.is_partners_own());

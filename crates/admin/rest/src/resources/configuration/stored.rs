@@ -4,7 +4,7 @@ use flotilla_api::account_settings::HasSettings;
 use flotilla_api::{AccountView, GroupView, Service, from_ms};
 use flotilla_config::parameters::{self, CATALOGUE};
 use flotilla_integrations::SecretParts;
-use flotilla_model::{AccountName, EventKind, Integration, IntegrationName, State};
+use flotilla_model::{EventKind, Integration, IntegrationName, State};
 use flotilla_pki::SecretHandle;
 use flotilla_routes::expectation_settings;
 use flotilla_settings::without_defaults;
@@ -28,7 +28,7 @@ pub(super) fn items(state: &State) -> Vec<Item> {
     items.extend(state.integrations.iter().filter_map(|(name, row)| Some(Item::new(section_of(row)?, name.as_str()))));
     items.extend(state.partners.groups().iter().map(|(name, _)| Item::new(Section::Groups, name.as_str())));
     let local = state.partners.accounts().values().filter(|row| row.password.directory_person().is_none());
-    items.extend(local.map(|row| Item::new(Section::Accounts, row.name.as_str())));
+    items.extend(local.chain(state.partners.further_logins().values()).map(Item::of_login));
     items.extend(own_routes(state));
     items.extend(state.routes.shared_routes().iter().map(|(kind, _)| Item::of_route(None, kind)));
     items.extend(state.expectations.iter().map(|(key, _)| Item::of_expectation(key)));
@@ -87,7 +87,7 @@ pub(super) fn fields(state: &State, secrets: &SecretHandle, item: &Item) -> Opti
             let view = GroupView::of_settings(state.settings_of_group(row));
             Some(with_settings(&view, json!({"quota_bytes": row.quota_bytes, "quota_files": row.quota_files})))
         }
-        Section::Accounts => account(state, &item.name.parse().ok()?, false),
+        Section::Accounts | Section::Logins => account(state, item, false),
         Section::Routes | Section::Schedules | Section::SharedRoutes | Section::SharedSchedules => route(state, item),
         Section::Expectations | Section::GroupExpectations => {
             let row = state.expectations.get(&item.expectation_key().ok()?)?;
@@ -124,8 +124,10 @@ fn service(state: &State, secrets: &SecretHandle, kind: &str, name: &Integration
     Some(set_keys(object))
 }
 
-pub(super) fn account(state: &State, name: &AccountName, omits_partner_keys: bool) -> Option<Fields> {
-    let row = state.partners.accounts().get(name)?;
+/// The keys of an account or of a further login.
+pub(super) fn account(state: &State, item: &Item, omits_partner_keys: bool) -> Option<Fields> {
+    let login = state.login(&item.name.parse().ok()?).filter(|login| Item::of_login(login.row) == *item)?;
+    let (row, name) = (login.row, login.name());
     let keys = state.partners.ssh_keys_of(name).filter(|key| !(omits_partner_keys && key.is_partners_own())).map(|key| {
         let expires_at = key.expires_ms.map(from_ms);
         set_keys(
@@ -134,9 +136,9 @@ pub(super) fn account(state: &State, name: &AccountName, omits_partner_keys: boo
     });
     let keys: Vec<Fields> = keys.collect();
     let password = row.password.hash().map(|_| exported_secret("password_account", name.as_str()));
-    let own =
-        json!({"quota_bytes": row.quota_bytes, "quota_files": row.quota_files, "password": password, "ssh_keys": keys});
-    let mut fields = with_settings(&AccountView::of_settings(state.settings_of(name).without_groups()), own);
+    let own = json!({"quota_bytes": row.quota_bytes, "quota_files": row.quota_files, "password": password, "ssh_keys": keys, "kind": login.kind()});
+    let settings = if login.is_first() { state.settings_of(name).without_groups() } else { login.own_settings() };
+    let mut fields = with_settings(&AccountView::of_settings(settings), own);
     if !row.enabled {
         fields.insert("is_enabled".to_owned(), json!(false));
     }

@@ -21,8 +21,8 @@ pub(super) fn export(state: &State, secrets: &SecretHandle, keeps_partner_keys: 
         left_out.push("the SSH keys that partners have added themselves".to_owned());
     }
     for (position, item) in stored::items(state).iter().enumerate() {
-        let fields = match item.name.parse() {
-            Ok(name) if item.section == Section::Accounts => stored::account(state, &name, keeps_partner_keys),
+        let fields = match item.section {
+            Section::Accounts | Section::Logins => stored::account(state, item, keeps_partner_keys),
             _ => stored::fields(state, secrets, item),
         };
         let Some(fields) = fields else { continue };

@@ -265,3 +265,25 @@ fn a_full_list_of_requests_leaves_room_for_lock_outs() {
     }
     assert!(is_full(by(&mut state, "ada", &reset(0))), "lock-outs have a bound too");
 }
+
+#[test]
+fn a_login_cannot_prevent_its_lock_out_and_the_approval_reaches_no_successor() {
+    let of_erp = || crate::partner_logins::put("c", "erp@c");
+    let removal = Command::from(RemoveLogin { account: name("c"), name: name("erp@c") });
+    let disabling = Command::from(PutAccount(PutAccount { enabled: Some(false), ..of_erp() }));
+    for lock_out in [disabling, removal.clone()] {
+        let mut state = with_partner();
+        state.apply(&PutAccount(of_erp()).into()).unwrap();
+        let request = held(&mut state, "ada", &lock_out);
+
+        let mut replaced = state.clone();
+        crate::automation::apply(&mut replaced, [removal.clone(), PutAccount(of_erp()).into()]);
+        assert!(approve(&mut replaced, "bob", request).is_err());
+
+        let own_password = PutAccount { password: Some(Password::Hash("own".to_owned())), ..of_erp() };
+        crate::automation::apply(&mut state, [PutAccount(own_password).into(), put_key("erp@c", "new", "")]);
+        approve(&mut state, "bob", request).unwrap();
+        let enabled: Vec<_> = state.logins_of(&name("c")).filter(|login| login.is_enabled()).map(Login::name).collect();
+        assert_eq!(enabled, [&name::<AccountName>("c")]);
+    }
+}

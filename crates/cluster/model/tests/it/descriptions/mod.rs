@@ -80,6 +80,7 @@ fn settings(except: &str) -> Vec<Value> {
         json!({"code_protocols": ["https"]}),
         json!({"hold_until_scanned": "scanner"}),
         json!({"keys_only": true}),
+        json!({"logins_only": true}),
         json!({"site": "site"}),
         json!({"pgp_key": "pgp-key"}),
         json!({"variables": ["region=north"]}),
@@ -115,7 +116,7 @@ fn steps() -> Value {
 fn partners_and_administrators(state: &State) {
     let account = json!({
         "name": "ann", "password": {"hash": "$argon2id$"}, "is_same_password": false, "enabled": true, "quota_bytes": 51,
-        "quota_files": 61, "settings": settings("shared_folders"), "expected_version": null, "now_ms": CREATED_MS,
+        "quota_files": 61, "settings": settings("shared_folders"), "login": null, "expected_version": null, "now_ms": CREATED_MS,
     });
     Sample::changed(state, account).except(&["name"]).check(|fields| Command::Partners(PutAccount(fields)));
     let group = json!({
