@@ -156,7 +156,7 @@ pub(super) fn rows() -> Vec<(Rule, Source)> {
             spelled(Spelling::Decomposed, Spelling::Decomposed),
             change(Change::RightsWithdrawn, &[Account, Login]),
         ]),
-        // A direction is a rule of `Rights`, and a refused name takes the way of `UnroutedFiles`. `tests/cluster/folders.rs` has the rest.
+        // A direction is a rule of `Rights`, and a refused name takes the way of `UnroutedFiles`. `sftp/folders.rs` has the rest.
         StoredSetting::Folders(_) => [],
         StoredSetting::Groups(_) => [change(Change::RightsWithdrawn, &[Group])],
         StoredSetting::SharedFolders(_) => [

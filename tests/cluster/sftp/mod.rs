@@ -9,12 +9,13 @@
 //! | `libraries` | paramiko, asyncssh, ssh2 for Node.js, a 2016 version of JSch, Commons VFS, Apache MINA, fsspec, writers of ZIP files |
 //! | `habits` | checks after an upload, pauses, unchecked resumes; also over FTPS |
 //! | `failures` | a node that is killed, a cluster that has lost its majority |
-//! | `rights` | folders, networks, protocols and expiry; also over HTTPS |
+//! | `rights`, `folders` | folders, networks, protocols and expiry; also over HTTPS |
 //! | `shared` | shared folders; limits on connections, bandwidth and passwords |
 //! | `port` | algorithms, host keys of another server, the PROXY protocol, many idle clients |
 //! | `clients` | the scripts that use the libraries |
 
 mod failures;
+mod folders;
 mod habits;
 mod libraries;
 mod logins;

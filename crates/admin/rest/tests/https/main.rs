@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `access`, `sessions`, `lockout`, `refusals`, `second_factor`, `login_rules`, `api_tokens`, `client_certificates`, `delegates` | logins and rights |
+//! | `access`, `sessions`, `lockout`, `refusals`, `second_factor`, `login_rules`, `api_tokens`, `client_certificates`, `delegates`, `business_units`, `sheets` | logins and rights |
 //! | `accounts`, `account_import`, `account_settings`, `partner_settings`, `integration_changes`, `account_activity`, `routes_by_kind`, `shared_routes`, `checked_settings`, `dry_runs` | partners, routes and dry runs |
 //! | `events`, `event_filters`, `event_changes`, `lanes` | the event queue |
 //! | `read_only_endpoints`, `joining`, `member_zone`, `removals`, `set_up`, `parameters`, `certificates`, `encryption`, `consensus` | the cluster |
@@ -26,6 +26,7 @@ mod as2;
 mod audit;
 mod audit_evidence;
 mod audit_reads;
+mod business_units;
 mod certificates;
 mod changes;
 mod checked_settings;
@@ -67,5 +68,6 @@ mod sessions;
 mod set_up;
 mod several_nodes;
 mod shared_routes;
+mod sheets;
 
 use flotilla_test_admin_server::{browser, harness, queue, scenes};

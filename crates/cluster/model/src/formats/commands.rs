@@ -53,6 +53,9 @@ impl Command {
                 Some(Feature::BusinessUnits)
             }
             Self::Grants(_) => Some(Feature::Grants),
+            Self::Partners(crate::StageAccounts { accounts, .. }) => {
+                accounts.iter().flat_map(|account| &account.settings).find_map(StoredSetting::feature)
+            }
             Self::SetClockBack { .. } => Some(Feature::ClockCorrection),
             Self::Runs(ChangeRun(ChangeRun { change: RunChange::SetValues(_) | RunChange::SkipSteps, .. })) => {
                 Some(Feature::FileValues)

@@ -43,6 +43,7 @@ impl Scope {
                 Command::Partners(ChangeSshAccess { account, .. } | RemoveLogin { account, .. }) => {
                     unit.check_member(state.partners.account_of(account))?;
                 }
+                Command::Grants(flotilla_model::Invite { account, .. }) => unit.check_member(account)?,
                 _ => return Err(forbidden("a delegate may only change partners, their logins and their keys")),
             }
         }
@@ -102,7 +103,8 @@ impl Unit<'_> {
         Ok(())
     }
 
-    /// A name must not lead to records or files that were meant for somebody else. This reads the logs and all routes once.
+    /// A name must not lead to records or files that were meant for somebody else. No index has the receivers of transfers or
+    /// the accounts of events, so this reads them all.
     fn check_new_name(self, name: &AccountName) -> Result<(), ApiError> {
         let state = self.state;
         let is_used = state.login_named(name).is_some()
@@ -110,7 +112,8 @@ impl Unit<'_> {
                 .transfers
                 .values()
                 .any(|row| row.account == *name || row.receivers().iter().any(|one| one.account == *name))
-            || state.tracking.activity().values().any(|row| row.owner() == Some(name))
+            || state.tracking.actions_of(name, u64::MAX).next().is_some()
+            || state.tracking.refusals_of(name).next().is_some()
             || state.queue.events().values().any(|row| row.account == *name)
             || state.queue.journal().iter().any(|row| row.account == *name)
             || configuration::missing_accounts(state).contains_key(name);

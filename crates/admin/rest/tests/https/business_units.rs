@@ -1,0 +1,123 @@
+//! Delegates for a group: they add and change its members, and reach nothing else.
+
+use flotilla_api::SheetQuery;
+use flotilla_client::Client;
+use flotilla_model::{AccountName, Command, FilePath, Release, RemoveFile};
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use crate::harness::{Harness, NOW_MS, PASSWORD, code};
+use crate::scenes::scene;
+
+fn document<T: DeserializeOwned>(value: Value) -> T {
+    serde_json::from_value(value).unwrap()
+}
+
+fn member_of(groups: &[&str]) -> Value {
+    json!({"groups": groups, "is_keys_only": true})
+}
+
+/// Uwe has the groups `corp` and `free`, and Dora has `ann` by name. `ann` is in `corp`, and `bob` in `retail`.
+async fn unit() -> (Harness, Client, Client) {
+    let (harness, dora) = scene().await;
+    harness.log.apply(harness.log.state().use_formats(Release::newest(), "", NOW_MS));
+    let root = harness.local();
+    let corp = json!({"protocols": ["sftp"], "quota_bytes": 1000, "folders": [{"path": "in", "direction": "send"}]});
+    for (group, settings) in [("corp", corp), ("free", json!({})), ("retail", json!({}))] {
+        root.put_group(group, &document(settings), None).await.unwrap();
+    }
+    for (account, group) in [("ann", "corp"), ("bob", "retail")] {
+        root.put_account(account, &document(json!({"groups": [group]})), None).await.unwrap();
+    }
+    let uwe = json!({"password": PASSWORD, "role": "delegate", "groups": ["corp", "free"]});
+    root.put_administrator("uwe", &document(uwe)).await.unwrap();
+    let uwe = harness.with_password("uwe", PASSWORD);
+    (harness, uwe, dora)
+}
+
+#[actix_web::test]
+async fn a_delegate_adds_and_changes_the_members_of_their_groups() {
+    let (harness, uwe, dora) = unit().await;
+    uwe.put_account("cy", &document(member_of(&["corp"])), None).await.unwrap();
+    let change = json!({
+        "contact": "cy@example.org", "networks": ["192.0.2.0/24"], "is_enabled": false, "quota_files": 5,
+        "folders": [{"path": "out", "direction": "collect"}], "site": null,
+    });
+    uwe.put_account("cy", &document(change.clone()), None).await.unwrap();
+    uwe.put_account("cy", &document(json!({"groups": ["free"]})), None).await.unwrap();
+    let names: Vec<_> = uwe.accounts().await.unwrap().into_iter().map(|row| row.name).collect();
+    assert_eq!(names, ["ann", "cy"]);
+    let groups: Vec<_> = uwe.groups().await.unwrap().into_iter().map(|row| row.name).collect();
+    assert_eq!(groups, ["corp", "free"]);
+    assert_eq!(code(uwe.group("retail").await), "forbidden");
+    assert_eq!(code(uwe.account_sheet("bob", &SheetQuery::default()).await), "forbidden");
+    uwe.account_sheet("ann", &SheetQuery::default()).await.unwrap();
+
+    // A delegate for single accounts gains nothing, although its account is in the group.
+    assert_eq!(code(dora.put_account("ann", &document(change), None).await), "forbidden");
+    assert_eq!(code(dora.put_account("di", &document(member_of(&["corp"])), None).await), "forbidden");
+    assert_eq!(code(dora.groups().await), "forbidden");
+    assert_eq!(code(dora.account_sheet("ann", &SheetQuery::default()).await), "forbidden");
+
+    // A new password keeps the groups, and only an administrator changes them.
+    let own = json!({"password": "violet tractor marmalade", "groups": ["retail"]});
+    assert_eq!(code(uwe.put_administrator("uwe", &document(own)).await), "forbidden");
+    uwe.put_administrator("uwe", &document(json!({"password": "violet tractor marmalade"}))).await.unwrap();
+    let uwe = harness.with_password("uwe", "violet tractor marmalade");
+    assert_eq!(uwe.administrator("uwe").await.unwrap().groups, ["corp", "free"]);
+    harness.local().put_administrator("uwe", &document(json!({"groups": ["free"]}))).await.unwrap();
+    assert_eq!(code(uwe.account("ann").await), "forbidden");
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_delegate_cannot_reach_beyond_their_groups() {
+    let (harness, uwe, _) = unit().await;
+    let root = harness.local();
+    root.put_account("both", &document(member_of(&["retail", "free"])), None).await.unwrap();
+    let wide = json!({"groups": ["free"], "is_keys_only": true, "protocols": ["https"]});
+    uwe.put_account("wide", &document(wide), None).await.unwrap();
+    for (account, change) in [
+        ("bob", member_of(&["corp"])),
+        ("BOB", member_of(&["corp"])),
+        ("new", member_of(&[])),
+        ("new", member_of(&["corp", "retail"])),
+        ("ann", json!({"groups": []})),
+        ("ann", json!({"groups": ["corp", "retail"]})),
+        ("both", json!({"groups": ["free", "retail"]})),
+        ("wide", json!({"groups": ["corp"]})),
+        ("wide", json!({"protocols": ["ftp"]})),
+        ("ann", json!({"site": "core"})),
+        ("ann", json!({"pgp_key": "ours"})),
+        ("ann", json!({"hold_until_scanned": "other"})),
+        ("ann", json!({"variables": ["number=4711"]})),
+        ("ann", json!({"archive_days": 1})),
+        ("ann", json!({"password_hash": "$argon2id$"})),
+        ("ann", json!({"protocols": ["https"]})),
+        ("ann", json!({"quota_bytes": 2000})),
+        ("ann", json!({"folders": [{"path": "in/free", "direction": "both"}]})),
+        ("ann", json!({"rights": [{"folder": "in", "rights": ["delete"]}]})),
+    ] {
+        assert_eq!(
+            code(uwe.put_account(account, &document(change.clone()), None).await),
+            "forbidden",
+            "{account}: {change}"
+        );
+    }
+    assert_eq!(code(uwe.delete_account("wide").await), "forbidden");
+    assert_eq!(code(uwe.put_group("corp", &document(json!({})), None).await), "forbidden");
+
+    // The logs keep the rows of a removed account under its name.
+    let (account, path) = (AccountName::parse("bob").unwrap(), FilePath::parse("a.txt").unwrap());
+    harness.log.apply(Command::Files(RemoveFile { account, path, expected: None }));
+    root.discard_events(&[2]).await.unwrap();
+    root.delete_account("bob").await.unwrap();
+    assert_eq!(code(uwe.put_account("bob", &document(member_of(&["corp"])), None).await), "forbidden");
+
+    for (group, is_allowed) in [(None, false), (Some("retail"), true)] {
+        let route = json!({"steps": [{"type": "publish", "account": "{part:1}", "group": group}]});
+        root.put_route("both", None, &document(route), None).await.unwrap();
+        assert_eq!(uwe.put_account("4711", &document(member_of(&["corp"])), None).await.is_ok(), is_allowed);
+    }
+    harness.stop().await;
+}
