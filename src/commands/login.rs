@@ -54,7 +54,7 @@ pub(crate) struct LoginName {
 pub(crate) struct LoginSettings {
     #[command(flatten)]
     of: LoginName,
-    /// Who uses the login. A new login needs this.
+    /// The kind of user. A new login needs this.
     #[arg(long, value_parser = LoginKind::ALL.map(LoginKind::name))]
     kind: Option<String>,
     /// Generate a password and print it once.

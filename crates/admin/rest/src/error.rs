@@ -137,6 +137,7 @@ impl From<ProposalError> for ApiError {
     }
 }
 
+/// One match, so that all codes are listed in one place.
 fn code_of(rejection: &Rejection) -> Code {
     use Rejection as R;
     match rejection {

@@ -5,7 +5,7 @@
 //! | `forms`, `long_lists` | forms and lists of all pages |
 //! | `manual` | the served manual |
 //! | `deadlines` | missing files in the health field, and last results |
-//! | `approvals`, `as2`, `audit`, `expectations`, `file_archive`, `holds`, `login_rules`, `member_zone`, `receipts`, `retention`, `route_context`, `route_editor`, `route_settings`, `sites`, `undelivered` | the pages of one subject |
+//! | `approvals`, `as2`, `audit`, `expectations`, `file_archive`, `holds`, `login_rules`, `member_zone`, `partner_login`, `receipts`, `retention`, `route_context`, `route_editor`, `route_settings`, `sites`, `undelivered` | the pages of one subject |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod approvals;
@@ -20,6 +20,7 @@ mod login_rules;
 mod long_lists;
 mod manual;
 mod member_zone;
+mod partner_login;
 mod receipts;
 mod retention;
 mod route_context;

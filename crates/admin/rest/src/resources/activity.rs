@@ -104,14 +104,17 @@ impl ActivityFilter {
             && self.kind.is_none_or(|kind| row.kind.name() == kind.name())
             && query.succeeded.is_none_or(|succeeded| row.failure.is_none() == succeeded)
             && query.account.as_deref().is_none_or(|account| row.who() == account)
-            && query.login.as_deref().is_none_or(|login| {
-                row.kind != ActivityKind::Receive && row.login().map_or(row.who(), |name| name.as_str()) == login
-            })
+            && query.login.as_deref().is_none_or(|login| is_done_by(row, login))
             && query.remote.as_deref().is_none_or(|part| row.remote.contains(part))
             && query.since.is_none_or(|since| row.at_ms >= to_ms(since))
             && query.until.is_none_or(|until| row.at_ms < to_ms(until))
             && (self.contains.is_empty() || has_part(row.shown_path()) || row.shown_target().is_some_and(has_part))
     }
+}
+
+/// The cluster's own rows have the protocol `fetch`, and belong to no login.
+fn is_done_by(row: &Activity, login: &str) -> bool {
+    row.protocol != flotilla_model::Protocol::Fetch && row.login().map_or(row.who(), |name| name.as_str()) == login
 }
 
 fn describe(id: u64, row: &Activity) -> ActivityView {

@@ -33,6 +33,8 @@ pub(super) fn of_account(state: &State, row: &Account, now_ms: u64) -> LoginStat
 pub(super) fn of_login(state: &State, login: Login<'_>, now_ms: u64) -> LoginState {
     if !login.is_enabled() {
         LoginState::Disabled
+    } else if login.account.password.is_gone() {
+        LoginState::Gone
     } else if login.expires_ms().is_some_and(|expires_ms| expires_ms <= now_ms) {
         LoginState::Expired
     } else {

@@ -195,7 +195,7 @@ impl TransferFilter {
         self.has_state(kind_of, row)
             && query.since.is_none_or(|since| row.stored_ms >= to_ms(since))
             && query.until.is_none_or(|until| row.stored_ms < to_ms(until))
-            && query.login.as_deref().is_none_or(|login| row.login().unwrap_or(&row.account).as_str() == login)
+            && query.login.as_deref().is_none_or(|login| is_sent_by(row, login))
             && query.remote.as_deref().is_none_or(|part| row.remote.contains(part))
             && (self.sha256.is_empty() || has_hash(row, &self.sha256))
             && (self.contains.is_empty()
@@ -240,6 +240,11 @@ impl TransferFilter {
             || visible_names(row, &self.scope).any(is_in_name)
             || (word.len() >= DETAIL_WORD_MIN && is_in_details())
     }
+}
+
+fn is_sent_by(row: &Transfer, login: &str) -> bool {
+    let is_upload = !matches!(row.protocol, flotilla_model::Protocol::Fetch | flotilla_model::Protocol::Publish);
+    is_upload && row.login().unwrap_or(&row.account).as_str() == login
 }
 
 fn has_hash(row: &Transfer, digits: &str) -> bool {

@@ -23,7 +23,7 @@
 //! | `clock_correction` | setting the log's time back |
 //! | `file_values` | the values of a run, and conditions on them |
 //! | `reports` | monthly figures |
-//! | `account_settings`, `account_import`, `ssh`, `partner_sessions`, `activity`, `integrations`, `sites`, `site_outages`, `site_slots` | partners |
+//! | `account_settings`, `account_import`, `ssh`, `partner_logins`, `partner_sessions`, `activity`, `integrations`, `sites`, `site_outages`, `site_slots` | partners |
 //! | `login`, `login_policy`, `api_tokens`, `disabling`, `people_of_accounts`, `audit`, `audit_evidence` | administrators |
 //! | `approvals` | four eyes |
 //! | `batches`, `manual_changes` | many changes of the configuration in one step, and the changes by hand that they overwrite |

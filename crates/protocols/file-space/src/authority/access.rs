@@ -57,7 +57,7 @@ pub fn shut_out(login: Login<'_>, client: Client) -> Option<&'static str> {
     let ([of_account, own], [for_account, for_login]) = (login.limits(), &REASONS);
     if !login.account.enabled {
         Some(for_account.disabled)
-    } else if login.row.password.is_gone() {
+    } else if login.account.password.is_gone() {
         Some("the directory no longer admits this user")
     } else if !login.is_enabled() && client.protocol != Protocol::As2 {
         // An AS2 partner acts as the account, but does not log in under its name.

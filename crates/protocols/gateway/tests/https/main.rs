@@ -8,7 +8,7 @@
 //! | `events` | application events |
 //! | `page` | the page for browsers |
 //! | `receipts` | signed receipts |
-//! | `access`, `refused_logins`, `password_rules`, `connections` | logins and their records, connection limits, graceful shutdown |
+//! | `access`, `logins`, `refused_logins`, `password_rules`, `connections` | logins and their records, connection limits, graceful shutdown |
 //! | `limits` | XML, times and responses at and beyond their limits |
 //! | `clients_address` | load balancers, and pages of other web sites |
 //! | `outcome` | changes while the log fails |
@@ -26,6 +26,7 @@ mod events;
 mod limits;
 mod listing;
 mod log;
+mod logins;
 mod nodes;
 mod outcome;
 mod page;

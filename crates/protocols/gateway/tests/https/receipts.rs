@@ -12,7 +12,7 @@ use crate::raw::connect;
 use crate::resumable::{append, create, tus};
 use crate::rig::{PASSWORD, Rig, SECRETS, digest_header, header, problem, rig, sha256, wait_until};
 
-fn add_key(rig: &Rig) {
+pub(crate) fn add_key(rig: &Rig) {
     let sealing = SECRETS.current().current().derive(Purpose::SealedValues);
     let private = Sealed(sealing.seal(AuditKey::SEALING_CONTEXT, &[7; 32]).unwrap());
     let change = AuditChange::CreateKey(AuditKey { public: vec![7], private, created_ms: 1 });

@@ -1,0 +1,94 @@
+//! Further logins over REST and in the configuration file.
+
+use flotilla_api::{ConfigurationRequest, LoginState};
+use flotilla_client::{Client, ClientError};
+use flotilla_model::Release;
+use serde_json::{Value, json};
+
+use crate::configuration::{request, with_secrets};
+use crate::harness::{NOW_MS, PASSWORD, code};
+use crate::partner_settings::document;
+use crate::scenes::{scene, upgraded};
+
+const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+rvN+ot98qgEN796jTiQfZfG1KaT0PtFDJ/XFSqti";
+
+async fn put(client: &Client, account: &str, login: &str, change: Value) -> Result<(), ClientError> {
+    client.put_partner_login(account, login, &document(change), None).await.map(drop)
+}
+
+async fn states(client: &Client, account: &str) -> Vec<LoginState> {
+    client.partner_logins(account).await.unwrap().iter().map(|login| login.state).collect()
+}
+
+#[actix_web::test]
+async fn a_login_is_changed_only_through_its_account_and_within_the_callers_scope() {
+    let (harness, dora) = scene().await;
+    let (root, program) = (harness.local(), json!({"kind": "program"}));
+    assert_eq!(code(put(&root, "ann", "erp@ann", program.clone()).await), "wrong-state", "the upgrade is unfinished");
+    harness.log.apply(harness.log.state().use_formats(Release::newest(), "", NOW_MS));
+    put(&root, "ann", "erp@ann", program.clone()).await.unwrap();
+    put(&root, "bob", "erp@bob", program.clone()).await.unwrap();
+    let password = json!({"password": "violet tractor marmalade"});
+    for (client, account, login, change, expected) in [
+        (&root, "ann", "erp@bob", &program, "name-taken"),
+        (&root, "ann", "BOB", &program, "name-taken"),
+        (&root, "ann", "typo", &password, "not-found"),
+        (&root, "nobody", "erp", &program, "not-found"),
+        (&root, "ann", "ann", &json!({"networks": ["192.0.2.7"]}), "invalid-value"),
+        (&dora, "ann", "erp@bob", &password, "not-found"),
+        (&dora, "bob", "erp@bob", &password, "forbidden"),
+        (&dora, "ann", "new", &program, "forbidden"),
+        (&dora, "ann", "erp@ann", &json!({"rights": []}), "forbidden"),
+    ] {
+        assert_eq!(code(put(client, account, login, change.clone()).await), expected, "{account} {login} {change}");
+    }
+    assert_eq!(code(root.put_account("erp@ann", &document(password.clone()), None).await), "name-taken");
+    assert_eq!(code(dora.delete_partner_login("ann", "erp@ann").await), "forbidden");
+    assert_eq!(code(dora.add_ssh_keys("erp@bob", &document(json!({"public_keys": KEY}))).await), "forbidden");
+    dora.add_ssh_keys("erp@ann", &document(json!({"public_keys": KEY}))).await.unwrap();
+    put(&dora, "ann", "erp@ann", password).await.unwrap();
+    assert_eq!(dora.partner_login("ann", "erp@ann").await.unwrap().credentials_in_words(), "password, 1 SSH key");
+
+    put(&root, "ann", "ann", json!({"is_enabled": false})).await.unwrap();
+    assert_eq!(states(&root, "ann").await, [LoginState::Disabled, LoginState::Enabled]);
+    assert!(root.account("ann").await.unwrap().is_enabled);
+    root.delete_partner_login("ann", "erp@ann").await.unwrap();
+    assert_eq!(states(&root, "ann").await, [LoginState::Disabled]);
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_file_describes_logins_and_undoes_no_lock_out_of_one() {
+    let harness = upgraded().await;
+    let root = harness.with_password("root", PASSWORD);
+    let account = "version = 1\n[accounts.ann]\nis_logins_only = true\nnetworks = [\"192.0.2.0/24\"]\n";
+    let file = format!(
+        "{account}[logins.ann.\"erp@ann\"]\nkind = \"program\"\nnetworks = [\"10.0.0.7\"]\nssh_keys = [\"{KEY}\"]\n\
+         [logins.ann.clerk]\nkind = \"person\"\nrights = [\"/=download-only\"]\npassword = \"${{secret:CLERK}}\"\n"
+    );
+    let report = root.apply_configuration(&with_secrets(&file, PASSWORD)).await.unwrap();
+    let warning = "logins.ann.\"erp@ann\": 10.0.0.7 is not within the account's networks";
+    assert!(report.warnings.iter().any(|text| text.starts_with(warning)), "{:?}", report.warnings);
+    assert_eq!(states(&root, "ann").await, [LoginState::Disabled, LoginState::Enabled, LoginState::Enabled]);
+    let exported = root.export_configuration().await.unwrap().text;
+    assert!(exported.contains("[logins.ann.clerk]") && exported.contains(KEY), "{exported}");
+    assert_eq!(root.apply_configuration(&request(&exported)).await.unwrap().changes, []);
+
+    put(&root, "ann", "clerk", json!({"is_enabled": false})).await.unwrap();
+    root.delete_partner_login("ann", "erp@ann").await.unwrap();
+    let refusal = root.apply_configuration(&request(&exported)).await.unwrap_err().to_string();
+    for part in ["logins.ann.clerk: it was disabled by root", "logins.ann.\"erp@ann\": it was removed by root"] {
+        assert!(refusal.contains(part), "{refusal}");
+    }
+    for (faulty, message) in
+        [("[logins.ann.x]", "a login needs kind"), ("[logins.bob.x]\nkind = \"person\"", "no account")]
+    {
+        let refusal =
+            root.apply_configuration(&request(&format!("{account}{faulty}\n"))).await.unwrap_err().to_string();
+        assert!(refusal.contains(message), "{refusal}");
+    }
+    assert_eq!(root.apply_configuration(&request(account)).await.unwrap().kept, ["logins.ann.clerk"]);
+    root.apply_configuration(&ConfigurationRequest { prune: true, ..request(account) }).await.unwrap();
+    assert_eq!(states(&root, "ann").await, [LoginState::Disabled]);
+    harness.stop().await;
+}
