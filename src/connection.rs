@@ -76,7 +76,7 @@ pub(crate) fn access(arguments: &ConnectionArguments) -> Result<Access> {
 }
 
 fn access_for(arguments: &ConnectionArguments, meant: NodeSelection) -> Result<Access> {
-    match (way(arguments)?, &arguments.emergency) {
+    let access = match (way(arguments)?, &arguments.emergency) {
         (ConnectionMethod::NodeFile(file), Some(reason)) => in_emergency(&file, reason),
         (_, Some(_)) => {
             Err(coded(USAGE, "--emergency works only on a node's own host: specify its node file with --config"))
@@ -84,7 +84,8 @@ fn access_for(arguments: &ConnectionArguments, meant: NodeSelection) -> Result<A
         (ConnectionMethod::Urls, None) => by_urls(arguments),
         (ConnectionMethod::NodeFile(file), None) => by_node_file(&file, meant),
         (ConnectionMethod::Profile { name, .. }, None) => by_profile(&name),
-    }
+    }?;
+    Ok(Access { endpoints: access.endpoints.with_request_reason(arguments.request_reason.clone()), ..access })
 }
 
 /// Connects to the node's own port, because the node must see that the request comes from its host and not from a proxy.

@@ -39,6 +39,9 @@ pub(crate) struct ConnectionArguments {
     /// the audit log, the server log and `doctor`.
     #[arg(long, value_name = "REASON", conflicts_with_all = ["url", "profile"])]
     pub(crate) emergency: Option<String>,
+    /// The reason that approvers read, such as a ticket. It is kept only if the change has to wait for approval.
+    #[arg(long, value_name = "TEXT", conflicts_with = "emergency")]
+    pub(crate) request_reason: Option<String>,
 }
 
 /// Selects the key store of a cluster node, or the one in a stopped node's folder.

@@ -68,6 +68,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ("GET /approvals/{id}", "approval show"),
     ("POST /approvals/{id}/operations/approve", "approval approve"),
     ("POST /approvals/{id}/operations/reject", "approval reject"),
+    ("POST /approvals/{id}/operations/explain", "approval explain"),
     ("POST /approvals/{id}/operations/withdraw", "approval withdraw"),
     ("GET /guards", "guard list"),
     ("GET /guards/series", "guard show"),

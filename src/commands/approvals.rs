@@ -4,7 +4,8 @@ use anyhow::Result;
 use clap::Subcommand;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use flotilla_api::{
-    ApprovalDetail, ApprovalRejection, ApprovalView, ApprovalsQuery, FourEyesChange, FourEyesView, HeldChangeView,
+    ApprovalDetail, ApprovalExplanation, ApprovalRejection, ApprovalView, ApprovalsQuery, FourEyesChange, FourEyesView,
+    HeldChangeView,
 };
 use flotilla_model::{ApprovalStatus, ChangeKind};
 
@@ -49,7 +50,7 @@ pub(crate) enum ApprovalsCommand {
         #[command(flatten)]
         list: ListArguments,
     },
-    /// Show a request, with the old and new values.
+    /// Show what a request changes, whom it affects, and its reason.
     Show {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -75,6 +76,15 @@ pub(crate) enum ApprovalsCommand {
         /// The reason, for the requester and the audit log.
         #[arg(long)]
         reason: Option<String>,
+    },
+    /// Give the reason for your own request, or replace it.
+    Explain {
+        #[command(flatten)]
+        connection: ConnectionArguments,
+        /// Number of the request.
+        id: u64,
+        /// The reason, for the approvers and the audit log.
+        reason: String,
     },
     /// Withdraw your own request.
     Withdraw {
@@ -125,6 +135,10 @@ pub(super) async fn run(command: ApprovalsCommand, format: Format) -> Result<()>
             let rejection = ApprovalRejection { reason: reason.unwrap_or_default() };
             answer(format, &call(connect(&connection)?.reject(id, &rejection).await)?, outcome)
         }
+        ApprovalsCommand::Explain { connection, id, reason } => {
+            let explanation = ApprovalExplanation { reason };
+            answer(format, &call(connect(&connection)?.explain_request(id, &explanation).await)?, outcome)
+        }
         ApprovalsCommand::Withdraw { connection, id } => {
             answer(format, &call(connect(&connection)?.withdraw(id).await)?, outcome)
         }
@@ -149,9 +163,16 @@ fn policy(view: &FourEyesView) -> String {
 fn table_of(rows: &[ApprovalView]) -> Table {
     let line = |row: &ApprovalView| {
         let (status, at) = (row.status.name().to_owned(), format!("{:.0}", row.requested_at));
-        [row.id.to_string(), status, row.requested_by.clone(), at, title(&row.operation, &row.subject)]
+        [
+            row.id.to_string(),
+            status,
+            row.requested_by.clone(),
+            at,
+            title_of(row),
+            row.reason.clone().unwrap_or_default(),
+        ]
     };
-    Table::new(["request", "status", "by", "requested", "change"], rows.iter().map(line))
+    Table::new(["request", "status", "by", "requested", "change", "reason"], rows.iter().map(line))
 }
 
 /// A requester's text must not be able to imitate further lines of the difference.
@@ -161,6 +182,11 @@ fn one_line(text: &str) -> String {
 
 fn title(operation: &str, subject: &str) -> String {
     one_line(format!("{operation} {subject}").trim_end())
+}
+
+/// A node of release 0.9 sends no title.
+fn title_of(row: &ApprovalView) -> String {
+    if row.title.is_empty() { title(&row.operation, &row.subject) } else { one_line(&row.title) }
 }
 
 fn outcome(row: &ApprovalView) -> String {
@@ -184,9 +210,11 @@ fn detail(view: &ApprovalDetail) -> String {
     let row = &view.request;
     let mut lines = vec![
         outcome(row),
-        format!("change:     {}", title(&row.operation, &row.subject)),
+        format!("change:     {}", title_of(row)),
         format!("requested:  {:.0} by {} from {} ({})", row.requested_at, row.requested_by, row.remote, row.credential),
     ];
+    lines.push(format!("reason:     {}", row.reason.as_deref().unwrap_or("none was given")));
+    lines.extend(view.partners.iter().map(|partners| format!("affects:    {partners}")));
     lines.extend(view.obstacle.clone());
     lines.extend(view.remarks.iter().map(|remark| format!("note:       {}", one_line(remark))));
     lines.extend(view.changes.iter().map(difference));
@@ -194,12 +222,12 @@ fn detail(view: &ApprovalDetail) -> String {
 }
 
 fn difference(change: &HeldChangeView) -> String {
-    let mut text = format!("\n{}", title(&change.operation, &change.subject));
     if change.change.is_some() {
-        text.extend(std::iter::once(&change.heading).chain(&change.sentences).map(|line| format!("\n  {line}")));
-        return text;
+        let sentences: String = change.sentences.iter().flat_map(|line| ["\n  ", line.as_str()]).collect();
+        return format!("\n{}{sentences}", change.heading);
     }
     // A node of release 0.9 sends only values.
+    let mut text = format!("\n{}", title(&change.operation, &change.subject));
     for value in &change.values {
         for (sign, side) in [('-', &value.before), ('+', &value.after)] {
             text.extend(side.iter().map(|side| format!("\n  {sign} {}: {}", one_line(&value.name), one_line(side))));

@@ -45,7 +45,7 @@ impl Browser {
         self.press(text.chars()).await
     }
 
-    /// Opens a page from the console's menu, which is collapsed on a phone.
+    /// Opens an entry of the console's menu, which is collapsed on a phone.
     pub(crate) async fn enter_menu(&self, page: &str) -> Result<()> {
         if self.run("return document.querySelector('.side nav').offsetParent === null").await? == true {
             self.type_into("#menu", " ").await?;

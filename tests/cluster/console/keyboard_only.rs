@@ -86,7 +86,9 @@ impl Day {
         browser.type_into("form[action$=token] [name=host]", "ft2.example.org").await?;
         browser.enter("form[action$=token] button").await?;
         self.sees("add-node", "#command", "flotilla join --name ft2.example.org").await?;
-        browser.enter_menu("certificates").await?;
+        browser.enter_menu("keys").await?;
+        browser.enter(".tabs a[href='/console/certificates']").await?;
+        browser.arrives_at("/console/certificates").await?;
         browser.enter(".panel tbody tr .actions button").await?;
         browser.enter(YES).await?;
         self.sees("renew", "[role=status]", "The certificate was renewed").await?;

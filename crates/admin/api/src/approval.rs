@@ -8,6 +8,8 @@ use utoipa::{IntoParams, ToSchema};
 /// The header that makes a change without approval. Its value is the reason, percent-encoded. It is accepted only with a node's own local
 /// token, from that node's host.
 pub const EMERGENCY_HEADER: &str = "x-flotilla-emergency";
+/// The header with the reason for a change, percent-encoded. If the change has to wait, its approvers read the reason.
+pub const REQUEST_REASON_HEADER: &str = "x-flotilla-request-reason";
 
 /// Body of `PUT four-eyes`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -37,7 +39,8 @@ pub struct FourEyesView {
     pub waiting: u64,
     /// The number of changes that have skipped the approval.
     pub emergencies: u64,
-    /// The passwords, tokens and certificates that somebody besides their owner may hold, and the unused join tokens.
+    /// The passwords, tokens and certificates that somebody besides their owner may hold, the unused join tokens, and the
+    /// approvers without a mail address.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
 }
@@ -63,6 +66,12 @@ pub struct ApprovalView {
     /// As in the audit log.
     pub operation: String,
     pub subject: String,
+    /// The change for people, such as `Add the partner ann`. Absent in the response of a node of release 0.9.
+    #[serde(default)]
+    pub title: String,
+    /// The requester's reason.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
     pub requested_by: String,
     /// How the requester logged in.
     pub credential: String,
@@ -86,6 +95,9 @@ pub struct ApprovalDetail {
     pub request: ApprovalView,
     /// Empty if the request has ended or has an obstacle.
     pub changes: Vec<HeldChangeView>,
+    /// The partners that all changes together affect, such as `2 partners: ann, bob`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partners: Option<String>,
     /// Why the change can no longer be made, for example because it is stale.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub obstacle: Option<String>,
@@ -102,10 +114,10 @@ pub struct HeldChangeView {
     /// The description that the audit log stores. This field and the next two are absent in the response of a node of release 0.9.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<crate::ChangeView>,
-    /// Such as `Changes account ann.`
+    /// Such as `Changes the partner ann.`
     #[serde(default)]
     pub heading: String,
-    /// The description for people: one sentence for each field, and one for the partners affected.
+    /// The description for people: one sentence for each field, and one for the partners affected unless the heading names them.
     #[serde(default)]
     pub sentences: Vec<String>,
     pub values: Vec<HeldValueView>,
@@ -127,5 +139,13 @@ pub struct HeldValueView {
 pub struct ApprovalRejection {
     /// One line of at most 200 bytes, for the requester and the audit log.
     #[serde(default)]
+    pub reason: String,
+}
+
+/// Body of `POST approvals/{id}/operations/explain`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ApprovalExplanation {
+    /// One line of at most 500 bytes, for the approvers and the audit log.
     pub reason: String,
 }

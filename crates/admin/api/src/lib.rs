@@ -17,7 +17,7 @@
 //! | `certificate`, `authority`, `acme`, `secret`, `encryption` | keys and trust |
 //! | `status`, `doctor`, `zones`, `statistics`, `report`, `history` | monitoring |
 //! | `change_description`, `login_state`, `page`, `problem`, `schemas` | parts of many documents |
-//! | `wording` | the words for states that people read |
+//! | `wording`, `sentences` | the words for states that people read; steps and changes in sentences |
 //! | `nodes` | requests from one node to another |
 //! | `join_token`, `sealing` | formats that the admin server and the rest of a node share |
 //! | `account_settings` | the table of the settings of accounts and groups |
@@ -79,6 +79,7 @@ mod rule_text;
 mod schemas;
 mod sealing;
 mod secret;
+pub mod sentences;
 mod server_log;
 mod servers;
 mod session;
@@ -117,8 +118,8 @@ pub use administrator::{
 };
 pub use api_token::{ApiTokenAnswer, ApiTokenRequest, ApiTokenView};
 pub use approval::{
-    ApprovalDetail, ApprovalRejection, ApprovalView, ApprovalsQuery, EMERGENCY_HEADER, FourEyesChange, FourEyesView,
-    HeldChangeView, HeldValueView,
+    ApprovalDetail, ApprovalExplanation, ApprovalRejection, ApprovalView, ApprovalsQuery, EMERGENCY_HEADER,
+    FourEyesChange, FourEyesView, HeldChangeView, HeldValueView, REQUEST_REASON_HEADER,
 };
 pub use as2::NewAs2Identity;
 pub use audit::{AuditError, AuditExportQuery, AuditQuery, AuditView};

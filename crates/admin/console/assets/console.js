@@ -108,6 +108,7 @@ function show(text, url, isRedirected) {
   const main = page.getElementById("main");
   isLeaving = !page.body.classList.contains("app") || !main;
   if (isLeaving) return window.location.assign(url);
+  leaveForm(!isRedirected && main.querySelector("form[method=post]") !== null && !main.querySelector(".alert.ok, code.secret"));
   // The address of a form cannot be loaded again.
   if (isRedirected) window.history.pushState(null, "", url);
   document.title = page.title;
@@ -132,12 +133,18 @@ async function send(form, button) {
   const slow = setTimeout(() => (button ?? form).after(progress), SLOW_MS);
   try {
     const answer = await fetch(target, { method: "POST", body: isUpload ? fields : new URLSearchParams(fields) });
+    if (isLogin(answer) && new URL(answer.url).searchParams.get("ended") === "form") {
+      isLeaving = true;
+      return leaveForLogin(true);
+    }
     const name = /attachment; filename="([^"]+)"/.exec(answer.headers.get("Content-Disposition") ?? "");
     if (name) return save(name[1], await answer.blob());
     const text = await answer.text();
     const problem = new DOMParser().parseFromString(text, "text/html");
     const reasons = problem.querySelectorAll(".reasons [data-field]");
     if (answer.ok || reasons.length === 0) return show(text, answer.redirected ? answer.url : target, answer.redirected);
+    // Another tab has opened a new session, whose token the next attempt needs.
+    if (reasons[0].dataset.code === "csrf-token-wrong") await checkSession();
     for (const reason of reasons) complain(form, reason.dataset.field, reason.querySelector(".reason").textContent, reason.dataset.code, reason.querySelector(".verbatim") !== null);
     focusFirst(form);
   } catch {
@@ -154,6 +161,7 @@ document.addEventListener("submit", async (event) => {
   // The logout may lead to another site, which only the browser itself can open.
   if (form.method !== "post" || !document.body.classList.contains("app") || "leaves" in form.dataset) return;
   event.preventDefault();
+  if (form.hasAttribute("aria-busy")) return;
   forgive(form);
   if (!button?.formNoValidate && !(button?.name === "do" && button.value !== "set")) {
     const wrong = [...form.elements].filter((input) => input.willValidate && !input.validity.valid);
@@ -286,7 +294,9 @@ async function refresh(part) {
     if (answer.redirected) {
       // A form can end the session itself, as a new password does. A reload would lose its answer.
       const awaitsAnswer = isLeaving || document.querySelector("form[aria-busy]");
-      if (!awaitsAnswer && new URL(answer.url).pathname !== window.location.pathname) window.location.reload();
+      if (awaitsAnswer) return;
+      if (isLogin(answer)) leaveForLogin(false);
+      else if (new URL(answer.url).pathname !== window.location.pathname) window.location.reload();
       return;
     }
     if (!answer.ok) throw new Error(answer.status);
@@ -299,9 +309,10 @@ async function refresh(part) {
     if (offline) offline.hidden = false;
     if (part.id === "health") showNoConnection(part);
   }
-  const attention = document.querySelector("[data-attention]")?.dataset.attention;
+  const counts = { ...document.querySelector("[data-attention]")?.dataset };
+  if (counts.attention) counts.all = Number(counts.attention) + Number(counts.approvals);
   for (const count of document.querySelectorAll("[data-count]")) {
-    count.textContent = attention ?? count.textContent;
+    count.textContent = counts[count.dataset.count] ?? count.textContent;
     count.hidden = count.textContent === "0";
   }
 }
@@ -328,3 +339,4 @@ function begin(root) {
   shown = window.location.pathname + window.location.search;
 }
 begin(document);
+restoreForms();

@@ -9,7 +9,11 @@ use ring::digest::{SHA256, digest};
 const HASH_BYTES: usize = 8;
 const STYLE: &str = concat!(include_str!("../assets/console.css"), include_str!("../assets/route-editor.css"));
 /// `console.js` comes last, because its last line starts the page.
-const SCRIPT: &str = concat!(include_str!("../assets/route-editor.js"), include_str!("../assets/console.js"));
+const SCRIPT: &str = concat!(
+    include_str!("../assets/route-editor.js"),
+    include_str!("../assets/session.js"),
+    include_str!("../assets/console.js")
+);
 
 pub(super) struct Assets {
     pub(super) style: Asset,

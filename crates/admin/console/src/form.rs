@@ -22,6 +22,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::Visitor;
+use super::filed::check_repetition;
 use super::refusal::{Refusal, SentFields};
 use crate::error::ApiError;
 use crate::problems::Code;
@@ -33,10 +34,12 @@ pub(super) struct Form<T> {
     pub(super) fields: T,
 }
 
-/// The CSRF token field, which every console form has.
+/// The CSRF token, which every console form has, and the reason for approvers, which any form may have.
 #[derive(Deserialize)]
 struct Signature {
     csrf: String,
+    #[serde(default)]
+    request_reason: String,
 }
 
 impl<T: DeserializeOwned + 'static> FromRequest for Form<T> {
@@ -62,7 +65,9 @@ fn verified(
     let (request, body) = (request.clone(), fields_of(request, payload));
     Box::pin(async move {
         let text = body.await?;
-        Ok((visitor_of(&request, &text).await?, text))
+        let visitor = visitor_of(&request, &text).await?;
+        check_repetition(&request, &visitor, &[text.as_bytes()]).await?;
+        Ok((visitor, text))
     })
 }
 
@@ -74,14 +79,16 @@ fn remember(request: &HttpRequest, text: &str) -> Result<(), ApiError> {
 
 /// The visitor who submitted the form, provided that the fields carry the right CSRF token.
 pub(super) async fn visitor_of(request: &HttpRequest, fields: &str) -> Result<Visitor, Refusal> {
-    let Signature { csrf } = read(fields)?;
+    let Signature { csrf, request_reason } = read(fields)?;
     let caller = identify_with(request, csrf.as_bytes()).await;
     let caller = caller.map_err(|error| Refusal::of_page(request, error))?;
     // A browser adds Basic credentials automatically, even when another site submits the form. Only sessions have a CSRF token.
     if !matches!(caller.credential, Credential::Session(_)) {
         return Err(ApiError::new(Code::CsrfTokenWrong, "console forms require a login session").into());
     }
-    Ok(Visitor::new(request, caller)?)
+    let mut visitor = Visitor::new(request, caller)?;
+    visitor.caller.give_reason(&visitor.admin.view().state, "request_reason", &request_reason)?;
+    Ok(visitor)
 }
 
 /// Reads the body as text, with the usual size and time limits.
@@ -184,7 +191,9 @@ impl<T: DeserializeOwned + 'static> FromRequest for Upload<T> {
         Box::pin(async move {
             let content_type = request.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
             let (fields, file) = parts_of(content_type.unwrap_or_default(), body.await?).await?;
-            Ok(Self { visitor: visitor_of(&request, &fields).await?, fields: read(&fields)?, file })
+            let visitor = visitor_of(&request, &fields).await?;
+            check_repetition(&request, &visitor, &[fields.as_bytes(), &file]).await?;
+            Ok(Self { visitor, fields: read(&fields)?, file })
         })
     }
 }

@@ -26,8 +26,10 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 #[template(path = "health.html")]
 pub(super) struct Health {
     pub(super) alerts: Vec<Alert>,
-    headline: String,
-    attention: u64,
+    pub(super) headline: String,
+    pub(super) attention: u64,
+    /// The number of requests that the visitor can approve.
+    pub(super) approvals: u64,
 }
 
 impl Health {
@@ -41,7 +43,7 @@ impl Health {
         let lacks_majority = alerts.iter().any(|alert| alert.text == NO_MAJORITY);
         alerts.extend(zone_alerts(zone_problems, lacks_majority));
         alerts.sort_by_key(|alert| Reverse(alert.level));
-        Self { headline: headline(cluster, &alerts), attention: attention(cluster), alerts }
+        Self { headline: headline(cluster, &alerts), attention: attention(cluster), approvals: 0, alerts }
     }
 
     /// The last known health.
@@ -132,5 +134,6 @@ fn headline(cluster: &ClusterStatus, alerts: &[Alert]) -> String {
 async fn live(visitor: Visitor) -> Answer {
     visitor.read()?;
     let nodes = statuses::all(&visitor.admin).await;
-    Ok(page(&Health::new(&visitor.admin, &cluster::status(&visitor.admin), &nodes)))
+    let health = Health::new(&visitor.admin, &cluster::status(&visitor.admin), &nodes);
+    Ok(page(&Health { approvals: visitor.awaited_approvals(), ..health }))
 }

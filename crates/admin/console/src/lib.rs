@@ -6,27 +6,31 @@
 //! | file | subject |
 //! |---|---|
 //! | `pages` | one file per page |
-//! | `frame`, `health`, `visitor`, `assets` | the parts that all pages share |
-//! | `form`, `refusal`, `notice`, `shown_once` | forms and their responses |
+//! | `frame`, `menu`, `health`, `visitor`, `session`, `assets` | the parts that all pages share |
+//! | `form`, `refusal`, `filed`, `notice`, `shown_once` | forms and their responses |
 //! | `pagination`, `download` | lists and downloads |
 //! | `manual` | the served manual, and each page's link to it |
 //! | `reads` | the pages whose visits the audit log records |
-//! | `filters`, `tone`, `audit_text`, `chart` | the display of values, states, audit log rows and time series |
+//! | `filters`, `tone`, `changes`, `audit_text`, `chart` | the display of values, states, changes, audit log rows and time series |
 
 mod assets;
 mod audit_text;
+mod changes;
 mod chart;
 mod download;
+mod filed;
 mod filters;
 mod form;
 mod frame;
 mod health;
 mod manual;
+mod menu;
 mod notice;
 mod pages;
 mod pagination;
 mod reads;
 mod refusal;
+mod session;
 mod shown_once;
 mod tone;
 mod visitor;
@@ -39,7 +43,8 @@ use flotilla_rest::{Admin, error, history, listing, problems, resources, server,
 
 use error::ApiError;
 use form::{Form, Upload};
-use frame::{Frame, Section, page};
+use frame::{Frame, page};
+use menu::Section;
 use refusal::Refusal;
 use tone::Tone;
 use visitor::Visitor;
@@ -77,6 +82,7 @@ fn configure(config: &mut web::ServiceConfig) {
         .service(web::resource(["", "/"]).get(start))
         .configure(assets::configure)
         .configure(health::configure)
+        .configure(session::configure)
         .configure(pages::configure)
         .default_service(web::to(nothing_here));
     config.service(web::resource("/").get(start)).service(scope);

@@ -37,6 +37,7 @@ const NOTICES: &[(&str, &str)] = &[
     ("administrator-saved", "The role was changed."),
     ("administrator-unlocked", "The administrator can log in again."),
     ("approval-applied", "The request is approved, and the change was made."),
+    ("approval-explained", "The reason was saved."),
     ("approval-granted", "The request is approved. Its requester can now repeat the operation."),
     ("approval-rejected", "The request was rejected."),
     ("approval-waiting", "Your approval was recorded. The request needs one more."),

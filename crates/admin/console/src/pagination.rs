@@ -46,11 +46,6 @@ impl ListRequest {
         self.form == "csv"
     }
 
-    /// The first page with the same filters, for a second list on a page.
-    pub(super) fn first_page(&self) -> Self {
-        Self { query: self.query.clone(), ..Self::default() }
-    }
-
     fn page(&self) -> usize {
         self.page.unwrap_or(1).clamp(1, usize::MAX / ROWS_SHOWN)
     }

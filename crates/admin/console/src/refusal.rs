@@ -5,14 +5,16 @@
 
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
-use actix_web::http::{Method, StatusCode};
+use actix_web::http::header::REFERER;
+use actix_web::http::{Method, StatusCode, Uri};
 use actix_web::middleware::Next;
 use actix_web::{HttpMessage, HttpRequest, HttpResponse, ResponseError};
 use askama::Template;
 use flotilla_api::account_settings;
 
 use super::assets::{ASSETS, Assets};
-use super::{Frame, LOGIN_PATH, PASSWORD_PATH, Section, Visitor, filters, see_other};
+use super::filed::{self, Filed};
+use super::{Frame, LOGIN_PATH, PASSWORD_PATH, Section, Visitor, filters, menu, see_other};
 use crate::error::ApiError;
 use crate::problems::Code;
 
@@ -21,6 +23,8 @@ pub(super) enum Refusal {
     /// Redirect to the login page, and return to this path afterwards.
     LogIn {
         then: String,
+        /// The value of `ended` for the login page; empty if there was no session.
+        ended: &'static str,
     },
     /// The visitor must first set a new password or set up a second factor.
     SetPassword,
@@ -29,6 +33,8 @@ pub(super) enum Refusal {
     Problem(ApiError),
     /// One or more errors in the fields of a form.
     Fields(Vec<ApiError>),
+    /// The change waits for approval. A page needs this only to show a secret with the answer.
+    Filed(Filed),
 }
 
 impl From<ApiError> for Refusal {
@@ -51,11 +57,15 @@ impl Refusal {
         let is_get = request.method() == Method::GET;
         match error.code {
             Code::NoCredentials | Code::SessionOver => {
-                // A submitted form is discarded in this case and has no effect. Over HTTP/2, the request URI also includes the scheme and
-                // host.
-                let path = request.uri().path_and_query().map(ToString::to_string);
-                let then = path.filter(|_| is_get).unwrap_or_default();
-                Self::LogIn { then }
+                if request.path() == "/console/logout" {
+                    return Self::LogIn { then: String::new(), ended: "" };
+                }
+                if !is_get {
+                    return Self::LogIn { then: page_of_form(request), ended: "form" };
+                }
+                // Over HTTP/2, the request URI also includes the scheme and host.
+                let then = request.uri().path_and_query().map(ToString::to_string).unwrap_or_default();
+                Self::LogIn { then, ended: if error.code == Code::SessionOver { "session" } else { "" } }
             }
             Code::PasswordChangeRequired | Code::SecondFactorNotEnrolled => Self::SetPassword,
             Code::CrossSite if is_get => Self::AskAgain,
@@ -64,12 +74,20 @@ impl Refusal {
     }
 }
 
+/// The page from which a form was sent, or else the list that the form belongs to.
+fn page_of_form(request: &HttpRequest) -> String {
+    let referrer = request.headers().get(REFERER).and_then(|value| value.to_str().ok()?.parse::<Uri>().ok());
+    let page = referrer.and_then(|uri| uri.path_and_query().map(ToString::to_string));
+    page.or_else(|| menu::page_above(request.path()).map(str::to_owned)).unwrap_or_default()
+}
+
 impl std::fmt::Display for Refusal {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::LogIn { .. } => formatter.write_str("log in first"),
             Self::SetPassword => formatter.write_str("set a password first"),
             Self::AskAgain => formatter.write_str("ask again"),
+            Self::Filed(filed) => write!(formatter, "{filed:?}"),
             Self::Problem(error) => error.fmt(formatter),
             Self::Fields(errors) => write!(formatter, "{} fields are invalid", errors.len()),
         }
@@ -94,6 +112,7 @@ impl ResponseError for Refusal {
         match self {
             Self::LogIn { .. } | Self::SetPassword => StatusCode::SEE_OTHER,
             Self::AskAgain => StatusCode::OK,
+            Self::Filed(_) => StatusCode::ACCEPTED,
             Self::Problem(error) => error.status,
             Self::Fields(errors) => errors.first().map_or(StatusCode::BAD_REQUEST, |error| error.status),
         }
@@ -101,11 +120,16 @@ impl ResponseError for Refusal {
 
     fn error_response(&self) -> HttpResponse {
         match self {
-            Self::LogIn { then } if then.is_empty() => see_other(LOGIN_PATH),
-            Self::LogIn { then } => {
-                let then = percent_encoding::utf8_percent_encode(then, percent_encoding::NON_ALPHANUMERIC);
-                see_other(&format!("{LOGIN_PATH}?next={then}"))
+            Self::LogIn { then, ended } => {
+                let next = percent_encoding::utf8_percent_encode(then, percent_encoding::NON_ALPHANUMERIC);
+                match (then.is_empty(), ended.is_empty()) {
+                    (true, true) => see_other(LOGIN_PATH),
+                    (false, true) => see_other(&format!("{LOGIN_PATH}?next={next}")),
+                    (_, false) => see_other(&format!("{LOGIN_PATH}?next={next}&ended={ended}")),
+                }
             }
+            // `within_frame` writes the page.
+            Self::Filed(_) => HttpResponse::Accepted().finish(),
             Self::SetPassword => see_other(PASSWORD_PATH),
             Self::AskAgain => html(StatusCode::OK, &AskAgainPage),
             Self::Problem(error) => {
@@ -125,6 +149,10 @@ pub(super) fn in_words(error: &ApiError) -> ApiError {
         Code::VersionConflict => {
             let detail = "Somebody else has changed this in the meantime, so your change was not saved";
             ApiError::new(error.code, detail).remedy("reload the page and repeat your change")
+        }
+        Code::CsrfTokenWrong if error.field.is_some() => {
+            let detail = "This page is from an earlier session, so nothing was saved";
+            ApiError::new(error.code, detail).remedy("send the form again, and reload the page if that fails too")
         }
         _ => error.clone(),
     }
@@ -229,7 +257,10 @@ pub(super) async fn within_frame(
 ) -> actix_web::Result<ServiceResponse<BoxBody>> {
     let answer = next.call(request).await?;
     let refusal = answer.response().error().and_then(|error| error.as_error::<Refusal>());
-    Ok(match refusal.and_then(|refusal| page(answer.request(), refusal.errors())) {
+    let given = if let Some(Refusal::Filed(filed)) = refusal { Some(filed.clone()) } else { None };
+    let refused = || refusal.and_then(|refusal| page(answer.request(), refusal.errors()));
+    let other = filed::answer(answer.request(), given).or_else(refused);
+    Ok(match other {
         Some(page) => answer.into_response(page),
         None => answer.map_into_boxed_body(),
     })
@@ -252,7 +283,7 @@ fn page(request: &HttpRequest, errors: &[ApiError]) -> Option<HttpResponse> {
     if fields.iter().all(|field| !field.is_wrong) {
         fields.clear();
     }
-    let frame = Frame { notice: None, ..visitor.frame(first.code.title(), Section::Own) };
+    let frame = Frame { notice: None, path: String::new(), ..visitor.frame(first.code.title(), Section::Own) };
     Some(html(first.status, &RefusedPage { frame, errors, fields }))
 }
 

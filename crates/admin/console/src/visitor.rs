@@ -12,9 +12,10 @@ use super::refusal::Refusal;
 use super::{DELEGATES_QUEUE_PATH, Frame, QUEUE_PATH, Section, manual, notice};
 use crate::Admin;
 use crate::error::ApiError;
-use crate::resources::cluster;
+use crate::resources::{approvals, cluster};
 use crate::server::{
-    Administer, AdministerOf, Anybody, Caller, Operate, OperateOf, Read, ReadOf, identify, session_of,
+    Administer, AdministerOf, Anybody, Caller, Operate, OperateOf, Read, ReadOf, identify, idle_timeout, session_end,
+    session_of,
 };
 
 /// A logged-in administrator. Anyone else is redirected to the login page.
@@ -22,7 +23,8 @@ use crate::server::{
 pub(super) struct Visitor {
     pub(super) admin: web::Data<Admin>,
     pub(super) caller: Caller,
-    csrf: String,
+    pub(super) csrf: String,
+    session_left_ms: u64,
     notice: Option<String>,
     path: String,
 }
@@ -33,10 +35,16 @@ impl Visitor {
         let admin = admin.ok_or_else(|| ApiError::internal("the server has no context"))?.clone();
         let csrf = session_of(&admin, request).map(|opened| opened.cookie.csrf_text()).unwrap_or_default();
         let (notice, path) = (notice::name(request.query_string()), request.path().to_owned());
-        let visitor = Self { admin, caller, csrf, notice, path };
+        let (session_left_ms, _) = session_end(&admin, request).unwrap_or_default();
+        let visitor = Self { admin, caller, csrf, session_left_ms, notice, path };
         // Error pages use this to show the visitor's menu.
         request.extensions_mut().insert(visitor.clone());
         Ok(visitor)
+    }
+
+    /// The name of the notice in the page's address.
+    pub(super) fn notice(&self) -> Option<&str> {
+        self.notice.as_deref()
     }
 
     pub(super) fn password_expiry(&self) -> Option<PasswordExpiry> {
@@ -48,13 +56,16 @@ impl Visitor {
         let (state, facts) = (self.admin.view().state, self.admin.parts().facts.status());
         let cluster = cluster::status(&self.admin);
         let (is_delegate, now_ms) = (self.is_delegate(), crate::server::now_ms());
+        let approvals = self.awaited_approvals();
         Frame {
             title: title.into(),
             section,
+            path: self.path.clone(),
             manual: manual::page_for(section, &self.path),
             cluster: state.cluster().name.clone(),
             node: cluster.label(facts.node),
-            health: (!is_delegate).then(|| Health::known(&self.admin, &cluster)),
+            health: (!is_delegate).then(|| Health { approvals, ..Health::known(&self.admin, &cluster) }),
+            approvals,
             attention: if is_delegate { 0 } else { attention(&cluster) },
             who: self.caller.name.clone(),
             role: self.caller.role.name(),
@@ -64,10 +75,29 @@ impl Visitor {
             has_four_eyes: state.approvals.policy().is_some(),
             queue_path: self.queue_path(),
             csrf: self.csrf.clone(),
+            owner: self.owner(),
+            session_ms: (idle_timeout(&state).as_millis(), self.session_left_ms),
             notice: self.notice.as_deref().and_then(|name| notice::text(name, &state, &cluster)),
             password_expiry: self.password_expiry().filter(|expiry| expiry.is_near(now_ms) && !expiry.is_over(now_ms)),
             search: String::new(),
         }
+    }
+
+    /// The number of requests that the visitor can approve.
+    pub(super) fn awaited_approvals(&self) -> u64 {
+        if self.caller.role != AdministratorRole::Administrator {
+            return 0;
+        }
+        let state = self.admin.view().state;
+        state.approvals.requests().values().filter(|row| approvals::awaits(&state, row, &self.caller.name)).count()
+            as u64
+    }
+
+    /// Differs from that of a former administrator with the same name.
+    pub(super) fn owner(&self) -> String {
+        let (state, name) = (self.admin.view().state, AccountName::parse(&self.caller.name).ok());
+        let created_ms = name.and_then(|name| state.administrators.get(&name).map(|row| row.created_ms));
+        format!("{} {}", self.caller.name, created_ms.unwrap_or_default())
     }
 
     pub(super) fn is_delegate(&self) -> bool {

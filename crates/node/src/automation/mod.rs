@@ -9,9 +9,11 @@
 //! | `object_store`, `erased_objects` | contents in object stores |
 //! | `primary_work` | the fence around the feed and the object stores |
 //! | `encryption` | data keys, and the conversion of stored contents |
+//! | `approval_mail` | mail about requests for approval |
 //! | `audit_log` | the audit log's signature and retention |
 //! | `as2_expiry` | warnings about AS2 certificates |
 
+mod approval_mail;
 mod as2_expiry;
 mod audit_log;
 mod deadlines;
@@ -56,14 +58,16 @@ pub(crate) struct Automation {
 
 impl Automation {
     /// The loops run until the node stops.
-    pub(crate) fn start(self, loops: &Loops) -> [JoinHandle<()>; 10] {
+    pub(crate) fn start(self, loops: &Loops) -> [JoinHandle<()>; 11] {
         let (schedules, feed, objects) = (self.clone(), self.clone(), self.clone());
         let (deadlines, keys, conversion) = (self.clone(), self.clone(), self.clone());
         let events = self.clone();
         let sites = self.clone();
+        let approvals = self.clone();
         let audit_log = self.clone();
         [
             tokio::spawn(loops.keep("audit-log", move || audit_log.clone().keep_audit_log())),
+            tokio::spawn(loops.keep("approval-mail", move || approvals.clone().mail_about_requests())),
             tokio::spawn(loops.keep("schedules", move || schedules.clone().fire_schedules())),
             tokio::spawn(loops.keep("deadlines", move || deadlines.clone().judge_deadlines())),
             tokio::spawn(loops.keep("site-outages", move || sites.clone().watch_sites())),

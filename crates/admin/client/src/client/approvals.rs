@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use flotilla_api::{
-    ApprovalDetail, ApprovalRejection, ApprovalView, ApprovalsQuery, FourEyesChange, FourEyesView, Page,
+    ApprovalDetail, ApprovalExplanation, ApprovalRejection, ApprovalView, ApprovalsQuery, FourEyesChange, FourEyesView,
+    Page,
 };
 use reqwest::Method;
 
@@ -36,6 +37,14 @@ impl Client {
 
     pub async fn reject(&self, id: u64, rejection: &ApprovalRejection) -> Result<ApprovalView, ClientError> {
         self.send(Method::POST, &format!("approvals/{id}/operations/reject"), rejection, None).await
+    }
+
+    pub async fn explain_request(
+        &self,
+        id: u64,
+        explanation: &ApprovalExplanation,
+    ) -> Result<ApprovalView, ClientError> {
+        self.send(Method::POST, &format!("approvals/{id}/operations/explain"), explanation, None).await
     }
 
     pub async fn withdraw(&self, id: u64) -> Result<ApprovalView, ClientError> {

@@ -24,6 +24,7 @@ pub struct Endpoints {
     dialler: Dialler,
     pub(super) user: Option<String>,
     pub(super) emergency: Option<String>,
+    pub(super) request_reason: Option<String>,
     on_other: Option<fn(&str, &str)>,
     pub(super) connect_timeout: Duration,
     pub(super) request_timeout: Duration,
@@ -39,6 +40,7 @@ impl Endpoints {
             dialler: Dialler::default(),
             user: None,
             emergency: None,
+            request_reason: None,
             on_other: None,
             connect_timeout: CONNECT_TIMEOUT,
             request_timeout: REQUEST_TIMEOUT,
@@ -56,6 +58,13 @@ impl Endpoints {
     #[must_use]
     pub fn in_emergency(mut self, reason: &str) -> Self {
         self.emergency = Some(reason.to_owned());
+        self
+    }
+
+    /// Sets the reason that approvers read if a change has to wait.
+    #[must_use]
+    pub fn with_request_reason(mut self, reason: Option<String>) -> Self {
+        self.request_reason = reason;
         self
     }
 

@@ -51,7 +51,7 @@ pub use error::ClientError;
 
 use crate::{LocalToken, MemberLogin};
 use endpoints::Nodes;
-use flotilla_api::{BASE_PATH, EMERGENCY_HEADER, MERGE_PATCH, Problem, SYSTEM_USER_HEADER};
+use flotilla_api::{BASE_PATH, EMERGENCY_HEADER, MERGE_PATCH, Problem, REQUEST_REASON_HEADER, SYSTEM_USER_HEADER};
 
 /// The largest response is a page of 1000 transfers with all their steps.
 const ANSWER_BYTES_MAX: usize = 64 << 20;
@@ -83,6 +83,7 @@ pub struct Client {
     /// The caller's user name in this host's operating system.
     user: Option<String>,
     emergency: Option<String>,
+    request_reason: Option<String>,
     patience: Duration,
 }
 
@@ -110,7 +111,16 @@ impl Client {
             .build()
             .map_err(|source| ClientError::Build { source })?;
         let (user, emergency) = (endpoints.user.clone(), endpoints.emergency.as_deref().map(calls::segment));
-        Ok(Self { http, nodes: Arc::new(nodes), login, user, emergency, patience: endpoints.request_timeout })
+        let request_reason = endpoints.request_reason.as_deref().map(calls::segment);
+        Ok(Self {
+            http,
+            nodes: Arc::new(nodes),
+            login,
+            user,
+            emergency,
+            request_reason,
+            patience: endpoints.request_timeout,
+        })
     }
 
     /// The URL of the node that responded last.
@@ -127,6 +137,8 @@ impl Client {
         let request =
             self.http.request(method, format!("{}{path}", self.nodes.template())).header(ACCEPT, "application/json");
         let request = self.emergency.iter().fold(request, |request, reason| request.header(EMERGENCY_HEADER, reason));
+        let request =
+            self.request_reason.iter().fold(request, |request, reason| request.header(REQUEST_REASON_HEADER, reason));
         match &self.login {
             Login::None => request,
             Login::Local(token) | Login::Folder { token, .. } => {

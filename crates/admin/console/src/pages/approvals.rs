@@ -5,13 +5,15 @@ use std::collections::BTreeMap;
 use actix_web::web;
 use askama::Template;
 use flotilla_api::{
-    ApprovalDetail, ApprovalRejection, ApprovalView, ApprovalsQuery, FourEyesChange, FourEyesView, HeldChangeView,
+    ApprovalDetail, ApprovalExplanation, ApprovalRejection, ApprovalView, ApprovalsQuery, FourEyesChange, FourEyesView,
+    HeldChangeView,
 };
 use flotilla_config::parse_seconds;
 use flotilla_model::{ApprovalPolicy, ApprovalStatus, ChangeKind};
 use serde::Deserialize;
 
 use crate::error::ApiError;
+use crate::filed::FILED_NOTICE;
 use crate::resources::approvals;
 use crate::server::Body;
 use crate::{Answer, Form, Frame, Section, Visitor, filters, page, see_other};
@@ -85,6 +87,9 @@ struct RequestPage {
     changes: Vec<HeldChangeView>,
     /// The number of changes that the page leaves out.
     omitted: usize,
+    partners: Option<String>,
+    /// The visitor has just made the request.
+    is_new: bool,
     obstacle: Option<String>,
     remarks: Vec<String>,
     is_own: bool,
@@ -92,7 +97,7 @@ struct RequestPage {
 }
 
 async fn show(visitor: Visitor, id: web::Path<u64>) -> Answer {
-    let ApprovalDetail { request, mut changes, obstacle, remarks } =
+    let ApprovalDetail { request, mut changes, partners, obstacle, remarks } =
         approvals::show(visitor.admin.clone(), visitor.anybody()?, id).await?.into_inner();
     let frame = visitor.frame(format!("Request {}", request.id), Section::Approvals);
     let omitted = changes.len().saturating_sub(CHANGES_SHOWN_MAX);
@@ -101,7 +106,19 @@ async fn show(visitor: Visitor, id: web::Path<u64>) -> Answer {
     let is_requester = is_own && request.approvals_needed == 1;
     let is_other = frame.may_administer && !is_requester && !request.approved_by.contains(&frame.who);
     let may_approve = is_other && request.status == ApprovalStatus::Waiting && obstacle.is_none() && omitted == 0;
-    Ok(page(&RequestPage { frame, request, changes, omitted, obstacle, remarks, is_own, may_approve }))
+    let is_new = is_own && request.status == ApprovalStatus::Waiting && visitor.notice() == Some(FILED_NOTICE);
+    Ok(page(&RequestPage {
+        frame,
+        request,
+        changes,
+        omitted,
+        partners,
+        is_new,
+        obstacle,
+        remarks,
+        is_own,
+        may_approve,
+    }))
 }
 
 #[derive(Deserialize)]
@@ -110,6 +127,7 @@ enum Verdict {
     Approve,
     Reject,
     Withdraw,
+    Explain,
 }
 
 #[derive(Deserialize)]
@@ -128,6 +146,11 @@ async fn decide(id: web::Path<u64>, Form { visitor, fields }: Form<Decision>) ->
                 .await?
         }
         Verdict::Withdraw => approvals::withdraw(admin, visitor.anybody()?, id).await?,
+        Verdict::Explain => {
+            let explanation = Body(ApprovalExplanation { reason: fields.reason });
+            let row = approvals::explain(admin, visitor.anybody()?, id, explanation).await?;
+            return Ok(see_other(&format!("{PATH}/{}?done=approval-explained", row.id)));
+        }
     };
     Ok(see_other(&format!("{PATH}/{}?done=approval-{}", row.id, row.status.name())))
 }

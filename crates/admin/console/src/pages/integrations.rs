@@ -368,7 +368,7 @@ async fn remove(Form { visitor, fields: Nothing {} }: Form<Nothing>, name: web::
     let row = IntegrationName::parse(&name).ok().and_then(|name| state.integrations.get(&name));
     let next = match row.map(|row| row.kind.as_str()) {
         Some(Integration::SITE) => "/console/sites?done=site-removed",
-        Some(Integration::PGP_KEY) => "/console/sites?done=pgp-key-removed",
+        Some(Integration::PGP_KEY) => "/console/keys?done=pgp-key-removed",
         Some(Integration::AS2_PARTNER) => "/console/as2?done=as2-partner-removed",
         Some(Integration::AS2_IDENTITY) => "/console/as2/identities?done=as2-identity-removed",
         _ => "/console/integrations?done=integration-removed",

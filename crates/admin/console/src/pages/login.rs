@@ -34,6 +34,8 @@ struct LoginPage<'a> {
     name: &'a str,
     asks_code: bool,
     error: Option<&'a ApiError>,
+    /// Why the visitor has to log in again.
+    reason: Option<&'static str>,
     /// OpenID providers.
     sign_ons: Vec<IntegrationName>,
 }
@@ -52,10 +54,19 @@ struct Login {
 struct LoginQuery {
     #[serde(default)]
     next: String,
+    #[serde(default)]
+    ended: String,
 }
 
 async fn show(admin: web::Data<Admin>, query: web::Query<LoginQuery>) -> HttpResponse {
-    form(&admin, StatusCode::OK, &query.next, "", None)
+    let reason = match query.ended.as_str() {
+        "session" => Some(
+            "Your session has ended: it was idle for too long, reached its maximum length, or was ended. Log in to continue where you were.",
+        ),
+        "form" => Some("Your session had ended, so nothing was saved. Log in to return to the form."),
+        _ => None,
+    };
+    html(StatusCode::OK, &LoginPage { reason, ..login_page(&admin, &query.next, "", None) })
 }
 
 pub(super) fn form(
@@ -65,8 +76,12 @@ pub(super) fn form(
     name: &str,
     error: Option<&ApiError>,
 ) -> HttpResponse {
+    html(status, &login_page(admin, next, name, error))
+}
+
+fn login_page<'a>(admin: &Admin, next: &'a str, name: &'a str, error: Option<&'a ApiError>) -> LoginPage<'a> {
     let (facts, sign_ons) = (admin.parts().facts.status(), admin.parts().sign_ons.as_ref());
-    let page = LoginPage {
+    LoginPage {
         assets: &ASSETS,
         cluster: admin.view().state.cluster().name.clone(),
         node: format!("node {} · {}", facts.node, facts.name),
@@ -74,9 +89,9 @@ pub(super) fn form(
         name,
         asks_code: error.is_some_and(|error| error.code == Code::SecondFactorRequired),
         error,
+        reason: None,
         sign_ons: sign_ons.map_or_else(Vec::new, |sign_ons| sign_ons.offered(Side::Administrators)),
-    };
-    html(status, &page)
+    }
 }
 
 async fn log_in(admin: web::Data<Admin>, request: HttpRequest, payload: web::Payload) -> Answer {

@@ -4,9 +4,11 @@ use actix_web::http::header::{COOKIE, HeaderValue, SET_COOKIE};
 use actix_web::{HttpRequest, web};
 use askama::Template;
 use flotilla_api::{
-    AuditQuery, AuditView, ClusterNode, History, NodeRole, NodeStatus, TransferQuery, TransferView, from_ms,
+    ApprovalView, AuditQuery, AuditView, ClusterNode, FindingLevel, History, NodeRole, NodeStatus, TransferQuery,
+    TransferView, from_ms,
 };
 use flotilla_client::alerts::{Alert, span};
+use flotilla_model::ApprovalStatus;
 use jiff::Timestamp;
 use serde::Deserialize;
 
@@ -17,7 +19,7 @@ use crate::error::ApiError;
 use crate::health::{Health, MISSING_FILES_PAGE};
 use crate::history::{self, HistoryRange};
 use crate::listing::Part;
-use crate::resources::{administrators, audit, cluster, statistics, transfers};
+use crate::resources::{administrators, approvals, audit, cluster, statistics, transfers};
 use crate::server::now_ms;
 use crate::statuses;
 use crate::{
@@ -65,7 +67,12 @@ struct FirstStep {
 #[derive(Template)]
 #[template(path = "overview_now.html")]
 struct Now {
-    alerts: Vec<Alert>,
+    /// Problems come before everything else, and warnings after what needs a person today.
+    problems: Vec<Alert>,
+    warnings: Vec<Alert>,
+    /// The oldest requests that wait for an approval, and the number of all.
+    requests: Vec<ApprovalView>,
+    requests_waiting: usize,
     causes: Vec<Cause>,
     waiting: crate::listing::Found<WaitingFiles>,
     held: crate::listing::Found<flotilla_api::EventView>,
@@ -192,17 +199,22 @@ async fn first_steps(visitor: &Visitor) -> Vec<FirstStep> {
 }
 
 async fn now(visitor: &Visitor, frame: &Frame) -> Result<Now, ApiError> {
+    visitor.read()?;
     let nodes = statuses::all(&visitor.admin).await;
     let health = Health::new(&visitor.admin, &cluster::status(&visitor.admin), &nodes);
     let (causes, all) = attention::read(visitor, None, &Part::first(CAUSES_SHOWN)).await?;
     let held = attention::held(visitor, None, CAUSES_SHOWN).await?;
+    // Failed events and expected files have panels of their own.
+    let alerts =
+        health.alerts.into_iter().filter(|alert| !["attention", MISSING_FILES_PAGE].contains(&alert.page.as_str()));
+    let (problems, warnings) = alerts.partition(|alert| alert.level == FindingLevel::Failed);
+    let state = visitor.admin.view().state;
+    let requests = state.approvals.requests().iter().filter(|(_, row)| row.status == ApprovalStatus::Waiting);
     Ok(Now {
-        // Failed events and expected files have panels of their own.
-        alerts: health
-            .alerts
-            .into_iter()
-            .filter(|alert| !["attention", MISSING_FILES_PAGE].contains(&alert.page.as_str()))
-            .collect(),
+        problems,
+        warnings,
+        requests: requests.take(CAUSES_SHOWN).map(|(id, row)| approvals::describe(&state, *id, row)).collect(),
+        requests_waiting: state.approvals.waiting(),
         all: all + held.total as u64,
         causes: causes.items,
         waiting: attention::waiting(visitor, None, CAUSES_SHOWN).await?,

@@ -6,8 +6,8 @@ use flotilla_api::{AccountView, ParameterView, TransferQuery, TransferView};
 use serde::Deserialize;
 
 use crate::error::ApiError;
-use crate::frame::MENU;
 use crate::listing::{Found, Part};
+use crate::menu::all_tabs;
 use crate::resources::{accounts, events, parameters, transfers};
 use crate::{Answer, Frame, Section, Tone, Visitor, filters, page};
 
@@ -56,10 +56,11 @@ const OTHER_NAMES: &[(&str, &str, &str)] = &[
     ("Dead letters, failures, resubmit, retry", "/console/attention", "Needs attention"),
     ("Resend, send again, retention", "/console/archive", "Archive"),
     ("Transfer log, track, monitor", "/console/files", "File tracking"),
-    ("Users, partners, virtual users", "/console/accounts", "Accounts"),
+    ("Users, accounts, virtual users", "/console/accounts", "Partners"),
     ("Shared folders", "/console/groups", "Groups of partners"),
     ("LDAP, directory, single sign-on, Edge, scanner, ICAP, mail", "/console/integrations", "Integrations"),
-    ("Transfer sites, SFTP, FTPS, WebDAV, S3, host keys, OpenPGP, GPG", "/console/sites", "Sites and keys"),
+    ("Transfer sites, SFTP, FTPS, WebDAV, S3, host keys", "/console/sites", "Sites"),
+    ("GPG", "/console/keys", "OpenPGP keys"),
     ("Trading partners, EDI, MDN, AS2 certificates", "/console/as2", "AS2"),
     ("CSR, certificate requests, signing request", "/console/certificates/requests", "Certificate requests"),
     ("Password, second factor, TOTP, two-factor", "/console/password", "Your login"),
@@ -116,7 +117,7 @@ async fn settings(visitor: &Visitor, text: &str) -> Result<Vec<ParameterView>, A
 /// The pages that the visitor may open, including those of groups, integrations and schedules.
 fn offered_pages(visitor: &Visitor, frame: &Frame, text: &str) -> Vec<(String, String)> {
     let is_offered = |address: &str| {
-        let entry = MENU.iter().flat_map(|(_, entries)| entries.iter()).find(|entry| entry.1 == address);
+        let entry = all_tabs().find(|entry| entry.1 == address);
         entry.is_none_or(|entry| frame.offers(entry)) && (frame.may_administer || address != "/console/cluster/add")
     };
     let fixed = pages(text).into_iter().filter(|(address, _)| is_offered(address));
@@ -136,7 +137,7 @@ fn offered_pages(visitor: &Visitor, frame: &Frame, text: &str) -> Vec<(String, S
 }
 
 fn pages(text: &str) -> Vec<(&'static str, &'static str)> {
-    let entries = MENU.iter().flat_map(|(_, entries)| entries.iter()).map(|entry| (entry.2, entry.1, entry.2));
+    let entries = all_tabs().map(|entry| (entry.2, entry.1, entry.2));
     let named = OTHER_NAMES.iter().copied().chain(entries);
     let mut found: Vec<(&str, &str)> = Vec::new();
     for (names, address, name) in named {

@@ -1,4 +1,4 @@
-//! *Sites and keys*, as used by a browser without scripts.
+//! *Sites* and *OpenPGP keys*, as used by a browser without scripts.
 
 use flotilla_api::Service;
 use flotilla_model::{Command, Integration, IntegrationName, PutIntegration};
@@ -117,7 +117,7 @@ async fn a_generated_key_can_be_downloaded_and_imported_as_a_public_key() {
     assert!(!harness.local().integration("theirs").await.unwrap().has_secret);
     assert!(root.read("/console/integrations/ours").await.contains("Download public key"));
     let removed = root.send("/console/integrations/theirs/remove", &[]).await;
-    assert_eq!(removed.url().path(), "/console/sites");
+    assert_eq!(removed.url().path(), "/console/keys");
     let list = removed.text().await.unwrap();
     assert!(list.contains("/keys/ours/public") && !list.contains("theirs"), "{list}");
     harness.stop().await;
@@ -165,11 +165,12 @@ async fn long_lists_of_sites_and_keys_have_pages_and_a_search() {
         }));
     }
     for (path, sites, keys, next) in [
-        ("sites", 50, 50, &["/console/sites?page=2", "/console/keys?page=2"][..]),
-        ("sites?page=2", 10, 50, &["/console/keys?page=2"]),
+        ("sites", 50, 0, &["/console/sites?page=2"][..]),
+        ("sites?page=2", 10, 0, &[]),
+        ("keys", 0, 50, &["/console/keys?page=2"]),
         ("keys?page=2", 0, 10, &[]),
         ("sites?text=HOST-5", 10, 0, &[]),
-        ("sites?text=-07", 1, 1, &[]),
+        ("keys?text=-07", 0, 1, &[]),
         ("integrations?page=3", 20, 0, &[]),
     ] {
         let page = root.read(&format!("/console/{path}")).await;

@@ -1,20 +1,23 @@
 //! `four-eyes` and `approvals`: the policy, and the changes that wait for a second administrator. The state machine enforces the rules.
 
 use actix_web::web;
+use flotilla_api::sentences::{partners_affected, request_title};
 use flotilla_api::{
-    ApprovalDetail, ApprovalRejection, ApprovalView, ApprovalsQuery, FourEyesChange, FourEyesView, Page, from_ms,
+    ApprovalDetail, ApprovalExplanation, ApprovalRejection, ApprovalView, ApprovalsQuery, FourEyesChange, FourEyesView,
+    Page, from_ms,
 };
 use flotilla_model::{
-    AdministratorRole, ApprovalChange, ApprovalPolicy, ApprovalRefusal, ApprovalRequest, ChangeKind, Command,
-    JoinToken, Origin, Rejection, Sha256, State, approvals, configuration, members, visible,
+    AdministratorRole, ApprovalChange, ApprovalPolicy, ApprovalRefusal, ApprovalRequest, ApprovalStatus, ChangeKind,
+    Command, JoinToken, Origin, Rejection, Sha256, State, approvals, configuration, grants, members, visible,
 };
 
+use super::approval_mail::address_of;
 use super::held_changes::change_view;
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::problems::Code;
-use crate::server::{Administer, Anybody, Body, Caller, Credential, Read};
+use crate::server::{Administer, Anybody, Body, Caller, Credential, Read, checked_reason};
 
 const REASON_BYTES_MAX: usize = 200;
 
@@ -45,6 +48,11 @@ pub(super) fn add(routes: &mut Routes) {
         .explained("Nobody can reject a request that takes their own access away.")
         .refuses(&[Code::NotFound, Code::WrongState]);
     routes
+        .post("/approvals/{id}/operations/explain", explain)
+        .named("explainRequest", "Gives the reason for the caller's own request, or replaces it")
+        .explained("A change can also bring its reason in the header `X-Flotilla-Request-Reason`, percent-encoded.")
+        .refuses(&[Code::Forbidden, Code::NotFound, Code::WrongState]);
+    routes
         .post("/approvals/{id}/operations/withdraw", withdraw)
         .named("withdrawRequest", "Withdraws the caller's own request")
         .refuses(&[Code::Forbidden, Code::NotFound, Code::WrongState]);
@@ -60,6 +68,11 @@ fn policy_view(state: &State) -> FourEyesView {
         let (token, until) = (join_token_in_words(entry), from_ms(entry.1.expires_ms));
         format!("{token} is unused: until {until:.0}, a node can join with it and get the cluster secret")
     });
+    let lacks_address =
+        |name: &&str| policy.is_some() && grants::mail_server(state).is_some() && address_of(state, name).is_none();
+    let unmailed = approvals::approvers(state).map(|row| row.name.as_str()).filter(lacks_address);
+    let unmailed = unmailed
+        .map(|name| format!("no mail about requests reaches {name}: add an address to Access.administratorMail"));
     FourEyesView {
         enabled: policy.is_some(),
         kinds: policy.map(ApprovalPolicy::held_kinds).unwrap_or_default(),
@@ -67,7 +80,7 @@ fn policy_view(state: &State) -> FourEyesView {
         approvers: approvals::approvers(state).map(|row| row.name.to_string()).collect(),
         waiting: state.approvals.waiting() as u64,
         emergencies: state.approvals.emergencies(),
-        warnings: approvals::shared_credentials(state).into_iter().chain(join_tokens).collect(),
+        warnings: approvals::shared_credentials(state).into_iter().chain(join_tokens).chain(unmailed).collect(),
     }
 }
 
@@ -135,23 +148,23 @@ pub async fn show(
     id: web::Path<u64>,
 ) -> Result<web::Json<ApprovalDetail>, ApiError> {
     let (id, state) = (*id, admin.latest_view().await.state);
-    let request = describe(&state, id, find(&state, &caller, id)?);
-    let is_open = request.status.is_open();
-    let comparing = web::block(move || {
-        let differences = if is_open { approvals::difference_of(&state, id) } else { Ok(Vec::new()) };
-        let changes = differences.map(|differences| differences.into_iter().map(change_view).collect::<Vec<_>>());
-        changes.map(|changes| {
-            (
-                changes,
-                [approvals::remarks_on_request(&state, id), configuration::undone_by_request(&state, id)].concat(),
-            )
-        })
-    });
-    let ((changes, remarks), obstacle) = match comparing.await.map_err(|error| ApiError::internal(error.to_string()))? {
-        Ok(found) => (found, None),
-        Err(rejection) => (Default::default(), Some(rejection.to_string())),
+    let row = find(&state, &caller, id)?.clone();
+    let detail = web::block(move || detail(&state, id, &row)).await;
+    Ok(web::Json(detail.map_err(|error| ApiError::internal(error.to_string()))?))
+}
+
+/// A request as its approver reads it. Blocks, because it applies the change to a copy of the state.
+pub fn detail(state: &State, id: u64, row: &ApprovalRequest) -> ApprovalDetail {
+    let differences = if row.status.is_open() { approvals::difference_of(state, id) } else { Ok(Vec::new()) };
+    let (changes, remarks, obstacle): (Vec<_>, _, _) = match differences {
+        Ok(differences) => {
+            let remarks = [approvals::remarks_on_request(state, id), configuration::undone_by_request(state, id)];
+            (differences.into_iter().map(change_view).collect(), remarks.concat(), None)
+        }
+        Err(rejection) => (Vec::new(), Vec::new(), Some(rejection.to_string())),
     };
-    Ok(web::Json(ApprovalDetail { request, changes, obstacle, remarks }))
+    let partners = partners_affected(changes.iter().filter_map(|one| one.change.as_ref()));
+    ApprovalDetail { request: describe(state, id, row), changes, partners, obstacle, remarks }
 }
 
 pub async fn approve(
@@ -180,13 +193,40 @@ pub async fn withdraw(
     Anybody(caller): Anybody,
     id: web::Path<u64>,
 ) -> Result<web::Json<ApprovalView>, ApiError> {
-    let state = admin.fresh_view().await?.state;
-    let row = find(&state, &caller, *id)?;
-    // A token with a lower role than its owner must not undo the owner's work.
+    require_same_rights(&caller, find(&admin.fresh_view().await?.state, &caller, *id)?)?;
+    decide(&admin, &caller, *id, ApprovalChange::Withdraw { request: *id }).await
+}
+
+pub async fn explain(
+    admin: web::Data<Admin>,
+    Anybody(caller): Anybody,
+    id: web::Path<u64>,
+    Body(ApprovalExplanation { reason }): Body<ApprovalExplanation>,
+) -> Result<web::Json<ApprovalView>, ApiError> {
+    let (id, state) = (*id, admin.fresh_view().await?.state);
+    let row = find(&state, &caller, id)?;
+    if row.origin.who != caller.name || row.is_local() != caller.is_local() {
+        return Err(ApiError::new(Code::Forbidden, format!("only its requester can give the reason for request {id}")));
+    }
+    require_same_rights(&caller, row)?;
+    let reason = checked_reason(&state, "reason", &reason)?;
+    admin.change(&caller, Command::ChangeApprovals(ApprovalChange::Explain { request: id, reason })).await?;
+    let state = admin.latest_view().await.state;
+    Ok(web::Json(describe(&state, id, find(&state, &caller, id)?)))
+}
+
+/// A token with a lower role than its owner must not touch the owner's requests.
+fn require_same_rights(caller: &Caller, row: &ApprovalRequest) -> Result<(), ApiError> {
     if matches!(caller.credential, Credential::ApiToken(_)) && row.credential != caller.credential.to_string() {
         caller.require_administrator()?;
     }
-    decide(&admin, &caller, *id, ApprovalChange::Withdraw { request: *id }).await
+    Ok(())
+}
+
+/// Whether this administrator could give the request an approval that it still needs.
+pub fn awaits(state: &State, row: &ApprovalRequest, name: &str) -> bool {
+    let is_own = || row.origin.who == name && approvals::approvals_needed(state, row) == 1;
+    row.status == ApprovalStatus::Waiting && !row.approved_by.iter().any(|other| other == name) && !is_own()
 }
 
 async fn decide(
@@ -204,13 +244,15 @@ async fn decide(
     Ok(web::Json(view))
 }
 
-fn describe(state: &State, id: u64, row: &ApprovalRequest) -> ApprovalView {
+pub fn describe(state: &State, id: u64, row: &ApprovalRequest) -> ApprovalView {
     ApprovalView {
         id,
         status: row.status,
         kind: row.kind,
         operation: row.operation.clone(),
         subject: visible(&row.subject),
+        title: request_title(row),
+        reason: Some(visible(&row.outline.reason)).filter(|reason| !reason.is_empty()),
         requested_by: row.origin.who.clone(),
         credential: row.credential.clone(),
         remote: row.origin.remote.clone(),

@@ -1,6 +1,7 @@
 //! The changes of a request as its approver reads them.
 
-use flotilla_api::{HeldChangeView, HeldValueView, Service};
+use flotilla_api::sentences::ChangeWords;
+use flotilla_api::{ChangeView, HeldChangeView, HeldValueView, Service};
 use flotilla_model::{Difference, FieldChange, FieldChangeKind, Integration, visible};
 use flotilla_openpgp::PublicKey;
 
@@ -9,14 +10,11 @@ pub(super) fn change_view(Difference { operation, subject, change, integrations 
     let [old, new] = integrations.each_ref().map(|row| row.as_ref().and_then(keys_in_words));
     let keys = FieldChange { field: "fingerprint".to_owned(), kind: FieldChangeKind::Value, step: None, old, new };
     let keys = (keys.old != keys.new).then_some(keys);
-    HeldChangeView {
-        operation,
-        subject: visible(&subject),
-        heading: change.heading(),
-        sentences: keys.iter().map(FieldChange::sentence).chain(change.sentences()).collect(),
-        values: keys.iter().chain(&change.fields).map(value_view).collect(),
-        change: Some(change.into()),
-    }
+    let mut read = change.clone();
+    read.fields.splice(..0, keys);
+    let values = read.fields.iter().map(value_view).collect();
+    let ChangeWords { heading, sentences } = ChangeView::from(read).in_words();
+    HeldChangeView { operation, subject: visible(&subject), heading, sentences, values, change: Some(change.into()) }
 }
 
 fn value_view(change: &FieldChange) -> HeldValueView {

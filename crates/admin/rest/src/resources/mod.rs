@@ -19,7 +19,7 @@
 //! | `certificates`, `certificate_details`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret`, `encryption` | keys and trust |
 //! | `status`, `health`, `doctor`, `zones`, `metrics`, `lane_metrics`, `statistics`, `reports`, `history` | monitoring |
 //! | `file_archive`, `resubmission` | the archive of received and sent files; sending a file again |
-//! | `approvals`, `held_changes` | four eyes |
+//! | `approvals`, `held_changes`, `approval_mail` | four eyes |
 //! | `edge_keys` | pairing an Edge, and taking it over after a restore |
 //! | `description` | the API description |
 
@@ -32,6 +32,7 @@ pub mod activity;
 pub mod administrator_certificates;
 pub mod administrators;
 pub mod api_tokens;
+pub mod approval_mail;
 pub mod approvals;
 pub mod as2;
 pub mod audit;

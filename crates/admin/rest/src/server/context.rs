@@ -7,7 +7,7 @@ use flotilla_client::LocalToken;
 use flotilla_credentials::{LeakyBuckets, Passwords, Rate};
 use flotilla_edge::Edges;
 use flotilla_ldap::Directories;
-use flotilla_model::{ApprovalRefusal, Command, EncodedCommand, NodeId, Origin, Outcome, State};
+use flotilla_model::{ApprovalChange, ApprovalRefusal, Command, EncodedCommand, NodeId, Origin, Outcome, State};
 use flotilla_oidc::SignOns;
 use flotilla_pki::{CredentialsHandle, SecretHandle};
 use flotilla_replicated_log::{Committed, ProposalError, ReplicatedLog, View};
@@ -202,10 +202,19 @@ impl Admin {
         }
         let committed = self.shared.parts.log.propose(attributed(caller, &command)).await?;
         if let Outcome::AwaitsApproval { request, needs_repeat } = committed.outcome {
+            caller.requester.filed.get_or_init(|| request);
+            self.explain(caller, request).await?;
             // As an error, a held change stops its handler and cannot be mistaken for success.
             return Err(ProposalError::Rejected(ApprovalRefusal::Waits { request, needs_repeat }.into()));
         }
         Ok(committed)
+    }
+
+    /// Gives a new request the caller's reason. After a failure the caller repeats the change, which finds the same request.
+    async fn explain(&self, caller: &Caller, request: u64) -> Result<(), ProposalError> {
+        let Some(reason) = caller.requester.reason.clone() else { return Ok(()) };
+        let command = Command::ChangeApprovals(ApprovalChange::Explain { request, reason });
+        self.shared.parts.log.propose(attributed(caller, &command)).await.map(drop)
     }
 }
 

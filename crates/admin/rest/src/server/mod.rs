@@ -29,10 +29,11 @@ mod start;
 
 pub use authenticate::{
     Administer, AdministerOf, Anybody, Caller, Credential, Operate, OperateOf, PASSWORD_PATH, Read, ReadOf, Scope,
-    identify, identify_with, must_enrol, remote_address, session_of,
+    identify, identify_with, idle_timeout, must_enrol, remote_address, session_end, session_of,
 };
 pub(crate) use authenticate::{
-    LOCKED, bad_credentials, check_password, has_password_expired, idle_timeout, new_password_first, refuse_other_sites,
+    LOCKED, bad_credentials, check_password, checked_reason, has_password_expired, new_password_first,
+    refuse_other_sites,
 };
 pub(crate) use body::LargeBody;
 pub use body::{Body, read as read_body};

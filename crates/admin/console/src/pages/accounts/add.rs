@@ -75,10 +75,11 @@ pub(super) async fn add(Form { visitor, fields }: Form<Addition>) -> Answer {
     let (admin, administer) = (visitor.admin.clone(), visitor.administer_of()?);
     let made = accounts::change(admin, administer, web::Path::from(name.clone()), ONLY_NEW, Body(change)).await;
     made.map_err(|error| match (error.approval, &drawn) {
-        (Some(_), Some(password)) => error.remedy(format!(
-            "another administrator must approve it. Keep the partner's password {password} for then: it will not be shown again"
-        )),
-        _ => name_taken(error),
+        (Some(request), Some(password)) => {
+            let secret = Some(("The partner's password", password.clone()));
+            crate::Refusal::Filed(crate::filed::Filed { request, secret })
+        }
+        _ => name_taken(error).into(),
     })?;
     let addresses = Addresses::of(&visitor);
     let frame = visitor.frame(format!("{name} was added"), Section::Accounts);

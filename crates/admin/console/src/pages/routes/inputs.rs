@@ -1,6 +1,7 @@
 //! The form fields of one step. They follow from the step's settings, so a new setting appears behind *More options* automatically.
 
 use askama::Template;
+use flotilla_api::sentences::DAYS;
 use flotilla_routes::settings_of_kind;
 use flotilla_settings::FieldKind;
 
@@ -8,7 +9,6 @@ use super::choices::{Choices, NameList, OPTIONS_MAX, ZONES};
 use super::draft::LISTED_MAX;
 use super::labels::{PARTNERS_CONTACT, choices_in_words, label, value_in_words};
 use super::step::{DraftStep, SCHEDULE, WHEN};
-use super::weekly::DAYS;
 use crate::resources::route_drafts::example_name;
 
 const EXAMPLE_FILE: &str = "orders.csv";

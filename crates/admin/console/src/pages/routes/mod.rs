@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `editor`, `view`, `deadlines` | the editor's requests, and its page |
-//! | `draft`, `step`, `weekly` | the user's input |
+//! | `draft`, `step` | the user's input |
 //! | `editing` | the checks of a draft |
 //! | `inputs`, `choices`, `partners`, `menu`, `starters` | fields, lists, menus and templates |
 //! | `sentence`, `labels`, `difference` | steps and changes in words |
@@ -26,7 +26,6 @@ mod step;
 mod trial;
 mod versions;
 mod view;
-mod weekly;
 
 use actix_web::web;
 use askama::Template;

@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 
 use flotilla_api::StepView;
+use flotilla_api::sentences::{Weekdays, WeeklyTime, clock_time};
 use flotilla_routes::settings_of_kind;
 use flotilla_settings::{SettingError, without_defaults};
 use serde_json::{Map, Value};
-
-use super::weekly::{Weekdays, WeeklyTime, clock_time};
 
 pub(super) const WHEN: &str = "when";
 pub(super) const READ: &str = "read";

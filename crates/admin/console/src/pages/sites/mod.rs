@@ -1,4 +1,4 @@
-//! *Sites and keys*: the servers that routes send to and fetch from, and the OpenPGP keys that routes use. Both are integrations.
+//! *Sites* and *OpenPGP keys*: the servers that routes send to and fetch from, and the OpenPGP keys that routes use. Both are integrations.
 
 mod host_key;
 mod inputs;
@@ -37,9 +37,9 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 struct SitesPage {
     frame: Frame,
     filter: NameFilter,
-    /// The later pages of the keys show no sites.
-    sites: Option<PagedRows>,
-    keys: PagedRows,
+    shows_keys: bool,
+    rows: Vec<IntegrationView>,
+    pager: Pager,
 }
 
 #[derive(Default, Deserialize)]
@@ -48,26 +48,23 @@ struct NameFilter {
     text: String,
 }
 
-struct PagedRows {
-    rows: Vec<IntegrationView>,
-    pager: Pager,
-}
-
-async fn paged(visitor: &Visitor, kind: &'static str, text: &str, list: &ListRequest) -> Result<PagedRows, ApiError> {
-    let path = if kind == Integration::SITE { "/console/sites" } else { "/console/keys" };
-    let found = integration_search::search(&visitor.admin, visitor.read()?, (Some(kind), text), list.part()).await?;
-    Ok(PagedRows { pager: list.pager(path, "", found.total), rows: found.items })
+async fn list_of(visitor: &Visitor, shows_keys: bool, list: &ListRequest, filter: NameFilter) -> Answer {
+    let (kind, path, frame) = if shows_keys {
+        (Integration::PGP_KEY, "/console/keys", visitor.frame("OpenPGP keys", Section::Keys))
+    } else {
+        (Integration::SITE, "/console/sites", visitor.frame("Sites", Section::Sites))
+    };
+    let found =
+        integration_search::search(&visitor.admin, visitor.read()?, (Some(kind), &filter.text), list.part()).await?;
+    Ok(page(&SitesPage { frame, filter, shows_keys, pager: list.pager(path, "", found.total), rows: found.items }))
 }
 
 async fn list(visitor: Visitor, list: ListRequest, web::Query(filter): web::Query<NameFilter>) -> Answer {
-    let sites = Some(paged(&visitor, Integration::SITE, &filter.text, &list).await?);
-    let keys = paged(&visitor, Integration::PGP_KEY, &filter.text, &list.first_page()).await?;
-    Ok(page(&SitesPage { frame: visitor.frame("Sites and keys", Section::Sites), filter, sites, keys }))
+    list_of(&visitor, false, &list, filter).await
 }
 
 async fn list_keys(visitor: Visitor, list: ListRequest, web::Query(filter): web::Query<NameFilter>) -> Answer {
-    let keys = paged(&visitor, Integration::PGP_KEY, &filter.text, &list).await?;
-    Ok(page(&SitesPage { frame: visitor.frame("Sites and keys", Section::Sites), filter, sites: None, keys }))
+    list_of(&visitor, true, &list, filter).await
 }
 
 async fn find(visitor: &Visitor, kind: &str, name: &str) -> Result<IntegrationView, ApiError> {

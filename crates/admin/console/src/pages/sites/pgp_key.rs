@@ -37,7 +37,7 @@ struct KeyPage<'a> {
 pub(in crate::pages) fn key_page(visitor: &Visitor, view: &IntegrationView) -> HttpResponse {
     let title =
         if view.name.is_empty() { "Add an OpenPGP key".to_owned() } else { format!("OpenPGP key {}", view.name) };
-    page(&KeyPage { frame: visitor.frame(title, Section::Sites), view })
+    page(&KeyPage { frame: visitor.frame(title, Section::Keys), view })
 }
 
 async fn add(visitor: Visitor) -> Answer {

@@ -7,6 +7,7 @@ use flotilla_model::{
     NodeId, Sha256, State,
 };
 
+use super::requester::Requester;
 use super::{certificate, obligations};
 use crate::error::ApiError;
 use crate::problems::Code;
@@ -87,6 +88,7 @@ pub struct Caller {
     pub must_change_password: bool,
     /// The version of the administrator's row that the password was checked against.
     pub(super) row_version: Option<u64>,
+    pub(crate) requester: Requester,
 }
 
 impl Caller {
@@ -99,6 +101,7 @@ impl Caller {
             credential: Credential::LocalToken(reader),
             must_change_password: false,
             row_version: None,
+            requester: Requester::default(),
         }
     }
 
@@ -114,6 +117,7 @@ impl Caller {
             },
             must_change_password: row.must_change_password,
             row_version: Some(row.version),
+            requester: Requester::default(),
         }
     }
 
@@ -130,6 +134,7 @@ impl Caller {
             credential: Credential::JoinToken(token.to_owned()),
             must_change_password: false,
             row_version: None,
+            requester: Requester::default(),
         }
     }
 

@@ -40,6 +40,7 @@ pub(super) fn by_certificate(admin: &Admin, request: &HttpRequest) -> Option<Res
         credential: Credential::Certificate(*fingerprint),
         must_change_password: false,
         row_version: None,
+        requester: Default::default(),
     }))
 }
 

@@ -6,6 +6,7 @@
 //! | `password`, `session`, `certificate` | the authentication methods |
 //! | `obligations` | what an administrator must do first: set a new password, or set up a second factor |
 //! | `emergency` | changes without approval |
+//! | `requester` | the reason for a change that waits for approval |
 //! | `refused_change` | the record of changes that a caller was not allowed to make |
 //! | `extract`, `scope` | guards of handlers, and the accounts that a caller may see |
 //! | `business_unit` | the changes that a delegate for a group may make |
@@ -18,6 +19,7 @@ mod extract;
 mod obligations;
 mod password;
 mod refused_change;
+mod requester;
 mod scope;
 mod session;
 
@@ -40,9 +42,11 @@ pub use obligations::{PASSWORD_PATH, must_enrol};
 pub(crate) use obligations::{has_password_expired, new_password_first};
 pub(crate) use password::check_password;
 pub(super) use refused_change::record_refused_change;
+pub(crate) use requester::checked_reason;
 pub use scope::Scope;
-pub use session::session_of;
-pub(crate) use session::{RenewedCookie, idle_timeout};
+pub(crate) use session::RenewedCookie;
+pub use session::idle_timeout;
+pub use session::{session_end, session_of};
 
 /// Reasons for refused logins, as recorded in the activity log.
 const DISABLED: &str = "the administrator is disabled";
@@ -74,6 +78,7 @@ pub async fn identify_with(request: &HttpRequest, csrf_token: &[u8]) -> Result<C
     refused_change::note_caller(request, &caller);
     super::reads::note_reader(request, &caller);
     emergency::declare(request, &mut caller)?;
+    requester::declare(request, &admin.view().state, &mut caller)?;
     obligations::enforce(&admin.view().state, request, caller)
 }
 
@@ -138,6 +143,7 @@ fn bearer(admin: &Admin, token: &str, user: Option<&str>, remote: String) -> Res
         credential: Credential::ApiToken(row.name.clone()),
         must_change_password: false,
         row_version: None,
+        requester: Default::default(),
     })
 }
 

@@ -28,8 +28,16 @@ fn cookie_of(request: &HttpRequest) -> Option<&str> {
     COOKIE.among(request.headers().get_all(header::COOKIE).filter_map(|value| value.to_str().ok()))
 }
 
-pub(crate) fn idle_timeout(state: &State) -> Duration {
+pub fn idle_timeout(state: &State) -> Duration {
     Parameters(|name: &str| state.parameters.effective(name, None).map(|row| row.value.clone())).session_idle_timeout()
+}
+
+/// The milliseconds until the request's session ends unless it is used, and whether a use would extend it.
+pub fn session_end(admin: &Admin, request: &HttpRequest) -> Option<(u64, bool)> {
+    let (cookie, state) = (session_of(admin, request)?.cookie, admin.view().state);
+    let expires_ms = state.administrators.login_sessions().get(&cookie.id)?.expires_ms;
+    let idle_ms = cookie.given_ms.saturating_add(idle_timeout(&state).as_millis() as u64);
+    Some((idle_ms.min(expires_ms).saturating_sub(now_ms()), idle_ms < expires_ms))
 }
 
 /// Returns `None` if the request has no session cookie.
@@ -64,6 +72,7 @@ async fn identify(admin: &Admin, request: &HttpRequest, opened: Opened, csrf_tok
         credential: Credential::Session(cookie.id),
         must_change_password: row.must_change_password,
         row_version: None,
+        requester: Default::default(),
     })
 }
 

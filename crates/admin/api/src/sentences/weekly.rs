@@ -1,7 +1,7 @@
 //! Weekdays and a clock time, and the cron lines that say the same.
 
 /// The name in settings, and the name in sentences.
-pub(super) const DAYS: [(&str, &str); 7] = [
+pub const DAYS: [(&str, &str); 7] = [
     ("mon", "Monday"),
     ("tue", "Tuesday"),
     ("wed", "Wednesday"),
@@ -13,14 +13,14 @@ pub(super) const DAYS: [(&str, &str); 7] = [
 
 /// A set of weekdays. Bit 0 is Monday.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Weekdays(u8);
+pub struct Weekdays(u8);
 
 impl Weekdays {
     const ALL: Self = Self(0x7f);
     const MONDAY_TO_FRIDAY: Self = Self(0x1f);
 
     /// Reads a list such as `mon-wed,sat`. Numbers are not read, because schedulers count the days differently.
-    pub(super) fn parse(list: &str) -> Option<Self> {
+    pub fn parse(list: &str) -> Option<Self> {
         let day = |text: &str| DAYS.iter().position(|(day, _)| day.eq_ignore_ascii_case(text.trim()));
         let add = |all: u8, range: &str| {
             let (first, last) = range.split_once('-').unwrap_or((range, range));
@@ -35,11 +35,11 @@ impl Weekdays {
     }
 
     /// Every day by its name, as the checkboxes of a form send them.
-    pub(super) fn list(self) -> String {
+    pub fn list(self) -> String {
         self.days().map(|(name, _)| name).collect::<Vec<_>>().join(",")
     }
 
-    pub(super) fn in_words(self) -> String {
+    pub fn in_words(self) -> String {
         match self {
             Self::ALL => "every day".to_owned(),
             Self::MONDAY_TO_FRIDAY => "Monday to Friday".to_owned(),
@@ -49,8 +49,8 @@ impl Weekdays {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct WeeklyTime {
-    pub(super) days: Weekdays,
+pub struct WeeklyTime {
+    pub days: Weekdays,
     hour: u8,
     minute: u8,
 }
@@ -63,24 +63,24 @@ fn hour_and_minute(hour: &str, minute: &str) -> Option<(u8, u8)> {
 }
 
 /// Reads a time such as `06:30`.
-pub(super) fn clock_time(text: &str) -> Option<(u8, u8)> {
+pub fn clock_time(text: &str) -> Option<(u8, u8)> {
     text.trim().split_once(':').and_then(|(hour, minute)| hour_and_minute(hour, minute))
 }
 
 impl WeeklyTime {
-    pub(super) fn of_form(days: &str, time: &str) -> Option<Self> {
+    pub fn of_form(days: &str, time: &str) -> Option<Self> {
         let (hour, minute) = clock_time(time)?;
         Some(Self { days: Weekdays::parse(days)?, hour, minute })
     }
 
     /// `None` if the line says more than weekdays and one clock time.
-    pub(super) fn of_cron(line: &str) -> Option<Self> {
+    pub fn of_cron(line: &str) -> Option<Self> {
         let [minute, hour, "*", "*", days] = line.split_whitespace().collect::<Vec<_>>()[..] else { return None };
         let (hour, minute) = hour_and_minute(hour, minute)?;
         Some(Self { days: if days == "*" { Weekdays::ALL } else { Weekdays::parse(days)? }, hour, minute })
     }
 
-    pub(super) fn cron(self) -> String {
+    pub fn cron(self) -> String {
         let days = match self.days {
             Weekdays::ALL => "*".to_owned(),
             Weekdays::MONDAY_TO_FRIDAY => "mon-fri".to_owned(),
@@ -89,7 +89,7 @@ impl WeeklyTime {
         format!("{} {} * * {days}", self.minute, self.hour)
     }
 
-    pub(super) fn clock(self) -> String {
+    pub fn clock(self) -> String {
         format!("{:02}:{:02}", self.hour, self.minute)
     }
 }
