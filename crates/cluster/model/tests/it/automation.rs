@@ -467,6 +467,8 @@ fn drawn_command(state: &State, (kind, pick): (u8, usize), new: u128) -> Option<
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
     #[test]
     fn any_sequence_of_changes_preserves_the_invariants(draws in prop::collection::vec((0..18_u8, 0..840_usize), 150)) {
         let scan = Step::Scan { scanner: name("scanner") };

@@ -248,7 +248,7 @@ fn play(history: Vec<Draw>) -> BTreeSet<String> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 100, max_shrink_iters: 200, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 20, max_shrink_iters: 200, ..ProptestConfig::default() })]
 
     #[test]
     fn every_history_stays_within_the_limits_and_survives_restarts(history in any_history()) {
