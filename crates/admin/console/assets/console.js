@@ -146,6 +146,7 @@ async function send(form, button) {
     // Another tab has opened a new session, whose token the next attempt needs.
     if (reasons[0].dataset.code === "csrf-token-wrong") await checkSession();
     for (const reason of reasons) complain(form, reason.dataset.field, reason.querySelector(".reason").textContent, reason.dataset.code, reason.querySelector(".verbatim") !== null);
+    if (reasons[0].dataset.code === "version-conflict") offerReload(document.querySelector("p.error"));
     focusFirst(form);
   } catch {
     complain(form, "", "The node did not respond. Check whether the change was made before you repeat it.");
@@ -239,6 +240,10 @@ function prepare(root) {
   // The keyboard has to reach a table in order to scroll it.
   for (const box of root.querySelectorAll(".scroll:not(:has(a, button))")) box.tabIndex = 0;
   for (const chart of root.querySelectorAll(".chart")) readable(chart);
+  // A new deadline starts in the zone in which the console shows times.
+  for (const option of root.querySelectorAll("[data-own-zone] option")) {
+    if (option.value === Intl.DateTimeFormat().resolvedOptions().timeZone) option.defaultSelected = true;
+  }
   for (const form of root.querySelectorAll("form[method=post]")) form.noValidate = true;
   for (const button of root.querySelectorAll("[data-copy]")) {
     button.hidden = false;

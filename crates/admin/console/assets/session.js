@@ -7,11 +7,19 @@ const pageScript = /** @type {never} */ (window);
 
 /** @typedef {HTMLInputElement | HTMLTextAreaElement | HTMLSelectElement} Control */
 /** @typedef {{ form: string, name: string, place: number, label: string, was: string, value: string | null }} KeptField A secret has no value. */
-/** @typedef {{ page: string, title: string, isSent: boolean, isQuiet: boolean, fields: KeptField[] }} KeptForms */
+/** @typedef {keyof typeof CAUSES} Cause */
+/** @typedef {{ page: string, title: string, cause: Cause, fields: KeptField[] }} KeptForms */
 
 const SESSION_PATH = "/console/session";
 const LOGIN_PATH = "/console/login";
 const [OWNER_KEY, FORMS_KEY] = ["owner", "kept forms"];
+// Why a form was kept, and what its page says about it afterwards.
+const CAUSES = {
+  session: "Your session ended.",
+  form: "Your session had ended, so nothing was saved.",
+  conflict: "The page now shows what is saved.",
+  choice: "",
+};
 const WARN_MS = 120000;
 // Typing extends the session, but not with every key.
 const EXTEND_EVERY_MS = 30000;
@@ -85,21 +93,32 @@ function typedFields() {
 
 /**
  * @param {string} page
- * @param {{ isSent: boolean, isQuiet: boolean }} how
+ * @param {Cause} cause
  */
-function keepForms(page, how) {
+function keepForms(page, cause) {
   const fields = [...reviewedFields, ...typedFields()];
-  if (fields.length > 0) withStorage((storage) => storage.setItem(FORMS_KEY, JSON.stringify({ page, title: document.title.split(" · ")[0], ...how, fields })));
+  if (fields.length > 0) withStorage((storage) => storage.setItem(FORMS_KEY, JSON.stringify({ page, title: document.title.split(" · ")[0], cause, fields })));
 }
 
 /** @param {boolean} isSent */
 function leaveForLogin(isSent) {
   const page = window.location.pathname + window.location.search;
-  keepForms(page, { isSent, isQuiet: false });
+  const cause = isSent ? "form" : "session";
+  keepForms(page, cause);
   // An editor's draft is in the storage already, so the browser need not ask.
   for (const editor of document.querySelectorAll("[data-draft]")) editor.removeAttribute("data-changed");
   checkAtMs = Infinity;
-  window.location.assign(`${LOGIN_PATH}?${new URLSearchParams({ next: page, ended: isSent ? "form" : "session" })}`);
+  window.location.assign(`${LOGIN_PATH}?${new URLSearchParams({ next: page, ended: cause })}`);
+}
+
+/** @param {Element | null} error The message that somebody else has changed the form's subject. */
+function offerReload(error) {
+  if (!error) return;
+  error.append(" ");
+  Object.assign(pageScript.element("button", error, "Reload, and keep my input"), { type: "button" }).addEventListener("click", () => {
+    keepForms(window.location.pathname + window.location.search, "conflict");
+    window.location.reload();
+  });
 }
 
 /** @param {Response} answer */
@@ -133,7 +152,7 @@ function restoreForms() {
   if (!kept || !main) return;
   const note = Object.assign(document.createElement("div"), { id: "kept-forms", className: "alert warn", role: "status" });
   if (kept.page !== window.location.pathname + window.location.search) {
-    if (kept.isQuiet) return void forget();
+    if (kept.cause === "choice") return void forget();
     pageScript.element("span", note, "Your last session ended with a form that is not saved. ");
     Object.assign(pageScript.element("a", note, `Back to ${kept.title}`, "button"), { href: kept.page });
     pageScript.element("button", note, "Discard it", "quiet").addEventListener("click", () => { forget(); note.remove(); });
@@ -144,8 +163,8 @@ function restoreForms() {
   /** @param {KeptField} field */
   const controlOf = (field) => controls.find((one) => one.form === field.form && one.name === field.name && one.place === field.place)?.control;
   const remarks = kept.fields.map((field) => restoreField(field, controlOf(field))).filter(Boolean);
-  if (kept.isQuiet) return;
-  pageScript.element("span", note, `${kept.isSent ? "Your session had ended, so nothing was saved." : "Your session ended."} What you had entered is back in the form. Check it, and send it.`);
+  if (kept.cause === "choice") return;
+  pageScript.element("span", note, `${CAUSES[kept.cause]} What you had entered is back in the form. Check it, and send it.`);
   const list = remarks.length > 0 && pageScript.element("ul", note);
   for (const remark of remarks) if (list) pageScript.element("li", list, remark);
   main.prepend(note);
@@ -202,9 +221,9 @@ if (sessionOwner) {
   // These links show the same form with other fields.
   document.addEventListener("click", ({ target }) => {
     const link = target instanceof Element && target.closest("[data-keeps-form] a");
-    if (link instanceof HTMLAnchorElement) keepForms(link.pathname + link.search, { isSent: false, isQuiet: true });
+    if (link instanceof HTMLAnchorElement) keepForms(link.pathname + link.search, "choice");
   });
 }
 
 // console.js calls these.
-Object.assign(window, { checkSession, isLogin, leaveForLogin, leaveForm, restoreForms });
+Object.assign(window, { checkSession, isLogin, leaveForLogin, leaveForm, offerReload, restoreForms });

@@ -91,7 +91,8 @@ pub(super) fn event_kind(kind: &str, _: &dyn Values) -> askama::Result<String> {
     })
 }
 
-/// Removes the numbers that follow the operating system's messages, as in `Address already in use (os error 98)`.
+/// Removes the numbers that follow the operating system's messages, as in `Address already in use (os error 98)`, and advice
+/// for the command line.
 #[askama::filter_fn]
 pub(super) fn without_codes(text: &str, _: &dyn Values) -> askama::Result<String> {
     let mut parts = text.split(" (os error ");
@@ -102,7 +103,17 @@ pub(super) fn without_codes(text: &str, _: &dyn Values) -> askama::Result<String
             None => shown.extend([" (os error ", part]),
         }
     }
-    Ok(shown)
+    Ok(without_flags(&shown))
+}
+
+/// Replaces the advice that a message gives for the command line.
+pub(super) fn without_flags(text: &str) -> String {
+    let mut parts = text.split(": set it with --");
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |text, part| {
+        let rest = part.find([';', '.']).map_or("", |end| &part[end..]);
+        format!("{text}: set it on the account’s page{rest}")
+    })
 }
 
 /// Messages that begin with one of these words get a capital letter. Any other word may be a name, whose spelling must not change.

@@ -242,6 +242,14 @@ impl<'a> SettingsForm<'a> {
         self
     }
 
+    pub(super) fn has_fields(&self) -> bool {
+        self.settings.as_ref().is_some_and(|settings| !settings.fields.is_empty())
+    }
+
+    pub(super) fn is_used(&self) -> bool {
+        self.settings.iter().flat_map(|settings| &settings.fields).any(|field| !self.value(&field.name).is_empty())
+    }
+
     pub(super) fn help(&self) -> &str {
         self.settings.as_ref().map_or("", |settings| &settings.help)
     }
@@ -256,8 +264,11 @@ impl<'a> SettingsForm<'a> {
 
     /// Turns `time_zone` into `Time zone`, `ca_pem` into `CA PEM`, and `timeout_ms` into `Timeout`.
     fn label(&self, field: &Field) -> String {
-        let word =
-            |word: &str| if ["ca", "pem", "url"].contains(&word) { word.to_uppercase() } else { word.to_owned() };
+        let word = |word: &str| match word {
+            "ca" | "pem" | "url" => word.to_uppercase(),
+            "oauth" => "OAuth".to_owned(),
+            _ => word.to_owned(),
+        };
         let words = field.name.trim_end_matches("_ms").split('_').map(word).collect::<Vec<_>>().join(" ");
         words[..1].to_uppercase() + &words[1..]
     }

@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `pages` | one file per page |
 //! | `frame`, `menu`, `health`, `visitor`, `session`, `assets` | the parts that all pages share |
-//! | `form`, `refusal`, `filed`, `notice`, `shown_once` | forms and their responses |
+//! | `form`, `refusal`, `conflict`, `filed`, `notice`, `shown_once` | forms and their responses |
 //! | `pagination`, `download` | lists and downloads |
 //! | `manual` | the served manual, and each page's link to it |
 //! | `reads` | the pages whose visits the audit log records |
@@ -17,6 +17,7 @@ mod assets;
 mod audit_text;
 mod changes;
 mod chart;
+mod conflict;
 mod download;
 mod filed;
 mod filters;

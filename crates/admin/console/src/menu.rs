@@ -93,7 +93,7 @@ const MENU: &[Entry] = &[
     Entry("System", "Cluster", &[
         Tab(Section::Nodes, "/console/cluster", "Nodes", Audience::Staff),
         Tab(Section::Doctor, "/console/doctor", "Diagnostics", Audience::Operators),
-        Tab(Section::Setup, "/console/setup", "Cluster set-up", Audience::Staff),
+        Tab(Section::Setup, "/console/setup", "Set-up checklist", Audience::Staff),
     ]),
     Entry("", "Settings", &[
         Tab(Section::Parameters, "/console/parameters", "Configuration", Audience::Staff),

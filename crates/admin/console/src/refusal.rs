@@ -14,7 +14,7 @@ use flotilla_api::account_settings;
 
 use super::assets::{ASSETS, Assets};
 use super::filed::{self, Filed};
-use super::{Frame, LOGIN_PATH, PASSWORD_PATH, Section, Visitor, filters, menu, see_other};
+use super::{Frame, LOGIN_PATH, PASSWORD_PATH, Section, Visitor, conflict, filters, menu, see_other};
 use crate::error::ApiError;
 use crate::problems::Code;
 
@@ -269,8 +269,17 @@ pub(super) async fn within_frame(
 fn page(request: &HttpRequest, errors: &[ApiError]) -> Option<HttpResponse> {
     let (first, visitor) = (errors.first()?, request.extensions().get::<Visitor>()?.clone());
     let sent = request.extensions().get::<SentFields>().cloned().unwrap_or_default();
-    let errors: Vec<_> =
-        errors.iter().map(|error| ApiError { field: sent.field_of(error), ..in_words(error) }).collect();
+    let name = sent.0.iter().find(|(field, _)| field == "name").map(|(_, name)| name.as_str());
+    let reworded = |error: &ApiError| {
+        let mut error = ApiError { field: sent.field_of(error), ..in_words(error) };
+        if error.code == Code::VersionConflict
+            && let Some(change) = conflict::last_change(&visitor, request.path(), name)
+        {
+            error.detail = format!("{}: {}", error.detail, change.trim_end_matches([' ', '.']));
+        }
+        error
+    };
+    let errors: Vec<_> = errors.iter().map(reworded).collect();
     let field = |(name, value): (String, String)| {
         // A private key may have been pasted into any field.
         let is_key = value.contains("PRIVATE KEY") || value.contains("PuTTY-User-Key-File");

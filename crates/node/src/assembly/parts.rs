@@ -168,8 +168,17 @@ impl Parts {
         let (consensus, log, services) = (core.consensus.clone(), Arc::clone(&core.log), Arc::clone(&core.services));
         let (conversion_failure, secrets) = (facts.conversion_failure.clone(), self.ground.secrets.clone());
         let (files, schedule_metrics) = (files.clone(), facts.measured.schedules.clone());
-        let automation =
-            Automation { node, consensus, log, conversion_failure, files, services, secrets, schedule_metrics };
+        let automation = Automation {
+            node,
+            consensus,
+            log,
+            conversion_failure,
+            files,
+            services,
+            secrets,
+            schedule_metrics,
+            due_approval_mails: super::administration::due_approval_mails,
+        };
         tasks.extend(automation.start(loops));
         let (services, session) = (Arc::clone(&core.services), self.ground.session);
         tasks.push(tokio::spawn(loops.keep("site-connections", move || {

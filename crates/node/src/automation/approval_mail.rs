@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use flotilla_rest::resources::approval_mail;
-
 use super::{Automation, LOOK_EVERY};
 
 /// Describing a large request takes seconds, so a mail that cannot be queued is not tried with every look.
@@ -18,7 +16,8 @@ impl Automation {
                 continue;
             }
             let Some(url) = state.members.get(&self.node).map(|member| member.admin_url.clone()) else { continue };
-            let mails = tokio::task::spawn_blocking(move || approval_mail::due(&state, &url, flotilla_clock::now_ms()));
+            let due = self.due_approval_mails;
+            let mails = tokio::task::spawn_blocking(move || due(&state, &url, flotilla_clock::now_ms()));
             let mails = match mails.await.map_err(tokio::task::JoinError::try_into_panic) {
                 Ok(mails) => mails,
                 Err(Ok(panic)) => std::panic::resume_unwind(panic),

@@ -54,6 +54,8 @@ pub(crate) struct Automation {
     pub(crate) secrets: SecretHandle,
     pub(crate) conversion_failure: ConversionFailure,
     pub(crate) schedule_metrics: ScheduleMetrics,
+    /// Takes the state, the node's admin URL and the time. The admin server has the words for a request.
+    pub(crate) due_approval_mails: fn(&flotilla_model::State, &str, u64) -> Vec<flotilla_model::Command>,
 }
 
 impl Automation {

@@ -52,7 +52,10 @@ struct ServicePage<'a> {
     frame: Frame,
     kind: &'static ServiceKind,
     view: &'a IntegrationView,
+    /// The sender and the user, which come before the password.
+    login: SettingsForm<'a>,
     form: SettingsForm<'a>,
+    oauth: SettingsForm<'a>,
     checks: Vec<IntegrationCheck>,
 }
 
@@ -71,7 +74,14 @@ pub(super) fn shown(visitor: &Visitor, view: &IntegrationView, checks: Vec<Integ
         .ok_or_else(|| ApiError::not_found("there is no such kind of integration"))?;
     let values = view.service.as_ref().map(Service::pairs).unwrap_or_default();
     let frame = visitor.frame(format!("{} {}", kind.title, view.name), Section::Integrations);
-    Ok(page(&ServicePage { frame, kind, view, form: SettingsForm::new(kind.name, &values, String::new()), checks }))
+    let part = |name: &str| match name {
+        "from" | "user" if kind.name == Integration::MAIL => 0,
+        _ if name.starts_with("oauth_") => 2,
+        _ => 1,
+    };
+    let [login, form, oauth] = [0, 1, 2]
+        .map(|wanted| SettingsForm::new(kind.name, &values, String::new()).only(|field| part(&field.name) == wanted));
+    Ok(page(&ServicePage { frame, kind, view, login, form, oauth, checks }))
 }
 
 async fn add(visitor: Visitor, kind: web::Path<String>) -> Answer {

@@ -1,4 +1,4 @@
-//! What people are told about a request: the requester's reason, and a title that outlasts the held commands.
+//! The outline of a request, for lists and mails: the requester's reason, and a title that outlasts the held commands.
 
 use std::hash::{Hash, Hasher};
 

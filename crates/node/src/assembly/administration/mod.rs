@@ -12,6 +12,7 @@ use flotilla_client::LocalToken;
 use flotilla_manual::Site;
 use flotilla_model::Protocol;
 pub(super) use flotilla_rest::AdminServer;
+pub(super) use flotilla_rest::resources::approval_mail::due as due_approval_mails;
 use flotilla_rest::{Admin, AdminParts};
 use flotilla_steps::RouteTests;
 use tokio::runtime::Handle;

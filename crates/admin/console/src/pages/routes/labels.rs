@@ -26,13 +26,9 @@ pub(super) fn choices_in_words(name: &str) -> &'static [(&'static str, &'static 
 
 /// Replaces the flags and the kinds of events in a message that was written for the command line.
 pub(super) fn in_console_words(text: &str) -> String {
-    let mut parts = text.split(": set it with --");
-    let first = parts.next().unwrap_or_default().to_owned();
-    let without_flags = parts.fold(first, |text, part| {
-        let rest = part.find([';', '.']).map_or("", |end| &part[end..]);
-        format!("{text}: set it on the account’s page{rest}")
-    });
-    without_flags.replace("route file.received.", "route ").replace("route file.received ", "route without a name ")
+    crate::filters::without_flags(text)
+        .replace("route file.received.", "route ")
+        .replace("route file.received ", "route without a name ")
 }
 
 /// Names the first few, and counts the rest.

@@ -18,7 +18,7 @@ use super::menu::StepMenu;
 use super::partners::{Picker, long_list_in_words};
 use super::sentence::{Sentence, verb_of};
 use super::starters::{STARTERS, Starter};
-use super::step::WHEN;
+use super::step::{DraftStep, WHEN};
 use super::trial::Trial;
 use crate::error::ApiError;
 use crate::problems::Code;
@@ -80,6 +80,8 @@ struct Block {
 #[template(path = "route_step.html")]
 struct StepFields {
     place: usize,
+    /// The number that the step has in the story of a file, and on the command line.
+    number: usize,
     kind: String,
     origin: Option<usize>,
     sentence: Sentence,
@@ -127,8 +129,16 @@ impl StepFields {
         if let Some(first) = usual.first_mut() {
             first.has_focus = shown.focus == Some(place);
         }
+        // A `when` without conditions is saved only if the route had it.
+        let is_saved = |at: usize, step: &DraftStep| {
+            at > 0
+                || step.kind != WHEN
+                || step.origin.is_some()
+                || step.settings().values().any(|text| !text.trim().is_empty())
+        };
         Self {
             place,
+            number: draft.used_steps().filter(|(at, step)| *at <= place && is_saved(*at, step)).count(),
             kind: step.kind.clone(),
             origin: step.origin,
             sentence: Sentence::placed(&step.kind, step.settings(), place == 0),

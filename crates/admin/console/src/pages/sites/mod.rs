@@ -8,7 +8,7 @@ mod site;
 
 use actix_web::web;
 use askama::Template;
-use flotilla_api::IntegrationView;
+use flotilla_api::{IntegrationView, Service};
 use flotilla_model::{Integration, IntegrationName};
 use serde::Deserialize;
 
@@ -40,6 +40,14 @@ struct SitesPage {
     shows_keys: bool,
     rows: Vec<IntegrationView>,
     pager: Pager,
+}
+
+impl SitesPage {
+    /// No step can connect to such a site. Other sites are not green either, because nothing checks a site until it is used.
+    fn lacks_host_key(&self, row: &IntegrationView) -> bool {
+        let has_none = matches!(&row.service, Some(Service::Site(site)) if site.host_keys.is_empty());
+        has_none && row.urls.iter().any(|url| url.starts_with("sftp://"))
+    }
 }
 
 #[derive(Default, Deserialize)]
