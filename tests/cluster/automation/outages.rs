@@ -68,14 +68,20 @@ async fn an_outage_causes_few_connections_and_one_mail_for_each_cause() -> Resul
     assert!(switch.dropped.load(Ordering::SeqCst) < 25, "only the first released events connect");
     scene.shows("transfer list", "covers this outage of bank").await?;
 
+    // New settings end an outage that has not been reported yet.
+    let mails_with = async |subject: &str| {
+        let has_come = |mails: &Vec<String>| mails.iter().any(|mail| mail.contains(subject));
+        wait_until(&format!("a mail says '{subject}'"), DEADLINE, async || Ok(Some(smtp.mails()).filter(has_come)))
+            .await
+    };
+    mails_with("bank is down").await?;
+
     switch.is_open.store(true, Ordering::SeqCst);
     scene.run("site set bank retry_for=1h").await?;
     scene.run("queue retry --all --state dead --yes").await?;
     let are_delivered = async || Ok((std::fs::read_dir(&sshd.root)?.count() == FILES).then_some(()));
     wait_until("all files are delivered", DEADLINE, are_delivered).await?;
-    let mails =
-        wait_until("the end is reported", DEADLINE, async || Ok(Some(smtp.mails()).filter(|all| all.len() >= 3)))
-            .await?;
+    let mails = mails_with("bank answers again").await?;
     for subject in ["Flotilla: bank is down", "Flotilla: a route of alice has failed", "Flotilla: bank answers again"] {
         assert_eq!(mails.iter().filter(|mail| mail.contains(subject)).count(), 1, "{subject}: {mails:?}");
     }
