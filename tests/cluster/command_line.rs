@@ -139,12 +139,11 @@ fn each_command_has_a_man_page_that_groff_renders_without_warnings() -> Result<(
         assert!(out.join(name).exists(), "{name} is missing in {pages:?}");
     }
     assert!(std::fs::read_to_string(out.join("flotilla-connection.1"))?.contains("emergency"));
-    for page in &pages {
-        let set = Command::new("groff").args(["-man", "-Tutf8", "-ww", "-z"]).arg(page).output();
-        let set = set.context("groff (Debian: groff-base) is needed")?;
-        let complaints = String::from_utf8_lossy(&set.stderr).into_owned();
-        assert!(set.status.success() && complaints.is_empty(), "{page}: {complaints}");
-    }
+    // Each warning names its page.
+    let set = Command::new("groff").args(["-man", "-Tutf8", "-ww", "-z"]).args(&pages).output();
+    let set = set.context("groff (Debian: groff-base) is needed")?;
+    let complaints = String::from_utf8_lossy(&set.stderr).into_owned();
+    assert!(set.status.success() && complaints.is_empty(), "{complaints}");
     let set =
         Command::new("groff").args(["-man", "-Tutf8", "-P-cbou"]).arg(out.join("flotilla-sync-verify.1")).output()?;
     let text = text_of(set)?;

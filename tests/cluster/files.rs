@@ -67,9 +67,11 @@ async fn a_large_file_streams_with_bounded_memory() -> Result<()> {
         let mut answer = request.basic_auth("alice", Some(PASSWORD)).send().await?.error_for_status()?;
         let mut at = 0;
         while let Some(chunk) = answer.chunk().await? {
-            for byte in &chunk[..] {
-                assert_eq!(*byte, (at / MIB) as u8, "byte {at} through node {index}");
-                at += 1;
+            let mut rest = &chunk[..];
+            while !rest.is_empty() {
+                let (equal, later) = rest.split_at(rest.len().min(MIB - at % MIB));
+                assert!(equal == vec![(at / MIB) as u8; equal.len()], "the bytes from {at} through node {index}");
+                (at, rest) = (at + equal.len(), later);
             }
         }
         assert_eq!(at, TOTAL);

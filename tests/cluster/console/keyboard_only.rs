@@ -147,22 +147,20 @@ async fn a_day(is_narrow: bool, scheme: &'static str) -> Result<()> {
     day.browser.close().await
 }
 
-#[tokio::test]
-async fn keyboard_tasks_work_on_a_desktop_in_light_mode() -> Result<()> {
-    a_day(false, "light").await
+/// The colours change nothing but the pictures, so the other scheme runs only if all pictures are wanted.
+async fn days(is_narrow: bool, [usual, other]: [&'static str; 2]) -> Result<()> {
+    if std::env::var_os("ALL_PICTURES").is_some() {
+        a_day(is_narrow, other).await?;
+    }
+    a_day(is_narrow, usual).await
 }
 
 #[tokio::test]
-async fn keyboard_tasks_work_on_a_desktop_in_dark_mode() -> Result<()> {
-    a_day(false, "dark").await
+async fn keyboard_tasks_work_on_a_desktop() -> Result<()> {
+    days(false, ["light", "dark"]).await
 }
 
 #[tokio::test]
-async fn keyboard_tasks_work_on_a_phone_in_light_mode() -> Result<()> {
-    a_day(true, "light").await
-}
-
-#[tokio::test]
-async fn keyboard_tasks_work_on_a_phone_in_dark_mode() -> Result<()> {
-    a_day(true, "dark").await
+async fn keyboard_tasks_work_on_a_phone() -> Result<()> {
+    days(true, ["dark", "light"]).await
 }

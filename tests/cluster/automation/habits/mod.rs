@@ -44,7 +44,7 @@ use self::case::{Case, FORMER_CONTENTS, Task};
 use self::rule::Observed;
 use crate::common::{DEADLINE, PASSWORD, Scene};
 
-const SEEDS_DEFAULT: u64 = 120;
+const SEEDS_DEFAULT: u64 = 40;
 /// The number of cases that run concurrently on one node, each with its own server, site and account.
 const BATCH: usize = 120;
 

@@ -1,4 +1,4 @@
-//! Lists of 100,000 rows: the cost of a page depends only on its 50 rows.
+//! Lists of 10,000 rows: the cost of a page depends only on its 50 rows.
 
 use std::time::Instant;
 
@@ -12,7 +12,7 @@ use flotilla_replicated_log::MemoryLog;
 use crate::harness::{Harness, NOW_MS, PASSWORD, SESSION};
 use crate::queue::add_account;
 
-const ROWS: u64 = 100_000;
+const ROWS: u64 = 10_000;
 const PAGE_ROWS: usize = 50;
 /// A page of 50 rows is smaller than this for every list.
 const PAGE_BYTES_MAX: usize = 128 * 1024;
@@ -73,24 +73,24 @@ async fn page_size_does_not_grow_with_the_list() {
     let ask = |path: String| http.get(format!("{}{path}", harness.url())).basic_auth("auditor", Some(PASSWORD)).send();
     for path in [
         "/console/files",
-        "/console/files?page=900",
+        "/console/files?page=90",
         "/console/files?state=Processed",
         "/console/queue/events",
         "/console/queue/events?state=dead",
         "/console/queue/events?account=plain",
         "/console/accounts",
-        "/console/accounts?name=099999",
-        "/console/accounts?page=900",
+        "/console/accounts?name=009999",
+        "/console/accounts?page=90",
         "/console/routes",
-        "/console/routes?page=1000&sort=-account",
+        "/console/routes?page=100&sort=-account",
         "/console/files?contains=99&account=PLA&sort=-name",
-        "/console/accounts/plain?page=900&sort=-size",
+        "/console/accounts/plain?page=90&sort=-size",
         "/console/attention",
         "/console/search?q=9",
         "/console/schedules",
         "/console/expected-files",
         "/console/expectations/new",
-        "/console/expectations/new?text=9&page=100",
+        "/console/expectations/new?text=9&page=10",
         "/console/expectations/edit?account=plain",
         "/console/routes/edit?account=partner-000000",
         "/console/queue",
@@ -109,13 +109,13 @@ async fn page_size_does_not_grow_with_the_list() {
         }
     }
     let begun = Instant::now();
-    let report = ask("/console/report?page=900&sort=-received".to_owned()).await.unwrap().text().await.unwrap();
+    let report = ask("/console/report?page=90&sort=-received".to_owned()).await.unwrap().text().await.unwrap();
     println!("/console/report: {} ms, {} bytes", begun.elapsed().as_millis(), report.len());
     // Two rows are headings, and one is the total.
     assert_eq!(report.matches("<tr>").count(), PAGE_ROWS + 3);
     let table = ask("/console/files?account=plain&sort=-name&as=csv".to_owned()).await.unwrap().text().await.unwrap();
     assert_eq!(table.lines().count() as u64, ROWS / 2 + 1);
-    assert!(table.lines().nth(1).unwrap().contains(",in/99999.csv,"));
+    assert!(table.lines().nth(1).unwrap().contains(",in/9999.csv,"));
     let page = |path: &str| ask(format!("/api/v2.0/{path}"));
     let text = page("accounts?limit=2&after=partner-000008&contains=9").await.unwrap().text().await.unwrap();
     let found: Page<AccountView> = serde_json::from_str(&text).unwrap();

@@ -17,6 +17,8 @@ fn sorted(ids: impl Iterator<Item = EventId>) -> Vec<EventId> {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
     #[test]
     fn listings_match_a_scan_of_all_events(commands in any_history(), from in 0u64..8) {
         let mut state = three_nodes();

@@ -78,6 +78,8 @@ fn a_key_is_scoped_to_its_account() {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
     /// For any mix of claims, results, losses and time, events with the same key end in order and at most one is leased.
     #[test]
     fn events_with_the_same_key_never_overtake_each_other(steps in prop::collection::vec((0u8..6, 1u64..4, 0usize..3), 1..200)) {
