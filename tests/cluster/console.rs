@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `tasks`, `forms`, `keyboard_only` | daily tasks, refused forms, keyboard-only use |
 //! | `accounts`, `administrators`, `routes`, `report`, `route_editor`, `automation`, `sites`, `expectations`, `queue_operations`, `statistics` | partners, administrators and their work |
+//! | `session` | the end of a session |
 //! | `manual` | reading and searching the manual |
 //! | `setup`, `members`, `configuration`, `certificates`, `secret` | the cluster |
 
@@ -22,6 +23,7 @@ mod report;
 mod route_editor;
 mod routes;
 mod secret;
+mod session;
 mod setup;
 mod sites;
 mod statistics;

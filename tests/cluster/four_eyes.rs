@@ -57,7 +57,11 @@ async fn the_command_line_waits_for_approvals_except_in_an_emergency() -> Result
     })
     .await?;
 
-    ends_with(4, "after the approval: account alice with password", run(ADA, 0, &["account", "add", "alice"]));
+    ends_with(
+        4,
+        "after the approval: account alice with password",
+        run(ADA, 0, &["account", "add", "alice", "--request-reason", "CHG 7"]),
+    );
     scene.cluster.nodes[0].kill()?;
     for index in [1, 2] {
         wait_until("the others have a primary", DEADLINE, async || {
@@ -66,7 +70,8 @@ async fn the_command_line_waits_for_approvals_except_in_an_emergency() -> Result
         .await?;
     }
     ends_with(1, "another administrator must approve", run(ADA, 1, &["approvals", "approve", "2", "--yes"]));
-    ends_with(2, "password is set.", run("bob", 2, &["approvals", "approve", "2"]));
+    let shown = "reason:     CHG 7\naffects:    1 partner: alice\n\nAdds the partner alice.\n  Password is set.";
+    ends_with(2, shown, run("bob", 2, &["approvals", "approve", "2"]));
     ends_with(1, "", on_host(&["account", "show", "alice"]));
     ends_with(0, "the change was made", run("bob", 2, &["approvals", "approve", "2", "--yes"]));
     ends_with(0, "alice", run("bob", 2, &["account", "show", "alice"]));

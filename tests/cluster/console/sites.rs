@@ -41,6 +41,13 @@ async fn a_site_a_key_and_a_retention_rule_are_set_up_in_forms() -> Result<()> {
     browser.reads("#key", "ACME <files@acme.example>").await?;
     browser.open(&console(&scene, 0, "sites")).await?;
     look(&browser, "sites").await?;
+    // Another protocol keeps what was typed.
+    browser.open(&console(&scene, 0, "new-site")).await?;
+    browser.fill("main [name=name]", "archive").await?;
+    browser.click(".choices a[href$=s3]").await?;
+    browser.find("[name=region]").await?;
+    browser.reads(".choices [aria-current]", "S3").await?;
+    assert_eq!(browser.run("return document.querySelector('main [name=name]').value").await?, "archive");
 
     browser.open(&console(&scene, 0, "accounts/alice/retention")).await?;
     browser.fill("[name=folder]", "/in").await?;

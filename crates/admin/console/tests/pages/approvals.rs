@@ -1,35 +1,67 @@
-//! Four eyes in the console: switching it on, a held form, and the page with the difference.
+//! Four eyes in the console: switching it on, a form that files a request, and what the approver reads.
 
 use flotilla_api::AdministratorChange;
 use flotilla_model::AdministratorRole;
 use reqwest::StatusCode;
 
-use crate::forms::Console;
-use crate::harness::PASSWORD;
+use crate::forms::{Console, quoted};
+use crate::harness::{Harness, PASSWORD};
 use crate::scenes::upgraded;
 
-#[actix_web::test]
-async fn a_held_form_says_so_and_a_second_administrator_approves_its_difference() {
+/// The consoles of root and bob, with four eyes on for accounts and parameters.
+async fn guarded() -> (Harness, Console, Console) {
     let harness = upgraded().await;
     let (password, role) = (Some(PASSWORD.to_owned()), Some(AdministratorRole::Administrator));
     let change = AdministratorChange { password, role, ..AdministratorChange::default() };
     harness.local().put_administrator("bob", &change).await.unwrap();
     let (root, bob) = (Console::of(&harness, "root").await, Console::of(&harness, "bob").await);
     assert!(root.read("/console/approvals").await.contains("Four eyes is off"));
-    root.send("/console/approvals", &[("accounts", "on"), ("lifetime_s", "8h")]).await;
+    root.send("/console/approvals", &[("accounts", "on"), ("parameters", "on"), ("lifetime_s", "8h")]).await;
     assert!(root.read("/console/approvals").await.contains("access, accounts"));
+    (harness, root, bob)
+}
 
-    let answer = root.send("/console/accounts", &[("name", "ann"), ("quota_files", "77")]).await;
-    assert_eq!(answer.status(), StatusCode::PRECONDITION_REQUIRED);
-    let text = answer.text().await.unwrap();
-    assert!(text.contains("request 1") && text.contains("will not be shown again"), "{text}");
-    assert!(harness.log.state().partners.accounts().is_empty());
+#[actix_web::test]
+async fn a_form_files_one_request_and_a_second_administrator_approves_its_sentences() {
+    let (harness, root, bob) = guarded().await;
+    let form = [("name", "ann"), ("quota_files", "77"), ("request_reason", "CHG <7>")];
+    let (first, second) = tokio::join!(root.send("/console/accounts", &form), root.send("/console/accounts", &form));
+    let mut passwords = Vec::new();
+    for answer in [first, second] {
+        assert_eq!(answer.status(), StatusCode::ACCEPTED);
+        let text = answer.text().await.unwrap();
+        assert!(text.contains("href=\"/console/approvals/1\"") && !text.contains("plain reasons"), "{text}");
+        passwords.push(text.split("id=\"secret\">").nth(1).unwrap().split('<').next().unwrap().to_owned());
+    }
+    assert_eq!(passwords[0], passwords[1]);
+    assert_eq!((harness.log.state().approvals.waiting(), harness.log.state().partners.accounts().len()), (1, 0));
 
     let (own, other) = (root.read("/console/approvals/1").await, bob.read("/console/approvals/1").await);
     assert!(own.contains("value=\"withdraw\"") && !own.contains("value=\"approve\""), "{own}");
-    assert!(other.contains("<ins>77</ins>") && other.contains("value=\"approve\""), "{other}");
+    for part in ["Adds the partner ann.", "Limit on files: 77.", "1 partner: ann", "CHG &#60;7", "value=\"approve\""] {
+        assert!(other.contains(part), "{part}: {other}");
+    }
+    assert!(other.contains("data-count=\"all\">1<") && own.contains("data-count=\"all\" hidden>0<"));
+    let overview = bob.read("/console/overview").await;
+    let panels = quoted(&overview, "<section class=\"panel\" aria-labelledby=\"");
+    assert!(panels.starts_with(&["requests", "attention"]) && overview.contains("Add the partner ann"), "{overview}");
+
     assert_eq!(root.send("/console/approvals/1", &[("verdict", "approve")]).await.status(), StatusCode::FORBIDDEN);
     bob.send("/console/approvals/1", &[("verdict", "approve")]).await;
     assert_eq!(harness.log.state().partners.accounts().len(), 1);
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn any_form_that_waits_leads_to_its_request_which_asks_for_the_reason() {
+    let (harness, root, bob) = guarded().await;
+    let answer = root.send("/console/approvals", &[]).await;
+    assert_eq!((answer.status(), answer.url().path()), (StatusCode::OK, "/console/approvals/1"));
+    assert!(answer.text().await.unwrap().contains("Your request was filed."));
+    let reason = [("verdict", "explain"), ("reason", "we are done")];
+    assert_eq!(bob.send("/console/approvals/1", &reason).await.status(), StatusCode::FORBIDDEN);
+    root.send("/console/approvals/1", &reason).await;
+    let list = bob.read("/console/approvals").await;
+    assert!(list.contains("Change four eyes") && list.contains("we are done"), "{list}");
     harness.stop().await;
 }

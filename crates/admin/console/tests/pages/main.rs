@@ -3,6 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `forms`, `long_lists` | forms and lists of all pages |
+//! | `frame` | the menu, the end of a session, and conflicts |
 //! | `manual` | the served manual |
 //! | `deadlines` | missing files in the health field, and last results |
 //! | `approvals`, `as2`, `audit`, `expectations`, `file_archive`, `holds`, `login_rules`, `member_zone`, `partner_login`, `receipts`, `retention`, `route_context`, `route_editor`, `route_settings`, `sites`, `undelivered` | the pages of one subject |
@@ -15,6 +16,7 @@ mod deadlines;
 mod expectations;
 mod file_archive;
 mod forms;
+mod frame;
 mod holds;
 mod login_rules;
 mod long_lists;

@@ -4,12 +4,14 @@ use std::time::Duration;
 
 use flotilla_api::{
     AdministratorCertificateRequest, ApiTokenRequest, ApprovalsQuery, AuditQuery, BASE_PATH, EMERGENCY_HEADER,
-    FourEyesChange,
+    FourEyesChange, REQUEST_REASON_HEADER,
 };
 use flotilla_client::{Client, ClientError, Login};
-use flotilla_model::{AdministratorRole, ApprovalStatus, ChangeKind, Command, NodeId, ParameterChange, approvals};
+use flotilla_model::{
+    AdministratorRole, ApprovalStatus, ChangeKind, Command, GrantCommand, NodeId, ParameterChange, approvals,
+};
 use flotilla_openpgp::PublicKey;
-use flotilla_rest::resources::pgp_keys;
+use flotilla_rest::resources::{approval_mail, pgp_keys};
 use serde_json::json;
 
 use crate::client_certificates::{certificate, client};
@@ -253,5 +255,48 @@ async fn the_difference_shows_fingerprints_and_invisible_characters() {
     let request = held(root.put_account("ann", &account, None).await);
     let values = bob.approval(request).await.unwrap().changes.remove(0).values;
     assert!(values.iter().any(|value| value.after.as_deref() == Some(r"a\u{202e}b\u{200b}ä")), "{values:?}");
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn approvers_and_then_the_requester_get_one_mail_each() {
+    let (harness, root, bob) = two_administrators().await;
+    let relay = json!({"urls": ["smtp://127.0.0.1:2525"], "service": {"mail": {"from": "files@bank.example"}}});
+    root.put_integration("relay", &document(relay)).await.unwrap();
+    let addresses = "root=root@bank.example, bob=bob@bank.example";
+    for (name, value) in [("Mail.server", "relay"), ("Access.administratorMail", addresses)] {
+        root.set_parameter(name, Some(value), None).await.unwrap();
+    }
+    switch_on(&root).await;
+    let mails = || {
+        let state = harness.log.state();
+        let mail = |command: Command| {
+            harness.log.apply(&command);
+            let Command::Grants(GrantCommand::SendMail { to, subject, body, .. }) = command else { panic!("no mail") };
+            format!("{to}\n{subject}\n{body}")
+        };
+        approval_mail::due(&state, "https://ft1:8444", state.clock_ms()).into_iter().map(mail).collect::<Vec<_>>()
+    };
+    let assert_mail = |parts: &[&str]| {
+        let sent = mails();
+        assert!(sent.len() == 1 && parts.iter().all(|part| sent[0].contains(part)), "{sent:?}");
+        assert_eq!(mails(), [""; 0]);
+    };
+
+    let change = harness.raw().put(format!("{}{BASE_PATH}/accounts/ann", harness.url()));
+    let change = change.basic_auth("root", Some(PASSWORD)).header(REQUEST_REASON_HEADER, "CHG%207");
+    let body = json!({"password": "a password of ann", "contact": "Ann Lee"}).to_string();
+    assert_eq!(change.header("content-type", "application/json").body(body).send().await.unwrap().status(), 428);
+    assert_mail(&[
+        "bob@bank.example\n",
+        "Request 1 waits for your approval: Add the partner ann\n",
+        "Reason: CHG 7\nAffects: 1 partner: ann\n",
+        "  - Contact: Ann Lee.\n  - Password is set.\n",
+        "https://ft1:8444/console/approvals/1\n",
+    ]);
+    assert_eq!(code(bob.explain_request(1, &document(json!({"reason": "mine"}))).await), "forbidden");
+    assert_eq!(code(root.explain_request(1, &document(json!({"reason": "a\nb"}))).await), "invalid-value");
+    bob.reject(1, &document(json!({"reason": "no such ticket"}))).await.unwrap();
+    assert_mail(&["root@bank.example\n", "Request 1 is rejected", "(by bob: no such ticket). Nothing was changed."]);
     harness.stop().await;
 }

@@ -205,7 +205,7 @@ pub(super) async fn submit(Form { visitor, fields }: Form<Vec<(String, String)>>
     let [account, group, name, version, button] =
         ["account", "group", "name", "version", "do"].map(|field| draft.text(field).trim().to_owned());
     let which = WhichExpectation { account, group, name, version: version.parse().unwrap_or(0) };
-    draft.0.retain(|(field, _)| field != "csrf" && field != "do");
+    draft.0.retain(|(field, _)| !["csrf", "do", "request_reason"].contains(&field.as_str()));
     if button == "change" {
         return form(&visitor, which, draft).await;
     }

@@ -101,8 +101,9 @@ async fn review_page(
     effects: &RouteEffects,
 ) -> Result<HttpResponse, Vec<ApiError>> {
     let nothing = RouteVersionView::default();
-    let is_of_draft =
-        |(name, _): &&(String, String)| !["csrf", "do", "deletes", "version", RETRIES].contains(&name.as_str());
+    let is_of_draft = |(name, _): &&(String, String)| {
+        !["csrf", "do", "deletes", "version", "request_reason", RETRIES].contains(&name.as_str())
+    };
     Ok(page(&ReviewPage {
         frame: frame_of(&editing.visitor, &editing.draft),
         fields: fields.iter().filter(is_of_draft).cloned().collect(),
