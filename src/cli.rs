@@ -54,6 +54,7 @@ use crate::commands::guard::GuardCommand;
 use crate::commands::history::HistoryArguments;
 use crate::commands::integration::IntegrationCommand;
 use crate::commands::join_token::JoinTokenCommand;
+use crate::commands::link::LinkCommand;
 use crate::commands::log::LogArguments;
 use crate::commands::man_pages::ManArguments;
 use crate::commands::metrics::MetricsArguments;
@@ -184,6 +185,9 @@ pub(crate) enum Command {
     /// Files as they were received and sent, kept for accounts with --archive-days. For backups, see `flotilla backup`.
     #[command(subcommand)]
     Archive(ArchiveCommand),
+    /// Links to files, and file requests, for people without a login.
+    #[command(subcommand)]
+    Link(LinkCommand),
     /// The tracking feed: all transfer updates, for event monitors and databases.
     #[command(subcommand)]
     Tracking(TrackingCommand),

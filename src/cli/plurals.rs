@@ -27,6 +27,7 @@ const FORMS: &[&[&str]] = &[
     &["join-token", "join-tokens"],
     &["key", "keys"],
     &["late-file", "late-files"],
+    &["link", "links"],
     &["log", "logs"],
     &["login", "logins"],
     &["metric", "metrics"],

@@ -458,6 +458,26 @@ pub const CATALOGUE: &[Parameter] = &[
         Unit::Seconds,
         "How long a stopping node returns 503 on /readyz before it closes the partner port.",
     ),
+    word(
+        "Links.enabled",
+        Kind::Boolean,
+        "false",
+        "Whether accounts with the setting links can have links and file requests. If false, none works.",
+    ),
+    integer(
+        "Links.maxLifetime",
+        (60, 365 * DAY_S),
+        "2592000",
+        Unit::Seconds,
+        "The longest time for which a new link or file request works.",
+    ),
+    integer(
+        "Links.maxUploadSize",
+        (1, PIB),
+        "1073741824",
+        Unit::Bytes,
+        "The most that a new file request accepts, for all its files together.",
+    ),
     integer(
         "Mail.maxPerRecipient",
         (1, 100_000),

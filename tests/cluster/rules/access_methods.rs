@@ -95,6 +95,8 @@ impl Way {
             // The cluster itself fetches and publishes files; no partner logs in.
             Protocol::Fetch => [],
             Protocol::Publish => [],
+            // A guest has no login. The tests of links cover its rules.
+            Protocol::Link => [],
         })
     }
 

@@ -142,6 +142,8 @@ pub(super) fn rows() -> Vec<(Rule, Source)> {
         StoredSetting::Site(_) | StoredSetting::PgpKey(_) | StoredSetting::Variables(_) => [],
         // Partners do not notice the archive.
         StoredSetting::ArchiveDays(_) => [],
+        // Links change nothing for a login's own requests.
+        StoredSetting::Links(_) => [],
         StoredSetting::ExpiresMs(_) =>
             [change(Change::Expired, &[Account, Group, Login]), change(Change::ExpiryReached, &[Group])],
         StoredSetting::Networks(_) => [change(Change::OtherNetwork, &[Account, Group, Login])],

@@ -8,6 +8,7 @@
 //! | `account`, `account_import`, `group`, `partner_access`, `partner_login`, `rule_text`, `declared_folder`, `ssh`, `file` | partners and their files |
 //! | `route`, `dry_run`, `automation`, `expectation`, `guard`, `integration`, `integration_change`, `as2` | file processing |
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
+//! | `links` | links to files, and file requests |
 //! | `file_archive` | the archive of received and sent files; resubmissions |
 //! | `route_test` | the test of a route on a copy |
 //! | `event`, `hold`, `queue`, `transaction_manager` | the event queue |
@@ -61,6 +62,7 @@ mod integration;
 mod integration_change;
 mod join;
 pub mod join_token;
+mod links;
 mod login_state;
 pub mod nodes;
 mod old_site;
@@ -176,6 +178,7 @@ pub use integration::{
 };
 pub use integration_change::IntegrationPatch;
 pub use join::{JoinAnswer, JoinMember, JoinRequest, JoinTokenAnswer, JoinTokenRequest};
+pub use links::{FileRequestView, LinkQuery, LinkRequest, LinkView, LinkedFileView};
 pub use login_state::{LoginSource, LoginState, SourceKind};
 pub use old_site::{
     LateChangesMade, LateChangesRequest, LateContents, LateFilesPermission, LateFilesRequest, OldNodeView, OldSite,

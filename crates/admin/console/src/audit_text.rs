@@ -91,6 +91,7 @@ const DEEDS: &[(&str, &str)] = &[
     ("partner-factor.remove", "removed the second factor of the partner {}"),
     ("partner-session.end", "ended a partner's session"),
     ("primary.hand-over", "changed the primary: {}"),
+    ("link.add", "mailed a link to {}"),
     ("archive.remove", "removed the {}"),
     ("quarantine.delete", "deleted the file {} from the quarantine"),
     ("quarantine.release", "released the file {} from the quarantine"),

@@ -20,6 +20,7 @@ pub(super) enum Section {
     Keys,
     As2,
     Quarantine,
+    Links,
     Archive,
     Nodes,
     Certificates,
@@ -71,6 +72,7 @@ const MENU: &[Entry] = &[
         Tab(Section::Queue, QUEUE_PATH, "Event queue", Audience::Staff),
         Tab(Section::Queue, DELEGATES_QUEUE_PATH, "Events", Audience::Delegates),
         Tab(Section::Activity, "/console/activity", "Partner activity", Audience::Everybody),
+        Tab(Section::Links, "/console/links", "Links", Audience::Everybody),
     ]),
     Entry("", "Reports", &[
         Tab(Section::Statistics, "/console/statistics", "Statistics", Audience::Everybody),

@@ -52,6 +52,8 @@ const NOTICES: &[(&str, &str)] = &[
     ("certificate-revoked", "The certificate was revoked. All nodes refuse it."),
     ("client-certificate-added", "The client certificate was added."),
     ("client-certificate-removed", "The client certificate was removed. All nodes refuse it."),
+    ("link-made", "The link is being mailed."),
+    ("link-revoked", "The link was revoked."),
     ("archived-file-removed", "The file was removed from the archive."),
     ("resubmitted", "The file is in the queue again."),
     ("file-deleted", "The file was deleted."),

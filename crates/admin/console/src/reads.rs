@@ -22,6 +22,8 @@ const PAGES: RecordedReads = &[
     ("GET", "/files/{id}/live", PartnerData::Transfer),
     ("GET", "/files/{id}/receipt", PartnerData::TransferReceipt),
     ("GET", "/files/{id}/resubmit", PartnerData::Transfer),
+    ("GET", "/links", PartnerData::Links),
+    ("GET", "/links/new", PartnerData::Files),
     ("GET", "/log", PartnerData::ServerLog),
     ("GET", "/log/live", PartnerData::ServerLog),
     ("GET", "/overview", PartnerData::Transfers),

@@ -195,6 +195,7 @@ fn code_of(rejection: &Rejection) -> Code {
         R::Configuration(BatchIncomplete | BatchRefused { .. } | ConfigurationChanged) => Code::WrongState,
         R::Encryption(NoSuchDataKey { .. }) => Code::NotFound,
         R::Encryption(CurrentDataKey { .. } | DataKeyAddedMeanwhile | TooManyDataKeys { .. }) => Code::WrongState,
+        R::Link(refusal) if !refusal.is_of_input() => Code::WrongState,
         R::Approval(refusal) => code_of_refusal(refusal),
         R::Audit(TooManyAuditLowerings { .. }) => Code::WrongState,
         R::Members(HandedOver { .. } | NotReserve { .. } | NoHandOver) => Code::WrongState,

@@ -68,6 +68,10 @@ impl From<ProposalError> for StepFailure {
         match rejection {
             Rejection::Queue(StaleLease { .. }) | Rejection::Members(StaleSession { .. }) => Self::LeaseLost,
             Rejection::Contents(TooFewZones { .. }) => Self::waiting_for_zone(),
+            // The limits on mails and on open links end by themselves.
+            Rejection::Grants(flotilla_model::TooManyMails { .. } | flotilla_model::TooManyGrants { .. }) => {
+                Self::Waiting { message: rejection.to_string(), delay_ms: 300_000 }
+            }
             rejection if rejection.is_temporary() => Self::internal(rejection),
             // The partner may download and delete some files in the meantime.
             Rejection::Files(QuotaBytes { .. } | QuotaFiles { .. }) => Self::retryable(rejection),

@@ -17,6 +17,7 @@
 //! | `expectations`, `as2` | expected files; AS2 messages |
 //! | `guards` | what `guard` steps remember of earlier files |
 //! | `grants` | mailed secrets for invitations, password resets and links; the cluster's own mail |
+//! | `links` | links to files, and file requests |
 //! | `file_archive` | received and sent files that are kept for a time |
 //! | `recovery`, `backlog` | restores and promotions; work that is spread over several commands |
 //!
@@ -56,6 +57,7 @@ mod interned;
 mod invariants;
 mod legacy;
 mod limits;
+pub mod links;
 pub mod members;
 mod mix;
 mod named;

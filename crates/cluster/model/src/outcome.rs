@@ -104,6 +104,8 @@ pub enum Rejection {
     Unreadable,
     #[error("{0}")]
     Approval(crate::ApprovalRefusal),
+    #[error("{0}")]
+    Link(crate::links::LinkRefusal),
     #[serde(skip)]
     #[error(transparent)]
     Members(MemberRejection),

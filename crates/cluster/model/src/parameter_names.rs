@@ -96,3 +96,7 @@ pub const MAILS_PER_RECIPIENT: &str = "Mail.maxPerRecipient";
 pub const MAILS_PER_SENDER: &str = "Mail.maxPerSender";
 pub const PUBLIC_URL: &str = "Gateway.publicUrl";
 pub const PARTNER_RESET: &str = "Passwords.partnerReset";
+pub const LINKS_ENABLED: &str = "Links.enabled";
+/// In seconds.
+pub const LINK_LIFETIME: &str = "Links.maxLifetime";
+pub const LINK_UPLOAD_SIZE: &str = "Links.maxUploadSize";

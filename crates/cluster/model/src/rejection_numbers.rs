@@ -20,6 +20,7 @@ numbered! {
         BacklogFull = 118,
         Unreadable = 122,
         Approval = 142,
+        Link = 172,
     }
     Members(MemberRejection) {
         ClusterExists = 0,

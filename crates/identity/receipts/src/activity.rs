@@ -53,7 +53,10 @@ pub(crate) fn outcome(row: &Activity) -> Outcome {
 
 /// The reader learns only the time and the outcome of another account's download.
 pub(crate) fn download(state: &State, row: &Activity, reader: &Reader) -> Delivery {
-    let visible = reader.sees_account(state, &row.account, row.at_ms).then_some(row);
+    let visible = reader
+        .sees_account(state, &row.account, row.at_ms)
+        .then_some(row)
+        .filter(|row| reader.is_staff() || !row.is_of_staff_link());
     Delivery {
         kind: "download",
         outcome: outcome(row),
@@ -66,6 +69,9 @@ pub(crate) fn download(state: &State, row: &Activity, reader: &Reader) -> Delive
 }
 
 fn client(row: &Activity) -> Party {
+    if row.protocol == flotilla_model::Protocol::Link {
+        return Party::guest(&row.account, &row.remote);
+    }
     Party::Client {
         account: row.account.to_string(),
         login: row.login().map(ToString::to_string),

@@ -13,6 +13,7 @@ const PASSING_KINDS: &[&str] = &[
     "log",
     "webhook",
     "notify",
+    "share",
     "publish",
     "copy",
     "move",

@@ -150,6 +150,12 @@ pub(crate) enum Party {
         protocol: &'static str,
         address: String,
     },
+    /// The recipient of a link or a file request of the account.
+    Guest {
+        account: String,
+        mail: String,
+        address: String,
+    },
     /// The folders of an account.
     Account {
         account: String,
@@ -159,6 +165,13 @@ pub(crate) enum Party {
     },
     /// The reader may not know the name.
     Withheld,
+}
+
+impl Party {
+    pub(crate) fn guest(account: &flotilla_model::AccountName, remote: &str) -> Self {
+        let (mail, address) = flotilla_model::links::split_guest_remote(remote);
+        Self::Guest { account: account.to_string(), mail: mail.to_owned(), address: address.to_owned() }
+    }
 }
 
 #[derive(Clone, Debug, Serialize)]

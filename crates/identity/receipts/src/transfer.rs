@@ -115,6 +115,9 @@ pub(crate) fn sender(row: &Transfer, reader: &Reader) -> Party {
     if row.protocol == Protocol::Fetch {
         return site(&row.remote, reader);
     }
+    if row.protocol == Protocol::Link {
+        return Party::guest(&row.account, &row.remote);
+    }
     if row.protocol == Protocol::Publish {
         return Party::Withheld;
     }

@@ -241,7 +241,11 @@ fn activity(kind: ActivityKind, account: &AccountName, client: Client, path: &st
 }
 
 fn action(kind: ActivityKind, caller: &Caller, path: &str) -> Activity {
-    activity(kind, &caller.account, caller.client, path).by(&caller.login)
+    let mut row = activity(kind, &caller.account, caller.client, path).by(&caller.login);
+    if let Some(guest) = caller.guest() {
+        row.remote = guest.remote(caller.client);
+    }
+    row
 }
 
 /// A download in progress. Dropping it records how far it got.
@@ -262,6 +266,15 @@ impl TrackedDownload {
         // A partial download does not count as a fetch, because a fetched file may be replaced and the rest would be lost.
         let contents = (length == file.length).then_some(file.blob);
         Self { recorder: Arc::clone(&caller.partners.activity), row, left_bytes: length, contents }
+    }
+
+    /// Like [`Self::new`]. The log joins the ranges that a guest downloads, so that a resumed download counts as complete.
+    pub fn of_range(caller: &Caller, path: &str, range: &std::ops::Range<u64>, file: &FileRecord) -> Self {
+        let mut download = Self::new(caller, path, range.end - range.start, file);
+        if let Some(link) = caller.guest().and_then(|guest| guest.download_from(range.start)) {
+            download.row.target.get_or_insert_default().push_str(&link.to_words());
+        }
+        download
     }
 
     pub fn sent(&mut self, bytes: usize) {

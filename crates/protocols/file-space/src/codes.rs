@@ -51,6 +51,7 @@ codes! {
     ACCOUNT_CHANGED = FORBIDDEN, "account-changed", "The account was changed", "connect again, using the new password if it was changed";
     AS2_PARTNER_UNKNOWN = FORBIDDEN, "as2-partner-unknown", "The AS2 partner is unknown or may not send", "check AS2-From and AS2-To, which are case-sensitive, or ask the administrator";
     AS2_RECEIPT_URL = FORBIDDEN, "as2-receipt-url", "Receipts may not be sent to this address", "ask for a synchronous receipt, or tell the administrator the address; nothing was stored";
+    LINK_UNAVAILABLE = NOT_FOUND, "link-unavailable", "The link or its file is not available", "ask the sender for a new link";
     NOT_FOUND = NOT_FOUND, "not-found", "There is no such file or folder", "list the folder to see its files";
     NO_SUCH_EVENT = NOT_FOUND, "no-such-event", "There is no such event", "finished events are kept only for a limited time";
     NO_SUCH_RECEIPT = NOT_FOUND, "no-such-receipt", "There is no such receipt", "list the receipts; old records are removed";
@@ -70,6 +71,7 @@ codes! {
     LENGTH_MISSING = LENGTH_REQUIRED, "length-missing", "The length of the body is missing", "send the file with curl -T, or with a Content-Length; nothing was changed";
     TUS_VERSION = PRECONDITION_FAILED, "tus-version", "The protocol version is not supported", "send Tus-Resumable: 1.0.0";
     PRECONDITION_FAILED = PRECONDITION_FAILED, "precondition-failed", "The file has changed", "read the file's current ETag, then repeat the request if it still applies";
+    REQUEST_FULL = PAYLOAD_TOO_LARGE, "request-full", "The file request accepts no more", "ask the sender for a new request";
     TOO_LARGE = PAYLOAD_TOO_LARGE, "too-large", "The file is too large", "send less data; for files, the administrator can raise Files.maxSize";
     UPLOAD_LENGTH = PAYLOAD_TOO_LARGE, "upload-length", "The part goes beyond the end of the file", "send no more than Upload-Length bytes; none of this part was stored";
     EVENT_TOO_LARGE = PAYLOAD_TOO_LARGE, "event-too-large", "The event's data is too large", "send at most 64 KiB; store larger data as a file and refer to it";

@@ -32,6 +32,9 @@ pub const RETRY_AFTER_S: u64 = 2;
 
 impl From<Rejection> for Problem {
     fn from(rejection: Rejection) -> Self {
+        if let Rejection::Link(refusal) = rejection {
+            return refusal.into();
+        }
         let code: &'static Code = match &rejection {
             Rejection::Files(NoSuchFile { .. } | NoSuchFolder { .. }) => &codes::NOT_FOUND,
             Rejection::Files(FolderShared { .. }) => &codes::NO_RIGHT,

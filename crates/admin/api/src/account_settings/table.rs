@@ -4,6 +4,7 @@
 //! the value; `Ok` accepts it as it is. [`AccountSetting`] describes the other keys. Types are written with their full paths, because the
 //! fields are inserted into other modules.
 
+use flotilla_model::links::LinkPolicy;
 use flotilla_model::{AccountSettings, StoredSetting, UnroutedFiles};
 
 use super::macros::account_settings;
@@ -16,6 +17,16 @@ fn check_unrouted_files(text: Option<String>) -> Result<Option<UnroutedFiles>, I
         let found = UnroutedFiles::ALL.into_iter().find(|fate| fate.name() == text);
         found.ok_or_else(|| {
             InvalidSetting::new(format!("{text:?} is not a known value")).remedy("use keep, fail or refuse")
+        })
+    };
+    text.map(parse).transpose()
+}
+
+fn check_links(text: Option<String>) -> Result<Option<LinkPolicy>, InvalidSetting> {
+    let parse = |text: String| {
+        let found = LinkPolicy::ALL.into_iter().find(|policy| policy.name() == text);
+        found.ok_or_else(|| {
+            InvalidSetting::new(format!("{text:?} is not a known value")).remedy("use off, staff or all")
         })
     };
     text.map(parse).transpose()
@@ -313,6 +324,25 @@ account_settings! {
             before: Some("archive_days_before"),
             label: "Days in the archive",
             hint: "Keeps received and sent files, so that they can be sent again. A shorter time applies only to new files.",
+        },
+    }
+
+    /// The people who may mail links to the account's files, and file requests: `staff` means administrators and routes, and `all` adds
+    /// the account's logins. Needs the parameter `Links.enabled`. Default: `off`.
+    links: Option<String> {
+        accounts: true, groups: true, in_force: true,
+        load: |settings| settings.links().map(|policy| policy.name().to_owned()),
+        store: Links(check_links),
+        kind: ValueKind::Choice(&[("off", "nobody"), ("staff", "administrators and routes"), ("all", "the partner too")]),
+        example: "staff",
+        flag: "--links WHO",
+        line: "links",
+        column: Some("links"),
+        form: FormField {
+            name: "links",
+            before: Some("links_before"),
+            label: "Who may mail links",
+            hint: "A link gives files to somebody without a login, or asks for files. Needs the parameter `Links.enabled`.",
         },
     }
 

@@ -27,6 +27,8 @@ pub fn label(kind: &str, name: &str) -> String {
         ("afterwards", "folder") => "Folder for what is kept",
         ("convert", "from") => "From character set",
         ("convert", "to") => "To character set",
+        ("share", "expires_in") => "Valid for",
+        ("share", "uses") => "Visits",
         ("guard", "same") => "Duplicates by",
         ("guard", "within") => "Remember files for",
         ("guard", "memory") => "Shared memory",

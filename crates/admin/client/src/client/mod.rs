@@ -8,7 +8,7 @@
 //! | `endpoints`, `resolver` | the nodes to use, and their addresses |
 //! | `calls`, `logins` | accounts, routes, parameters and other plain calls |
 //! | `shared_routes` | shared routes, and the versions of all routes |
-//! | `access`, `acme`, `approvals`, `as2`, `automation`, `backup`, `certificates`, `cluster`, `configuration`, `encryption`, `expectations`, `file_archive`, `files`, `guards`, `late_files`, `queue`, `reports` | calls about that subject |
+//! | `access`, `acme`, `approvals`, `as2`, `automation`, `backup`, `certificates`, `cluster`, `configuration`, `encryption`, `expectations`, `file_archive`, `files`, `guards`, `late_files`, `links`, `queue`, `reports` | calls about that subject |
 
 mod access;
 mod acme;
@@ -28,6 +28,7 @@ mod file_archive;
 mod files;
 mod guards;
 mod late_files;
+mod links;
 mod logins;
 mod queue;
 mod reports;

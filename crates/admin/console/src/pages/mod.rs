@@ -7,6 +7,7 @@
 //! | `queue`, `event`, `bulk`, `control`, `schedules` | events, the nodes that process them, and schedules |
 //! | `accounts`, `partner_login`, `groups`, `sheets`, `routes`, `sites`, `as2`, `integrations`, `services` | partners, their routes, and the company's systems |
 //! | `setup`, `cluster`, `parameters`, `certificates`, `secret` | the cluster and its keys |
+//! | `links` | links to files, and file requests |
 //! | `file_archive`, `resubmission` | the archive, and the question before a file is sent again |
 //! | `doctor`, `log`, `audit` | diagnostics and logs |
 //! | `administrators`, `approvals`, `login`, `sign_on`, `password`, `second_factor` | administrators and their logins |
@@ -31,6 +32,7 @@ mod file_archive;
 mod files;
 mod groups;
 mod integrations;
+mod links;
 mod log;
 mod login;
 mod overview;
@@ -79,6 +81,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .configure(file::configure)
         .configure(resubmission::configure)
         .configure(file_archive::configure)
+        .configure(links::configure)
         .configure(activity::configure)
         .configure(receipts::configure)
         .configure(statistics::configure)

@@ -66,6 +66,7 @@ const ROUTES: &str = r#"{
   {"type": "send", "site": "{partner.site}", "sites": ["{partner.other}"], "accounts": ["ann"], "folders": ["ann=out"],
     "names": ["ann=a{name}"], "extras_for": ["{partner.site}"], "trigger": "READY", "trigger_lines": ["GO"], "trigger_charset": "IBM1141",
     "trigger_record_length": 80},
+  {"type": "share", "to": ["a@example.org", "{partner.contact}"], "expires_in": "12h", "uses": 2, "note": "{name}", "language": "de"},
   {"type": "fail", "reason": "{name} is not wanted"},
   {"type": "on-failure"},
   {"type": "notify", "mail": "{partner.relay}", "to": ["a@example.org"], "on": "both"}

@@ -18,6 +18,7 @@
 //! | `cluster`, `clock`, `servers`, `member_zone`, `primary`, `reserve`, `old_site`, `late_files`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters`, `configuration` | members and settings |
 //! | `certificates`, `certificate_details`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret`, `encryption` | keys and trust |
 //! | `status`, `health`, `doctor`, `zones`, `metrics`, `lane_metrics`, `statistics`, `reports`, `history` | monitoring |
+//! | `links` | links to files, and file requests |
 //! | `file_archive`, `resubmission` | the archive of received and sent files; sending a file again |
 //! | `approvals`, `held_changes`, `approval_mail` | four eyes |
 //! | `edge_keys` | pairing an Edge, and taking it over after a restore |
@@ -75,6 +76,7 @@ pub mod join_tokens;
 mod lane_metrics;
 pub mod lanes;
 mod late_files;
+pub mod links;
 mod login_state;
 pub mod logins;
 mod mappings;
@@ -196,6 +198,7 @@ fn add_partners_and_flows(routes: &mut Routes) {
     deadlines::add(routes);
     guards::add(routes);
     quarantine::add(routes);
+    links::add(routes);
     events::add(routes);
     lanes::add(routes);
 }

@@ -32,6 +32,11 @@ pub(super) fn read(
     if let StepChange::Notify(mail) = &change {
         check_addresses(&mail.to).map_err(invalid)?;
     }
+    if let StepChange::Share(share) = &change {
+        check_addresses(&share.to).map_err(invalid)?;
+        let language = super::links::language_tag(share.language.as_deref());
+        language.map_err(|error| error.at(format!("steps[{position}].language")))?;
+    }
     let mut step = step_of(&change).map_err(invalid)?;
     if let (Step::Webhook(stored), StepChange::Webhook(given)) = (&mut step, &change) {
         stored.key = read_key(given, position, former, secrets)?;

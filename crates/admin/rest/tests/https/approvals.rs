@@ -127,6 +127,7 @@ async fn the_parameters_that_open_accounts_wait_as_a_change_of_accounts() {
             "Directories.refreshInterval",
             "Gateway.allowedOrigins",
             "Gateway.publicUrl",
+            "Links.enabled",
             "Mail.server",
             "Sftp.certificateAuthorities",
             "Sheet.ftpsAddress",

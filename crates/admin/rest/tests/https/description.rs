@@ -99,7 +99,7 @@ async fn the_served_operations_match_the_described_ones() {
 }
 
 /// The operations that admit delegates, for their accounts or for their own resources.
-const FOR_DELEGATES: [&str; 76] = [
+const FOR_DELEGATES: [&str; 79] = [
     "addAdministratorCertificate",
     "addSshKeys",
     "cancelAccountUpload",
@@ -130,6 +130,7 @@ const FOR_DELEGATES: [&str; 76] = [
     "getCurrentSession",
     "getEvent",
     "getGroup",
+    "getLink",
     "getLogin",
     "getMonthlyReport",
     "getReceiptCertificate",
@@ -151,6 +152,7 @@ const FOR_DELEGATES: [&str; 76] = [
     "listEvents",
     "listFiles",
     "listGroups",
+    "listLinks",
     "listLogins",
     "listRoutes",
     "listSchedules",
@@ -174,6 +176,7 @@ const FOR_DELEGATES: [&str; 76] = [
     "retryEvent",
     "retryEvents",
     "revokeApiToken",
+    "revokeLink",
     "testRoute",
     "withdrawRequest",
 ];

@@ -7,8 +7,16 @@ use serde_json::Value;
 use crate::StepChange;
 
 /// The protocols that transfers record. WebDAV counts as HTTPS, and SCP as SFTP.
-const PROTOCOLS: [Protocol; 7] =
-    [Protocol::Https, Protocol::Sftp, Protocol::Ftps, Protocol::Ftp, Protocol::As2, Protocol::Fetch, Protocol::Publish];
+const PROTOCOLS: [Protocol; 8] = [
+    Protocol::Https,
+    Protocol::Sftp,
+    Protocol::Ftps,
+    Protocol::Ftp,
+    Protocol::As2,
+    Protocol::Fetch,
+    Protocol::Publish,
+    Protocol::Link,
+];
 
 fn problem_of(key: &str, value: &str) -> Option<String> {
     let lower = key.to_ascii_lowercase();

@@ -11,7 +11,7 @@
 //! | `sites` | `send`, `fetch` |
 //! | `stopping` | `hold`, `fail` |
 //! | `messages` | `log`, `notify` |
-//! | `afterwards`, `checksum`, `command`, `convert`, `guard`, `publish`, `read`, `scan`, `webhook` | the step of that name |
+//! | `afterwards`, `checksum`, `command`, `convert`, `guard`, `publish`, `read`, `scan`, `share`, `webhook` | the step of that name |
 
 mod afterwards;
 mod archives;
@@ -27,6 +27,7 @@ mod openpgp;
 mod publish;
 mod read;
 mod scan;
+mod share;
 mod sites;
 mod stopping;
 mod webhook;
@@ -51,6 +52,7 @@ pub use openpgp::*;
 pub use publish::*;
 pub use read::*;
 pub use scan::*;
+pub use share::*;
 pub use sites::*;
 pub use stopping::*;
 pub use webhook::*;
@@ -130,6 +132,7 @@ kinds! {
     "verify" Verify VerifyStep;
     "send" Send SendStep;
     "fetch" Fetch FetchStep;
+    "share" Share ShareStep;
     "notify" Notify NotifyStep;
     "afterwards" Afterwards AfterwardsStep;
     "on-failure" OnFailure OnFailureStep;

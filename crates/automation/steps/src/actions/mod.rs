@@ -18,6 +18,7 @@
 //! | `faults` | the failures that are faults of the partner's file |
 //! | `scan`, `notify` | virus scanners and mail |
 //! | `guard` | `guard`, and its cut-off before later deliveries |
+//! | `share` | links to the files |
 //! | `stopping` | `hold` and `fail` |
 //! | `tested` | a step in a test on a copy |
 
@@ -40,6 +41,7 @@ mod read;
 mod results;
 mod scan;
 mod send;
+mod share;
 mod stopping;
 mod tested;
 mod transform;
@@ -214,6 +216,7 @@ impl<'a> StepRun<'a> {
                 self.at_site(&step.site, Box::pin(self.fetch(step, naming))).await
             }
             StepChange::Guard(step) => self.guard(step).await,
+            StepChange::Share(step) => self.share(step).await,
             StepChange::Hold(step) => self.hold(step).await,
             StepChange::Fail(step) => self.fail(step).await,
             StepChange::Publish(step) if stored.is_automation() => self.publish(step).await,

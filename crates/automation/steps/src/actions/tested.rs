@@ -43,6 +43,7 @@ impl StepRun<'_> {
             StepChange::Send(send) if step.has_several_destinations() => return self.test_each(&change, send).await,
             StepChange::Send(send) => return self.test_send(&change, send).await,
             StepChange::Fetch(fetch) => return self.test_fetch(fetch).await,
+            StepChange::Share(share) => self.check_share(share)?,
             StepChange::Notify(notify) => {
                 self.steps.services.mailer(&notify.mail).map_err(StepFailure::permanent)?;
                 notify

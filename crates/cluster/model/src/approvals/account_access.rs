@@ -27,7 +27,7 @@ const GROUPS_WITHOUT_LOGINS: [&str; 16] = [
     "Passwords",
 ];
 /// The parameters of the other groups that let nobody into an account. A parameter that neither list covers waits as a change of accounts.
-const PARAMETERS_WITHOUT_LOGINS: [&str; 11] = [
+const PARAMETERS_WITHOUT_LOGINS: [&str; 13] = [
     "As2.maxMessageIds",
     "As2.maxReceipts",
     "As2.messageIdRetention",
@@ -36,6 +36,8 @@ const PARAMETERS_WITHOUT_LOGINS: [&str; 11] = [
     "Gateway.idleTimeout",
     "Gateway.maxEventStreams",
     "Gateway.maxUploads",
+    "Links.maxLifetime",
+    "Links.maxUploadSize",
     "Mail.maxPerRecipient",
     "Mail.maxPerSender",
     "Sftp.nistCurves",

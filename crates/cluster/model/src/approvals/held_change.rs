@@ -121,6 +121,8 @@ fn facts_for(state: &State, command: &Command) -> Facts {
             change: SshAccessChange::PutKey(_) | SshAccessChange::RemoveKey { .. },
             ..
         }) => hash_of(&of_account(account)),
+        // The command names the account's incarnation and the version of each file.
+        C::Grants(crate::AddLink(new)) => hash_of(&of_account(&new.account)),
         // The approver has seen the address.
         C::Grants(crate::Invite { login, .. }) => {
             hash_of(&state.login(login).map(|login| (login.row.incarnation(), login.mail())))

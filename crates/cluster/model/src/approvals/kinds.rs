@@ -121,9 +121,10 @@ impl ChangeKind {
             Self::Backups => ("backups", "backups, and exports of certificates with their keys"),
             Self::HeldFiles => ("held-files", "releasing or rejecting a held file, and resubmitting a rejected one"),
             Self::Resubmissions => ("resubmissions", "resubmitting a file, or sending it again from the archive"),
-            Self::Files => {
-                ("files", "deleting partners' files, archived files or the history of events, and ending a quarantine")
-            }
+            Self::Files => (
+                "files",
+                "deleting partners' files, archived files or the history of events, ending a quarantine, and links to files",
+            ),
         }
     }
 
@@ -252,6 +253,8 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
         }
         // Either kind protects a guard: the change could let a file pass that a person would have had to release.
         C::Guards(_) => return vec![K::Routes, K::HeldFiles],
+        // A link gives out the contents of files, and lets a stranger into an account.
+        C::Grants(crate::AddLink(_)) => return vec![K::Files, K::Accounts],
         C::Grants(crate::Invite { .. }) => Some(K::Accounts),
         // A link in the wrong hands must be stopped without delay.
         C::Grants(crate::RevokeGrant { .. }) => None,

@@ -103,6 +103,7 @@ pub(crate) fn action_of(command: &Command) -> Option<AuditAction> {
         }
         C::Routes(FireSchedule { account, kind, .. }) => audit_action("schedule.run", format!("{kind} of {account}")),
         C::Grants(crate::Invite { login, .. }) => audit_action("account.invite", login),
+        C::Grants(crate::AddLink(new)) => audit_action("link.add", format!("{} of {}", new.recipient, new.account)),
         C::Grants(crate::RevokeGrant { id }) => audit_action("grant.revoke", format!("grant {id}")),
         C::Guards(crate::SetGuardSeries { key, .. }) => audit_action("guard.set", key),
         C::Expectations(PutExpectation { key, .. }) => audit_action("expectation.put", key),

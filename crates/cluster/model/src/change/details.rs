@@ -45,6 +45,7 @@ pub(crate) fn details_of(command: &Command) -> Fields {
             row.with("lifetime", format!("{} min", expires_ms.saturating_sub(*now_ms) / 60_000))
         }
         C::Grants(crate::Invite { lifetime_ms, .. }) => row.with("lifetime", format!("{} s", lifetime_ms / 1000)),
+        C::Grants(crate::AddLink(new)) => super::grants::link_details(new),
         C::Trust(DistrustAuthority { force, .. } | FinishRotation { force, .. }) => row.with("force", force),
         C::Encryption(ChangeErasure { change: ErasureChange::Request { is_urgent }, .. }) => {
             row.with("is_urgent", is_urgent)

@@ -170,6 +170,7 @@ numbered! {
         RequestReset = 131,
         NoteGrantMail = 132,
         ActAsGuest = 133,
+        AddLink = 134,
     }
     Guards(GuardCommand) {
         SetGuardSeries = 125,

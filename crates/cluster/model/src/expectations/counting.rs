@@ -40,6 +40,7 @@ pub(crate) fn count_expected_arrival(state: &mut State, transfer: TransferId, pa
     let is_refused = row.notes.get().is_some_and(|notes| notes.quarantined > 0);
     let counts = !(is_placeholder
         || is_refused
+        || crate::links::is_unasked(state, row)
         || state.contents.is_held(row.blob)
         || files::temporary_names(state).contain(path.file_name()));
     let file = CountedFile {
@@ -121,7 +122,9 @@ pub(crate) fn count_expected_download(state: &mut State, row: &Activity, now_ms:
     if file.is_some_and(|file| file.fetched_ms.is_some()) && state.owner_of(&row.account, &row.path) == row.account {
         return;
     }
-    let (length, at_ms) = (file.map_or(row.bytes, |file| file.length), now_ms.max(state.header.clock_ms));
+    // The last request of a resumed download has only a part of the bytes.
+    let bytes = row.link_download().and(row.downloaded_file()).map_or(row.bytes, |read| read.length);
+    let (length, at_ms) = (file.map_or(bytes, |file| file.length), now_ms.max(state.header.clock_ms));
     let (kind, contents) = (ExpectationKind::Fetch, blob.0);
     let sent_as = row.downloaded_file().map(|read| unnumbered(state, read.transfer, &path)).unwrap_or_default();
     let file = CountedFile { kind, path, length, contents, transfer: None, transferred_ms: at_ms, at_ms, sent_as };

@@ -40,6 +40,8 @@ ways_in! {
     As2,
     /// A `fetch` step has read the file from a site.
     Fetch,
+    /// A guest answers a file request.
+    Link,
     /// A partner renames or copies an upload that has a temporary name, or one that no route took under its former name.
     FinalName,
     /// Any other rename or move by a partner.

@@ -49,7 +49,7 @@ impl WayIn {
     fn is_of_upload(self) -> bool {
         match self {
             Self::Upload | Self::Resumable | Self::Append | Self::Resume | Self::As2 | Self::Fetch => true,
-            Self::FinalName | Self::Release => true,
+            Self::Link | Self::FinalName | Self::Release => true,
             Self::Rename | Self::Copy | Self::Publish | Self::Step | Self::Restore | Self::Sample => false,
         }
     }
@@ -124,7 +124,7 @@ fn count_for_sender(state: &mut State, arrival: &Arrival<'_>) {
     let Arrival { way, account, path, file, at_ms, .. } = arrival;
     let counts = match way {
         WayIn::Upload | WayIn::Resumable | WayIn::Append | WayIn::Resume | WayIn::As2 | WayIn::Fetch => true,
-        WayIn::FinalName | WayIn::Rename => true,
+        WayIn::Link | WayIn::FinalName | WayIn::Rename => true,
         // A release counts once the hold has ended, and a restore counts the row, whose file may be gone.
         WayIn::Release | WayIn::Restore => false,
         WayIn::Copy | WayIn::Publish | WayIn::Step | WayIn::Sample => false,

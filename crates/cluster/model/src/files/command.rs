@@ -110,6 +110,8 @@ pub enum PutCondition {
     Continues(u64),
     /// The client sends the file in blocks, each as an upload. This one extends these contents, or is the first and replaces any file.
     Block(Option<Sha256>),
+    /// The file answers this request, and counts against its limits. It gets a number if its name is taken.
+    Requested(crate::GrantId),
 }
 
 /// The kinds of existing entry that a file or folder may replace.

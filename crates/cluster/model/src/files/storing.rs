@@ -84,6 +84,9 @@ pub(crate) fn store_file(state: &mut State, command: &StoreFile) -> Result<Outco
         let event = state.transfers.get(transfer).and_then(|row| row.event);
         return Ok(Outcome::FileStored { transfer: *transfer, event, replaced: false });
     }
+    if let PutCondition::Requested(request) = file.condition {
+        return crate::links::store_requested(state, request, file);
+    }
     check_time(state, *client_modified_ms)?;
     let target = check_file(state, file, (WayIn::Upload, &file.path), 0, false)?;
     Ok(record_file(state, file, target.modified_at(*client_modified_ms).sent_by(login.clone())))

@@ -14,6 +14,9 @@ impl Command {
     /// A cluster feature that the command requires. `None` if the previous release can apply the command.
     pub fn feature(&self) -> Option<Feature> {
         match self {
+            Self::Files(StoreFile(StoreFile { file, .. })) if file.protocol == crate::Protocol::Link => {
+                Some(Feature::Links)
+            }
             Self::Partners(PutAccount(PutAccount { login: Some(_), .. }) | crate::RemoveLogin { .. })
             | Self::Files(StoreFile(StoreFile { login: Some(_), .. })) => Some(Feature::Logins),
             Self::Files(StoreFile(StoreFile { file, .. })) if matches!(file.condition, PutCondition::Block(_)) => {
@@ -52,6 +55,8 @@ impl Command {
             Self::Administrators(crate::PutAdministrator { groups, .. }) if !groups.is_empty() => {
                 Some(Feature::BusinessUnits)
             }
+            Self::Grants(crate::AddLink(_))
+            | Self::Runs(ChangeRun(ChangeRun { change: RunChange::Share { .. }, .. })) => Some(Feature::Links),
             Self::Grants(_) => Some(Feature::Grants),
             Self::Partners(crate::StageAccounts { accounts, .. }) => {
                 accounts.iter().flat_map(|account| &account.settings).find_map(StoredSetting::feature)

@@ -45,6 +45,8 @@ pub enum GrantCommand {
         action: GuestAction,
         now_ms: u64,
     },
+    /// Mails a link to files, or a file request.
+    AddLink(Box<crate::links::NewLink>),
 }
 
 impl GrantCommand {
@@ -61,6 +63,7 @@ impl GrantCommand {
                 invitations::request_reset(state, login, (language.as_str(), remote.as_str()), *now_ms)
             }
             Self::NoteGrantMail { id, note, now_ms } => mail::note_mail(state, *id, note, *now_ms),
+            Self::AddLink(new) => crate::links::add_link(state, new),
             Self::ActAsGuest { action, now_ms } => guests::act(state, action, *now_ms),
         }
     }

@@ -80,7 +80,7 @@ pub fn guest_grant(state: &State, id: GrantId, session: LoginSessionId, now_ms: 
     let grant = state.grants.get(&id).filter(|grant| grant.end.is_none() && now_ms < grant.expires_ms)?;
     let guest = grant.guests.iter().find(|guest| guest.id == session)?;
     let is_current = now_ms < guest.entered_ms.saturating_add(grant.purpose.session_ms());
-    (is_current && check_available(state).is_ok() && grant.purpose.is_enabled(state)).then_some(grant)
+    (is_current && check_available(state).is_ok() && grant.is_enabled(state)).then_some(grant)
 }
 
 pub(super) fn act(state: &mut State, action: &GuestAction, now_ms: u64) -> Result<Outcome, Rejection> {
@@ -114,7 +114,7 @@ pub(super) fn act(state: &mut State, action: &GuestAction, now_ms: u64) -> Resul
 
 fn open_grant<'a>(state: &'a State, secret_hash: &Sha256, now_ms: u64) -> Result<(GrantId, &'a Grant), Rejection> {
     let found = state.grants.opened_by(secret_hash, now_ms.max(state.header.clock_ms));
-    let found = found.filter(|(_, grant)| check_available(state).is_ok() && grant.purpose.is_enabled(state));
+    let found = found.filter(|(_, grant)| check_available(state).is_ok() && grant.is_enabled(state));
     found.ok_or(Rejection::Grants(GrantClosed))
 }
 

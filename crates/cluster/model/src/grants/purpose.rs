@@ -16,6 +16,8 @@ pub enum GrantPurpose {
     Reset {
         login: AccountName,
     },
+    /// The guest downloads or uploads files.
+    Link(crate::links::Link),
 }
 
 impl GrantPurpose {
@@ -24,6 +26,7 @@ impl GrantPurpose {
         match self {
             Self::Invitation(_) => "invitation",
             Self::Reset { .. } => "reset",
+            Self::Link(_) => "link",
         }
     }
 
@@ -31,6 +34,7 @@ impl GrantPurpose {
     pub fn login(&self) -> Option<&AccountName> {
         match self {
             Self::Invitation(Invitation { login, .. }) | Self::Reset { login } => Some(login),
+            Self::Link(_) => None,
         }
     }
 
@@ -38,6 +42,7 @@ impl GrantPurpose {
     pub fn needs_code(&self) -> bool {
         match self {
             Self::Invitation(_) | Self::Reset { .. } => false,
+            Self::Link(_) => true,
         }
     }
 
@@ -51,14 +56,21 @@ impl GrantPurpose {
         match self {
             Self::Invitation(_) => 2 * HOUR_MS,
             Self::Reset { .. } => HOUR_MS,
+            // A transfer stops with its session.
+            Self::Link(_) => 12 * HOUR_MS,
         }
     }
+}
 
+impl Grant {
     /// Whether the present settings allow a guest to use the grant.
     pub fn is_enabled(&self, state: &State) -> bool {
-        match self {
-            Self::Invitation(Invitation { login, .. }) => super::invitations::obstacle(state, login).is_none(),
-            Self::Reset { login } => may_reset(state, login),
+        match &self.purpose {
+            GrantPurpose::Invitation(Invitation { login, .. }) => super::invitations::obstacle(state, login).is_none(),
+            GrantPurpose::Reset { login } => may_reset(state, login),
+            GrantPurpose::Link(link) => {
+                crate::links::check_open(state, &self.account, &link.maker, state.clock_ms()).is_ok()
+            }
         }
     }
 }
@@ -68,5 +80,6 @@ pub(super) fn let_go(state: &mut State, id: GrantId, grant: &Grant) {
     match &grant.purpose {
         GrantPurpose::Invitation(_) => drop_test_file(state, id),
         GrantPurpose::Reset { .. } => {}
+        GrantPurpose::Link(link) => crate::links::let_go(state, link),
     }
 }

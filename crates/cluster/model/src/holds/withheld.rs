@@ -32,9 +32,14 @@ fn unpassed_route<'a>(state: &'a State, row: &'a Transfer) -> Option<&'a Route> 
     (!has_passed).then_some(&**route)
 }
 
+/// No run delivers a rejected file, or a guest's file that no route asks for.
+fn is_barred(state: &State, row: &Transfer) -> bool {
+    row.is_rejected() || crate::links::is_unasked(state, row)
+}
+
 /// Whether the row has to outlive the transfer log, because a schedule could otherwise deliver its file.
 pub(crate) fn bars_delivery(state: &State, row: &Transfer) -> bool {
-    state.has_live_contents(row.blob) && (row.is_rejected() || unpassed_route(state, row).is_some())
+    state.has_live_contents(row.blob) && (is_barred(state, row) || unpassed_route(state, row).is_some())
 }
 
 /// Whether a run of `route` has to leave a file alone, whatever name the file has by now. An unknown route counts as one that delivers.
@@ -45,5 +50,5 @@ pub fn is_withheld(state: &State, transfer: TransferId, route: Option<&Route>) -
     let Some(row) = state.transfer(transfer) else { return false };
     let delivers = || route.is_none_or(|route| passing_steps(&route.steps).next().is_some());
     let evades_checks = |own: &Route| route.is_none_or(|route| checks(route) != checks(own));
-    row.is_held() || ((row.is_rejected() || unpassed_route(state, row).is_some_and(evades_checks)) && delivers())
+    row.is_held() || ((is_barred(state, row) || unpassed_route(state, row).is_some_and(evades_checks)) && delivers())
 }

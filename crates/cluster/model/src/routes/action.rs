@@ -87,6 +87,7 @@ action_kinds! {
     Guard "guard", feature: Some(Feature::Guards), names: &[("calendar", Some(Integration::CALENDAR))];
     /// Sends a [`crate::ProductMail`]. Only the cluster creates this step.
     ProductMail "product-mail", feature: Some(Feature::Grants);
+    Share "share", feature: Some(Feature::Links), is_delivery: true;
 }
 
 /// Applications cannot publish kinds that begin with `file.`, so they cannot start these routes.

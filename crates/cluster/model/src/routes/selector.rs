@@ -179,7 +179,8 @@ pub fn matching_route<'a>(
     account: &'a AccountName,
     file: &RouteInput<'_>,
 ) -> Option<(&'a str, &'a Arc<Route>)> {
-    file_routes(state, account).find(|(_, route)| match route.steps.first() {
+    let may_take = |route: &Route| file.protocol != Protocol::Link || crate::links::asks_for_requested_files(route);
+    file_routes(state, account).filter(|(_, route)| may_take(route)).find(|(_, route)| match route.steps.first() {
         Some(Step::When { selector, .. }) => selector.matches(file),
         _ => true,
     })

@@ -105,6 +105,7 @@ pub(super) fn change_run(state: &mut State, command: &ChangeRun) -> Result<Outco
             | RunChange::Place { .. }
             | RunChange::Delete
             | RunChange::Guard(_)
+            | RunChange::Share { .. }
             | RunChange::Select { .. }
             | RunChange::Conclude(_)
     );
@@ -155,6 +156,7 @@ fn apply_run_change(
         RunChange::StartDeliveries => super::branches::start_deliveries(state, event, step)?,
         RunChange::Guard(check) => crate::guards::decide(state, event, step, check)?,
         RunChange::HoldAfterCutOff { now_ms } => crate::guards::hold_after_cut_off(state, event, step, *now_ms),
+        RunChange::Share { recipients, terms } => crate::links::share_files(state, event, recipients, terms)?,
         RunChange::NoteFault { fault } => state.runs.set_file_fault(event.id, Some(*fault)),
         RunChange::Progress { done, is_in_doubt } if (*done, *is_in_doubt) > (progress.done, progress.is_in_doubt) => {
             transfers::note_sent(state, event, step, progress.done..*done);

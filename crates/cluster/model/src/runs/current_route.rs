@@ -26,7 +26,7 @@ fn is_same_work(former: &Step, current: &Step, is_condition: bool) -> bool {
 
 /// Whether running the step again would deliver a file or make a call twice.
 fn delivers(step: &Step) -> bool {
-    !step.is_idempotent() || matches!(step.kind(), "send" | "publish" | "copy" | "webhook")
+    !step.is_idempotent() || matches!(step.kind(), "send" | "publish" | "copy" | "webhook" | "share")
 }
 
 /// The event continues at its failed step if the steps before it are unchanged. Otherwise it starts from the beginning.

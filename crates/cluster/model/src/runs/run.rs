@@ -202,6 +202,8 @@ pub enum RunChange {
     Guard(Box<crate::GuardCheck>),
     /// Holds the run before this step, if the step has [missed a cut-off](crate::guards::missed_cut_off) at the worker's time.
     HoldAfterCutOff { now_ms: u64 },
+    /// Mails each recipient a link to the run's files. Ends the step.
+    Share { recipients: Vec<String>, terms: Box<crate::links::LinkTerms> },
     #[serde(skip)]
     Legacy(LegacyRunChange),
 }
@@ -216,6 +218,7 @@ numbered! {
         Publish = 23,
         StartDeliveries = 24,
         Guard = 25, HoldAfterCutOff = 26,
+        Share = 27,
     }
     Legacy(LegacyRunChange) { NotDelivered = 6, DownloadingOne = 11, }
 }

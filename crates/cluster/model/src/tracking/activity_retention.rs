@@ -15,6 +15,7 @@ pub(crate) fn record_activity(state: &mut State, rows: &[Activity], now_ms: u64)
         if state.predates_correction(row.at_ms) {
             row.at_ms = state.header.clock_ms;
         }
+        crate::links::note_download(state, &mut row);
         expectations::count_expected_download(state, &row, now_ms);
         if let Some(blob) = row.fetched {
             files::note_download(state, &row.account, &row.path, blob, row.at_ms);

@@ -97,9 +97,10 @@ fn add_logged(state: &State, row: &Transfer, all: &mut BTreeSet<EarlierDelivery>
             all.insert(certain(*at_ms, site.clone(), Some(name.path.clone())));
         }
     }
-    for report in row.steps.iter().filter(|report| matches!(report.kind.as_str(), "webhook" | "command")) {
+    for report in row.steps.iter().filter(|report| matches!(report.kind.as_str(), "webhook" | "command" | "share")) {
+        let kind = if report.kind == "share" { "link" } else { report.kind.as_str() };
         if let StepResult::Succeeded { .. } = report.result {
-            all.insert(certain(report.started_ms, format!("the {} of step {}", report.kind, report.step + 1), None));
+            all.insert(certain(report.started_ms, format!("the {kind} of step {}", report.step + 1), None));
         }
     }
     for one in deliveries_of(state, row) {

@@ -24,6 +24,8 @@ pub enum Protocol {
     As2,
     /// A `publish` step has given the file to the account, and has started its route.
     Publish,
+    /// The recipient of a link or of a file request, who has no login.
+    Link,
 }
 
 impl Protocol {
@@ -38,6 +40,7 @@ impl Protocol {
             Self::Fetch => "fetch",
             Self::As2 => "as2",
             Self::Publish => "publish",
+            Self::Link => "link",
         }
     }
 }

@@ -135,6 +135,7 @@ pub(crate) fn samples() -> BTreeMap<String, Command> {
     samples.extend(crate::file_archive::samples());
     samples.extend(crate::guards::samples());
     samples.extend(crate::grants::samples());
+    samples.extend(crate::links::samples());
     samples.extend(crate::shared_routes::samples());
     let mut runner = TestRunner::deterministic();
     samples.extend((0..2000).map(|_| any_command().new_tree(&mut runner).unwrap().current()));
@@ -218,6 +219,7 @@ fn steps_and_work_ends_keep_their_encoding() {
     keeps(UnroutedFiles::ALL.map(|fate| StoredSetting::UnroutedFiles(Some(fate))), "100100100101100102");
     keeps(Protocol::As2, "06");
     keeps(Protocol::Publish, "07");
+    keeps((Protocol::Link, PutCondition::Requested(flotilla_model::GrantId(7))), "080a07");
     keeps_step(Step::Action { kind: ActionKind::Publish, settings: "{}".to_owned() }, "0816027b7d");
     let path = FilePath::parse("p").unwrap();
     let files =

@@ -83,6 +83,7 @@ mod journal;
 mod lanes;
 mod late_files;
 mod limits;
+mod links;
 mod listing;
 mod login;
 mod login_policy;

@@ -9,6 +9,7 @@ use flotilla_model::{
 use futures::Stream;
 
 use super::access::{is_from, shut_out};
+use super::guest::GuestProof;
 use super::rights::Rights;
 use super::{BoxError, Operation, Permit, contents, locks};
 use crate::codes;
@@ -33,6 +34,8 @@ pub enum Proof {
         name: IntegrationName,
         version: u64,
     },
+    /// The session of a link's recipient, which proves no login.
+    Guest(Box<GuestProof>),
 }
 
 impl Proof {
@@ -43,7 +46,7 @@ impl Proof {
 
     pub fn fingerprint(&self) -> Option<&str> {
         match self {
-            Self::Password(_) | Self::As2Partner { .. } => None,
+            Self::Password(_) | Self::As2Partner { .. } | Self::Guest(_) => None,
             Self::Key(fingerprint) | Self::Certificate { fingerprint, .. } => Some(fingerprint),
         }
     }
@@ -72,6 +75,7 @@ impl Proof {
             Self::Key(fingerprint) => {
                 state.partners.ssh_keys().get(&(login.clone(), fingerprint.clone())).is_some_and(is_usable)
             }
+            Self::Guest(_) => false,
             Self::Certificate { expires_s, .. } => now_ms() / 1000 < *expires_s,
             Self::As2Partner { name, version } => {
                 state.integrations.get(name).is_some_and(|row| row.version == *version)
@@ -121,10 +125,15 @@ impl Caller {
         Self { locks, ..self }
     }
 
+    pub(crate) fn guest(&self) -> Option<&GuestProof> {
+        if let Proof::Guest(guest) = &self.proof { Some(guest) } else { None }
+    }
+
     /// The caller's login. Fails if it has been removed, even if another one has its name now.
     pub fn login_in<'a>(&self, state: &'a State) -> Result<Login<'a>, Problem> {
         let is_same = |login: &Login<'_>| {
-            login.account.name == self.account
+            self.guest().is_none()
+                && login.account.name == self.account
                 && (login.account.incarnation(), login.row.incarnation()) == (self.created_ms, self.login_created_ms)
         };
         let reason = if self.login == self.account { "the account was removed" } else { "the login was removed" };
@@ -160,6 +169,9 @@ impl Caller {
 
     /// Authorises an operation against the given state. This is the only source of permits.
     pub fn authorise(&self, state: Arc<State>, operation: Operation) -> Result<Permit, Problem> {
+        if let Some(guest) = self.guest() {
+            return guest.authorise(self, state, operation);
+        }
         self.check(&state)?;
         let operation = operation.normalised(&state, &self.account)?;
         self.rights(&state)?.check(&operation)?;

@@ -6,6 +6,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `caller` | a logged-in partner, and authorisation |
+//! | `guest` | the recipient of a link |
 //! | `operation`, `permit` | the request and the proof that it was allowed |
 //! | `access` | login restrictions: addresses, expiry and protocols |
 //! | `rights`, `locks`, `contents` | the rules: rights on folders, WebDAV locks, holds for the scanner and quotas |
@@ -13,6 +14,7 @@
 mod access;
 mod caller;
 mod contents;
+mod guest;
 mod locks;
 mod operation;
 mod permit;

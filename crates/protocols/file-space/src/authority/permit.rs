@@ -62,6 +62,9 @@ impl Permit {
     /// Fails if the account has since lost its access or the required right, or if the path now resolves elsewhere.
     pub fn check(&self) -> Result<(), Problem> {
         let state = self.caller.partners.state();
+        if let Some(guest) = self.caller.guest() {
+            return Ok(guest.check(&state, self.account(), &self.operation)?);
+        }
         self.caller.check(&state)?;
         if let Some(path) =
             self.operation.paths().find(|path| !files::has_same_place(&state, &self.state, self.account(), path))

@@ -45,20 +45,30 @@ async fn file(
 ) -> Result<HttpResponse, Problem> {
     let operation = if head.method == Method::HEAD { Operation::Describe } else { Operation::Read };
     let permit = caller.permit(operation(path.to_string())).await?;
-    let conditions = Conditions::parse(head.headers)?;
     let record = match permit.entry()? {
         Entry::File(record) => FileRecord::clone(record),
         Entry::Folder(_) => return Ok(moved_to_folder(permit.path())),
     };
-    match conditions.check_read(&record) {
+    send(context, head, &permit, (path, &record)).await
+}
+
+/// Sends a file, or a range of it. A guest gets only attachments without a type, which no browser displays.
+pub(crate) async fn send(
+    context: &Context,
+    head: RequestHead<'_>,
+    permit: &flotilla_file_space::Permit,
+    (path, record): (&FilePath, &FileRecord),
+) -> Result<HttpResponse, Problem> {
+    let (caller, conditions) = (permit.caller(), Conditions::parse(head.headers)?);
+    match conditions.check_read(record) {
         Ok(()) => {}
-        Err(FailedPrecondition::NotModified) => return Ok(describe(StatusCode::NOT_MODIFIED, &record).finish()),
+        Err(FailedPrecondition::NotModified) => return Ok(describe(StatusCode::NOT_MODIFIED, record).finish()),
         Err(FailedPrecondition::Failed) => {
             let problem = Problem::new(&codes::PRECONDITION_FAILED, "the file does not match the precondition");
             return Err(problem.with(header::ETAG, etag::of(&record.sha256)));
         }
     }
-    let range = match range_of(head, &record)? {
+    let range = match range_of(head, record)? {
         RequestedRange::Whole => None,
         RequestedRange::Part(range) => Some(range),
         RequestedRange::Nothing => {
@@ -67,9 +77,19 @@ async fn file(
             return Err(problem.with(header::CONTENT_RANGE, format!("bytes */{}", record.length)));
         }
     };
-    let mut response = describe(range.as_ref().map_or(StatusCode::OK, |_| StatusCode::PARTIAL_CONTENT), &record);
+    let mut response = describe(range.as_ref().map_or(StatusCode::OK, |_| StatusCode::PARTIAL_CONTENT), record);
     response.insert_header((header::ACCEPT_RANGES, "bytes"));
-    name(&mut response, path, head.uri.query() == Some(AS_ATTACHMENT));
+    let is_guest = caller.client.protocol == flotilla_model::Protocol::Link;
+    name(&mut response, path, is_guest || head.uri.query() == Some(AS_ATTACHMENT));
+    if is_guest {
+        response
+            .insert_header((header::CONTENT_TYPE, "application/octet-stream"))
+            .insert_header((
+                header::CONTENT_SECURITY_POLICY,
+                "default-src 'none'; frame-ancestors 'none'; sandbox allow-downloads",
+            ))
+            .insert_header((header::CACHE_CONTROL, "no-store"));
+    }
     match &range {
         Some(part) => {
             let value = format!("bytes {}-{}/{}", part.start, part.end - 1, record.length);
@@ -82,14 +102,14 @@ async fn file(
     let range = range.unwrap_or(0..record.length);
     if head.method == Method::HEAD || range.is_empty() {
         if head.method != Method::HEAD {
-            drop(TrackedDownload::new(caller, permit.path(), 0, &record));
+            drop(TrackedDownload::of_range(caller, permit.path(), &range, record));
         }
         let nothing = stream::empty::<Result<Bytes, StreamError>>();
         return Ok(response.body(SizedStream::new(range.end - range.start, nothing)));
     }
     let presence = context.enter(permit.state(), &caller.account)?;
-    let download = permit.open(&record, range).await?;
-    let mut delivery = TrackedDownload::new(caller, permit.path(), download.length, &record);
+    let download = permit.open(record, range.clone()).await?;
+    let mut delivery = TrackedDownload::of_range(caller, permit.path(), &range, record);
     let pieces = permit.metered(Direction::Download, pieces(download.chunks));
     let pieces = pieces.map(|piece| piece.map_err(std::io::Error::other));
     let counted = pieces.inspect(move |piece| {

@@ -32,6 +32,8 @@ pub(crate) struct Frame {
     /// Empty if nobody is logged in.
     pub(crate) who: String,
     pub(crate) csrf: String,
+    /// The login may make links.
+    pub(crate) has_links: bool,
     /// Set if the password has expired or expires soon.
     pub(crate) password_warning: Option<Text>,
 }
@@ -61,7 +63,7 @@ impl Frame {
     fn new(state: &State, head: RequestHead<'_>) -> Self {
         let (parameters, (colours, logo)) = (brand::parameters(state), brand::addresses(state));
         // Most addresses that receive a form show no page.
-        let has_page = head.method == "GET" || [LOGIN, PASSWORD, KEYS].contains(&head.uri.path());
+        let has_page = head.method == "GET" || [LOGIN, PASSWORD, "/web/links", KEYS].contains(&head.uri.path());
         Self {
             language: language::of(state, head),
             company: parameters.company_name().unwrap_or_else(|| state.cluster().name.clone()),
@@ -76,6 +78,7 @@ impl Frame {
             here: head.uri.path_and_query().filter(|_| has_page).map_or(ROOT, |address| address.as_str()).to_owned(),
             who: String::new(),
             csrf: String::new(),
+            has_links: false,
             password_warning: None,
         }
     }
@@ -87,7 +90,13 @@ impl Frame {
     pub(crate) fn of(session: &Session, head: RequestHead<'_>) -> Self {
         let frame = Self::new(&session.state, head);
         let password_warning = password_warning(session, frame.language);
-        Self { who: session.login.to_string(), csrf: session.cookie.csrf_text(), password_warning, ..frame }
+        Self {
+            who: session.login.to_string(),
+            csrf: session.cookie.csrf_text(),
+            has_links: flotilla_model::links::may_make(&session.state, &session.account),
+            password_warning,
+            ..frame
+        }
     }
 
     pub(crate) fn assets(&self) -> &'static Assets {

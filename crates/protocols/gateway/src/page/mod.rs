@@ -14,6 +14,7 @@
 //! | `send`, `fields` | form uploads |
 //! | `change` | deleting, renaming and creating folders |
 //! | `archive`, `members` | several files as one download |
+//! | `links` | links to files, and file requests |
 //! | `receipts` | the list of transfers and their receipts |
 //! | `form`, `frame`, `assets` | parts of all pages: form fields, layout, style sheet and script |
 //! | `brand` | the company's colour, logo and login notice |
@@ -29,6 +30,7 @@ mod form;
 pub(crate) mod frame;
 mod keys;
 pub(crate) mod language;
+mod links;
 mod login;
 mod members;
 mod password;
@@ -104,6 +106,8 @@ async fn dispatch(
         (PageTarget::Keys, "GET" | "HEAD") => Ok(keys::show(head, &session)),
         (PageTarget::Keys, "POST") => keys::change(context, head, session, payload).await,
         (PageTarget::Receipts(source), "GET" | "HEAD") => receipts::show(context, head, session, source).await,
+        (PageTarget::Links, "GET" | "HEAD") => links::show(head, &session),
+        (PageTarget::Links, "POST") => links::change(context, head, session, payload).await,
         (PageTarget::Logout, "POST") => login::log_out(context, head, session, payload).await,
         (PageTarget::Send, "POST") => send::send(context, head, session, payload).await,
         (PageTarget::Delete, "POST") => change::delete(context, head, session, payload).await,

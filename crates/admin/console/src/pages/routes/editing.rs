@@ -39,7 +39,7 @@ fn stand_in(kind: &str, name: &str) -> Option<(&'static str, Value)> {
         ("guard", _) => return None,
         (_, "days" | "at" | "every" | "cron") if kind != WHEN => return Some(("cron", json!("@daily"))),
         ("convert", _) | ("webhook", "key") => return None,
-        ("notify", "to") => "a@example.org",
+        ("notify" | "share", "to") => "a@example.org",
         (_, "url") => "https://example.org/",
         _ => "a",
     };

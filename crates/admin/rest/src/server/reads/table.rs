@@ -17,6 +17,7 @@ pub enum PartnerData {
     ArchivedFile,
     ArchivedContents,
     ArchiveExport,
+    Link,
     State,
     Contents,
     ActivityExport,
@@ -32,6 +33,7 @@ pub enum PartnerData {
     Quarantine,
     Deadlines,
     Archive,
+    Links,
     Report,
     ServerLog,
     Search,
@@ -52,6 +54,8 @@ pub const REST_READS: RecordedReads = &[
     ("GET", "/events/{id}", PartnerData::Event),
     ("GET", "/files", PartnerData::Files),
     ("GET", "/guards/series", PartnerData::GuardSeries),
+    ("GET", "/links", PartnerData::Links),
+    ("GET", "/links/{id}", PartnerData::Link),
     ("GET", "/logs/activity", PartnerData::Activity),
     ("GET", "/logs/activity/export", PartnerData::ActivityExport),
     ("GET", "/logs/activity/{id}/receipt", PartnerData::ActivityReceipt),
@@ -98,6 +102,8 @@ impl PartnerData {
             Self::ArchivedFile => "archived file",
             Self::ArchivedContents => "the contents of archived file",
             Self::ArchiveExport => "an export of the list of archived files",
+            Self::Link => "link",
+            Self::Links => "the list of links",
             Self::Deadlines => "the expected files",
             Self::Report => "a monthly report",
             Self::ServerLog => "the server log",
@@ -128,6 +134,7 @@ impl PartnerData {
                 state.queue.events().get(&EventId(id)).map(|event| event.account.clone()).or_else(ended)
             }
             Self::ArchivedFile | Self::ArchivedContents => state.archive.get(&id).map(|row| row.account.clone()),
+            Self::Link => state.grants.get(&flotilla_model::GrantId(id)).map(|grant| grant.account.clone()),
             Self::ActivityReceipt => state.tracking.activity().get(&id)?.owner().cloned(),
             _ => state.transfers.get(&TransferId(id)).map(|row| row.account.clone()),
         }

@@ -102,6 +102,8 @@ account_settings! {
     Folders(Vec<DeclaredFolder>): find_own own_folders, Folders;
     /// Only the account's further logins may log in, and its own name may not.
     LoginsOnly(bool): find_own is_logins_only, Logins;
+    /// The people who may make links and file requests for the account.
+    Links(Option<crate::links::LinkPolicy>): find_inherited links, Links;
 }
 
 impl StoredSetting {

@@ -55,6 +55,14 @@ impl SettingValue for Option<UnroutedFiles> {
     }
 }
 
+impl SettingValue for Option<crate::links::LinkPolicy> {
+    type View<'a> = Self;
+
+    fn view(value: Option<&Self>) -> Self {
+        *value?
+    }
+}
+
 impl SettingValue for Option<IntegrationName> {
     type View<'a> = Option<&'a IntegrationName>;
 

@@ -45,7 +45,7 @@ pub(super) struct OldProgress {
 
 impl StepReport {
     pub(super) fn is_of_delivery(&self) -> bool {
-        ["send", "webhook", "command", "notify", "publish"].contains(&self.kind.as_str())
+        ["send", "webhook", "command", "notify", "publish", "share"].contains(&self.kind.as_str())
     }
 }
 

@@ -86,6 +86,7 @@ fn settings(except: &str) -> Vec<Value> {
         json!({"variables": ["region=north"]}),
         json!({"unrouted_files": "fail"}),
         json!({"archive_days": 91}),
+        json!({"links": "staff"}),
         json!({"folders": [{"path": "in", "direction": "send", "title": "Payments", "names": ["*.pgp"]}]}),
     ];
     for variant in variants_of::<StoredSetting>() {

@@ -101,6 +101,7 @@ pub(super) fn rows(way: WayIn) -> Vec<Row> {
             row("second fetched file", twice(Scene::fetch)).at("pay (2).csv").second(),
             row("fetch without a route", |scene| scene.fetch("pay.txt")).unrouted(),
         ],
+        WayIn::Link => vec![row("file request", requested).at("request-100/pay.csv")],
         WayIn::FinalName => final_names(),
         WayIn::Rename => vec![
             row("folder moved to a share", after("day/pay.csv", |scene| scene.rename("day", "shared/day")))
@@ -228,6 +229,44 @@ fn releases() -> Vec<Row> {
         row("release in a share", scanned("shared/pay.csv", true)).at("shared/pay.csv").received("out/pay.csv"),
         row("release without a route", scanned("pay.txt", true)).unrouted(),
     ]
+}
+
+/// A guest answers a request of `ann`, who has a route for such files.
+fn requested(scene: &mut Scene) -> TransferId {
+    use flotilla_model::links::*;
+    scene.hold_for_scanner();
+    scene.set("ann", vec![StoredSetting::Links(Some(LinkPolicy::Staff))]);
+    let selector = Selector { metadata: vec![("protocol".to_owned(), "link".to_owned())], ..Selector::default() };
+    scene.put_route("file.received", vec![Step::When { selector: Box::new(selector), settings: "{}".to_owned() }]);
+    let (now_ms, integration) =
+        (scene.now_ms(), Integration { kind: Integration::MAIL.to_owned(), ..Integration::default() });
+    scene.apply(PutIntegration { name: name("relay"), integration, expected_version: None, now_ms }.into());
+    let parameters = [("Mail.server", "relay"), ("Gateway.publicUrl", "https://x"), ("Links.enabled", "true")];
+    // The subfolder is named after the next version.
+    for (parameter, value) in parameters.into_iter().cycle() {
+        let (name, value) = (parameter.to_owned(), Some(value.to_owned()));
+        let change = ParameterChange { name, node: None, value, expected_version: None };
+        if scene.apply(Command::set_parameter(change, String::new(), now_ms)) == Outcome::Version(99) {
+            break;
+        }
+    }
+    scene.apply(Command::Grants(AddLink(Box::new(NewLink {
+        account: name("ann"),
+        incarnation: scene.state.partners.accounts().get(&name("ann")).unwrap().incarnation(),
+        maker: LinkMaker::Host,
+        recipient: "guest@example.org".to_owned(),
+        terms: LinkTerms { lifetime_ms: 60_000, uses_max: 1, language: String::new(), note: String::new() },
+        subject: NewLinkSubject::Request { folder: String::new(), files_max: 1, bytes_max: 10 },
+        now_ms,
+    }))));
+    scene.settle();
+    let file = scene.file("request-100/pay.csv");
+    let transfer =
+        scene.store(FileStored { protocol: Protocol::Link, condition: PutCondition::Requested(GrantId(100)), ..file });
+    let event = scene.claim().unwrap();
+    scene.change(event, 0, RunChange::Scanned { refused: Vec::new() });
+    scene.end(event, WorkEnd::Done);
+    transfer
 }
 
 fn folder_moved_to_the_route(scene: &mut Scene) -> TransferId {

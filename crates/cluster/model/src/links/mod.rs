@@ -1,0 +1,27 @@
+//! Links to files, and file requests. Both are [grants](crate::grants) for somebody without a login. See `docs/design/links.md`.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `link` | the part of a grant that describes a link |
+//! | `refusal` | why a link cannot be made or used |
+//! | `access` | the checks of each use: a link never gives more than its maker has now |
+//! | `making` | new links, by a person or by a `share` step |
+//! | `downloads` | the record of downloads, including resumed ones |
+//! | `uploads` | the files that answer a request, and the routes that take them |
+
+mod access;
+mod downloads;
+mod link;
+mod making;
+mod refusal;
+mod uploads;
+
+pub use access::{check_download, check_open, check_upload, is_enabled, may_make, obstacle};
+pub use downloads::LinkDownload;
+pub(crate) use downloads::note_download;
+pub use link::{FileRequest, Link, LinkMaker, LinkPolicy, LinkSubject, LinkedFile};
+pub use making::{LinkTerms, NewLink, NewLinkSubject, lifetime_max_ms, upload_bytes_max};
+pub(crate) use making::{add_link, let_go, share_files};
+pub use refusal::LinkRefusal;
+pub(crate) use uploads::{asks_for_requested_files, is_unasked, store_requested};
+pub use uploads::{guest_remote, split_guest_remote};
