@@ -5,6 +5,7 @@
 //! response, and one that is too old ends the session. An idle timeout therefore needs no log entries.
 
 mod cookie;
+mod grant_secrets;
 mod idle;
 mod protection;
 
@@ -12,6 +13,9 @@ use flotilla_credentials::{CredentialError, random_bytes};
 use flotilla_model::LoginSessionId;
 
 pub use cookie::{CookieKind, Opened, SessionCookie};
+pub use grant_secrets::{
+    GUEST_DOOR, draw_link_secret, draw_mailed_code, guest_link, link_secret_hash, mailed_code_hash,
+};
 pub use protection::{CSRF_HEADER, SITE_HEADER, is_from_other_site};
 
 /// A ULID: the time in milliseconds, then 80 random bits.

@@ -85,6 +85,7 @@ impl PartnerPort for HttpsPort {
         config.proxy_protocol.clone_from(&self.settings.proxy_protocol);
         config.forwarded_for.clone_from(&self.settings.forwarded_for);
         config.loops = parts.loops.clone();
+        config.read_pgp_key = Some(super::pgp_keys::read_pgp_key);
         config.node_addresses = parts.node_addresses;
         let dependencies = Dependencies {
             cluster_id: parts.cluster_id,

@@ -2,6 +2,7 @@
 
 mod ftps;
 mod https;
+mod pgp_keys;
 mod sftp;
 
 use std::net::SocketAddr;

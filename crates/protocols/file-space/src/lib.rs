@@ -50,3 +50,6 @@ pub use partners::{CARRIED_MAX_BYTES, Partners, PartnersConfig, Services, Standb
 pub use problem::Problem;
 pub use space::{NewUpload, storage};
 pub use unicode_names::spelled;
+
+/// The reason of a refused SSH connection that ended before the client gave a name.
+pub const NO_COMMON_ALGORITHM: &str = "the client and the server have no algorithm in common";

@@ -34,6 +34,8 @@ pub struct GatewayConfig {
     pub heartbeat: Duration,
     /// Records restarts of the gateway's background loop.
     pub loops: Loops,
+    /// Without this, an invitation asks for no OpenPGP key.
+    pub read_pgp_key: Option<crate::PgpKeyReader>,
     /// The ports of this node's other servers, for the sheet.
     pub node_addresses: flotilla_sheets::NodeAddresses,
 }
@@ -52,6 +54,7 @@ impl GatewayConfig {
             body_progress_bytes: 4096,
             heartbeat: Duration::from_secs(15),
             loops: Loops::default(),
+            read_pgp_key: None,
             node_addresses: flotilla_sheets::NodeAddresses::default(),
         }
     }

@@ -44,6 +44,7 @@ pub(crate) struct Context {
     pub(crate) archives: Slots,
     pub(crate) large_archives: Slots,
     pub(crate) large_requests: LargeRequests,
+    pub(crate) guest_forms: crate::guests::GuestForms,
     /// The memory budget, in bytes, for event bodies that are buffered whole.
     pub(crate) bodies: Semaphore,
     pub(crate) parts: PartsUnderWay,
@@ -71,6 +72,7 @@ impl Context {
             archives: Slots::default(),
             large_archives: Slots::default(),
             large_requests: LargeRequests::new(),
+            guest_forms: crate::guests::GuestForms::new(),
             bodies: Semaphore::new(BODIES_BYTES_MAX),
             parts: PartsUnderWay::default(),
             finishing: Mutex::default(),

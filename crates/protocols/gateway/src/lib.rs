@@ -18,6 +18,7 @@
 //! | an event: publish, follow, look up | `events` |
 //! | an AS2 message or receipt | `as2` |
 //! | a page for a browser | `page` |
+//! | an invitation, a password reset, or another mailed link | `guests` |
 //! | a signed receipt | `receipts` |
 //! | conversion of errors to responses | `problem` |
 //!
@@ -35,6 +36,7 @@ mod config;
 mod context;
 mod events;
 mod files;
+mod guests;
 mod large_requests;
 mod metrics;
 mod observer;
@@ -48,6 +50,7 @@ mod webdav;
 
 pub use as2::{As2Link, As2Relationship};
 pub use config::{Dependencies, GatewayConfig};
+pub use guests::{PgpKeyReader, PgpKeyRefusal};
 pub use metrics::{Histogram, LATENCY_BOUNDS_MS, METHODS, Metrics};
 pub use server::{Gateway, StartError};
 pub use webdav::fuzzing;

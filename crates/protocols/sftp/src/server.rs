@@ -9,8 +9,8 @@ use flotilla_file_space::commit::{Repeat, commit};
 use flotilla_file_space::port::{
     ConnectionCounters, FAREWELL_TIMEOUT, LOGIN_TIMEOUT, ListenError, Port, PortConfig, listen,
 };
-use flotilla_file_space::{Partners, add, now_ms};
-use flotilla_model::{ChangeSshHostKeys, Command, SshHostKeyChange};
+use flotilla_file_space::{Client, NO_COMMON_ALGORITHM, Partners, add, now_ms};
+use flotilla_model::{ChangeSshHostKeys, Command, Protocol, SshHostKeyChange};
 use flotilla_ssh_keys::{begin_host_keys, open_host_key};
 use jiff::civil::Date;
 use parking_lot::Mutex;
@@ -193,6 +193,10 @@ pub(crate) async fn serve(shared: Arc<Shared>, stream: TcpStream, peer: SocketAd
     tokio::select! {
         result = &mut session => {
             if let Err(error) = result {
+                if matches!(error, russh::Error::NoCommonAlgo { .. }) {
+                    let who = Client { address: client.ip(), protocol: Protocol::Sftp };
+                    shared.partners.activity.refused_as(None, who, NO_COMMON_ALGORITHM, None);
+                }
                 tracing::debug!(%client, %error, "a connection ended with an error");
             }
         }

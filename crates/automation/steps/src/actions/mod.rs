@@ -17,6 +17,7 @@
 //! | `partner` | the partner's own values in a step |
 //! | `faults` | the failures that are faults of the partner's file |
 //! | `scan`, `notify` | virus scanners and mail |
+//! | `product_mail` | the cluster's own mail, and the secrets of grants |
 //! | `guard` | `guard`, and its cut-off before later deliveries |
 //! | `share` | links to the files |
 //! | `stopping` | `hold` and `fail` |
@@ -35,6 +36,7 @@ mod notify;
 mod outage;
 mod outage_mails;
 mod partner;
+mod product_mail;
 mod proposals;
 mod publish;
 mod read;
@@ -108,6 +110,9 @@ impl<'a> StepRun<'a> {
         self.check_partner_values(step)?;
         if step.has_several_destinations() {
             return Box::pin(self.send_to_each(step)).await;
+        }
+        if matches!(step, Step::Action { kind: ActionKind::ProductMail, .. }) {
+            return Box::pin(self.send_product_mail()).await;
         }
         if matches!(step, Step::Action { kind: ActionKind::As2Receipt, .. }) {
             return self.send_as2_receipt().await;

@@ -29,7 +29,7 @@ pub struct Grant {
     pub purpose: GrantPurpose,
     /// The grant is removed with this account.
     pub account: AccountName,
-    /// Who has asked for the grant, in words.
+    /// The person or route that has asked for the grant, in words.
     pub maker: String,
     /// The only address that gets the link and the codes.
     pub recipient: String,

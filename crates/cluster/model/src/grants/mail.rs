@@ -44,7 +44,7 @@ pub enum MailTopic {
     Used(GrantId),
 }
 
-/// What the worker that mails a grant reports. Persisted: variants are only added, at the end.
+/// The report of the worker that mails a grant. Persisted: variants are only added, at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum GrantMailNote {
     /// The hash of the secret in the link that is about to be sent.

@@ -74,6 +74,11 @@ impl Grants {
         own.find(|(_, grant)| grant.invitation().is_some())
     }
 
+    /// The grant of a secret, even if it is used up.
+    pub fn id_of_secret(&self, secret_hash: &crate::Sha256) -> Option<GrantId> {
+        self.by_secret.get(secret_hash).copied()
+    }
+
     /// The grant that a link's secret opens now. Unknown, expired, used and revoked secrets all get `None`.
     pub fn opened_by(&self, secret_hash: &crate::Sha256, now_ms: u64) -> Option<(GrantId, &Grant)> {
         let id = self.by_secret.get(secret_hash)?;

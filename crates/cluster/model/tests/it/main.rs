@@ -16,6 +16,7 @@
 //! | `transfer_status`, `file_names` | the state and the names of a file in the transfer log |
 //! | `arrivals` | the stored forms of receivers and undelivered files |
 //! | `as2_inbox`, `as2_outbox` | received and sent AS2 messages |
+//! | `grants` | invitations, password resets, codes and the cluster's own mail |
 //! | `guards` | the decisions of guards, and their memory |
 //! | `holds` | held files, and the decisions about them |
 //! | `file_archive` | archived files, and sending them again |

@@ -14,6 +14,7 @@ const SCRIPT: &str = "text/javascript; charset=utf-8";
 pub(crate) struct Assets {
     pub(crate) style: Asset,
     pub(crate) script: Asset,
+    pub(crate) guest_script: Asset,
     pub(crate) icon: Asset,
     /// For each language, a script that defines the texts of the other scripts.
     texts: BTreeMap<&'static str, Asset>,
@@ -29,6 +30,7 @@ pub(crate) struct Asset {
 pub(super) static ASSETS: LazyLock<Assets> = LazyLock::new(|| Assets {
     style: Asset::new("page.css", "text/css; charset=utf-8", include_str!("../../assets/page.css")),
     script: Asset::new("page.js", SCRIPT, include_str!("../../assets/page.js")),
+    guest_script: Asset::new("guest.js", SCRIPT, include_str!("../../assets/guest.js")),
     icon: Asset::new("icon.svg", "image/svg+xml", include_str!("../../assets/icon.svg")),
     texts: Language::all().map(|language| (language.tag(), Asset::new("texts.js", SCRIPT, &texts(language)))).collect(),
 });
@@ -41,7 +43,10 @@ fn texts(language: Language) -> String {
 
 impl Assets {
     pub(super) fn find(&'static self, path: &str) -> Option<&'static Asset> {
-        [&self.style, &self.script, &self.icon].into_iter().chain(self.texts.values()).find(|asset| asset.path == path)
+        [&self.style, &self.script, &self.guest_script, &self.icon]
+            .into_iter()
+            .chain(self.texts.values())
+            .find(|asset| asset.path == path)
     }
 
     pub(super) fn texts(&self, language: Language) -> &Asset {

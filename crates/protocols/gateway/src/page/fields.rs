@@ -29,14 +29,14 @@ enum FieldError {
     NoBegin,
 }
 
-pub(super) struct Fields {
+pub(crate) struct Fields {
     form: Multipart<'static>,
     /// The number of bytes that may still be read.
     left_bytes: Arc<AtomicU64>,
 }
 
 impl Fields {
-    pub(super) fn new(
+    pub(crate) fn new(
         body: impl Stream<Item = Result<Bytes, BodyError>> + Unpin + 'static,
         boundary: impl Into<String>,
     ) -> Self {
@@ -46,7 +46,7 @@ impl Fields {
     }
 
     /// The previous field must have been dropped.
-    pub(super) async fn next(&mut self) -> Result<Option<Field<'static>>, Problem> {
+    pub(crate) async fn next(&mut self) -> Result<Option<Field<'static>>, Problem> {
         self.left_bytes.store(BEGIN_BYTES_MAX, Ordering::Relaxed);
         let field = self.form.next_field().await.map_err(unreadable)?;
         // The field's reader consumes its bytes as they arrive.
@@ -55,7 +55,7 @@ impl Fields {
     }
 }
 
-pub(super) fn unreadable(error: multer::Error) -> Problem {
+pub(crate) fn unreadable(error: multer::Error) -> Problem {
     match error {
         multer::Error::StreamReadFailed(cause) => bad(cause),
         error => bad(error),

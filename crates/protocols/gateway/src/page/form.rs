@@ -28,7 +28,7 @@ struct Signature {
 }
 
 /// Reads a form without checking its sender.
-pub(super) async fn read<T: DeserializeOwned>(
+pub(crate) async fn read<T: DeserializeOwned>(
     context: &Context,
     head: RequestHead<'_>,
     payload: Payload,
@@ -49,7 +49,7 @@ pub(super) async fn read_signed<T: DeserializeOwned>(
     parse(&text)
 }
 
-pub(super) fn bad(detail: impl std::fmt::Display) -> Problem {
+pub(crate) fn bad(detail: impl std::fmt::Display) -> Problem {
     Problem::new(&codes::BAD_FORM, detail)
 }
 

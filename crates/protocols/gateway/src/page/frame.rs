@@ -29,6 +29,7 @@ pub(crate) struct Frame {
     pub(crate) contact: Vec<ContactWord>,
     /// The address to which the language switch returns.
     pub(crate) here: String,
+    pub(crate) offers_reset: bool,
     /// Empty if nobody is logged in.
     pub(crate) who: String,
     pub(crate) csrf: String,
@@ -77,6 +78,7 @@ impl Frame {
                 .collect(),
             here: head.uri.path_and_query().filter(|_| has_page).map_or(ROOT, |address| address.as_str()).to_owned(),
             who: String::new(),
+            offers_reset: flotilla_model::grants::offers_reset(state),
             csrf: String::new(),
             has_links: false,
             password_warning: None,

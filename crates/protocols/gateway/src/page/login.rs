@@ -55,6 +55,9 @@ struct Login {
 
 #[derive(Default, Deserialize)]
 struct LoginQuery {
+    /// Set at the end of an invitation.
+    #[serde(default)]
+    name: String,
     #[serde(default)]
     next: String,
 }
@@ -66,12 +69,13 @@ fn offered(context: &Context) -> Vec<IntegrationName> {
 pub(super) fn show(context: &Context, head: RequestHead<'_>) -> HttpResponse {
     let query = head.uri.query().unwrap_or_default();
     let query = Query::<LoginQuery>::from_query(query).map(Query::into_inner);
-    let LoginQuery { next } = query.unwrap_or_default();
+    let LoginQuery { name, next } = query.unwrap_or_default();
+    let name = if AccountName::parse(&name).is_ok() { name.as_str() } else { "" };
     let frame = Frame::of_anybody(context, head);
     let (notice, terms) = (frame.notice(head), login_notice(&context.state(), frame.language));
     html(
         StatusCode::OK,
-        &LoginPage { frame, name: "", next: &next, notice, terms, error: None, sign_ons: offered(context) },
+        &LoginPage { frame, name, next: &next, notice, terms, error: None, sign_ons: offered(context) },
     )
 }
 
@@ -92,7 +96,7 @@ pub(super) fn local(next: &str) -> &str {
 }
 
 /// Prevents login CSRF: another site could log the user in to its own account and receive their uploads.
-pub(super) fn refuse_other_sites(head: RequestHead<'_>) -> Result<(), Problem> {
+pub(crate) fn refuse_other_sites(head: RequestHead<'_>) -> Result<(), Problem> {
     if is_from_other_site(head.headers.get(SITE_HEADER).map(|value| value.as_bytes())) {
         return Err(Problem::new(&codes::CROSS_SITE, "start at the login page"));
     }

@@ -115,6 +115,9 @@ async fn dispatch(
     if let Some(target) = receipts::ReceiptTarget::parse(head.uri.path()) {
         return receipts::answer(context, head, target?).await;
     }
+    if let Some(target) = crate::guests::target_of(context, head) {
+        return Ok(Box::pin(crate::guests::answer(context, head, target, payload)).await);
+    }
     if let Some(target) = page::PageTarget::parse(head) {
         return Ok(page::answer(context, head, target, payload).await);
     }
