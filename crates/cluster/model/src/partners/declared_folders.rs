@@ -8,7 +8,7 @@ use crate::names::{AccountName, FilePath, GroupName};
 use crate::routes::matches_pattern;
 use crate::state::State;
 
-/// What the partner does in a folder. Persisted: variants are only added, at the end.
+/// The use that the partner makes of a folder. Persisted: variants are only added, at the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum FolderDirection {

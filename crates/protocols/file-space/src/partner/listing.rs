@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use flotilla_model::{Entry, PartialUpload, Protocol, uploads};
 
-use super::visible_entry::not_found;
+use super::visible_entry::{folder_time_ms, not_found};
 use super::{Attributes, Partner, VisibleEntry};
 use crate::authority::{Operation, Permit};
 use crate::codes;
@@ -84,7 +84,7 @@ impl Listing {
                 self.after = Some(name.to_owned());
                 let attributes = match entry {
                     Entry::File(file) => Attributes::file(file.length, file.modified_ms()),
-                    Entry::Folder(folder) => Attributes::folder(folder.record().modified_ms),
+                    Entry::Folder(folder) => Attributes::folder(folder_time_ms(&self.permit, folder)),
                 };
                 found.push((name.to_owned(), self.parts.remove(name).unwrap_or(attributes)));
             }

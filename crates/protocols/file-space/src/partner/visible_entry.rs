@@ -29,6 +29,12 @@ pub enum VisibleEntry {
     },
 }
 
+/// A folder that exists only through the settings has no time, and clients would show it as from 1970.
+pub(super) fn folder_time_ms(permit: &Permit, folder: &flotilla_model::Folder) -> u64 {
+    let of_account = || permit.state().partners.accounts().get(permit.account()).map_or(0, |row| row.created_ms);
+    Some(folder.record().modified_ms).filter(|at_ms| *at_ms > 0).unwrap_or_else(of_account)
+}
+
 impl VisibleEntry {
     /// The entry at the permit's path, ignoring uploads that are known only to this node.
     pub(super) fn in_log(permit: &Permit) -> Self {
@@ -36,7 +42,7 @@ impl VisibleEntry {
         match (state.shown_part(permit.account(), permit.path()), permit.entry()) {
             (Some(part), _) => Self::Part(part.clone()),
             (_, Ok(Entry::File(file))) => Self::File((**file).clone()),
-            (_, Ok(Entry::Folder(folder))) => Self::Folder { modified_ms: folder.record().modified_ms },
+            (_, Ok(Entry::Folder(folder))) => Self::Folder { modified_ms: folder_time_ms(permit, folder) },
             _ if permit.exists() => Self::Folder { modified_ms: state.clock_ms() },
             _ => Self::Nothing,
         }

@@ -129,7 +129,7 @@ impl Unit<'_> {
         Ok(())
     }
 
-    /// What a group sets is binding. `before` is the account's former setting of this kind.
+    /// The settings of a group are binding. `before` is the account's former setting of this kind.
     fn check_within_groups(
         self,
         setting: &StoredSetting,
