@@ -71,6 +71,7 @@ use crate::commands::receipts::ReceiptCommand;
 use crate::commands::recover::RecoverArguments;
 use crate::commands::report::MonthlyReportArguments;
 use crate::commands::reserve::ReserveCommand;
+use crate::commands::review::ReviewCommand;
 use crate::commands::root_key::RootKeyCommand;
 use crate::commands::route::arguments::RouteCommand;
 use crate::commands::schedule::ScheduleCommand;
@@ -222,6 +223,9 @@ pub(crate) enum Command {
     Statistics(StatisticsArguments),
     /// Report on a month of a partner or group: files received, delivered and failed, and deadlines met.
     Report(MonthlyReportArguments),
+    /// Review everything that expires, and everybody who can log in.
+    #[command(subcommand)]
+    Review(ReviewCommand),
     /// Show the nodes' metrics for the last hour, one row per ten seconds.
     History(HistoryArguments),
     /// Show the merged server log of all nodes.

@@ -38,18 +38,10 @@ pub(crate) fn read_new_password(name: &str) -> Result<String> {
     if io::stdin().is_terminal() {
         ensure!(read_line("the password again")? == password, "the passwords do not match: nothing was changed");
     }
-    if let Some(why) = weakness(&password, name) {
-        remark(&format!("the password is easy to guess: {why}"));
+    if let Some(why) = flotilla_credentials::weakness(&password, name) {
+        remark(&format!("easy to guess: {why}"));
     }
     Ok(password)
-}
-
-fn weakness(password: &str, name: &str) -> Option<&'static str> {
-    const LENGTH_GOOD: usize = 10;
-    if password.eq_ignore_ascii_case(name) {
-        return Some("it is the same as the name");
-    }
-    (password.chars().count() < LENGTH_GOOD).then_some("it has fewer than 10 characters")
 }
 
 /// Reads exactly one line, because another secret may follow.

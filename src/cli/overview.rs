@@ -51,6 +51,7 @@ pub(super) const HEADINGS: &[(&str, &[Entry])] = &[
         "Reports and records",
         &[
             ("report", "Report on a partner's month"),
+            ("review", "See what expires, and who can log in"),
             ("statistics", "Count files and events by hour or day"),
             ("archive", "Find and download files as they were received and sent"),
             ("receipt", "Save signed receipts of transfers"),

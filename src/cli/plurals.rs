@@ -22,6 +22,7 @@ const FORMS: &[&[&str]] = &[
     &["file", "files"],
     &["group", "groups"],
     &["guard", "guards"],
+    &["review", "reviews"],
     &["host-key", "host-keys"],
     &["integration", "integrations"],
     &["join-token", "join-tokens"],

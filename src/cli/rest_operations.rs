@@ -70,6 +70,8 @@ const COMMANDS: &[(&str, &str)] = &[
     ("POST /approvals/{id}/operations/reject", "approval reject"),
     ("POST /approvals/{id}/operations/explain", "approval explain"),
     ("POST /approvals/{id}/operations/withdraw", "approval withdraw"),
+    ("GET /reviews/expiry", "review expiry"),
+    ("GET /reviews/access", "review access"),
     ("GET /guards", "guard list"),
     ("GET /guards/series", "guard show"),
     ("POST /guards/series/operations/set", "guard set"),

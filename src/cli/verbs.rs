@@ -39,6 +39,7 @@ mod tests {
         (&["queue"], "add set remove", "routes make the events, and `cancel` and `discard` differ"),
         (&["archive"], "add set", "files are archived as they arrive and leave, and never change"),
         (&["quarantine"], "add set", "only a virus scanner puts a file there"),
+        (&["review"], "list show add set remove", "each verb is a list of what other nouns manage"),
         (&["guard"], "add remove", "guard steps add files, and only their period removes them"),
         (&["file", "account upload"], "show add set", "partners write files, and the list shows all of one"),
         (&["session", "account session"], "show add set", "a login starts a session, and the list shows all of one"),

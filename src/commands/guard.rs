@@ -61,7 +61,7 @@ pub(crate) struct MemoryArguments {
     memory: Option<String>,
 }
 
-async fn all_pages<T>(ask: impl AsyncFn(Option<u64>) -> Result<Page<T>>) -> Result<Vec<T>> {
+pub(super) async fn all_pages<T>(ask: impl AsyncFn(Option<u64>) -> Result<Page<T>>) -> Result<Vec<T>> {
     let (mut rows, mut cursor) = (Vec::new(), None);
     loop {
         let page = ask(cursor).await?;

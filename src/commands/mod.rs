@@ -13,7 +13,7 @@
 //! | `certificate`, `authority`, `acme`, `secret` | certificates, `ca`, and the cluster secret |
 //! | `root_key` | the key that protects a node's cluster secret |
 //! | `encryption` | the encryption of stored data, and its keys |
-//! | `status`, `doctor`, `zones`, `metrics`, `statistics`, `report`, `history` | monitoring |
+//! | `status`, `doctor`, `zones`, `metrics`, `statistics`, `report`, `review`, `history` | monitoring |
 //! | `configuration`, `configuration_values` | `export` and `apply`, and the values that `apply` reads |
 //! | `documentation`, `man_pages` | `manual` and `man` |
 //! | `added`, `sheet`, `member`, `owner`, `settings`, `differences` | code shared by several commands |
@@ -76,6 +76,7 @@ pub(crate) mod report;
 pub(crate) mod reserve;
 mod restore;
 mod resubmission;
+pub(crate) mod review;
 pub(crate) mod root_key;
 pub(crate) mod route;
 pub(crate) mod schedule;
@@ -162,6 +163,7 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
         Command::Receipt(command) => receipts::run(command, format).await,
         Command::Statistics(arguments) => statistics::run(arguments, format).await,
         Command::Report(arguments) => report::run(arguments, format).await,
+        Command::Review(command) => review::run(command, format).await,
         Command::History(arguments) => history::run(arguments, format).await,
         Command::Log(arguments) => log::run(arguments, format).await,
         Command::Queue(command) => queue::run(command, format).await,

@@ -6,12 +6,11 @@
 use std::collections::BTreeMap;
 
 use flotilla_config::parameters::TlsPort;
+use flotilla_model::reviews::WARNING_DAYS;
 use flotilla_model::{Command, EventKey, KindName, NewEvent, NodeId, Payload, PublishEvents, State};
 use serde::Serialize;
 
 const DAY_MS: u64 = 86_400_000;
-/// Warnings are issued this many days before expiry, and once more at expiry.
-const WARN_DAYS: [u64; 5] = [30, 14, 7, 1, 0];
 
 /// The validity period of a certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,7 +55,7 @@ impl ValidityPeriod {
     pub(super) fn expiry(self, now_ms: u64) -> Option<Expiry> {
         let left_ms = self.to_ms.saturating_sub(now_ms);
         let is_passed = |days: &u64| left_ms <= days * DAY_MS && days * DAY_MS < self.length_ms().max(1);
-        let within_days = WARN_DAYS.into_iter().rev().find(is_passed)?;
+        let within_days = WARNING_DAYS.into_iter().rev().find(is_passed)?;
         Some(Expiry { within_days, days_left: left_ms / DAY_MS, is_expired: left_ms == 0 })
     }
 }

@@ -33,6 +33,12 @@ pub const CATALOGUE: &[Parameter] = &[
         "",
         "Administrators' mail addresses, for mail about requests for approval. Needs Mail.server.",
     ),
+    word(
+        "Access.keepUnused",
+        Kind::LoginNames { length_max: 8000 },
+        "",
+        "The logins, accounts, groups and administrators that stay enabled although they are not used.",
+    ),
     integer(
         LOCKOUT_DURATION,
         (1, DAY_S),
@@ -73,6 +79,20 @@ pub const CATALOGUE: &[Parameter] = &[
         "43200",
         Unit::Seconds,
         "The maximum lifetime of a browser session, regardless of activity.",
+    ),
+    integer(
+        "Access.unusedAdministratorDays",
+        (0, 3650),
+        "0",
+        Unit::None,
+        "The days without use after which an administrator is disabled; 0 means never.",
+    ),
+    integer(
+        "Access.unusedPartnerDays",
+        (0, 3650),
+        "0",
+        Unit::None,
+        "The days without use after which a partner's login is disabled; 0 means never.",
     ),
     integer(
         ACTIVITY_RECORDS,
@@ -287,6 +307,18 @@ pub const CATALOGUE: &[Parameter] = &[
         "The factor by which the retry delay grows with each attempt; 1 keeps it constant.",
     ),
     integer(EVENT_RETRY_DELAY, (0, DAY_S), "120", Unit::Seconds, "The delay before the first retry of a failed event."),
+    word(
+        EXPIRY_MAIL_OWNERS,
+        Kind::Boolean,
+        "true",
+        "Whether partners and administrators get a mail before their keys or passwords expire. Needs Mail.server.",
+    ),
+    word(
+        EXPIRY_MAIL_TO,
+        Kind::MailAddresses { length_max: 2000 },
+        "",
+        "The addresses that get a mail about everything that expires soon. Needs Mail.server.",
+    ),
     integer(
         FILES_DISK_HEADROOM,
         (0, 100),

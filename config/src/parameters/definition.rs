@@ -37,6 +37,14 @@ pub enum Kind {
     NamedAddresses {
         length_max: usize,
     },
+    /// Mail addresses, separated by commas; may be empty.
+    MailAddresses {
+        length_max: usize,
+    },
+    /// Names of logins, `group:NAME` and `administrator:NAME`, separated by commas; may be empty.
+    LoginNames {
+        length_max: usize,
+    },
     /// SSH public keys, separated by commas; may be empty.
     PublicKeys {
         length_max: usize,
@@ -128,6 +136,12 @@ impl Parameter {
             }
             Kind::NamedAddresses { length_max } => {
                 format!("entries such as ada=ada@example.org, separated by commas; up to {length_max} characters")
+            }
+            Kind::MailAddresses { length_max } => {
+                format!("mail addresses, separated by commas; up to {length_max} characters")
+            }
+            Kind::LoginNames { length_max } => {
+                format!("NAME, group:NAME or administrator:NAME, separated by commas; up to {length_max} characters")
             }
             Kind::PublicKeys { length_max } => {
                 format!("public keys such as ssh-ed25519 AAAA…, separated by commas; up to {length_max} characters")

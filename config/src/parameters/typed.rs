@@ -132,6 +132,15 @@ impl<L: Fn(&str) -> Option<String>> Parameters<L> {
         pairs.map(|(name, address)| (name.to_owned(), address.to_owned())).collect()
     }
 
+    /// The addresses that get all reminders of what expires.
+    pub fn expiry_mail_to(&self) -> Vec<String> {
+        self.text(EXPIRY_MAIL_TO).split(", ").filter(|address| !address.is_empty()).map(str::to_owned).collect()
+    }
+
+    pub fn expiry_mails_owners(&self) -> bool {
+        self.text(EXPIRY_MAIL_OWNERS) == "true"
+    }
+
     pub fn session_idle_timeout(&self) -> Duration {
         Duration::from_secs(self.integer(SESSION_IDLE_TIMEOUT))
     }

@@ -113,6 +113,13 @@ fn parse(parameter: &Parameter, text: &str) -> Option<Value> {
             (text.len() <= length_max && origins.iter().all(|origin| is_origin(origin))).then_some(Value::Text(text))
         }
         Kind::NamedAddresses { length_max } => named_addresses(text, length_max),
+        Kind::MailAddresses { length_max } => {
+            list_of(text, length_max, |word| named_addresses(&format!("x={word}"), usize::MAX).is_some())
+        }
+        Kind::LoginNames { length_max } => list_of(text, length_max, |word| {
+            let name = word.strip_prefix("group:").or_else(|| word.strip_prefix("administrator:")).unwrap_or(word);
+            !name.is_empty() && !name.contains(':')
+        }),
         Kind::PublicKeys { length_max } => {
             // The comment after a key is dropped.
             let bare = |key: &str| key.split_whitespace().take(2).collect::<Vec<_>>().join(" ");
@@ -186,6 +193,12 @@ fn is_picture(text: &str, bytes_max: usize) -> bool {
         && body.len() - digits.len() <= 2
         && digits.len() * 3 / 4 <= bytes_max
         && digits.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'/'))
+}
+
+fn list_of(text: &str, length_max: usize, is_entry: fn(&str) -> bool) -> Option<Value> {
+    let entries: Vec<_> = text.split([',', ';']).flat_map(str::split_whitespace).collect();
+    let text = entries.join(", ");
+    (text.len() <= length_max && entries.into_iter().all(is_entry)).then_some(Value::Text(text))
 }
 
 fn is_name(text: &str, length_max: usize) -> bool {

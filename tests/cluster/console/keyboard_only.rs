@@ -125,7 +125,8 @@ impl Day {
         self.sees("delete", "[role=status]", "deleted").await?;
         assert_eq!(scene.get(0, "carol", "march.csv").await?.0, StatusCode::NOT_FOUND);
         browser.enter(".who a[href='/web/password']").await?;
-        for (field, text) in [("old", PASSWORD), ("password", ADAS_PASSWORD), ("again", ADAS_PASSWORD)] {
+        let new = "violet tractor marmalade";
+        for (field, text) in [("old", PASSWORD), ("password", new), ("again", new)] {
             browser.type_into(&format!("[name={field}]"), text).await?;
         }
         browser.enter("main button").await?;

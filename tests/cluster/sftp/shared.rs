@@ -127,6 +127,9 @@ async fn a_password_alone_is_not_enough_for_https_when_a_code_is_required() -> R
     let first = code_at(0);
     browser.fill("[name=code]", &first).await?;
     browser.click("main button").await?;
+    browser.reads(".recovery-codes", "-").await?;
+    browser.picture("partner-recovery-codes").await?;
+    browser.click("main a.primary").await?;
     browser.arrives_at("/web/keys").await?;
 
     // From now on the page asks for a code on every node, and accepts each code only once.

@@ -16,7 +16,7 @@
 //! | `cluster`, `clock`, `servers`, `join`, `sync`, `backup`, `reserve`, `old_site`, `erasure`, `parameter`, `configuration` | members and settings |
 //! | `administrator`, `session`, `api_token`, `approval` | administrators |
 //! | `certificate`, `authority`, `acme`, `secret`, `encryption` | keys and trust |
-//! | `status`, `doctor`, `zones`, `statistics`, `report`, `history` | monitoring |
+//! | `status`, `doctor`, `zones`, `statistics`, `report`, `review`, `history` | monitoring |
 //! | `change_description`, `login_state`, `page`, `problem`, `schemas` | parts of many documents |
 //! | `wording`, `sentences` | the words for states that people read; steps and changes in sentences |
 //! | `nodes` | requests from one node to another |
@@ -74,6 +74,7 @@ mod problem;
 mod queue;
 mod report;
 mod reserve;
+mod review;
 mod route;
 mod route_test;
 mod route_version;
@@ -195,6 +196,7 @@ pub use problem::Problem;
 pub use queue::{EventStatistics, LaneChange, LaneQuery, LaneView, QueueStatus, RoomStatus};
 pub use report::{AccountReport, MonthlyReport, MonthlyReportQuery, ReportFigures, ReportNote};
 pub use reserve::{ReserveStatus, ReserveView, RunningEvent, SiteHandOver, SiteHandOverPhase, SiteHandOverRequest};
+pub use review::{AccessQuery, ExpiryQuery, ExpiryView, LoginReview};
 pub use route::{RouteChange, RoutePatch, RouteQuery, RouteView, RoutesQuery};
 pub use route_test::RouteTestRequest;
 pub use route_version::{RouteVersionView, RouteVersionsQuery};

@@ -113,6 +113,8 @@ pub(super) fn page_for(section: Section, path: &str) -> &'static str {
         Section::As2 => "/manual/how-to/as2.html",
         Section::Archive => "/manual/how-to/send-a-file-again.html",
         Section::Links => "/manual/how-to/links.html",
+        Section::Expiry => "/manual/how-to/review-expiry.html",
+        Section::Access => "/manual/how-to/review-access.html",
         Section::Quarantine => "/manual/how-to/virus-scanning.html",
         Section::Nodes if is_below("cluster/add") => "/manual/how-to/add-a-node.html",
         Section::Nodes if is_below("cluster/zone") => "/manual/how-to/data-centres.html",

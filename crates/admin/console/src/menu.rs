@@ -20,6 +20,8 @@ pub(super) enum Section {
     Keys,
     As2,
     Quarantine,
+    Expiry,
+    Access,
     Links,
     Archive,
     Nodes,
@@ -77,6 +79,8 @@ const MENU: &[Entry] = &[
     Entry("", "Reports", &[
         Tab(Section::Statistics, "/console/statistics", "Statistics", Audience::Everybody),
         Tab(Section::Report, "/console/report", "Monthly report", Audience::Everybody),
+        Tab(Section::Access, "/console/access", "Access review", Audience::Everybody),
+        Tab(Section::Expiry, "/console/expiry", "Expiry", Audience::Everybody),
     ]),
     Entry("Set up", "Partners", &[
         Tab(Section::Accounts, "/console/accounts", "Partners", Audience::Everybody),

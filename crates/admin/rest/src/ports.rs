@@ -51,6 +51,11 @@ pub trait NodeFacts: Send + Sync + 'static {
     /// Whether the node can serve partners now.
     fn ready(&self) -> ReadyStatus;
 
+    /// The node's cache of the dates within integrations.
+    fn expiry_dates(&self) -> std::sync::Arc<flotilla_integrations::ExpiryDates> {
+        std::sync::Arc::default()
+    }
+
     /// On a reserve, its id and its latest report, which the main site may not have received.
     fn own_reserve_report(&self) -> Option<(NodeId, ReserveReport)> {
         None

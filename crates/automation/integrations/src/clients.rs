@@ -22,9 +22,9 @@ use rustls::version::{TLS12, TLS13};
 use rustls::{ClientConfig, SupportedProtocolVersion};
 
 use crate::SecretParts;
-use crate::as2_expiry::As2Dates;
 use crate::as2_partners::As2Cache;
 use crate::edges::NodeEdges;
+use crate::expiry::{ExpiryDates, ExpiryKind};
 use crate::site_pools::SitePools;
 
 /// Why no client is available for an integration.
@@ -47,7 +47,7 @@ enum ServiceClient {
 pub struct Services {
     pub(crate) node: NodeId,
     pub(crate) log: Arc<dyn ReplicatedLog>,
-    secrets: SecretHandle,
+    pub(crate) secrets: SecretHandle,
     trust: ReceiverTrust,
     /// The folder under which this node allows `file://` sites.
     sites_dir: Option<PathBuf>,
@@ -56,7 +56,9 @@ pub struct Services {
     pub(crate) edges: Arc<NodeEdges>,
     pub(crate) pools: SitePools,
     pub(crate) as2: As2Cache,
-    pub(crate) as2_dates: As2Dates,
+    pub expiry_dates: Arc<ExpiryDates>,
+    /// From the last review: the items of each kind that expire soon, and those that have expired.
+    pub(crate) expiry_counts: Mutex<Vec<(ExpiryKind, [usize; 2])>>,
     pub(crate) health: HealthOfAll,
     /// When each integration was last used, and with which version of its settings.
     pub(crate) used: Mutex<BTreeMap<IntegrationName, (u64, Instant)>>,
@@ -99,7 +101,8 @@ impl Services {
             edges: Arc::default(),
             pools: SitePools::default(),
             as2: As2Cache::default(),
-            as2_dates: As2Dates::default(),
+            expiry_dates: Arc::default(),
+            expiry_counts: Mutex::default(),
             health: HealthOfAll::default(),
             used: Mutex::default(),
         }

@@ -6,7 +6,7 @@ use std::error::Error;
 use std::fmt::Display;
 use std::time::{Duration, Instant};
 
-use flotilla_clock::{from_ms, now_ms};
+use flotilla_clock::now_ms;
 use flotilla_integration_core::{Check, Health};
 use flotilla_model::{FailureText, Integration, IntegrationName};
 use flotilla_settings::Service;
@@ -20,8 +20,6 @@ const PROBE_EVERY: Duration = Duration::from_secs(60);
 const KEYS_EVERY: Duration = Duration::from_secs(3600);
 /// How long a node remembers the failure of a site or an AS2 partner. They are never probed, because partners block repeated attempts.
 const SITE_FAILURE_LIFE: Duration = Duration::from_secs(15 * 60);
-/// Enough time to exchange a new key with a partner.
-const KEY_WARNING_MS: u64 = 30 * 86_400_000;
 /// The number of probes per round. The rest follow in the next round.
 const PROBES_MAX: usize = 32;
 
@@ -140,7 +138,7 @@ impl Services {
                 let (_, site) = self.row(Integration::SITE, &store.site)?;
                 self.site(&store.site)?.test(site.urls.first().map_or("", String::as_str)).await?;
             }
-            Service::PgpKey(_) => self.check_key(name)?,
+            Service::PgpKey(_) => self.check_key(key, row)?,
             Service::Calendar(_) => {}
             Service::As2Partner(partner) => return self.test_as2_partner(name, url, &partner.edges).await,
             Service::As2Identity(_) => drop(self.as2_identity(name)?),
@@ -148,15 +146,13 @@ impl Services {
         Ok(detail(&self.log.view().state, key, row).unwrap_or_default())
     }
 
-    fn check_key(&self, name: &str) -> Result<(), Box<dyn Error + Send + Sync>> {
-        let key = self.public_key(name)?;
-        match key.expires_ms() {
+    fn check_key(&self, name: &IntegrationName, row: &Integration) -> Result<(), Box<dyn Error + Send + Sync>> {
+        let key = self.public_key(name.as_str())?;
+        let near = self.expiries_of(name, row).into_iter().find(|one| one.is_near(now_ms()));
+        match near.and_then(|one| one.problem(now_ms())) {
             _ if key.is_revoked() => Err("the key is revoked".into()),
-            Some(at_ms) if at_ms <= now_ms() + KEY_WARNING_MS => {
-                let verb = if at_ms <= now_ms() { "expired" } else { "expires" };
-                Err(format!("the key {verb} on {}", from_ms(at_ms).strftime("%Y-%m-%d")).into())
-            }
-            _ => Ok(key.check_usable(now_ms())?),
+            Some(warning) => Err(warning.problem.into()),
+            None => Ok(key.check_usable(now_ms())?),
         }
     }
 }

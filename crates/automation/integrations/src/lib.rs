@@ -7,7 +7,8 @@
 //! | `clients`, `settings`, `secrets`, `health` | building, validating and testing the clients |
 //! | `as2_partners` | AS2 partners and identities in parsed form |
 //! | `as2_checks`, `as2_certificates` | their validation, and the files of their certificates and keys |
-//! | `as2_connection`, `as2_expiry`, `as2_sheet` | their test, warnings about their certificates, and the sheet for the partner |
+//! | `as2_connection`, `as2_sheet` | their test, and the sheet for the partner |
+//! | `expiry` | everything that expires, and the reminders |
 //! | `as2_client`, `as2_route`, `as2_read_limit` | HTTP requests to a partner, and their connections |
 //! | `as2_receipts` | the partners' receipts for our AS2 messages |
 //! | `edges` | integrations that are reached through Edges |
@@ -22,7 +23,6 @@ mod as2_certificates;
 mod as2_checks;
 mod as2_client;
 mod as2_connection;
-mod as2_expiry;
 mod as2_partners;
 mod as2_read_limit;
 mod as2_receipts;
@@ -31,6 +31,7 @@ mod as2_sheet;
 mod availability;
 mod clients;
 mod edges;
+mod expiry;
 mod health;
 mod outage_reports;
 mod secrets;
@@ -46,7 +47,6 @@ mod slot_sharing;
 pub use as2_certificates::{as2_certificates, as2_certificates_of, open_as2_identity};
 pub use as2_checks::as2_partners_with;
 pub use as2_client::{As2Client, As2Exchange, As2HttpError, As2Request, As2Response};
-pub use as2_expiry::As2Validity;
 pub use as2_partners::As2Partner;
 pub use as2_receipts::{As2ReceiptError, as2_health};
 pub use as2_route::As2ConnectError;
@@ -54,6 +54,7 @@ pub use as2_sheet::as2_sheet;
 pub use availability::{LineLength, SiteAccess, SiteAvailability, current_wait};
 pub use clients::{ServiceError, Services};
 pub use edges::{Payload, edge_destinations, edges_of};
+pub use expiry::{Expiry, ExpiryDates, ExpiryHolder, ExpiryKind, ExpiryMail, reminder_commands};
 pub use flotilla_mail::check_address;
 pub use flotilla_sites::{presented_host_keys, site_errors};
 pub use outage_reports::{OutageReport, SITE_DOWN, SITE_UP, outage_reports};

@@ -19,6 +19,7 @@
 //! | `grants` | mailed secrets for invitations, password resets and links; the cluster's own mail |
 //! | `links` | links to files, and file requests |
 //! | `file_archive` | received and sent files that are kept for a time |
+//! | `reviews` | reminders of what expires; unused logins |
 //! | `recovery`, `backlog` | restores and promotions; work that is spread over several commands |
 //!
 //! | file | shared by all subjects |
@@ -74,6 +75,7 @@ mod planted;
 pub mod queue;
 pub mod recovery;
 mod rejection_numbers;
+pub mod reviews;
 pub mod routes;
 pub mod runs;
 mod sealed;
@@ -115,6 +117,7 @@ pub use QueueCommand::*;
 pub use QueueRejection::*;
 pub use RecoveryCommand::*;
 pub use RecoveryRejection::*;
+pub use ReviewCommand::*;
 pub use RouteCommand::*;
 pub use RouteRejection::*;
 pub use RunCommand::*;
@@ -229,6 +232,7 @@ pub use recovery::{
     Promotion, PromotionNotice, RESTORE_KIND, ROUND_IDS, RecoveryCommand, RecoveryRejection, RestorePoint,
     StageLateContents,
 };
+pub use reviews::{ReviewCommand, Reviews};
 pub use routes::{
     ActionKind, DESTINATIONS_MAX, Destination, Firing, NameRegex, NameRegexError, REMOVED_ROUTES_MAX,
     ROUTE_VERSIONS_MAX, Route, RouteCommand, RouteInput, RouteRejection, RouteVersion, RouteVersionKey, Routes,

@@ -100,3 +100,8 @@ pub const LINKS_ENABLED: &str = "Links.enabled";
 /// In seconds.
 pub const LINK_LIFETIME: &str = "Links.maxLifetime";
 pub const LINK_UPLOAD_SIZE: &str = "Links.maxUploadSize";
+/// 0 if unused logins of partners stay enabled.
+pub const UNUSED_PARTNER_DAYS: &str = "Access.unusedPartnerDays";
+/// 0 if unused administrators stay enabled.
+pub const UNUSED_ADMINISTRATOR_DAYS: &str = "Access.unusedAdministratorDays";
+pub const KEEP_UNUSED: &str = "Access.keepUnused";

@@ -111,6 +111,7 @@ pub struct State {
     pub expectations: Expectations,
     pub as2: As2,
     pub guards: Guards,
+    pub reviews: crate::Reviews,
     pub grants: crate::Grants,
     pub(crate) recovery: Recovery,
     pub(crate) backlog: Backlog,

@@ -11,10 +11,9 @@
 //! | `encryption` | data keys, and the conversion of stored contents |
 //! | `approval_mail` | mail about requests for approval |
 //! | `audit_log` | the audit log's signature and retention |
-//! | `as2_expiry` | warnings about AS2 certificates |
+//! | `reviews` | warnings and reminders of what expires; unused logins |
 
 mod approval_mail;
-mod as2_expiry;
 mod audit_log;
 mod deadlines;
 mod encryption;
@@ -22,6 +21,7 @@ mod erased_objects;
 mod feed;
 mod object_store;
 mod primary_work;
+mod reviews;
 mod scheduler;
 mod sites;
 
@@ -29,7 +29,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub(crate) use encryption::ConversionFailure;
-use flotilla_actors::certificates::IssuedWarnings;
 use flotilla_actors::ports::ReplicatedLog;
 use flotilla_consensus::Consensus;
 use flotilla_files::Files;
@@ -60,12 +59,13 @@ pub(crate) struct Automation {
 
 impl Automation {
     /// The loops run until the node stops.
-    pub(crate) fn start(self, loops: &Loops) -> [JoinHandle<()>; 11] {
+    pub(crate) fn start(self, loops: &Loops) -> [JoinHandle<()>; 12] {
         let (schedules, feed, objects) = (self.clone(), self.clone(), self.clone());
         let (deadlines, keys, conversion) = (self.clone(), self.clone(), self.clone());
         let events = self.clone();
         let sites = self.clone();
         let approvals = self.clone();
+        let reviews = self.clone();
         let audit_log = self.clone();
         [
             tokio::spawn(loops.keep("audit-log", move || audit_log.clone().keep_audit_log())),
@@ -73,6 +73,7 @@ impl Automation {
             tokio::spawn(loops.keep("schedules", move || schedules.clone().fire_schedules())),
             tokio::spawn(loops.keep("deadlines", move || deadlines.clone().judge_deadlines())),
             tokio::spawn(loops.keep("site-outages", move || sites.clone().watch_sites())),
+            tokio::spawn(loops.keep("reviews", move || reviews.clone().review())),
             tokio::spawn(loops.keep("tracking", move || feed.clone().send_feed())),
             tokio::spawn(loops.keep("object-stores", move || objects.clone().move_contents())),
             tokio::spawn(loops.keep("data-keys", move || keys.clone().retire_keys())),
@@ -93,10 +94,8 @@ impl Automation {
     }
 
     async fn probe_services(self) {
-        let mut warnings = IssuedWarnings::default();
         loop {
             tokio::time::sleep(LOOK_EVERY).await;
-            self.watch_as2_expiry(&mut warnings).await;
             // A reserve uses no service, and often cannot reach any.
             if !self.is_isolated() && !self.consensus.view().state.members.is_reserve(self.node) {
                 self.services.probe().await;

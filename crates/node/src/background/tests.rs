@@ -44,6 +44,7 @@ const KNOWN: [&str; 37] = [
     "rescues",
     "reserve-contents",
     "reserve-progress",
+    "reviews",
     "schedules",
     "services",
     "sftp",

@@ -35,6 +35,11 @@ struct ConnectionLabels {
     state: &'static str,
 }
 
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct KindLabels {
+    kind: &'static str,
+}
+
 #[derive(Clone)]
 pub(crate) struct IntegrationMetrics {
     pub(crate) log: Arc<dyn ReplicatedLog>,
@@ -69,7 +74,8 @@ impl IntegrationMetrics {
             problem,
             is_intended: false,
         };
-        let expiring = self.services.expiring_as2_certificates(now_ms()).into_iter().map(|one| one.problem(now_ms()));
+        let expiring =
+            self.services.expiring_as2_certificates(now_ms()).into_iter().filter_map(|one| one.problem(now_ms()));
         self.health()
             .filter(|(name, _)| !sites.contains_key(name))
             .filter_map(problem)
@@ -79,14 +85,21 @@ impl IntegrationMetrics {
             .collect()
     }
 
-    fn register_as2_expiry(&self, registry: &mut Registry) {
+    fn register_expiry(&self, registry: &mut Registry) {
         let days = Family::<IntegrationLabels, Gauge>::default();
         // The earliest certificate of an integration is set last.
         for one in self.services.expiring_as2_certificates(now_ms()).iter().rev() {
-            days.get_or_create(&IntegrationLabels { integration: one.integration.to_string() })
+            days.get_or_create(&IntegrationLabels { integration: one.name.clone() })
                 .set(one.days_left(now_ms()) as i64);
         }
         registry.register("as2_certificate_warning_days", "Days until an AS2 certificate expires, from 30 down", days);
+        let [soon, over] = [(); 2].map(|()| Family::<KindLabels, Gauge>::default());
+        for (kind, counts) in self.services.expiry_counts() {
+            soon.get_or_create(&KindLabels { kind: kind.name() }).set(counts[0] as i64);
+            over.get_or_create(&KindLabels { kind: kind.name() }).set(counts[1] as i64);
+        }
+        registry.register("expiring_items", "Keys, certificates, passwords and others that expire soon", soon);
+        registry.register("expired_items", "Keys, certificates, passwords and others that have expired", over);
     }
 
     fn register_backlog(&self, registry: &mut Registry) {
@@ -166,6 +179,6 @@ impl IntegrationMetrics {
         self.register_availability(registry);
         super::guards::register(&self.log.view().state, registry);
         self.register_backlog(registry);
-        self.register_as2_expiry(registry);
+        self.register_expiry(registry);
     }
 }

@@ -1,9 +1,9 @@
-//! Partners' one-time codes, for every protocol that asks for them.
+//! Partners' one-time codes and recovery codes, for every protocol that asks for them.
 
-use flotilla_credentials::{Authenticator, CODE_SECRET_BYTES, authenticator, code_step, random_bytes};
+use flotilla_credentials::{CODE_SECRET_BYTES, code_step, random_bytes, random_recovery_codes, recovery_code_hash};
 use flotilla_model::{
     AccountName, ChangeSshAccess, CodeUsed, Command, EncodedCommand, NoSecondFactor, Origin, PartnerFactor, Rejection,
-    Sealed, SshAccessChange, State,
+    Sealed, SecondFactorExists, Sha256, SshAccessChange, State,
 };
 use flotilla_pki::Purpose;
 use flotilla_ssh_keys::partner_factor_context;
@@ -25,8 +25,8 @@ fn secret_of(partners: &Partners, account: &AccountName, factor: &PartnerFactor)
     secret.map(|secret| Zeroizing::new(secret.to_vec()))
 }
 
-/// Whether the code is correct and unused. The first correct code confirms the factor. Wrong codes share a limit with wrong passwords, and
-/// every refusal is recorded.
+/// Whether the one-time code or recovery code is correct and unused. The first correct code confirms the factor. Wrong codes share a limit
+/// with wrong passwords, and every refusal is recorded.
 pub async fn check_code(
     partners: &Partners,
     (account, client): (&AccountName, Client),
@@ -37,7 +37,7 @@ pub async fn check_code(
     let mut check = partners.begin_check((account.as_str(), Some(account)), client, reason).await?;
     let is_right = match factor {
         Some(factor) => {
-            spend_code(partners, account, factor, code).await.inspect_err(|problem| check.refuse(problem))?
+            spend_code(partners, (account, client), factor, code).await.inspect_err(|problem| check.refuse(problem))?
         }
         None => false,
     };
@@ -47,14 +47,19 @@ pub async fn check_code(
 
 async fn spend_code(
     partners: &Partners,
-    account: &AccountName,
+    (login, client): (&AccountName, Client),
     factor: &PartnerFactor,
     code: &str,
 ) -> Result<bool, Problem> {
-    let Some(secret) = secret_of(partners, account, factor) else { return Ok(false) };
-    let Some(step) = code_step(&secret, code, now_ms()) else { return Ok(false) };
-    let change = SshAccessChange::SpendCode { secret: factor.secret.clone(), step };
-    let command = Command::Partners(ChangeSshAccess { account: account.clone(), change, now_ms: now_ms() });
+    let hash = Sha256(recovery_code_hash(code));
+    let command = if factor.recovery_codes.contains(&hash) {
+        attributed((login, client), SshAccessChange::SpendRecoveryCode { hash })
+    } else {
+        let Some(secret) = secret_of(partners, login, factor) else { return Ok(false) };
+        let Some(step) = code_step(&secret, code, now_ms()) else { return Ok(false) };
+        let change = SshAccessChange::SpendCode { secret: factor.secret.clone(), step };
+        Command::Partners(ChangeSshAccess { account: login.clone(), change, now_ms: now_ms() })
+    };
     match commit(partners, command, Repeat::Never).await {
         Ok(_) => Ok(true),
         Err(CommitError::Rejected {
@@ -64,34 +69,93 @@ async fn spend_code(
     }
 }
 
-/// Returns the secret for the partner's authenticator, until the factor is confirmed. Creates a factor if the account has none.
+fn internal(error: impl std::fmt::Display) -> Problem {
+    Problem::new(&codes::INTERNAL, error)
+}
+
+/// A partner's change of its own factor, which the audit log records.
+fn attributed((login, client): (&AccountName, Client), change: SshAccessChange) -> Command {
+    let change = Command::Partners(ChangeSshAccess { account: login.clone(), change, now_ms: now_ms() });
+    Command::Attributed {
+        // The prefix keeps this name distinct from any administrator's.
+        origin: Origin { who: format!("partner {login}"), remote: client.address.to_string() },
+        credential: "password".to_owned(),
+        command: EncodedCommand::new(&change),
+        now_ms: now_ms(),
+    }
+}
+
+async fn change_factor(
+    partners: &Partners,
+    by: (&AccountName, Client),
+    change: SshAccessChange,
+) -> Result<(), Problem> {
+    match commit(partners, attributed(by, change), Repeat::Never).await {
+        Ok(_) => Ok(()),
+        Err(CommitError::Rejected {
+            rejection: Rejection::Administrators(SecondFactorExists { .. } | NoSecondFactor { .. }),
+            ..
+        }) => Err(Problem::new(&codes::ACCOUNT_CHANGED, "the second factor has changed in the meantime: try again")),
+        Err(error) => Err(error.into()),
+    }
+}
+
+fn seal(partners: &Partners, login: &AccountName, secret: &[u8]) -> Result<Sealed, Problem> {
+    let key = partners.secrets.current().current().derive(Purpose::SealedValues);
+    key.seal(&partner_factor_context(login), secret).map(Sealed).map_err(internal)
+}
+
+/// New recovery codes, and their hashes.
+fn draw_recovery_codes() -> Result<(Vec<String>, Vec<Sha256>), Problem> {
+    let codes = random_recovery_codes().map_err(internal)?;
+    let hashes = codes.iter().map(|code| Sha256(recovery_code_hash(code))).collect();
+    Ok((codes, hashes))
+}
+
+/// Returns the secret for the partner's authenticator, until the factor is confirmed. Creates a factor if the login has none.
 pub async fn enrol(
     partners: &Partners,
     state: &State,
-    account: &AccountName,
+    login: &AccountName,
     client: Client,
-) -> Result<Authenticator, Problem> {
-    let internal = |error: &dyn std::fmt::Display| Problem::new(&codes::INTERNAL, error);
-    let known = state.partners.second_factors().get(account).and_then(|factor| secret_of(partners, account, factor));
-    let secret = match known {
-        Some(secret) => secret,
-        None => {
-            let secret = random_bytes::<CODE_SECRET_BYTES>().map_err(|error| internal(&error))?;
-            let key = partners.secrets.current().current().derive(Purpose::SealedValues);
-            let sealed = key.seal(&partner_factor_context(account), &secret).map_err(|error| internal(&error))?;
-            let change = SshAccessChange::EnrolFactor { secret: Sealed(sealed) };
-            let change = Command::Partners(ChangeSshAccess { account: account.clone(), change, now_ms: now_ms() });
-            let command = Command::Attributed {
-                // The prefix keeps this name distinct from any administrator's.
-                origin: Origin { who: format!("partner {account}"), remote: client.address.to_string() },
-                credential: "password".to_owned(),
-                command: EncodedCommand::new(&change),
-                now_ms: now_ms(),
-            };
-            commit(partners, command, Repeat::Never).await?;
-            Zeroizing::new(secret.to_vec())
-        }
-    };
-    let shown = authenticator(&secret, account.as_str(), &state.cluster().name);
-    shown.ok_or_else(|| internal(&"cannot build a URI from the secret"))
+) -> Result<Zeroizing<Vec<u8>>, Problem> {
+    if let Some(known) =
+        state.partners.second_factors().get(login).and_then(|factor| secret_of(partners, login, factor))
+    {
+        return Ok(known);
+    }
+    let secret = Zeroizing::new(random_bytes::<CODE_SECRET_BYTES>().map_err(internal)?.to_vec());
+    let change = SshAccessChange::EnrolFactor { secret: seal(partners, login, &secret)? };
+    change_factor(partners, (login, client), change).await?;
+    Ok(secret)
+}
+
+/// Switches on a factor that the partner has set up, and returns its recovery codes. `None` if the code does not match the secret.
+pub async fn switch_on(
+    partners: &Partners,
+    by: (&AccountName, Client),
+    secret: &[u8; CODE_SECRET_BYTES],
+    code: &str,
+) -> Result<Option<Vec<String>>, Problem> {
+    let Some(step) = code_step(secret, code, now_ms()) else { return Ok(None) };
+    let (shown, recovery_codes) = draw_recovery_codes()?;
+    let change = SshAccessChange::SwitchOnFactor { secret: seal(partners, by.0, secret)?, step, recovery_codes };
+    change_factor(partners, by, change).await?;
+    Ok(Some(shown))
+}
+
+/// Replaces all recovery codes of a confirmed factor, and returns the new ones.
+pub async fn renew_recovery_codes(
+    partners: &Partners,
+    by: (&AccountName, Client),
+    factor: &PartnerFactor,
+) -> Result<Vec<String>, Problem> {
+    let (shown, recovery_codes) = draw_recovery_codes()?;
+    change_factor(partners, by, SshAccessChange::SetRecoveryCodes { secret: factor.secret.clone(), recovery_codes })
+        .await?;
+    Ok(shown)
+}
+
+pub async fn switch_off(partners: &Partners, by: (&AccountName, Client)) -> Result<(), Problem> {
+    change_factor(partners, by, SshAccessChange::RemoveFactor).await
 }

@@ -8,7 +8,7 @@ use flotilla_credentials::BasicCredentials;
 use flotilla_credentials::PreLoginSlot;
 use flotilla_file_space::second_factor::check_code;
 use flotilla_file_space::{Caller, Client, Problem, Proof, check_password, codes};
-use flotilla_model::{AccountName, Protocol, State, partners};
+use flotilla_model::{AccountName, Protocol, State};
 use russh::client::GexParams;
 use russh::kex::dh::groups::{DH_GROUP14, DhGroup};
 use russh::keys::{Algorithm, Certificate, PublicKey};
@@ -95,7 +95,7 @@ impl Connection {
 
     /// Logs the client in, unless a one-time code is still required.
     fn accept(&mut self, partial: PartialLogin) -> Auth {
-        if partners::asks_for_code(&partial.state, &partial.account, Protocol::Sftp) {
+        if partial.credential.needs_code(&partial.state, &partial.account, Protocol::Sftp) {
             self.offers.code_expected(&partial.account, partial.credential.fingerprint());
             self.half = Some(partial);
             let rest = MethodSet::from([MethodKind::KeyboardInteractive].as_slice());

@@ -38,4 +38,4 @@ pub use passwords::{
 };
 pub use random::{random_bytes, random_password, random_recovery_codes, recovery_code_hash};
 pub use waiting_room::{PreLoginSlot, WAITING_BY_ADDRESS_MAX, WaitingRoom};
-pub use weak_passwords::Weakness;
+pub use weak_passwords::{Weakness, weakness};

@@ -68,6 +68,11 @@ impl PasswordRules {
     }
 }
 
+/// Why a person could not choose this password. An administrator who sets it is only warned, because scripts have to keep working.
+pub fn weakness(password: &str, name: &str) -> Option<CredentialError> {
+    PasswordRules { characters_min: 0, kinds_min: 0 }.check_choice(password, &[name]).err()
+}
+
 /// The letter that a look-alike stands for. `l` becomes `i`, because `1` replaces both.
 fn plain_letter(character: char) -> char {
     match character {

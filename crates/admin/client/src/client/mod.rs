@@ -8,7 +8,7 @@
 //! | `endpoints`, `resolver` | the nodes to use, and their addresses |
 //! | `calls`, `logins` | accounts, routes, parameters and other plain calls |
 //! | `shared_routes` | shared routes, and the versions of all routes |
-//! | `access`, `acme`, `approvals`, `as2`, `automation`, `backup`, `certificates`, `cluster`, `configuration`, `encryption`, `expectations`, `file_archive`, `files`, `guards`, `late_files`, `links`, `queue`, `reports` | calls about that subject |
+//! | `access`, `acme`, `approvals`, `as2`, `automation`, `backup`, `certificates`, `cluster`, `configuration`, `encryption`, `expectations`, `file_archive`, `files`, `guards`, `late_files`, `links`, `queue`, `reports`, `reviews` | calls about that subject |
 
 mod access;
 mod acme;
@@ -33,6 +33,7 @@ mod logins;
 mod queue;
 mod reports;
 mod resolver;
+mod reviews;
 mod shared_routes;
 
 use std::sync::Arc;

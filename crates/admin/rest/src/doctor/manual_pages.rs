@@ -16,6 +16,7 @@ pub(super) fn of_check(check: &str) -> &'static str {
         "edge" | "site" => "/manual/runbooks/integration-down.html",
         "encryption" => "/manual/runbooks/conversion-failing.html",
         "erasure" => "/manual/runbooks/erasure-overdue.html",
+        "expiry" => "/manual/how-to/review-expiry.html",
         "four-eyes" => "/manual/how-to/four-eyes.html",
         "guards" => "/manual/reference/guards.html",
         "hand-over" => "/manual/runbooks/site-closed.html",
@@ -34,6 +35,7 @@ pub(super) fn of_check(check: &str) -> &'static str {
         "store" => "/manual/runbooks/store-unusable.html",
         "two-sites" => "/manual/runbooks/two-sites.html",
         "undelivered" => "/manual/how-to/undelivered-files.html",
+        "unused logins" => "/manual/how-to/review-access.html",
         "versions" => "/manual/how-to/upgrade.html",
         _ => "/manual/reference/doctor.html",
     }

@@ -17,7 +17,8 @@
 //! | `deadlines` | expected files that are missing or came late |
 //! | `guards` | a memory of guards that is nearly full |
 //! | `undelivered` | stored files that no route takes, or that wait under a temporary name |
-//! | `logins` | passwords that expire, and missing second factors |
+//! | `expiry` | keys, passwords and everything else that expires |
+//! | `logins` | missing second factors, and the rule for unused logins |
 //! | `erasure` | deleted contents that are not erased in time |
 //! | `audit_log` | the audit log's signature and retention |
 //! | `sites` | sites whose last use has failed, and partners that do not answer |
@@ -35,6 +36,7 @@ mod dead_letters;
 mod deadlines;
 mod encryption;
 mod erasure;
+mod expiry;
 mod four_eyes;
 mod guards;
 mod logins;
@@ -63,6 +65,7 @@ pub(crate) use dead_letters::dead_letters;
 pub(crate) use deadlines::missed_deadlines;
 pub(crate) use encryption::encryption_progress;
 pub(crate) use erasure::{is_erasure_overdue, overdue_erasure};
+pub(crate) use expiry::expiries;
 pub(crate) use four_eyes::four_eyes;
 pub(crate) use guards::full_guards;
 pub(crate) use logins::login_problems;

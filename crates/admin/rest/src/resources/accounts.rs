@@ -192,7 +192,13 @@ pub(super) async fn hash(
             .map(|row| administrators::recent_account_passwords(state, row))
     };
     match (&change.password, &change.password_hash) {
-        (Some(password), _) => Ok(Some(hash_chosen(admin, password, recent).await?)),
+        (Some(password), _) => {
+            let hash = hash_chosen(admin, password, recent).await?;
+            if flotilla_credentials::weakness(password, name.as_str()).is_some() {
+                tracing::warn!(login = %name, "an administrator has chosen a password that is easy to guess");
+            }
+            Ok(Some(hash))
+        }
         (None, Some(hash)) => {
             let (recent, state) = (recent_hashes(admin, recent).await?, admin.view().state);
             check_hash_unused(&recent, state.partners.login_row(name).and_then(|row| row.password.hash()), hash)?;

@@ -50,10 +50,14 @@ pub async fn examine(
         items.extend(public_certificates(&state, own, now_ms()));
         items.extend(overdue_erasure(&state, own, now_ms()));
         items.extend(ineffective_placement(&state, own));
-        let configuration = std::sync::Arc::clone(&state);
-        let checking = web::block(move || crate::doctor::stored_settings(&configuration, own));
+        let (configuration, reader) = (std::sync::Arc::clone(&state), admin.clone());
+        let checking = web::block(move || {
+            let mut findings = crate::doctor::stored_settings(&configuration, own);
+            findings.extend(crate::doctor::expiries(&reader.expiries(&configuration), own, now_ms()));
+            findings
+        });
         items.extend(checking.await.map_err(|error| ApiError::internal(error.to_string()))?);
-        items.extend(login_problems(&state, own, now_ms()));
+        items.extend(login_problems(&state, own));
         items.extend(ambiguous_schedules(&state, own));
     }
     items.extend(crate::doctor::full_guards(&state, query.node.unwrap_or(own)));

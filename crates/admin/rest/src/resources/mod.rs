@@ -12,6 +12,7 @@
 //! | `route_test` | the test of a route on a copy |
 //! | `expectations`, `deadlines` | expected files |
 //! | `guards` | the memory of `guard` steps |
+//! | `reviews` | what expires, and who can log in |
 //! | `events`, `event_filter`, `event_view`, `event_operations`, `holds`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
 //! | `transfers`, `transfer_filter`, `destinations`, `transfer_export`, `activity`, `receipts`, `audit`, `audit_evidence`, `tracking`, `server_log`, `changes` | logs and feeds |
 //! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | the users of this API |
@@ -94,6 +95,7 @@ pub mod receipts;
 pub mod reports;
 mod reserve;
 pub mod resubmission;
+pub mod reviews;
 pub mod route_drafts;
 pub mod route_failures;
 mod route_reach;
@@ -211,6 +213,7 @@ fn add_logs_and_security(routes: &mut Routes) {
     server_log::add(routes);
     statistics::add(routes);
     reports::add(routes);
+    reviews::add(routes);
     history::add(routes);
     audit::add(routes);
     certificates::add(routes);

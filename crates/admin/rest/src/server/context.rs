@@ -15,6 +15,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::timeout;
 
+use super::administrator_use::NotedUses;
 use super::reads::ReadRecorder;
 use super::{Caller, now_ms};
 use crate::api_token::LastUse;
@@ -70,6 +71,7 @@ struct Shared {
     /// A single bucket that all clients share.
     joins: Mutex<LeakyBuckets>,
     api_token_use: LastUse,
+    noted_uses: NotedUses,
     login_guard: LoginGuard,
     reads: ReadRecorder,
     changes: Arc<Semaphore>,
@@ -85,6 +87,7 @@ impl Admin {
             parts,
             joins: Mutex::new(LeakyBuckets::new(JOIN_RATE)),
             api_token_use: LastUse::default(),
+            noted_uses: NotedUses::default(),
             login_guard,
             changes: Arc::new(Semaphore::new(STREAMS_MAX)),
             statuses: Statuses::default(),
@@ -125,6 +128,10 @@ impl Admin {
 
     pub(crate) fn api_token_use(&self) -> &LastUse {
         &self.shared.api_token_use
+    }
+
+    pub(super) fn noted_uses(&self) -> &NotedUses {
+        &self.shared.noted_uses
     }
 
     pub fn login_guard(&self) -> &LoginGuard {

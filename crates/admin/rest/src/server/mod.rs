@@ -12,8 +12,10 @@
 //! | `body`, `merge_patch` | request bodies |
 //! | `event_stream` | responses with server-sent events |
 //! | `precondition`, `idempotency` | conditional and repeated requests |
+//! | `administrator_use` | the record of each administrator's last use |
 //! | `reads` | the record of reads of partners' data |
 
+mod administrator_use;
 mod authenticate;
 mod body;
 mod browser_headers;

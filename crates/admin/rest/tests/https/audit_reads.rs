@@ -12,7 +12,7 @@ use crate::queue::{event, publish};
 use crate::scenes::scene;
 
 /// The first segments of the `GET` operations that show only settings, figures and the cluster itself.
-const WITHOUT_PARTNER_DATA: [&str; 39] = [
+const WITHOUT_PARTNER_DATA: [&str; 40] = [
     "",
     "accounts",
     "acmeCertificates",
@@ -37,6 +37,7 @@ const WITHOUT_PARTNER_DATA: [&str; 39] = [
     "problems",
     "reader.css",
     "readyz",
+    "reviews",
     "routeVersions",
     "routes",
     "schedules",

@@ -99,7 +99,7 @@ async fn the_served_operations_match_the_described_ones() {
 }
 
 /// The operations that admit delegates, for their accounts or for their own resources.
-const FOR_DELEGATES: [&str; 79] = [
+const FOR_DELEGATES: [&str; 81] = [
     "addAdministratorCertificate",
     "addSshKeys",
     "cancelAccountUpload",
@@ -150,6 +150,7 @@ const FOR_DELEGATES: [&str; 79] = [
     "listDeadlines",
     "listEventIds",
     "listEvents",
+    "listExpiries",
     "listFiles",
     "listGroups",
     "listLinks",
@@ -175,6 +176,7 @@ const FOR_DELEGATES: [&str; 79] = [
     "resolveEvents",
     "retryEvent",
     "retryEvents",
+    "reviewAccess",
     "revokeApiToken",
     "revokeLink",
     "testRoute",

@@ -61,6 +61,7 @@ mod refusals;
 mod removals;
 mod reports;
 mod requests;
+mod reviews;
 mod route_tests;
 mod routes_by_kind;
 mod second_factor;

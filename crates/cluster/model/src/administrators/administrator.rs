@@ -76,7 +76,7 @@ pub struct Administrator {
 
 impl Administrators {
     /// Whether this is the only remaining administrator. Directory users do not count, because the directory may be down.
-    pub(super) fn is_last_administrator(&self, row: &Administrator) -> bool {
+    pub(crate) fn is_last_administrator(&self, row: &Administrator) -> bool {
         let may = |row: &Administrator| {
             row.role == AdministratorRole::Administrator && row.enabled && row.password.directory_person().is_none()
         };
@@ -141,6 +141,9 @@ pub(super) fn set_administrator_enabled(
     }
     let mut row = row.clone();
     state.advance_clock(now_ms);
+    if is_enabled && !row.enabled {
+        crate::reviews::restart_clock(state, crate::reviews::LoginName::Administrator(name.clone()));
+    }
     row.enabled = is_enabled;
     row.version = state.next_version();
     let version = row.version;

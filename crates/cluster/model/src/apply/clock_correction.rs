@@ -189,6 +189,7 @@ impl State {
         self.tracking.redate(by);
         self.expectations.redate(by);
         self.as2.redate(by);
+        self.reviews.redate(by);
         self.grants.redate(by);
     }
 }

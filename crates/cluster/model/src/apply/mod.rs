@@ -87,6 +87,7 @@ impl State {
             C::Expectations(command) => command.apply(self),
             C::As2(command) => command.apply(self),
             C::Guards(command) => command.apply(self),
+            C::Reviews(command) => command.apply(self),
             C::Grants(command) => command.apply(self),
             C::Recovery(command) => command.apply(self),
         }

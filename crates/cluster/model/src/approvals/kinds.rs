@@ -341,6 +341,7 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
         | C::Tracking(RecordActivity { .. } | FeedRead { .. })
         | C::WithContents { .. }
         | C::Integrations(SealIntegration { .. } | NoteSite { .. } | RequestSiteSlots { .. })
+        | C::Reviews(_)
         | C::Expectations(AdvanceDeadlines { .. })
         | C::Configuration(StageBatch { .. })
         | C::Recovery(RecoveryCommand::StageLateContents(_)) => Some(K::Access),

@@ -92,7 +92,10 @@ pub(crate) fn brief(state: &State, command: &Command) -> Option<String> {
             change: SshAccessChange::PutKey(_) | SshAccessChange::RemoveKey { .. }, ..
         }) => None,
         C::Partners(ChangeSshAccess { account, .. }) => {
-            state.partners.second_factors().get(account).map(|factor| factor_in_words(factor.is_confirmed()))
+            state.partners.second_factors().get(account).map(|factor| match factor.recovery_codes.len() {
+                0 => factor_in_words(factor.is_confirmed()),
+                count => format!("{}, recovery codes: {count}", factor_in_words(factor.is_confirmed())),
+            })
         }
         C::Administrators(OpenLoginSession(OpenLoginSession { id, .. })) => {
             state.administrators.login_sessions().get(id).map(|_| format!("session {id}"))

@@ -104,6 +104,8 @@ pub enum Command {
     #[serde(skip)]
     Guards(crate::GuardCommand),
     #[serde(skip)]
+    Reviews(crate::ReviewCommand),
+    #[serde(skip)]
     Grants(crate::GrantCommand),
 }
 

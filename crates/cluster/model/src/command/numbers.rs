@@ -7,8 +7,8 @@ use crate::numbered::numbered;
 use crate::{
     AdministratorCommand, As2Command, AuditCommand, Command, ConfigurationCommand, ContentCommand, EncryptionCommand,
     ExpectationCommand, FileCommand, GrantCommand, GuardCommand, IntegrationCommand, MemberCommand, ParameterCommand,
-    PartnerCommand, QueueCommand, RecoveryCommand, RouteCommand, RunCommand, TrackingCommand, TrustCommand,
-    UploadCommand,
+    PartnerCommand, QueueCommand, RecoveryCommand, ReviewCommand, RouteCommand, RunCommand, TrackingCommand,
+    TrustCommand, UploadCommand,
 };
 
 numbered! {
@@ -174,6 +174,12 @@ numbered! {
     }
     Guards(GuardCommand) {
         SetGuardSeries = 125,
+    }
+    Reviews(ReviewCommand) {
+        SendReminders = 135,
+        ContinueUseRecords = 136,
+        NoteAdministratorUse = 137,
+        DisableUnusedLogin = 138,
     }
     Recovery(RecoveryCommand) {
         StageLateContents = 121,

@@ -61,6 +61,10 @@ impl Command {
             Self::Partners(crate::StageAccounts { accounts, .. }) => {
                 accounts.iter().flat_map(|account| &account.settings).find_map(StoredSetting::feature)
             }
+            Self::Reviews(_) => Some(Feature::Reviews),
+            Self::Partners(crate::ChangeSshAccess { change, .. }) if change.has_recovery_codes() => {
+                Some(Feature::RecoveryCodes)
+            }
             Self::SetClockBack { .. } => Some(Feature::ClockCorrection),
             Self::Runs(ChangeRun(ChangeRun { change: RunChange::SetValues(_) | RunChange::SkipSteps, .. })) => {
                 Some(Feature::FileValues)

@@ -68,7 +68,9 @@ pub enum PartnerCommand {
 impl PartnerCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
-            Self::PutAccount(command) => put_account(state, command),
+            Self::PutAccount(command) => {
+                crate::reviews::restarting_clocks(state, &command.name, |state| put_account(state, command))
+            }
             Self::StageAccounts { import, part, accounts, now_ms } => {
                 backlog::stage_part(state, *import, *part, accounts, *now_ms)
             }

@@ -42,7 +42,9 @@ pub use account::{Account, Accounts};
 pub(crate) use account_changes::{check_same_account, check_version};
 pub(crate) use account_import::import_accounts;
 pub use account_import::with_accounts;
-pub use account_settings::{AccountSettings, StoredSetting, asks_for_code, scanner_of};
+pub use account_settings::{
+    AccountSettings, StoredSetting, asks_for_code, asks_for_code_after_key, is_code_required, scanner_of,
+};
 pub use command::{NewAccount, OpenPartnerSession, PartnerCommand, PutAccount, PutPartnerGroup};
 pub use declared_folders::{DeclaredFolder, FolderDirection, PartnerFolder, folders_of};
 pub use directory_refusals::DirectoryRefusals;

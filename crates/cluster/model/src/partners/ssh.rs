@@ -1,9 +1,12 @@
 //! Partners' SSH keys and second factors.
 
+use std::hash::{Hash, Hasher};
+
 use serde::{Deserialize, Serialize};
 
 use super::Partners;
 use crate::audit::{AuditAction, audit_action};
+use crate::ids::Sha256;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::sealed::Sealed;
@@ -40,7 +43,7 @@ impl SshKey {
 }
 
 /// The secret for generating a partner's one-time codes (RFC 6238).
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PartnerFactor {
     /// Encrypted under a key derived from the cluster secret.
@@ -48,6 +51,22 @@ pub struct PartnerFactor {
     pub created_ms: u64,
     /// The time step of the last accepted code. 0 if no code has been entered yet, in which case none is required.
     pub last_step: u64,
+    /// Hashes of the unused recovery codes.
+    #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
+    pub recovery_codes: Vec<Sha256>,
+    /// The partner has switched the factor on. It then guards the password on every protocol, and leaves SSH keys alone.
+    #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
+    pub is_own: bool,
+}
+
+/// Unused later fields leave the digest as release 0.9 computes it.
+impl Hash for PartnerFactor {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (&self.secret, self.created_ms, self.last_step).hash(hasher);
+        if self.is_own || !self.recovery_codes.is_empty() {
+            (&self.recovery_codes, self.is_own).hash(hasher);
+        }
+    }
 }
 
 impl PartnerFactor {
@@ -79,6 +98,35 @@ pub enum SshAccessChange {
         former: Sealed,
         secret: Sealed,
     },
+    /// Stores a factor that the partner has set up and confirmed with the code for `step`, replacing any unconfirmed one.
+    SwitchOnFactor {
+        secret: Sealed,
+        step: u64,
+        recovery_codes: Vec<Sha256>,
+    },
+    /// Replaces the recovery codes of the confirmed factor that has this secret.
+    SetRecoveryCodes {
+        secret: Sealed,
+        recovery_codes: Vec<Sha256>,
+    },
+    SpendRecoveryCode {
+        hash: Sha256,
+    },
+}
+
+impl SshAccessChange {
+    pub(crate) fn has_recovery_codes(&self) -> bool {
+        matches!(self, Self::SwitchOnFactor { .. } | Self::SetRecoveryCodes { .. } | Self::SpendRecoveryCode { .. })
+    }
+}
+
+fn checked_codes(codes: &[Sha256]) -> Result<Vec<Sha256>, Rejection> {
+    let limit = crate::administrators::RECOVERY_CODES_MAX;
+    if codes.len() > limit {
+        Err(crate::TooManyRecoveryCodes { limit: limit as u64 }.into())
+    } else {
+        Ok(codes.to_vec())
+    }
 }
 
 impl Partners {
@@ -106,6 +154,7 @@ impl Partners {
     }
 }
 
+/// One match.
 pub(super) fn change_ssh_access(
     state: &mut State,
     account: &AccountName,
@@ -127,7 +176,13 @@ pub(super) fn change_ssh_access(
                 return Err(SecondFactorExists { name: account.clone() }.into());
             }
             state.advance_clock(now_ms);
-            let factor = PartnerFactor { secret: secret.clone(), created_ms: now_ms, last_step: 0 };
+            let factor = PartnerFactor {
+                secret: secret.clone(),
+                created_ms: now_ms,
+                last_step: 0,
+                recovery_codes: Vec::new(),
+                is_own: false,
+            };
             state.partners.second_factors.insert(account.clone(), factor);
         }
         SshAccessChange::SpendCode { secret, step } => {
@@ -137,6 +192,26 @@ pub(super) fn change_ssh_access(
             }
             state.advance_clock(now_ms);
             state.partners.second_factors.update(account, |factor| factor.last_step = *step);
+        }
+        SshAccessChange::SwitchOnFactor { secret, step, recovery_codes } => {
+            if state.partners.second_factor(account).is_some() {
+                return Err(SecondFactorExists { name: account.clone() }.into());
+            }
+            let (secret, recovery_codes) = (secret.clone(), checked_codes(recovery_codes)?);
+            state.advance_clock(now_ms);
+            let factor = PartnerFactor { secret, created_ms: now_ms, last_step: *step, recovery_codes, is_own: true };
+            state.partners.second_factors.insert(account.clone(), factor);
+        }
+        SshAccessChange::SetRecoveryCodes { secret, recovery_codes } => {
+            state.partners.second_factor(account).filter(|factor| factor.secret == *secret).ok_or_else(no_factor)?;
+            let recovery_codes = checked_codes(recovery_codes)?;
+            state.partners.second_factors.update(account, |factor| factor.recovery_codes = recovery_codes);
+        }
+        SshAccessChange::SpendRecoveryCode { hash } => {
+            if !state.partners.second_factor(account).ok_or_else(no_factor)?.recovery_codes.contains(hash) {
+                return Err(CodeUsed.into());
+            }
+            state.partners.second_factors.update(account, |factor| factor.recovery_codes.retain(|code| code != hash));
         }
         SshAccessChange::RemoveFactor => {
             state.partners.second_factors.remove(account).ok_or_else(no_factor)?;
@@ -175,6 +250,9 @@ pub(crate) fn action_for_access(account: &AccountName, change: &SshAccessChange)
         SshAccessChange::EnrolFactor { .. } => audit_action("partner-factor.enrol", account),
         SshAccessChange::SpendCode { .. } => audit_action("partner-factor.confirm", account),
         SshAccessChange::RemoveFactor => audit_action("partner-factor.remove", account),
+        SshAccessChange::SwitchOnFactor { .. } => audit_action("partner-factor.switch-on", account),
+        SshAccessChange::SetRecoveryCodes { .. } => audit_action("partner-factor.renew-codes", account),
+        SshAccessChange::SpendRecoveryCode { .. } => audit_action("partner-factor.recover", account),
         SshAccessChange::SealFactor { .. } => None,
     }
 }

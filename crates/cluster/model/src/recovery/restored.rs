@@ -99,6 +99,8 @@ pub(super) fn forget_outdated_rows(state: &mut State) {
     state.expectations.forget_all_watches();
     // A receipt from before the backup must not release a step that now waits for an operator.
     state.as2.forget_unseen_receipts();
+    // Logins may have been used since the backup.
+    state.reviews.end_use_records();
 }
 
 /// Suspends the schedules, and holds the steps that the original cluster may have run after `left_ms`.

@@ -121,8 +121,12 @@ pub(super) const PARTS: &[(RangeInclusive<u32>, usize, Part)] = &[
     (29..=VERSION, 90, partners::snapshot::LOGIN_USES),
     (29..=VERSION, 91, crate::grants::snapshot::GRANTS),
     (29..=VERSION, 91, crate::grants::snapshot::MAIL_COUNTS),
+    (29..=VERSION, 92, crate::reviews::snapshot::REMINDERS),
+    (29..=VERSION, 92, crate::reviews::snapshot::USE_RECORDS),
+    (29..=VERSION, 92, crate::reviews::snapshot::ADMINISTRATOR_USES),
+    (29..=VERSION, 92, crate::reviews::snapshot::ENABLED),
 ];
-const PLACES: usize = 92;
+const PLACES: usize = 93;
 /// A later place is skipped while its tables are empty, so that a release without them has the same digest until they are used.
 const FIRST_PLACES: usize = 32;
 

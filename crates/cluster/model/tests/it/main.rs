@@ -108,6 +108,7 @@ mod reports;
 mod reserve;
 mod restored;
 mod resubmission;
+mod reviews;
 mod setup;
 mod shared_folders;
 mod shared_routes;

@@ -12,6 +12,10 @@ use prometheus_client::registry::Registry;
 use crate::facts::Facts;
 
 impl NodeFacts for Facts {
+    fn expiry_dates(&self) -> std::sync::Arc<flotilla_integrations::ExpiryDates> {
+        std::sync::Arc::clone(&self.measured.integrations.services.expiry_dates)
+    }
+
     fn status(&self) -> NodeStatus {
         Facts::status(self)
     }

@@ -51,6 +51,14 @@ impl Proof {
         }
     }
 
+    /// Whether a one-time code has to follow this credential.
+    pub fn needs_code(&self, state: &State, login: &AccountName, protocol: flotilla_model::Protocol) -> bool {
+        match self.fingerprint() {
+            Some(_) => partners::asks_for_code_after_key(state, login),
+            None => partners::asks_for_code(state, login, protocol),
+        }
+    }
+
     /// The refusal for a proof that has lapsed. AS2 senders abandon a message after a 403, but repeat it after a 503.
     fn lapsed(&self, is_partner: impl FnOnce(&IntegrationName) -> bool) -> Problem {
         let Self::As2Partner { name, .. } = self else {
@@ -111,7 +119,7 @@ impl Caller {
             partners: Arc::clone(partners),
             created_ms: found.map_or(0, |found| found.account.incarnation()),
             login_created_ms: found.map_or(0, |found| found.row.incarnation()),
-            had_code: partners::asks_for_code(state, &login, client.protocol),
+            had_code: proof.needs_code(state, &login, client.protocol),
             account: state.partners.account_of(&login).clone(),
             login,
             client,
@@ -160,7 +168,7 @@ impl Caller {
             Err(Problem::new(&codes::ACCOUNT_DISABLED, reason))
         } else if !self.proof.is_valid(state, &self.login, self.client) {
             Err(self.proof.lapsed(|name| state.integrations.contains(name)))
-        } else if !self.had_code && partners::asks_for_code(state, &self.login, self.client.protocol) {
+        } else if !self.had_code && self.proof.needs_code(state, &self.login, self.client.protocol) {
             Err(Problem::new(&codes::ACCOUNT_CHANGED, "the account now needs a one-time code: log in again"))
         } else {
             Ok(())

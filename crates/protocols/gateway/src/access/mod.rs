@@ -4,4 +4,4 @@ mod login;
 mod session;
 
 pub(crate) use login::authenticate;
-pub(crate) use session::{COOKIE, Session, cookie_kind, renewed};
+pub(crate) use session::{COOKIE, COOKIE_AFTER_CODE, Session, cookie_kind, renewed};

@@ -13,7 +13,7 @@ use flotilla_file_space::{Caller, Problem, Proof, codes};
 
 pub(crate) const COOKIE: CookieKind = CookieKind::new("__Host-flotilla-partner", b"flotilla v1 partner's cookie");
 /// The same cookie, for a login that required a one-time code.
-const COOKIE_AFTER_CODE: CookieKind =
+pub(crate) const COOKIE_AFTER_CODE: CookieKind =
     CookieKind::new("__Host-flotilla-partner", b"flotilla v1 partner's cookie with code");
 
 /// The kind of cookie that this login gets.

@@ -64,7 +64,8 @@ impl Frame {
     fn new(state: &State, head: RequestHead<'_>) -> Self {
         let (parameters, (colours, logo)) = (brand::parameters(state), brand::addresses(state));
         // Most addresses that receive a form show no page.
-        let has_page = head.method == "GET" || [LOGIN, PASSWORD, "/web/links", KEYS].contains(&head.uri.path());
+        let has_page = head.method == "GET"
+            || [LOGIN, super::target::SECOND_FACTOR, PASSWORD, "/web/links", KEYS].contains(&head.uri.path());
         Self {
             language: language::of(state, head),
             company: parameters.company_name().unwrap_or_else(|| state.cluster().name.clone()),

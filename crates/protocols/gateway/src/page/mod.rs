@@ -8,7 +8,7 @@
 //! |---|---|
 //! | `target` | addresses of pages |
 //! | `sign_on` | login at an OpenID provider |
-//! | `second_factor` | the code after the password |
+//! | `second_factor`, `own_factor` | the code after the password; switching it on and off, and recovery codes |
 //! | `login`, `password`, `keys` | login and logout; changing the password and SSH keys |
 //! | `browse` | the listing of a folder |
 //! | `send`, `fields` | form uploads |
@@ -33,6 +33,7 @@ pub(crate) mod language;
 mod links;
 pub(crate) mod login;
 mod members;
+mod own_factor;
 pub(crate) mod password;
 mod receipts;
 pub(crate) mod refusals;
@@ -104,6 +105,8 @@ async fn dispatch(
         (PageTarget::Password, "GET" | "HEAD") => Ok(password::show(context, head, &session)),
         (PageTarget::Password, "POST") => password::change(context, head, session, payload).await,
         (PageTarget::Keys, "GET" | "HEAD") => Ok(keys::show(head, &session)),
+        (PageTarget::SecondFactor, "GET" | "HEAD") => own_factor::show(head, &session),
+        (PageTarget::SecondFactor, "POST") => own_factor::change(context, head, session, payload).await,
         (PageTarget::Keys, "POST") => keys::change(context, head, session, payload).await,
         (PageTarget::Receipts(source), "GET" | "HEAD") => receipts::show(context, head, session, source).await,
         (PageTarget::Links, "GET" | "HEAD") => links::show(head, &session),

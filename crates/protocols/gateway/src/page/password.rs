@@ -1,11 +1,14 @@
-//! Lets partners change their password.
+//! Lets partners change their password, and checks every password that one of them chooses.
 
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::Payload;
 use askama::Template;
 use flotilla_credentials::{BasicCredentials, PasswordRules};
-use flotilla_model::{Command, EncodedCommand, Origin, Password, PutAccount, Rejection, administrators};
+use flotilla_languages::Language;
+use flotilla_model::{
+    AccountName, Command, EncodedCommand, Origin, Password, PutAccount, Rejection, State, administrators,
+};
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
@@ -27,13 +30,15 @@ use flotilla_file_space::commit::{CommitError, Repeat, commit};
 struct PasswordPage {
     frame: Frame,
     characters_min: usize,
+    advice: String,
     error: Option<String>,
 }
 
 impl PasswordPage {
     fn new(context: &Context, head: RequestHead<'_>, session: &Session, error: Option<String>) -> Self {
-        let characters_min = context.parameters(&context.state()).password_characters_min();
-        Self { frame: Frame::of(session, head), characters_min, error }
+        let (frame, state) = (Frame::of(session, head), &session.state);
+        let characters_min = rules(context, state).chosen_characters_min();
+        Self { advice: advice(context, state, frame.language), frame, characters_min, error }
     }
 }
 
@@ -70,28 +75,49 @@ pub(super) async fn change(
     }
 }
 
-async fn set(context: &Context, head: RequestHead<'_>, session: &Session, fields: Passwords) -> Result<(), Problem> {
-    let language = language::of(&session.state, head);
-    if fields.password != fields.again {
+fn rules(context: &Context, state: &State) -> PasswordRules {
+    let parameters = context.parameters(state);
+    PasswordRules { characters_min: parameters.password_characters_min(), kinds_min: parameters.password_kinds_min() }
+}
+
+/// The hint below the field for a new password.
+pub(crate) fn advice(context: &Context, state: &State, language: Language) -> String {
+    language.text("password.advice").count(rules(context, state).chosen_characters_min()).to_string()
+}
+
+/// Checks a password that a person has chosen for a login, and returns its hash.
+pub(crate) async fn hash_chosen(
+    context: &Context,
+    state: &State,
+    login: &AccountName,
+    password: &str,
+    again: &str,
+    language: Language,
+) -> Result<String, Problem> {
+    if password != again {
         return Err(Problem::new(&codes::PASSWORD_UNFIT, "the two new passwords do not match")
             .explained(language.text("password.mismatch")));
     }
-    let credentials = BasicCredentials { name: session.login.to_string(), password: Zeroizing::new(fields.old) };
-    let (name, state) = check_password_of_any_age(context, &credentials, head.client()).await?;
-    let row = state.partners.login_row(&name).ok_or_else(flotilla_file_space::refused)?;
-    if row.password.directory_person().is_some() {
+    let login = state.login(login).ok_or_else(flotilla_file_space::refused)?;
+    if login.row.password.directory_person().is_some() {
         let reason = "your password is managed by your company's directory: change it there";
         return Err(Problem::new(&codes::PASSWORD_UNFIT, reason).explained(language.text("password.directory")));
     }
-    let parameters = context.parameters(&state);
-    let rules = PasswordRules {
-        characters_min: parameters.password_characters_min(),
-        kinds_min: parameters.password_kinds_min(),
-    };
-    rules.check(&fields.password).map_err(|error| of_password(language, error))?;
-    let recent = administrators::recent_account_passwords(&state, row);
-    context.passwords.check_unused(recent, &fields.password).await.map_err(|error| of_password(language, error))?;
-    let hash = context.passwords.hash(&fields.password).await.map_err(|error| of_password(language, error))?;
+    let company = context.parameters(state).company_name().unwrap_or_default();
+    let names = [login.name().as_str(), login.account.name.as_str(), company.as_str()];
+    let unfit = |error| of_password(language, error);
+    rules(context, state).check_choice(password, &names).map_err(unfit)?;
+    let recent = administrators::recent_account_passwords(state, login.row);
+    context.passwords.check_unused(recent, password).await.map_err(unfit)?;
+    context.passwords.hash(password).await.map_err(unfit)
+}
+
+async fn set(context: &Context, head: RequestHead<'_>, session: &Session, fields: Passwords) -> Result<(), Problem> {
+    let language = language::of(&session.state, head);
+    let credentials = BasicCredentials { name: session.login.to_string(), password: Zeroizing::new(fields.old) };
+    let (name, state) = check_password_of_any_age(context, &credentials, head.client()).await?;
+    let row = state.partners.login_row(&name).ok_or_else(flotilla_file_space::refused)?;
+    let hash = hash_chosen(context, &state, &name, &fields.password, &fields.again, language).await?;
     let now_ms = now_ms();
     let change = Command::Partners(PutAccount(PutAccount {
         expected_version: Some(row.version),

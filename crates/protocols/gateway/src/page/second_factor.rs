@@ -6,10 +6,9 @@ use actix_web::web::Payload;
 use askama::Template;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use flotilla_credentials::{Authenticator, qr_picture};
-use flotilla_file_space::second_factor::{check_code, enrol};
+use flotilla_file_space::second_factor::{check_code, enrol, renew_recovery_codes};
 use flotilla_file_space::{Problem, codes, shut_out};
-use flotilla_model::{AccountName, State};
+use flotilla_model::{AccountName, Feature, State};
 use flotilla_pki::Purpose;
 use serde::{Deserialize, Serialize};
 
@@ -18,8 +17,9 @@ use crate::page::form::read;
 use crate::page::frame::{Frame, html, see_other};
 use crate::page::language;
 use crate::page::login::{local, open_session, refuse_other_sites};
+use crate::page::own_factor::{SetUp, recovery_codes_page};
 use crate::page::refusals::explain;
-use crate::page::target::LOGIN;
+use crate::page::target::{LOGIN, SECOND_FACTOR};
 use crate::request::head::RequestHead;
 
 const CONTEXT: &[u8] = b"flotilla v1 partner's half log-in";
@@ -41,8 +41,9 @@ struct PendingLogin {
 struct CodePage {
     frame: Frame,
     half: String,
-    /// A new authenticator and its QR code, for an account that has none yet.
-    authenticator: Option<(Authenticator, String)>,
+    /// For a login that has no second factor yet.
+    set_up: Option<SetUp>,
+    has_recovery_codes: bool,
     error: Option<String>,
 }
 
@@ -83,17 +84,15 @@ async fn show(
     problem: Option<(StatusCode, String)>,
 ) -> Result<HttpResponse, Problem> {
     let internal = || Problem::new(&codes::INTERNAL, "the login cannot be sealed");
-    let authenticator = match state.partners.second_factor(&half.account) {
+    let (frame, factor) = (Frame::of_anybody(context, head), state.partners.second_factor(&half.account));
+    let set_up = match factor {
         Some(_) => None,
-        None => {
-            let made = enrol(context, state, &half.account, head.client()).await?;
-            let picture = qr_picture(&made.uri);
-            Some((made, picture))
-        }
+        None => Some(SetUp::new(&enrol(context, state, &half.account, head.client()).await?, &half.account, &frame)?),
     };
+    let has_recovery_codes = factor.is_some_and(|factor| !factor.recovery_codes.is_empty());
     let (status, error) = problem.map_or((StatusCode::OK, None), |(status, error)| (status, Some(error)));
     let half = half.seal(context).ok_or_else(internal)?;
-    Ok(html(status, &CodePage { frame: Frame::of_anybody(context, head), half, authenticator, error }))
+    Ok(html(status, &CodePage { frame, half, set_up, has_recovery_codes, error }))
 }
 
 #[derive(Deserialize)]
@@ -131,8 +130,15 @@ pub(super) async fn check(context: &Context, head: RequestHead<'_>, payload: Pay
             return show(context, head, &state, &half, Some(error)).await;
         }
     }
-    let cookie = open_session(context, head, half.account, &state).await?;
+    let cookie = open_session(context, head, half.account.clone(), &state).await?;
     let mut answer = see_other(local(&half.next));
+    if let Some(new) = factor.filter(|factor| !factor.is_confirmed() && state.formats().has(Feature::RecoveryCodes)) {
+        answer = match renew_recovery_codes(context, (&half.account, head.client()), new).await {
+            Ok(codes) => recovery_codes_page(Frame::of_anybody(context, head), codes, local(&half.next)),
+            // That page shows that there are no recovery codes, and offers to make them.
+            Err(_) => see_other(SECOND_FACTOR),
+        };
+    }
     let value = header::HeaderValue::from_str(&cookie).map_err(|error| Problem::new(&codes::INTERNAL, error))?;
     answer.headers_mut().insert(header::SET_COOKIE, value);
     Ok(answer)

@@ -12,6 +12,7 @@ pub(super) const FILES: &str = "/web/files/";
 pub(super) const LOGIN: &str = "/web/login";
 pub(super) const PASSWORD: &str = "/web/password";
 pub(super) const KEYS: &str = "/web/keys";
+pub(super) const SECOND_FACTOR: &str = "/web/second-factor";
 pub(super) const SIGN_ON: &str = "/web/sso/";
 
 /// The page that a path names.
@@ -33,6 +34,7 @@ pub(crate) enum PageTarget {
     Files,
     Password,
     Keys,
+    SecondFactor,
     Links,
     Receipts(ReceiptSource),
     Send,
@@ -62,6 +64,7 @@ impl PageTarget {
             "password" => Some(Self::Password),
             "links" => Some(Self::Links),
             "keys" => Some(Self::Keys),
+            "second-factor" => Some(Self::SecondFactor),
             "receipts/transfers" => Some(Self::Receipts(ReceiptSource::Transfers)),
             "receipts/activity" => Some(Self::Receipts(ReceiptSource::Activity)),
             "send" => Some(Self::Send),

@@ -29,6 +29,7 @@ mod log;
 mod logins;
 mod nodes;
 mod outcome;
+mod own_factor;
 mod page;
 mod password_rules;
 mod paths;

@@ -70,18 +70,28 @@ async fn the_page_warns_and_then_allows_only_a_new_password() {
         assert!(visit.page(&rig, "/web/password").await.contains("Your password expired on 20"));
     }
     assert_eq!(change(&rig, PASSWORD, PASSWORD).await.status(), 400);
-    assert_eq!(change(&rig, PASSWORD, "another password").await.status(), 303);
-    assert_eq!(status(&rig, "ann", "another password").await, 200);
+    assert_eq!(change(&rig, PASSWORD, "violet tractor marmalade").await.status(), 303);
+    assert_eq!(status(&rig, "ann", "violet tractor marmalade").await, 200);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_page_refuses_a_recent_password() {
+async fn the_page_refuses_a_recent_or_weak_password() {
     let rig = rig().await;
     rig.log.set(PASSWORD_HISTORY, "2");
-    assert_eq!(change(&rig, PASSWORD, "second password").await.status(), 303);
-    assert!(change(&rig, "second password", PASSWORD).await.text().await.unwrap().contains("was used recently"));
-    assert_eq!(change(&rig, "second password", "third password").await.status(), 303);
-    assert_eq!(change(&rig, "third password", PASSWORD).await.status(), 303);
+    let [first, second, third] = ["violet tractor marmalade", "seven noisy lanterns", "quiet harbour in March"];
+    assert_eq!(change(&rig, PASSWORD, first).await.status(), 303);
+    assert_eq!(change(&rig, first, second).await.status(), 303);
+    assert!(change(&rig, second, first).await.text().await.unwrap().contains("was used recently"));
+    assert_eq!(change(&rig, second, third).await.status(), 303);
+    assert_eq!(change(&rig, third, first).await.status(), 303);
+    rig.log.set("PartnerPage.company", "Nordbank AG");
+    for (weak, reason) in [
+        ("password", "shorter than 15"),
+        ("Password1234567!", "easy to guess"),
+        ("I like the Nordbank", "contains the name"),
+    ] {
+        assert!(change(&rig, first, weak).await.text().await.unwrap().contains(reason), "{weak}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -63,7 +63,7 @@ fn days_until(end: &Timestamp) -> i64 {
     (end.as_second() - from_ms(now_ms()).as_second()).div_euclid(86_400)
 }
 
-fn tone_of(days: i64) -> &'static str {
+pub(super) fn tone_of(days: i64) -> &'static str {
     match days {
         ..=7 => "bad",
         8..=30 => "warn",
@@ -79,7 +79,7 @@ async fn show(visitor: Visitor) -> Answer {
     let revocations = certificates::revocations(admin.clone(), visitor.read()?).await.into_inner().items;
     Ok(page(&CertificatesPage {
         frame: visitor.frame("Certificates", Section::Certificates),
-        endings: timeline::endings(&certificates, &authorities),
+        endings: timeline::endings(&visitor).await?,
         nodes: cluster::cluster(admin, visitor.read()?).await.into_inner().nodes,
         algorithms: flotilla_pki::KeyAlgorithm::ALL.map(|algorithm| algorithm.as_str()),
         certificates,

@@ -1,17 +1,22 @@
-//! Expiry dates of certificates and CAs, drawn as bars on a non-linear scale. The scale is finest at the start, where single days matter.
+//! The nearest expiry dates of every kind, drawn as bars on a non-linear scale. The scale is finest at the start, where single days matter.
 
-use flotilla_api::{AuthorityView, CertificateView};
+use flotilla_api::{ExpiryQuery, ExpiryView};
 
 use super::{days_until, tone_of};
+use crate::Visitor;
+use crate::error::ApiError;
+use crate::listing::Part;
+use crate::pages::reviews::kind_title;
+use crate::resources::reviews::expiry;
 
-/// The number of bars. Only the earliest expiry dates are drawn; the tables list the rest.
+/// The number of bars. Only the earliest expiry dates are drawn; the page *Expiry* lists the rest.
 const SHOWN: usize = 12;
 /// The number of days at one fifth of the scale, two fifths, and so on. The page labels these marks.
 const MARKS: [i64; 5] = [7, 30, 90, 365, 3650];
 
 pub(super) struct ExpiryRow {
     pub(super) name: String,
-    /// The owner: a node, or the subject of a CA that belongs to no node.
+    /// The kind, and a detail such as the node.
     pub(super) of: String,
     pub(super) days: i64,
     pub(super) tone: &'static str,
@@ -19,25 +24,16 @@ pub(super) struct ExpiryRow {
     pub(super) width: f64,
 }
 
-impl ExpiryRow {
-    fn new(name: &str, of: String, days: i64) -> Self {
-        Self { name: name.to_owned(), of, days, tone: tone_of(days), width: place(days) }
-    }
-}
-
-/// The certificates and CAs that expire first. Revoked certificates are left out, because their expiry no longer matters.
-pub(super) fn endings(certificates: &[CertificateView], authorities: &[AuthorityView]) -> Vec<ExpiryRow> {
-    let node = |node: Option<flotilla_model::NodeId>| node.map_or_else(String::new, |node| format!("node {node}"));
-    let of_certificate = |row: &CertificateView| ExpiryRow::new(&row.alias, node(row.node), days_until(&row.not_after));
-    let of_authority = |row: &AuthorityView| {
-        let of = if row.node.is_some() { node(row.node) } else { row.subject.clone() };
-        ExpiryRow::new(if row.is_current { "CA" } else { &row.name }, of, days_until(&row.not_after))
+/// The items that expire first.
+pub(super) async fn endings(visitor: &Visitor) -> Result<Vec<ExpiryRow>, ApiError> {
+    let query = ExpiryQuery { within_days: Some(u64::MAX), ..ExpiryQuery::default() };
+    let found = expiry::search(&visitor.admin, visitor.read_of()?, query, Part::first(SHOWN)).await?;
+    let row = |item: ExpiryView| {
+        let days = days_until(&item.expires_at);
+        let of = format!("{}{}{}", kind_title(&item), if item.detail.is_empty() { "" } else { ", " }, item.detail);
+        ExpiryRow { name: item.name, of, days, tone: tone_of(days), width: place(days) }
     };
-    let live = certificates.iter().filter(|row| !row.is_revoked).map(of_certificate);
-    let mut all: Vec<ExpiryRow> = live.chain(authorities.iter().map(of_authority)).collect();
-    all.sort_by_key(|ending| ending.days);
-    all.truncate(SHOWN);
-    all
+    Ok(found.items.into_iter().map(row).collect())
 }
 
 fn place(days: i64) -> f64 {

@@ -189,6 +189,8 @@ impl Planner<'_> {
         }
         let is_allowed = new_password::rules(&self.state).check(&text);
         self.check(entry, is_allowed)?;
+        let weakness = flotilla_credentials::weakness(&text, name.as_str());
+        self.report.warnings.extend(weakness.map(|why| format!("{}.password: easy to guess: {why}", entry.item)));
         self.check(entry, wait(passwords.check_unused(recent, &text)))?;
         // Hashing is slow, and a plan that is never committed needs no real hash.
         if self.request.dry_run || !self.errors.is_empty() {

@@ -75,6 +75,7 @@ pub async fn identify_with(request: &HttpRequest, csrf_token: &[u8]) -> Result<C
         },
     };
     note_login(request);
+    admin.note_use(&caller);
     refused_change::note_caller(request, &caller);
     super::reads::note_reader(request, &caller);
     emergency::declare(request, &mut caller)?;

@@ -104,17 +104,27 @@ pub fn scanner_of<'a>(state: &'a State, account: &AccountName) -> Option<&'a Int
     settings.hold_until_scanned().or_else(of_owner)
 }
 
-/// Whether a login needs a one-time code in addition to the key or password. Over HTTPS, an account without a second factor has to
-/// enrol one. SFTP cannot display the enrolment, so it admits such an account.
+/// Whether a login needs a one-time code in addition to its password.
 pub fn asks_for_code(state: &State, login: &AccountName, protocol: Protocol) -> bool {
+    let is_own = state.partners.second_factor(login).is_some_and(|factor| factor.is_own);
+    (is_own && protocol != Protocol::As2) || is_code_required(state, login, protocol)
+}
+
+/// Whether a login needs a one-time code in addition to an SSH key or certificate.
+pub fn asks_for_code_after_key(state: &State, login: &AccountName) -> bool {
+    is_code_required(state, login, Protocol::Sftp)
+}
+
+/// Whether the operator demands a code, so that the partner cannot switch it off. Over HTTPS, a login without a second factor has to
+/// enrol one. SFTP cannot display the enrolment, so it admits such a login.
+pub fn is_code_required(state: &State, login: &AccountName, protocol: Protocol) -> bool {
     let limits = state.login(login).map(super::Login::limits).unwrap_or_default();
     let lists = limits.map(AccountSettings::code_protocols);
     let is_listed = |protocol: Protocol| lists.iter().any(|list| list.contains(&protocol));
     match protocol {
-        Protocol::Sftp => {
-            state.partners.second_factor(login).is_some()
-                && (lists.iter().all(|list| list.is_empty()) || is_listed(Protocol::Sftp))
-        }
+        Protocol::Sftp => state.partners.second_factor(login).is_some_and(|factor| {
+            is_listed(Protocol::Sftp) || (!factor.is_own && lists.iter().all(|list| list.is_empty()))
+        }),
         Protocol::As2 => false,
         _ => is_listed(Protocol::Https),
     }

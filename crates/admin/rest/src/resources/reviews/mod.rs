@@ -1,0 +1,48 @@
+//! `reviews`: everything that expires, and everybody who can log in. Both walk all accounts, so they run on the blocking pool and describe
+//! only the rows of one page.
+
+pub mod access;
+pub mod expiry;
+
+use actix_web::web;
+use flotilla_api::{AccessQuery, ExpiryQuery, ExpiryView, LoginReview, Page};
+
+use super::expectations::{page_of, part_of};
+use crate::Admin;
+use crate::error::ApiError;
+use crate::interface::{Routes, Tag};
+use crate::problems::Code;
+use crate::server::ReadOf;
+
+const DAY_MS: u64 = 86_400_000;
+
+pub(super) fn add(routes: &mut Routes) {
+    routes.chapter(Tag::Logs);
+    routes
+        .get("/reviews/expiry", expiries)
+        .named("listExpiries", "Everything that expires within a number of days, the earliest first")
+        .refuses(&[Code::NotFound]);
+    routes
+        .get("/reviews/access", logins)
+        .named("reviewAccess", "Who can log in, how, with which rights, and when last")
+        .explained("A user of a directory is listed from their first login on.")
+        .refuses(&[Code::NotFound]);
+}
+
+async fn expiries(
+    admin: web::Data<Admin>,
+    guard: ReadOf,
+    query: web::Query<ExpiryQuery>,
+) -> Result<web::Json<Page<ExpiryView>>, ApiError> {
+    let part = part_of(query.cursor, query.limit)?;
+    Ok(page_of(&part, expiry::search(&admin, guard, query.into_inner(), part.clone()).await?))
+}
+
+async fn logins(
+    admin: web::Data<Admin>,
+    guard: ReadOf,
+    query: web::Query<AccessQuery>,
+) -> Result<web::Json<Page<LoginReview>>, ApiError> {
+    let part = part_of(query.cursor, query.limit)?;
+    Ok(page_of(&part, access::search(&admin, guard, query.into_inner(), part.clone()).await?))
+}

@@ -1,0 +1,47 @@
+//! The commands that concern reviews, and the rule that applies each. The cluster proposes all of them itself.
+
+use serde::{Deserialize, Serialize};
+
+use super::reminders::send_reminders;
+use super::unused_logins::{continue_use_records, disable_unused, note_administrator_use};
+use super::{AdministratorUse, LoginName, Reminder};
+use crate::{AccountName, Outcome, Rejection, State};
+
+/// A command that concerns reviews.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub enum ReviewCommand {
+    /// Queues one mail and records what it announces. Rejected if any of that has been announced already.
+    SendReminders {
+        reminders: Vec<Reminder>,
+        to: String,
+        subject: String,
+        body: String,
+        now_ms: u64,
+    },
+    /// States that the cluster runs and records the use of logins. The first one begins the records.
+    ContinueUseRecords {
+        now_ms: u64,
+    },
+    NoteAdministratorUse {
+        name: AccountName,
+        used: AdministratorUse,
+    },
+    /// Rejected unless the rule for unused logins disables the login at the log's time.
+    DisableUnusedLogin {
+        login: LoginName,
+    },
+}
+
+impl ReviewCommand {
+    pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
+        match self {
+            Self::SendReminders { reminders, to, subject, body, now_ms } => {
+                send_reminders(state, reminders, [to, subject, body].map(String::as_str), *now_ms)
+            }
+            Self::ContinueUseRecords { now_ms } => continue_use_records(state, *now_ms),
+            Self::NoteAdministratorUse { name, used } => note_administrator_use(state, name, used),
+            Self::DisableUnusedLogin { login } => disable_unused(state, login),
+        }
+    }
+}

@@ -1,0 +1,44 @@
+//! The records behind the reviews of access and of what expires. See `docs/design/reviews.md`.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `command` | the commands |
+//! | `reminders` | the mails that have announced an expiry |
+//! | `unused_logins` | how long a login has been unused, and the rule that disables it |
+//! | `snapshot` | the tables in a snapshot |
+
+mod command;
+mod reminders;
+pub(crate) mod snapshot;
+mod unused_logins;
+
+use crate::apply::Correction;
+use crate::table::Table;
+
+pub use command::ReviewCommand;
+pub use reminders::{REMINDED_AFTERWARDS_MS, REMINDERS_MAX, Reminder, WARNING_DAYS};
+pub use unused_logins::{AdministratorUse, LoginName, UnusedRule};
+pub(crate) use unused_logins::{restart_clock, restarting_clocks};
+
+const DAY_MS: u64 = 86_400_000;
+
+#[derive(Clone, Default)]
+pub struct Reviews {
+    /// The lowest threshold that was announced, by [`Reminder::expires_ms`] and [`Reminder::id`].
+    reminders: Table<(u64, u64), u64>,
+    use_records: Table<(), unused_logins::UseRecords>,
+    administrator_uses: Table<crate::AccountName, AdministratorUse>,
+    /// When each login was last enabled again.
+    enabled_ms: Table<LoginName, u64>,
+}
+
+impl Reviews {
+    pub(crate) fn redate(&mut self, by: Correction) {
+        self.use_records.change_all(|row| {
+            by.redate(&mut row.since_ms);
+            by.redate(&mut row.continued_ms);
+        });
+        self.administrator_uses.change_all(|row| by.redate(&mut row.at_ms));
+        self.enabled_ms.change_all(|at_ms| by.redate(at_ms));
+    }
+}

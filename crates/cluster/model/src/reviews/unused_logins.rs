@@ -1,0 +1,244 @@
+//! Disables the logins that nobody uses. Only time in which a use would have been recorded counts, so that an upgrade, a restore, a long
+//! stop or a jump of the clocks locks nobody out.
+
+use serde::{Deserialize, Serialize};
+
+use super::{DAY_MS, Reviews};
+use crate::audit::{self, Origin, shortened};
+use crate::formats::Feature;
+use crate::parameter_names::{KEEP_UNUSED, UNUSED_ADMINISTRATOR_DAYS, UNUSED_PARTNER_DAYS};
+use crate::{
+    AccountName, Administrator, AdministratorRole, Command, Login, NoSuchAdministrator, Outcome, PutAccount, Rejection,
+    SetAdministratorEnabled, State, approvals,
+};
+
+/// How often the primary continues the records.
+const CONTINUED_EVERY_MS: u64 = DAY_MS / 4;
+/// After a longer gap, the records begin again.
+const GAP_MAX_MS: u64 = 3 * DAY_MS;
+/// The rows of removed logins that one command drops.
+const FORGOTTEN_MAX: usize = 1000;
+
+/// The time in which the use of logins has been recorded without a gap.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct UseRecords {
+    pub(super) since_ms: u64,
+    pub(super) continued_ms: u64,
+}
+
+/// An administrator's latest request, with any of their credentials.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AdministratorUse {
+    /// Up to an hour earlier than the last request.
+    pub at_ms: u64,
+    /// Such as `password` or `token backup`.
+    pub credential: String,
+    pub remote: String,
+}
+
+/// Partners and administrators may have the same name. Persisted: variants are only added, at the end.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum LoginName {
+    Partner(AccountName),
+    Administrator(AccountName),
+}
+
+impl Reviews {
+    /// Since when every use of a login has been recorded.
+    pub fn uses_recorded_since_ms(&self, now_ms: u64) -> Option<u64> {
+        let records = self.use_records.get(&());
+        records.filter(|row| now_ms <= row.continued_ms.saturating_add(GAP_MAX_MS)).map(|row| row.since_ms)
+    }
+
+    /// Whether [`crate::ReviewCommand::ContinueUseRecords`] is due.
+    pub fn are_use_records_due(&self, now_ms: u64) -> bool {
+        self.use_records.get(&()).is_none_or(|row| row.continued_ms.saturating_add(CONTINUED_EVERY_MS) <= now_ms)
+    }
+
+    /// Ignores the row of a removed administrator who had the same name.
+    pub fn last_use_of(&self, administrator: &Administrator) -> Option<&AdministratorUse> {
+        self.administrator_uses.get(&administrator.name).filter(|used| used.at_ms >= administrator.created_ms)
+    }
+
+    /// For a restored state, which lacks the uses since its backup.
+    pub(crate) fn end_use_records(&mut self) {
+        self.use_records.remove(&());
+    }
+}
+
+/// The rule for unused logins, as the parameters set it.
+pub struct UnusedRule<'a> {
+    state: &'a State,
+    since_ms: Option<u64>,
+    /// 0 if the rule leaves partners alone.
+    pub partner_days: u64,
+    /// 0 if the rule leaves administrators alone.
+    pub administrator_days: u64,
+    kept: Vec<&'a str>,
+}
+
+impl<'a> UnusedRule<'a> {
+    pub fn of(state: &'a State) -> Self {
+        let kept = state.parameters.effective(KEEP_UNUSED, None).map_or("", |row| row.value.as_str());
+        Self {
+            state,
+            since_ms: state.reviews.uses_recorded_since_ms(state.header.clock_ms),
+            partner_days: state.parameters.number(UNUSED_PARTNER_DAYS, 0),
+            administrator_days: state.parameters.number(UNUSED_ADMINISTRATOR_DAYS, 0),
+            kept: kept.split([' ', ',', '\n']).filter(|word| !word.is_empty()).collect(),
+        }
+    }
+
+    fn keeps(&self, prefix: &str, name: &str) -> bool {
+        self.kept.iter().filter_map(|word| word.strip_prefix(prefix)).any(|word| word.eq_ignore_ascii_case(name))
+    }
+
+    /// The exceptions that name nobody.
+    pub fn unknown_exceptions(&self) -> Vec<&'a str> {
+        let is_known = |word: &str| match word.split_once(':') {
+            Some(("group", name)) => {
+                self.state.partners.groups().iter().any(|(group, _)| group.as_str().eq_ignore_ascii_case(name))
+            }
+            Some(("administrator", name)) => {
+                self.state.administrators.values().any(|row| row.name.as_str().eq_ignore_ascii_case(name))
+            }
+            _ => AccountName::parse(word).is_ok_and(|name| self.state.login_named(&name).is_some()),
+        };
+        self.kept.iter().copied().filter(|word| !is_known(word)).collect()
+    }
+
+    fn due_ms(&self, days: u64, login: LoginName, created_ms: u64, used_ms: Option<u64>) -> Option<u64> {
+        let records_ms = self.since_ms.filter(|_| days > 0)?;
+        let enabled_ms = self.state.reviews.enabled_ms.get(&login).copied();
+        let since_ms = records_ms.max(created_ms).max(enabled_ms.max(used_ms).unwrap_or(0));
+        Some(since_ms.saturating_add(days.saturating_mul(DAY_MS)))
+    }
+
+    /// When the rule disables the login, unless somebody uses it before.
+    pub fn disables_partner_ms(&self, login: Login<'_>) -> Option<u64> {
+        let (name, used_ms) = (LoginName::Partner(login.name().clone()), login.last_use().map(|used| used.at_ms));
+        let due_ms = self.due_ms(self.partner_days, name, login.row.created_ms, used_ms)?;
+        let is_kept = [login.name(), &login.account.name].iter().any(|name| self.keeps("", name.as_str()))
+            || self
+                .state
+                .settings_of(&login.account.name)
+                .groups()
+                .iter()
+                .any(|one| self.keeps("group:", one.as_str()));
+        (!is_kept && can_log_in(login, self.state.header.clock_ms)).then_some(due_ms)
+    }
+
+    /// Like [`Self::disables_partner_ms`]. The cluster keeps its last administrator, and the two that four eyes needs.
+    pub fn disables_administrator_ms(&self, row: &Administrator) -> Option<u64> {
+        let used_ms = self.state.reviews.last_use_of(row).map(|used| used.at_ms);
+        let name = LoginName::Administrator(row.name.clone());
+        let due_ms = self.due_ms(self.administrator_days, name, row.created_ms, used_ms)?;
+        let is_approver = row.role == AdministratorRole::Administrator && self.state.approvals.policy().is_some();
+        let is_needed = self.state.administrators.is_last_administrator(row)
+            || (is_approver && approvals::approvers(self.state).count() <= 2);
+        (row.enabled && !is_needed && !self.keeps("administrator:", row.name.as_str())).then_some(due_ms)
+    }
+
+    /// The logins to disable now. This walks all logins.
+    pub fn overdue(&self) -> Vec<LoginName> {
+        let is_over = |due_ms: Option<u64>| due_ms.is_some_and(|due_ms| due_ms <= self.state.header.clock_ms);
+        let partners = self.state.all_logins().take_while(|_| self.partner_days > 0);
+        let partners = partners.filter(|login| is_over(self.disables_partner_ms(*login)));
+        let administrators = self.state.administrators.values();
+        let mut administrators: Vec<_> =
+            administrators.map(|row| (self.disables_administrator_ms(row), &row.name)).collect();
+        // If the cluster has to keep one of them, it keeps the one who worked last.
+        administrators.sort();
+        let administrators = administrators.into_iter().filter(|(due_ms, _)| is_over(*due_ms));
+        (administrators.map(|(_, name)| LoginName::Administrator(name.clone())))
+            .chain(partners.map(|login| LoginName::Partner(login.name().clone())))
+            .collect()
+    }
+}
+
+fn can_log_in(login: Login<'_>, now_ms: u64) -> bool {
+    login.is_enabled() && login.expires_ms().is_none_or(|end_ms| now_ms < end_ms)
+}
+
+/// Makes the change as an administrator would. So the audit log describes it, and a configuration file does not undo it.
+pub(super) fn disable_unused(state: &mut State, login: &LoginName) -> Result<Outcome, Rejection> {
+    let (rule, now_ms) = (UnusedRule::of(state), state.header.clock_ms);
+    let planned = match login {
+        LoginName::Partner(name) => state.login(name).map(|login| {
+            let command = Command::Partners(PutAccount(login.disabling(now_ms)));
+            (rule.disables_partner_ms(login), rule.partner_days, command)
+        }),
+        LoginName::Administrator(name) => state.administrators.get(name).map(|row| {
+            let command = SetAdministratorEnabled { name: name.clone(), is_enabled: false, now_ms };
+            (rule.disables_administrator_ms(row), rule.administrator_days, Command::Administrators(command))
+        }),
+    };
+    let planned = planned.filter(|(due_ms, ..)| due_ms.is_some_and(|due_ms| due_ms <= now_ms));
+    let (_, days, command) = planned.ok_or(Rejection::ConditionFailed)?;
+    let origin = Origin { who: "rule for unused logins".to_owned(), remote: String::new() };
+    audit::carried_out(state, (&origin, &format!("no use within {days} d")), &command, now_ms)
+}
+
+pub(super) fn continue_use_records(state: &mut State, now_ms: u64) -> Result<Outcome, Rejection> {
+    state.advance_clock(now_ms);
+    let clock_ms = state.header.clock_ms;
+    let since_ms = state.reviews.uses_recorded_since_ms(clock_ms).unwrap_or(clock_ms);
+    state.reviews.use_records.insert((), UseRecords { since_ms, continued_ms: clock_ms });
+    let former = state.clone();
+    let is_gone = |login: &&LoginName| match login {
+        LoginName::Partner(name) => former.login(name).is_none(),
+        LoginName::Administrator(name) => !former.administrators.contains(name),
+    };
+    for login in former.reviews.enabled_ms.iter().map(|(login, _)| login).filter(is_gone).take(FORGOTTEN_MAX) {
+        state.reviews.enabled_ms.remove(login);
+    }
+    for (name, _) in former.reviews.administrator_uses.iter().filter(|(name, _)| !former.administrators.contains(name))
+    {
+        state.reviews.administrator_uses.remove(name);
+    }
+    Ok(Outcome::Done)
+}
+
+pub(super) fn note_administrator_use(
+    state: &mut State,
+    name: &AccountName,
+    used: &AdministratorUse,
+) -> Result<Outcome, Rejection> {
+    if !state.administrators.contains(name) {
+        return Err(NoSuchAdministrator { name: name.clone() }.into());
+    }
+    state.advance_clock(used.at_ms);
+    let at_ms = used.at_ms.min(state.header.clock_ms);
+    if state.reviews.administrator_uses.get(name).is_none_or(|last| last.at_ms <= at_ms) {
+        let (credential, remote) = (shortened(used.credential.clone()), shortened(used.remote.clone()));
+        state.reviews.administrator_uses.insert(name.clone(), AdministratorUse { at_ms, credential, remote });
+    }
+    Ok(Outcome::Done)
+}
+
+/// Gives a login that was enabled again the full time to be used.
+pub(crate) fn restart_clock(state: &mut State, login: LoginName) {
+    if state.formats().has(Feature::Reviews) {
+        state.reviews.enabled_ms.insert(login, state.header.clock_ms);
+    }
+}
+
+/// Runs `apply`, which changes the login `name`, and restarts the clock of each of its account's logins that can log in again.
+pub(crate) fn restarting_clocks(
+    state: &mut State,
+    name: &AccountName,
+    apply: impl FnOnce(&mut State) -> Result<Outcome, Rejection>,
+) -> Result<Outcome, Rejection> {
+    let logins = state.logins_of(state.partners.account_of(name));
+    let shut_out = logins.filter(|login| !can_log_in(*login, state.header.clock_ms));
+    let shut_out: Vec<AccountName> = shut_out.map(|login| login.name().clone()).collect();
+    let outcome = apply(state)?;
+    for name in shut_out {
+        if state.login(&name).is_some_and(|login| can_log_in(login, state.header.clock_ms)) {
+            restart_clock(state, LoginName::Partner(name));
+        }
+    }
+    Ok(outcome)
+}

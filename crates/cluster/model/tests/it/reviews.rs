@@ -1,0 +1,176 @@
+//! Reminders of what expires, the rule for unused logins, and partners' recovery codes.
+
+use flotilla_model::parameter_names::{UNUSED_ADMINISTRATOR_DAYS, UNUSED_PARTNER_DAYS};
+use flotilla_model::reviews::{AdministratorUse, LoginName, Reminder, UnusedRule};
+use flotilla_model::*;
+
+use crate::automation::apply;
+use crate::common::*;
+use crate::ssh::change;
+
+const DAY_MS: u64 = 86_400_000;
+
+fn text(parameter: &str, value: &str) -> Command {
+    let change = ParameterChange {
+        name: parameter.to_owned(),
+        node: None,
+        value: Some(value.to_owned()),
+        expected_version: None,
+    };
+    Command::set_parameter(change, "root".to_owned(), CREATED_MS)
+}
+
+fn remind(within_days: u64) -> Command {
+    let reminders = vec![Reminder { expires_ms: CREATED_MS + 30 * DAY_MS, id: 7, within_days }];
+    let (to, subject, body) = ("ann@example.org".to_owned(), "A key expires".to_owned(), "Soon.".to_owned());
+    Command::Reviews(SendReminders { reminders, to, subject, body, now_ms: CREATED_MS })
+}
+
+fn used(who: &str, at_ms: u64) -> Command {
+    let used = AdministratorUse { at_ms, credential: "password".to_owned(), remote: "192.0.2.1".to_owned() };
+    Command::Reviews(NoteAdministratorUse { name: name(who), used })
+}
+
+fn partner(login: &str) -> LoginName {
+    LoginName::Partner(name(login))
+}
+
+fn continued(now_ms: u64) -> Command {
+    Command::Reviews(ContinueUseRecords { now_ms })
+}
+
+fn enabling(account: &str, enabled: bool) -> Command {
+    Command::Partners(PutAccount(PutAccount { enabled: Some(enabled), ..PutAccount::new(name(account), CREATED_MS) }))
+}
+
+fn switch_on(login: &str) -> Command {
+    let recovery_codes = vec![Sha256([1; 32]), Sha256([2; 32])];
+    change(login, SshAccessChange::SwitchOnFactor { secret: Sealed(vec![1]), step: 5, recovery_codes })
+}
+
+pub(crate) fn samples() -> Vec<Command> {
+    let disable = Command::Reviews(DisableUnusedLogin { login: partner("a") });
+    vec![remind(30), continued(CREATED_MS), used("root", CREATED_MS), disable]
+}
+
+pub(crate) fn fill(state: &mut State) {
+    let now_ms = state.clock_ms();
+    apply(state, vec![administrator("reviewer", AdministratorRole::Auditor), account("reviewed")]);
+    apply(state, vec![continued(now_ms), used("reviewer", now_ms), switch_on("reviewed")]);
+    apply(state, vec![enabling("reviewed", false), enabling("reviewed", true)]);
+    apply(state, with_mail());
+    apply(state, vec![remind(30)]);
+}
+
+fn with_mail() -> Vec<Command> {
+    let integration =
+        Integration { kind: Integration::MAIL.to_owned(), settings: "{}".to_owned(), ..Integration::default() };
+    let put = PutIntegration { name: name("reminders"), integration, expected_version: None, now_ms: CREATED_MS };
+    vec![Command::Integrations(put), text("Mail.server", "reminders")]
+}
+
+/// The accounts `a` and `b` may stay unused for ten days.
+fn ruled() -> State {
+    let mut state = three_nodes();
+    apply(&mut state, vec![set(UNUSED_PARTNER_DAYS, 10)]);
+    state
+}
+
+/// Lets days pass on a running cluster, and returns the logins that the rule then disables.
+fn after_days(state: &mut State, days: u64) -> Vec<LoginName> {
+    for _ in 0..days {
+        let now_ms = state.clock_ms();
+        apply(state, vec![continued(now_ms), Command::Tick { now_ms: now_ms + DAY_MS }]);
+    }
+    let overdue = UnusedRule::of(state).overdue().into_iter();
+    overdue
+        .filter(|login| state.apply(&Command::Reviews(DisableUnusedLogin { login: login.clone() })).is_ok())
+        .collect()
+}
+
+#[test]
+fn each_threshold_is_mailed_once() {
+    let mut state = three_nodes();
+    assert!(state.apply(&remind(30)).is_err(), "a reminder without a mail server is not recorded");
+    apply(&mut state, with_mail());
+    let accepted = [30, 30, 7, 14, 7, 0].map(|days| state.apply(&remind(days)).is_ok());
+    assert_eq!(accepted, [true, false, true, false, false, true]);
+    assert_eq!(state.queue.events().len(), 3);
+}
+
+#[test]
+fn the_rule_disables_an_unused_login_and_leaves_its_account_open() {
+    let mut state = ruled();
+    apply(&mut state, vec![text("Access.keepUnused", "B, group:nobody")]);
+    assert_eq!(UnusedRule::of(&state).unknown_exceptions(), ["group:nobody"]);
+    assert_eq!(after_days(&mut state, 9), []);
+    let early = Command::Reviews(DisableUnusedLogin { login: partner("a") });
+    assert_eq!(state.apply(&early), Err(Rejection::ConditionFailed));
+    assert_eq!(after_days(&mut state, 1), [partner("a")]);
+    let login = state.login(&name("a")).unwrap();
+    assert!(!login.is_enabled() && login.account.enabled);
+    assert_eq!(state.audit.rows().values().next_back().unwrap().origin.who, "rule for unused logins");
+
+    let (mut applied, item) = (state.clone(), configuration::ConfigurationItem::Account(name("a")));
+    let settings = vec![StoredSetting::LoginsOnly(false)];
+    let enable = Command::Partners(PutAccount(PutAccount { settings, ..PutAccount::new(name("a"), CREATED_MS) }));
+    applied.apply(&enable).unwrap();
+    assert!(configuration::ManualReview::new(&state, &applied, 0).of(&item)[0].is_emergency);
+    assert_eq!(after_days(&mut applied, 9), [], "enabling restarts the clock");
+    assert_eq!(after_days(&mut applied, 1), [partner("a")]);
+}
+
+#[test]
+fn only_recorded_time_counts() {
+    let mut state = ruled();
+    passes(&mut state, 100 * DAY_MS);
+    assert_eq!(after_days(&mut state, 9), [], "the time before the first record does not count");
+
+    let mut stopped = state.clone();
+    let now_ms = stopped.clock_ms() + 50 * DAY_MS;
+    stopped.apply(&Command::Tick { now_ms }).unwrap();
+    assert_eq!(after_days(&mut stopped, 0), []);
+    assert_eq!(after_days(&mut stopped, 9), []);
+
+    let mut restored = state.clone();
+    restored.settle(&NewHome { now_ms: state.clock_ms() + DAY_MS, ..crate::restored::home(true) }).unwrap();
+    assert_eq!(after_days(&mut restored, 9), []);
+    assert_eq!(after_days(&mut state, 1), [partner("a"), partner("b")]);
+}
+
+#[test]
+fn the_administrator_who_worked_last_stays() {
+    let mut state = three_nodes();
+    let admin = |who| administrator(who, AdministratorRole::Administrator);
+    apply(&mut state, vec![admin("ada"), admin("bob"), set(UNUSED_ADMINISTRATOR_DAYS, 10)]);
+    after_days(&mut state, 5);
+    let now_ms = state.clock_ms();
+    apply(&mut state, vec![used("ada", now_ms)]);
+    after_days(&mut state, 20);
+    let enabled: Vec<_> =
+        state.administrators.values().filter(|row| row.enabled).map(|row| row.name.as_str()).collect();
+    assert_eq!(enabled, ["ada"]);
+    let enable = SetAdministratorEnabled { name: name("bob"), is_enabled: true, now_ms };
+    apply(&mut state, vec![Command::Administrators(enable)]);
+    assert_eq!(after_days(&mut state, 9), [LoginName::Administrator(name("ada"))]);
+}
+
+#[test]
+fn a_partners_own_factor_guards_the_password_and_each_recovery_code_works_once() {
+    let (mut state, a) = (three_nodes(), name("a"));
+    state.apply(&switch_on("a")).unwrap();
+    assert!(state.apply(&switch_on("a")).is_err());
+    assert!(
+        [Protocol::Https, Protocol::Sftp, Protocol::Ftps].iter().all(|one| partners::asks_for_code(&state, &a, *one))
+    );
+    assert!(!partners::asks_for_code_after_key(&state, &a));
+
+    let spend = |number| change("a", SshAccessChange::SpendRecoveryCode { hash: Sha256([number; 32]) });
+    assert_eq!([1, 1, 3].map(|number| state.apply(&spend(number)).is_ok()), [true, false, false]);
+    let renew = |secret| {
+        let recovery_codes = vec![Sha256([3; 32])];
+        change("a", SshAccessChange::SetRecoveryCodes { secret: Sealed(vec![secret]), recovery_codes })
+    };
+    assert_eq!([9, 1].map(|secret| state.apply(&renew(secret)).is_ok()), [false, true]);
+    assert_eq!([2, 3].map(|number| state.apply(&spend(number)).is_ok()), [false, true]);
+}
