@@ -25,6 +25,7 @@
 //! | `holds` | files that wait for a person's decision |
 //! | `failures` | each kind of failure, wherever it is reported |
 //! | `file_archive` | sending a deleted file again |
+//! | `links` | a link that a route mails |
 //! | `recover` | recovery of files that exist only in an object store |
 //! | `restored` | counters, the database and the bucket after a restore |
 //! | `bank_day` | the bank of the manual, with all its flows and faults |
@@ -41,6 +42,7 @@ mod guards;
 mod habits;
 mod holds;
 mod late_schedules;
+mod links;
 mod mainframes;
 mod object_store;
 mod on_copy;

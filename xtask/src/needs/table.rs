@@ -512,6 +512,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             cluster(&[
                 "automation::bank_day::",
                 "automation::holds::",
+                "automation::links::",
                 "automation::object_store::",
                 "automation::outages::",
                 "automation::recover::",

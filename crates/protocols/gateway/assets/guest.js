@@ -10,3 +10,16 @@
   window.addEventListener('hashchange', fill);
   fill();
 })();
+
+// A browser shows no answer to an upload that the server refuses halfway, so the limits of a file request are checked first.
+(() => {
+  const field = document.querySelector('input[data-bytes-left]');
+  if (!(field instanceof HTMLInputElement)) return;
+  field.addEventListener('change', () => {
+    const files = Array.from(field.files ?? []);
+    const bytes = files.reduce((sum, file) => sum + file.size, 0);
+    const fits = files.length <= Number(field.dataset.filesLeft) && bytes <= Number(field.dataset.bytesLeft);
+    field.setCustomValidity(fits ? '' : (field.dataset.tooMuch ?? ''));
+    field.reportValidity();
+  });
+})();

@@ -19,6 +19,7 @@
 //! | an AS2 message or receipt | `as2` |
 //! | a page for a browser | `page` |
 //! | an invitation, a password reset, or another mailed link | `guests` |
+//! | the files of a link, or the answer to a file request | `links` |
 //! | a signed receipt | `receipts` |
 //! | conversion of errors to responses | `problem` |
 //!
@@ -38,6 +39,7 @@ mod events;
 mod files;
 mod guests;
 mod large_requests;
+mod links;
 mod metrics;
 mod observer;
 mod page;

@@ -106,3 +106,20 @@ pub(super) fn check_path(input: &[u8]) -> bool {
     assert_eq!(read_url_path(&url, &state, &account), Some((path, url.clone())));
     true
 }
+
+pub(super) fn link_inputs() -> Vec<Vec<u8>> {
+    texts(&["files/0", "files/99", "Rechnung März.pdf", "C:\\Users\\ann\\a.txt", "../../out/a.txt"])
+}
+
+/// Checks that a linked file has one address, and that no name leads out of a request's folder.
+pub(super) fn check_link_input(input: &[u8]) -> bool {
+    let Ok(text) = str::from_utf8(input) else { return false };
+    let folder = flotilla_model::FilePath::parse("in/request-1").expect("the folder is valid");
+    let (position, path) = flotilla_gateway::fuzzing::read_link_input(text, &folder);
+    assert!(position.is_none_or(|position| text == format!("files/{position}")), "{text:?} is a second address");
+    let Some(path) = path else { return false };
+    assert_storable(&path);
+    let name = path.strip_prefix("in/request-1/").expect("the file has left its folder");
+    assert!(!name.contains(['/', '\\']) && !matches!(name, "" | "." | ".."), "{name:?} is no plain name");
+    true
+}

@@ -37,6 +37,7 @@ pub const TARGETS: &[FuzzTarget] = &[
     FuzzTarget { name: "webdav-body", check: http::check_body, seeds: http::bodies, rounds: 2000 },
     FuzzTarget { name: "webdav-if", check: http::check_if_header, seeds: http::if_headers, rounds: 2000 },
     FuzzTarget { name: "http-path", check: http::check_path, seeds: http::paths, rounds: 2000 },
+    FuzzTarget { name: "link-target", check: http::check_link_input, seeds: http::link_inputs, rounds: 2000 },
     FuzzTarget { name: "sftp-server", check: sftp::check_requests, seeds: sftp::requests, rounds: 1000 },
     FuzzTarget { name: "sftp-client", check: sftp::check_answers, seeds: sftp::answers, rounds: 1000 },
     FuzzTarget { name: "ftp-command", check: ftp::check, seeds: ftp::seeds, rounds: 300 },

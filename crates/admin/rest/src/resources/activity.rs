@@ -112,9 +112,10 @@ impl ActivityFilter {
     }
 }
 
-/// The cluster's own rows have the protocol `fetch`, and belong to no login.
+/// The cluster's own rows have the protocol `fetch`. They belong to no login, and neither do those of a link's recipient.
 fn is_done_by(row: &Activity, login: &str) -> bool {
-    row.protocol != flotilla_model::Protocol::Fetch && row.login().map_or(row.who(), |name| name.as_str()) == login
+    !matches!(row.protocol, flotilla_model::Protocol::Fetch | flotilla_model::Protocol::Link)
+        && row.login().map_or(row.who(), |name| name.as_str()) == login
 }
 
 fn describe(id: u64, row: &Activity) -> ActivityView {

@@ -243,7 +243,10 @@ impl TransferFilter {
 }
 
 fn is_sent_by(row: &Transfer, login: &str) -> bool {
-    let is_upload = !matches!(row.protocol, flotilla_model::Protocol::Fetch | flotilla_model::Protocol::Publish);
+    let is_upload = !matches!(
+        row.protocol,
+        flotilla_model::Protocol::Fetch | flotilla_model::Protocol::Publish | flotilla_model::Protocol::Link
+    );
     is_upload && row.login().unwrap_or(&row.account).as_str() == login
 }
 

@@ -39,8 +39,17 @@ impl<'a> GrantTexts<'a> {
     /// Fills the texts `guest-mail.NAME-subject` and `guest-mail.NAME-body`.
     fn filled(&self, name: &str, value: &str) -> (String, String) {
         let (language, login) = (self.language, self.grant.purpose.login().unwrap_or(&self.grant.account));
+        let sender = match self.grant.link().and_then(|link| link.login()) {
+            Some(login) => {
+                language.text("guest-mail.sender").with("login", login).with("company", &self.company).to_string()
+            }
+            None => self.company.clone(),
+        };
         let text = |part: &str| {
-            let text = language.text(&format!("guest-mail.{name}-{part}")).with("company", &self.company);
+            let text = language
+                .text(&format!("guest-mail.{name}-{part}"))
+                .with("company", &self.company)
+                .with("sender", &sender);
             text.with("login", login).with("value", value).with("time", language.time(self.grant.expires_ms))
         };
         let questions =
@@ -53,6 +62,7 @@ impl<'a> GrantTexts<'a> {
         match &self.grant.purpose {
             GrantPurpose::Invitation(_) => self.filled("invitation", &link),
             GrantPurpose::Reset { .. } => self.filled("reset", &link),
+            GrantPurpose::Link(own) if own.request().is_some() => self.filled("request", &link),
             GrantPurpose::Link(_) => self.filled("link", &link),
         }
     }

@@ -19,7 +19,7 @@ mod target;
 mod upload;
 
 pub(crate) use changes::{MoveOrCopy, delete, make_folder, place};
-pub(crate) use download::{DOWNLOAD_PIECE_BYTES, get};
+pub(crate) use download::{DOWNLOAD_PIECE_BYTES, get, send};
 pub(crate) use folder::{Entry, Folder, escape};
 pub(crate) use listing::{Listing, ListingChunk, ListingFormat, PIECE_BYTES, Remaining};
 pub(crate) use target::{permit_upload, record_failure, replaced};

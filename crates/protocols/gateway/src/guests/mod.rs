@@ -104,7 +104,7 @@ async fn dispatch(
             match guest.grant().purpose {
                 GrantPurpose::Invitation(_) => invitation::handle(context, head, guest, rest, payload).await,
                 GrantPurpose::Reset { .. } => reset::handle(context, head, guest, rest, payload).await,
-                GrantPurpose::Link(_) => Ok(door::closed(context, head)),
+                GrantPurpose::Link(_) => crate::links::handle(context, head, guest, rest, payload).await,
             }
         }
         _ => Err(not_allowed(head)),

@@ -38,7 +38,7 @@ pub(crate) mod password;
 mod receipts;
 pub(crate) mod refusals;
 mod second_factor;
-mod send;
+pub(crate) mod send;
 mod sign_on;
 mod target;
 

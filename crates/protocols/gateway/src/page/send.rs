@@ -98,7 +98,7 @@ async fn one(
     result
 }
 
-async fn short(mut field: Field<'_>) -> Result<String, Problem> {
+pub(crate) async fn short(mut field: Field<'_>) -> Result<String, Problem> {
     let mut bytes = Vec::new();
     while let Some(piece) = field.chunk().await.map_err(unreadable)? {
         bytes.extend_from_slice(&piece);

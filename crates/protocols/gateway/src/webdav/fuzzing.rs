@@ -52,3 +52,10 @@ pub fn read_url_path(raw: &str, state: &State, account: &AccountName) -> Option<
     let url = format!("{ROOT}{}{slash}", encode(&path));
     Some((path, url))
 }
+
+/// Returns the position that a link's address names, and the place of a guest's file with this name in the folder. For tests.
+pub fn read_link_input(text: &str, folder: &flotilla_model::FilePath) -> (Option<usize>, Option<String>) {
+    use crate::links::LinkTarget;
+    let position = if let Some(LinkTarget::File(position)) = LinkTarget::parse(text) { Some(position) } else { None };
+    (position, LinkTarget::upload_path(folder, text).map(|path| path.to_string()))
+}

@@ -7,6 +7,7 @@
 //! | `resumable`, `tus_extensions` | resumable uploads |
 //! | `events` | application events |
 //! | `page` | the page for browsers |
+//! | `links` | links to files, and file requests |
 //! | `receipts` | signed receipts |
 //! | `access`, `logins`, `refused_logins`, `password_rules`, `connections` | logins and their records, connection limits, graceful shutdown |
 //! | `limits` | XML, times and responses at and beyond their limits |
@@ -24,6 +25,7 @@ mod curl;
 mod download;
 mod events;
 mod limits;
+mod links;
 mod listing;
 mod log;
 mod logins;
