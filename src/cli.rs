@@ -49,6 +49,7 @@ use crate::commands::erase::EraseArguments;
 use crate::commands::expect::ExpectCommand;
 use crate::commands::file_archive::ArchiveCommand;
 use crate::commands::files::FilesCommand;
+use crate::commands::grant::GrantCommand;
 use crate::commands::group::GroupCommand;
 use crate::commands::guard::GuardCommand;
 use crate::commands::history::HistoryArguments;
@@ -189,6 +190,9 @@ pub(crate) enum Command {
     /// Links to files, and file requests, for people without a login.
     #[command(subcommand)]
     Link(LinkCommand),
+    /// Invitations, password resets and links that were mailed.
+    #[command(subcommand)]
+    Grant(GrantCommand),
     /// The tracking feed: all transfer updates, for event monitors and databases.
     #[command(subcommand)]
     Tracking(TrackingCommand),

@@ -28,6 +28,7 @@ pub(super) const HEADINGS: &[(&str, &[Entry])] = &[
         &[
             ("account", "Partners' accounts, passwords and SSH keys"),
             ("group", "Settings that several accounts share"),
+            ("grant", "Mailed invitations, password resets and links"),
             ("link", "Links to files and file requests, for people without a login"),
             ("site", "Servers and buckets to send files to or fetch them from"),
             ("as2", "AS2 partners and your AS2 identities"),

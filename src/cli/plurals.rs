@@ -21,6 +21,7 @@ const FORMS: &[&[&str]] = &[
     &["expect", "expects", "expectation", "expectations"],
     &["file", "files"],
     &["group", "groups"],
+    &["grant", "grants"],
     &["guard", "guards"],
     &["review", "reviews"],
     &["host-key", "host-keys"],

@@ -46,6 +46,7 @@ mod tests {
         (&["approval"], "add set remove", "a held change makes the request, and `reject` and `withdraw` differ"),
         (&["account key", "admin certificate"], "show set", "the list shows all of one, and another replaces it"),
         (&["account second-factor", "admin second-factor"], "list show set", "a user has one, and it is secret"),
+        (&["grant"], "add set", "`account invite`, `link add` and partners make grants, which never change"),
         (&["link"], "set", "a link never changes: revoke it, and add another"),
         (&["api-token"], "set", "a token never changes"),
         (&["join-token"], "list show set remove", "a token is shown once, and expires by itself"),

@@ -43,6 +43,9 @@ pub(crate) enum AccountCommand {
         name: String,
         #[command(flatten)]
         change: AccountArguments,
+        /// Mail this address an invitation instead, with which the partner chooses a password or gives a key.
+        #[arg(long, value_name = "ADDRESS", conflicts_with_all = ["password_stdin", "password_hash_stdin"])]
+        invite: Option<String>,
     },
     /// Change an account.
     Set {
@@ -75,6 +78,8 @@ pub(crate) enum AccountCommand {
     },
     /// Create accounts from a CSV file or an `SFTPGo` backup. Either all are created or none; existing accounts are not changed.
     Import(AccountImportArguments),
+    /// Mail a login a link, with which it chooses a password or gives its keys, and tests the connection.
+    Invite(super::grant::InviteArguments),
     /// Print the addresses, fingerprints, folders, deadlines and keys that a partner needs.
     Sheet(super::sheet::SheetArguments),
     /// Remove an account that has no files.
@@ -169,7 +174,13 @@ pub(super) async fn run(command: AccountCommand, format: Format) -> Result<()> {
             let row = call(connect(&connection)?.account(&name).await)?;
             answer(format, &row, one)
         }
-        AccountCommand::Add { connection, name, change: arguments } => {
+        AccountCommand::Add { connection, name, change: arguments, invite: to @ Some(_), .. } => {
+            let new_account = Some(Box::new(change(&name, &arguments)?));
+            let request = flotilla_api::InvitationRequest { to, new_account, ..Default::default() };
+            super::grant::send_invitation(&connection, &name, &request, format).await
+        }
+        AccountCommand::Invite(arguments) => super::grant::invite(arguments, format).await,
+        AccountCommand::Add { connection, name, change: arguments, invite: None } => {
             let client = connect(&connection)?;
             let mut change = change(&name, &arguments)?;
             let added = if change.password_hash.is_some() || is_keys_only(&client, &change).await? {

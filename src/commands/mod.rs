@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `node`, `join_token`, `nodes`, `primary`, `reserve`, `upgrade`, `clock`, `sync`, `backup`, `restore`, `recover`, `edge`, `parameter` | nodes and the cluster; `node` has `init`, `join` and `run`, and `nodes` is `flotilla node` |
-//! | `link` | links to files, and file requests |
+//! | `grant`, `link` | invitations and password resets; links to files, and file requests |
 //! | `file_archive`, `resubmission` | the archive of received and sent files; sending a file again |
 //! | `account`, `account_import`, `account_activity`, `account_settings`, `login`, `group`, `ssh_keys`, `files`, `quarantine`, `erase` | partners and their files |
 //! | `route`, `schedule`, `expect`, `guard`, `integration`, `service`, `site`, `pgp`, `as2` | file processing |
@@ -49,6 +49,7 @@ pub(crate) mod erase;
 pub(crate) mod expect;
 pub(crate) mod file_archive;
 pub(crate) mod files;
+pub(crate) mod grant;
 pub(crate) mod group;
 pub(crate) mod guard;
 pub(crate) mod history;
@@ -154,6 +155,7 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
         Command::As2(command) => as2::run(command, format).await,
         Command::Guard(command) => guard::run(command, format).await,
         Command::Quarantine(command) => quarantine::run(command, format).await,
+        Command::Grant(command) => grant::run(command, format).await,
         Command::Link(command) => link::run(command, format).await,
         Command::Archive(command) => file_archive::run(command, format).await,
         Command::Tracking(command) => tracking::run(command, format).await,

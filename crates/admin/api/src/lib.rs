@@ -8,6 +8,7 @@
 //! | `account`, `account_import`, `group`, `partner_access`, `partner_login`, `rule_text`, `declared_folder`, `ssh`, `file` | partners and their files |
 //! | `route`, `dry_run`, `automation`, `expectation`, `guard`, `integration`, `integration_change`, `as2` | file processing |
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
+//! | `grants` | invitations, password resets and other mailed links |
 //! | `links` | links to files, and file requests |
 //! | `file_archive` | the archive of received and sent files; resubmissions |
 //! | `route_test` | the test of a route on a copy |
@@ -54,6 +55,7 @@ mod event;
 mod expectation;
 mod file;
 mod file_archive;
+mod grants;
 mod group;
 mod guard;
 mod history;
@@ -168,6 +170,7 @@ pub use file_archive::{
     ArchiveQuery, ArchiveRemovalQuery, ArchivedFileList, ArchivedFileView, EarlierDeliveryView, ResubmissionQuery,
     ResubmissionView, Resubmitted,
 };
+pub use grants::{GrantQuery, GrantView, InvitationRequest};
 pub use group::{GroupChange, GroupView};
 pub use guard::{GuardMemoryView, GuardSeriesChange, GuardSeriesQuery, GuardSeriesView, GuardsQuery};
 pub use history::{History, HistoryQuery, MachineSample, NodeHistory, ProcessSample, SAMPLE_EVERY_MS, Sample};

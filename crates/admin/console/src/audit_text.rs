@@ -4,6 +4,7 @@ use flotilla_api::AuditView;
 
 /// The sentence for each operation; `{}` is replaced by the subject.
 const DEEDS: &[(&str, &str)] = &[
+    ("account.invite", "invited {}"),
     ("account.put", "changed the partner {}"),
     ("account.put-with-password", "set the password of the partner {}"),
     ("account.remove", "removed the partner {}"),
@@ -66,6 +67,7 @@ const DEEDS: &[(&str, &str)] = &[
     ("file.delete", "deleted the file {}"),
     ("four-eyes.emergency", "made an EMERGENCY change without approval: {}"),
     ("four-eyes.set", "changed the settings of four eyes"),
+    ("grant.revoke", "revoked the {}"),
     ("group.put", "changed the partner group {}"),
     ("group.remove", "removed the partner group {}"),
     ("guard.set", "changed the sequence or the usual size of the {}"),

@@ -8,7 +8,7 @@
 //! | `endpoints`, `resolver` | the nodes to use, and their addresses |
 //! | `calls`, `logins` | accounts, routes, parameters and other plain calls |
 //! | `shared_routes` | shared routes, and the versions of all routes |
-//! | `access`, `acme`, `approvals`, `as2`, `automation`, `backup`, `certificates`, `cluster`, `configuration`, `encryption`, `expectations`, `file_archive`, `files`, `guards`, `late_files`, `links`, `queue`, `reports`, `reviews` | calls about that subject |
+//! | `access`, `acme`, `approvals`, `as2`, `automation`, `backup`, `certificates`, `cluster`, `configuration`, `encryption`, `expectations`, `file_archive`, `files`, `grants`, `guards`, `late_files`, `links`, `queue`, `reports`, `reviews` | calls about that subject |
 
 mod access;
 mod acme;
@@ -26,6 +26,7 @@ mod error;
 mod expectations;
 mod file_archive;
 mod files;
+mod grants;
 mod guards;
 mod late_files;
 mod links;

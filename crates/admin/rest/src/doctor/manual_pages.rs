@@ -20,6 +20,7 @@ pub(super) fn of_check(check: &str) -> &'static str {
         "four-eyes" => "/manual/how-to/four-eyes.html",
         "guards" => "/manual/reference/guards.html",
         "hand-over" => "/manual/runbooks/site-closed.html",
+        "invitations" => "/manual/how-to/invite-a-partner.html",
         "isolation" => "/manual/how-to/test-a-backup.html",
         "memory" => "/manual/runbooks/memory-filling.html",
         "names" | "ports" => "/manual/how-to/network.html",

@@ -16,6 +16,7 @@
 //! | `schedules` | stored cron lines that are ambiguous |
 //! | `deadlines` | expected files that are missing or came late |
 //! | `guards` | a memory of guards that is nearly full |
+//! | `invitations` | partners' OpenPGP keys that wait for a person; a mail server that does not exist |
 //! | `undelivered` | stored files that no route takes, or that wait under a temporary name |
 //! | `expiry` | keys, passwords and everything else that expires |
 //! | `logins` | missing second factors, and the rule for unused logins |
@@ -39,6 +40,7 @@ mod erasure;
 mod expiry;
 mod four_eyes;
 mod guards;
+mod invitations;
 mod logins;
 mod manual_pages;
 mod node_health;
@@ -68,6 +70,7 @@ pub(crate) use erasure::{is_erasure_overdue, overdue_erasure};
 pub(crate) use expiry::expiries;
 pub(crate) use four_eyes::four_eyes;
 pub(crate) use guards::full_guards;
+pub(crate) use invitations::invitation_findings;
 pub(crate) use logins::login_problems;
 pub(crate) use node_health::cluster_time;
 pub(crate) use placement::{ineffective_placement, store_fault};

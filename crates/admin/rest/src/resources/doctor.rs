@@ -60,6 +60,7 @@ pub async fn examine(
         items.extend(login_problems(&state, own));
         items.extend(ambiguous_schedules(&state, own));
     }
+    items.extend(crate::doctor::invitation_findings(&state, query.node.unwrap_or(own)));
     items.extend(crate::doctor::full_guards(&state, query.node.unwrap_or(own)));
     items.extend(missed_deadlines(&state, query.node.unwrap_or(own)));
     items.extend(crate::doctor::dead_letters(&state, query.node.unwrap_or(own)));

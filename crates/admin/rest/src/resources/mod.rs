@@ -19,6 +19,7 @@
 //! | `cluster`, `clock`, `servers`, `member_zone`, `primary`, `reserve`, `old_site`, `late_files`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters`, `configuration` | members and settings |
 //! | `certificates`, `certificate_details`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret`, `encryption` | keys and trust |
 //! | `status`, `health`, `doctor`, `zones`, `metrics`, `lane_metrics`, `statistics`, `reports`, `history` | monitoring |
+//! | `grants` | invitations, and the list of all mailed links |
 //! | `links` | links to files, and file requests |
 //! | `file_archive`, `resubmission` | the archive of received and sent files; sending a file again |
 //! | `approvals`, `held_changes`, `approval_mail` | four eyes |
@@ -63,6 +64,7 @@ pub mod events;
 pub mod expectations;
 pub mod file_archive;
 pub mod files;
+mod grants;
 pub mod groups;
 mod guards;
 mod health;
@@ -200,6 +202,7 @@ fn add_partners_and_flows(routes: &mut Routes) {
     deadlines::add(routes);
     guards::add(routes);
     quarantine::add(routes);
+    grants::add(routes);
     links::add(routes);
     events::add(routes);
     lanes::add(routes);

@@ -12,7 +12,7 @@ use crate::queue::{event, publish};
 use crate::scenes::scene;
 
 /// The first segments of the `GET` operations that show only settings, figures and the cluster itself.
-const WITHOUT_PARTNER_DATA: [&str; 40] = [
+const WITHOUT_PARTNER_DATA: [&str; 41] = [
     "",
     "accounts",
     "acmeCertificates",
@@ -27,6 +27,7 @@ const WITHOUT_PARTNER_DATA: [&str; 40] = [
     "doctor",
     "expectations",
     "four-eyes",
+    "grants",
     "groups",
     "guards",
     "integrations",

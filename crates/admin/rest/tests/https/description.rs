@@ -99,7 +99,7 @@ async fn the_served_operations_match_the_described_ones() {
 }
 
 /// The operations that admit delegates, for their accounts or for their own resources.
-const FOR_DELEGATES: [&str; 81] = [
+const FOR_DELEGATES: [&str; 85] = [
     "addAdministratorCertificate",
     "addSshKeys",
     "cancelAccountUpload",
@@ -129,6 +129,7 @@ const FOR_DELEGATES: [&str; 81] = [
     "getAs2Receipt",
     "getCurrentSession",
     "getEvent",
+    "getGrant",
     "getGroup",
     "getLink",
     "getLogin",
@@ -139,6 +140,7 @@ const FOR_DELEGATES: [&str; 81] = [
     "getStatistics",
     "getTransfer",
     "getTransferReceipt",
+    "inviteLogin",
     "listAccountSessions",
     "listAccountUploads",
     "listAccounts",
@@ -152,6 +154,7 @@ const FOR_DELEGATES: [&str; 81] = [
     "listEvents",
     "listExpiries",
     "listFiles",
+    "listGrants",
     "listGroups",
     "listLinks",
     "listLogins",
@@ -178,6 +181,7 @@ const FOR_DELEGATES: [&str; 81] = [
     "retryEvents",
     "reviewAccess",
     "revokeApiToken",
+    "revokeGrant",
     "revokeLink",
     "testRoute",
     "withdrawRequest",

@@ -27,6 +27,24 @@ pub enum GivenCredential {
 /// The number of digits of a fingerprint that the key's name has.
 const NAME_DIGITS: usize = 16;
 
+impl Grant {
+    /// The OpenPGP key that the guest has given, while it is stored but is not the account's.
+    pub fn waiting_pgp_key(&self, state: &State) -> Option<&IntegrationName> {
+        let key = self.invitation()?.pgp_key.as_ref().filter(|key| state.integrations.contains(key));
+        key.filter(|key| state.settings_of(&self.account).pgp_key() != Some(*key))
+    }
+}
+
+fn start_of_key_names(account: &AccountName) -> String {
+    format!("{:.40}-", account.as_str())
+}
+
+/// Whether the key has the name that an invitation gives. The invitation itself may have been replaced since.
+pub fn is_given_pgp_key(account: &AccountName, key: &IntegrationName) -> bool {
+    let digits = key.as_str().strip_prefix(&start_of_key_names(account));
+    digits.is_some_and(|digits| digits.len() == NAME_DIGITS && digits.bytes().all(|digit| digit.is_ascii_hexdigit()))
+}
+
 /// Applies all of the changes or none. The caller has checked the session.
 pub(super) fn give(
     state: &mut State,
@@ -87,7 +105,7 @@ fn commands_for(
             if grant.uses > 0 && grant.invitation().is_some_and(|invitation| invitation.pgp_key.is_none()) =>
         {
             let digits = fingerprint.get(fingerprint.len().saturating_sub(NAME_DIGITS)..).unwrap_or_default();
-            let key = format!("{:.40}-{}", grant.account.as_str(), digits.to_ascii_lowercase());
+            let key = start_of_key_names(&grant.account) + digits.to_ascii_lowercase().as_str();
             let key = IntegrationName::parse(&key).map_err(|_| Rejection::Unreadable)?;
             grant.change_invitation(|invitation| invitation.pgp_key = Some(key.clone()));
             let settings = serde_json::json!({ "pgp-key": { "public_key": armoured } }).to_string();

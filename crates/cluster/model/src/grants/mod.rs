@@ -32,7 +32,7 @@ use crate::ordered_map::{OrderedMap, OrderedSet};
 use crate::table::Table;
 
 pub use command::GrantCommand;
-pub use credentials::GivenCredential;
+pub use credentials::{GivenCredential, is_given_pgp_key};
 pub use grant::{Grant, GrantEnd, GrantId, GrantStatus};
 pub use guests::{GuestAction, guest_grant};
 pub use invitations::{Invitation, TestFile, offers_reset};

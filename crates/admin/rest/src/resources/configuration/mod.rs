@@ -11,6 +11,7 @@
 //! | `plan`, `keys` | the commands that a file needs, tried on a copy of the state; the keys of an item in the types of requests |
 //! | `expiry` | expiries as dates and as relative times |
 //! | `services`, `partners`, `automation`, `absent` | the plan for each kind of item, and for those that the file lacks |
+//! | `invitations` | the key `invite` |
 //! | `report` | old and new values, and warnings |
 //! | `manual` | the changes by hand that a file overwrites, and the refusal to undo an emergency |
 
@@ -19,6 +20,7 @@ mod automation;
 mod errors;
 mod expiry;
 mod given;
+mod invitations;
 mod item;
 mod keys;
 mod limits;

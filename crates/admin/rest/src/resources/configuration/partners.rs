@@ -79,7 +79,9 @@ impl Planner<'_> {
         let mut fields = with_removals::<AccountChange>(entry.fields.clone(), self.fields(&entry.item));
         self.settle_expiry(entry, &mut fields);
         let keys = fields.remove("ssh_keys").map(|keys| self.read_keys(entry, &name, keys));
+        self.keep_given_pgp_key(entry, &name, &mut fields);
         let hash = self.password(entry, &name, &mut fields);
+        let invites = self.take_invite(entry, &mut fields);
         let read = self.typed(entry, "", fields, |fields| {
             let change: AccountChange = parse(fields)?;
             Ok((change.stored_settings().map_err(ApiError::from)?, change))
@@ -91,15 +93,17 @@ impl Planner<'_> {
         if let Some(group) = unknown {
             return self.fail(entry, "groups", format!("there is no group {group}"));
         }
+        let is_new = !self.state.partners.accounts().contains(&name);
         let put = PutAccount {
-            password: hash.map(Password::Hash),
+            password: hash.map(Password::Hash).or((invites.is_some() && is_new).then_some(Password::None)),
             enabled: Some(change.is_enabled.unwrap_or(true)),
             quota_bytes: Some(change.quota_bytes.flatten()),
             quota_files: Some(change.quota_files.flatten()),
             settings,
             ..PutAccount::new(name.clone(), now_ms())
         };
-        self.put_with_keys(entry, put, keys)
+        self.put_with_keys(entry, put, keys)?;
+        self.invite_once(entry, &name, invites)
     }
 
     pub(super) fn login(&mut self, entry: &Entry) -> Option<()> {
@@ -109,6 +113,7 @@ impl Planner<'_> {
         self.settle_expiry(entry, &mut fields);
         let keys = fields.remove("ssh_keys").map(|keys| self.read_keys(entry, &name, keys));
         let hash = self.password(entry, &name, &mut fields);
+        let invites = self.take_invite(entry, &mut fields);
         let read = self.typed(entry, "", fields, |fields| {
             let change: PartnerLoginChange = parse(fields)?;
             Ok((change.as_account_change().stored_settings().map_err(ApiError::from)?, change))
@@ -125,6 +130,7 @@ impl Planner<'_> {
             ..PutAccount::new(name.clone(), now_ms())
         };
         self.put_with_keys(entry, put, keys)?;
+        self.invite_once(entry, &name, invites)?;
         let warnings = self.state.login(&name).map(logins::warnings).unwrap_or_default();
         self.report.warnings.extend(warnings.iter().map(|warning| format!("{}: {warning}", entry.item)));
         Some(())

@@ -139,6 +139,11 @@ pub(super) fn account(state: &State, item: &Item, omits_partner_keys: bool) -> O
     let own = json!({"quota_bytes": row.quota_bytes, "quota_files": row.quota_files, "password": password, "ssh_keys": keys, "kind": login.kind()});
     let settings = if login.is_first() { state.settings_of(name).without_groups() } else { login.own_settings() };
     let mut fields = with_settings(&AccountView::of_settings(settings), own);
+    // Without this key, another cluster would ask for the password of an account that has none.
+    let needs_password = login.is_first() && !login.is_keys_only() && !settings.is_logins_only();
+    if needs_password && row.password == flotilla_model::Password::None {
+        fields.insert("invite".to_owned(), json!(false));
+    }
     if !row.enabled {
         fields.insert("is_enabled".to_owned(), json!(false));
     }
