@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use flotilla_clock::now_ms;
-use flotilla_model::{AccountName, FolderRights, LoginKind, LoginOf, PutAccount, Release, Right, StoredSetting};
+use flotilla_model::{
+    AccountName, Command, FolderRights, LoginKind, LoginOf, PutAccount, Release, Right, StoredSetting,
+};
 use reqwest::{Method, Response};
 
 use crate::log::name;
@@ -29,7 +31,7 @@ async fn with_clerk() -> Rig {
         settings: vec![StoredSetting::Rights(vec![rule("", &[]), rule("in", &[Right::Write])])],
         ..PutAccount::new(name(CLERK), now_ms())
     };
-    rig.log.apply(PutAccount(put).into());
+    rig.log.apply(Command::Partners(PutAccount(put)));
     rig
 }
 
