@@ -5,6 +5,7 @@
 //! | `firewall` | uploads through the DMZ while Edges and nodes die |
 //! | `ftps` | partners' FTPS, and ports on one address |
 //! | `outgoing`, `as2` | sites and AS2 partners behind Edges |
+//! | `invitation` | a partner on a phone, from its invitation to its first file |
 //! | `management` | settings, bans and keys |
 //! | `restored` | a second cluster with the same keys |
 //! | `four_eyes` | new keys that wait for an approval |
@@ -13,6 +14,7 @@ mod as2;
 mod firewall;
 mod four_eyes;
 mod ftps;
+mod invitation;
 mod management;
 mod outgoing;
 mod restored;

@@ -51,6 +51,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         ]),
         tests: &[
             cluster(&[
+                "edge::invitation::",
                 "sftp::",
                 "edge::firewall::",
                 "procedure::how_tos::schedules",
@@ -510,6 +511,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         ),
         tests: &[
             cluster(&[
+                "edge::invitation::",
                 "automation::bank_day::",
                 "automation::holds::",
                 "automation::links::",
@@ -595,6 +597,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             program("chromedriver", "chromium-driver"),
         ]),
         tests: &[cluster(&[
+            "edge::invitation::",
             "console::",
             "directory::sign_on::",
             "edge::firewall::",
@@ -615,6 +618,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         name: "axe-core",
         source: npm("target/tools/axe", &["axe-core@4.14.1"]),
         tests: &[cluster(&[
+            "edge::invitation::",
             "console::accounts::a_partners_session_and_upload_can_be_viewed_and_ended",
             "console::automation::a_scanner_and_a_schedule_are_set_up_in_forms",
             "console::every_page_is_accessible_in_light_and_dark_mode",

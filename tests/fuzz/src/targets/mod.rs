@@ -2,6 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `guests` | links and key files at the guests' door |
 //! | `http` | WebDAV bodies, `If` headers, paths in URLs |
 //! | `sftp`, `ftp`, `ftp_site` | packets in both directions, commands, replies and listings |
 //! | `as2` | messages, receipts and their headers |
@@ -18,6 +19,7 @@ mod cipher;
 mod edge;
 mod ftp;
 mod ftp_site;
+mod guests;
 mod http;
 mod log;
 mod mesh;
@@ -37,6 +39,8 @@ pub const TARGETS: &[FuzzTarget] = &[
     FuzzTarget { name: "webdav-body", check: http::check_body, seeds: http::bodies, rounds: 2000 },
     FuzzTarget { name: "webdav-if", check: http::check_if_header, seeds: http::if_headers, rounds: 2000 },
     FuzzTarget { name: "http-path", check: http::check_path, seeds: http::paths, rounds: 2000 },
+    FuzzTarget { name: "guest-link", check: guests::check_link, seeds: guests::links, rounds: 2000 },
+    FuzzTarget { name: "guest-key", check: guests::check_key_file, seeds: guests::key_files, rounds: 1000 },
     FuzzTarget { name: "link-target", check: http::check_link_input, seeds: http::link_inputs, rounds: 2000 },
     FuzzTarget { name: "sftp-server", check: sftp::check_requests, seeds: sftp::requests, rounds: 1000 },
     FuzzTarget { name: "sftp-client", check: sftp::check_answers, seeds: sftp::answers, rounds: 1000 },

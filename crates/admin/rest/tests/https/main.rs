@@ -10,6 +10,7 @@
 //! | `requests`, `conditions`, `description`, `several_nodes` | HTTP and the client |
 //! | `configuration`, `configuration_emergencies`, `configuration_pitfalls`, `configuration_services` | the configuration as one file |
 //! | `expectations` | expected files and their deadlines |
+//! | `invitations` | invitations, also from a file |
 //! | `approvals` | four eyes |
 //! | `as2` | AS2 partners and identities |
 //! | `route_tests` | tests of routes on a copy |
@@ -47,6 +48,7 @@ mod events;
 mod expectations;
 mod history;
 mod integration_changes;
+mod invitations;
 mod joining;
 mod lanes;
 mod lockout;

@@ -59,3 +59,14 @@ pub fn read_link_input(text: &str, folder: &flotilla_model::FilePath) -> (Option
     let position = if let Some(LinkTarget::File(position)) = LinkTarget::parse(text) { Some(position) } else { None };
     (position, LinkTarget::upload_path(folder, text).map(|path| path.to_string()))
 }
+
+/// Returns the grant and the page that a path names at the guests' door. For tests.
+pub fn read_guest_path(path: &str) -> Option<(u64, &str)> {
+    use crate::guests::GuestTarget;
+    if let GuestTarget::Inside(id, rest) = GuestTarget::parse(path)? { Some((id.0, rest)) } else { None }
+}
+
+/// Returns the text of a key file that a guest has sent. For tests.
+pub fn read_key_file(bytes: &[u8]) -> Option<String> {
+    crate::guests::uploads::key_text(bytes)
+}

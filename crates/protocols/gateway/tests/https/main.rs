@@ -7,6 +7,7 @@
 //! | `resumable`, `tus_extensions` | resumable uploads |
 //! | `events` | application events |
 //! | `page` | the page for browsers |
+//! | `guests` | the guests' door, invitations and password resets |
 //! | `links` | links to files, and file requests |
 //! | `receipts` | signed receipts |
 //! | `access`, `logins`, `refused_logins`, `password_rules`, `connections` | logins and their records, connection limits, graceful shutdown |
@@ -24,6 +25,7 @@ mod connections;
 mod curl;
 mod download;
 mod events;
+mod guests;
 mod limits;
 mod links;
 mod listing;

@@ -1,0 +1,108 @@
+//! Invitations over REST and in a configuration file.
+
+use flotilla_api::{ConfigurationRequest, FourEyesChange, GrantQuery, InvitationRequest};
+use flotilla_client::Client;
+use flotilla_model::{Command, GivenCredential, GrantId, GrantMailNote, GuestAction, LoginSessionId, Password, Sha256};
+use serde_json::json;
+
+use crate::configuration::with_secrets;
+use crate::harness::{Harness, PASSWORD, code};
+use crate::partner_settings::document;
+use crate::scenes::upgraded;
+
+const MAIL: &str = r#"
+[parameters]
+"Gateway.publicUrl" = "https://files.example"
+"Mail.server" = "relay"
+[mail_servers.relay]
+urls = ["smtps://mail.example"]
+from = "files@bank.example"
+"#;
+const PARTNER: &str = r#"
+[accounts.nordwind]
+contact = "Ann <ann@nordwind.example>"
+invite = true
+[logins.nordwind."erp@nordwind"]
+kind = "program"
+contact = "it@nordwind.example"
+invite = true
+"#;
+
+fn file(text: &str) -> ConfigurationRequest {
+    with_secrets(text, "")
+}
+
+async fn recipients(client: &Client) -> Vec<String> {
+    client.grants(&GrantQuery::default()).await.unwrap().items.into_iter().map(|grant| grant.to).collect()
+}
+
+/// The invited person sets a password and gives an OpenPGP key.
+fn accept(harness: &Harness, id: u64) {
+    let (grant, session, secret_hash, now_ms) =
+        (GrantId(id), LoginSessionId(1), Sha256([1; 32]), flotilla_clock::now_ms());
+    harness.log.apply(Command::from(flotilla_model::NoteGrantMail {
+        id: grant,
+        note: GrantMailNote::Secret(secret_hash),
+        now_ms,
+    }));
+    let give = |credential| GuestAction::Give { grant, session, credential, remote: String::new() };
+    for action in [
+        GuestAction::Enter { secret_hash, code_hash: None, session },
+        give(GivenCredential::Password(Password::Hash("$argon2id$".to_owned()))),
+        give(GivenCredential::PgpKey { fingerprint: "A".repeat(40), armoured: "KEY".to_owned() }),
+    ] {
+        harness.log.apply(Command::from(flotilla_model::ActAsGuest { action, now_ms }));
+    }
+}
+
+#[actix_web::test]
+async fn a_file_invites_after_one_approval_and_only_once() {
+    let harness = upgraded().await;
+    let bob = document(json!({"password": PASSWORD, "role": "administrator"}));
+    harness.local().put_administrator("bob", &bob).await.unwrap();
+    let (root, bob) = (harness.with_password("root", PASSWORD), harness.with_password("bob", PASSWORD));
+    assert!(format!("{:?}", root.apply_configuration(&file(PARTNER)).await).contains("Mail.server"));
+    root.apply_configuration(&file(MAIL)).await.unwrap();
+    root.put_four_eyes(&FourEyesChange { enabled: true, kinds: None, lifetime_s: None }).await.unwrap();
+    let request = root.apply_configuration(&file(PARTNER)).await.unwrap_err().problem().unwrap().approval.unwrap();
+    assert!(recipients(&root).await.is_empty());
+    assert!(json!(bob.approval(request).await.unwrap()).to_string().contains("at it@nordwind.example"));
+    bob.approve(request).await.unwrap();
+    assert_eq!(recipients(&root).await, ["it@nordwind.example", "ann@nordwind.example"]);
+    assert!(root.apply_configuration(&file(PARTNER)).await.unwrap().changes.is_empty());
+    assert!(root.export_configuration().await.unwrap().text.contains("invite = false"));
+
+    let grants = root.grants(&GrantQuery::default()).await.unwrap().items;
+    root.revoke_grant(grants[0].id).await.unwrap();
+    accept(&harness, grants[1].id);
+    assert!(root.grant(grants[1].id).await.unwrap().pgp_key_waits, "four eyes guards keys");
+    let again = root.apply_configuration(&file(PARTNER)).await.unwrap();
+    assert!(again.changes.is_empty() && again.warnings.concat().contains("its invitation is revoked"), "{again:?}");
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn an_invitation_creates_its_account_or_nothing_and_a_file_keeps_the_partners_key() {
+    let harness = upgraded().await;
+    let root = harness.local();
+    root.apply_configuration(&file(MAIL)).await.unwrap();
+    let new = |to: &str| -> InvitationRequest {
+        document(json!({"to": to, "language": "de", "new_account": {"notes": "new"}}))
+    };
+    assert!(root.invite_login("nordwind", &new("ann, bob")).await.is_err() && root.account("nordwind").await.is_err());
+    let grant = root.invite_login("nordwind", &new("ann@nordwind.example")).await.unwrap();
+    assert_eq!([grant.status.as_str(), grant.mail.as_str()], ["open", "waiting"]);
+    assert_eq!(code(root.invite_login("nordwind", &new("eve@example.org")).await), "name-taken");
+
+    let dora = document(json!({"password": PASSWORD, "role": "delegate", "accounts": ["nordwind"]}));
+    root.put_administrator("dora", &dora).await.unwrap();
+    let dora = harness.with_password("dora", PASSWORD);
+    assert_eq!(code(dora.invite_login("nordwind", &document(json!({"to": "dora@example.org"}))).await), "forbidden");
+    assert_eq!(recipients(&dora).await, ["ann@nordwind.example"]);
+
+    accept(&harness, grant.id);
+    let report = root.apply_configuration(&file(PARTNER)).await.unwrap();
+    assert!(report.kept.contains(&"accounts.nordwind.pgp_key".to_owned()), "{report:?}");
+    assert_eq!(root.account("nordwind").await.unwrap().pgp_key.as_deref(), Some("nordwind-aaaaaaaaaaaaaaaa"));
+    harness.stop().await;
+}
