@@ -112,6 +112,8 @@ const COMMANDS: &[(&str, &str)] = &[
     ("GET /accounts", "account list"),
     ("GET /accounts/{name}", "account show"),
     ("PUT /accounts/{name}", "account set"),
+    ("GET /accounts/{name}/setUp", "account add"),
+    ("POST /accounts/{name}/operations/setUp", "account add"),
     ("GET /configurations/file", "export"),
     ("POST /configurations/file/operations/apply", "apply"),
     ("POST /accounts/operations/import", "account import"),

@@ -46,6 +46,9 @@ pub(crate) enum AccountCommand {
         /// Mail this address an invitation instead, with which the partner chooses a password or gives a key.
         #[arg(long, value_name = "ADDRESS", conflicts_with_all = ["password_stdin", "password_hash_stdin"])]
         invite: Option<String>,
+        /// Copy the groups, folders, limits, routes and deadlines of this account, but not its credentials, keys or addresses.
+        #[arg(long, value_name = "ACCOUNT")]
+        like: Option<String>,
     },
     /// Change an account.
     Set {
@@ -174,13 +177,23 @@ pub(super) async fn run(command: AccountCommand, format: Format) -> Result<()> {
             let row = call(connect(&connection)?.account(&name).await)?;
             answer(format, &row, one)
         }
+        AccountCommand::Add { connection, name, change: arguments, invite, like: Some(original) } => {
+            super::account_copy::add(
+                &connect(&connection)?,
+                [&name, &original],
+                change(&name, &arguments)?,
+                invite,
+                format,
+            )
+            .await
+        }
         AccountCommand::Add { connection, name, change: arguments, invite: to @ Some(_), .. } => {
             let new_account = Some(Box::new(change(&name, &arguments)?));
             let request = flotilla_api::InvitationRequest { to, new_account, ..Default::default() };
             super::grant::send_invitation(&connection, &name, &request, format).await
         }
         AccountCommand::Invite(arguments) => super::grant::invite(arguments, format).await,
-        AccountCommand::Add { connection, name, change: arguments, invite: None } => {
+        AccountCommand::Add { connection, name, change: arguments, invite: None, .. } => {
             let client = connect(&connection)?;
             let mut change = change(&name, &arguments)?;
             let added = if change.password_hash.is_some() || is_keys_only(&client, &change).await? {

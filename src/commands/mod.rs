@@ -5,7 +5,7 @@
 //! | `node`, `join_token`, `nodes`, `primary`, `reserve`, `upgrade`, `clock`, `sync`, `backup`, `restore`, `recover`, `edge`, `parameter` | nodes and the cluster; `node` has `init`, `join` and `run`, and `nodes` is `flotilla node` |
 //! | `grant`, `link` | invitations and password resets; links to files, and file requests |
 //! | `file_archive`, `resubmission` | the archive of received and sent files; sending a file again |
-//! | `account`, `account_import`, `account_activity`, `account_settings`, `login`, `group`, `ssh_keys`, `files`, `quarantine`, `erase` | partners and their files |
+//! | `account`, `account_copy`, `account_import`, `account_activity`, `account_settings`, `login`, `group`, `ssh_keys`, `files`, `quarantine`, `erase` | partners and their files |
 //! | `route`, `schedule`, `expect`, `guard`, `integration`, `service`, `site`, `pgp`, `as2` | file processing |
 //! | `queue`, `processing` | events |
 //! | `transfers`, `transfer_export`, `transfer_holds`, `activity`, `receipts`, `audit`, `audit_chain`, `audit_check`, `audit_status`, `tracking`, `log` | logs |
@@ -20,6 +20,7 @@
 
 pub(crate) mod account;
 mod account_activity;
+mod account_copy;
 pub(crate) mod account_import;
 mod account_settings;
 pub(crate) mod acme;

@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `tasks`, `forms`, `keyboard_only` | daily tasks, refused forms, keyboard-only use |
-//! | `accounts`, `administrators`, `routes`, `report`, `route_editor`, `automation`, `sites`, `expectations`, `queue_operations`, `statistics` | partners, administrators and their work |
+//! | `accounts`, `partner_set_up`, `administrators`, `routes`, `report`, `route_editor`, `automation`, `sites`, `expectations`, `queue_operations`, `statistics` | partners, administrators and their work |
 //! | `session` | the end of a session |
 //! | `manual` | reading and searching the manual |
 //! | `setup`, `members`, `configuration`, `certificates`, `secret` | the cluster |
@@ -18,6 +18,7 @@ mod forms;
 mod keyboard_only;
 mod manual;
 mod members;
+mod partner_set_up;
 mod queue_operations;
 mod report;
 mod route_editor;
@@ -223,7 +224,15 @@ async fn a_read_only_user_sees_no_buttons_and_cannot_submit_forms() -> Result<()
     scene.converged().await?;
     let browser = at(&scene, 0, "control").await?;
     browser.reads("main table", "running").await?;
-    for page in ["control", "cluster", "accounts", "accounts/alice", "queue", "parameters/Cluster.mode"] {
+    for page in [
+        "control",
+        "cluster",
+        "accounts",
+        "accounts/alice",
+        "accounts/alice/limits",
+        "queue",
+        "parameters/Cluster.mode",
+    ] {
         browser.open(&console(&scene, 0, page)).await?;
         ensure!(!browser.has("main form[method=post]").await?, "{page} has a form");
     }
@@ -255,6 +264,9 @@ const PAGES: &[&str] = &[
     "as2/new-partner",
     "as2/new-identity",
     "accounts/alice/retention",
+    "accounts/alice/files",
+    "accounts/alice/limits",
+    "accounts/alice/changes",
     "integrations/new",
     "integrations/new-sign-on",
     "integrations/new-edge",

@@ -27,8 +27,8 @@ const COUNTED_MAX: u64 = 100;
 pub(crate) struct PartnersArguments {
     #[command(flatten)]
     pub(crate) cluster: ClusterArguments,
-    /// Number of accounts, of expectations and of sites.
-    #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u64).range(1..=10_000))]
+    /// Number of accounts and of expectations. The first 10,000 accounts also get a site.
+    #[arg(long, default_value_t = 20_000, value_parser = clap::value_parser!(u64).range(1..=20_000))]
     accounts: u64,
     /// Number of the accounts that upload.
     #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u64).range(1..))]

@@ -15,6 +15,8 @@ use crate::statistics::Figure;
 use crate::testbed::{PASSWORD, Testbed};
 
 const ADMINISTRATOR: &str = "reader";
+/// In a form, this stands for the value that the page has in its field `base`.
+const BASE: &str = "BASE";
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// A page, and a text that it has only if it shows the partners' data.
@@ -38,10 +40,25 @@ fn pages() -> Vec<ConsolePage> {
     let route = format!(
         "shared=true&kind=file.received&name=new&groups={GROUP}&kind.0=rename&name.0=%7Bpartner.number%7D-%7Bname%7D&do=review"
     );
+    let common = format!("base={BASE}&name=new&group.0={GROUP}&own.way=password&variables=number%3Dx&do=review");
+    let copy = format!("{common}&like={first}");
+    let partner = format!(
+        "{common}&folder.0.row=on&folder.0.path=in&folder.0.direction=send&folder.0.route=forward&folder.0.to=%7Bpartner.site%7D\
+        &folder.0.by=06:00&site.url=127.0.0.1&site.user=us&site.password=theirs"
+    );
     vec![
         page("overview", "overview", "expected-files?state=met"),
-        page("accounts", "accounts", &first),
-        page("one account", &format!("accounts/{first}"), SHARED_ROUTE),
+        page("partners", "accounts", &first),
+        page("partners, by last file", "accounts?sort=-last", "/console/files/"),
+        page("search for a partner", &format!("accounts?name={first}"), &format!("accounts/{first}")),
+        page("set-up of a partner", &format!("accounts/{first}"), SHARED_ROUTE),
+        page("files of a partner", &format!("accounts/{first}/files"), ".csv"),
+        page("activity of a partner", &format!("accounts/{first}/activity"), "Recent logins"),
+        page("limits of a partner", &format!("accounts/{first}/limits"), "quota_mb"),
+        page("changes of a partner", &format!("accounts/{first}/changes"), "number=0"),
+        page("new partner", "new-partner", &format!("site-of-{first}")),
+        ConsolePage { form: Some(partner), ..page("review of a new partner", "new-partner", "new-site") },
+        ConsolePage { form: Some(copy), ..page("review of a copy", &format!("new-partner?like={first}"), EXPECTATION) },
         page("groups", "groups", &format!("groups/{GROUP}")),
         page("group", &format!("groups/{GROUP}"), &first),
         page("routes", "routes", SHARED_ROUTE),
@@ -91,6 +108,12 @@ impl ConsoleSession {
             Some(fields) => {
                 let mut encoder = reqwest::Url::parse(&self.url)?;
                 encoder.query_pairs_mut().append_pair("csrf", &self.csrf);
+                let mut fields = fields.clone();
+                if fields.contains(BASE) {
+                    let form = self.client.get(&url).header("cookie", &self.cookie).send().await?.text().await?;
+                    let base = form.split("name=\"base\" value=\"").nth(1).and_then(|rest| rest.split('"').next());
+                    fields = fields.replace(BASE, base.context("the page has no draft")?);
+                }
                 let body = format!("{}&{fields}", encoder.query().unwrap_or_default());
                 self.client.post(url).header("content-type", "application/x-www-form-urlencoded").body(body)
             }

@@ -10,6 +10,7 @@ use crate::testbed::{PASSWORD, Testbed};
 
 pub(super) const SHARED_ROUTE: &str = "numbered";
 pub(super) const SHARED_SCHEDULE: &str = "yearly";
+const SITES_MAX: u64 = 10_000;
 
 /// Each route puts the partner's number before the name of a file.
 pub(super) async fn with_own_routes(testbed: &Testbed, arguments: &PartnersArguments) -> Result<()> {
@@ -33,7 +34,7 @@ pub(super) async fn with_own_routes(testbed: &Testbed, arguments: &PartnersArgum
 /// Fills the pages of sites and schedules. No route uses the sites, and the schedule's next run is months away.
 pub(super) async fn add_sites_and_schedule(testbed: &Testbed, arguments: &PartnersArguments) -> Result<()> {
     let url = format!("sftp://{}", testbed.node(0).sftp_address());
-    share_out("sites", arguments.accounts, testbed.administrators(), move |client, number| {
+    share_out("sites", arguments.accounts.min(SITES_MAX), testbed.administrators(), move |client, number| {
         let urls = vec![url.clone()];
         async move {
             let service = Some(Service::from_pairs("site", &[("user".to_owned(), account(number))])?);

@@ -19,6 +19,7 @@ async fn a_partners_session_and_upload_can_be_viewed_and_ended() -> Result<()> {
     let browser = at(&scene, 0, "accounts").await?;
     browser.click("main tbody td:first-child a").await?;
     browser.arrives_at("/console/accounts/alice").await?;
+    browser.click(".tabs a[href$=activity]").await?;
     browser.reads("#sessions .empty", "Nobody is logged in").await?;
     browser.reads("#uploads .empty", "There are no unfinished uploads").await?;
 
@@ -27,12 +28,12 @@ async fn a_partners_session_and_upload_can_be_viewed_and_ended() -> Result<()> {
     let half = uploads::part(&scene, 2, &upload, 0).body(vec![7; HALF]).send().await?;
     ensure!(half.status() == StatusCode::NO_CONTENT, "{}", half.text().await?);
     scene.converged().await?;
-    browser.open(&console(&scene, 0, "accounts/alice")).await?;
+    browser.open(&console(&scene, 0, "accounts/alice/activity")).await?;
     browser.reads("#sessions tbody", "HeadlessChrome").await?;
     browser.reads("#uploads tbody", "in/large.bin").await?;
     let row = browser.text_of("#uploads tbody").await?;
     ensure!(row.contains("200 kB 400 kB "), "{row}");
-    is_for_everybody(&browser, &console(&scene, 0, "accounts/alice")).await?;
+    is_for_everybody(&browser, &console(&scene, 0, "accounts/alice/activity")).await?;
 
     browser.click("#uploads form button").await?;
     let question = browser.confirm().await?;

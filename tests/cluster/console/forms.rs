@@ -15,19 +15,32 @@ async fn without_scripts_a_refused_form_keeps_its_input() -> Result<()> {
     browser.open(&console(&scene, 0, "new-partner")).await?;
     log_in(&browser, ADAS_PASSWORD).await?;
     browser.arrives_at("/console/new-partner").await?;
-    for (field, text) in [("name", "nordic wind"), ("password", "a secret password"), ("quota_mb", "10 GB")] {
-        browser.fill(&format!("[name={field}]"), text).await?;
+    browser.fill("main [name=name]", "nordic wind").await?;
+    browser.fill("[name=notes]", "contract 7").await?;
+    browser.click("button[value=review]").await?;
+    browser.find("input[name=name][aria-invalid][value='nordic wind']").await?;
+    browser.fill("main [name=name]", "nordic-wind").await?;
+    browser.click("button[value=review]").await?;
+    browser.click("button[value=set]").await?;
+    browser.reads("h1", "nordic-wind was added").await?;
+    assert_eq!(scene.run("account show nordic-wind").await?["notes"], "contract 7");
+
+    // Any other form comes back with its invalid fields, and without its secrets.
+    browser.open(&console(&scene, 0, "new-site")).await?;
+    for (field, text) in
+        [("name", "nordic wind"), ("urls", "127.0.0.1"), ("user", "us"), ("password", "a secret password")]
+    {
+        browser.fill(&format!("main [name={field}]"), text).await?;
     }
-    browser.click("main form button").await?;
+    browser.click("#settings button.primary").await?;
     browser.find("input[name=name][aria-invalid][value='nordic wind']").await?;
     browser.picture("refused-without-scripts").await?;
     assert_eq!(browser.barriers().await?, [""; 0]);
     assert_eq!(browser.run("return document.body.innerHTML.includes('a secret password')").await?, false);
-    browser.fill("[name=name]", "nordic-wind").await?;
+    browser.fill("main [name=name]", "nordic-wind").await?;
     browser.fill("[name=password]", "a secret password").await?;
     browser.click("main form button").await?;
-    browser.reads("h1", "nordic-wind was added").await?;
-    assert_eq!(scene.run("account show nordic-wind").await?["quota_bytes"], 10_000_000_000_u64);
+    browser.reads("h1", "Site nordic-wind").await?;
     browser.close().await
 }
 
@@ -47,7 +60,7 @@ async fn errors_appear_next_to_their_fields_and_survive_a_refresh() -> Result<()
     browser.picture("route-refused").await?;
 
     // This field has a different name in the REST API.
-    browser.open(&console(&scene, 0, "accounts/alice")).await?;
+    browser.open(&console(&scene, 0, "accounts/alice/limits")).await?;
     browser.fill("[name=bandwidth]", "0").await?;
     browser.click("#change button").await?;
     browser.find("[name=bandwidth][aria-invalid]").await?;

@@ -59,8 +59,10 @@ impl Day {
         browser.enter(".head a[href='/console/new-partner']").await?;
         browser.arrives_at("/console/new-partner").await?;
         browser.type_into("[name=name]", "bob").await?;
-        browser.enter("main form button").await?;
-        self.sees("add-partner", "main", "SHA256:").await?;
+        browser.enter(".head button[value=review]").await?;
+        browser.enter("button[value=set]").await?;
+        self.sees("add-partner", "main", "Password of bob").await?;
+        browser.enter("main a[href='/console/accounts/bob']").await?;
         browser.enter("main a[href^='/console/routes/edit']").await?;
         browser.enter("#add-1 summary").await?;
         browser.enter("button[value='add publish 1']").await?;

@@ -60,8 +60,7 @@ async fn a_site_a_key_and_a_retention_rule_are_set_up_in_forms() -> Result<()> {
     browser.reads("#rules", "deleted 3 months after").await?;
     look(&browser, "retention").await?;
 
-    // The account's page has one form for its password, limits and settings.
-    browser.open(&console(&scene, 0, "accounts/alice")).await?;
+    browser.open(&console(&scene, 0, "accounts/alice/limits")).await?;
     browser.fill("[name=quota_files]", "7").await?;
     browser.fill("[name=bandwidth]", "2").await?;
     browser.click("#change button").await?;

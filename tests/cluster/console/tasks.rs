@@ -105,29 +105,34 @@ async fn a_new_partner_can_log_in_with_the_generated_password() -> Result<()> {
     let browser = at(&scene, 0, "overview").await?;
     browser.looks(true, "dark").await?;
     browser.click("a[href='/console/new-partner']").await?;
-    browser.fill("[name=name]", "nordic wind").await?;
-    browser.fill("[name=quota_mb]", "a lot").await?;
-    browser.click("main form button").await?;
+    browser.fill("main [name=name]", "nordic wind").await?;
+    browser.click("button[value='add program']").await?;
+    browser.fill("[name='login.0.networks']", "192.0.2.7").await?;
+    browser.click("button[value=review]").await?;
     // All errors are shown together, each next to its field, and the input is preserved.
-    browser.reads("label:has([name=name]) .error", "etters").await?;
-    browser.reads("label:has([name=quota_mb]) .error", "").await?;
+    browser.reads(".field:has([name=name]) .error", "etters").await?;
+    browser.reads(".field:has([name='login.0.keys']) .error", "public key").await?;
+    browser.find("[name='login.0.networks'][value='192.0.2.7']").await?;
     browser.picture("partner-refused").await?;
-    ensure!(
-        browser.find("[name=quota_mb]").await?.prop("value").await?.as_deref() == Some("a lot"),
-        "the input is gone"
-    );
-    browser.fill("[name=name]", "nordic-wind").await?;
-    browser.fill("[name=quota_mb]", "10 GB").await?;
-    browser.click("main form button").await?;
+    ensure!(!browser.scrolls_sideways().await?, "the open rows are too wide");
+    browser.fill("main [name=name]", "nordic-wind").await?;
+    browser.choose("[name='own.way']", "password").await?;
+    browser.click("button[value='drop login.0']").await?;
+    browser.reads("#row-own", "nordic-wind").await?;
+    browser.find("#who:not(:has(#row-login-0))").await?;
+    browser.click("button[value=review]").await?;
+    browser.click("button[value=set]").await?;
     browser.reads("h1", "nordic-wind was added").await?;
     browser.picture("partner-added").await?;
     let password = browser.text_of("#secret").await?;
-    let url = scene.file_url(0, "hello.txt");
-    let sent = scene.cluster.client().put(url).basic_auth("nordic-wind", Some(password)).body("hello").send().await?;
-    assert_eq!(sent.status(), reqwest::StatusCode::CREATED);
-    browser.open(&console(&scene, 0, "accounts/nordic-wind")).await?;
-    browser.reads("main", "hello.txt").await?;
-    browser.reads("main", "10 GB").await?;
+    for (path, status) in
+        [("in/hello.txt", reqwest::StatusCode::CREATED), ("hello.txt", reqwest::StatusCode::FORBIDDEN)]
+    {
+        let request = scene.cluster.client().put(scene.file_url(0, path)).basic_auth("nordic-wind", Some(&password));
+        assert_eq!(request.body("hello").send().await?.status(), status, "{path}");
+    }
+    browser.open(&console(&scene, 0, "accounts/nordic-wind/files")).await?;
+    browser.reads("main", "in/hello.txt").await?;
     browser.close().await
 }
 

@@ -5,7 +5,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `account`, `account_import`, `group`, `partner_access`, `partner_login`, `rule_text`, `declared_folder`, `ssh`, `file` | partners and their files |
+//! | `account`, `account_import`, `group`, `partner_access`, `partner_set_up`, `partner_login`, `rule_text`, `declared_folder`, `ssh`, `file` | partners and their files |
 //! | `route`, `dry_run`, `automation`, `expectation`, `guard`, `integration`, `integration_change`, `as2` | file processing |
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
 //! | `grants` | invitations, password resets and other mailed links |
@@ -72,6 +72,7 @@ mod page;
 mod parameter;
 mod partner_access;
 mod partner_login;
+mod partner_set_up;
 mod problem;
 mod queue;
 mod report;
@@ -195,6 +196,7 @@ pub use parameter::{
 };
 pub use partner_access::{AccessView, FolderRightsView, SharedFolderView};
 pub use partner_login::{LastUseView, PartnerLoginChange, PartnerLoginView};
+pub use partner_set_up::{PartnerSetUp, SetUpQuery, SetUpRequest};
 pub use problem::Problem;
 pub use queue::{EventStatistics, LaneChange, LaneQuery, LaneView, QueueStatus, RoomStatus};
 pub use report::{AccountReport, MonthlyReport, MonthlyReportQuery, ReportFigures, ReportNote};

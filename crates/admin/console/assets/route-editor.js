@@ -1,4 +1,5 @@
-// The route editor works without a script. This one keeps its sentences current, inserts placeholders at the cursor, and protects the draft.
+// The editors of routes and partners work without a script. This one keeps their sentences current, inserts placeholders at the cursor, and
+// protects the draft.
 "use strict";
 
 /**
@@ -16,6 +17,8 @@ const FOLLOW_MS = 400;
 const TEST_FIELDS = ["partner", "subject", "file", "size"];
 // The key under which this tab keeps the draft that the page shows.
 let draftKey = "";
+// The field whose change has submitted the form.
+let focusId = "";
 // The chosen sample. Each answer of the server brings an empty file field.
 /** @type {File | null} */
 let sample = null;
@@ -33,7 +36,8 @@ function keepDraft(form) {
   const fields = [...new FormData(form)].filter(([name]) => name !== "csrf" && name !== "file");
   const kinds = new Map(fields);
   /** @param {[string, FormDataEntryValue]} field */
-  const isSecret = ([name, value]) => value !== "" && name.startsWith("key.") && kinds.get(`kind${name.slice(3)}`) === "webhook";
+  const isSecret = ([name, value]) => value !== "" && (
+    /password$|private_key$/.test(name) || /PRIVATE KEY|PuTTY-User-Key-File/.test(String(value)) || (name.startsWith("key.") && kinds.get(`kind${name.slice(3)}`) === "webhook"));
   try {
     sessionStorage.setItem(draftKey, JSON.stringify({ fields: fields.filter((field) => !isSecret(field)), hadSecret: fields.some(isSecret) }));
   } catch {
@@ -65,7 +69,7 @@ function offerDraft(editor, draft) {
   const form = document.createElement("form");
   Object.assign(form, { id: "kept-draft", method: "post", className: "alert warn deeds" });
   form.setAttribute("action", editor.getAttribute("action") ?? "");
-  const secret = draft.hadSecret ? " The new signing key of its webhook was not kept; enter it again." : "";
+  const secret = draft.hadSecret ? " A new password or signing key in it was not kept; enter it again." : "";
   consoleScript.element("span", form, `You left this page with a draft that is not saved.${secret}`).setAttribute("role", "alert");
   for (const [name, value] of [["csrf", inputOf(editor, "csrf")?.value], ...draft.fields]) {
     Object.assign(consoleScript.element("input", form), { type: "hidden", name, value });
@@ -130,19 +134,37 @@ function prepareSample(input) {
   choose(sample);
 }
 
+/** @param {HTMLFormElement} form */
+function preparePartner(form) {
+  const zone = inputOf(form, "browser_zone");
+  if (!zone) return;
+  zone.value ||= Intl.DateTimeFormat().resolvedOptions().timeZone;
+  for (const input of form.querySelectorAll("[list=zones]")) input.setAttribute("placeholder", zone.value);
+  if (focusId) document.getElementById(focusId)?.setAttribute("autofocus", "");
+  focusId = "";
+  // A group brings folders and routes, which changes the rows of the page.
+  for (const list of form.querySelectorAll("select[name^='group.']")) {
+    list.addEventListener("change", () => {
+      focusId = list.id;
+      form.requestSubmit(/** @type {HTMLButtonElement | null} */ (form.querySelector("button[value=stay]")));
+    });
+  }
+}
+
 /** @param {ParentNode} root */
 function prepareEditor(root) {
   if (!root.querySelector("[data-draft]")) sample = null;
   /** @type {NodeListOf<HTMLInputElement>} */ (root.querySelectorAll("#trial [type=file]")).forEach(prepareSample);
   /** @type {HTMLFormElement | null} */
   const form = root.querySelector("[data-draft]:not([data-read-only])");
-  // A page that takes the editor's place without a load means that the route was saved or removed.
-  if (!form) {
+  // A page that takes the editor's place without a load means that the draft was saved or removed.
+  if (!form || "fresh" in form.dataset) {
     if (draftKey) takeDraft(true);
     draftKey = "";
-    return;
   }
-  draftKey ||= `draft ${window.location.search}`;
+  if (!form) return;
+  draftKey ||= `draft ${window.location.pathname}${window.location.search}`;
+  preparePartner(form);
   if ("fresh" in form.dataset) {
     const draft = takeDraft(false);
     if (draft) offerDraft(form, draft);

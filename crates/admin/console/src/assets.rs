@@ -7,7 +7,11 @@ use ring::digest::{SHA256, digest};
 
 /// The length of the hash prefix that appears in the URL, hex-encoded.
 const HASH_BYTES: usize = 8;
-const STYLE: &str = concat!(include_str!("../assets/console.css"), include_str!("../assets/route-editor.css"));
+const STYLE: &str = concat!(
+    include_str!("../assets/console.css"),
+    include_str!("../assets/route-editor.css"),
+    include_str!("../assets/partner.css")
+);
 /// `console.js` comes last, because its last line starts the page.
 const SCRIPT: &str = concat!(
     include_str!("../assets/route-editor.js"),

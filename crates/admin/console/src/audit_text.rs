@@ -48,7 +48,7 @@ const DEEDS: &[(&str, &str)] = &[
     ("cluster.backup", "made a backup"),
     ("cluster.recover", "recovered {}"),
     ("cluster.restore", "restored the cluster from a backup"),
-    ("configuration.apply", "applied a configuration file with {}"),
+    ("configuration.apply", "made {} together"),
     ("configuration.undo", "let a configuration file undo an emergency change of {}"),
     ("data.read", "read {}"),
     ("erasure.drop-history", "dropped the history of events {}"),

@@ -8,7 +8,8 @@ use actix_web::middleware::Next;
 use crate::server::{PartnerData, RecordedReads, record_read};
 
 const PAGES: RecordedReads = &[
-    ("GET", "/accounts/{name}", PartnerData::Files),
+    ("GET", "/accounts/{name}/activity", PartnerData::Activity),
+    ("GET", "/accounts/{name}/files", PartnerData::Files),
     ("GET", "/activity", PartnerData::Activity),
     ("GET", "/activity/{id}/receipt", PartnerData::ActivityReceipt),
     ("GET", "/archive", PartnerData::Archive),

@@ -2,15 +2,28 @@
 
 use std::time::Duration;
 
-use flotilla_api::{ConfigurationExport, ConfigurationReport, ConfigurationRequest, ExportQuery};
+use flotilla_api::{
+    ConfigurationExport, ConfigurationReport, ConfigurationRequest, ExportQuery, PartnerSetUp, SetUpRequest,
+};
 use reqwest::Method;
 
+use super::calls::segment;
 use super::{Client, ClientError};
 
 /// Long enough to hash the passwords of thousands of accounts.
 const PATIENCE: Duration = Duration::from_secs(900);
 
 impl Client {
+    /// The set-up for a new partner like this one.
+    pub async fn copy_of_partner(&self, name: &str) -> Result<PartnerSetUp, ClientError> {
+        self.get(&format!("accounts/{}/setUp?copy=true", segment(name))).await
+    }
+
+    /// Creates or changes a partner with all its parts, or nothing.
+    pub async fn set_up_partner(&self, name: &str, body: &SetUpRequest) -> Result<ConfigurationReport, ClientError> {
+        self.send(Method::POST, &format!("accounts/{}/operations/setUp", segment(name)), body, None).await
+    }
+
     /// For tests: the whole export.
     pub async fn export_configuration(&self) -> Result<ConfigurationExport, ClientError> {
         self.export_configuration_with(&ExportQuery::default()).await

@@ -5,20 +5,24 @@ use askama::Template;
 use flotilla_api::{GroupChange, GroupView};
 use serde::Deserialize;
 
-use super::accounts::{SentSettings, SettingInputs, quota};
+use super::accounts::{SentSettings, SettingInputs, may_add, quota};
+use crate::error::ApiError;
 use crate::form::{Checks, ONLY_NEW, name_taken};
-use crate::listing::{SortKey, select};
+use crate::listing::{Found, Part, SortKey, select};
 use crate::pagination::{ListRequest, Pager, table};
+use crate::resources::account_search::{self, PartnerFilter, PartnerRow};
 use crate::resources::groups;
 use crate::server::{Body, IfMatch, Precondition};
 use crate::{Answer, Form, Frame, Section, Visitor, page, see_other};
 
 const PATH: &str = "/console/groups";
+const CANDIDATES_SHOWN: usize = 100;
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
     config
         .service(web::resource("/groups").get(list).post(add))
         .service(web::resource("/groups/{name}").get(show).post(change))
+        .service(web::resource("/groups/{name}/members").post(change_members))
         .service(web::resource("/groups/{name}/remove").post(remove));
 }
 
@@ -68,6 +72,17 @@ struct GroupPage {
     accounts: Vec<String>,
     pager: Pager,
     settings: SettingInputs,
+    /// The text that the candidates contain.
+    find: String,
+    /// The first partners outside the group, for an administrator.
+    candidates: Found<PartnerRow>,
+    may_add: bool,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct CandidateSearch {
+    find: String,
 }
 
 impl GroupPage {
@@ -76,12 +91,33 @@ impl GroupPage {
     }
 }
 
-async fn show(visitor: Visitor, name: web::Path<String>, list: ListRequest) -> Answer {
+async fn show(
+    visitor: Visitor,
+    name: web::Path<String>,
+    list: ListRequest,
+    web::Query(CandidateSearch { find }): web::Query<CandidateSearch>,
+) -> Answer {
     let group = groups::show(visitor.admin.clone(), visitor.read_of()?, name).await?.document;
     let frame = visitor.frame(group.name.clone(), Section::Accounts);
     let found = select(group.accounts.iter(), &list.part(), |name, _| SortKey::Text(name)).map(String::clone);
     let pager = list.pager(&format!("{PATH}/{}", group.name), "", found.total);
-    Ok(page(&GroupPage { frame, accounts: found.items, pager, settings: SettingInputs::of(&group), group }))
+    let filter = PartnerFilter { text: find.clone(), in_group: None, outside_group: Some(group.name.clone()) };
+    let candidates =
+        account_search::search(&visitor.admin, &visitor.read_of()?, &filter, &Part::first(CANDIDATES_SHOWN));
+    let (settings, may_add) = (SettingInputs::of(&group).with_scanners(&visitor), may_add(&visitor));
+    Ok(page(&GroupPage { frame, accounts: found.items, pager, settings, find, candidates, may_add, group }))
+}
+
+/// The form repeats the field `accounts` for each ticked partner.
+async fn change_members(Form { visitor, fields }: Form<Vec<(String, String)>>, name: web::Path<String>) -> Answer {
+    let join = !fields.iter().any(|(field, value)| field == "do" && value == "leave");
+    let names: Vec<String> =
+        fields.into_iter().filter(|(field, _)| field == "accounts").map(|(_, value)| value).collect();
+    if names.is_empty() {
+        return Err(ApiError::invalid("", "tick at least one partner").into());
+    }
+    account_search::change_members(&visitor.admin, visitor.administer()?, &name, (names, join)).await?;
+    Ok(see_other(&format!("{PATH}/{name}?done=group-saved")))
 }
 
 #[derive(Deserialize)]

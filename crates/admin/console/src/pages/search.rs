@@ -8,7 +8,8 @@ use serde::Deserialize;
 use crate::error::ApiError;
 use crate::listing::{Found, Part};
 use crate::menu::all_tabs;
-use crate::resources::{accounts, events, parameters, transfers};
+use crate::resources::account_search::{self, PartnerFilter};
+use crate::resources::{events, parameters, transfers};
 use crate::{Answer, Frame, Section, Tone, Visitor, filters, page};
 
 const ROWS_SHOWN: usize = 10;
@@ -81,7 +82,13 @@ async fn show(visitor: Visitor, query: web::Query<Query>) -> Answer {
     let wanted = TransferQuery { contains: Some(text.clone()), ..TransferQuery::default() };
     let (files, _) = transfers::search(&visitor.admin, visitor.read_of()?, wanted, part.clone()).await?;
     Ok(page(&SearchPage {
-        accounts: accounts::search(&visitor.admin, &visitor.read_of()?, &text, &part),
+        accounts: account_search::search(
+            &visitor.admin,
+            &visitor.read_of()?,
+            &PartnerFilter { text: text.clone(), ..PartnerFilter::default() },
+            &part,
+        )
+        .map(|row| row.account),
         event: event(&visitor, &text).await?,
         settings: if frame.is_delegate { Vec::new() } else { settings(&visitor, &text).await? },
         pages: if frame.is_delegate { Vec::new() } else { offered_pages(&visitor, &frame, &text) },

@@ -150,7 +150,7 @@ async fn the_account_form_changes_only_the_edited_fields() {
     })));
     let before = account(&harness, "ann");
     let root = Console::of(&harness, "root").await;
-    let shown = root.read(page).await;
+    let shown = root.read("/console/accounts/ann/limits").await;
     let [version, quota_mb, quota_files] = ["version", "quota_mb", "quota_files"].map(|field| value(&shown, field));
     let change = async |password: &str, is_enabled: &str| {
         let fields = [("version", version.as_str()), ("password", password), ("is_enabled", is_enabled)];
@@ -163,11 +163,10 @@ async fn the_account_form_changes_only_the_edited_fields() {
     assert_eq!(change(PASSWORD, "true").await.status(), StatusCode::PRECONDITION_FAILED);
     assert_eq!(account(&harness, "ann"), after);
 
-    // A delegate's form has only a password field.
+    // A delegate for this account may set only the password.
     let dora = Console::of(&harness, "dora").await;
-    let shown = dora.read(page).await;
-    assert!(!shown.contains("quota_mb") && !shown.contains("is_enabled"), "{shown}");
-    let fields = [("version", value(&shown, "version")), ("password", PASSWORD.to_owned())];
+    assert!(!dora.read("/console/accounts/ann/limits").await.contains("id=\"change\""));
+    let fields = [("version", after.version.to_string()), ("password", PASSWORD.to_owned())];
     let fields = fields.each_ref().map(|(name, value)| (*name, value.as_str()));
     assert_eq!(dora.send(page, &fields).await.status(), StatusCode::OK);
     assert!(lets_in(&account(&harness, "ann"), PASSWORD).await);

@@ -44,7 +44,9 @@ async fn held_scene() -> (Harness, Client) {
 async fn a_held_file_is_shown_with_its_reason_and_its_earlier_file() {
     let (harness, _) = held_scene().await;
     let (root, client) = (Console::of(&harness, "root").await, harness.local());
-    for page in ["overview", "attention", "accounts/ann", "files/3", "queue/events/3", "queue/events?state=held"] {
+    for page in
+        ["overview", "attention", "accounts/ann/activity", "files/3", "queue/events/3", "queue/events?state=held"]
+    {
         let text = root.read(&format!("/console/{page}")).await;
         assert!(text.contains(REASON) && text.contains("href=\"/console/files/1\">transfer 1"), "{page}: {text}");
     }

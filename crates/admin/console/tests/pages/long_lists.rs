@@ -84,7 +84,7 @@ async fn page_size_does_not_grow_with_the_list() {
         "/console/routes",
         "/console/routes?page=100&sort=-account",
         "/console/files?contains=99&account=PLA&sort=-name",
-        "/console/accounts/plain?page=90&sort=-size",
+        "/console/accounts/plain/files?page=90&sort=-size",
         "/console/attention",
         "/console/search?q=9",
         "/console/schedules",

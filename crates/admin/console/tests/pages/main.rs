@@ -6,7 +6,7 @@
 //! | `frame` | the menu, the end of a session, and conflicts |
 //! | `manual` | the served manual |
 //! | `deadlines` | missing files in the health field, and last results |
-//! | `approvals`, `as2`, `audit`, `expectations`, `file_archive`, `holds`, `login_rules`, `member_zone`, `partner_login`, `receipts`, `retention`, `route_context`, `route_editor`, `route_settings`, `sites`, `undelivered` | the pages of one subject |
+//! | `approvals`, `as2`, `audit`, `expectations`, `file_archive`, `holds`, `login_rules`, `member_zone`, `partner_login`, `partner_set_up`, `receipts`, `retention`, `route_context`, `route_editor`, `route_settings`, `sites`, `undelivered` | the pages of one subject |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod approvals;
@@ -23,6 +23,7 @@ mod long_lists;
 mod manual;
 mod member_zone;
 mod partner_login;
+mod partner_set_up;
 mod receipts;
 mod retention;
 mod route_context;

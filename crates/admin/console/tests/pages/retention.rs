@@ -39,7 +39,7 @@ async fn a_rule_is_saved_only_after_its_deletions_are_confirmed() {
     assert!(send(rule, &[("deletes", "1")]).await.contains("This deletes 2 of 3 files now."));
     assert_eq!(schedules(), 0);
     send(rule, &[("deletes", "2")]).await;
-    let account = root.read("/console/accounts/ann").await;
+    let account = root.read("/console/accounts/ann/files").await;
     assert!(account.contains("Files in /in and its subfolders are deleted 3 months after"), "{account}");
 
     // A second rule for the folder replaces the first, and a rule for the top folder overlaps with it.

@@ -27,7 +27,7 @@ async fn a_file_without_a_route_is_shown_with_its_reason() {
     harness.log.apply(stored("bob", 3));
 
     let root = Console::of(&harness, "root").await;
-    for page in ["files", "files?state=no-route", "files/3", "attention", "accounts/bob"] {
+    for page in ["files", "files?state=no-route", "files/3", "attention", "accounts/bob/activity"] {
         let text = root.read(&format!("/console/{page}")).await;
         assert!(text.contains("No route") && text.contains(REASON), "{page}: {text}");
     }

@@ -14,7 +14,6 @@ use super::{MakeCommand, amend, changed, done, if_version, login_state, name_in_
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
-use crate::listing::{Found, Part, SortKey, select};
 use crate::problems::Code;
 use crate::server::{
     Administer, AdministerOf, Body, IfMatch, MergePatch, Patch, Precondition, ReadOf, Scope, Tagged, Versioned, now_ms,
@@ -62,20 +61,6 @@ pub async fn list(
     let rows = state.partners.accounts().values().filter(is_wanted).take(limit);
     let items = rows.map(|account| describe(account, &state)).collect();
     Ok(web::Json(Page { items, next_cursor: None }))
-}
-
-/// Returns a page of matching accounts and the total number of matches, for the console. The search ignores case.
-pub fn search(admin: &Admin, ReadOf(scope): &ReadOf, part_of_name: &str, part: &Part) -> Found<AccountView> {
-    let (state, wanted) = (admin.view().state, part_of_name.trim().to_lowercase());
-    let is_wanted =
-        |row: &&Account| scope.covers(&row.name) && row.name.as_str().to_lowercase().contains(wanted.as_str());
-    let found = select(state.partners.accounts().values().filter(is_wanted), part, |row, column| match column {
-        "files" => SortKey::Number(state.files.usage(&row.name).files),
-        "size" => SortKey::Number(state.files.usage(&row.name).bytes),
-        "time" => SortKey::Number(row.created_ms),
-        _ => SortKey::Text(row.name.as_str()),
-    });
-    found.map(|row| describe(row, &state))
 }
 
 pub async fn show(

@@ -3,7 +3,7 @@
 use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
 use flotilla_api::{AuditExportQuery, AuditQuery, AuditView, Page, to_ms};
-use flotilla_model::{AuditId, AuditRecord};
+use flotilla_model::{AccountName, AuditId, AuditRecord, ChangeDescription};
 
 use super::{SCANNED_ROWS_MAX, checked_limit, page_size};
 use crate::Admin;
@@ -60,6 +60,30 @@ pub async fn search(admin: &Admin, _: Read, query: AuditQuery, part: Part) -> Re
             _ => SortKey::Number(row.id.0),
         });
         found.map(|row| AuditView::of(&state, row))
+    };
+    web::block(found).await.map_err(|error| ApiError::internal(error.to_string()))
+}
+
+/// Like [`search`], for the rows that have changed an account or affected it.
+pub async fn of_partner(
+    admin: &Admin,
+    _: Read,
+    account: AccountName,
+    part: Part,
+) -> Result<Found<AuditView>, ApiError> {
+    let state = admin.view().state;
+    let found = move || {
+        let (name, groups) = (account.as_str(), state.settings_of(&account).groups());
+        let affects = |ChangeDescription { partners, .. }: &ChangeDescription| {
+            let is_cut = partners.count > partners.accounts.len() as u64;
+            partners.accounts.iter().any(|other| other == name)
+                || (is_cut && groups.iter().any(|own| partners.groups.iter().any(|group| group == own.as_str())))
+        };
+        let is_wanted = |row: &&AuditRecord| {
+            row.changes.iter().any(affects) || (row.subject == name && row.operation.starts_with("account."))
+        };
+        let rows = state.audit.iter().rev().map(|(_, row)| row).filter(is_wanted);
+        select(rows, &part, |row, _| SortKey::Number(row.id.0)).map(|row| AuditView::of(&state, row))
     };
     web::block(found).await.map_err(|error| ApiError::internal(error.to_string()))
 }

@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `accounts`, `account_import`, `groups`, `sheets`, `ssh_keys`, `partner_factor`, `logins`, `new_password`, `login_state` | partners and their logins |
+//! | `accounts`, `account_import`, `account_search`, `groups`, `sheets`, `ssh_keys`, `partner_factor`, `logins`, `new_password`, `login_state` | partners and their logins |
 //! | `files`, `account_sessions`, `account_uploads`, `quarantine`, `erasure` | their files, sessions and unfinished uploads |
 //! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `integration_search`, `site_checks`, `site_pause`, `site_probe`, `pgp_keys`, `as2`, `mappings` | file processing |
 //! | `shared_routes`, `route_reach`, `route_versions` | routes for many accounts; the saved versions of routes |
@@ -27,6 +27,7 @@
 //! | `description` | the API description |
 
 mod account_import;
+pub mod account_search;
 pub mod account_sessions;
 pub mod account_uploads;
 pub mod accounts;
@@ -48,7 +49,7 @@ pub mod certificates;
 mod changes;
 mod clock;
 pub mod cluster;
-mod configuration;
+pub mod configuration;
 pub mod deadlines;
 mod description;
 mod destinations;

@@ -79,7 +79,7 @@ async fn partner_sessions_are_listed_and_ended() {
 
 /// Whether an account's console page offers to end sessions and to cancel uploads, or the status code if the page is refused.
 async fn offered(harness: &Harness, who: &str, path: &str) -> Result<(bool, bool), u16> {
-    let request = harness.raw().get(format!("{}/console/accounts/{path}", harness.url()));
+    let request = harness.raw().get(format!("{}/console/accounts/{path}/activity", harness.url()));
     let answer = request.basic_auth(who, Some(PASSWORD)).send().await.unwrap();
     if answer.status() != 200 {
         return Err(answer.status().as_u16());

@@ -99,7 +99,7 @@ async fn the_served_operations_match_the_described_ones() {
 }
 
 /// The operations that admit delegates, for their accounts or for their own resources.
-const FOR_DELEGATES: [&str; 85] = [
+const FOR_DELEGATES: [&str; 87] = [
     "addAdministratorCertificate",
     "addSshKeys",
     "cancelAccountUpload",
@@ -134,6 +134,7 @@ const FOR_DELEGATES: [&str; 85] = [
     "getLink",
     "getLogin",
     "getMonthlyReport",
+    "getPartnerSetUp",
     "getReceiptCertificate",
     "getRoute",
     "getSharedRoute",
@@ -183,6 +184,7 @@ const FOR_DELEGATES: [&str; 85] = [
     "revokeApiToken",
     "revokeGrant",
     "revokeLink",
+    "setUpPartner",
     "testRoute",
     "withdrawRequest",
 ];

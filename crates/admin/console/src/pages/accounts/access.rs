@@ -36,7 +36,7 @@ pub(super) async fn change(Form { visitor, fields }: Form<Change>, name: actix_w
     let mut checks = Checks::default();
     let change = fields.settings.read(&mut checks)?;
     checks.end()?;
-    let (path, expected) = (of_name(&name, "account-saved"), Precondition(Some(fields.version)));
+    let (path, expected) = (of_name(&name, "", "account-saved"), Precondition(Some(fields.version)));
     accounts::change(visitor.admin.clone(), visitor.administer_of()?, name, expected, Body(change)).await?;
     Ok(see_other(&path))
 }

@@ -1,44 +1,52 @@
-//! The form for a new account. The password is either generated and shown once, or entered by the administrator.
+//! Generated passwords, which are shown once, and the short form for a new account that pages of the previous release submit.
 
-use actix_web::web;
+use actix_web::{HttpResponse, web};
 use askama::Template;
 use flotilla_api::AccountChange;
 use flotilla_credentials::random_password;
 use serde::Deserialize;
 
-use super::detail::Addresses;
 use super::quota;
 use crate::error::ApiError;
+use crate::filed::Filed;
 use crate::form::{Checks, ONLY_NEW, name_taken, new_password};
 use crate::resources::accounts;
 use crate::server::Body;
-use crate::{Answer, Form, Frame, Section, Visitor, page};
+use crate::{Answer, Form, Frame, Refusal, Section, Visitor, page};
 
-pub(super) fn configure(config: &mut web::ServiceConfig) {
-    config.service(web::resource("/new-partner").get(show));
-}
-
-#[derive(Template)]
-#[template(path = "account_add.html")]
-struct AddPage {
-    frame: Frame,
-}
-
-/// The page with the addresses to send to the partner.
 #[derive(Template)]
 #[template(path = "account_added.html")]
 struct AddedPage {
     frame: Frame,
     name: String,
-    /// Set only for a generated password; an administrator who entered one already knows it.
-    password: Option<String>,
-    is_keys_only: bool,
-    addresses: Addresses,
+    /// Each after the name of its login.
+    passwords: Vec<(String, String)>,
 }
 
-async fn show(visitor: Visitor) -> Answer {
-    visitor.administer()?;
-    Ok(page(&AddPage { frame: visitor.frame("Add partner", Section::Accounts) }))
+pub(super) fn passwords_page(
+    visitor: &Visitor,
+    name: String,
+    is_new: bool,
+    passwords: Vec<(String, String)>,
+) -> HttpResponse {
+    let frame = visitor.frame(format!("{name} was {}", if is_new { "added" } else { "saved" }), Section::Accounts);
+    page(&AddedPage { frame, name, passwords })
+}
+
+/// A change that waits for approval will use the passwords, so its answer shows them.
+pub(super) fn filed(error: ApiError, passwords: &[(String, String)]) -> Refusal {
+    let secret = match passwords {
+        [] => None,
+        [(_, password)] => Some(("The partner's password", password.clone())),
+        all => Some((
+            "The passwords",
+            all.iter().map(|(login, password)| format!("{login}  {password}")).collect::<Vec<_>>().join("\n"),
+        )),
+    };
+    match error.approval {
+        Some(request) => Refusal::Filed(Filed { request, secret }),
+        None => name_taken(error).into(),
+    }
 }
 
 #[derive(Deserialize)]
@@ -74,14 +82,7 @@ pub(super) async fn add(Form { visitor, fields }: Form<Addition>) -> Answer {
     };
     let (admin, administer) = (visitor.admin.clone(), visitor.administer_of()?);
     let made = accounts::change(admin, administer, web::Path::from(name.clone()), ONLY_NEW, Body(change)).await;
-    made.map_err(|error| match (error.approval, &drawn) {
-        (Some(request), Some(password)) => {
-            let secret = Some(("The partner's password", password.clone()));
-            crate::Refusal::Filed(crate::filed::Filed { request, secret })
-        }
-        _ => name_taken(error).into(),
-    })?;
-    let addresses = Addresses::of(&visitor);
-    let frame = visitor.frame(format!("{name} was added"), Section::Accounts);
-    Ok(page(&AddedPage { frame, name, password: drawn, is_keys_only, addresses }))
+    let passwords: Vec<_> = drawn.map(|password| (name.clone(), password)).into_iter().collect();
+    made.map_err(|error| filed(error, &passwords))?;
+    Ok(passwords_page(&visitor, name, true, passwords))
 }

@@ -1,25 +1,36 @@
-//! The *Accounts* page, which lists partner accounts.
+//! *Partners*: the list, and the pages of one partner.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `add`, `detail` | a new account, and the page of one account |
-//! | `access`, `settings`, `quota` | the form that changes an account, and its fields |
+//! | `editor` | the tab *Set-up*, which also adds and copies partners |
+//! | `tabs`, `limits` | the other tabs |
+//! | `actions` | the buttons of those tabs |
+//! | `add`, `access` | the page with new passwords; forms that pages of the previous release submit |
+//! | `settings`, `quota` | the fields for the settings of accounts, groups and logins |
 //! | `retention` | how long the files of a folder are kept |
 
 mod access;
+mod actions;
 mod add;
-mod detail;
+mod editor;
+mod limits;
 pub(super) mod quota;
 mod retention;
 mod settings;
+mod tabs;
+
+use std::collections::BTreeMap;
 
 use actix_web::web;
 use askama::Template;
 use flotilla_api::AccountView;
 use serde::Deserialize;
 
+use crate::form::filled;
 use crate::pagination::{ListRequest, Pager, table};
-use crate::resources::accounts;
+use crate::resources::account_search::{self, PartnerFilter, PartnerRow};
+use crate::resources::causes;
+use crate::resources::configuration::set_up::permitted_groups;
 use crate::{Answer, Frame, Section, Visitor, filters, page};
 
 pub(super) use access::words;
@@ -28,9 +39,29 @@ pub(super) use settings::{SentSettings, SettingInputs};
 const PATH: &str = "/console/accounts";
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
-    config.service(web::resource("/accounts").get(list).post(add::add));
-    // Register the fixed paths first, because the paths for a single account would also match them.
-    config.configure(add::configure).configure(detail::configure).configure(retention::configure);
+    config
+        .service(web::resource("/accounts").get(list).post(add::add))
+        .service(web::resource("/accounts/{name}").get(show).post(limits::change))
+        .service(web::resource("/accounts/{name}/limits").get(limits::show))
+        .configure(editor::configure)
+        .configure(tabs::configure)
+        .configure(actions::configure)
+        .configure(retention::configure);
+}
+
+/// The list of files was on this page, so its addresses still lead there.
+async fn show(visitor: Visitor, name: web::Path<String>, request: actix_web::HttpRequest) -> Answer {
+    let is_of_files = |pair: &str| ["as=", "page=", "sort=", "contains="].iter().any(|start| pair.starts_with(start));
+    if request.query_string().split('&').any(is_of_files) {
+        crate::resources::accounts::check_name(&name)?;
+        return Ok(crate::see_other(&format!("{PATH}/{name}/files?{}", request.query_string())));
+    }
+    editor::open(visitor, name).await
+}
+
+/// Whether the visitor may add partners.
+pub(super) fn may_add(visitor: &Visitor) -> bool {
+    visitor.administer_of().is_ok_and(|guard| permitted_groups(&guard, None).is_ok())
 }
 
 #[derive(Template)]
@@ -38,34 +69,67 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 struct AccountsPage {
     frame: Frame,
     search: Search,
-    accounts: Vec<AccountView>,
+    rows: Vec<PartnerRow>,
+    /// The number of each account's events that wait for an operator.
+    failures: BTreeMap<String, u64>,
+    may_add: bool,
     pager: Pager,
+}
+
+impl AccountsPage {
+    fn is_from_elsewhere(&self, account: &AccountView) -> bool {
+        account.source_in_words() != "local"
+    }
+
+    fn failures_of(&self, account: &AccountView) -> u64 {
+        self.failures.get(&account.name).copied().unwrap_or_default()
+    }
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Search {
     name: String,
+    group: String,
 }
 
 async fn list(visitor: Visitor, list: ListRequest, search: web::Query<Search>) -> Answer {
     let search = search.into_inner();
-    let found = accounts::search(&visitor.admin, &visitor.read_of()?, &search.name, &list.part());
+    let filter = PartnerFilter { text: search.name.clone(), in_group: filled(&search.group), outside_group: None };
+    let found = account_search::search(&visitor.admin, &visitor.read_of()?, &filter, &list.part());
     if list.is_table() {
         return table("accounts", COLUMNS, found.items.into_iter().map(cells));
     }
+    let mut failures = BTreeMap::new();
+    for cause in causes::all(&visitor.admin, visitor.read_of()?).await? {
+        *failures.entry(cause.view.account).or_default() += cause.view.count;
+    }
     Ok(page(&AccountsPage {
-        frame: visitor.frame("Accounts", Section::Accounts),
+        frame: visitor.frame("Partners", Section::Accounts),
         pager: list.pager(PATH, "name", found.total),
+        may_add: may_add(&visitor),
         search,
-        accounts: found.items,
+        failures,
+        rows: found.items,
     }))
 }
 
-const COLUMNS: [&str; 9] =
-    ["account", "enabled", "files", "bytes", "quota_files", "quota_bytes", "created", "source", "state"];
+const COLUMNS: [&str; 12] = [
+    "account",
+    "enabled",
+    "files",
+    "bytes",
+    "quota_files",
+    "quota_bytes",
+    "created",
+    "source",
+    "state",
+    "groups",
+    "contact",
+    "last_file",
+];
 
-fn cells(row: AccountView) -> [String; 9] {
+fn cells(PartnerRow { account: row, last_file }: PartnerRow) -> [String; 12] {
     let limit = |limit: Option<u64>| limit.map_or_else(String::new, |limit| limit.to_string());
     let (source, state) = (row.source_in_words(), row.login_state().to_string());
     [
@@ -78,10 +142,13 @@ fn cells(row: AccountView) -> [String; 9] {
         row.created_at.to_string(),
         source,
         state,
+        row.groups.join(" "),
+        row.contact,
+        last_file.map(|file| file.at.to_string()).unwrap_or_default(),
     ]
 }
 
-/// The path of an account's page. Account names need no URL escaping.
-fn of_name(name: &str, done: &str) -> String {
-    format!("{PATH}/{name}?done={done}")
+/// The path of a partner's tab, such as `/files`, with a notice. Account names need no URL escaping.
+fn of_name(name: &str, tab: &str, done: &str) -> String {
+    format!("{PATH}/{name}{tab}?done={done}")
 }

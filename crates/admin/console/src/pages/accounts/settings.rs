@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use askama::Template;
 use flotilla_api::account_settings::{AccountSetting, FormField, HasSettings, PROTOCOLS, ValueKind};
+use flotilla_model::Integration;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan};
@@ -11,8 +12,10 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::quota;
+use crate::Visitor;
 use crate::error::ApiError;
 use crate::form::{Checks, filled, invalid};
+use crate::pages::routes::Choices;
 
 /// The values and labels of the drop-down list for one-time codes.
 const CODE_CHOICES: [(&str, &str); 4] = [
@@ -29,19 +32,43 @@ pub(in crate::pages) struct SettingInputs {
 }
 
 struct SettingInput {
+    name: &'static str,
     kind: ValueKind,
     form: &'static FormField,
     text: String,
+    /// The names to choose from, if the setting names something.
+    options: Option<Vec<String>>,
 }
 
 impl SettingInputs {
     pub(in crate::pages) fn of(view: &impl HasSettings) -> Self {
         let input = |(setting, value): (&'static AccountSetting, Value)| SettingInput {
+            name: setting.name,
+            options: None,
             kind: setting.kind,
             form: &setting.form,
             text: shown(setting.kind, &value),
         };
         Self { inputs: view.values().into_iter().map(input).collect() }
+    }
+
+    pub(super) fn only(mut self, is_kept: &dyn Fn(&str) -> bool) -> Self {
+        self.inputs.retain(|input| is_kept(input.name));
+        self
+    }
+
+    pub(super) fn names(&self) -> Vec<&'static str> {
+        self.inputs.iter().map(|input| input.name).collect()
+    }
+
+    /// Offers the scanners as a list.
+    pub(in crate::pages) fn with_scanners(mut self, visitor: &Visitor) -> Self {
+        for input in self.inputs.iter_mut().filter(|input| input.name == "hold_until_scanned") {
+            let mut names = Choices::of(visitor).names(Integration::SCANNER).to_vec();
+            names.extend(filled(&input.text).filter(|chosen| !names.contains(chosen)));
+            input.options = Some(names);
+        }
+        self
     }
 }
 
@@ -85,8 +112,17 @@ pub(in crate::pages) struct SentSettings(HashMap<String, String>);
 impl SentSettings {
     /// The change that the form requests. Invalid fields are left out, and reported to `checks`.
     pub(in crate::pages) fn read<T: HasSettings>(&self, checks: &mut Checks) -> Result<T, ApiError> {
+        self.read_some(checks, &|_| true)
+    }
+
+    /// Like [`Self::read`], for a form that has only the settings with these names.
+    pub(super) fn read_some<T: HasSettings>(
+        &self,
+        checks: &mut Checks,
+        is_sent: &dyn Fn(&str) -> bool,
+    ) -> Result<T, ApiError> {
         let mut values = Vec::new();
-        for setting in T::settings() {
+        for setting in T::settings().filter(|setting| is_sent(setting.name)) {
             let text = self.text(setting)?;
             if setting.form.before.is_none_or(|before| self.get(before) != text) {
                 values.extend(checks.take(parse(setting, text.trim())).map(|value| (setting, value)));

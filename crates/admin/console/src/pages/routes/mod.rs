@@ -37,8 +37,9 @@ use crate::pagination::{ListRequest, Pager, table};
 use crate::resources::{accounts, routes, shared_routes};
 use crate::{Answer, Frame, Section, Visitor, filters, page};
 
+pub(super) use choices::{Choices, OUR_KEY, ZONES};
 pub(super) use sentence::{step_list, steps_text};
-use starters::Starter;
+pub(super) use starters::Starter;
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
     config.service(web::resource("/routes").get(list)).configure(editor::configure).configure(versions::configure);

@@ -1,6 +1,7 @@
 //! The templates from which a new route or schedule starts.
 
 use flotilla_model::{EventKind, Integration};
+use serde_json::Value;
 
 use super::choices::Choices;
 use super::draft::{Draft, SCHEDULED};
@@ -89,8 +90,27 @@ pub(super) const STARTERS: &[Starter] = &[
 ];
 
 impl Starter {
-    pub(super) fn named(name: &str) -> Option<&'static Self> {
+    pub(in crate::pages) fn named(name: &str) -> Option<&'static Self> {
         STARTERS.iter().find(|starter| starter.name == name)
+    }
+
+    pub(in crate::pages) fn sends(&self) -> bool {
+        self.steps.iter().any(|(kind, _)| *kind == "send")
+    }
+
+    /// The steps as a configuration file has them. `given` has the kind of a step, one of its fields, and the text for it.
+    pub(in crate::pages) fn steps_with(&self, choices: &Choices, given: &[(&str, &str, &str)]) -> Vec<Value> {
+        let mut draft = Draft::new("", self.trigger);
+        self.apply(&mut draft, choices);
+        for (kind, field, text) in given {
+            draft.steps.iter_mut().filter(|step| step.kind == *kind).for_each(|step| step.set(field, text));
+        }
+        let steps = draft.used_steps().map(|(_, step)| {
+            let (mut values, _) = step.values(None);
+            values.insert("type".to_owned(), step.kind.as_str().into());
+            Value::Object(values)
+        });
+        steps.collect()
     }
 
     /// Replaces the steps of the draft. If the cluster has a mail server, a failed route for files sends a mail.

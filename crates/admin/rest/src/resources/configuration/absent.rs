@@ -89,7 +89,7 @@ impl Planner<'_> {
         needed
     }
 
-    fn remove(&mut self, item: &Item) -> Result<(), ApiError> {
+    pub(super) fn remove(&mut self, item: &Item) -> Result<(), ApiError> {
         let expected_version = None;
         let command = match item.section {
             Section::Parameters => return self.set_parameter(item, None),

@@ -13,10 +13,12 @@
 //! | `services`, `partners`, `automation`, `absent` | the plan for each kind of item, and for those that the file lacks |
 //! | `invitations` | the key `invite` |
 //! | `report` | old and new values, and warnings |
+//! | `set_up`, `copy` | the items of one partner as a document; the same for a new partner like it |
 //! | `manual` | the changes by hand that a file overwrites, and the refusal to undo an emergency |
 
 mod absent;
 mod automation;
+mod copy;
 mod errors;
 mod expiry;
 mod given;
@@ -32,6 +34,7 @@ mod reader;
 mod references;
 mod report;
 mod services;
+pub mod set_up;
 mod stored;
 mod syntax;
 mod writer;
@@ -57,6 +60,7 @@ pub(super) fn add(routes: &mut Routes) {
         .named("applyConfiguration", "Makes all changes of a configuration file, or none")
         .explained("The response lists old and new values. An error lists all problems, each with its line and key. A file that would undo a lock-out, a pause or the removal of a key is refused, unless `allow_undo` names the item.")
         .refuses(&[Code::WrongState, Code::UndoesEmergency]);
+    set_up::add(routes);
 }
 
 async fn export(

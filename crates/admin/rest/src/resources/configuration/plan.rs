@@ -44,25 +44,18 @@ pub(super) fn plan(
     if !exposed.is_empty() {
         return Err(refusal(request, exposed));
     }
-    let mut planner = Planner {
-        admin,
-        author,
-        request,
-        keeps_partner_keys: keeps_partner_keys || request.keep_partner_keys,
-        state: state.clone(),
-        commands: Vec::new(),
-        command_bytes: 0,
-        describer: ChangeDescriber::default(),
-        changed: BTreeMap::new(),
-        errors,
-        report: ConfigurationReport::default(),
-    };
+    let mut planner = Planner::new(admin, state, author, request);
+    planner.keeps_partner_keys |= keeps_partner_keys;
+    planner.errors = errors;
     planner.items(&entries)?;
+    if planner.errors.len() < ERRORS_MAX {
+        planner.absent_items(&entries);
+    }
     if !planner.errors.is_empty() {
         return Err(refusal(request, planner.errors));
     }
     planner.report.unchanged = entries.iter().filter(|entry| !planner.changed.contains_key(&entry.item)).count() as u64;
-    planner.describe(state);
+    planner.describe(state, None);
     if planner.keeps_partner_keys {
         planner.name_partner_keys(&entries);
     }
@@ -98,9 +91,25 @@ pub(super) fn new_secret(key: &str, replaces: bool) -> KeyChange {
 }
 
 /// The methods that return an `Option` have recorded an error if they return `None`.
-impl Planner<'_> {
-    /// Plans the items that differ from the stored ones, and then those that the files lack.
-    fn items(&mut self, entries: &[Entry]) -> Result<(), ApiError> {
+impl<'a> Planner<'a> {
+    pub(super) fn new(admin: &'a Admin, state: &State, author: &'a str, request: &'a ConfigurationRequest) -> Self {
+        Self {
+            admin,
+            author,
+            request,
+            keeps_partner_keys: request.keep_partner_keys,
+            state: state.clone(),
+            commands: Vec::new(),
+            command_bytes: 0,
+            describer: ChangeDescriber::default(),
+            changed: BTreeMap::new(),
+            errors: Vec::new(),
+            report: ConfigurationReport::default(),
+        }
+    }
+
+    /// Plans the items that differ from the stored ones.
+    pub(super) fn items(&mut self, entries: &[Entry]) -> Result<(), ApiError> {
         let (mut differing, mut new_items) = (Vec::<&Entry>::new(), 0);
         for entry in entries {
             let stored = self.fields(&entry.item);
@@ -135,7 +144,6 @@ impl Planner<'_> {
         for (entry, shares) in groups {
             self.shared_folders(entry, shares);
         }
-        self.absent_items(entries);
         Ok(())
     }
 
@@ -173,12 +181,24 @@ impl Planner<'_> {
             self.state = before;
             return Ok(());
         }
-        let description = self.describer.describe(&before, &self.state, &command);
+        self.record(item, &before, command, secrets);
+        Ok(())
+    }
+
+    /// Like [`Self::put`], for a command that changes no key of the item, such as an invitation.
+    pub(super) fn put_action(&mut self, item: &Item, command: Command) -> Result<(), ApiError> {
+        let before = self.state.clone();
+        self.state.apply(&command)?;
+        self.record(item, &before, command, Vec::new());
+        Ok(())
+    }
+
+    fn record(&mut self, item: &Item, before: &State, command: Command, secrets: Vec<KeyChange>) {
+        let description = self.describer.describe(before, &self.state, &command);
         self.report.descriptions.entry(item.to_string()).or_default().push(description.into());
         self.changed.entry(item.clone()).or_default().extend(secrets);
         self.command_bytes += command.encoded_bytes();
         self.commands.push(command);
-        Ok(())
     }
 
     pub(super) fn put_entry(&mut self, entry: &Entry, command: Command, secrets: Vec<KeyChange>) -> Option<()> {

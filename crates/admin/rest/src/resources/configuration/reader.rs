@@ -39,6 +39,12 @@ fn hash_of(path: &str) -> u64 {
 }
 
 impl Entry {
+    /// An item that comes from no file. All its errors have this line.
+    pub(super) fn of_fields(item: Item, fields: Fields, secrets: Vec<String>, line: usize) -> Self {
+        let (values, unread, lines) = Default::default();
+        Self { item, fields, secrets, values, unread, place: Place { file: 0, line }, lines }
+    }
+
     /// An error at a key, or at the nearest key above it that the file has.
     pub(super) fn error(&self, path: &str, message: String) -> FileError {
         let above = std::iter::successors(Some(path), |path| path.rfind(['.', '[']).map(|end| &path[..end]));

@@ -56,8 +56,8 @@ fn changed_keys(old: Fields, new: Fields) -> Vec<KeyChange> {
 }
 
 impl Planner<'_> {
-    /// `original` is the state before the plan.
-    pub(super) fn describe(&mut self, original: &State) {
+    /// `original` is the state before the plan. With `only`, the routes are checked for that account alone.
+    pub(super) fn describe(&mut self, original: &State, only: Option<&AccountName>) {
         let (mut changes, mut warnings) = (Vec::new(), Vec::new());
         for (item, secrets) in &self.changed {
             let (old, new) = (stored::fields(original, &self.admin.parts().secrets, item), self.fields(item));
@@ -75,7 +75,13 @@ impl Planner<'_> {
             warnings.extend(self.partner_warnings(item));
         }
         // A changed account can lose a value that its unchanged route uses.
-        for item in stored::own_routes(&self.state) {
+        let own = match only {
+            Some(account) => {
+                super::set_up::own_routes(&self.state, account).into_iter().map(|(_, item)| item).collect()
+            }
+            None => stored::own_routes(&self.state),
+        };
+        for item in own {
             let owner = Item::new(Section::Accounts, item.owner.as_deref().unwrap_or_default());
             if (self.changed.contains_key(&item) || self.changed.contains_key(&owner))
                 && let Ok((Some(account), kind)) = item.route_key()
@@ -86,7 +92,13 @@ impl Planner<'_> {
         }
         // A new account can lack a value for a shared route that stays as it is.
         for (kind, row) in self.state.routes.shared_routes().iter() {
-            let accounts: Vec<_> = routes::accounts_of_route(&self.state, row).cloned().collect();
+            let accounts: Vec<_> = match only {
+                Some(account) if routes::shared_routes_of(&self.state, account).any(|(own, _)| own == kind) => {
+                    vec![account.clone()]
+                }
+                Some(_) => continue,
+                None => routes::accounts_of_route(&self.state, row).cloned().collect(),
+            };
             warnings.extend(self.route_warnings(&Item::of_route(None, kind), Some(kind), &row.route.steps, &accounts));
         }
         self.report.changes = changes;

@@ -1,0 +1,180 @@
+//! The tabs of a partner, and those that only show: *Files*, *Activity* and *Changes*.
+
+use actix_web::web;
+use askama::Template;
+use flotilla_api::{
+    AccountView, ActivityQuery, ActivityView, AuditView, FileView, PartnerSessionView, RoutesQuery, UploadView,
+};
+use flotilla_model::AccountName;
+use serde::Deserialize;
+
+use super::PATH;
+use super::retention::Rule;
+use crate::changes::ChangeList;
+use crate::chart::{Chart, Period};
+use crate::error::ApiError;
+use crate::listing::{Found, Part};
+use crate::pages::attention::{self, Cause, WaitingFiles};
+use crate::pages::statistics::of_files;
+use crate::pagination::{ListRequest, Pager, table};
+use crate::resources::{
+    account_sessions as sessions, account_uploads as uploads, accounts, activity, audit, files, routes,
+};
+use crate::{Answer, Frame, Section, Visitor, audit_text, filters, page};
+
+const CAUSES_SHOWN: usize = 10;
+const LOGINS_SHOWN: usize = 5;
+/// The end of each tab's path, and its name.
+const TABS: [(&str, &str); 5] =
+    [("", "Set-up"), ("/files", "Files"), ("/activity", "Activity"), ("/limits", "Limits"), ("/changes", "Changes")];
+
+type Name = web::Path<String>;
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config
+        .service(web::resource("/accounts/{name}/files").get(show_files))
+        .service(web::resource("/accounts/{name}/activity").get(show_activity))
+        .service(web::resource("/accounts/{name}/changes").get(show_changes));
+}
+
+#[derive(Template)]
+#[template(
+    ext = "html",
+    source = r#"<nav class="tabs" aria-label="Partner">{% for (address, label, is_current) in links %}<a href="{{ address }}"{% if is_current %} aria-current="page"{% endif %}>{{ label }}</a>{% endfor %}</nav>"#
+)]
+pub(super) struct PartnerTabs {
+    links: Vec<(String, &'static str, bool)>,
+}
+
+impl PartnerTabs {
+    pub(super) fn new(visitor: &Visitor, name: &str, current: &str) -> Self {
+        // Delegates may not read the audit log.
+        let offered = TABS.into_iter().filter(|(end, _)| *end != "/changes" || !visitor.is_delegate());
+        Self { links: offered.map(|(end, label)| (format!("{PATH}/{name}{end}"), label, end == current)).collect() }
+    }
+}
+
+/// Refuses accounts outside the visitor's scope.
+pub(super) async fn find(visitor: &Visitor, name: &str) -> Result<AccountView, ApiError> {
+    Ok(accounts::show(visitor.admin.clone(), visitor.read_of()?, Name::from(name.to_owned())).await?.document)
+}
+
+#[derive(Template)]
+#[template(path = "partner_files.html")]
+struct FilesTab {
+    frame: Frame,
+    tabs: PartnerTabs,
+    account: AccountView,
+    files: Vec<FileView>,
+    pager: Pager,
+    contains: String,
+    retention: Vec<Rule>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Which {
+    /// Only files whose path contains this text are shown.
+    contains: String,
+}
+
+async fn show_files(visitor: Visitor, name: Name, list: ListRequest, web::Query(which): web::Query<Which>) -> Answer {
+    let (account, name) = (find(&visitor, &name).await?, name.into_inner());
+    let files = files::search(&visitor.admin, visitor.read_of()?, (&name, &which.contains), list.part()).await?;
+    if list.is_table() {
+        let cells = |row: FileView| [row.path, row.size_bytes.to_string(), row.modified_at.to_string(), row.sha256];
+        return table(&name, ["path", "bytes", "modified", "sha256"], files.items.into_iter().map(cells));
+    }
+    let query = RoutesQuery { account: Some(name.clone()), ..RoutesQuery::default() };
+    let routes = routes::list(visitor.admin.clone(), visitor.read_of()?, web::Query(query)).await?.into_inner();
+    Ok(page(&FilesTab {
+        frame: visitor.frame(name.clone(), Section::Accounts),
+        tabs: PartnerTabs::new(&visitor, &name, "/files"),
+        pager: list.pager(&format!("{PATH}/{name}/files"), "name", files.total),
+        contains: which.contains,
+        files: files.items,
+        retention: routes.items.iter().filter_map(Rule::of).collect(),
+        account,
+    }))
+}
+
+#[derive(Template)]
+#[template(path = "partner_activity.html")]
+struct ActivityTab {
+    frame: Frame,
+    tabs: PartnerTabs,
+    account: AccountView,
+    arrivals: Chart,
+    volume: Chart,
+    causes: Vec<Cause>,
+    waiting: Found<WaitingFiles>,
+    held: Found<flotilla_api::EventView>,
+    logins: Vec<ActivityView>,
+    sessions: Vec<PartnerSessionView>,
+    uploads: Vec<UploadView>,
+    /// Whether the visitor may end sessions. Delegates may do this, unlike most other actions.
+    may_change: bool,
+    /// Used by template parts that are shared with other pages.
+    may_operate: bool,
+    csrf: String,
+}
+
+async fn show_activity(visitor: Visitor, name: Name) -> Answer {
+    let (account, admin, name) = (find(&visitor, &name).await?, visitor.admin.clone(), name.into_inner());
+    let sessions = sessions::list(admin.clone(), visitor.read_of()?, Name::from(name.clone())).await?.into_inner();
+    let uploads = uploads::list(admin.clone(), visitor.read_of()?, Name::from(name.clone())).await?.into_inner();
+    let query =
+        ActivityQuery { account: Some(name.clone()), kind: Some("login".to_owned()), ..ActivityQuery::default() };
+    let logins = activity::search(&admin, visitor.read_of()?, query, Part::first(LOGINS_SHOWN)).await?;
+    let [arrivals, volume] = of_files(&visitor, Some(&name), Period::MONTH_BY_DAY).await?;
+    let frame = visitor.frame(name.clone(), Section::Accounts);
+    Ok(page(&ActivityTab {
+        tabs: PartnerTabs::new(&visitor, &name, "/activity"),
+        arrivals,
+        volume,
+        causes: attention::read(&visitor, Some(&name), &Part::first(CAUSES_SHOWN)).await?.0.items,
+        waiting: attention::waiting(&visitor, Some(&name), CAUSES_SHOWN).await?,
+        held: attention::held(&visitor, Some(&name), CAUSES_SHOWN).await?,
+        logins: logins.items,
+        sessions: sessions.items,
+        uploads: uploads.items,
+        may_change: visitor.administer_of().is_ok(),
+        may_operate: frame.may_operate,
+        csrf: frame.csrf.clone(),
+        frame,
+        account,
+    }))
+}
+
+#[derive(Template)]
+#[template(path = "partner_changes.html")]
+struct ChangesTab {
+    frame: Frame,
+    tabs: PartnerTabs,
+    account: AccountView,
+    rows: Vec<AuditView>,
+    pager: Pager,
+}
+
+impl ChangesTab {
+    fn deed(&self, row: &AuditView) -> String {
+        audit_text::deed(row)
+    }
+
+    fn sentences(&self, row: &AuditView) -> String {
+        ChangeList::of(&row.changes).to_string()
+    }
+}
+
+async fn show_changes(visitor: Visitor, name: Name, list: ListRequest) -> Answer {
+    let (guard, account) = (visitor.read()?, find(&visitor, &name).await?);
+    let name = AccountName::parse(&account.name).map_err(|error| ApiError::invalid("name", error.to_string()))?;
+    let found = audit::of_partner(&visitor.admin, guard, name, list.part()).await?;
+    Ok(page(&ChangesTab {
+        frame: visitor.frame(account.name.clone(), Section::Accounts),
+        tabs: PartnerTabs::new(&visitor, &account.name, "/changes"),
+        pager: list.pager(&format!("{PATH}/{}/changes", account.name), "", found.total),
+        rows: found.items,
+        account,
+    }))
+}
