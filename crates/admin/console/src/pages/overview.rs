@@ -176,16 +176,16 @@ async fn first_steps(visitor: &Visitor) -> Vec<FirstStep> {
         step(
             cluster.accounts > 0,
             "Add a partner",
-            "You get the address and the password to send to them.",
+            "One page has its logins, folders, routes and deadlines.",
             "/console/new-partner",
             "Add partner",
         ),
         step(
             cluster.transfers > 0,
             "Send a test file",
-            "Log in on the partner page, or use the commands shown on the account's page.",
+            "Log in on the partner page, or use the addresses on the partner's sheet.",
             "/console/accounts",
-            "Open accounts",
+            "Open partners",
         ),
         step(
             own.is_none_or(|row| row.document.has_second_factor),

@@ -79,7 +79,7 @@ async fn only_the_files_of_the_site_are_served() {
 async fn a_page_links_to_its_page_of_the_manual() {
     let harness = upgraded().await;
     let root = Console::of(&harness, "root").await;
-    for (path, wanted) in [("accounts", "how-to/accounts-and-routes.html"), ("groups", "how-to/groups.html")] {
+    for (path, wanted) in [("accounts", "how-to/set-up-a-partner.html"), ("groups", "how-to/groups.html")] {
         let page = root.read(&format!("/console/{path}")).await;
         assert_eq!(quoted(&page, "class=\"manual\" href=\"/manual/"), [wanted]);
         root.read(&format!("/manual/{wanted}")).await;
