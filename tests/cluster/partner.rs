@@ -230,7 +230,7 @@ async fn a_partner_can_add_and_remove_an_ssh_key() -> Result<()> {
     browser.click(".who a[href='/web/keys']").await?;
     browser.arrives_at("/web/keys").await?;
     for (text, element, reads) in
-        [("ssh-ed25519 AAAA", "[role=alert]", "this is not an SSH public key"), (KEY, "td", "<b>laptop")]
+        [("ssh-ed25519 AAAA", "[role=alert]", "This is not an SSH public key"), (KEY, "td", "<b>laptop")]
     {
         browser.fill("[name=public_keys]", text).await?;
         browser.fill("[name=label]", "<b>laptop").await?;
@@ -246,21 +246,64 @@ async fn a_partner_can_add_and_remove_an_ssh_key() -> Result<()> {
     browser.close().await
 }
 
-#[tokio::test]
-async fn the_partner_page_is_accessible() -> Result<()> {
+/// A partner who sends archives that go to another account, and collects statements.
+async fn with_folders() -> Result<Scene> {
     let scene = Scene::start(1).await?;
+    scene.partner("ledger", &[]).await?;
     scene.partner("alice", &[]).await?;
     scene
-        .upload(0, "alice", "in/a rather long name of a file, as they come from elsewhere (2026-01-31).pdf", vec![1; 9])
+        .upload(
+            0,
+            "alice",
+            "out/a rather long name of a file, as they come from elsewhere (2026-01-31).pdf",
+            vec![1; 9],
+        )
         .await?;
-    scene.upload(0, "alice", "in/b.txt", vec![1; 123_456]).await?;
+    let folders =
+        ["--folder", "in=send; title=Payment files; names=*.zip", "--folder", "out=collect; title=Statements"];
+    for command in [
+        &[&["account", "set", "alice", "--rights", "/=list"][..], &folders].concat()[..],
+        &["route", "set", "alice", "--step", "decompress", "--step", "publish=ledger"],
+        &["expect", "add", "alice", "payments", "--folder", "in", "--by", "14:00"],
+        &["param", "set", "PartnerPage.colour", "#123a32"],
+        &["param", "set", "PartnerPage.contact", "files@bank.example"],
+    ] {
+        scene.cluster.command(0, command).await?;
+    }
+    Ok(scene)
+}
+
+#[tokio::test]
+async fn a_phone_shows_what_became_of_a_file_and_the_pages_are_accessible() -> Result<()> {
+    let scene = with_folders().await?;
+    let dir = tempfile::tempdir()?;
     let browser = at(&scene, 0).await?;
+    browser.looks(true, "light").await?;
+    // `1` in gzip's format, and a ZIP file that ends early.
+    let good = b"\x1f\x8b\x08\0\0\0\0\0\0\x03\x33\x04\0\xb7\xef\xdc\x83\x01\0\0\0";
+    for (name, contents, state) in
+        [("good.zip", &good[..], "Delivered"), ("cut.zip", &b"PK\x03\x04 cut"[..], "Not accepted")]
+    {
+        std::fs::write(dir.path().join(name), contents)?;
+        browser.choose_file(".quick [name=file]", &dir.path().join(name)).await?;
+        browser.reads("#sent li .badge", state).await?;
+    }
+    browser.reads("#sent .why", "damaged or incomplete").await?;
+    browser.reads("#sent .badge.new", "1 new").await?;
+    browser.reads("#due", "Payment files").await?;
+    ensure!(browser.has("#due .due time").await? && !browser.text().await?.contains("ledger"));
+    browser.picture("partner-phone").await?;
+    browser.click(".languages summary").await?;
+    browser.click(".languages a[lang=de]").await?;
+    browser.reads("#sent li .badge", "Nicht angenommen").await?;
     for (is_narrow, scheme) in [(false, "light"), (true, "dark")] {
         browser.looks(is_narrow, scheme).await?;
         for (path, name) in [
             ("web/login", "login"),
             ("web/files/", "top"),
-            ("web/files/in/", "files"),
+            ("web/files/out/", "files"),
+            ("web/receipts/transfers", "receipts"),
+            ("web/receipts/transfers/2", "receipt"),
             ("web/password", "password"),
             ("web/keys", "keys"),
             ("web/files/nowhere/", "problem"),

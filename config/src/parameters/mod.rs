@@ -25,4 +25,4 @@ pub use definition::{Kind, Parameter, Scope, Unit};
 pub use keys::{ADMIN_CRYPTO_ALIAS, CLUSTER_CRYPTO_ALIAS, GATEWAY_CRYPTO_ALIAS};
 pub use tls_port::TlsPort;
 pub use typed::{ClusterMode, FailBack, GmpSizing, Parameters, RebalanceMode};
-pub use validate::{ParameterError, Value, validate};
+pub use validate::{ParameterError, Value, abridged, validate};

@@ -233,6 +233,11 @@ fn unknown(name: &str) -> ParameterError {
     }
 }
 
+/// A value for display. Of a picture, that is only the beginning.
+pub fn abridged(value: &str) -> String {
+    if value.starts_with("data:image/") { shortened(value) } else { value.to_owned() }
+}
+
 /// Truncates input that is quoted in error messages.
 fn shortened(text: &str) -> String {
     const CHARACTERS_MAX: usize = 80;

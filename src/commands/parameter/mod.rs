@@ -74,7 +74,7 @@ async fn set(client: &Client, change: Change<'_>, format: Format) -> Result<()> 
     warn_of_fewer_copies(client, name).await;
     answer(format, &done, |done| {
         let version = or_dash(done.version);
-        match (value, node) {
+        match (value.map(flotilla_config::parameters::abridged), node) {
             (Some(value), None) => format!("{name} = {value} (version {version})"),
             (Some(value), Some(node)) => format!("{name} = {value} on node {node} (version {version})"),
             (None, None) => format!("{name} was reset to its default"),
@@ -84,7 +84,11 @@ async fn set(client: &Client, change: Change<'_>, format: Format) -> Result<()> 
 }
 
 fn shown(row: &ParameterView) -> String {
-    let value = if row.unit.is_empty() { row.value.clone() } else { format!("{} {}", row.value, row.unit) };
+    let value = if row.unit.is_empty() {
+        flotilla_config::parameters::abridged(&row.value)
+    } else {
+        format!("{} {}", row.value, row.unit)
+    };
     row.nodes.iter().fold(value, |value, own| format!("{value}, {} on node {}", own.value, own.node))
 }
 

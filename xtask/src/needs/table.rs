@@ -625,7 +625,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             "console::forms::without_scripts_a_refused_form_keeps_its_input",
             "console::administrators::a_second_factor_is_enrolled",
             "edge::management::the_console_bans_an_address",
-            "partner::the_partner_page_is_accessible",
+            "partner::a_phone_shows_what_became_of_a_file_and_the_pages_are_accessible",
         ])],
     },
     // Faults.

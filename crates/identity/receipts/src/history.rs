@@ -64,6 +64,11 @@ pub(crate) fn has_only_unconfirmed_deliveries(row: &Transfer) -> bool {
         && ["send", "command"].iter().all(|kind| succeeded(row, kind).next().is_none())
 }
 
+/// Whether a step has handed the file to a site, a program or a person.
+pub(crate) fn was_passed_on(row: &Transfer) -> bool {
+    ["send", "command", "share"].iter().any(|kind| succeeded(row, kind).next().is_some())
+}
+
 fn succeeded<'a>(row: &'a Transfer, kind: &'a str) -> impl Iterator<Item = &'a StepReport> {
     row.steps.iter().filter(move |report| report.kind == kind && matches!(report.result, StepResult::Succeeded { .. }))
 }

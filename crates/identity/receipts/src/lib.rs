@@ -11,7 +11,8 @@
 //! | `history` | what the steps of a transfer imply about its deliveries |
 //! | `as2` | the AS2 messages of a transfer, and their own receipts |
 //! | `listing` | the receipts that a reader can get |
-//! | `file_notice` | a receipt's outcome as one line for the partner's page |
+//! | `file_notice` | a receipt's outcome as one line for a client |
+//! | `sent_file`, `refusals` | the states of files and the refusals on the partner's page |
 //! | `signer`, `cms` | the keys, and the signed file |
 
 mod activity;
@@ -21,6 +22,8 @@ mod file_notice;
 mod history;
 mod listing;
 mod reader;
+mod refusals;
+mod sent_file;
 mod signer;
 mod statement;
 mod transfer;
@@ -29,6 +32,8 @@ pub use as2::{As2Exchange, as2_exchanges};
 pub use file_notice::FileNotice;
 pub use listing::{ListedReceipt, ListedState, Listing, ListingQuery};
 pub use reader::Reader;
+pub use refusals::{refused_logins, refused_uploads};
+pub use sent_file::{FileStatus, SentFile};
 pub use signer::{Signer, SigningError};
 pub use statement::{Record, Statement};
 

@@ -1,11 +1,12 @@
 //! The receipts that a reader can get, newest first. Partners have no other view of the two logs.
 
-use flotilla_model::{State, TransferId, transfers};
+use flotilla_model::{Activity, State, Transfer, TransferId, transfers};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::as2::exchanges_of;
 use crate::reader::Reader;
+use crate::sent_file::FileStatus;
 use crate::statement::{Outcome, time};
 use crate::{activity, transfer};
 
@@ -67,13 +68,20 @@ pub struct ListedReceipt {
     pub reason: Option<String>,
     /// The names of the AS2 receipts that are kept with the transfer.
     pub as2_receipts: Vec<String>,
+    /// The state of a sent file, for the partner's page.
+    #[serde(skip)]
+    pub status: Option<FileStatus>,
 }
 
 impl Listing {
-    /// Uploaded and fetched files. May read the whole transfer log.
+    /// Uploaded and fetched files. For staff, this may read the whole transfer log.
     pub fn of_transfers(state: &State, reader: &Reader, query: &ListingQuery) -> Self {
         let part = query.contains.trim().to_lowercase();
-        let rows = state.transfers.range(..TransferId(query.before.unwrap_or(u64::MAX))).rev().map(|(_, row)| row);
+        let before = TransferId(query.before.unwrap_or(u64::MAX));
+        let rows: Box<dyn Iterator<Item = &Transfer> + '_> = match reader {
+            Reader::Partner(login) => Box::new(state.transfers.of_account(state.partners.account_of(login), before)),
+            _ => Box::new(state.transfers.range(..before).rev().map(|(_, row)| row)),
+        };
         let rows = rows.filter(|row| {
             reader.sees_transfer(state, row) && (has(row.path.as_str(), &part) || has(row.sent_as().as_str(), &part))
         });
@@ -95,14 +103,19 @@ impl Listing {
                 outcome: outcome.name(),
                 reason,
                 as2_receipts: exchanges.filter(|one| one.receipt.is_some()).map(|one| one.name).collect(),
+                status: Some(FileStatus::of(state, row, reader)),
             }
         }))
     }
 
-    /// Downloads, failed uploads and received files. May read the whole activity log.
+    /// Downloads, failed uploads and received files. For staff, this may read the whole activity log.
     pub fn of_activity(state: &State, reader: &Reader, query: &ListingQuery) -> Self {
         let part = query.contains.trim().to_lowercase();
-        let rows = state.tracking.activity().range(..query.before.unwrap_or(u64::MAX)).rev();
+        let before = query.before.unwrap_or(u64::MAX);
+        let rows: Box<dyn Iterator<Item = (u64, &Activity)> + '_> = match reader {
+            Reader::Partner(login) => Box::new(state.tracking.actions_of(state.partners.account_of(login), before)),
+            _ => Box::new(state.tracking.activity().range(..before).rev().map(|(id, row)| (*id, row))),
+        };
         let rows = rows.filter(|(_, row)| reader.sees_activity(state, row) && has(&row.path, &part));
         let rows = rows.filter(|(_, row)| match query.state {
             ListedState::Any => true,
@@ -110,13 +123,14 @@ impl Listing {
             ListedState::Failed => row.failure.is_some(),
         });
         Self::first_page(rows.map(|(id, row)| ListedReceipt {
-            id: *id,
+            id,
             kind: row.kind.name(),
             at: time(row.at_ms),
             path: row.path.clone(),
             outcome: activity::outcome(row).name(),
             reason: None,
             as2_receipts: Vec::new(),
+            status: None,
         }))
     }
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use flotilla_model::{
-    Activity, EventState, KnownName, NameScope, Protocol, RESTORE_KIND, Receiver, State, StepReport, StepResult,
-    Transfer, TransferState, UndeliveredKind, runs, tracking, transfers,
+    Activity, EventState, FileFault, KnownName, NameScope, Protocol, RESTORE_KIND, Receiver, State, StepReport,
+    StepResult, Transfer, TransferState, UndeliveredKind, runs, tracking, transfers,
 };
 
 use crate::activity;
@@ -67,12 +67,22 @@ pub(crate) fn kind(row: &Transfer) -> &'static str {
     if matches!(row.protocol, Protocol::Fetch | Protocol::Publish) { row.protocol.name() } else { "upload" }
 }
 
+/// The transfer that answers for a file. The first part of a file shares the fate of the whole.
+pub(crate) fn whole<'a>(state: &'a State, row: &'a Transfer) -> &'a Transfer {
+    let later = |row: &&Transfer| state.transfer(row.continued_by().filter(|next| *next > row.id)?);
+    std::iter::successors(Some(row), later).last().unwrap_or(row)
+}
+
+/// The fault of a failed file, also after its run was discarded. `None` if the failure is ours.
+pub(crate) fn known_fault(state: &State, row: &Transfer) -> Option<FileFault> {
+    let discarded = row.last_fault().filter(|_| row.event.is_none_or(|event| !state.queue.events().contains(&event)));
+    discarded.or_else(|| runs::file_fault(state, row.event?))
+}
+
 /// The transfer's standing, and the reason as far as the reader may know it. The log also calls a file processed while work on it has not
 /// begun, has had no problem yet, or is never going to begin.
 pub(crate) fn outcome(state: &State, row: &Transfer, reader: &Reader) -> (Outcome, Option<String>) {
-    // The first part of a file shares the fate of the whole.
-    let later = |row: &&Transfer| state.transfer(row.continued_by().filter(|next| *next > row.id)?);
-    let row = std::iter::successors(Some(row), later).last().unwrap_or(row);
+    let row = whole(state, row);
     let (standing, undelivered) = (row.standing(), state.undelivered(row));
     let failure = standing.failure.filter(|_| reader.is_staff()).map(str::to_owned);
     let is_being_sent = |name: &KnownName| match &name.place {
@@ -88,9 +98,7 @@ pub(crate) fn outcome(state: &State, row: &Transfer, reader: &Reader) -> (Outcom
         (TransferState::InProgress, _) => (Outcome::Unfinished, failure),
         (TransferState::Failed | TransferState::FailedSubtransmission, undelivered) => {
             let own = undelivered.map(|why| why.reason).filter(|reason| standing.failure == Some(reason.as_str()));
-            let discarded =
-                row.last_fault().filter(|_| row.event.is_none_or(|event| !state.queue.events().contains(&event)));
-            let sentence = discarded.map_or_else(|| runs::failure_for_partner(state, row), |fault| fault.sentence());
+            let sentence = known_fault(state, row).map_or(FileFault::OURS, FileFault::sentence);
             (Outcome::Failed, failure.or(own).or_else(|| Some(sentence.to_owned())))
         }
         (TransferState::Processed, Some(why)) if why.kind == UndeliveredKind::TemporaryName => {

@@ -11,21 +11,42 @@
   // Of a folder with thousands of files, those that have arrived leave the list.
   const DONE_SHOWN_MAX = 10;
   const NUMBERS_MAX = 100;
+  // Open states are asked for again, ever more slowly, and only for a while: each request keeps the session alive.
+  const WATCH_MS = 5 * 60000;
 
-  const localTimes = (root) => {
-    for (const time of root.querySelectorAll('time')) {
-      const at = new Date(time.dateTime);
-      if (!Number.isNaN(at.getTime())) time.textContent = at.toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'short' });
-    }
+  const texts = window.flotillaTexts;
+  const language = document.documentElement.lang;
+  // The page's language, with the browser's region if it has one for it.
+  const locale = navigator.languages.find((tag) => tag.split('-')[0] === language) ?? language;
+  const text = (name, values = {}) => {
+    const key = `script.${name}`;
+    const pattern = texts[key] ?? texts[`${key}.${new Intl.PluralRules(language).select(values.count)}`] ?? texts[`${key}.other`];
+    return pattern.replace(/\{([a-z-]+)\}/g, (placeholder, value) => values[value] ?? placeholder);
   };
+
+  const localTime = (time) => {
+    const at = new Date(time.dateTime);
+    if ('exact' in time.dataset) return at.toLocaleString(locale, { dateStyle: 'long', timeStyle: 'long' });
+    if (!time.closest('.due')) return at.toLocaleString(locale, { dateStyle: 'medium', timeStyle: 'short' });
+    const days = Math.round((new Date(at).setHours(0, 0, 0, 0) - new Date().setHours(0, 0, 0, 0)) / 86400000);
+    const day = Math.abs(days) < 2
+      ? new Intl.RelativeTimeFormat(locale, { numeric: 'auto' }).format(days, 'day')
+      : at.toLocaleDateString(locale, { weekday: 'short', day: 'numeric', month: 'short' });
+    return `${day}, ${at.toLocaleTimeString(locale, { hour: 'numeric', minute: '2-digit', timeZoneName: 'short' })}`;
+  };
+  const localTimes = (root) => {
+    for (const time of root.querySelectorAll('time')) if (!Number.isNaN(Date.parse(time.dateTime))) time.textContent = localTime(time);
+  };
+  // The parts that are renewed, as the server has sent them.
+  const served = new Map([...document.querySelectorAll('[data-live]')].map((part) => [part.id, part.innerHTML]));
   localTimes(document);
 
   // The fragment of a guest's link never reaches the server, so the language switch has to carry it along.
   for (const choice of document.querySelectorAll('.languages a')) choice.addEventListener('click', () => { choice.hash = window.location.hash; });
 
-  const element = (name, parent, text, type) => {
+  const element = (name, parent, content, type) => {
     const made = document.createElement(name);
-    if (text) made.textContent = text;
+    if (content) made.textContent = content;
     if (type) made.className = type;
     parent.append(made);
     return made;
@@ -34,13 +55,12 @@
   // Asks before something that cannot be undone; the button says what happens.
   const confirmed = (question, verb) => new Promise((resolve) => {
     const dialog = element('dialog', document.body);
-    const text = element('p', dialog, question);
-    text.id = 'question';
-    dialog.setAttribute('aria-labelledby', text.id);
+    element('p', dialog, question).id = 'question';
+    dialog.setAttribute('aria-labelledby', 'question');
     const answers = element('form', dialog, '', 'deeds');
     answers.method = 'dialog';
     element('button', answers, verb, 'danger').value = 'yes';
-    element('button', answers, 'Cancel').value = 'no';
+    element('button', answers, text('cancel')).value = 'no';
     dialog.addEventListener('close', () => { dialog.remove(); resolve(dialog.returnValue === 'yes'); });
     dialog.showModal();
   });
@@ -65,6 +85,9 @@
     if (menu) { menu.open = false; menu.querySelector('summary').focus(); }
   });
 
+  const print = document.getElementById('print');
+  if (print) { print.hidden = false; print.addEventListener('click', () => window.print()); }
+
   const form = document.getElementById('send');
   if (!form) return;
   const chooser = form.elements.file;
@@ -77,10 +100,10 @@
   const replaces = form.elements.replace;
 
   const size = (bytes) => {
-    const units = ['B', 'kB', 'MB', 'GB', 'TB'];
+    const units = texts['language.sizes'].split(' ');
     let unit = 0;
     while (bytes >= 999.5 && unit + 1 < units.length) { bytes /= 1000; unit += 1; }
-    return `${unit > 0 && bytes < 9.95 ? bytes.toFixed(1) : Math.round(bytes)} ${units[unit]}`;
+    return `${unit > 0 && bytes < 9.95 ? bytes.toFixed(1).replace('.', texts['language.decimal-mark']) : Math.round(bytes)} ${units[unit]}`;
   };
   const span = (seconds) => (seconds < 90 ? `${Math.ceil(seconds)} s` : `${Math.round(seconds / 60)} min`);
   const base64 = (text) => btoa(String.fromCharCode(...new TextEncoder().encode(text)));
@@ -99,26 +122,27 @@
     request.setRequestHeader('X-CSRF-Token', csrf);
     for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);
     request.onload = () => resolve(request);
-    request.onerror = () => reject(new Error('No connection'));
+    request.onerror = () => reject(new Error(text('no-connection')));
     request.onabort = () => reject(new Error('paused'));
     if (begun) begun(request);
     request.send(body);
   });
 
-  const refusal = (answer) => {
-    let detail = `The server answered ${answer.status}`;
+  const refusal = (answer, names) => {
     let code = '';
-    try { const problem = JSON.parse(answer.responseText); detail = problem.title; code = problem.code; } catch { /* no document */ }
-    if (answer.status === 401) return new Refused('Your session has ended. Log in again and choose the file again.');
-    if (code === 'too-many-uploads') return new Error('Waiting for other uploads of this account');
-    const passes = answer.status >= 500 || [408, 409, 423, 429].includes(answer.status);
-    return passes && answer.status !== 507 ? new Error(detail) : new Refused(detail);
+    try { code = JSON.parse(answer.responseText).code; } catch { /* no document */ }
+    if (answer.status === 401) return new Refused(text('session-over'));
+    const isFinal = ['path-is-folder', 'parent-is-file', 'folder-missing'].includes(code) || (answer.status === 507 && code !== 'too-many-uploads');
+    const passes = !isFinal && (answer.status >= 500 || [408, 409, 423, 429].includes(answer.status));
+    const reason = texts[`problem.${code}`] ?? texts[passes ? 'problem.later' : 'problem.refused'];
+    if (code === 'not-routed' && names) return new Refused(`${reason} ${text('names', { names })}`);
+    return passes ? new Error(reason) : new Refused(reason);
   };
 
-  const button = (parent, text, name, deed) => {
-    const made = element('button', parent, text);
+  const button = (parent, label, name, deed) => {
+    const made = element('button', parent, label);
     made.type = 'button';
-    made.setAttribute('aria-label', `${text} ${name}`);
+    made.setAttribute('aria-label', `${label} ${name}`);
     made.addEventListener('click', deed);
     return made;
   };
@@ -136,11 +160,11 @@
     bytes: 0,
     came: 0,
 
-    add(file, path) {
+    add(file, path, names) {
       this.since ||= Date.now();
       this.files += 1;
       this.bytes += file.size;
-      this.waiting.push([file, path]);
+      this.waiting.push([file, path, names]);
     },
 
     start() {
@@ -173,23 +197,25 @@
 
     show() {
       tray.hidden = list.children.length === 0;
-      const counted = (count) => `${count} ${count === 1 ? 'file' : 'files'}`;
-      const [left, arrived] = [this.files - this.over, counted(this.over - this.failed)];
-      if (this.files > 0) heading.textContent = left > 0 ? `Sending ${counted(this.files)}` : `${arrived} sent${this.failed > 0 ? `, ${this.failed} not sent` : ''}`;
+      const left = this.files - this.over;
+      const result = text('all-sent', { count: this.over - this.failed }) + (this.failed > 0 ? `, ${text('not-sent', { count: this.failed })}` : '');
+      if (this.files > 0) heading.textContent = left > 0 ? text('sending', { files: text('files', { count: this.files }) }) : result;
+      tray.classList.toggle('finished', left === 0);
       close.hidden = left > 0;
       overall.hidden = this.files < 2;
       const [bar, state, keys] = overall.children;
       bar.max = Math.max(this.bytes, 1);
       bar.value = this.came;
       const seconds = ((Date.now() - this.since) / 1000) * ((this.bytes - this.came) / Math.max(this.came, 1));
-      state.textContent = `${this.over} of ${this.files}, ${size(this.came)} of ${size(this.bytes)}${left > 0 && this.came > 0 ? `, about ${span(seconds)} left` : ''}`;
+      const parts = [text('part', { part: this.over, whole: this.files }), text('part', { part: size(this.came), whole: size(this.bytes) })];
+      state.textContent = [...parts, ...(left > 0 && this.came > 0 ? [text('left', { time: span(seconds) })] : [])].join(', ');
       keys.replaceChildren();
       if (this.asking.size < 2) return;
-      for (const [text, answer] of ANSWERS) button(keys, `${text} all`, 'files with names that are taken', () => { for (const upload of [...this.asking]) upload.answer(answer); });
+      for (const answer of ANSWERS) button(keys, text(`${answer}-all`), text('taken-names'), () => { for (const upload of [...this.asking]) upload.answer(answer); });
     },
   };
 
-  const ANSWERS = [['Replace', 'replace'], ['Keep both', 'number'], ['Skip', 'skip']];
+  const ANSWERS = ['replace', 'number', 'skip'];
 
   // `a.txt`, `a (2).txt`
   const numbered = (path, number) => {
@@ -200,7 +226,8 @@
   };
 
   class Upload {
-    constructor(file, path) {
+    constructor(file, path, names) {
+      this.names = names;
       this.file = file;
       this.path = path;
       this.came = 0;
@@ -212,16 +239,16 @@
       this.progress = element('progress', this.item);
       this.progress.max = Math.max(file.size, 1);
       this.progress.value = 0;
-      this.progress.setAttribute('aria-label', `Progress of ${path}`);
-      this.state = element('span', this.item, 'Waiting');
+      this.progress.setAttribute('aria-label', text('progress', { name: path }));
+      this.state = element('span', this.item, text('waiting'));
       this.state.className = 'state';
       const keys = element('span', this.item);
       keys.className = 'keys';
-      this.switch = button(keys, 'Pause', path, () => (this.isPaused ? this.resume() : this.pause()));
-      this.giveUp = button(keys, 'Cancel', path, () => this.cancel());
+      this.switch = button(keys, text('pause'), path, () => (this.isPaused ? this.resume() : this.pause()));
+      this.giveUp = button(keys, text('cancel'), path, () => this.cancel());
     }
 
-    say(text) { this.state.textContent = text; }
+    say(state) { this.state.textContent = state; }
 
     count(bytes) {
       batch.came += bytes - this.came;
@@ -232,29 +259,29 @@
     show(bytes) {
       this.progress.value = bytes;
       this.count(bytes);
-      this.say(`${Math.floor((100 * bytes) / this.progress.max)} % of ${size(this.file.size)}`);
+      this.say(text('part', { part: `${Math.floor((100 * bytes) / this.progress.max)} %`, whole: size(this.file.size) }));
     }
 
-    label(text) {
-      this.switch.textContent = text;
-      this.switch.setAttribute('aria-label', `${text} ${this.path}`);
+    label(name) {
+      this.switch.textContent = text(name);
+      this.switch.setAttribute('aria-label', `${text(name)} ${this.path}`);
     }
 
     // A person says what is to become of a file whose name is taken.
     ask() {
       batch.asking.add(this);
-      this.say('There is already a file with this name.');
+      this.say(text('taken'));
       this.switch.hidden = true;
       this.giveUp.hidden = true;
-      this.choices = ANSWERS.map(([text, answer]) => button(this.switch.parentNode, text, this.path, () => this.answer(answer)));
-      told.textContent = `There is already a file ${this.path}. Replace it, keep both, or skip it?`;
+      this.choices = ANSWERS.map((answer) => button(this.switch.parentNode, text(answer), this.path, () => this.answer(answer)));
+      told.textContent = text('taken-question', { name: this.path });
       batch.leave(this);
     }
 
     answer(answer) {
       batch.asking.delete(this);
       for (const choice of this.choices) choice.remove();
-      if (answer === 'skip') { this.failed('Skipped'); return; }
+      if (answer === 'skip') { this.failed(text('skipped')); return; }
       this.replaces = answer === 'replace';
       this.numbers = answer === 'number';
       this.switch.hidden = false;
@@ -265,16 +292,16 @@
 
     pause() {
       this.isPaused = true;
-      this.label('Resume');
+      this.label('resume');
       if (this.request) this.request.abort();
-      this.say('Paused');
+      this.say(text('paused'));
       batch.paused.add(this);
       batch.leave(this);
     }
 
     resume() {
       this.isPaused = false;
-      this.label('Pause');
+      this.label('pause');
       batch.paused.delete(this);
       batch.running.add(this);
       this.run();
@@ -306,7 +333,7 @@
         this.number += 1;
         return this.create();
       }
-      if (answer.status !== 201 || !url) throw refusal(answer);
+      if (answer.status !== 201 || !url) throw refusal(answer, this.names);
       localStorage.setItem(this.key, url);
       return url;
     }
@@ -361,7 +388,7 @@
           if (this.isPaused) break;
           if (error instanceof Taken) { this.isRunning = false; this.ask(); return; }
           if (error instanceof Refused) { this.failed(error.message); break; }
-          this.say(`${error.message}. Trying again…`);
+          this.say(text('again', { reason: error.message }));
           await wait(pause);
           pause = Math.min(pause * 2, PAUSE_MAX_MS);
         }
@@ -380,22 +407,25 @@
       this.item.classList.add('done');
       this.switch.remove();
       this.giveUp.remove();
-      const name = this.number > 1 ? ` as ${numbered(this.path, this.number)}` : '';
-      this.say(this.from ? `Sent${name}, resumed at ${size(this.from)}` : `Sent${name}`);
-      told.textContent = `${this.path} was sent`;
+      const sent = this.number > 1 ? text('sent-as', { name: numbered(this.path, this.number) }) : text('sent');
+      this.say(this.from ? `${sent}, ${text('resumed', { size: size(this.from) })}` : sent);
+      told.textContent = text('was-sent', { name: this.path });
       this.count(this.file.size);
       const done = list.querySelectorAll('.done');
       if (done.length > DONE_SHOWN_MAX) done[0].remove();
       batch.end(this);
-      renewSoon();
+      watch();
     }
 
     // A stored file may still go nowhere, such as one with a temporary name. Its line then stays in the list.
     async showNotice(url) {
-      const notice = (await ask('HEAD', url, {})).getResponseHeader('Flotilla-Notice');
-      if (!notice) return;
+      const answer = await ask('HEAD', url, {});
+      if (!answer.getResponseHeader('Flotilla-Notice')) return;
+      const receipt = await pageAt(`/web/receipts/transfers/${answer.getResponseHeader('Flotilla-Transfer')}`);
+      const badge = receipt?.querySelector('.badge.bad, .badge.warn');
+      if (!badge) return;
       this.item.classList.replace('done', 'failed');
-      this.say(`Stored. ${decodeURIComponent(notice)}`);
+      this.say(`${badge.textContent}. ${receipt.querySelector('.why').firstChild.textContent}`);
       told.textContent = `${this.path}: ${this.state.textContent}`;
       if (!this.item.isConnected) list.append(this.item);
     }
@@ -412,33 +442,47 @@
     }
   }
 
-  // The list of files anew, without what is open on the page being lost.
-  const renew = async () => {
-    const answer = await fetch(window.location.pathname + window.location.search.replace(/[?&]notice=[^&]*/, ''));
-    if (!answer.ok || answer.redirected) return;
-    const page = new DOMParser().parseFromString(await answer.text(), 'text/html');
-    const files = page.getElementById('files');
-    if (!files) return;
-    document.getElementById('files').replaceWith(files);
-    prepare(files);
+  const pageAt = async (address) => {
+    const answer = await fetch(address);
+    return answer.ok && !answer.redirected ? new DOMParser().parseFromString(await answer.text(), 'text/html') : undefined;
   };
-  // Once for files that arrive together, and not while something is chosen or filled in.
+  // Replaces the parts that have changed, except one in which something is chosen or filled in. Returns whether to ask again.
+  const renew = async () => {
+    const address = new URL(window.location.href);
+    address.searchParams.delete('notice');
+    const page = await pageAt(address);
+    let isOpen = page?.querySelector('[data-open]');
+    for (const part of page?.querySelectorAll('[data-live]') ?? []) {
+      const shown = document.getElementById(part.id);
+      if (served.get(part.id) === part.innerHTML) continue;
+      if (shown.querySelector(':checked, details[open], [type=search]:focus')) { isOpen = true; continue; }
+      served.set(part.id, part.innerHTML);
+      shown.replaceWith(part);
+      prepare(part);
+    }
+    return Boolean(isOpen);
+  };
+  // One request serves all files that arrive together.
   let renewal;
-  const renewSoon = () => {
+  const watch = (pause = 300, since = Date.now()) => {
     clearTimeout(renewal);
-    renewal = setTimeout(() => (document.querySelector('#files :checked, #files details[open]') ? renewSoon() : renew()), 300);
+    const own = setTimeout(async () => {
+      const isOpen = await renew().catch(() => true);
+      if (isOpen && own === renewal && Date.now() - since < WATCH_MS) watch(Math.min(pause * 1.5, PAUSE_MAX_MS / 2), since);
+    }, pause);
+    renewal = own;
   };
 
   // The keys of the uploads of this visit.
   const taken = new Set();
   // Pairs of a file and its path below the folder that is shown.
-  const take = (files) => {
-    const folder = [form.dataset.folder, form.elements.into.value.trim().replace(/^\/+|\/+$/g, '')].filter(Boolean).join('/');
+  const take = (files, from = form) => {
+    const folder = [from.dataset.folder, from.elements.into?.value.trim().replace(/^\/+|\/+$/g, '')].filter(Boolean).join('/');
     for (const [file, name] of files) {
       const path = folder ? `${folder}/${name}` : name;
       for (const left of list.querySelectorAll('[data-left]')) if (left.dataset.left === `${path}\n${file.size}\n${file.lastModified}`) left.remove();
       taken.add(`${KEY}${path}\n${file.size}\n${file.lastModified}`);
-      batch.add(file, path);
+      batch.add(file, path, from.dataset.names);
     }
     batch.start();
   };
@@ -454,13 +498,13 @@
       for (const child of some) found.push(...await unfold(child, `${path}/${child.name}`));
     }
   };
-  const takeDropped = async (transfer) => {
+  const takeDropped = async (transfer, from) => {
     const entries = [...transfer.items].map((item) => item.webkitGetAsEntry && item.webkitGetAsEntry()).filter(Boolean);
-    if (entries.length === 0) { take([...transfer.files].map((file) => [file, file.name])); return; }
+    if (entries.length === 0) { take([...transfer.files].map((file) => [file, file.name]), from); return; }
     try {
-      for (const entry of entries) take(await unfold(entry, entry.name));
+      for (const entry of entries) take(await unfold(entry, entry.name), from);
     } catch (error) {
-      told.textContent = `Not everything could be read: ${error.message}`;
+      told.textContent = text('unreadable', { reason: error.message });
       told.className = 'alert bad';
     }
   };
@@ -474,23 +518,21 @@
       const answer = await ask('HEAD', localStorage.getItem(key), {}).catch(() => undefined);
       if (taken.has(key)) continue;
       if (answer?.status === 200 && answer.getResponseHeader('Upload-Offset') === bytes) { localStorage.removeItem(key); continue; }
-      const text = answer?.status === 404
-        ? 'This upload can no longer be resumed. If the file has not arrived, send it again.'
-        : `Interrupted. To resume, choose the same file (${size(Number(bytes))}) again.`;
+      const state = answer?.status === 404 ? text('expired') : text('interrupted', { size: size(Number(bytes)) });
       const item = element('li', list);
       item.dataset.left = key.slice(KEY.length);
       element('span', item, path).className = 'name';
-      element('span', item, text).className = 'state';
+      element('span', item, state).className = 'state';
       const keys = element('span', item);
       keys.className = 'keys';
-      button(keys, 'Cancel', path, async () => {
+      button(keys, text('cancel'), path, async () => {
         const url = localStorage.getItem(key);
         localStorage.removeItem(key);
         item.remove();
         batch.show();
         await ask('DELETE', url, {}).catch(() => {});
       });
-      heading.textContent = 'Unfinished uploads';
+      heading.textContent = text('unfinished');
     }
     batch.show();
   };
@@ -512,6 +554,11 @@
   };
   const prepare = (files) => {
     localTimes(files);
+    for (const quick of files.querySelectorAll('form.quick')) {
+      const input = quick.elements.file;
+      quick.classList.add('ready');
+      input.addEventListener('change', () => { take([...input.files].map((file) => [file, file.name]), quick); input.value = ''; });
+    }
     const table = files.querySelector('table');
     if (!table) return;
     if (table.hasAttribute('data-whole')) {
@@ -529,7 +576,7 @@
     const boxes = [...files.querySelectorAll('[name=name]')];
     const count = () => {
       const chosen = boxes.filter((box) => box.checked).length;
-      files.querySelector('#count').textContent = `${chosen} selected`;
+      files.querySelector('#count').textContent = text('selected', { count: chosen });
       files.querySelector('#chosen').hidden = chosen === 0;
       all.checked = chosen === boxes.length;
       all.indeterminate = chosen > 0 && !all.checked;
@@ -539,7 +586,11 @@
     table.addEventListener('change', count);
     count();
   };
-  prepare(document.getElementById('files'));
+  for (const part of document.querySelectorAll('[data-live]')) prepare(part);
+  if (document.querySelector('[data-open]')) watch(1000);
+  // A download is recorded about a second after its end.
+  document.addEventListener('click', (event) => { if (event.target.closest('[data-live] a[download]')) watch(3000); });
+  document.addEventListener('visibilitychange', () => { if (!document.hidden && document.querySelector('[data-open]')) watch(); });
 
   // What is chosen is sent at once: the fields become buttons, and the options follow them.
   form.classList.add('scripted');
@@ -562,7 +613,12 @@
   document.addEventListener('drop', (event) => {
     event.preventDefault();
     form.classList.remove('over');
-    takeDropped(event.dataTransfer);
+    const quick = document.querySelectorAll('form.quick');
+    const only = quick.length === 1 ? quick[0] : undefined;
+    const target = event.target.closest?.('.card')?.querySelector('form.quick') ?? (form.hidden ? only : form);
+    if (target) { takeDropped(event.dataTransfer, target); return; }
+    told.textContent = quick.length > 0 ? text('no-folder') : texts['problem.no-right'];
+    told.className = 'alert bad';
   });
   window.addEventListener('beforeunload', (event) => { if (batch.isAtWork()) event.preventDefault(); });
   setInterval(() => { if (batch.isAtWork()) fetch('/web/alive'); }, ALIVE_MS);

@@ -73,6 +73,13 @@ fn unused(users: Users, refusal: impl Fn(String) -> Rejection, remedy: &str) -> 
 pub(crate) fn parameter_errors(name: &str, value: &str, former: &str) -> Vec<SettingError> {
     match parameters::find(name).map(|parameter| parameter.kind) {
         Some(Kind::Patterns { .. }) => Checker::default().name_list("value", value, former),
+        _ if name == "PartnerPage.language" && flotilla_languages::Language::find(value).is_none() => {
+            let tags: Vec<_> = flotilla_languages::Language::all().map(flotilla_languages::Language::tag).collect();
+            vec![SettingError::new(
+                "value",
+                format!("there is no language {value:?}: write one of {}", tags.join(", ")),
+            )]
+        }
         // The catalogue allows only certain characters in the other kinds.
         _ => Vec::new(),
     }

@@ -9,7 +9,6 @@ use super::Runs;
 use crate::ids::EventId;
 use crate::queue::EventState;
 use crate::state::State;
-use crate::transfers::Transfer;
 
 /// A fault that the sender can correct. Persisted: variants are only added, at the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -90,9 +89,4 @@ pub fn file_fault(state: &State, event: EventId) -> Option<FileFault> {
     let has_failed =
         run.failure.is_some() || matches!(state.queue.events().get(&event)?.state, EventState::Dead { .. });
     run.notes.get()?.fault.get().copied().flatten().filter(|_| has_failed)
-}
-
-/// The sentence that tells a partner why its transfer has failed.
-pub fn failure_for_partner(state: &State, row: &Transfer) -> &'static str {
-    row.event.and_then(|event| file_fault(state, event)).map_or(FileFault::OURS, FileFault::sentence)
 }

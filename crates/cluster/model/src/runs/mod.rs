@@ -57,7 +57,7 @@ pub use deliveries::{DELIVERIES_MAX, Deliveries, DeliveryState, SendFollowUp};
 pub(crate) use deliveries::{report_deliveries, resolve_deliveries};
 pub use delivery_events::DeliveryOrigin;
 pub(crate) use delivery_events::start_resend;
-pub use file_fault::{FileFault, failure_for_partner, file_fault};
+pub use file_fault::{FileFault, file_fault};
 pub(crate) use lost_reports::record_spare_reports;
 pub use publishing::{PublishedFile, waiting_since_ms};
 pub use rejection::RunRejection;

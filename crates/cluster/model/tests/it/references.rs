@@ -147,7 +147,7 @@ fn the_fault_of_a_file_lasts_until_the_next_attempt() {
     let mut state = cluster(vec![action(ActionKind::Decrypt), Step::OnFailure, action(ActionKind::Notify)]);
     apply(&mut state, [service("mail")]);
     let event = arrives(&mut state, "x", 1);
-    let told = |state: &State| runs::failure_for_partner(state, state.transfers.last().unwrap().1);
+    let told = |state: &State| runs::file_fault(state, event).map_or(FileFault::OURS, FileFault::sentence);
     change(&mut state, event, RunChange::NoteFault { fault: FileFault::NotEncrypted });
     assert_eq!(runs::file_fault(&state, event), None, "the run has not failed yet");
     ended(&mut state, event, failed());

@@ -21,7 +21,7 @@ const LOGO_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; sandbo
 const CONTRAST_MIN: f64 = 4.5;
 const WHITE: Colour = Colour([255; 3]);
 const BLACK: Colour = Colour([0; 3]);
-/// Of the grounds in `page.css`, those that are closest to the text: the darkest light one, and the lightest dark one.
+/// The grounds in `page.css` that are closest to the text: the darkest light one, and the lightest dark one.
 const LIGHT_GROUND: Colour = Colour([0xfc, 0xe8, 0xe6]);
 const DARK_GROUND: Colour = Colour([0x22, 0x2d, 0x38]);
 

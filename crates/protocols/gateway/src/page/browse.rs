@@ -9,17 +9,22 @@ use actix_web::http::StatusCode;
 use askama::Template;
 use bytes::Bytes;
 use flotilla_file_space::slots::Slot;
-use flotilla_model::Right;
-use flotilla_receipts::FileNotice;
+use flotilla_languages::{Language, Text};
+use flotilla_model::{Right, TransferId};
+use flotilla_receipts::SentFile;
 use futures::stream;
 use serde::Deserialize;
 
 use crate::access::Session;
-use crate::context::Context;
+use crate::context::{Context, now_ms};
 use crate::files::{Entry, Folder, PIECE_BYTES};
 use crate::page::form::bad;
 use crate::page::frame::{Frame, html};
 use crate::page::members::below;
+use crate::page::new_files::Origins;
+use crate::page::overview::{Overview, Viewer};
+use crate::page::refused_logins::address_of;
+use crate::page::status::Status;
 use crate::page::target::FILES;
 use crate::request::head::RequestHead;
 use crate::request::path::{PathTarget, encode};
@@ -38,8 +43,6 @@ const TURN_ENTRIES: usize = 2000;
 /// The number of nearest ancestor folders that get their own link.
 const ABOVE_MAX: usize = 32;
 
-const HIDDEN: &str = "You cannot see the files in this folder.";
-
 #[derive(Default, Deserialize)]
 struct BrowseQuery {
     after: Option<String>,
@@ -52,7 +55,12 @@ struct BrowseQuery {
 #[template(path = "files.html")]
 struct FilesPage {
     frame: Frame,
-    notice: Option<String>,
+    notice: Option<Text>,
+    overview: Overview,
+    /// Whether the login may not list the folder.
+    is_hidden: bool,
+    /// Whether the cards show all that the listing would.
+    has_only_cards: bool,
     /// The folder's path without a trailing slash; empty for the root.
     folder: String,
     /// Names and URLs of the folder's ancestors and of the folder itself.
@@ -62,7 +70,7 @@ struct FilesPage {
     contains: String,
     lines: Vec<Line>,
     /// How much of the quota is in use.
-    room: Option<String>,
+    room: Option<Text>,
     /// The link to the next page.
     next: Option<String>,
 }
@@ -71,6 +79,14 @@ impl FilesPage {
     /// The page's URL without the search query.
     fn address(&self) -> String {
         folder_address(&self.folder)
+    }
+
+    fn download(&self, path: &str) -> String {
+        download_address(path)
+    }
+
+    fn size(&self, bytes: &u64) -> String {
+        self.frame.language.size(*bytes)
     }
 }
 
@@ -101,11 +117,13 @@ struct Line {
 }
 
 struct FileFacts {
-    size: String,
     bytes: u64,
+    modified_ms: u64,
+    /// The time in RFC 3339, by which the script sorts.
     modified: String,
-    modified_shown: String,
-    notice: Option<FileNotice>,
+    is_new: bool,
+    /// Set for a file as the partner has sent it.
+    sent: Option<(TransferId, Status)>,
 }
 
 pub(super) async fn browse(
@@ -120,7 +138,8 @@ pub(super) async fn browse(
     };
     let query = actix_web::web::Query::<BrowseQuery>::from_query(head.uri.query().unwrap_or_default());
     let BrowseQuery { after, contains } = query.map_err(bad)?.into_inner();
-    let (frame, room) = (Frame::of(&session, head), room(&session));
+    let frame = Frame::of(&session, head);
+    let (language, room) = (frame.language, room(&session, frame.language));
     let entered = Folder::of(session.caller.permit(Operation::Enter(path)).await?)?.permit;
     let path = entered.path().to_owned();
     let may = AllowedActions::of(&session, &path);
@@ -145,11 +164,21 @@ pub(super) async fn browse(
     let next = next.map(|last| {
         format!("{}?after={}&contains={}", folder_address(&path), encode(&last.name), encode(contains.trim()))
     });
-    let lines = entries.into_iter().map(|entry| Line::new(&entered, entry)).collect();
+    let lines: Vec<_> = entries.into_iter().map(|entry| Line::new(&entered, entry, language)).collect();
+    let viewer = Viewer { login: session.login.clone(), language, address: address_of(head), now_ms: now_ms() };
+    let (state, shown) = (entered.state().clone(), path.clone());
+    let mut overview = context.large_requests.run(move || Overview::of(&state, &viewer, &shown)).await?;
+    // The listing has the states of its own files.
+    let listed: Vec<_> = lines.iter().filter_map(|line| Some(line.file.as_ref()?.sent.as_ref()?.0)).collect();
+    overview.sent.retain(|sent| sent.transfer.is_none_or(|id| !listed.contains(&id)));
+    let has_only_cards = path.is_empty() && !lines.is_empty() && contains.is_empty() && !may.write;
     let page = FilesPage {
-        notice: frame.notice(head).map(|text| text.to_string()).or(folder.is_none().then(|| HIDDEN.to_owned())),
+        notice: frame.notice(head),
         frame,
-        above: above(&path),
+        is_hidden: folder.is_none(),
+        has_only_cards: has_only_cards && lines.iter().all(|line| overview.shows(&line.path)),
+        overview,
+        above: above(&path, language),
         folder: path,
         may,
         contains,
@@ -220,11 +249,16 @@ pub(crate) fn in_pieces(body: BoxBody, slot: Slot) -> BoxBody {
     BoxBody::new(BodyStream::new(stream::iter(pieces)))
 }
 
-fn room(session: &Session) -> Option<String> {
+fn room(session: &Session, language: Language) -> Option<Text> {
     let quota = session.state.quota_bytes(&session.account)?;
     let used =
         session.state.files.usage(&session.account).bytes + session.state.uploads.partial_bytes(&session.account);
-    Some(format!("{} of {} left", size(quota.saturating_sub(used)), size(quota)))
+    Some(
+        language
+            .text("files.room")
+            .with("left", language.size(quota.saturating_sub(used)))
+            .with("quota", language.size(quota)),
+    )
 }
 
 /// The address of a folder's page.
@@ -237,8 +271,8 @@ pub(super) fn folder_of(path: &str) -> &str {
     path.rsplit_once('/').map_or("", |(folder, _)| folder)
 }
 
-fn above(folder: &str) -> Vec<(String, String)> {
-    let mut above = vec![("Files".to_owned(), folder_address(""))];
+fn above(folder: &str, language: Language) -> Vec<(String, String)> {
+    let mut above = vec![(language.text("frame.files").to_string(), folder_address(""))];
     let ends = folder.match_indices('/').map(|(at, _)| at).chain((!folder.is_empty()).then_some(folder.len()));
     let (mut begin, joined) = (0, ends.clone().count().saturating_sub(ABOVE_MAX));
     // More distant ancestors share one link.
@@ -249,36 +283,31 @@ fn above(folder: &str) -> Vec<(String, String)> {
     above
 }
 
+fn download_address(path: &str) -> String {
+    format!("/files/{}?download", encode(path))
+}
+
 impl Line {
-    fn new(entered: &Permit, entry: Entry) -> Self {
+    fn new(entered: &Permit, entry: Entry, language: Language) -> Self {
         let (folder, Entry { name, file, .. }) = (entered.path(), entry);
-        let path = if folder.is_empty() { name.clone() } else { format!("{folder}/{name}") };
+        let (state, login, path) = (entered.state(), &entered.caller().login, below(folder, &name));
         let Some(file) = file else {
             return Self { name, address: folder_address(&path), path, file: None };
         };
-        let modified = rfc3339(file.modified_ms());
-        let modified_shown = modified.get(..16).map(|text| text.replace('T', " ") + " UTC").unwrap_or_default();
-        let notice = FileNotice::of(entered.state(), entered.account(), file.transfer, Some(file.blob));
-        Self {
-            name,
-            address: format!("/files/{}?download", encode(&path)),
-            path,
-            file: Some(FileFacts { size: size(file.length), bytes: file.length, modified, modified_shown, notice }),
-        }
+        // A file that a step has made from an upload has the same transfer, but other contents.
+        let sent = SentFile::of(state, login, file.transfer).filter(|sent| sent.contents == file.blob);
+        let is_new = state
+            .login(login)
+            .is_some_and(|login| login.allows(Right::Read, &path) && Origins::of(state, login, folder).is_new(&file));
+        let facts = FileFacts {
+            bytes: file.length,
+            modified_ms: file.modified_ms(),
+            modified: rfc3339(file.modified_ms()),
+            is_new,
+            sent: sent.filter(|_| !is_new).map(|sent| (sent.id, Status::of(language, &sent.status))),
+        };
+        Self { name, address: download_address(&path), path, file: Some(facts) }
     }
-}
-
-/// Formats a size as `512 B`, `4.2 kB` or `13 MB`.
-fn size(bytes: u64) -> String {
-    let units = ["B", "kB", "MB", "GB", "TB", "PB"];
-    let mut value = bytes as f64;
-    let mut unit = 0;
-    while value >= 999.5 && unit + 1 < units.len() {
-        value /= 1000.0;
-        unit += 1;
-    }
-    let digits = usize::from(unit > 0 && value < 9.95);
-    format!("{value:.digits$} {}", units[unit])
 }
 
 #[cfg(test)]
@@ -286,22 +315,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sizes_are_human_readable() {
-        for (bytes, shown) in [
-            (0, "0 B"),
-            (999, "999 B"),
-            (1000, "1.0 kB"),
-            (12_345, "12 kB"),
-            (999_999, "1.0 MB"),
-            (u64::MAX, "18447 PB"),
-        ] {
-            assert_eq!(size(bytes), shown);
-        }
-    }
-
-    #[test]
     fn breadcrumbs_link_to_the_ancestor_folders() {
-        let of = |folder: &str| above(folder).into_iter().map(|(name, at)| format!("{name} {at}")).collect::<Vec<_>>();
+        let of = |folder: &str| {
+            above(folder, Language::english()).into_iter().map(|(name, at)| format!("{name} {at}")).collect::<Vec<_>>()
+        };
         assert_eq!(of(""), ["Files /web/files/"]);
         assert_eq!(of("a/b c"), ["Files /web/files/", "a /web/files/a/", "b c /web/files/a/b%20c/"]);
         assert_eq!((folder_of("a/b/c"), folder_of("c")), ("a/b", ""));

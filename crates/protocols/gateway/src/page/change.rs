@@ -47,7 +47,8 @@ pub(super) async fn delete(
         let notice = remove(&session, &path).await?;
         first = Some(first.map_or((path, notice), |(path, _)| (path, "all-deleted")));
     }
-    let (path, notice) = first.ok_or_else(|| bad("nothing is selected"))?;
+    let nothing = super::language::of(&session.state, head).text("files.none-selected");
+    let (path, notice) = first.ok_or_else(|| bad("nothing is selected").explained(nothing))?;
     Ok(back(context, &session, folder_of(&path), notice))
 }
 

@@ -14,6 +14,7 @@ use crate::page::assets::{ASSETS, Assets};
 use crate::page::target::{KEYS, LOGIN, PASSWORD, ROOT};
 use crate::page::{brand, language, refusals};
 use crate::request::head::RequestHead;
+use crate::request::time::rfc3339;
 
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; \
     form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
@@ -25,7 +26,7 @@ pub(crate) struct Frame {
     /// The addresses of the company's style sheet and logo.
     pub(crate) colours: Option<String>,
     pub(crate) logo: Option<String>,
-    /// Whom partners ask.
+    /// The contact for partners' questions.
     pub(crate) contact: Vec<ContactWord>,
     /// The address to which the language switch returns.
     pub(crate) here: String,
@@ -116,6 +117,16 @@ impl Frame {
 
     pub(crate) fn text(&self, key: &str) -> Text {
         self.language.text(key)
+    }
+
+    /// The HTML of a time, which the script shows in the browser's zone.
+    pub(crate) fn time(&self, at_ms: &u64) -> String {
+        format!("<time datetime=\"{}\">{}</time>", rfc3339(*at_ms), self.language.time(*at_ms))
+    }
+
+    /// Like [`Frame::time`], and the script adds the seconds and the zone.
+    pub(crate) fn exact_time(&self, at_ms: &u64) -> String {
+        self.time(at_ms).replacen("<time", "<time data-exact", 1)
     }
 
     pub(crate) fn explain(&self, problem: &Problem) -> String {

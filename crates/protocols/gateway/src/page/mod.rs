@@ -11,11 +11,13 @@
 //! | `second_factor`, `own_factor` | the code after the password; switching it on and off, and recovery codes |
 //! | `login`, `password`, `keys` | login and logout; changing the password and SSH keys |
 //! | `browse` | the listing of a folder |
+//! | `overview` | the cards above the listing |
+//! | `deadlines`, `new_files`, `status`, `refused_logins` | their contents: due, new and sent files, and refused logins |
 //! | `send`, `fields` | form uploads |
 //! | `change` | deleting, renaming and creating folders |
 //! | `archive`, `members` | several files as one download |
 //! | `links` | links to files, and file requests |
-//! | `receipts` | the list of transfers and their receipts |
+//! | `receipts` | the list of transfers, and a receipt to print |
 //! | `form`, `frame`, `assets` | parts of all pages: form fields, layout, style sheet and script |
 //! | `brand` | the company's colour, logo and login notice |
 //! | `language`, `refusals` | the choice of the language, and errors in it |
@@ -25,6 +27,7 @@ mod assets;
 mod brand;
 mod browse;
 mod change;
+mod deadlines;
 pub(crate) mod fields;
 pub(crate) mod form;
 pub(crate) mod frame;
@@ -33,13 +36,17 @@ pub(crate) mod language;
 mod links;
 pub(crate) mod login;
 mod members;
+mod new_files;
+mod overview;
 mod own_factor;
 pub(crate) mod password;
 mod receipts;
 pub(crate) mod refusals;
+pub(crate) mod refused_logins;
 mod second_factor;
 pub(crate) mod send;
 mod sign_on;
+mod status;
 mod target;
 
 use std::sync::Arc;
@@ -111,6 +118,8 @@ async fn dispatch(
         (PageTarget::Receipts(source), "GET" | "HEAD") => receipts::show(context, head, session, source).await,
         (PageTarget::Links, "GET" | "HEAD") => links::show(head, &session),
         (PageTarget::Links, "POST") => links::change(context, head, session, payload).await,
+        (PageTarget::Receipt(id), "GET" | "HEAD") => receipts::show_one(context, head, session, id).await,
+        (PageTarget::OurKey, "GET" | "HEAD") => overview::send_our_key(&session),
         (PageTarget::Logout, "POST") => login::log_out(context, head, session, payload).await,
         (PageTarget::Send, "POST") => send::send(context, head, session, payload).await,
         (PageTarget::Delete, "POST") => change::delete(context, head, session, payload).await,

@@ -1,14 +1,17 @@
-//! The list of the partner's transfers, with links to their receipts.
+//! The list of the partner's transfers, with links to their receipts, and the receipt to print.
 
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use askama::Template;
-use flotilla_file_space::Problem;
-use flotilla_receipts::{ListedState, Listing};
+use flotilla_file_space::{Problem, codes};
+use flotilla_languages::Text;
+use flotilla_model::TransferId;
+use flotilla_receipts::{FileStatus, ListedReceipt, ListedState, Listing, SentFile};
 
 use crate::access::Session;
-use crate::context::Context;
+use crate::context::{Context, now_ms};
 use crate::page::frame::{Frame, html};
+use crate::page::status::Status;
 use crate::receipts::{ReceiptSource, holding, list, query};
 use crate::request::head::RequestHead;
 
@@ -30,6 +33,20 @@ impl ReceiptsPage {
     fn is_chosen(&self, state: &str) -> bool {
         self.state == state
     }
+
+    /// A kind or an outcome of the signed receipt, in the page's language.
+    fn word(&self, word: &str) -> String {
+        let text = self.frame.language.optional_text(&format!("receipt-word.{word}"));
+        text.map_or_else(|| word.to_owned(), |text| text.to_string())
+    }
+
+    fn status(&self, row: &ListedReceipt) -> Option<Status> {
+        row.status.as_ref().map(|status| Status::of(self.frame.language, status))
+    }
+
+    fn time(&self, row: &ListedReceipt) -> String {
+        self.frame.time(&row.at.as_millisecond().unsigned_abs())
+    }
 }
 
 pub(super) async fn show(
@@ -47,4 +64,44 @@ pub(super) async fn show(
     let log = if is_activity { "activity" } else { "transfers" };
     let page = ReceiptsPage { frame: Frame::of(&session, head), is_activity, log, contains, state, states, listing };
     Ok(holding(html(StatusCode::OK, &page), slot))
+}
+
+#[derive(Template)]
+#[template(path = "receipt.html")]
+struct ReceiptPage {
+    frame: Frame,
+    account: String,
+    file: SentFile,
+    status: Status,
+    sender: Option<Text>,
+    delivered_ms: Option<u64>,
+    issued_ms: u64,
+}
+
+/// Like the signed receipt, the page is never made from an outdated state.
+pub(super) async fn show_one(
+    context: &Context,
+    head: RequestHead<'_>,
+    session: Session,
+    id: u64,
+) -> Result<HttpResponse, Problem> {
+    let state = context.latest_or_refuse().await?;
+    session.caller.check(&state)?;
+    let missing = || Problem::new(&codes::NO_SUCH_RECEIPT, "the account has no such receipt");
+    let (frame, file) =
+        (Frame::of(&session, head), SentFile::of(&state, &session.login, TransferId(id)).ok_or_else(missing)?);
+    let sender = file.sender.as_ref().map(|(login, protocol, address)| {
+        let text = frame.text("refused-login.client").with("login", login);
+        text.with("protocol", protocol.to_uppercase()).with("address", address)
+    });
+    let page = ReceiptPage {
+        account: session.account.to_string(),
+        status: Status::of(frame.language, &file.status),
+        sender,
+        delivered_ms: file.ended_ms.filter(|_| file.status == FileStatus::Delivered),
+        issued_ms: now_ms(),
+        frame,
+        file,
+    };
+    Ok(html(StatusCode::OK, &page))
 }

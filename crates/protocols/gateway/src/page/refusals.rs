@@ -9,7 +9,7 @@ use flotilla_ssh_keys::{LineError, NewKeysError, PublicKeyError};
 
 use crate::page::frame::sentence;
 
-/// What is wrong, and what to do. The details of a fault on our side may name nodes, so only those of bad input are shown.
+/// The problem and its remedy. The details of a fault on our side may name nodes, so only those of bad input are shown.
 pub(crate) fn explain(language: Language, problem: &Problem) -> String {
     if let Some(explanation) = problem.explanation() {
         return explanation.to_owned();

@@ -64,12 +64,14 @@ pub(super) async fn send(
             _ => return Err(bad("a field is unknown or out of order")),
         }
     }
+    let language = super::language::of(&session.state, head);
     if count == 0 {
-        return Err(bad("no file is selected"));
+        return Err(bad("no file is selected").explained(language.text("files.none-selected")));
     }
     if !taken.is_empty() {
         let detail = format!("files with these names already exist and were not replaced: {}", taken.join(", "));
-        return Err(Problem::new(&NAME_TAKEN, detail));
+        return Err(Problem::new(&NAME_TAKEN, detail)
+            .explained(language.text("files.not-replaced").with("names", taken.join(", "))));
     }
     let shown = if into.trim().is_empty() { folder } else { format!("{folder}/{}", into.trim()) };
     Ok(back(context, &session, shown.trim_matches('/'), "sent"))

@@ -13,6 +13,8 @@ pub(super) const LOGIN: &str = "/web/login";
 pub(super) const PASSWORD: &str = "/web/password";
 pub(super) const KEYS: &str = "/web/keys";
 pub(super) const SECOND_FACTOR: &str = "/web/second-factor";
+/// Below [`ROOT`].
+const RECEIPT: &str = "receipts/transfers/";
 pub(super) const SIGN_ON: &str = "/web/sso/";
 
 /// The page that a path names.
@@ -37,6 +39,10 @@ pub(crate) enum PageTarget {
     SecondFactor,
     Links,
     Receipts(ReceiptSource),
+    /// The printable receipt of a transfer.
+    Receipt(u64),
+    /// The public OpenPGP key with which the partner encrypts.
+    OurKey,
     Send,
     Delete,
     Rename,
@@ -67,12 +73,14 @@ impl PageTarget {
             "second-factor" => Some(Self::SecondFactor),
             "receipts/transfers" => Some(Self::Receipts(ReceiptSource::Transfers)),
             "receipts/activity" => Some(Self::Receipts(ReceiptSource::Activity)),
+            "our-key" => Some(Self::OurKey),
             "send" => Some(Self::Send),
             "delete" => Some(Self::Delete),
             "rename" => Some(Self::Rename),
             "make-folder" => Some(Self::MakeFolder),
             "archive" => Some(Self::Archive),
             "alive" => Some(Self::Alive),
+            _ if rest.starts_with(RECEIPT) => rest.strip_prefix(RECEIPT)?.parse().ok().map(Self::Receipt),
             _ if path.starts_with(BRAND) => Some(Self::Brand),
             _ if path.starts_with(SIGN_ON) => Some(Self::SignOn),
             _ if path.starts_with(FILES) => Some(Self::Files),

@@ -13,6 +13,7 @@
 //! | `access`, `logins`, `refused_logins`, `password_rules`, `connections` | logins and their records, connection limits, graceful shutdown |
 //! | `limits` | XML, times and responses at and beyond their limits |
 //! | `clients_address` | load balancers, and pages of other web sites |
+//! | `overview` | the states, refusals, languages and brand on the partner's page |
 //! | `outcome` | changes while the log fails |
 //! | `curl`, `rclone` | the real clients |
 //! | `rig`, `nodes`, `log`, `raw` | test fixtures: a gateway, blob stores, a log in memory, a raw connection |
@@ -33,6 +34,7 @@ mod log;
 mod logins;
 mod nodes;
 mod outcome;
+mod overview;
 mod own_factor;
 mod page;
 mod password_rules;

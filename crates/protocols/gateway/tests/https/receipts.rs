@@ -59,10 +59,7 @@ async fn a_partner_is_told_of_a_file_that_waits_for_its_name() {
     let finished = tus(rig.ask("HEAD", &at)).send().await.unwrap();
     assert!(header(&finished, "flotilla-notice").starts_with("Not%20delivered"));
     let visit = visit(&rig).await;
-    assert_eq!(
-        visit.page(&rig, "/web/files/").await.matches("Not delivered: the file has a temporary name").count(),
-        1
-    );
+    assert_eq!(visit.page(&rig, "/web/files/").await.matches("The file has a temporary name").count(), 1);
     let listed = visit.page(&rig, "/web/receipts/transfers?state=undelivered").await;
     assert!(listed.contains("report.tmp") && !listed.contains("order.csv"), "{listed}");
 }

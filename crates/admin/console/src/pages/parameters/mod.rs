@@ -43,15 +43,16 @@ struct ParametersPage {
 
 impl ParametersPage {
     fn shown(&self, row: &ParameterView, value: &str) -> String {
-        filters::shown(value, &row.unit)
+        filters::shown(&flotilla_config::parameters::abridged(value), &row.unit)
     }
 }
 
 /// Name prefixes and their subjects, in display order.
-const SUBJECTS: [(&str, &str); 22] = [
+const SUBJECTS: [(&str, &str); 23] = [
     ("Cluster.", "Cluster"),
     ("Files.", "Files"),
     ("Gateway.", "HTTPS for partners"),
+    ("PartnerPage.", "The partner's page"),
     ("Sftp.", "SFTP"),
     ("Ftps.", "FTPS"),
     ("As2.", "AS2"),
@@ -125,7 +126,7 @@ struct ParameterPage {
 
 impl ParameterPage {
     fn shown(&self, value: &str) -> String {
-        filters::shown(value, &self.parameter.unit)
+        filters::shown(&flotilla_config::parameters::abridged(value), &self.parameter.unit)
     }
 
     fn allowed(&self) -> String {

@@ -1,0 +1,148 @@
+//! The files that a partner has sent, and what became of each, for the partner's page. The status refines the outcome of the receipt.
+
+use flotilla_model::{
+    AccountName, BlobId, FileFault, NameScope, Protocol, State, Transfer, TransferId, UndeliveredKind, runs,
+};
+
+use crate::history::was_passed_on;
+use crate::reader::Reader;
+use crate::statement::Outcome;
+use crate::transfer::{known_fault, outcome, whole};
+
+/// The state of a file as far as its sender may know it. No variant names a site, a step or a guard.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum FileStatus {
+    /// The file is stored, and nothing is left to do.
+    Received,
+    /// A test file, or a file that an office program leaves behind.
+    HelperFile,
+    AwaitsFile,
+    AwaitsSchedule,
+    BeingChecked,
+    InReview,
+    Delivered,
+    Faulty(FileFault),
+    /// No route takes the file. The text describes the files that would be taken, if that is known.
+    NoRoute(Option<String>),
+    TemporaryName,
+    /// The file was replaced or deleted before anything took it.
+    Withdrawn,
+    Skipped,
+    Retrying,
+    Stopped,
+    Unconfirmed,
+}
+
+impl FileStatus {
+    pub(crate) fn of(state: &State, row: &Transfer, reader: &Reader) -> Self {
+        let ((outcome, reason), row) = (outcome(state, row, reader), whole(state, row));
+        let (undelivered, is_stored) = (state.undelivered(row), state.has_live_contents(row.blob));
+        let no_route = undelivered.as_ref().filter(|why| why.kind == UndeliveredKind::NoRoute);
+        let no_route = no_route.filter(|why| reason.as_ref() == Some(&why.reason)).map(|why| {
+            let mut beginnings = ["the route takes only ", "the routes take only "].into_iter();
+            Self::NoRoute(beginnings.find_map(|beginning| why.reason.strip_prefix(beginning)).map(str::to_owned))
+        });
+        let is_unnamed = undelivered.is_some_and(|why| why.kind == UndeliveredKind::TemporaryName);
+        // The steps after a failure may still be running.
+        let fault = row.event.and_then(|event| runs::file_fault(state, event));
+        match outcome {
+            Outcome::Completed | Outcome::Partial if has_left(row) => Self::Delivered,
+            Outcome::Completed | Outcome::Partial => Self::Received,
+            Outcome::Failed => no_route.or_else(|| known_fault(state, row).map(Self::Faulty)).unwrap_or(Self::Stopped),
+            Outcome::Undelivered => no_route.unwrap_or(Self::Skipped),
+            Outcome::InDoubt | Outcome::Unconfirmed => Self::Unconfirmed,
+            Outcome::Held => Self::InReview,
+            Outcome::Unfinished if is_unnamed && row.is_helper_file() => Self::HelperFile,
+            Outcome::Unfinished if (is_unnamed || row.awaited_run().is_some()) && !is_stored => Self::Withdrawn,
+            Outcome::Unfinished if is_unnamed => Self::TemporaryName,
+            Outcome::Unfinished if row.awaits_trigger() => Self::AwaitsFile,
+            Outcome::Unfinished if row.awaited_run().is_some() => Self::AwaitsSchedule,
+            Outcome::Unfinished => fault.map_or_else(|| Self::of_run(state, row), Self::Faulty),
+        }
+    }
+
+    /// A run that waits has a reason like one that has failed, but not every wait is a delay on our side.
+    fn of_run(state: &State, row: &Transfer) -> Self {
+        let standing = row.standing();
+        let Some(reason) = standing.failure else { return Self::BeingChecked };
+        let event = standing.event.and_then(|id| state.queue.events().get(&id));
+        let step = event.and_then(|event| event.route.steps.get(event.next_step as usize));
+        if step.is_some_and(|step| step.kind() == "wait-for") {
+            Self::AwaitsFile
+        } else if ["waiting for its deliveries", "waiting for the receipt"]
+            .iter()
+            .any(|usual| reason.starts_with(usual))
+        {
+            Self::BeingChecked
+        } else {
+            Self::Retrying
+        }
+    }
+
+    /// Whether the sender has to send another file in its place.
+    pub fn is_refusal(&self) -> bool {
+        matches!(self, Self::Faulty(_) | Self::NoRoute(_))
+    }
+}
+
+/// Whether the file has gone to a site, another account or a program.
+fn has_left(row: &Transfer) -> bool {
+    let is_elsewhere = |place: &NameScope| match place {
+        NameScope::Site { sent_ms, .. } => sent_ms.is_some(),
+        NameScope::Account(account) => *account != row.account,
+    };
+    row.names().iter().any(|name| is_elsewhere(&name.place)) || !row.receivers().is_empty() || was_passed_on(row)
+}
+
+/// A transfer that a login may know of.
+#[derive(Clone, Debug)]
+pub struct SentFile {
+    pub id: TransferId,
+    pub contents: BlobId,
+    pub path: String,
+    pub length: u64,
+    pub sha256: Option<String>,
+    pub stored_ms: u64,
+    /// The time at which the work on the file ended.
+    pub ended_ms: Option<u64>,
+    /// The login, the protocol and the address of the sender. `None` if the cluster has fetched the file, or a guest has sent it.
+    pub sender: Option<(String, &'static str, String)>,
+    pub status: FileStatus,
+}
+
+impl SentFile {
+    /// The number of an account's newest transfers among which [`SentFile::newest`] looks.
+    const READ_MAX: usize = 2000;
+
+    /// `None` if the log has no such row, or if the login may not see it.
+    pub fn of(state: &State, login: &AccountName, id: TransferId) -> Option<Self> {
+        let reader = Reader::Partner(login.clone());
+        let row = state.transfer(id).filter(|row| reader.sees_transfer(state, row))?;
+        let by = row.login().unwrap_or(&row.account);
+        Some(Self {
+            id,
+            contents: row.blob,
+            path: row.path.to_string(),
+            length: row.length,
+            sha256: reader.sees_sha256(state, row).then(|| row.sha256.to_string()),
+            stored_ms: row.stored_ms,
+            ended_ms: whole(state, row).standing().ended_ms,
+            sender: (!matches!(row.protocol, Protocol::Fetch | Protocol::Link))
+                .then(|| (by.to_string(), row.protocol.name(), row.remote.clone())),
+            status: FileStatus::of(state, row, &reader),
+        })
+    }
+
+    /// The files of the login's account whose paths are wanted, newest first. A file that came in several parts appears once.
+    pub fn newest<'a>(
+        state: &'a State,
+        login: &'a AccountName,
+        is_wanted: impl Fn(&str) -> bool + 'a,
+    ) -> impl Iterator<Item = Self> + 'a {
+        let rows = state.transfers.of_account(state.partners.account_of(login), TransferId(u64::MAX));
+        let rows = rows.take(Self::READ_MAX).filter(move |row| {
+            row.protocol != Protocol::Link && row.continued_by().is_none() && is_wanted(row.path.as_str())
+        });
+        rows.filter_map(move |row| Self::of(state, login, row.id))
+    }
+}

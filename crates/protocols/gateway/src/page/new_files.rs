@@ -1,0 +1,109 @@
+//! The files that wait for a partner: those that it has not sent itself, and not downloaded yet.
+
+use std::cmp::Reverse;
+use std::collections::VecDeque;
+
+use flotilla_model::{FileRecord, Login, Protocol, Right, State};
+
+use crate::page::members::below;
+
+/// The number of files that a folder's card names.
+const SHOWN_MAX: usize = 5;
+
+/// Tells the files of one folder apart.
+#[derive(Clone, Copy)]
+pub(super) struct Origins<'a> {
+    state: &'a State,
+    login: Login<'a>,
+    /// The partner cannot have sent the files.
+    is_ours: bool,
+    /// A file in another account's folder records the downloads of all accounts together.
+    is_shared: bool,
+}
+
+impl<'a> Origins<'a> {
+    pub(super) fn of(state: &'a State, login: Login<'a>, folder: &str) -> Self {
+        let account = &login.account.name;
+        let (is_ours, is_shared) =
+            (!state.allows(account, Right::Write, folder), state.owner_of(account, folder) != *account);
+        Self { state, login, is_ours, is_shared }
+    }
+
+    /// A file whose transfer has left the log counts as the partner's own, where the partner may write.
+    fn is_for_partner(self, file: &FileRecord) -> bool {
+        self.is_ours
+            || self.state.transfer(file.transfer).is_some_and(|row| {
+                row.account != self.login.account.name || matches!(row.protocol, Protocol::Publish | Protocol::Link)
+            })
+    }
+
+    pub(super) fn is_new(self, file: &FileRecord) -> bool {
+        !self.is_shared && file.fetched_ms.is_none() && self.is_for_partner(file)
+    }
+}
+
+pub(super) struct OfferedFile {
+    pub(super) name: String,
+    pub(super) path: String,
+    pub(super) length: u64,
+    pub(super) arrived_ms: u64,
+    pub(super) fetched_ms: Option<u64>,
+    pub(super) is_new: bool,
+}
+
+impl OfferedFile {
+    pub(super) fn folder(&self) -> &str {
+        super::browse::folder_of(&self.path)
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Offer {
+    /// New files first, and the newest of each sort.
+    pub(super) files: Vec<OfferedFile>,
+    pub(super) new: usize,
+    /// Whether the folder has more entries than were read.
+    pub(super) is_cut: bool,
+}
+
+impl Offer {
+    /// Reads a folder and those below it, except the `others`. Each entry uses up one of `entries_left`.
+    pub(super) fn of(state: &State, login: Login<'_>, top: &str, others: &[String], entries_left: &mut usize) -> Self {
+        let (mut offer, mut folders) = (Self::default(), VecDeque::from([top.to_owned()]));
+        while let Some(folder) = folders.pop_front() {
+            if !login.allows(Right::List, &folder) {
+                continue;
+            }
+            let (origins, may_read) = (Origins::of(state, login, &folder), login.allows(Right::Read, &folder));
+            for (name, entry) in state.list_folder(&login.account.name, &folder, None) {
+                // Long paths cost more memory and time.
+                let Some(left) = entries_left.checked_sub(1 + folder.len() / 256) else {
+                    return Self { is_cut: true, ..offer };
+                };
+                *entries_left = left;
+                match entry.file() {
+                    Some(file) if may_read && origins.is_for_partner(file) => offer.add(origins, (&folder, name), file),
+                    Some(_) => {}
+                    None => folders.extend(Some(below(&folder, name)).filter(|path| !others.contains(path))),
+                }
+            }
+        }
+        offer
+    }
+
+    fn add(&mut self, origins: Origins<'_>, (folder, name): (&str, &str), file: &FileRecord) {
+        let is_new = origins.is_new(file);
+        self.new += usize::from(is_new);
+        let rank = Reverse((is_new, file.arrived_ms));
+        let at = self.files.partition_point(|other| Reverse((other.is_new, other.arrived_ms)) < rank);
+        if at < SHOWN_MAX {
+            let (name, path) = (name.to_owned(), below(folder, name));
+            let fetched_ms = file.fetched_ms.filter(|_| !origins.is_shared);
+            self.files.insert(
+                at,
+                OfferedFile { name, path, length: file.length, arrived_ms: file.arrived_ms, fetched_ms, is_new },
+            );
+            self.files.truncate(SHOWN_MAX);
+        }
+    }
+}

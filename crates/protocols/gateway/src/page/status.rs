@@ -1,0 +1,151 @@
+//! The state of a sent file in the partner's words, and the list "You sent".
+
+use std::collections::BTreeSet;
+
+use flotilla_languages::{Language, Text};
+use flotilla_model::{AccountName, Activity, FileFault, State, TransferId};
+use flotilla_receipts::{FileStatus, SentFile, refused_uploads};
+
+use crate::page::overview::{RECENT_MS, is_within};
+
+/// The length of the list. The page of receipts has the rest.
+const SENT_MAX: usize = 8;
+
+#[derive(Clone)]
+pub(super) struct Status {
+    pub(super) label: Text,
+    /// The class of the badge.
+    pub(super) tone: &'static str,
+    /// The reason, and what to do.
+    pub(super) advice: Option<String>,
+    /// Whether our OpenPGP key is the remedy.
+    pub(super) needs_key: bool,
+    /// Whether the state is going to change without the partner. The script then asks again.
+    pub(super) is_open: bool,
+}
+
+impl Status {
+    pub(super) fn of(language: Language, status: &FileStatus) -> Self {
+        use FileStatus as S;
+        let (label, tone) = match status {
+            S::Received => (language.text("status.received"), "ok"),
+            S::HelperFile | S::AwaitsFile | S::AwaitsSchedule => (language.text("status.received"), ""),
+            S::BeingChecked | S::InReview => (language.text("status.checking"), ""),
+            S::Delivered => (language.text("status.delivered"), "ok"),
+            S::Faulty(_) | S::NoRoute(_) => (language.text("status.not-accepted"), "bad"),
+            S::TemporaryName | S::Withdrawn | S::Skipped => (language.text("status.not-delivered"), "warn"),
+            S::Retrying | S::Stopped | S::Unconfirmed => (language.text("status.delayed"), "warn"),
+        };
+        let advice = match status {
+            S::Received | S::BeingChecked | S::Delivered => None,
+            S::HelperFile => Some(language.text("status.helper-file")),
+            S::AwaitsFile => Some(language.text("status.awaits-file")),
+            S::AwaitsSchedule => Some(language.text("status.awaits-schedule")),
+            S::InReview => Some(language.text("status.in-review")),
+            S::Faulty(fault) => Some(of_fault(language, *fault)),
+            S::NoRoute(None) => Some(language.text("status.no-route")),
+            S::NoRoute(Some(taken)) => Some(language.text("status.only").with("names", taken)),
+            S::TemporaryName => Some(language.text("status.temporary-name")),
+            S::Withdrawn => Some(language.text("status.withdrawn")),
+            S::Skipped => Some(language.text("status.skipped")),
+            S::Retrying => Some(language.text("status.retrying")),
+            S::Stopped => Some(language.text("status.stopped")),
+            S::Unconfirmed => Some(language.text("status.unconfirmed")),
+        };
+        Self {
+            label,
+            tone,
+            advice: advice.map(|text| text.to_string()),
+            needs_key: matches!(
+                status,
+                S::Faulty(FileFault::NotOpenPgp | FileFault::NotEncrypted | FileFault::OtherRecipient)
+            ),
+            is_open: matches!(status, S::BeingChecked | S::InReview | S::Retrying | S::AwaitsFile | S::AwaitsSchedule),
+        }
+    }
+
+    /// The status of an upload that was not stored. The recorded reason is for operators, so only the problem's code is used.
+    fn of_refusal(language: Language, row: &Activity) -> Self {
+        let known = row.refusal_code().and_then(|code| language.optional_text(&format!("problem.{code}")));
+        let (label, tone, advice) = match known {
+            Some(advice) => (language.text("status.not-accepted"), "bad", advice),
+            None => (language.text("status.not-received"), "warn", language.text("status.not-stored")),
+        };
+        Self { label, tone, advice: Some(advice.to_string()), needs_key: false, is_open: false }
+    }
+}
+
+fn of_fault(language: Language, fault: FileFault) -> Text {
+    match fault {
+        FileFault::NotOpenPgp => language.text("fault.not-openpgp"),
+        FileFault::NotEncrypted => language.text("fault.not-encrypted"),
+        FileFault::OtherRecipient => language.text("fault.other-recipient"),
+        FileFault::OutdatedEncryption => language.text("fault.outdated-encryption"),
+        FileFault::NotSigned => language.text("fault.not-signed"),
+        FileFault::UnknownSigner => language.text("fault.unknown-signer"),
+        FileFault::BadSignature => language.text("fault.bad-signature"),
+        FileFault::Damaged => language.text("fault.damaged"),
+        FileFault::ExtraData => language.text("fault.extra-data"),
+        FileFault::NotAnArchive => language.text("fault.not-an-archive"),
+        FileFault::UnsupportedArchive => language.text("fault.unsupported-archive"),
+        FileFault::ProtectedArchive => language.text("fault.protected-archive"),
+        FileFault::UnfitEntry => language.text("fault.unfit-entry"),
+        FileFault::TooLarge => language.text("fault.too-large"),
+        FileFault::UnfitText => language.text("fault.unfit-text"),
+        FileFault::Infected => language.text("fault.infected"),
+        FileFault::IncompleteSet => language.text("fault.incomplete-set"),
+        FileFault::UnexpectedName => language.text("fault.unexpected-name"),
+        FileFault::UnexpectedContents => language.text("fault.unexpected-contents"),
+        FileFault::Refused => language.text("fault.refused"),
+    }
+}
+
+/// A line of "You sent".
+pub(super) struct SentLine {
+    pub(super) path: String,
+    pub(super) at_ms: u64,
+    /// `None` for an upload that was not stored.
+    pub(super) transfer: Option<TransferId>,
+    pub(super) status: Status,
+}
+
+impl SentLine {
+    pub(super) fn name(&self) -> &str {
+        self.path.rsplit('/').next().unwrap_or_default()
+    }
+
+    pub(super) fn folder(&self) -> &str {
+        super::browse::folder_of(&self.path)
+    }
+}
+
+/// The newest uploads in and below a folder. A refused one is left out once the file has come.
+pub(super) fn sent_lines(
+    state: &State,
+    login: &AccountName,
+    language: Language,
+    (folder, now_ms): (&str, u64),
+) -> Vec<SentLine> {
+    let stored = SentFile::newest(state, login, |path| is_within(path, folder)).take(SENT_MAX).map(|file| SentLine {
+        status: Status::of(language, &file.status),
+        at_ms: file.stored_ms,
+        transfer: Some(file.id),
+        path: file.path,
+    });
+    let mut lines: Vec<_> = stored.collect();
+    let mut seen = BTreeSet::new();
+    let refused = refused_uploads(state, login, now_ms.saturating_sub(RECENT_MS)).into_iter().filter(|row| {
+        let has_come = lines.iter().any(|line| line.path == row.path && line.at_ms >= row.at_ms);
+        is_within(&row.path, folder) && !has_come && seen.insert(row.path.clone())
+    });
+    let line = |row: &Activity| {
+        // An AS2 message may be refused before its file has a name.
+        let path = if row.path.is_empty() { row.protocol.name().to_uppercase() } else { row.path.clone() };
+        SentLine { path, at_ms: row.at_ms, transfer: None, status: Status::of_refusal(language, row) }
+    };
+    let refused: Vec<_> = refused.take(SENT_MAX).map(line).collect();
+    lines.extend(refused);
+    lines.sort_by_key(|line| std::cmp::Reverse(line.at_ms));
+    lines.truncate(SENT_MAX);
+    lines
+}
