@@ -98,6 +98,12 @@ pub async fn change(
     if change != (PartnerLoginChange { password: change.password.clone(), ..PartnerLoginChange::default() }) {
         scope.require_administers(&account)?;
     }
+    // The rules for passwords cannot judge a hash.
+    if scope.is_of_delegate() && change.password_hash.is_some() {
+        return Err(
+            ApiError::new(Code::Forbidden, "a delegate cannot set a password hash").remedy("ask an administrator")
+        );
+    }
     // The check of a new password against recent ones must not answer for another account's login.
     let is_own = |state: &State| *state.partners.account_of(&name) == account;
     let of_account = change.as_account_change();

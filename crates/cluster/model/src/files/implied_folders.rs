@@ -20,10 +20,11 @@ use crate::state::State;
 
 static EMPTY: LazyLock<Entry> = LazyLock::new(|| Entry::Folder(Arc::default()));
 
-/// The paths that exist together with their parents: declared folders, and those on which a rule gives a right.
+/// The paths that exist together with their parents: declared folders, and those on which a rule of the account or of one of its logins gives a right.
 fn named_paths<'a>(state: &'a State, account: &AccountName) -> impl Iterator<Item = &'a str> + use<'a> {
     let settings = state.settings_of(account);
-    let ruled = settings.rights().iter().filter(|rule| !rule.rights.is_empty()).map(|rule| rule.folder.as_str());
+    let ruled = state.logins_of(account).flat_map(|login| login.own_settings().rights()).chain(settings.rights());
+    let ruled = ruled.filter(|rule| !rule.rights.is_empty()).map(|rule| rule.folder.as_str());
     ruled.chain(settings.folders().map(|folder| folder.path.as_str()))
 }
 

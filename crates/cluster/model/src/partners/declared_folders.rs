@@ -122,7 +122,9 @@ pub fn folders_of(state: &State, account: &AccountName, allows: &dyn Fn(Right, &
         settings.groups().iter().find(row_declares).filter(|_| !declares(settings, path)).cloned()
     };
     let declared = settings.folders().map(|folder| folder.path.as_str());
-    let ruled = settings.rights().iter().map(|rule| rule.folder.as_str()).filter(|path| !path.is_empty());
+    let of_logins = state.logins_of(account).flat_map(|login| login.own_settings().rights());
+    let ruled =
+        settings.rights().iter().chain(of_logins).map(|rule| rule.folder.as_str()).filter(|path| !path.is_empty());
     let shared = settings.shared_folders().map(|share| share.name.as_str());
     let mut found: Vec<PartnerFolder> = Vec::new();
     for path in declared.chain(ruled).chain(shared).chain([""]) {

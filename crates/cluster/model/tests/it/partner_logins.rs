@@ -178,6 +178,17 @@ fn a_login_has_only_what_its_account_and_the_groups_allow() {
 }
 
 #[test]
+fn a_folder_that_only_a_logins_rule_names_exists() {
+    let mut state = cluster();
+    apply(&mut state, [login("c", "ann@c", vec![rights(&[("", &[]), ("people/ann", &Right::ALL)])])]);
+    let ann = state.login(&name("ann@c")).unwrap();
+    let folders = partners::folders_of(&state, &name("c"), &|right, at| ann.allows(right, at));
+    assert_eq!(folders.iter().map(|folder| folder.path.as_str()).collect::<Vec<_>>(), ["people/ann"]);
+    apply(&mut state, [removal("c", "ann@c")]);
+    assert!(!state.folder_exists(&name("c"), "people"));
+}
+
+#[test]
 fn only_one_plain_address_counts_as_a_mail_address() {
     let mut state = cluster();
     for (contact, mail) in [
