@@ -1,7 +1,7 @@
 //! The sheet of an account or of one of its logins. "We" is the cluster, and "you" is the partner.
 
 use flotilla_model::expectations::expectations_for;
-use flotilla_model::partners::{asks_for_code, folders_of};
+use flotilla_model::partners::{asks_for_code, asks_for_code_after_key, folders_of};
 use flotilla_model::{AccountName, Expectation, ExpectationKind, Login, PartnerFolder, Protocol, Right, State};
 use jiff::Timestamp;
 
@@ -38,7 +38,13 @@ fn protocol_section(state: &State, protocol: Protocol, endpoints: &[&Endpoint]) 
 fn login_section(state: &State, login: Login<'_>, protocols: &[Protocol]) -> SheetSection {
     let protocols: Vec<Protocol> = login.protocols().into_iter().filter(|one| protocols.contains(one)).collect();
     let named = |protocol: &Protocol| {
-        let code = if asks_for_code(state, login.name(), *protocol) { " with a one-time code" } else { "" };
+        let name = login.name();
+        let asks = if login.is_keys_only() {
+            asks_for_code_after_key(state, name)
+        } else {
+            asks_for_code(state, name, *protocol)
+        };
+        let code = if asks { " with a one-time code" } else { "" };
         format!("{}{code}", protocol.name().to_uppercase())
     };
     let credentials = match (login.is_keys_only(), protocols.contains(&Protocol::Sftp)) {

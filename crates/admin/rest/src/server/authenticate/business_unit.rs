@@ -41,9 +41,9 @@ impl Scope {
                     }
                 }
                 Command::Partners(ChangeSshAccess { account, .. } | RemoveLogin { account, .. }) => {
-                    unit.check_member(state.partners.account_of(account))?;
+                    unit.check_member(state.partners.account_of(account), account)?;
                 }
-                Command::Grants(flotilla_model::Invite { account, .. }) => unit.check_member(account)?,
+                Command::Grants(flotilla_model::Invite { account, login, .. }) => unit.check_member(account, login)?,
                 _ => return Err(forbidden("a delegate may only change partners, their logins and their keys")),
             }
         }
@@ -58,15 +58,16 @@ struct Unit<'a> {
 }
 
 impl Unit<'_> {
-    fn check_member(self, account: &AccountName) -> Result<(), ApiError> {
+    /// The refusal repeats the name that the caller has `given`, because the account of a foreign login is not theirs to know.
+    fn check_member(self, account: &AccountName, given: &AccountName) -> Result<(), ApiError> {
         let is_member = self.state.settings_of(account).groups().iter().any(|group| self.groups.contains(group));
-        if is_member { Ok(()) } else { Err(not_available(account)) }
+        if is_member { Ok(()) } else { Err(not_available(given)) }
     }
 
     fn check_put(self, put: &PutAccount) -> Result<(), ApiError> {
         // A login can only narrow what its account may do.
         if let Some(of) = &put.login {
-            return self.check_member(&of.account);
+            return self.check_member(&of.account, &put.name);
         }
         let old = self.state.partners.accounts().get(&put.name);
         let former = self.state.settings_of(&put.name).groups();
@@ -75,7 +76,7 @@ impl Unit<'_> {
         let groups = given.map_or(former, Vec::as_slice);
         let are_own = |names: &[GroupName]| !names.is_empty() && names.iter().all(|name| self.groups.contains(name));
         match old {
-            Some(_) => self.check_member(&put.name)?,
+            Some(_) => self.check_member(&put.name, &put.name)?,
             None if are_own(groups) => self.check_new_name(&put.name)?,
             None => return Err(not_available(&put.name)),
         }
