@@ -77,6 +77,7 @@ fn forms(unit: Unit) -> &'static str {
     }
 }
 
+/// One match, with an arm for each kind.
 fn parse(parameter: &Parameter, text: &str) -> Option<Value> {
     match parameter.kind {
         Kind::Boolean => match text.to_lowercase().as_str() {
