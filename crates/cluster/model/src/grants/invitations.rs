@@ -137,6 +137,23 @@ pub(crate) fn review_logins(state: &mut State, account: &AccountName, new_passwo
     stale.into_iter().for_each(|id| end(state, id, GrantEnd::Cancelled));
 }
 
+/// The address of a login that is about to change, for [`cancel_links_to_former`].
+pub(crate) fn address_of(state: &State, login: &AccountName) -> Option<String> {
+    state.login(login).filter(|_| !state.grants.is_empty())?.mail().map(str::to_owned)
+}
+
+/// A route may have mailed links to a contact who has now left. They end unless another login of the account still has the address.
+pub(crate) fn cancel_links_to_former(state: &mut State, account: &AccountName, address: Option<String>) {
+    let Some(address) = address else { return };
+    if state.logins_of(account).any(|login| login.mail().is_some_and(|own| own.eq_ignore_ascii_case(&address))) {
+        return;
+    }
+    let former = state.grants.of_account(account).filter(|(_, grant)| grant.recipient.eq_ignore_ascii_case(&address));
+    for id in former.map(|(id, _)| id).collect::<Vec<_>>() {
+        end(state, id, GrantEnd::Cancelled);
+    }
+}
+
 /// Shows an upload with the name of a test file on the page of its login's invitation.
 pub(crate) fn note_test_file(state: &mut State, transfer: TransferId) {
     let Some(row) = state.transfers.get(&transfer).filter(|row| TemporaryNames::is_of_test(row.path.file_name()))

@@ -36,7 +36,7 @@ pub use credentials::{GivenCredential, is_given_pgp_key};
 pub use grant::{Grant, GrantEnd, GrantId, GrantStatus};
 pub use guests::{GuestAction, guest_grant};
 pub use invitations::{Invitation, TestFile, offers_reset};
-pub(crate) use invitations::{note_test_file, review_logins};
+pub(crate) use invitations::{address_of, cancel_links_to_former, note_test_file, review_logins};
 pub use lifecycle::check_available;
 pub(crate) use lifecycle::{add, cancel_all, check_new, end, expire, forget_account};
 pub use mail::{GrantMailNote, MailTopic, ProductMail, mail_server, public_url};

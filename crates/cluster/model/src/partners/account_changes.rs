@@ -86,8 +86,10 @@ pub(super) fn put_account(state: &mut State, command: &PutAccount) -> Result<Out
     }
     let (version, owner) = (account.version, account.owner().clone());
     let has_new_password = !command.is_same_password && old.is_some_and(|old| old.password != account.password);
+    let address = crate::grants::address_of(state, name);
     insert_account(state, account);
     crate::grants::review_logins(state, &owner, has_new_password.then_some(name));
+    crate::grants::cancel_links_to_former(state, &owner, address);
     Ok(Outcome::Version(version))
 }
 

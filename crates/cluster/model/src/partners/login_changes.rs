@@ -80,8 +80,10 @@ pub(super) fn remove_login(state: &mut State, account: &AccountName, name: &Acco
     if state.partners.logins.get(name).is_none_or(|row| row.owner() != account) {
         return Err(NoSuchLogin { account: account.clone(), name: name.clone() }.into());
     }
+    let address = crate::grants::address_of(state, name);
     forget_login(state, name);
     crate::grants::review_logins(state, account, None);
+    crate::grants::cancel_links_to_former(state, account, address);
     // A new login with this name gets another incarnation.
     state.header.clock_ms += 1;
     Ok(Outcome::Done)

@@ -401,3 +401,16 @@ fn rule_8_a_session_is_one_use_and_outlasts_the_last_one() {
     let is_inside = |session| grants::guest_grant(&state, id, LoginSessionId(session), CREATED_MS).is_some();
     assert_eq!([1, 2].map(is_inside), [true, false]);
 }
+
+#[test]
+fn rule_12_a_changed_contact_also_cancels_the_links_to_its_former_address() {
+    let (mut state, link) = crate::links::state_and_link();
+    let id = mailed(&mut state, &link, 1);
+    apply(
+        &mut state,
+        [contact("b", "bob@example.org"), contact("b", "Ann@example.org"), contact("a", "eve@example.org")],
+    );
+    assert_eq!(status(&state, id), GrantStatus::Open);
+    apply(&mut state, [contact("b", "bob@example.org")]);
+    assert_eq!(status(&state, id), GrantStatus::Cancelled);
+}
