@@ -6,7 +6,7 @@
 //! | `accounts`, `account_import`, `account_settings`, `partner_logins`, `partner_settings`, `integration_changes`, `account_activity`, `routes_by_kind`, `shared_routes`, `checked_settings`, `dry_runs` | partners, routes and dry runs |
 //! | `events`, `event_filters`, `event_changes`, `lanes` | the event queue |
 //! | `read_only_endpoints`, `joining`, `member_zone`, `removals`, `set_up`, `parameters`, `certificates`, `encryption`, `consensus` | the cluster |
-//! | `audit`, `audit_evidence`, `audit_reads`, `changes`, `history`, `receipts`, `reports`, `server_log` | logs and streams |
+//! | `audit`, `audit_evidence`, `audit_reads`, `changes`, `history`, `receipts`, `reports`, `reviews`, `server_log` | logs and streams |
 //! | `requests`, `conditions`, `description`, `several_nodes` | HTTP and the client |
 //! | `configuration`, `configuration_emergencies`, `configuration_pitfalls`, `configuration_services` | the configuration as one file |
 //! | `expectations` | expected files and their deadlines |

@@ -24,6 +24,7 @@
 //! | `clock_correction` | setting the log's time back |
 //! | `file_values` | the values of a run, and conditions on them |
 //! | `reports` | monthly figures |
+//! | `reviews` | reminders, unused logins and recovery codes |
 //! | `account_settings`, `account_import`, `ssh`, `partner_logins`, `partner_sessions`, `activity`, `integrations`, `sites`, `site_outages`, `site_slots` | partners |
 //! | `login`, `login_policy`, `api_tokens`, `disabling`, `people_of_accounts`, `audit`, `audit_evidence` | administrators |
 //! | `approvals` | four eyes |

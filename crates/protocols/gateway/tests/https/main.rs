@@ -10,7 +10,7 @@
 //! | `guests` | the guests' door, invitations and password resets |
 //! | `links` | links to files, and file requests |
 //! | `receipts` | signed receipts |
-//! | `access`, `logins`, `refused_logins`, `password_rules`, `connections` | logins and their records, connection limits, graceful shutdown |
+//! | `access`, `logins`, `refused_logins`, `password_rules`, `own_factor`, `connections` | logins and their records, connection limits, graceful shutdown |
 //! | `limits` | XML, times and responses at and beyond their limits |
 //! | `clients_address` | load balancers, and pages of other web sites |
 //! | `overview` | the states, refusals, languages and brand on the partner's page |
