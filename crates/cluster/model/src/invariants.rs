@@ -249,10 +249,7 @@ fn check_contents(state: &State) -> Result<(), Violation> {
     for envelope in state.as2.outbox().messages.values().filter_map(|row| row.envelope.as_ref()) {
         *references.entry(envelope.blob).or_default() += 1;
     }
-    let links = state.grants.values().filter(|grant| grant.end.is_none()).filter_map(crate::Grant::link);
-    for contents in links.flat_map(crate::links::Link::kept_contents) {
-        *references.entry(contents).or_default() += 1;
-    }
+    crate::links::kept_contents(state).for_each(|contents| *references.entry(contents).or_default() += 1);
     let archived = state.archive.values().map(|row| &row.blob);
     for contents in state.recovery.late().staged.iter().map(|(contents, _)| contents).chain(archived) {
         *references.entry(*contents).or_default() += 1;

@@ -11,7 +11,7 @@ use crate::{
 };
 
 impl Command {
-    /// A cluster feature that the command requires. `None` if the previous release can apply the command.
+    /// A cluster feature that the command requires. `None` if the previous release can apply the command. One match.
     pub fn feature(&self) -> Option<Feature> {
         match self {
             Self::Files(StoreFile(StoreFile { file, .. })) if file.protocol == crate::Protocol::Link => {

@@ -188,3 +188,8 @@ pub(crate) fn share_files(
 pub(crate) fn let_go(state: &mut State, link: &Link) {
     contents::release_contents(state, link.kept_contents().collect());
 }
+
+/// One entry for each reference that a link holds. Reads all grants.
+pub(crate) fn kept_contents(state: &State) -> impl Iterator<Item = crate::BlobId> {
+    state.grants.values().filter(|grant| grant.end.is_none()).filter_map(Grant::link).flat_map(Link::kept_contents)
+}

@@ -21,7 +21,7 @@ pub use downloads::LinkDownload;
 pub(crate) use downloads::note_download;
 pub use link::{FileRequest, Link, LinkMaker, LinkPolicy, LinkSubject, LinkedFile};
 pub use making::{LinkTerms, NewLink, NewLinkSubject, lifetime_max_ms, upload_bytes_max};
-pub(crate) use making::{add_link, let_go, share_files};
+pub(crate) use making::{add_link, kept_contents, let_go, share_files};
 pub use refusal::LinkRefusal;
 pub(crate) use uploads::{asks_for_requested_files, is_unasked, store_requested};
 pub use uploads::{guest_remote, split_guest_remote};

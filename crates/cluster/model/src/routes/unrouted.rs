@@ -219,7 +219,7 @@ fn explain_unrouted(
     takes: impl Fn(&Selector) -> bool,
 ) -> Option<String> {
     let mut others = Vec::new();
-    for (_, route) in file_routes(state, account) {
+    for (_, route) in file_routes(state, account).filter(|(_, route)| !crate::links::asks_for_requested_files(route)) {
         others.push(route.selector().filter(|selector| !takes(selector))?);
     }
     if others.is_empty()

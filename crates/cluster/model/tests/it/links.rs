@@ -305,3 +305,10 @@ fn a_repeated_share_step_mails_once_and_its_links_keep_the_contents_until_they_e
     state.check_invariants().unwrap();
     assert!(!state.has_live_contents(BlobId(2)));
 }
+
+#[test]
+fn a_route_for_guests_leaves_the_other_files_of_a_mailbox_alone() {
+    let (mut state, _) = state_and_link();
+    apply(&mut state, [route("b", "file.received.guests", vec![when("link"), Step::CHECKSUM]), stored("b", "y", 2, 1)]);
+    assert!(state.undelivered(state.transfer(state.last_transfer()).unwrap()).is_none());
+}

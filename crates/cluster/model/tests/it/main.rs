@@ -17,6 +17,7 @@
 //! | `arrivals` | the stored forms of receivers and undelivered files |
 //! | `as2_inbox`, `as2_outbox` | received and sent AS2 messages |
 //! | `grants` | invitations, password resets, codes and the cluster's own mail |
+//! | `links` | links to files, file requests and the `share` step |
 //! | `guards` | the decisions of guards, and their memory |
 //! | `holds` | held files, and the decisions about them |
 //! | `file_archive` | archived files, and sending them again |

@@ -1,4 +1,4 @@
-//! What the recipient of a link can do after its code: see the link's page, download its files, or answer its request. The door itself is
+//! The pages of a link's recipient after the code: the link's files, or the form that answers its request. The door itself is
 //! in [`crate::guests`], and the page on which partners make links in [`crate::page`].
 
 mod target;

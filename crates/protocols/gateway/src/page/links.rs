@@ -78,6 +78,12 @@ fn visible<'a>(session: &Session, grant: &'a Grant) -> Option<&'a Link> {
 fn line(state: &State, language: Language, (id, grant, link): (GrantId, &Grant, &Link)) -> LinkLine {
     let (status, is_running) = (grant.status(now_ms()), grant.is_running(now_ms()));
     let is_blocked = status == GrantStatus::Open && links::obstacle(state, &grant.account, link, now_ms()).is_some();
+    let is_unmailed = status == GrantStatus::Open && grant.mailed_ms.is_none() && grant.uses == 0;
+    let status_name = match (is_blocked, is_unmailed) {
+        (true, _) => "blocked",
+        (_, true) => "unmailed",
+        _ => status.name(),
+    };
     let names: Vec<_> = link.files().iter().map(|one| one.file.path.file_name()).collect();
     let downloaded = link.files().iter().filter(|one| one.downloads > 0).count();
     let (subject, result) = match link.request() {
@@ -89,9 +95,9 @@ fn line(state: &State, language: Language, (id, grant, link): (GrantId, &Grant, 
         to: grant.recipient.clone(),
         subject,
         result,
-        status: language.text(&format!("links.status-{}", if is_blocked { "blocked" } else { status.name() })),
+        status: language.text(&format!("links.status-{status_name}")),
         is_running,
-        is_open: status == GrantStatus::Open && !is_blocked,
+        is_open: status_name == GrantStatus::Open.name(),
         expires_ms: grant.expires_ms,
     }
 }
