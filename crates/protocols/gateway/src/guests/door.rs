@@ -75,7 +75,7 @@ pub(super) async fn knock(context: &Context, head: RequestHead<'_>, payload: Pay
     } else {
         let (action, cookie) = entry(context, id, secret_hash, code.as_deref())?;
         match act(context, action, Repeat::Harmless).await {
-            Ok(Outcome::Version(entered)) if entered == id.0 => return with_cookie(&home_of(id), &cookie),
+            Ok(Outcome::Version(entered)) if entered == id.0 => return with_cookie(&home_of(id), id, &cookie),
             other => other,
         }
     };

@@ -43,7 +43,9 @@ impl Guest {
     /// `None` unless the request has the cookie of a valid session of this grant.
     pub(super) async fn of(context: &Context, head: RequestHead<'_>, id: GrantId) -> Result<Option<Self>, Problem> {
         let headers = head.headers.get_all(header::COOKIE).filter_map(|value| value.to_str().ok());
-        let opened = COOKIE.among(headers).and_then(|value| COOKIE.open(value, &context.secrets.current()));
+        let start = format!("{}-{id}=", COOKIE.name());
+        let value = headers.flat_map(|line| line.split(';')).find_map(|pair| pair.trim().strip_prefix(start.as_str()));
+        let opened = value.and_then(|value| COOKIE.open(value, &context.secrets.current()));
         let Some(cookie) = opened.map(|opened| opened.cookie) else { return Ok(None) };
         // A node that is behind must not accept a grant that was revoked meanwhile.
         let state = context.latest_or_refuse().await?;
@@ -108,10 +110,11 @@ pub(super) fn refusal(state: &State, head: RequestHead<'_>, error: CommitError) 
     }
 }
 
-/// Redirects, and sets or clears the cookie.
-pub(super) fn with_cookie(location: &str, cookie: &str) -> Result<HttpResponse, Problem> {
+/// Redirects, and sets or clears the cookie. Its name gets the grant's number, so that a second link does not end the first one's session.
+pub(super) fn with_cookie(location: &str, id: GrantId, cookie: &str) -> Result<HttpResponse, Problem> {
     let mut answer = see_other(location);
-    let value = HeaderValue::from_str(cookie).map_err(|error| Problem::new(&codes::INTERNAL, error))?;
+    let value = HeaderValue::from_str(&cookie.replacen('=', &format!("-{id}="), 1))
+        .map_err(|error| Problem::new(&codes::INTERNAL, error))?;
     answer.headers_mut().insert(header::SET_COOKIE, value);
     Ok(answer)
 }

@@ -101,7 +101,11 @@ impl Visit<'_> {
         let Finish { csrf } = form::read(self.context, self.head, payload).await?;
         self.guest.check_token(csrf.as_bytes())?;
         self.act(GuestAction::Leave { grant: self.guest.id, session: self.guest.session }).await?;
-        with_cookie(&format!("/web/login?notice=invited&name={}", encode(self.login.as_str())), &COOKIE.cleared())
+        with_cookie(
+            &format!("/web/login?notice=invited&name={}", encode(self.login.as_str())),
+            self.guest.id,
+            &COOKIE.cleared(),
+        )
     }
 
     async fn act(&self, action: GuestAction) -> Result<(), Problem> {

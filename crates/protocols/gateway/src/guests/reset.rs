@@ -91,7 +91,7 @@ pub(super) async fn handle(
     let problem = match (rest, head.method.as_str()) {
         ("", "GET" | "HEAD") => None,
         ("password", "POST") => match guest.choose_password(context, head, payload).await {
-            Ok(()) => return with_cookie("/web/login?notice=password", &COOKIE.cleared()),
+            Ok(()) => return with_cookie("/web/login?notice=password", guest.id, &COOKIE.cleared()),
             Err(problem) => Some(problem),
         },
         _ => return Err(super::not_allowed(head)),

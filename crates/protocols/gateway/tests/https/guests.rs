@@ -92,13 +92,13 @@ async fn rule_2_a_guests_cookie_opens_no_account_and_an_accounts_cookie_no_grant
     let from_elsewhere = post(&rig, "/guest/", &format!("secret={secret}")).header("sec-fetch-site", "cross-site");
     assert_eq!(from_elsewhere.send().await.unwrap().status(), StatusCode::FORBIDDEN);
     let guest = cookie_of(&knock(&rig, &secret).await);
-    for cookie in [partner.clone(), partner.replace("-partner=", "-guest=")] {
+    for cookie in [partner.clone(), partner.replace("-partner=", &format!("-guest-{id}="))] {
         assert_eq!(get(&rig, &home, &cookie).await.status(), StatusCode::NOT_FOUND);
     }
     assert_eq!(get(&rig, &format!("{home}sheet.txt"), &guest).await.status(), StatusCode::NOT_FOUND);
     assert_eq!(choose_password(&rig, id, &guest).await.status(), StatusCode::SEE_OTHER);
     assert!(get(&rig, &format!("{home}sheet.txt"), &guest).await.text().await.unwrap().contains("files.example"));
-    for cookie in [guest.clone(), guest.replace("-guest=", "-partner=")] {
+    for cookie in [guest.clone(), guest.replace(&format!("-guest-{id}="), "-partner=")] {
         assert_eq!(get(&rig, "/files/", &cookie).await.status(), StatusCode::UNAUTHORIZED);
         assert!(header(&get(&rig, "/web/files/", &cookie).await, "location").starts_with("/web/login"));
     }
@@ -175,4 +175,18 @@ async fn rule_7_closed_links_get_one_page_and_all_names_one_answer() {
     }
     let has_reset = || rig.log.state().grants.values().any(|grant| grant.purpose.name() == "reset");
     wait_until("the mail is queued after the answer", has_reset).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_browser_can_be_the_guest_of_two_grants() {
+    let (rig, invitation, first) = invited().await;
+    let (language, remote) = (String::new(), String::new());
+    rig.log.apply(Command::from(RequestReset { login: name("ann"), language, remote, now_ms: now_ms() }));
+    let (reset, second) = mailed(&rig);
+    let cookies = [cookie_of(&knock(&rig, &first).await), cookie_of(&knock(&rig, &second).await)];
+    for id in [invitation, reset] {
+        assert_eq!(get(&rig, &format!("/guest/{id}/"), &cookies.join("; ")).await.status(), StatusCode::OK);
+    }
+    let renamed = cookies[0].replace(&format!("-{invitation}="), &format!("-{reset}="));
+    assert_eq!(get(&rig, &format!("/guest/{reset}/"), &renamed).await.status(), StatusCode::NOT_FOUND);
 }
