@@ -126,6 +126,9 @@ impl Day {
         browser.confirm().await?;
         self.sees("delete", "[role=status]", "deleted").await?;
         assert_eq!(scene.get(0, "carol", "march.csv").await?.0, StatusCode::NOT_FOUND);
+        if self.look.starts_with("narrow") {
+            browser.enter(".top .opener").await?;
+        }
         browser.enter(".who a[href='/web/password']").await?;
         let new = "violet tractor marmalade";
         for (field, text) in [("old", PASSWORD), ("password", new), ("again", new)] {

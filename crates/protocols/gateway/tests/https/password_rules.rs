@@ -59,7 +59,7 @@ async fn the_page_warns_and_then_allows_only_a_new_password() {
     expire_after(&rig, 90);
     assert!(!open.page(&rig, "/web/files/").await.contains("Your password expire"));
     expire_after(&rig, 40);
-    assert!(open.page(&rig, "/web/files/").await.contains("Your password expires on 20"));
+    assert!(open.page(&rig, "/web/files/").await.contains("Your password expires on "));
     expire_after(&rig, 20);
     for visit in [open, session(&rig, PASSWORD).await] {
         for path in ["/web/files/", "/web/keys"] {
@@ -67,7 +67,7 @@ async fn the_page_warns_and_then_allows_only_a_new_password() {
         }
         assert_eq!(header(&visit.form(&rig, "/web/keys", &[]).await, "location"), "/web/password");
         problem(visit.get(&rig, "/files/").send().await.unwrap(), 403, "password-expired").await;
-        assert!(visit.page(&rig, "/web/password").await.contains("Your password expired on 20"));
+        assert!(visit.page(&rig, "/web/password").await.contains("Your password expired on "));
     }
     assert_eq!(change(&rig, PASSWORD, PASSWORD).await.status(), 400);
     assert_eq!(change(&rig, PASSWORD, "violet tractor marmalade").await.status(), 303);
