@@ -37,7 +37,7 @@ function keepDraft(form) {
   const kinds = new Map(fields);
   /** @param {[string, FormDataEntryValue]} field */
   const isSecret = ([name, value]) => value !== "" && (
-    /password$|private_key$/.test(name) || /PRIVATE KEY|PuTTY-User-Key-File/.test(String(value)) || (name.startsWith("key.") && kinds.get(`kind${name.slice(3)}`) === "webhook"));
+    /password$|private_key$/.test(name) || (kinds.has("browser_zone") && name !== "shown" && /PRIVATE KEY|PuTTY-User-Key-File|:\/\/[^/\s]*:[^/\s]*@/.test(String(value))) || (name.startsWith("key.") && kinds.get(`kind${name.slice(3)}`) === "webhook"));
   try {
     sessionStorage.setItem(draftKey, JSON.stringify({ fields: fields.filter((field) => !isSecret(field)), hadSecret: fields.some(isSecret) }));
   } catch {

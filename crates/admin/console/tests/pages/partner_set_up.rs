@@ -78,7 +78,7 @@ async fn submit(console: &Console, (path, page): (&str, &str), changes: &[(&str,
             None if tag.contains("rows=") => between(rest, ">", "</textarea>")?,
             None => rest.split("\" selected>").next()?.rsplit('"').next()?,
         };
-        Some((name.to_owned(), value.replace("&#60;", "<").replace("&#62;", ">")))
+        Some((name.to_owned(), value.replace("&#60;", "<").replace("&#62;", ">").replace("&#34;", "\"")))
     };
     let fields: Vec<_> =
         between(page, "data-draft", "</form>").unwrap().split(" name=\"").skip(1).filter_map(field).collect();
@@ -122,8 +122,9 @@ async fn only_edited_fields_change_and_a_stale_form_changes_nothing() {
 
     let (status, stale) = submit(&root, (ANN, &page), &[("notes", "mine"), ("do", "set")]).await;
     assert!(status == 412 && stale.contains("mine"), "{stale}");
-    assert_eq!(submit(&root, (ANN, &stale), &[("do", "set")]).await.0, 412);
     assert_eq!(export(&harness).await, after);
+    assert_eq!(submit(&root, (ANN, &stale), &[("do", "set")]).await.0, 200);
+    assert_eq!(export(&harness).await.replace("notes = \"mine\"\n", ""), after);
     assert!(root.read("/console/accounts/ann/changes").await.contains("07:30"));
     harness.stop().await;
 }

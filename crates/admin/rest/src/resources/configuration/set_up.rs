@@ -51,7 +51,11 @@ pub async fn show(
     let (name, state): (AccountName, _) = (typed_name(&name)?, admin.view().state);
     scope.require(&name)?;
     accounts::find(&state, &name)?;
-    let set_up = stored_set_up(&state, &admin.parts().secrets, &name);
+    let mut set_up = stored_set_up(&state, &admin.parts().secrets, &name);
+    // A delegate for single accounts sees their deadlines, but not who is told.
+    for keys in set_up.expectations.values_mut().filter(|_| !scope.administers(&name)) {
+        keys.retain(|key, _| !["mail", "to", "mail_on"].contains(&key.as_str()));
+    }
     Ok(web::Json(if query.copy {
         copy::copy_of((&state, &admin.parts().secrets), &scope, &name, set_up)
     } else {
@@ -138,11 +142,13 @@ async fn save_or_join_errors(
 /// Returns all errors together. Their fields are paths in the document, such as `routes.file.received.steps[1].site`.
 pub async fn save(
     admin: web::Data<Admin>,
-    AdministerOf(caller, scope): AdministerOf,
+    guard: AdministerOf,
     name: &str,
     request: SetUpRequest,
 ) -> Result<ConfigurationReport, Vec<ApiError>> {
     let name: AccountName = typed_name(name).map_err(|error| vec![error])?;
+    permitted_groups(&guard, (request.set_up.version != 0).then_some(&name)).map_err(|error| vec![error])?;
+    let AdministerOf(caller, scope) = guard;
     let (state, dry_run) = (admin.fresh_view().await.map_err(|error| vec![error])?.state, request.dry_run);
     let (handle, author) = (Admin::clone(&admin), caller.name.clone());
     let planning = web::block(move || {
@@ -190,9 +196,6 @@ fn check_request(
     };
     if wanted.version == 0 && state.login_named(name).is_some() {
         return Err(taken("name".to_owned()));
-    }
-    if wanted.version != 0 {
-        scope.require_administers(name)?;
     }
     if wanted.version != former.version {
         let changed =

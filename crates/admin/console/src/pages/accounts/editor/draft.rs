@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use actix_web::web;
 use flotilla_api::{PartnerSetUp, SetUpQuery};
-use flotilla_model::{AccountName, AccountSettings, Feature, GroupName, State};
+use flotilla_model::{AccountName, AccountSettings, ChangeKind, Feature, GroupName, State};
 use serde_json::{Map, Value, json};
 
 use super::{folders, general, keys, logins, mails};
@@ -18,7 +18,7 @@ use crate::resources::configuration::set_up;
 /// The rows of one kind that a form can have.
 const ROWS_MAX: usize = 200;
 /// The fields that say how to treat a form, and are no part of the draft.
-pub(super) const CONTROLS: [&str; 6] = ["csrf", "do", "base", "like", "browser_zone", "request_reason"];
+pub(super) const CONTROLS: [&str; 7] = ["csrf", "do", "base", "shown", "like", "browser_zone", "request_reason"];
 
 /// The keys of a table in the configuration file.
 pub(super) type Keys = Map<String, Value>;
@@ -200,6 +200,21 @@ impl PartnerDraft {
         hex::encode(
             &ring::digest::digest(&ring::digest::SHA256, json!(self.base).to_string().as_bytes()).as_ref()[..12],
         )
+    }
+
+    /// The texts that the page has shown, by which a later request tells the user's edits from those of others.
+    pub(super) fn shown_as_json(&self) -> String {
+        let is_editable = |field: &&String| self.may_route() || !field.starts_with("told.");
+        json!(self.shown.0.iter().filter(|(field, _)| is_editable(field)).collect::<BTreeMap<_, _>>()).to_string()
+    }
+
+    /// Whether saving certainly files a request. With fewer kinds under four eyes, that depends on the change.
+    pub(super) fn needs_approval(&self) -> bool {
+        let kinds = [ChangeKind::Accounts, ChangeKind::Routes, ChangeKind::Integrations];
+        self.state.approvals.policy().is_some_and(|policy| {
+            (self.saved.is_none() && policy.holds(ChangeKind::Accounts))
+                || kinds.into_iter().all(|kind| policy.holds(kind))
+        })
     }
 
     pub(super) fn name(&self) -> &str {

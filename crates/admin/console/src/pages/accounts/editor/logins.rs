@@ -305,8 +305,7 @@ pub(super) fn hand_over(draft: &PartnerDraft) -> SetUpBlock {
     });
     let mut inputs = Vec::new();
     if draft.can_invite() {
-        let has_four_eyes = draft.state.approvals.policy().is_some();
-        let label = if has_four_eyes {
+        let label = if draft.needs_approval() {
             "Send the new logins' invitations after the approval"
         } else {
             "Send the new logins' invitations after saving"

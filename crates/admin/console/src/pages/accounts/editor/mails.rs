@@ -121,6 +121,10 @@ fn in_words(recipients: &[&str]) -> String {
 
 pub(super) fn block(draft: &PartnerDraft, (flows, deadlines): (&[Flow], &[DueFiles])) -> SetUpBlock {
     let mut row = SetUpRow::new("mails", "Mails", "");
+    if draft.visitor.is_delegate() && !draft.may_edit {
+        row.lines.push(RowLine::muted("An administrator sets the recipients."));
+        return SetUpBlock { id: "told", title: "Who is told", rows: vec![row], ..SetUpBlock::default() };
+    }
     let of_routes = recipients(flows.iter().flat_map(|flow| mails_in(&flow.steps)));
     let of_deadlines = recipients(deadlines.iter().filter_map(|due| due.settings.as_object()));
     let ours: Vec<&str> = of_routes.iter().copied().filter(|to| *to != CONTACT).collect();

@@ -3,11 +3,12 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `draft` | the user's input, and the set-up that follows from it |
+//! | `draft`, `conflict` | the user's input, and the set-up that follows from it; the same after somebody else's change |
 //! | `general`, `logins`, `folders`, `folder_rows`, `keys`, `mails` | the blocks of the page |
 //! | `flows` | the routes and deadlines that apply |
 //! | `parts`, `view` | rows and fields; the page and the review |
 
+mod conflict;
 mod draft;
 mod flows;
 mod folder_rows;
@@ -63,7 +64,7 @@ async fn show_unchecked(mut draft: PartnerDraft, is_fresh: bool) -> Answer {
     let known = draft.errors.len();
     draft.read();
     draft.errors.truncate(known);
-    view::show(&draft, &draft.base_digest(), is_fresh).await
+    view::show(&draft, is_fresh).await
 }
 
 async fn submit_new(Form { visitor, fields }: Form<Fields>) -> Answer {
@@ -95,12 +96,8 @@ async fn act(visitor: Visitor, saved: Option<String>, fields: Fields) -> Answer 
     }
     let (deed, subject) = last("do").split_once(' ').unwrap_or((last("do"), ""));
     if last("base") != draft.base_digest() {
-        let who = if draft.like.is_empty() { draft.name() } else { draft.like.as_str() };
-        let stale =
-            ApiError::new(Code::VersionConflict, format!("somebody has changed {who} since you opened this page"));
-        draft.read();
-        draft.errors = vec![stale];
-        return view::show(&draft, last("base"), false).await;
+        conflict::move_edits(&mut draft, last("shown")).await;
+        return show_unchecked(draft, false).await;
     }
     match (deed, subject) {
         ("review" | "set", _) => return check_or_save(draft, deed == "review").await,
@@ -144,9 +141,8 @@ async fn copied(mut draft: PartnerDraft) -> PartnerDraft {
 
 async fn check_or_save(mut draft: PartnerDraft, dry_run: bool) -> Answer {
     draft.read();
-    let base = draft.base_digest();
     if !draft.errors.is_empty() {
-        return view::show(&draft, &base, false).await;
+        return view::show(&draft, false).await;
     }
     let passwords = logins::draw_passwords(&mut draft)?;
     let request = SetUpRequest { set_up: draft.wanted.clone(), invite: logins::invited(&draft), dry_run };
@@ -159,7 +155,7 @@ async fn check_or_save(mut draft: PartnerDraft, dry_run: bool) -> Answer {
             [held] if held.approval.is_some() => Err(super::add::filed(held.clone(), &passwords)),
             _ => {
                 draft.add_errors(errors);
-                view::show(&draft, &base, false).await
+                view::show(&draft, false).await
             }
         },
     }

@@ -24,8 +24,6 @@ use crate::{Answer, Frame, Section, page};
 struct PartnerPage<'a> {
     frame: Frame,
     draft: &'a PartnerDraft,
-    /// The value of the field `base`. After a conflict it stays outdated, so that no button can save the draft.
-    base: &'a str,
     is_fresh: bool,
     tabs: Option<PartnerTabs>,
     general: Vec<PartnerInput>,
@@ -41,7 +39,7 @@ pub(super) fn error_text(error: &ApiError) -> String {
 
 impl PartnerPage<'_> {
     fn is_changed(&self) -> bool {
-        self.draft.typed != self.draft.initial
+        !self.is_fresh && self.draft.typed != self.draft.initial
     }
 
     fn is_stale(&self) -> bool {
@@ -77,7 +75,7 @@ impl PartnerPage<'_> {
     }
 
     fn review_label(&self) -> &'static str {
-        if self.frame.has_four_eyes { "Review and ask for approval" } else { "Review and save" }
+        if self.draft.needs_approval() { "Review and ask for approval" } else { "Review and save" }
     }
 
     /// The first panel, for a visitor who may not edit it.
@@ -129,13 +127,12 @@ fn original_input(draft: &PartnerDraft) -> Result<Option<PartnerInput>, ApiError
     Ok(is_offered.then(|| draft.input(Widget::Search, "original", "Partner to copy").options(names)))
 }
 
-pub(super) async fn show(draft: &PartnerDraft, base: &str, is_fresh: bool) -> Answer {
+pub(super) async fn show(draft: &PartnerDraft, is_fresh: bool) -> Answer {
     let (blocks, cards) = blocks_of(draft).await;
     let title = draft.saved.as_ref().map_or_else(|| "Add partner".to_owned(), ToString::to_string);
     let shown = PartnerPage {
         frame: draft.visitor.frame(title, Section::Accounts),
         draft,
-        base,
         is_fresh,
         tabs: draft.saved.as_ref().map(|name| PartnerTabs::new(&draft.visitor, name.as_str(), "")),
         general: general::inputs(draft),
