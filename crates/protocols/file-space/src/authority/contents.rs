@@ -1,7 +1,7 @@
 //! Rules that depend on the files themselves: scanner holds, name conflicts, declared folders, and the quota of a folder's owner.
 
 use flotilla_model::{
-    AccountName, Entry, FilePath, FileRecord, NameTaken, Protocol, Rejection, Replaces, Right, State, files, routes,
+    AccountName, Entry, FilePath, FileRecord, NameTaken, Protocol, Rejection, Replaces, State, files, routes,
 };
 
 use super::operation::Operation;
@@ -24,7 +24,8 @@ pub(super) fn check(state: &State, account: &AccountName, operation: &Operation)
         Operation::Write { path, length } | Operation::SendPiece { path, length } => {
             Ok(state.check_target(account, path, *length).map(drop)?)
         }
-        Operation::MakeFolder(path) if entry.is_some() && !can_be_stored(state, account, path.as_str()) => {
+        // An implied folder can be created, as the partner's scripts may always have done.
+        Operation::MakeFolder(path) if state.stored_entry(account, path.as_str()).is_some() => {
             Err(Rejection::Files(NameTaken { path: path.clone() }).into())
         }
         Operation::Move { from, to, .. } | Operation::Copy { from, to, is_shallow: false, .. } => {
@@ -48,11 +49,6 @@ pub(super) fn check(state: &State, account: &AccountName, operation: &Operation)
 
 fn is_implied(state: &State, account: &AccountName, path: &str) -> bool {
     state.stored_entry(account, path).is_none() && state.entry(account, path).is_some()
-}
-
-/// A partner who may write to an implied folder can also create it, as its scripts may always have done.
-fn can_be_stored(state: &State, account: &AccountName, path: &str) -> bool {
-    is_implied(state, account, path) && state.allows(account, Right::Write, path)
 }
 
 /// Refuses to take away a folder that the settings would bring back: a declared one, its parents, and one that is only implied.

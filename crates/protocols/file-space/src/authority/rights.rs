@@ -45,7 +45,11 @@ impl<'a> Rights<'a> {
             }),
             Operation::SendPiece { .. } => require(self.has_anywhere(Right::Write, ""), Right::Write, ""),
             // Clients create every folder of a path, and continue if it exists.
-            Operation::MakeFolder(path) if self.sees(path.as_str()) && self.exists(path) => Ok(()),
+            Operation::MakeFolder(path)
+                if self.sees(path.as_str()) && self.exists(path) && !self.has(Right::Write, path.as_str()) =>
+            {
+                Err(flotilla_model::Rejection::Files(flotilla_model::NameTaken { path: path.clone() }).into())
+            }
             Operation::Write { path, .. } | Operation::MakeFolder(path) => self.at(Right::Write, path.as_str()),
             Operation::Annotate(path) | Operation::Lock { path, is_deep: false } => self.at(Right::Write, path),
             Operation::Lock { path, is_deep: true } => self.within(Right::Write, path),
