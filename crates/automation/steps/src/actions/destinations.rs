@@ -26,6 +26,7 @@ impl StepRun<'_> {
                     self.change(RunChange::StartDeliveries).await?;
                 }
                 // The state blocks the event instead, and wakes it when the deliveries have ended.
+                // The partner's page recognises these words, and then reports no delay.
                 BranchProgress::Waiting => return Err(self.waiting("waiting for its deliveries".to_owned())),
                 BranchProgress::Delivered(all) => {
                     let names: Vec<_> = all.iter().map(Destination::to_string).collect();

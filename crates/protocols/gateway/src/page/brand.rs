@@ -72,7 +72,10 @@ fn part_for(notice: &str, language: Language) -> &str {
 /// The header has the colour itself. Links and buttons get the nearest shade that is readable.
 fn style_sheet(brand: Colour) -> String {
     let ink = if brand.contrast(WHITE) >= CONTRAST_MIN { WHITE } else { BLACK };
-    let (light, dark) = (brand.readable_on(LIGHT_GROUND, BLACK), brand.readable_on(DARK_GROUND, WHITE));
+    let (light, dark) = (
+        brand.readable_on(LIGHT_GROUND, BLACK),
+        brand.readable_on(DARK_GROUND, brand.brightest()).readable_on(DARK_GROUND, WHITE),
+    );
     format!(
         ":root {{ --brand: {brand}; --on-brand: {ink}; --accent: {light}; }}\n\
          @media screen and (prefers-color-scheme: dark) {{ :root {{ --accent: {dark}; }} }}\n"
@@ -100,6 +103,12 @@ impl Colour {
     fn contrast(self, other: Self) -> f64 {
         let ratio = (self.luminance() + 0.05) / (other.luminance() + 0.05);
         ratio.max(1.0 / ratio)
+    }
+
+    /// The same hue at full brightness. White alone would turn a dark colour grey.
+    fn brightest(self) -> Self {
+        let highest = u32::from(self.0.into_iter().max().unwrap_or(0));
+        Self(self.0.map(|channel| (u32::from(channel) * 255).checked_div(highest).unwrap_or(255) as u8))
     }
 
     /// Mixes in as little of `towards` as the contrast with `ground` requires.

@@ -94,13 +94,14 @@ impl Overview {
         let mut entries_left = ENTRIES_MAX;
         for card in cards.iter_mut().filter(|card| card.offer.is_some()) {
             let offer = Offer::of(state, login, &card.path, &paths, &mut entries_left);
-            card.offer = Some(offer).filter(|offer| !card.can_send || !offer.files.is_empty());
+            card.offer = Some(offer).filter(|offer| !card.can_send || !offer.files.is_empty() || offer.is_cut);
         }
         let (mut sending, mut collecting): (Vec<_>, Vec<_>) = cards.into_iter().partition(|card| card.can_send);
         let mut refused_logins = Vec::new();
         if path.is_empty() {
             refused_logins = refused_logins::recent(state, &viewer.login, *language, (&viewer.address, *now_ms));
-            let offer = Some(Offer::of(state, login, "", &paths, &mut entries_left)).filter(|offer| offer.new > 0);
+            let offer = Some(Offer::of(state, login, "", &paths, &mut entries_left))
+                .filter(|offer| offer.new > 0 || offer.is_cut);
             let title = language.text("overview.for-you").to_string();
             collecting.extend(offer.map(|offer| Card { title, offer: Some(offer), ..Card::default() }));
         }

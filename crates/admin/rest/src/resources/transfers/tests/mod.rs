@@ -136,6 +136,9 @@ impl Cell<'_> {
         assert_eq!(listed.iter().any(|row| row.id == self.id.0), self.row.undelivered.is_some());
         let notice = FileNotice::of(self.state, &name("ann"), self.id, None);
         assert_eq!(notice.map(|notice| notice.is_problem), self.row.undelivered.map(|_| true));
+        let status = listed.iter().find(|row| row.id == self.id.0).and_then(|row| row.status.as_ref());
+        let is_unrouted = matches!(status, Some(flotilla_receipts::FileStatus::NoRoute(Some(_))));
+        assert_eq!(is_unrouted, self.row.undelivered == Some(UndeliveredKind::NoRoute), "{status:?}");
     }
 
     fn check_report(&self) {
