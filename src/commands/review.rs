@@ -98,7 +98,7 @@ fn table_of_expiries(rows: &[ExpiryView]) -> Table {
 fn table_of_logins(rows: &[LoginReview]) -> Table {
     let line = |row: &LoginReview| {
         let factor = if row.has_second_factor { " + second factor" } else { "" };
-        let until = row.disables_at.map(|at| format!(" until {}", at.strftime("%Y-%m-%d")));
+        let until = row.disables_at.map(|at| format!(", if unused until {}", at.strftime("%Y-%m-%d")));
         [
             row.name.clone(),
             row.kind.clone(),

@@ -140,13 +140,15 @@ impl Expiry {
     }
 
     /// The lowest of [`WARNING_DAYS`] that has been reached. It counts days of the calendar in UTC, so that one mail a day has all news.
-    /// A threshold that is as long as the item's whole life does not apply.
+    /// Tokens and passwords are short-lived by routine, so they skip a threshold that is as long as their whole life.
     fn threshold(&self, now_ms: u64) -> Option<u64> {
         let days_left = (self.expires_ms / DAY_MS).saturating_sub(now_ms / DAY_MS);
         let lifetime_ms = self.expires_ms.saturating_sub(self.since_ms);
         let days = WARNING_DAYS.into_iter().filter(|days| days_left <= *days).min()?;
         let is_recent = now_ms < self.expires_ms.saturating_add(REMINDED_AFTERWARDS_MS);
-        let applies = days <= self.kind.warning_days() && days.max(1) * DAY_MS < lifetime_ms;
+        let is_routine = matches!(self.kind, ExpiryKind::ApiToken | ExpiryKind::Password);
+        let lifetime_min_days = if is_routine { days.max(1) } else { 1 };
+        let applies = days <= self.kind.warning_days() && lifetime_min_days * DAY_MS < lifetime_ms;
         (applies && is_recent && !self.awaits_renewal(now_ms)).then_some(days)
     }
 
@@ -184,6 +186,7 @@ mod tests {
             (PgpKey, 365, false, 969, (None, false)),
             (PgpKey, 365, false, 971, (Some(30), true)),
             (PgpKey, 365, false, 993, (Some(7), true)),
+            (PgpKey, 10, false, 990, (Some(14), true)),
             (PgpKey, 365, false, 1000, (Some(0), true)),
             (PgpKey, 365, false, 1400, (None, true)),
             (Password, 90, false, 980, (None, false)),

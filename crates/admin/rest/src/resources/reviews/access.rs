@@ -221,7 +221,8 @@ impl Review<'_> {
             authorities.filter(|row| has_sftp && !row.value.is_empty()).map(|_| "SSH certificate".to_owned()),
         ];
         let [of_account, own] = login.limits().map(|settings| settings.networks());
-        let own = own.iter().map(|network| format!("login: {network}"));
+        let prefix = if of_account.is_empty() { "" } else { "of these only " };
+        let own = own.iter().map(|network| format!("{prefix}{network}"));
         LoginReview {
             kind: login.kind().map_or("account", LoginKind::name).to_owned(),
             account: Some(login.account.name.to_string()),
