@@ -161,6 +161,16 @@ async fn change_existing(client: &Client, name: &str, change: &AccountChange) ->
     call(client.put_account(name, change, None).await)
 }
 
+/// Says what the rights mean for the declared folders: after new rights, and if a rule closes a folder.
+async fn remark_on_folders(client: &Client, name: &str, change: &AccountChange) {
+    if (change.rights.is_some() || change.folders.is_some() || change.groups.is_some())
+        && let Ok(row) = client.account(name).await
+        && (change.rights.is_some() && change.folders.is_none() || !row.closed_folders.is_empty())
+    {
+        row.remarks_on_folders().iter().for_each(|text| crate::output::remark(text));
+    }
+}
+
 async fn set_enabled(connection: &ConnectionArguments, name: &str, is_enabled: bool, format: Format) -> Result<()> {
     let change = AccountChange { is_enabled: Some(is_enabled), ..AccountChange::default() };
     let done = change_existing(&connect(connection)?, name, &change).await?;
@@ -206,6 +216,7 @@ pub(super) async fn run(command: AccountCommand, format: Format) -> Result<()> {
             let result = client.put_account(&name, &change, Saving::Add.precondition()).await;
             let result = Saving::Add.answer(&format!("account {name:?}"), "account set", result);
             added.show_if_held("account", format, result)?;
+            remark_on_folders(&client, &name, &change).await;
             answer(format, &added, |added| added.text("account"))
         }
         AccountCommand::Set { connection, name, change: arguments, enable, disable, new_password } => {
@@ -222,6 +233,7 @@ pub(super) async fn run(command: AccountCommand, format: Format) -> Result<()> {
                 "nothing to change: specify an option such as --new-password; see 'flotilla account set --help'"
             );
             let done = changed.show_if_held("account", format, change_existing(&client, &name, &change).await)?;
+            remark_on_folders(&client, &name, &change).await;
             if new_password {
                 return answer(format, &changed, |changed| changed.text("account"));
             }
@@ -288,6 +300,7 @@ fn one(row: &AccountView) -> String {
     ];
     lines.extend(password_expiry(row.password_expires_at, row.has_password_expired).map(|text| ("password", text)));
     lines.extend(describe(row.values().into_iter().filter(|(setting, _)| !setting.in_force)));
+    lines.extend(row.closed_folders.iter().map(|path| ("closed", format!("/{path}, by a rule without rights"))));
     lines.extend(describe(row.in_force.values()));
     lines.iter().map(|(name, text)| format!("{name:<9} {text}")).collect::<Vec<_>>().join("\n")
 }

@@ -131,7 +131,7 @@ fn table_of(rows: &[TransferView]) -> Table {
         [
             row.id.to_string(),
             row.stored_at.to_string(),
-            row.account.clone(),
+            super::login::with_login(&row.account, row.login.as_deref()),
             row.names.iter().fold(row.path.clone(), |text, name| format!("{text} (also {})", name.path)),
             bytes(row.size_bytes),
             row.shown_state().to_owned(),

@@ -33,10 +33,29 @@ with_settings! { view of accounts {
         /// An expired password can only be used to set a new one.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub has_password_expired: bool,
+        /// The declared folders that the partner cannot use, because a rule without rights closes them.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub closed_folders: Vec<String>,
     }
 }}
 
 impl AccountView {
+    /// The effect of the rights on the declared folders that have no rule of their own, in words.
+    pub fn remarks_on_folders(&self) -> Vec<String> {
+        let AccessView { folders, rights, .. } = &self.in_force;
+        let unruled =
+            folders.iter().map(|folder| &folder.path).filter(|path| rights.iter().all(|rule| rule.folder != **path));
+        let (closed, open): (Vec<_>, Vec<_>) = unruled.partition(|path| self.closed_folders.contains(path));
+        let remarks = [
+            (closed, "a rule without rights closes these declared folders"),
+            (open, "these declared folders keep the rights of their direction"),
+        ];
+        let in_words = |(paths, words): (Vec<&String>, &str)| {
+            format!("{words}: {}", paths.iter().map(|path| format!("/{path}")).collect::<Vec<_>>().join(", "))
+        };
+        remarks.into_iter().filter(|(paths, _)| !paths.is_empty()).map(in_words).collect()
+    }
+
     pub fn login_state(&self) -> LoginState {
         LoginState::or_by_switch(self.state, self.is_enabled)
     }

@@ -62,7 +62,7 @@ pub struct PartnerLoginView {
     pub created_at: Timestamp,
     /// For `If-Match`.
     pub version: u64,
-    /// The settings that have no effect, because the account allows less.
+    /// The settings that do less than they seem to, such as a network outside those of the account.
     pub warnings: Vec<String>,
     /// The login's mail address, for invitations and password resets.
     pub contact: String,

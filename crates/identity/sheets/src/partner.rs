@@ -161,5 +161,12 @@ pub fn partner_sheet(
     let lists = lists.into_iter().filter(|(_, lines): &(_, Vec<_>)| !lines.is_empty());
     sheet.sections.extend(lists.map(|(title, lines)| SheetSection::new(title, lines)));
     sheet.our_keys = our_keys(state, account);
+    // The account as a whole can also send over AS2, or through its own server.
+    if login.is_some() && !folders.iter().any(PartnerFolder::can_send) {
+        sheet.our_keys.retain_mut(|key| {
+            key.is_for_encryption = false;
+            key.is_for_signatures
+        });
+    }
     Some(sheet)
 }

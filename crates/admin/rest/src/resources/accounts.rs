@@ -257,6 +257,11 @@ pub(super) fn describe(account: &Account, state: &State) -> AccountView {
         state: Some(login_state::of_account(state, account, now_ms())),
         password_expires_at: expiry.map(|expiry| from_ms(expiry.at_ms)),
         has_password_expired: expiry.is_some_and(|expiry| expiry.is_over(now_ms())),
+        closed_folders: state
+            .settings_of(&account.name)
+            .closed_folders()
+            .map(|folder| folder.path.to_string())
+            .collect(),
         in_force: AccessView::of_account(state, &account.name),
         ..AccountView::of_settings(settings)
     }

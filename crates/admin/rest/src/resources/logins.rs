@@ -197,7 +197,7 @@ fn network_of(text: &str) -> Option<IpNet> {
     text.parse().ok().or_else(|| text.parse::<std::net::IpAddr>().ok().map(IpNet::from))
 }
 
-/// Names the settings that have no effect. Refusing them would not help, because the account and its groups can change later.
+/// Names the settings that do less than they seem to. Refusing them would not help, because the account and its groups can change later.
 pub(super) fn warnings(login: Login<'_>) -> Vec<String> {
     let ([of_account, own], usable) = (login.limits(), login.protocols());
     let unusable = own.protocols().iter().filter(|protocol| !usable.contains(protocol));
@@ -218,6 +218,12 @@ pub(super) fn warnings(login: Login<'_>) -> Vec<String> {
     if own.contact().is_some() && login.mail().is_none() {
         warnings
             .push("the contact is not one mail address, so no invitation or password reset can reach it".to_owned());
+    }
+    // Rules that only close folders are meant to leave the rest open.
+    if own.rights().iter().all(|rule| !rule.folder.is_empty())
+        && own.rights().iter().any(|rule| !rule.rights.is_empty())
+    {
+        warnings.push("outside the folders of its rules, the login has all rights of the account: add /=list or /=none to prevent that".to_owned());
     }
     for rule in own.rights() {
         // A right that the account has in a subfolder is not given in vain.

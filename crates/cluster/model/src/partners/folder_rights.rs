@@ -54,12 +54,25 @@ pub struct FolderRule<'a> {
 }
 
 impl<'a> AccountSettings<'a> {
-    /// The rules of the setting `rights`, then one for each declared folder that has none.
+    /// The rules of the setting `rights`, then one for each declared folder that has none and is not closed.
     pub fn rules(self) -> impl Iterator<Item = FolderRule<'a>> {
         let given = self.rights();
         let has_no_rule = move |rule: &FolderRule<'_>| given.iter().all(|row| composed(&row.folder) != rule.folder);
-        let declared = self.folders().map(DeclaredFolder::rule).filter(has_no_rule);
+        let declared =
+            self.folders().filter(move |folder| !self.is_closed(folder)).map(DeclaredFolder::rule).filter(has_no_rule);
         given.iter().map(|row| FolderRule { folder: &row.folder, rights: &row.rights }).chain(declared)
+    }
+
+    /// Whether the nearest rule of `rights` grants nothing. Such a rule is a lock-out, which no declaration may undo.
+    fn is_closed(self, folder: &DeclaredFolder) -> bool {
+        let above = self.rights().iter().filter(|row| is_within(folder.path.as_str(), &composed(&row.folder)));
+        let nearest = above.max_by_key(|row| (row.folder.split_terminator('/').count(), row.rights.is_empty()));
+        nearest.is_some_and(|row| row.rights.is_empty())
+    }
+
+    /// The declared folders that a rule without rights closes.
+    pub fn closed_folders(self) -> impl Iterator<Item = &'a DeclaredFolder> {
+        self.folders().filter(move |folder| self.is_closed(folder))
     }
 
     /// Whether the partner has the right on the entry. The nearest folder with rights decides; if there is none, everything is allowed.
@@ -136,5 +149,29 @@ mod tests {
             assert_eq!(settings.allows_within(right, path), is_allowed_within, "{right:?} within {path}");
         }
         assert!(AccountSettings::default().allows_within(Right::Delete, "a"));
+    }
+
+    #[test]
+    fn a_rule_without_rights_closes_the_declared_folders_below_it() {
+        let declared = DeclaredFolder {
+            path: crate::FilePath::parse("hr/in").unwrap(),
+            direction: crate::FolderDirection::Send,
+            title: String::new(),
+            names: Vec::new(),
+        };
+        let rule = |folder: &str, rights: &[Right]| FolderRights { folder: folder.to_owned(), rights: rights.to_vec() };
+        for (rules, is_open) in [
+            (vec![rule("", &[Right::List])], true),
+            (vec![rule("", &[])], false),
+            (vec![rule("", &[]), rule("other", &Right::ALL)], false),
+            (vec![rule("hr", &[])], false),
+            (vec![rule("", &[]), rule("hr", &[Right::List])], true),
+            (vec![rule("", &[]), rule("hr/in", &[Right::Write])], true),
+        ] {
+            let stored = [StoredSetting::Rights(rules), StoredSetting::Folders(vec![declared.clone()])];
+            let settings = AccountSettings::own(&stored);
+            assert_eq!(settings.allows(Right::Write, "hr/in/a"), is_open, "{stored:?}");
+            assert_eq!(settings.closed_folders().count(), usize::from(!is_open), "{stored:?}");
+        }
     }
 }

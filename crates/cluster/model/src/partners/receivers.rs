@@ -65,7 +65,7 @@ impl ReceiverKey {
     }
 }
 
-fn name_hash(group: Option<&GroupName>, folded_name: &str) -> u64 {
+pub(super) fn name_hash(group: Option<&GroupName>, folded_name: &str) -> u64 {
     row_digest(&group.map_or("", GroupName::as_str), &(0_u8, folded_name))
 }
 

@@ -47,6 +47,11 @@ impl Account {
 }
 
 impl Partners {
+    /// Whether an account with this name, in any case, has been removed since the upgrade to release 0.10.
+    pub fn has_removed_account(&self, name: &AccountName) -> bool {
+        self.vacancies.contains(&super::receivers::name_hash(None, &super::account::folded(name)))
+    }
+
     /// Whether the key with this hash may have passed from another account to `receiver` since `since_ms`.
     pub(super) fn was_taken_over(&self, hash: u64, receiver: &Account, since_ms: u64) -> bool {
         let Some(row) = self.vacancies.get(&hash) else { return false };

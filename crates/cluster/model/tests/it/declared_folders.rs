@@ -105,7 +105,7 @@ fn a_direction_gives_rights_unless_a_rule_names_the_folder() {
         ["out/2026 [List, Read] false", "in [List, Write] true", "work [List, Read, Write, Delete, Rename] false"]
     );
     state.apply(&with("ann", vec![StoredSetting::Rights(vec![rule("", &[]), rule("in", &[Right::Write])])])).unwrap();
-    assert_eq!(shown(&state), ["out/2026 [List, Read] false", "in [Write] true"]);
+    assert_eq!(shown(&state), ["in [Write] true"]);
 }
 
 #[test]

@@ -57,6 +57,7 @@ async fn begin(context: &Context, head: RequestHead<'_>, caller: &Caller) -> Res
     let purpose = ConcatenationRole::parse(head)?;
     let length = match &purpose {
         ConcatenationRole::Whole(pieces) => {
+            check_own_rights(caller, pieces).await?;
             pieces.iter().filter_map(|id| Some(state.uploads.upload(account, *id)?.parts_bytes())).sum()
         }
         _ => announced_length(head)?,
@@ -181,9 +182,28 @@ pub(super) async fn look(context: &Arc<Context>, head: RequestHead<'_>, id: Uplo
 }
 
 pub(super) async fn cancel(context: &Context, head: RequestHead<'_>, id: UploadId) -> Result<HttpResponse, Problem> {
-    let account = authenticate(context, head).await?.account;
-    commit(context, Command::Uploads(CancelUpload { account, id }), Repeat::Never).await?;
+    let caller = authenticate(context, head).await?;
+    check_own_rights(&caller, &[id]).await?;
+    commit(context, Command::Uploads(CancelUpload { account: caller.account, id }), Repeat::Never).await?;
     Ok(HttpResponse::NoContent().finish())
+}
+
+/// An account's logins share its uploads, so a login may use up only those that its own rules would let it send.
+async fn check_own_rights(caller: &Caller, ids: &[UploadId]) -> Result<(), Problem> {
+    if caller.login == caller.account {
+        return Ok(());
+    }
+    let state = caller.partners.latest_or_refuse().await?;
+    let own = caller.login_in(&state)?.own_settings();
+    let may_send = |id: UploadId, row: &PartialUpload| {
+        let is_nameless = row.is_piece() && nameless(id).is_ok_and(|path| path == row.path);
+        own.allows(Right::Write, row.path.as_str())
+            || (is_nameless && own.rules().any(|rule| rule.rights.contains(&Right::Write)))
+    };
+    if ids.iter().all(|id| state.uploads.upload(&caller.account, *id).is_none_or(|row| may_send(*id, row))) {
+        return Ok(());
+    }
+    Err(Problem::new(&codes::NO_RIGHT, "this login has no right to write the upload's file"))
 }
 
 /// Looks up the upload in the latest state, since a stale offset is useless to the client. Each request is authorised again, because

@@ -91,3 +91,13 @@ async fn receipts_and_events_reveal_nothing_beyond_the_rights_of_a_login() {
     let receipt = rig.get("/receipts/transfers/2").await;
     assert!(String::from_utf8_lossy(&receipt).contains("\"login\": \"clerk@ann\""));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_login_cancels_only_the_uploads_that_it_could_send() {
+    let rig = with_clerk().await;
+    for (path, expected) in [("hr/salaries.csv", 403), ("in/order.csv", 204)] {
+        let at = crate::resumable::create(&rig, path, 5).await;
+        let request = rig.client.delete(rig.url(&at)).basic_auth(CLERK, Some(PASSWORD));
+        assert_eq!(crate::resumable::tus(request).send().await.unwrap().status(), expected, "{path}");
+    }
+}

@@ -143,6 +143,10 @@ impl Planner<'_> {
         let secrets =
             put.password.iter().filter_map(Password::hash).map(|_| new_secret("password", had_password)).collect();
         self.put_entry(entry, Command::Partners(PutAccount(put)), secrets)?;
+        let closed = self.state.settings_of(&name).closed_folders();
+        let closed = closed
+            .map(|folder| format!("{}: a rule without rights closes the declared folder /{}", entry.item, folder.path));
+        self.report.warnings.extend(closed);
         match keys {
             Some(keys) => self.replace_keys(entry, &name, keys?),
             None if self.request.prune => self.replace_keys(entry, &name, Vec::new()),

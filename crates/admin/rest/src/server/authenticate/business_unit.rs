@@ -104,19 +104,15 @@ impl Unit<'_> {
         Ok(())
     }
 
-    /// A name must not lead to records or files that were meant for somebody else. No index has the receivers of transfers or
-    /// the accounts of events, so this reads them all.
+    /// A name must not lead to records or files that were meant for somebody else. The logs stand in for the removals
+    /// that are older than their record.
     fn check_new_name(self, name: &AccountName) -> Result<(), ApiError> {
         let state = self.state;
         let is_used = state.login_named(name).is_some()
-            || state
-                .transfers
-                .values()
-                .any(|row| row.account == *name || row.receivers().iter().any(|one| one.account == *name))
+            || state.partners.has_removed_account(name)
+            || state.transfers.newest_of(name).is_some()
             || state.tracking.actions_of(name, u64::MAX).next().is_some()
             || state.tracking.refusals_of(name).next().is_some()
-            || state.queue.events().values().any(|row| row.account == *name)
-            || state.queue.journal().iter().any(|row| row.account == *name)
             || configuration::missing_accounts(state).contains_key(name);
         if is_used {
             return Err(not_available(name));
