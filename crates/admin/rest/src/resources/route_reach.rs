@@ -78,7 +78,17 @@ pub(super) fn reach(
     reach.warnings.extend(flotilla_routes::audience_warnings(state, owner, steps));
     reach.warnings.extend(flotilla_routes::receiver_warnings(steps));
     reach.warnings.extend(flotilla_routes::condition_warnings(steps));
+    reach.warnings.extend(link_warning(state, steps, accounts));
     reach
+}
+
+/// Links are off unless somebody has switched them on, which the first file would otherwise have to show.
+fn link_warning(state: &State, steps: &[Step], accounts: &[AccountName]) -> Option<String> {
+    steps.iter().filter(|step| step.kind() == "share").find_map(|step| {
+        let Some(StepChange::Share(share)) = StepChange::of(step) else { return None };
+        let why = accounts.iter().find_map(|account| share.obstacle(state, account, now_ms()))?;
+        Some(format!("the step share will fail: {why}"))
+    })
 }
 
 fn warnings(state: &State, kind: &KindPattern, steps: &[Step], accounts: &[AccountName]) -> Vec<String> {

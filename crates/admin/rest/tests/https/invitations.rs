@@ -29,7 +29,7 @@ invite = true
 "#;
 
 fn file(text: &str) -> ConfigurationRequest {
-    with_secrets(text, "")
+    with_secrets(&format!("version = 1{text}"), "")
 }
 
 async fn recipients(client: &Client) -> Vec<String> {
@@ -104,5 +104,16 @@ async fn an_invitation_creates_its_account_or_nothing_and_a_file_keeps_the_partn
     let report = root.apply_configuration(&file(PARTNER)).await.unwrap();
     assert!(report.kept.contains(&"accounts.nordwind.pgp_key".to_owned()), "{report:?}");
     assert_eq!(root.account("nordwind").await.unwrap().pgp_key.as_deref(), Some("nordwind-aaaaaaaaaaaaaaaa"));
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_route_that_mails_links_warns_while_links_are_off() {
+    let harness = upgraded().await;
+    let text = format!(
+        "{MAIL}{PARTNER}[routes.nordwind.\"file.received\"]\nsteps = [{{ type = \"share\", to = [\"bo@example.org\"] }}]\n"
+    );
+    let report = harness.local().apply_configuration(&file(&text)).await.unwrap();
+    assert!(report.warnings.concat().contains("the step share will fail"), "{report:?}");
     harness.stop().await;
 }

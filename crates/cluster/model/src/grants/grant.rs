@@ -123,6 +123,8 @@ impl Grant {
 
     pub fn status(&self, now_ms: u64) -> GrantStatus {
         match self.end {
+            // The guest of a link may still have been inside. The credential of a used invitation stays.
+            Some((GrantEnd::Revoked, _)) if self.purpose.is_used_by_entering() => GrantStatus::Revoked,
             _ if self.uses_max.is_some_and(|most| self.uses >= most) => GrantStatus::Used,
             Some((GrantEnd::Revoked, _)) => GrantStatus::Revoked,
             Some((GrantEnd::Cancelled, _)) => GrantStatus::Cancelled,

@@ -6,8 +6,8 @@ use super::grant::{GrantId, GrantStatus};
 use super::mail_limits::MailLimit;
 use crate::queue::{self, MailKind};
 use crate::{
-    AccountName, ActionKind, EventId, Feature, GrantClosed, GrantsUnavailable, Integration, IntegrationName, LaneName,
-    NodeId, NotMailAddress, Outcome, Rejection, Route, Sha256, SimilarAccount, State, Step, parameter_names,
+    AccountName, AccountNamed, ActionKind, EventId, Feature, GrantClosed, GrantsUnavailable, Integration,
+    IntegrationName, LaneName, NodeId, NotMailAddress, Outcome, Rejection, Route, Sha256, State, Step, parameter_names,
 };
 
 const MAIL: MailKind = MailKind { kind: "file.mail", lane: "product-mail" };
@@ -81,7 +81,11 @@ pub fn public_url(state: &State) -> Option<&str> {
 /// Refuses a new account that could read the cluster's mail.
 pub(crate) fn check_account_name(state: &State, name: &AccountName) -> Result<(), Rejection> {
     let is_reserved = name.as_str() == SENDER && state.formats().has(Feature::Grants);
-    if is_reserved { Err(SimilarAccount { name: name.clone() }.into()) } else { Ok(()) }
+    if is_reserved {
+        Err(AccountNamed { name: name.clone(), by: "the cluster's own mail has it".to_owned() }.into())
+    } else {
+        Ok(())
+    }
 }
 
 /// Checks the address, and that the queue has room for this many mails.

@@ -400,6 +400,8 @@ fn rule_8_a_session_is_one_use_and_outlasts_the_last_one() {
     assert_eq!((state.apply(&enter_code(11, 2)), state.grants.get(&id).unwrap().uses), (CLOSED, 1));
     let is_inside = |session| grants::guest_grant(&state, id, LoginSessionId(session), CREATED_MS).is_some();
     assert_eq!([1, 2].map(is_inside), [true, false]);
+    apply(&mut state, [RevokeGrant { id }.into()]);
+    assert_eq!((status(&state, id), state.apply(&enter_code(11, 1))), (GrantStatus::Revoked, CLOSED));
 }
 
 #[test]

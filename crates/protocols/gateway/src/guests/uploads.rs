@@ -13,7 +13,7 @@ use crate::request::body::Body;
 use crate::request::head::{RequestHead, text};
 
 /// In ASCII armour, a key of this size still fits into an integration.
-pub(super) const KEY_BYTES_MAX: usize = 40 << 10;
+pub(super) const KEY_BYTES_MAX: usize = 40_000;
 
 /// A form with a token, a text and a file, in this order.
 #[derive(Default)]

@@ -57,7 +57,7 @@ impl Recipient {
             request.body(format!("secret={secret}{code}")).send()
         };
         assert_eq!(knock("").await.unwrap().status(), StatusCode::OK);
-        let data = rig.log.state().queue.events().last().unwrap().1.data().unwrap().read().unwrap();
+        let data = rig.log.state().queue.events().last().unwrap().data().unwrap().read().unwrap();
         let ProductMail { topic: MailTopic::Code { number, .. }, .. } = serde_json::from_slice(&data).unwrap() else {
             panic!("no code is being mailed")
         };
