@@ -177,6 +177,23 @@ async fn set_enabled(connection: &ConnectionArguments, name: &str, is_enabled: b
     answer(format, &done, |_| format!("account {name} is {}", if is_enabled { "enabled" } else { "disabled" }))
 }
 
+async fn add(connection: &ConnectionArguments, name: &str, arguments: &AccountArguments, format: Format) -> Result<()> {
+    let client = connect(connection)?;
+    let mut change = change(name, arguments)?;
+    let added = if change.password_hash.is_some() || is_keys_only(&client, &change).await? {
+        Added::new(name)
+    } else {
+        let (added, password) = Added::with_password(name, change.password.take())?;
+        change.password = Some(password);
+        added
+    };
+    let result = client.put_account(name, &change, Saving::Add.precondition()).await;
+    let result = Saving::Add.answer(&format!("account {name:?}"), "account set", result);
+    added.show_if_held("account", format, result)?;
+    remark_on_folders(&client, name, &change).await;
+    answer(format, &added, |added| added.text("account"))
+}
+
 pub(super) async fn run(command: AccountCommand, format: Format) -> Result<()> {
     match command {
         AccountCommand::List { connection, watch, list } => {
@@ -204,20 +221,7 @@ pub(super) async fn run(command: AccountCommand, format: Format) -> Result<()> {
         }
         AccountCommand::Invite(arguments) => super::grant::invite(arguments, format).await,
         AccountCommand::Add { connection, name, change: arguments, invite: None, .. } => {
-            let client = connect(&connection)?;
-            let mut change = change(&name, &arguments)?;
-            let added = if change.password_hash.is_some() || is_keys_only(&client, &change).await? {
-                Added::new(&name)
-            } else {
-                let (added, password) = Added::with_password(&name, change.password.take())?;
-                change.password = Some(password);
-                added
-            };
-            let result = client.put_account(&name, &change, Saving::Add.precondition()).await;
-            let result = Saving::Add.answer(&format!("account {name:?}"), "account set", result);
-            added.show_if_held("account", format, result)?;
-            remark_on_folders(&client, &name, &change).await;
-            answer(format, &added, |added| added.text("account"))
+            add(&connection, &name, &arguments, format).await
         }
         AccountCommand::Set { connection, name, change: arguments, enable, disable, new_password } => {
             let client = connect(&connection)?;
