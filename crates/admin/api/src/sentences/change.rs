@@ -38,6 +38,11 @@ impl ChangeView {
         let is_whole = change.effect != ChangeEffect::Change;
         // Everything new is enabled, so only the opposite is worth a sentence.
         fields.retain(|field| !(is_whole && field.field == "enabled" && field.new.as_deref() == Some("true")));
+        // The heading of an integration begins with its type.
+        let kind = self.subject.split(' ').next();
+        fields.retain(|field| {
+            !(is_whole && field.field == "type" && field.new.as_deref().or(field.old.as_deref()) == kind)
+        });
         let mut sentences: Vec<_> = fields.iter().map(|field| visible(&sentence(field, is_whole))).collect();
         let is_in_heading = |name: &String| change.subject.split(' ').any(|word| word == name);
         if !(change.partners.count == 1 && change.partners.accounts.iter().any(is_in_heading)) {
@@ -196,7 +201,7 @@ mod tests {
             (
                 "folders",
                 "",
-                r#"(direction=send names=[*.pgp] path=in title="Payment files"), (direction=collect path=out)"#,
+                r#"(direction=send names=[*.pgp] path=in title="Payment files"), (direction=collect names=[] path=out title="")"#,
             ),
             ("notes", "", "(folder=in)\nEnabled: no"),
             ("quota_bytes", "", "500000000"),

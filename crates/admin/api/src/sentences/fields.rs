@@ -1,5 +1,7 @@
 //! The names and the values of a description's fields, in the words of the console's forms.
 
+use jiff::Timestamp;
+
 use super::labels::{plain_label, value_in_words};
 use super::notation::{self, Settings};
 use super::units::shown;
@@ -18,7 +20,7 @@ const LABELS: &[(&str, &str)] = &[
     ("urls", "Addresses"),
     ("files.count", "Number of files"),
     ("files.folder", "Folder"),
-    ("files.kind", "Files are to be"),
+    ("files.kind", "The files must"),
     ("files.max_bytes", "Maximum size"),
     ("files.min_bytes", "Minimum size"),
     ("files.names", "File names"),
@@ -63,6 +65,14 @@ pub(super) fn field_value_in_words(field: &str, value: &str) -> String {
         "true" => "yes".to_owned(),
         "false" => "no".to_owned(),
         _ if field == "bytes_per_second" => shown(value, "bytes/s"),
+        "deliver" if field == "files.kind" => "be delivered".to_owned(),
+        "fetch" if field == "files.kind" => "be downloaded".to_owned(),
+        _ if field == "expires_at" => value
+            .parse::<Timestamp>()
+            .map_or_else(|_| value.to_owned(), |at| at.strftime("%Y-%m-%d %H:%M:%S UTC").to_string()),
+        _ if field == "lifetime" => {
+            value.strip_suffix(" s").map_or_else(|| value.to_owned(), |count| shown(count, "s"))
+        }
         _ if field == "rule.days" => value_in_words("days", value),
         _ => match field.rsplit_once('_') {
             Some((_, unit @ ("ms" | "s" | "bytes"))) => shown(value, unit),
@@ -76,13 +86,13 @@ fn object_in_words(mut settings: Settings) -> String {
     let mut take = |name: &str| settings.remove(name).map(|values| values.join(", "));
     let mut words: Vec<String> = Vec::new();
     words.extend(take("path").or_else(|| take("folder")).map(|path| format!("/{path}")));
-    words.extend(take("title").map(|title| format!("“{title}”")));
+    words.extend(take("title").filter(|title| !title.is_empty()).map(|title| format!("“{title}”")));
     let mut parts: Vec<String> = Vec::new();
     parts.extend(take("direction").map(|direction| match direction.as_str() {
         "both" => "the partner sends and collects".to_owned(),
         verb => format!("the partner {verb}s"),
     }));
-    parts.extend(take("names").map(|names| format!("only {names}")));
+    parts.extend(take("names").filter(|names| !names.is_empty()).map(|names| format!("only {names}")));
     parts.extend(take("rights").map(|rights| if rights.is_empty() { "no rights".to_owned() } else { rights }));
     parts.extend(settings.iter().map(|(name, values)| format!("{} {}", name.replace('_', " "), values.join(", "))));
     words.extend((!parts.is_empty()).then(|| format!("({})", parts.join("; "))));
