@@ -136,7 +136,7 @@ async fn a_partner_takes_twelve_clicks_and_one_approval_and_a_copy_five() -> Res
     browser.reads("#origin", "Not copied from nordwind").await?;
     browser.fill("main [name=name]", "suedwind").await?;
     browser.fill("[name=contact]", "desk@suedwind.example").await?;
-    assert_eq!(user.save(&["Payment files", "the route in needs it"]).await?, 5);
+    assert_eq!(user.save(&["Payment files", "the route “in” needs it"]).await?, 5);
     approve(2).await?;
     let copy = scene.run("account show suedwind").await?;
     ensure!(copy["folders"] == account["folders"] && !copy.to_string().contains("nordwind"), "{copy}");

@@ -43,6 +43,10 @@ pub(super) fn joined(list: &Value) -> String {
 }
 
 impl Flow {
+    pub(super) fn own(kind: &str, keys: &Keys) -> Self {
+        Self { kind: kind.to_owned(), tie: Tie::Own, steps: list_of(keys, "steps").to_vec() }
+    }
+
     pub(super) fn shared(kind: &KindPattern, row: &SharedRoute, tie: Tie) -> Self {
         let steps = row.route.steps.iter().filter_map(StepChange::of).map(|step| json!(StepView::from(step))).collect();
         Self { kind: kind.to_string(), tie, steps }
@@ -68,8 +72,8 @@ impl Flow {
     pub(super) fn title(&self) -> String {
         let shared = if self.tie == Tie::Own { "" } else { "shared " };
         match (self.kind.strip_prefix(KindPattern::NAMED_ROUTE), self.kind.strip_prefix(KindPattern::SCHEDULE)) {
-            (Some(name), _) => format!("{shared}route {name}"),
-            (_, Some(name)) => format!("{shared}schedule {name}"),
+            (Some(name), _) => format!("{shared}route “{name}”"),
+            (_, Some(name)) => format!("{shared}schedule “{name}”"),
             _ if self.is_of_files() => "route for all files".to_owned(),
             _ => format!("route for {}", self.kind),
         }
@@ -106,12 +110,8 @@ impl Flow {
 
 /// The routes and schedules of the draft, own ones first.
 pub(super) fn flows(draft: &PartnerDraft) -> Vec<Flow> {
-    let own = |(kind, keys): (&String, &Keys)| Flow {
-        kind: kind.clone(),
-        tie: Tie::Own,
-        steps: list_of(keys, "steps").to_vec(),
-    };
-    let (mut all, groups): (Vec<Flow>, _) = (draft.wanted.routes.iter().map(own).collect(), draft.groups());
+    let mut all: Vec<Flow> = draft.wanted.routes.iter().map(|(kind, keys)| Flow::own(kind, keys)).collect();
+    let groups = draft.groups();
     // The route for all files is tried after the named ones.
     all.sort_by_key(|flow| flow.kind == EventKind::FILE_RECEIVED);
     for (kind, row) in draft.state.routes.shared_routes().iter() {

@@ -129,7 +129,7 @@ fn own_row(draft: &PartnerDraft, row: &str, all: (&[Flow], &[DueFiles])) -> SetU
     shown
 }
 
-/// The routes and deadlines that belong to no folder above, and the switches that remove routes.
+/// The routes and deadlines that belong to no folder above.
 fn other_row(
     draft: &PartnerDraft,
     folders: &[(DeclaredFolderView, Option<String>)],
@@ -157,20 +157,32 @@ fn other_row(
                 .linked(format!("/console/routes/edit?account={name}&template=blank"), "Write a route step by step"),
         );
     }
-    let own = draft.base.routes.keys().map(|kind| (kind, Tie::Own));
-    for (kind, tie) in
-        own.chain(draft.base.shared_routes.iter().map(|kind| (kind, Tie::Listed))).filter(|_| draft.may_route())
-    {
-        let verb = if tie == Tie::Own { "Remove" } else { "Leave" };
-        let label = format!("{verb} the {}", Flow { kind: kind.clone(), tie, steps: Vec::new() }.title());
-        row.inputs.push(draft.input(Widget::Switch, &format!("{DROP_ROUTE}{kind}"), &label));
-    }
     row
+}
+
+/// The saved routes that the partner can be rid of, each with its switch.
+fn removals(draft: &PartnerDraft) -> Vec<(Flow, PartnerInput)> {
+    let own = draft.base.routes.iter().map(|(kind, keys)| Flow::own(kind, keys));
+    let listed =
+        draft.state.routes.shared_routes().iter().filter(|(kind, _)| draft.base.shared_routes.contains(kind.as_str()));
+    let with_switch = |flow: Flow| {
+        let label = format!("{} the {}", if flow.tie == Tie::Own { "Remove" } else { "Leave" }, flow.title());
+        let switch = draft.input(Widget::Switch, &format!("{DROP_ROUTE}{}", flow.kind), &label);
+        (flow, switch)
+    };
+    own.chain(listed.map(|(kind, row)| Flow::shared(kind, row, Tie::Listed))).map(with_switch).collect()
 }
 
 pub(super) fn block(draft: &PartnerDraft, all: (&[Flow], &[DueFiles])) -> SetUpBlock {
     let folders = folders_in_force(draft);
-    let mut rows: Vec<_> = draft.typed.rows(FOLDER).iter().map(|row| own_row(draft, row, all)).collect();
+    let (mut rows, mut removals) = (Vec::new(), if draft.may_route() { removals(draft) } else { Vec::new() });
+    for row in draft.typed.rows(FOLDER) {
+        let (mut shown, path) = (own_row(draft, &row, all), path_of(draft, &row));
+        let is_inbound = draft.typed.of_row(&row, "direction") != "collect";
+        let own = removals.extract_if(.., |(flow, _)| !path.is_empty() && flow.works_on(path, is_inbound));
+        shown.inputs.extend(own.map(|(_, switch)| switch));
+        rows.push(shown);
+    }
     for (number, (folder, group)) in folders.iter().enumerate() {
         let Some(group) = group else { continue };
         let mut row = described(draft, &format!("inherited-{number}"), folder, all);
@@ -178,7 +190,8 @@ pub(super) fn block(draft: &PartnerDraft, all: (&[Flow], &[DueFiles])) -> SetUpB
         row.button = draft.may_route().then(|| (format!("own {}", folder.path), "Change it for this partner"));
         rows.push(row);
     }
-    let other = other_row(draft, &folders, all);
+    let mut other = other_row(draft, &folders, all);
+    other.inputs.extend(removals.into_iter().map(|(_, switch)| switch));
     if draft.saved.is_some()
         || folders.is_empty()
         || !other.inputs.is_empty()

@@ -180,12 +180,15 @@ fn saved_row(draft: &PartnerDraft, number: usize, login: Login<'_>) -> SetUpRow 
     };
     let protocols: Vec<_> = login.protocols().into_iter().map(|one| one.name().to_uppercase()).collect();
     let note = format!("{}{}", protocols.join(", "), if login.is_keys_only() { ", key only" } else { "" });
-    let (name, mut row) = (login.name(), SetUpRow::new(&format!("saved-{number}"), title, &note));
+    let is_unused = login.is_first() && draft.base.account.contains_key("is_logins_only");
+    let (name, mut row) =
+        (login.name(), SetUpRow::new(&format!("saved-{number}"), title, if is_unused { "" } else { &note }));
     let networks =
         login.limits().into_iter().rev().map(flotilla_model::AccountSettings::networks).find(|all| !all.is_empty());
     let from = networks.map(|all| format!(", from {}", all.join(" "))).unwrap_or_default();
     row.lines.push(RowLine::plain(format!("{name}{from}")));
     row.lines.push(match (invitation_end(draft, login), login.last_use()) {
+        _ if is_unused => RowLine::muted("Nobody logs in under this name. Only the logins below can."),
         _ if !login.is_enabled() => RowLine::muted("Cannot log in: it is disabled."),
         _ if login.expires_ms().is_some_and(|end| end <= now_ms()) => RowLine::warning("Its access has ended."),
         (Some(end), _) => RowLine::muted(format!("Invited. The invitation is valid until {}.", day(end))),
@@ -198,11 +201,9 @@ fn saved_row(draft: &PartnerDraft, number: usize, login: Login<'_>) -> SetUpRow 
         && login.row.password.directory_person().is_none()
         && (login.last_use().is_none() || !has_credential(draft, login));
     if let Some(mail) = login.mail().filter(|_| needs_one && draft.may_edit && draft.can_invite()) {
-        row.switches.push(draft.input(
-            Widget::Switch,
-            &format!("invite.{name}"),
-            &format!("Send an invitation to {mail}"),
-        ));
+        let which = if invitation_end(draft, login).is_some() { "a new" } else { "an" };
+        let label = format!("Send {which} invitation to {mail}");
+        row.switches.push(draft.input(Widget::Switch, &format!("invite.{name}"), &label));
     }
     row
 }

@@ -159,13 +159,20 @@ impl PartnerReview<'_> {
     }
 }
 
+/// A warning of the planner begins with a table of the configuration file, and may end with a flag of the command line.
+fn in_words(warning: &str) -> String {
+    let text = warning.split(": set it with --").next().unwrap_or_default();
+    let of_route =
+        text.split_once(": ").filter(|(item, _)| item.starts_with("routes.") || item.starts_with("shared_routes."));
+    let Some((item, rest)) = of_route else { return text.to_owned() };
+    format!("Route “{}”: {rest}.", item.trim_end_matches('"').rsplit('.').next().unwrap_or_default())
+}
+
 pub(super) async fn review(draft: &PartnerDraft, report: ConfigurationReport) -> Answer {
-    // The remedies of these warnings name flags of the command line.
-    let plain = |warning: &String| warning.split(": set it with --").next().unwrap_or_default().to_owned();
     let lacks =
         blocks_of(draft).await.0.into_iter().filter(|block| block.id != "hand-over").filter_map(|block| block.lack);
     let remarks = draft.remarks.iter().chain(&draft.base.remarks).cloned();
-    let warnings = lacks.chain(report.warnings.iter().map(plain)).chain(remarks).collect();
+    let warnings = lacks.chain(report.warnings.iter().map(String::as_str).map(in_words)).chain(remarks).collect();
     let (frame, changes) =
         (draft.visitor.frame(draft.name(), Section::Accounts), report.descriptions.into_values().flatten().collect());
     Ok(page(&PartnerReview { frame, draft, changes, warnings }))
