@@ -18,7 +18,7 @@ fn rule(folder: &str, rights: &[Right]) -> FolderRights {
 fn add_login(rig: &Rig, login: &str, kind: LoginKind, settings: Vec<StoredSetting>) {
     let password = rig.log.state().partners.login_row(&name("ann")).map(|row| row.password.clone());
     let (of, new) = (Some(LoginOf { account: name("ann"), kind }), PutAccount::new(name(login), now_ms()));
-    rig.log.apply(PutAccount(PutAccount { login: of, password, settings, ..new }).into());
+    rig.log.apply(flotilla_model::Command::Partners(PutAccount(PutAccount { login: of, password, settings, ..new })));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -39,7 +39,10 @@ async fn a_login_is_told_of_the_files_and_refusals_that_its_rights_cover() {
         ]),
         StoredSetting::Rights(vec![rule("", &[Right::List]), rule("in", &[Right::Write])]),
     ];
-    rig.log.apply(PutAccount(PutAccount { settings, ..PutAccount::new(name("ann"), now_ms()) }).into());
+    rig.log.apply(flotilla_model::Command::Partners(PutAccount(PutAccount {
+        settings,
+        ..PutAccount::new(name("ann"), now_ms())
+    })));
     add_login(&rig, "erp@ann", LoginKind::Program, vec![StoredSetting::Networks(vec!["192.0.2.0/24".to_owned()])]);
     add_login(&rig, "boss@ann", LoginKind::Person, Vec::new());
     let only_reads = vec![rule("", &[Right::List]), rule("in", &[]), rule("out", &[Right::List, Right::Read])];
