@@ -30,7 +30,7 @@ fn merged(before: &FormTexts, typed: &FormTexts, mut now: FormTexts) -> FormText
     now
 }
 
-/// Who has made the newest change, if the visitor may know.
+/// The author of the newest change, if the visitor may know.
 async fn author(draft: &PartnerDraft, name: &str) -> Option<String> {
     let found = audit::of_partner(&draft.visitor.admin, draft.visitor.read().ok()?, name.parse().ok()?, Part::first(1));
     let row = found.await.ok()?.items.pop()?;
