@@ -140,7 +140,7 @@ pub fn partner_sheet(
             offered.push(protocol);
             sheet.sections.push(protocol_section(state, protocol, &serving));
         } else if logins.iter().any(|one| is_named(one) || one.is_keys_only()) {
-            let name = protocol.name();
+            let name = protocol.name().to_uppercase();
             sheet.warnings.push(format!("{name} is allowed, but is left out because no port for partners offers it"));
         }
     }
