@@ -171,7 +171,9 @@ pub(super) async fn factor(command: AccountFactorCommand, format: Format) -> Res
         }
         AccountFactorCommand::Confirm { connection, name, code } => {
             let done = call(connect(&connection)?.confirm_partner_factor(&name, &code).await)?;
-            answer(format, &done, |_| format!("from now on SFTP asks {name} for a code"))
+            answer(format, &done, |_| {
+                format!("from now on {name} needs a code over the protocols of --code-for, or over SFTP if none is set")
+            })
         }
         AccountFactorCommand::Remove { connection, name } => {
             let done = call(connect(&connection)?.remove_partner_factor(&name).await)?;

@@ -1,7 +1,8 @@
 //! The files that a partner has sent, and what became of each, for the partner's page. The status refines the outcome of the receipt.
 
 use flotilla_model::{
-    AccountName, BlobId, FileFault, NameScope, Protocol, State, Transfer, TransferId, UndeliveredKind, runs,
+    AccountName, BlobId, FileFault, NameScope, Protocol, State, Transfer, TransferId, UndeliveredKind, configuration,
+    runs,
 };
 
 use crate::history::was_passed_on;
@@ -49,6 +50,7 @@ impl FileStatus {
             Outcome::Completed | Outcome::Partial if has_left(row) => Self::Delivered,
             Outcome::Completed | Outcome::Partial => Self::Received,
             Outcome::Failed => no_route.or_else(|| known_fault(state, row).map(Self::Faulty)).unwrap_or(Self::Stopped),
+            Outcome::Undelivered if no_route.is_some() && is_in_drop_folder(state, row) => Self::Received,
             Outcome::Undelivered => no_route.unwrap_or(Self::Skipped),
             Outcome::InDoubt | Outcome::Unconfirmed => Self::Unconfirmed,
             Outcome::Held => Self::InReview,
@@ -83,6 +85,14 @@ impl FileStatus {
     pub fn is_refusal(&self) -> bool {
         matches!(self, Self::Faulty(_) | Self::NoRoute(_))
     }
+}
+
+/// Whether the file lies in a declared folder that no route is meant for. The partner has then done what it was asked to.
+fn is_in_drop_folder(state: &State, row: &Transfer) -> bool {
+    let routes = configuration::routes_of_account(state, &row.account);
+    let covers = |folder: &str| folder.is_empty() || row.path.folders().any(|own| own == folder);
+    state.settings_of(&row.account).folder_at(row.path.as_str()).is_some()
+        && !routes.iter().filter_map(|route| route.selector()).any(|selector| covers(&selector.folder))
 }
 
 /// Whether the file has gone to a site, another account or a program.

@@ -41,8 +41,16 @@ fn key_name(state: &State, account: &AccountName, reference: &Reference) -> Opti
 }
 
 pub fn our_keys(state: &State, account: &AccountName) -> Vec<OurKey> {
+    our_keys_in(state, account, "")
+}
+
+/// Like [`our_keys`], without the routes that take no file in or below the folder.
+pub fn our_keys_in(state: &State, account: &AccountName, folder: &str) -> Vec<OurKey> {
     let mut found: Vec<OurKey> = Vec::new();
-    let routes = routes_of_account(state, account);
+    let mut routes = routes_of_account(state, account);
+    let overlaps =
+        |other: &str| folder.split_terminator('/').zip(other.split_terminator('/')).all(|(own, other)| own == other);
+    routes.retain(|route| route.selector().is_none_or(|selector| overlaps(&selector.folder)));
     let references = routes.iter().flat_map(|route| route.steps.iter()).flat_map(Step::references);
     for reference in references.filter(|one| one.kind == Some(Integration::PGP_KEY)) {
         let (decrypts, signs) = (reference.field == "keys", matches!(reference.field, "key" | "sign_with"));

@@ -13,6 +13,6 @@ mod partner;
 mod sheet;
 
 pub use endpoints::{Endpoint, NodeAddresses, endpoints};
-pub use keys::{OurKey, our_keys};
+pub use keys::{OurKey, our_keys, our_keys_in};
 pub use partner::partner_sheet;
 pub use sheet::{As2CertificateView, Sheet, SheetLine, SheetSection};

@@ -110,7 +110,8 @@ pub(crate) fn passing_steps(steps: &[Step]) -> impl Iterator<Item = &Step> {
 }
 
 impl Route {
-    fn selector(&self) -> Option<&Selector> {
+    /// The condition of the route's `when` step.
+    pub fn selector(&self) -> Option<&Selector> {
         if let Some(Step::When { selector, .. }) = self.steps.first() { Some(selector) } else { None }
     }
 

@@ -69,18 +69,17 @@ impl Overview {
         let Some(login) = state.login(&viewer.login) else { return Self::default() };
         let (account, Viewer { language, now_ms, .. }) = (&login.account.name, viewer);
         let folders = partners::folders_of(state, account, &|right, folder| login.allows(right, folder));
-        let has_key = !our_key(state, account).is_empty();
+        let card_of = |folder: &PartnerFolder| Card::of(folder, !our_key(state, account, &folder.path).is_empty());
         let is_card = |folder: &&PartnerFolder| {
             path.is_empty() && !folder.path.is_empty() && (folder.can_send() || folder.can_collect())
         };
-        let mut cards: Vec<_> =
-            folders.iter().filter(is_card).take(CARDS_MAX).map(|folder| Card::of(folder, has_key)).collect();
+        let mut cards: Vec<_> = folders.iter().filter(is_card).take(CARDS_MAX).map(&card_of).collect();
         let paths: Vec<_> = cards.iter().map(|card| card.path.clone()).collect();
         let nearest =
             folders.iter().filter(|folder| is_within(path, &folder.path)).max_by_key(|folder| folder.path.len());
         let mut here = Card { path: path.to_owned(), ..Card::default() };
         if let Some(folder) = nearest {
-            let Card { names, needs_key, .. } = Card::of(folder, has_key);
+            let Card { names, needs_key, .. } = card_of(folder);
             (here.names, here.needs_key) = (names, needs_key);
             here.title = folder.title.clone().filter(|_| folder.path == path).unwrap_or_default();
         }
@@ -138,14 +137,14 @@ impl Card {
     }
 }
 
-/// The public keys with which the account's routes decrypt; empty if there are none.
-fn our_key(state: &State, account: &AccountName) -> String {
-    let keys = flotilla_sheets::our_keys(state, account).into_iter().filter(|key| key.is_for_encryption);
+/// The public keys with which the account's routes decrypt the files of a folder; empty if there are none.
+fn our_key(state: &State, account: &AccountName, folder: &str) -> String {
+    let keys = flotilla_sheets::our_keys_in(state, account, folder).into_iter().filter(|key| key.is_for_encryption);
     keys.map(|key| key.armoured.trim_end().to_owned() + "\n").collect()
 }
 
 pub(super) fn send_our_key(session: &Session) -> Result<HttpResponse, Problem> {
-    let key = Some(our_key(&session.state, &session.account)).filter(|key| !key.is_empty());
+    let key = Some(our_key(&session.state, &session.account, "")).filter(|key| !key.is_empty());
     let key = key.ok_or_else(|| Problem::new(&codes::NOT_FOUND, "the account's files are not decrypted"))?;
     let disposition = (header::CONTENT_DISPOSITION, "attachment; filename=\"public-key.asc\"");
     Ok(HttpResponse::Ok().content_type("application/pgp-keys").insert_header(disposition).body(key))

@@ -27,6 +27,26 @@ fn select(scene: &mut Scene, event: EventId, step: u32, text: &str) {
 }
 
 #[test]
+fn the_partner_is_not_blamed_for_a_declared_folder_without_a_route() {
+    let mut scene = Scene::new(vec![Step::CHECKSUM]);
+    let folder = |text| DeclaredFolder {
+        path: path(text),
+        direction: FolderDirection::Send,
+        title: String::new(),
+        names: Vec::new(),
+    };
+    scene.set("ann", vec![StoredSetting::Folders(vec![folder("in"), folder("drop")])]);
+    let selector =
+        Box::new(Selector { folder: "in".to_owned(), names: vec!["*.pgp".to_owned()], ..Selector::default() });
+    scene.put_route("file.received", vec![Step::When { selector, settings: "{}".to_owned() }, Step::CHECKSUM]);
+    for (text, is_refused) in [("drop/a.csv", false), ("in/a.csv", true), ("other/a.csv", true)] {
+        let id = scene.upload(text);
+        let status = flotilla_receipts::SentFile::of(&scene.state, &name("ann"), id).unwrap().status;
+        assert_eq!((why(&scene, id), status.is_refusal()), (Some(UndeliveredKind::NoRoute), is_refused), "{text}");
+    }
+}
+
+#[test]
 fn a_file_needs_no_route_in_a_mailbox_or_where_another_run_collects_it() {
     let send = || action(ActionKind::Send, "{}");
     let cases = [
