@@ -73,7 +73,7 @@ impl Overview {
         let is_card = |folder: &&PartnerFolder| {
             path.is_empty() && !folder.path.is_empty() && (folder.can_send() || folder.can_collect())
         };
-        let mut cards: Vec<_> = folders.iter().filter(is_card).take(CARDS_MAX).map(&card_of).collect();
+        let mut cards: Vec<_> = folders.iter().filter(is_card).take(CARDS_MAX).map(card_of).collect();
         let paths: Vec<_> = cards.iter().map(|card| card.path.clone()).collect();
         let nearest =
             folders.iter().filter(|folder| is_within(path, &folder.path)).max_by_key(|folder| folder.path.len());
