@@ -100,6 +100,9 @@ fn about(name: &str, change: &FieldChange, is_whole: bool, words: &dyn Fn(&str) 
 
 /// The route editor's sentence, with the settings that it leaves out. A step that the sentence could misrepresent stays as it is stored.
 fn step_in_words(text: &str, is_first: bool) -> String {
+    if text == "on-failure" {
+        return "The following steps run only if a step fails".to_owned();
+    }
     let Some((kind, settings)) = notation::step(text) else { return text.to_owned() };
     let mut texts = BTreeMap::new();
     for (name, values) in settings {

@@ -73,6 +73,8 @@ pub(super) fn field_value_in_words(field: &str, value: &str) -> String {
         _ if field == "lifetime" => {
             value.strip_suffix(" s").map_or_else(|| value.to_owned(), |count| shown(count, "s"))
         }
+        _ if field == "mail.on" => value.replace('_', " "),
+        _ if field == "mail.to" => value_in_words("to", value),
         _ if field == "rule.days" => value_in_words("days", value),
         _ => match field.rsplit_once('_') {
             Some((_, unit @ ("ms" | "s" | "bytes"))) => shown(value, unit),
