@@ -5,6 +5,7 @@ use flotilla_model::reviews::{AdministratorUse, LoginName, Reminder, UnusedRule}
 use flotilla_model::*;
 
 use crate::automation::apply;
+use crate::batches::upgraded;
 use crate::common::*;
 use crate::ssh::change;
 
@@ -71,7 +72,7 @@ fn with_mail() -> Vec<Command> {
 
 /// The accounts `a` and `b` may stay unused for ten days.
 fn ruled() -> State {
-    let mut state = three_nodes();
+    let mut state = upgraded();
     apply(&mut state, vec![set(UNUSED_PARTNER_DAYS, 10)]);
     state
 }
@@ -90,7 +91,7 @@ fn after_days(state: &mut State, days: u64) -> Vec<LoginName> {
 
 #[test]
 fn each_threshold_is_mailed_once() {
-    let mut state = three_nodes();
+    let mut state = upgraded();
     assert!(state.apply(&remind(30)).is_err(), "a reminder without a mail server is not recorded");
     apply(&mut state, with_mail());
     let accepted = [30, 30, 7, 14, 7, 0].map(|days| state.apply(&remind(days)).is_ok());
@@ -140,7 +141,7 @@ fn only_recorded_time_counts() {
 
 #[test]
 fn the_administrator_who_worked_last_stays() {
-    let mut state = three_nodes();
+    let mut state = upgraded();
     let admin = |who| administrator(who, AdministratorRole::Administrator);
     apply(&mut state, vec![admin("ada"), admin("bob"), set(UNUSED_ADMINISTRATOR_DAYS, 10)]);
     after_days(&mut state, 5);
@@ -157,7 +158,7 @@ fn the_administrator_who_worked_last_stays() {
 
 #[test]
 fn a_partners_own_factor_guards_the_password_and_each_recovery_code_works_once() {
-    let (mut state, a) = (three_nodes(), name("a"));
+    let (mut state, a) = (upgraded(), name("a"));
     state.apply(&switch_on("a")).unwrap();
     assert!(state.apply(&switch_on("a")).is_err());
     assert!(
