@@ -155,6 +155,12 @@ async fn is_keys_only(client: &Client, change: &AccountChange) -> Result<bool> {
 async fn change_existing(client: &Client, name: &str, change: &AccountChange) -> Result<Done> {
     let found = client.account(name).await;
     if found.as_ref().is_err_and(|error| error.problem().is_some_and(|problem| problem.status == 404)) {
+        // Keys are also listed under the name of a further login.
+        if client.ssh_keys(name).await.is_ok() {
+            bail!(
+                "{name:?} is a login, not an account: use 'flotilla account login', such as 'login set ACCOUNT {name}'"
+            );
+        }
         bail!("there is no account {name:?}: create it with 'flotilla account add'");
     }
     call(found)?;

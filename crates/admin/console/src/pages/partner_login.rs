@@ -59,7 +59,7 @@ async fn show(visitor: Visitor, path: LoginPath) -> Answer {
         frame: visitor.frame(login.name.clone(), Section::Accounts),
         path: path_of(&login),
         keys: keys.into_inner().items,
-        settings: SettingInputs::of(&login),
+        settings: SettingInputs::of(&login).without_as2(),
         may_change: guard.is_some(),
         may_limit: guard.is_some_and(|guard| logins::may_limit(&guard, &login.account)),
         login,

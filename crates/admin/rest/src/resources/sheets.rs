@@ -44,7 +44,15 @@ pub async fn show(
     sheet.sections.extend(keys);
     let acting = state.login(login.as_ref().unwrap_or(&name));
     if acting.is_some_and(|one| one.account.enabled && one.protocols().contains(&Protocol::As2)) {
+        let before = sheet.sections.len();
         add_as2(&state, &name, &nodes, &mut sheet);
+        // AS2 comes first while the partner has neither a password nor a key.
+        if state
+            .logins_of(&name)
+            .all(|one| one.is_keys_only() && state.partners.ssh_keys_of(one.name()).next().is_none())
+        {
+            sheet.sections.rotate_left(before);
+        }
     }
     Ok(web::Json(sheet))
 }

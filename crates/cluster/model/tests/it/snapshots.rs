@@ -299,7 +299,8 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
         assert_eq!(state.files.locks().len(), usize::from(version >= 11), "version {version}");
         let of_ssh =
             [state.partners.ssh_keys().len(), state.partners.second_factors().len(), state.trust.ssh_host_keys().len()];
-        assert_eq!(of_ssh, [usize::from(version >= 12); 3], "version {version}");
+        let since_12 = usize::from(version >= 12);
+        assert_eq!(of_ssh, [since_12, since_12 + usize::from(version >= 29), since_12], "version {version}");
         let carried: Vec<_> = state.contents.carried().values().map(|content| content.bytes.read().unwrap()).collect();
         assert_eq!(carried.concat(), if version >= 13 { &b"abc"[..] } else { b"" }, "version {version}");
         assert_eq!(state.integrations.contains(&name("corp")), version >= 14, "version {version}");

@@ -38,6 +38,7 @@ struct SettingInput {
     text: String,
     /// The names to choose from, if the setting names something.
     options: Option<Vec<String>>,
+    offers_as2: bool,
 }
 
 impl SettingInputs {
@@ -45,6 +46,7 @@ impl SettingInputs {
         let input = |(setting, value): (&'static AccountSetting, Value)| SettingInput {
             name: setting.name,
             options: None,
+            offers_as2: true,
             kind: setting.kind,
             form: &setting.form,
             text: shown(setting.kind, &value),
@@ -54,6 +56,14 @@ impl SettingInputs {
 
     pub(super) fn only(mut self, is_kept: &dyn Fn(&str) -> bool) -> Self {
         self.inputs.retain(|input| is_kept(input.name));
+        self
+    }
+
+    /// For a further login: AS2 messages arrive for the account itself.
+    pub(in crate::pages) fn without_as2(mut self) -> Self {
+        for input in &mut self.inputs {
+            input.offers_as2 = false;
+        }
         self
     }
 
@@ -77,7 +87,9 @@ impl SettingInput {
     fn checkboxes(&self) -> Vec<(String, &'static str, bool)> {
         let is_checked = |name: &str| self.text.split(' ').any(|word| word == name);
         let checkbox = |name: &str, label| (checkbox_name(self.form, name), label, is_checked(name));
-        PROTOCOLS.iter().map(|(protocol, label)| checkbox(protocol.name(), *label)).collect()
+        let all = PROTOCOLS.iter().map(|(protocol, label)| (protocol.name(), *label));
+        let offered = all.filter(|(name, _)| self.offers_as2 || *name != "as2" || is_checked(name));
+        offered.map(|(name, label)| checkbox(name, label)).collect()
     }
 
     /// The value, label and state of each option of the drop-down list.
