@@ -32,13 +32,14 @@ networks = ["192.0.2.0/24"]
 site = "theirs"
 variables = ["number=4711"]
 sessions_max = 3
-folders = [{ path = "in", direction = "send", names = ["a,b*"] }]
+folders = [{ path = "in", direction = "send", names = ["a*", "*.csv"] }]
 [logins.ann."erp@ann"]
 kind = "program"
 [routes.ann."file.received.in"]
 steps = [
   { type = "when", folder = "in" },
   { type = "send", site = "theirs" },
+  { type = "publish", account = "bob", folder = "4711" },
   { type = "on-failure" },
   { type = "notify", mail = "relay", to = ["desk@mill.example", "ops@bank.example"] },
 ]
@@ -138,12 +139,16 @@ async fn a_copy_has_nothing_that_leads_to_the_original() {
     assert_eq!(copy.routes.keys().collect::<Vec<_>>(), ["file.received.in"]);
     let steps = &copy.routes["file.received.in"]["steps"];
     assert_eq!(
-        (&steps[1]["site"], &steps[3]["to"]),
+        (&steps[1]["site"], &steps[4]["to"]),
         (&json!("{partner.site}"), &json!(["{partner.contact}", "ops@bank.example"]))
     );
-    for named in
-        ["Accepted from", "further logins", "file.received.signed is not copied", "file.received.named is not copied"]
-    {
+    for named in [
+        "Accepted from",
+        "further logins",
+        "the account bob, its folder 4711",
+        "file.received.signed is not copied",
+        "file.received.named is not copied",
+    ] {
         assert!(copy.remarks.concat().contains(named), "{named}: {:?}", copy.remarks);
     }
 
@@ -174,9 +179,12 @@ async fn a_delegate_sets_up_members_of_its_group_and_sees_no_other_names() {
     assert_eq!([dora.open(ANN).await.status(), dora.open("/console/new-partner?like=ann").await.status()], [403, 403]);
     assert_eq!(submit(&dora, (NEW, &page), &[("name", "cid"), ("group.0", "north"), ("do", "set")]).await.0, 403);
     let (_, page) = submit(&dora, (NEW, &page), &[("name", "cid"), ("do", "add person")]).await;
-    let (_, added) = submit(&dora, (NEW, &page), &[("login.0.name", "pat@cid.example"), ("do", "set")]).await;
+    let (_, added) =
+        submit(&dora, (NEW, &page), &[("login.0.name", "pat@cid.example"), ("login.0.may", "collect"), ("do", "set")])
+            .await;
     assert!(added.contains("Password of pat@cid.example") && !added.contains("Password of cid"), "{added}");
     assert_eq!(harness.local().account("cid").await.unwrap().groups, ["south"]);
+    assert!(dora.read("/console/accounts/cid").await.contains("Its own limits: /="));
     harness.stop().await;
 }
 

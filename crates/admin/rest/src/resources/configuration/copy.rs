@@ -35,6 +35,8 @@ const COPIED: [&str; 14] = [
 const ONLY_FOR_ADMINISTRATORS: [&str; 4] = ["links", "hold_until_scanned", "archive_days", "unrouted_files"];
 /// The settings of steps that name sites, AS2 partners or public keys.
 const NAMING: [&str; 4] = ["site", "sites", "signed_by", "to"];
+/// The settings of steps that hand files to other accounts.
+const RECEIVERS: [&str; 3] = ["account", "accounts", "variable"];
 
 /// The values that identify the original.
 struct Original<'a> {
@@ -152,6 +154,7 @@ impl Original<'_> {
     /// the destinations that may be the original's or ours.
     fn untie(&self, step: &mut Fields, destinations: &mut Vec<String>) -> Option<String> {
         let kind = step.get("type").and_then(Value::as_str).unwrap_or_default().to_owned();
+        let known = destinations.len();
         let has_addresses = ["notify", "share"].contains(&kind.as_str());
         if has_addresses {
             self.replace_addresses(step);
@@ -177,9 +180,14 @@ impl Original<'_> {
                     }
                 } else if row.is_some() || key == "url" || (has_addresses && key == "to" && !text.starts_with('{')) {
                     destinations.push(text);
+                } else if RECEIVERS.contains(&key.as_str()) && !text.contains('{') {
+                    destinations.push(format!("the {} {text}", key.trim_end_matches('s')));
                 }
             }
         }
+        // A folder at a common destination can be the original's alone.
+        let folder = step.get("folder").and_then(Value::as_str).filter(|_| destinations.len() > known);
+        destinations.extend(folder.map(|folder| format!("its folder {folder}")));
         None
     }
 }

@@ -91,6 +91,9 @@ impl Flow {
                 }
                 ("send", Some("{partner.site}")) => Some("Send to their site".to_owned()),
                 ("send", Some(site)) => Some(format!("Send to {site}")),
+                _ if text("account").is_some_and(|account| !account.is_empty()) => {
+                    Some(format!("{verb} to {}", text("account")?))
+                }
                 _ => Some(verb.to_owned()),
             }
         };

@@ -117,12 +117,7 @@ pub(super) fn read(draft: &mut PartnerDraft) {
         let direction =
             serde_json::from_value(json!(draft.typed.of_row(&row, "direction"))).unwrap_or(FolderDirection::Send);
         let mut folder = blank(&path, draft.typed.of_row(&row, "title"), direction);
-        // A saved pattern can contain a comma.
-        folder.names =
-            match saved.iter().find(|one| one.path == path).filter(|_| draft.changed(&field("names")).is_none()) {
-                Some(one) => one.names.clone(),
-                None => draft.typed.of_row(&row, "names").split(',').filter_map(filled).collect(),
-            };
+        folder.names = draft.typed.of_row(&row, "names").split(',').filter_map(filled).collect();
         if path.is_empty() {
             draft.fail(&field("path"), "enter a path, such as in");
             continue;

@@ -1,8 +1,8 @@
 //! *Who logs in* and *Hand over*. The page adds logins; each saved login has a page of its own.
 
-use flotilla_api::from_ms;
+use flotilla_api::{FolderRightsView, from_ms};
 use flotilla_credentials::random_password;
-use flotilla_model::{Feature, Login, LoginKind};
+use flotilla_model::{Feature, FolderDirection, Login, LoginKind};
 use serde_json::json;
 
 use super::draft::{FormTexts, Keys, PartnerDraft, put};
@@ -110,6 +110,9 @@ pub(super) fn read(draft: &mut PartnerDraft) {
         put(&mut keys, "kind", json!(draft.typed.of_row(&row, "kind")));
         put(&mut keys, "contact", json!(mail));
         put(&mut keys, "code_protocols", json!(draft.typed.has(&field("code")).then_some(["https"])));
+        if let Ok(direction) = serde_json::from_value::<FolderDirection>(json!(draft.typed.of_row(&row, "may"))) {
+            put(&mut keys, "rights", json!([{"folder": "", "rights": direction.rights()}]));
+        }
         draft.note_origin(path, field("name"));
         if name.is_empty() || name == draft.name() || draft.wanted.logins.contains_key(&name) {
             draft.fail(&field("name"), "enter a name that no other login has");
@@ -187,6 +190,11 @@ fn saved_row(draft: &PartnerDraft, number: usize, login: Login<'_>) -> SetUpRow 
         login.limits().into_iter().rev().map(flotilla_model::AccountSettings::networks).find(|all| !all.is_empty());
     let from = networks.map(|all| format!(", from {}", all.join(" "))).unwrap_or_default();
     row.lines.push(RowLine::plain(format!("{name}{from}")));
+    let rules = login.own_settings().rights().iter();
+    let rules: Vec<_> = rules
+        .map(|rule| FolderRightsView { folder: rule.folder.clone(), rights: rule.rights.clone() }.to_string())
+        .collect();
+    row.lines.extend((!rules.is_empty()).then(|| RowLine::muted(format!("Its own limits: {}.", rules.join("; ")))));
     row.lines.push(match (invitation_end(draft, login), login.last_use()) {
         _ if is_unused => RowLine::muted("Nobody logs in under this name. Only the logins below can."),
         _ if !login.is_enabled() => RowLine::muted("Cannot log in: it is disabled."),
@@ -236,6 +244,9 @@ fn new_row(draft: &PartnerDraft, row: &str) -> SetUpRow {
         shown.inputs.push(draft.input(Widget::Text, &field("name"), "Login name").help(help));
         let help = if is_person { "Default: the login name." } else { "Needed for an invitation." };
         shown.inputs.push(draft.input(Widget::Text, &field("contact"), "Mail address, optional").help(help));
+        let rights =
+            [("", "do all that the partner may"), ("send", "only send files"), ("collect", "only collect files")];
+        shown.inputs.push(draft.choice(&field("may"), "May", &rights));
         shown.button = Some((format!("drop {row}"), "Remove this login"));
     }
     let mut ways = vec![
