@@ -133,7 +133,11 @@ fn table_of(rows: &[LinkView]) -> Table {
             row.account.clone(),
             row.to.clone(),
             row.subject(),
-            if row.obstacle.is_some() { "blocked".to_owned() } else { row.status.clone() },
+            match (&row.obstacle, row.failed_mail_event) {
+                (Some(_), _) => "blocked".to_owned(),
+                (None, Some(_)) => "mail failed".to_owned(),
+                (None, None) => row.status.clone(),
+            },
             format!("{} of {}", row.uses, row.uses_max),
             row.result(),
             format!("{:.0}", row.expires_at),
@@ -143,12 +147,17 @@ fn table_of(rows: &[LinkView]) -> Table {
 }
 
 fn one(row: &LinkView) -> String {
+    let mailed = match (row.mailed_at, row.failed_mail_event) {
+        (Some(at), _) => format!("{at:.0}"),
+        (None, Some(event)) => format!("failed: see event {event}"),
+        (None, None) => "not yet".to_owned(),
+    };
     let mut lines = vec![
         format!("id        {}", row.id),
         format!("account   {}", row.account),
         format!("to        {}", row.to),
         format!("made by   {} at {:.0}", row.made_by, row.created_at),
-        format!("mailed    {}", row.mailed_at.map_or_else(|| "not yet".to_owned(), |at| format!("{at:.0}"))),
+        format!("mailed    {mailed}"),
         format!("status    {}", row.status),
         format!("expires   {:.0}", row.expires_at),
         format!("uses      {} of {}", row.uses, row.uses_max),

@@ -46,10 +46,9 @@ async fn a_shared_file_survives_a_mail_filter_has_one_last_use_and_leaves_no_sec
     // A mail filter that opens the link, and clicks, gets no further than the page for the code.
     client.get(url(1, &format!("/guest/#{secret}"))).send().await?.error_for_status()?;
     assert_eq!(knock(1, "").await?.status(), StatusCode::OK);
-    mailed(&smtp, 1, 8, 10).await?;
+    let code = mailed(&smtp, 1, 8, 10).await?;
 
-    knock(2, "").await?;
-    let code = mailed(&smtp, 2, 8, 10).await?;
+    assert!(knock(2, "").await?.text().await?.contains("already sent a code"));
     let field = format!("&code={code}");
     let answers = <[Response; 2]>::from(tokio::try_join!(knock(1, &field), knock(2, &field))?);
     let admitted: Vec<_> = answers.iter().filter(|answer| answer.headers().contains_key("set-cookie")).collect();
@@ -71,6 +70,7 @@ async fn a_shared_file_survives_a_mail_filter_has_one_last_use_and_leaves_no_sec
     assert!(String::from_utf8_lossy(&std::fs::read(receipt)?).contains("\"mail\": \"bo@example.org\""));
     // The mail to the second recipient was refused, and is a failed event.
     let mut records = vec![scene.shows("queue list --state failed", "file.mail").await?.to_string()];
+    scene.shows("link list --to nobody@", "failed_mail_event").await?;
     for line in ["tracking list", "audit list", "activity list", "link list", "transfer list"] {
         records.push(scene.run(line).await?.to_string());
     }

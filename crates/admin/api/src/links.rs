@@ -24,6 +24,9 @@ pub struct LinkView {
     /// When the mail server accepted the link.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mailed_at: Option<Timestamp>,
+    /// The event that has failed to mail an open link.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failed_mail_event: Option<u64>,
     pub expires_at: Timestamp,
     /// How often the recipient has entered with a code.
     pub uses: u32,

@@ -197,6 +197,7 @@ fn describe(state: &State, (id, grant, link): Listed<'_>) -> LinkView {
         obstacle: obstacle.flatten().map(|refusal| refusal.to_string()),
         created_at: from_ms(grant.created_ms),
         mailed_at: grant.mailed_ms.map(from_ms),
+        failed_mail_event: grant.failed_mail(state).filter(|_| status == GrantStatus::Open).map(|event| event.0),
         expires_at: from_ms(grant.expires_ms),
         uses: grant.uses,
         uses_max: grant.uses_max.unwrap_or(0),

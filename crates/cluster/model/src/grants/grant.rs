@@ -9,7 +9,7 @@ use super::invitations::Invitation;
 use super::purpose::GrantPurpose;
 use crate::apply::Correction;
 use crate::named::is_default;
-use crate::{AccountName, EventId, Sha256};
+use crate::{AccountName, EventId, EventState, Sha256, State};
 
 /// Identifies a grant, and is no secret. Numbers are never used again, even after a restore.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -131,6 +131,18 @@ impl Grant {
             None if now_ms < self.expires_ms => GrantStatus::Open,
             Some((GrantEnd::Expired, _)) | None => GrantStatus::Expired,
         }
+    }
+
+    /// When the guest asked for the code that is valid now.
+    pub fn code_asked_ms(&self, now_ms: u64) -> Option<u64> {
+        self.code.as_ref().filter(|code| code.is_valid(now_ms)).map(|code| code.asked_ms)
+    }
+
+    /// The event that has given up mailing the link. An operator may have discarded it since.
+    pub fn failed_mail(&self, state: &State) -> Option<EventId> {
+        let id = self.mail_event.filter(|_| self.mailed_ms.is_none() && self.uses == 0)?;
+        let is_over = state.queue.events().get(&id).is_none_or(|event| matches!(event.state, EventState::Dead { .. }));
+        is_over.then_some(id)
     }
 
     pub fn invitation(&self) -> Option<&Invitation> {

@@ -11,7 +11,9 @@ use crate::outcome::Rejection;
 pub enum LinkRefusal {
     #[error("links are switched off: set Links.enabled")]
     Off,
-    #[error("the setting `links` of the account {account} does not allow this link")]
+    #[error(
+        "the setting `links` of the account {account} does not allow this link: see `account set {account} --links`"
+    )]
     NotAllowed { account: AccountName },
     #[error("the account {account} is disabled, has expired or was removed")]
     AccountClosed { account: AccountName },
@@ -25,7 +27,7 @@ pub enum LinkRefusal {
     FileGone { path: FilePath },
     #[error("/{path} is held for a scan or a decision, or was rejected")]
     FileWithheld { path: FilePath },
-    #[error("a link must end in the future, and within {limit_s} s (Links.maxLifetime)")]
+    #[error("a link must end in the future, and within {} (Links.maxLifetime)", crate::rounded_duration(.limit_s.saturating_mul(1000)))]
     Lifetime { limit_s: u64 },
     #[error("a link can have 1 to {} uses", Link::USES_MAX)]
     Uses,

@@ -11,7 +11,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::routes::{self, Route, Step};
 use crate::state::State;
 use crate::transfers::{Protocol, Transfer};
-use crate::{FileStored, PutCondition};
+use crate::{AccountName, FileStored, PutCondition};
 
 /// The client in the records of a guest.
 pub fn guest_remote(recipient: &str, address: IpAddr) -> String {
@@ -45,6 +45,15 @@ pub(crate) fn store_requested(state: &mut State, id: GrantId, file: &FileStored)
 pub(crate) fn asks_for_requested_files(route: &Route) -> bool {
     let Some(Step::When { selector, .. }) = route.steps.first() else { return false };
     selector.metadata.iter().any(|(key, value)| key == "protocol" && value.eq_ignore_ascii_case(Protocol::Link.name()))
+}
+
+/// Whether a route asks for the files of requests into `folder`.
+pub fn is_routed(state: &State, account: &AccountName, folder: &str) -> bool {
+    routes::file_routes(state, account).any(|(_, route)| {
+        let Some(Step::When { selector, .. }) = route.steps.first() else { return false };
+        let is_inside = format!("{folder}/").starts_with(&format!("{}/", selector.folder));
+        asks_for_requested_files(route) && (selector.folder.is_empty() || is_inside)
+    })
 }
 
 /// Whether this is a guest's file that no route asks for. No run delivers it, and it meets no deadline.

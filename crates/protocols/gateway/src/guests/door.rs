@@ -8,7 +8,10 @@ use flotilla_credentials::random_bytes;
 use flotilla_file_space::commit::{CommitError, Repeat};
 use flotilla_file_space::{Problem, codes};
 use flotilla_languages::Text;
-use flotilla_model::{CodeExpired, GrantClosed, GrantId, GuestAction, Outcome, Rejection, Sha256, TooManyMails};
+use flotilla_model::grants::Grant;
+use flotilla_model::{
+    CodeExpired, GrantClosed, GrantId, GuestAction, Outcome, Rejection, Sha256, State, TooManyMails, links,
+};
 use flotilla_sessions::{GUEST_DOOR, SessionCookie, draw_id, link_secret_hash, mailed_code_hash};
 use serde::Deserialize;
 
@@ -24,6 +27,12 @@ use crate::request::head::RequestHead;
 struct DoorPage {
     frame: Frame,
     is_closed: bool,
+    /// The link is open, but none of its files is available.
+    is_empty: bool,
+    /// The time of the valid code, by which the form for a new code names it.
+    code_asked_ms: u64,
+    /// Set if the code was sent before this request.
+    reminder: Option<Text>,
     /// Set if the page asks for the code.
     secret: Option<String>,
     error: Option<Text>,
@@ -32,7 +41,7 @@ struct DoorPage {
 impl DoorPage {
     fn new(context: &Context, head: RequestHead<'_>) -> Self {
         let frame = Frame { here: GUEST_DOOR.to_owned(), ..Frame::of_anybody(context, head) };
-        Self { frame, is_closed: false, secret: None, error: None }
+        Self { frame, is_closed: false, is_empty: false, code_asked_ms: 0, reminder: None, secret: None, error: None }
     }
 }
 
@@ -40,6 +49,8 @@ impl DoorPage {
 struct Knock {
     secret: String,
     code: Option<String>,
+    /// The code that a new one is to replace. A reloaded form therefore replaces none.
+    replace: Option<String>,
 }
 
 pub(super) fn show(context: &Context, head: RequestHead<'_>) -> HttpResponse {
@@ -54,7 +65,7 @@ pub(super) fn closed(context: &Context, head: RequestHead<'_>) -> HttpResponse {
 pub(super) async fn knock(context: &Context, head: RequestHead<'_>, payload: Payload) -> Result<HttpResponse, Problem> {
     login::refuse_other_sites(head)?;
     context.guest_forms.admit(context, head)?;
-    let Knock { secret, code } = form::read(context, head, payload).await?;
+    let Knock { secret, code, replace } = form::read(context, head, payload).await?;
     let Some(secret_hash) = link_secret_hash(&secret) else { return Ok(closed(context, head)) };
     let state = context.latest_or_refuse().await?;
     // A guest who opens the mail again returns to the session, even after the last use.
@@ -68,15 +79,29 @@ pub(super) async fn knock(context: &Context, head: RequestHead<'_>, payload: Pay
     else {
         return Ok(closed(context, head));
     };
+    if has_nothing_to_give(&state, grant) {
+        return Ok(html(StatusCode::CONFLICT, &DoorPage { is_empty: true, ..DoorPage::new(context, head) }));
+    }
     let page = DoorPage { secret: Some(secret), ..DoorPage::new(context, head) };
-    let language = page.frame.language;
+    let (language, client) = (page.frame.language, head.address().to_canonical());
     let result = if grant.purpose.needs_code() && code.is_none() {
+        // People close the page to read the code, and open the link again.
+        if let Some(code_asked_ms) = grant.code_asked_ms(now_ms()).filter(|at_ms| replace != Some(at_ms.to_string())) {
+            let reminder = Some(language.text("guest.code-earlier").with("time", language.time(code_asked_ms)));
+            return Ok(html(StatusCode::OK, &DoorPage { code_asked_ms, reminder, ..page }));
+        }
         act(context, GuestAction::AskForCode { secret_hash }, Repeat::Never).await
     } else {
         let (action, cookie) = entry(context, id, secret_hash, code.as_deref())?;
         match act(context, action, Repeat::Harmless).await {
-            Ok(Outcome::Version(entered)) if entered == id.0 => return with_cookie(&home_of(id), id, &cookie),
-            other => other,
+            Ok(Outcome::Version(entered)) if entered == id.0 => {
+                tracing::info!(grant = id.0, %client, "a guest has entered");
+                return with_cookie(&home_of(id), id, &cookie);
+            }
+            other => {
+                tracing::info!(grant = id.0, %client, answer = ?other, "a guest was not admitted");
+                other
+            }
         }
     };
     let (status, error) = match result {
@@ -96,7 +121,16 @@ pub(super) async fn knock(context: &Context, head: RequestHead<'_>, payload: Pay
         }
         Err(error) => return Err(error.into()),
     };
-    Ok(html(status, &DoorPage { error, ..page }))
+    let state = context.latest_or_refuse().await?;
+    let code_asked_ms = state.grants.get(&id).and_then(|grant| grant.code_asked_ms(now_ms())).unwrap_or(0);
+    Ok(html(status, &DoorPage { code_asked_ms, error, ..page }))
+}
+
+/// A visit would cost such a link a use for nothing.
+fn has_nothing_to_give(state: &State, grant: &Grant) -> bool {
+    grant.link().filter(|link| link.request().is_none()).is_some_and(|link| {
+        link.files().iter().all(|one| links::check_download(state, &grant.account, &link.maker, &one.file).is_err())
+    })
 }
 
 /// The action that opens a session, and the `Set-Cookie` that is sent only if the log has accepted it.

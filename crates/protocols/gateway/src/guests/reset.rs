@@ -9,7 +9,7 @@ use actix_web::web::Payload;
 use askama::Template;
 use flotilla_file_space::Problem;
 use flotilla_file_space::commit::{Repeat, commit};
-use flotilla_model::{AccountName, Command, RequestReset, State};
+use flotilla_model::{AccountName, Command, GrantClosed, Rejection, RequestReset, State};
 use serde::Deserialize;
 
 use super::guest::{COOKIE, Guest, with_cookie};
@@ -74,7 +74,14 @@ async fn propose(context: Arc<Context>, name: String, language: String, remote: 
     // A refused request costs no entry in the log. An unknown name may be a mistyped password, and is not logged.
     let trial = State::clone(&state).apply(&command);
     if let Err(rejection) = trial {
-        return tracing::info!(login = known.as_deref(), client, %rejection, "a request for a password reset sends no mail");
+        let reason = match rejection {
+            _ if known.is_none() => "the name is unknown".to_owned(),
+            Rejection::Grants(GrantClosed) => {
+                "the login has no password of its own or no mail address, or cannot log in".to_owned()
+            }
+            other => other.to_string(),
+        };
+        return tracing::info!(login = known.as_deref(), client, %reason, "a request for a password reset sends no mail");
     }
     if let Err(error) = commit(&context, command, Repeat::Harmless).await {
         tracing::warn!(login = known.as_deref(), client, ?error, "a request for a password reset has failed");

@@ -95,5 +95,7 @@ fn in_words(language: Language, name: &str, stored: u32, problem: &Problem) -> S
         language.text("link.not-now")
     };
     let name: String = name.chars().take(255).collect();
-    format!("{} {}", reason.with("name", name), language.text("link.stored-before").count(stored))
+    let others =
+        if stored == 0 { language.text("link.no-other") } else { language.text("link.stored-before").count(stored) };
+    format!("{} {others}", reason.with("name", name))
 }

@@ -81,6 +81,7 @@ fn line(state: &State, language: Language, (id, grant, link): (GrantId, &Grant, 
     let is_unmailed = status == GrantStatus::Open && grant.mailed_ms.is_none() && grant.uses == 0;
     let status_name = match (is_blocked, is_unmailed) {
         (true, _) => "blocked",
+        (_, true) if grant.failed_mail(state).is_some() => "undelivered",
         (_, true) => "unmailed",
         _ => status.name(),
     };
@@ -110,6 +111,8 @@ fn page(head: RequestHead<'_>, session: &Session, mut draft: LinkDraft, problem:
     let allows = |right: Right, path: &str| session.caller.allows(state, right, path);
     let has_scanner = partners::scanner_of(state, &session.account).is_some();
     let folders = partners::folders_of(state, &session.account, &allows).into_iter();
+    let folders =
+        folders.filter(|folder| folder.can_collect() || links::is_routed(state, &session.account, &folder.path));
     let fill = |field: &mut String, usual: String| *field = if field.is_empty() { usual } else { field.clone() };
     fill(&mut draft.days, (LinkTerms::usual_lifetime_ms(state) / DAY_MS).max(1).to_string());
     fill(&mut draft.uses, LinkTerms::USUAL_USES.to_string());
@@ -224,6 +227,13 @@ async fn make(
     // Checked first, so that no refusal reveals a folder on which the login has no right.
     if draft.paths.is_empty() && !login.allows(Right::Write, &draft.folder) {
         return Err(Problem::new(&codes::NO_RIGHT, "this login has no right to write in this folder"));
+    }
+    // Nobody would get the files.
+    if draft.paths.is_empty()
+        && !login.allows(Right::Read, &draft.folder)
+        && !links::is_routed(state, &session.account, &draft.folder)
+    {
+        return Err(refusal(language, LinkRefusal::Folder.into()));
     }
     propose(context, head, (session, language), GrantCommand::AddLink(Box::new(new))).await
 }

@@ -169,3 +169,36 @@ async fn rule_11_uploads_stay_in_their_folder_and_within_their_size_and_are_not_
     assert!(page.contains("received 3 files") && !page.contains("a.html"), "{page}");
     assert_eq!(guest.status(&rig, "files/0").await, 404);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_form_for_a_new_code_replaces_a_valid_one_and_a_link_without_files_loses_no_use() {
+    let (rig, visit) = with_links().await;
+    make(&rig, &visit, ("path", "out/a.html")).await;
+    let (id, secret) = (*rig.log.state().grants.last().unwrap().0, "1".repeat(40));
+    let note = GrantMailNote::Secret(link_secret_hash(&secret).unwrap());
+    rig.log.apply(Command::Grants(NoteGrantMail { id, note, now_ms: now_ms() }));
+    let knock = |fields: &str| {
+        let request = rig.client.post(rig.url("/guest/")).header("content-type", "application/x-www-form-urlencoded");
+        request.body(format!("secret={secret}{fields}")).send()
+    };
+    let page = knock("").await.unwrap().text().await.unwrap();
+    let shown = page.split("name=\"replace\" value=\"").nth(1).unwrap().split('"').next().unwrap();
+    let mails = rig.log.state().queue.events().len();
+    for fields in ["", "&replace=1"] {
+        assert!(knock(fields).await.unwrap().text().await.unwrap().contains("already sent a code"));
+    }
+    assert_eq!(rig.log.state().queue.events().len(), mails);
+    knock(&format!("&replace={shown}")).await.unwrap();
+    assert_eq!(rig.log.state().queue.events().len(), mails + 1);
+    rig.put("/files/out/a.html", "the next version").await;
+    assert_eq!(knock("&code=1").await.unwrap().status(), StatusCode::CONFLICT);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_partner_cannot_ask_for_files_that_nobody_would_get() {
+    let (rig, visit) = with_links().await;
+    set(&rig, StoredSetting::HoldUntilScanned(Some("scanner".parse().unwrap())));
+    let rights = vec![Right::List, Right::Write];
+    set(&rig, StoredSetting::Rights(vec![FolderRights { folder: "out".to_owned(), rights }]));
+    assert_eq!(make(&rig, &visit, ("folder", "out")).await.status(), StatusCode::BAD_REQUEST);
+}
