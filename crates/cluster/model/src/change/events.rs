@@ -40,7 +40,9 @@ pub(super) fn sides(before: &State, after: &State, events: &[EventId]) -> [Subje
         let name = event_in_words(former);
         old = old.with(&name, hold_in_words(before, former).unwrap_or_else(|| former.state.name().to_owned()));
         new = new.with(&name, current.map_or("ended", |event| event.state.name()));
-        owners.accounts.insert(former.account.clone());
+        if !crate::grants::is_sender(&former.account) {
+            owners.accounts.insert(former.account.clone());
+        }
         let Some(current) = current.filter(|event| event.route.steps != former.route.steps) else { continue };
         let routes: [&Route; 2] = [&former.route, &current.route];
         match rerouted.iter_mut().find(|(other, _)| *other == routes) {

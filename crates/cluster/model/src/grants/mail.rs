@@ -78,9 +78,14 @@ pub fn public_url(state: &State) -> Option<&str> {
     parameter(state, parameter_names::PUBLIC_URL)
 }
 
+/// Whether an event of this account is a mail of the cluster.
+pub(crate) fn is_sender(name: &AccountName) -> bool {
+    name.as_str() == SENDER
+}
+
 /// Refuses a new account that could read the cluster's mail.
 pub(crate) fn check_account_name(state: &State, name: &AccountName) -> Result<(), Rejection> {
-    let is_reserved = name.as_str() == SENDER && state.formats().has(Feature::Grants);
+    let is_reserved = is_sender(name) && state.formats().has(Feature::Grants);
     if is_reserved {
         Err(AccountNamed { name: name.clone(), by: "the cluster's own mail has it".to_owned() }.into())
     } else {

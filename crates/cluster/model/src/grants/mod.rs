@@ -40,7 +40,7 @@ pub(crate) use invitations::{address_of, cancel_links_to_former, note_test_file,
 pub use lifecycle::check_available;
 pub(crate) use lifecycle::{add, cancel_all, check_new, end, expire, forget_account};
 pub use mail::{GrantMailNote, MailTopic, ProductMail, mail_server, public_url};
-pub(crate) use mail::{check_account_name, is_mail_server, send_text};
+pub(crate) use mail::{check_account_name, is_mail_server, is_sender, send_text};
 pub use purpose::GrantPurpose;
 pub use rejection::GrantRejection;
 

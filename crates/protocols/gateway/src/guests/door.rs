@@ -27,6 +27,8 @@ use crate::request::head::RequestHead;
 struct DoorPage {
     frame: Frame,
     is_closed: bool,
+    /// The guest has finished an invitation, and has no use for the login page.
+    is_done: bool,
     /// The link is open, but none of its files is available.
     is_empty: bool,
     /// The time of the valid code, by which the form for a new code names it.
@@ -41,7 +43,16 @@ struct DoorPage {
 impl DoorPage {
     fn new(context: &Context, head: RequestHead<'_>) -> Self {
         let frame = Frame { here: GUEST_DOOR.to_owned(), ..Frame::of_anybody(context, head) };
-        Self { frame, is_closed: false, is_empty: false, code_asked_ms: 0, reminder: None, secret: None, error: None }
+        Self {
+            frame,
+            is_closed: false,
+            is_done: false,
+            is_empty: false,
+            code_asked_ms: 0,
+            reminder: None,
+            secret: None,
+            error: None,
+        }
     }
 }
 
@@ -54,7 +65,7 @@ struct Knock {
 }
 
 pub(super) fn show(context: &Context, head: RequestHead<'_>) -> HttpResponse {
-    html(StatusCode::OK, &DoorPage::new(context, head))
+    html(StatusCode::OK, &DoorPage { is_done: head.uri.query() == Some("done"), ..DoorPage::new(context, head) })
 }
 
 /// The one answer for every unknown, expired, used and revoked grant, and for a session that has ended.

@@ -13,7 +13,7 @@ use flotilla_ssh_keys::{NewKeys, PublicKeyError};
 use serde::Deserialize;
 
 use super::guest::{COOKIE, Guest, act, refusal, with_cookie};
-use super::invitation_page::show;
+use super::invitation_page::{has_page, show};
 use super::uploads::{KEY_BYTES_MAX, Upload, key_text};
 use crate::context::{Context, now_ms};
 use crate::page::frame::see_other;
@@ -101,11 +101,12 @@ impl Visit<'_> {
         let Finish { csrf } = form::read(self.context, self.head, payload).await?;
         self.guest.check_token(csrf.as_bytes())?;
         self.act(GuestAction::Leave { grant: self.guest.id, session: self.guest.session }).await?;
-        with_cookie(
-            &format!("/web/login?notice=invited&name={}", encode(self.login.as_str())),
-            self.guest.id,
-            &COOKIE.cleared(),
-        )
+        let next = if self.guest.state.login(self.login).is_some_and(has_page) {
+            format!("/web/login?notice=invited&name={}", encode(self.login.as_str()))
+        } else {
+            "/guest/?done".to_owned()
+        };
+        with_cookie(&next, self.guest.id, &COOKIE.cleared())
     }
 
     async fn act(&self, action: GuestAction) -> Result<(), Problem> {

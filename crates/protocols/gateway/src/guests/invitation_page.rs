@@ -106,7 +106,7 @@ pub(super) fn show(
         has_password: invitation.has_set_password,
         takes_password: !login.is_keys_only(),
         takes_ssh_key: protocols.contains(&Protocol::Sftp),
-        has_page: protocols.contains(&Protocol::Https) && login.row.password.hash().is_some(),
+        has_page: has_page(login),
         ssh_keys: state.partners.ssh_keys_of(login.name()).map(|key| key.fingerprint.clone()).collect(),
         takes_pgp_key: context.config.read_pgp_key.is_some(),
         pgp_key: pgp_key(state, grant, invitation, language),
@@ -122,6 +122,11 @@ pub(super) fn show(
         frame,
     };
     Ok(html(refusal.map_or(StatusCode::OK, |(_, problem)| problem.code().status), &page))
+}
+
+/// Whether the login can log in to the web page.
+pub(super) fn has_page(login: Login<'_>) -> bool {
+    login.protocols().contains(&Protocol::Https) && login.row.password.hash().is_some()
 }
 
 fn pgp_key(state: &State, grant: &Grant, invitation: &Invitation, language: Language) -> Option<Text> {

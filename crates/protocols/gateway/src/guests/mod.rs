@@ -104,7 +104,13 @@ async fn dispatch(
             match guest.grant().purpose {
                 GrantPurpose::Invitation(_) => invitation::handle(context, head, guest, rest, payload).await,
                 GrantPurpose::Reset { .. } => reset::handle(context, head, guest, rest, payload).await,
-                GrantPurpose::Link(_) => crate::links::handle(context, head, guest, rest, payload).await,
+                GrantPurpose::Link(_) => match crate::links::handle(context, head, guest, rest, payload).await {
+                    // The link has ended during an upload.
+                    Err(problem) if head.method == "POST" && problem.is_of(&codes::LINK_UNAVAILABLE) => {
+                        Ok(door::closed(context, head))
+                    }
+                    other => other,
+                },
             }
         }
         _ => Err(not_allowed(head)),

@@ -42,6 +42,8 @@ struct LinkPage<'a> {
     uses_left: u32,
     files: Vec<FileLine>,
     request: Option<&'a FileRequest>,
+    /// The names that the request's folder accepts. Empty if it accepts all.
+    names: String,
     error: Option<String>,
 }
 
@@ -101,6 +103,8 @@ fn show(
         is_available: links::check_download(state, &grant.account, &link.maker, &one.file).is_ok(),
     };
     let (status, error) = refusal.unzip();
+    let folder =
+        link.request().and_then(|request| state.settings_of(&grant.account).folder_at(request.folder.as_str()));
     let page = LinkPage {
         home: guest.home(),
         csrf: guest.cookie.csrf_text(),
@@ -110,6 +114,7 @@ fn show(
         uses_left: grant.uses_max.unwrap_or(0).saturating_sub(grant.uses),
         files: link.files().iter().map(line).collect(),
         request: link.request(),
+        names: folder.map(|folder| folder.names.join(", ")).unwrap_or_default(),
         error,
         frame,
     };
