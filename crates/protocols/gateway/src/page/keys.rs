@@ -107,7 +107,8 @@ async fn carry_out(
         let mut changes = Vec::new();
         for key in keys.into_values() {
             let old = state.partners.ssh_keys().get(&(account.clone(), key.fingerprint.clone()));
-            let key = within_limits_of(old, key)?;
+            let limited = language.text("keys.limited").with("fingerprint", &key.fingerprint);
+            let key = within_limits_of(old, key).map_err(|problem| problem.explained(limited))?;
             if !old.is_some_and(|old| has_same_settings(old, &key)) {
                 changes.push(SshAccessChange::PutKey(key));
             }

@@ -40,6 +40,12 @@ impl ReceiptsPage {
         text.map_or_else(|| word.to_owned(), |text| text.to_string())
     }
 
+    /// The receipt's word is left out where it would seem to contradict the state, as `failed` does for a delay on our side.
+    fn outcome(&self, row: &ListedReceipt) -> String {
+        let agrees = row.outcome == "completed" || matches!(row.status, None | Some(FileStatus::Faulty(_)));
+        if agrees { self.word(row.outcome) } else { String::new() }
+    }
+
     fn status(&self, row: &ListedReceipt) -> Option<Status> {
         row.status.as_ref().map(|status| Status::of(self.frame.language, status))
     }

@@ -104,6 +104,8 @@ fn of_fault(language: Language, fault: FileFault) -> Text {
 pub(super) struct SentLine {
     pub(super) path: String,
     pub(super) at_ms: u64,
+    /// The login that has sent the file, if it is not the reader's.
+    pub(super) by: Option<String>,
     /// `None` for an upload that was not stored.
     pub(super) transfer: Option<TransferId>,
     pub(super) status: Status,
@@ -129,6 +131,7 @@ pub(super) fn sent_lines(
     let stored = SentFile::newest(state, login, |path| is_within(path, folder)).take(SENT_MAX).map(|file| SentLine {
         status: Status::of(language, &file.status),
         at_ms: file.stored_ms,
+        by: file.sender.map(|(by, ..)| by).filter(|by| by.as_str() != login.as_str()),
         transfer: Some(file.id),
         path: file.path,
     });
@@ -141,7 +144,8 @@ pub(super) fn sent_lines(
     let line = |row: &Activity| {
         // An AS2 message may be refused before its file has a name.
         let path = if row.path.is_empty() { row.protocol.name().to_uppercase() } else { row.path.clone() };
-        SentLine { path, at_ms: row.at_ms, transfer: None, status: Status::of_refusal(language, row) }
+        let by = Some(row.login().unwrap_or(&row.account)).filter(|by| *by != login).map(ToString::to_string);
+        SentLine { path, by, at_ms: row.at_ms, transfer: None, status: Status::of_refusal(language, row) }
     };
     let refused: Vec<_> = refused.take(SENT_MAX).map(line).collect();
     lines.extend(refused);

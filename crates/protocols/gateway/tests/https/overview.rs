@@ -76,6 +76,7 @@ async fn a_login_is_told_of_the_files_and_refusals_that_its_rights_cover() {
             && ["Title of in", "pay.pgp", "plain.csv", "erp@ann"].iter().all(|part| !page.contains(part)),
         "{page}"
     );
+    assert!(page.contains("by ann"), "the statement was uploaded by another login: {page}");
     assert_eq!(reader.get(&rig, &receipt).send().await.unwrap().status(), 404);
     rig.get("/files/out/statement.pdf").await;
     wait_until("the download is recorded", || rig.log.file("out/statement.pdf").unwrap().fetched_ms.is_some()).await;

@@ -11,7 +11,7 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::{RequestBuilder, Response, StatusCode};
 
 use crate::log::name;
-use crate::rig::{PASSWORD, Rig, bytes_of, header, problem, rig, second, wait_until};
+use crate::rig::{PASSWORD, Rig, bytes_of, header, problem, rig, rig_with, second, wait_until};
 
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; \
     form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
@@ -102,7 +102,8 @@ async fn a_session_is_valid_on_every_node_until_it_ends() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn wrong_passwords_are_limited_on_the_page_too() {
-    let rig = rig().await;
+    // On a busy machine, the ten checks take longer than the usual recovery of one attempt.
+    let rig = rig_with(1, |config| config.partners.attempts_recover = std::time::Duration::from_secs(600)).await;
     for _ in 0..10 {
         let refused = log_in(&rig, "ann", "wrong").await;
         assert_eq!((refused.status(), header(&refused, "set-cookie")), (StatusCode::UNAUTHORIZED, ""));
@@ -438,7 +439,7 @@ async fn pasting_a_key_again_keeps_the_limits_set_by_an_administrator() {
         let answer =
             visit.form(&rig, "/web/keys", &[("public_keys", &format!("{options}{text}")), ("label", label)]).await;
         assert_eq!(answer.status(), status, "{options}");
-        assert_eq!(answer.text().await.unwrap().contains("only an administrator"), !options.is_empty());
+        assert_eq!(answer.text().await.unwrap().contains("Only an administrator"), !options.is_empty());
         let kept: Vec<_> = rig.log.state().partners.ssh_keys().values().cloned().collect();
         assert_eq!(kept, [flotilla_model::SshKey { label: kept_label.to_owned(), ..key.clone() }]);
     }
