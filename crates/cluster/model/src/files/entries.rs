@@ -9,7 +9,7 @@ use super::arrivals::{Arrival, arrive_moved};
 use super::budget::{Footprint, check_budget, check_extent, check_growth, check_time};
 use super::file::{FileRecord, Properties, property_bytes};
 use super::folder::{Entry, Folder, FolderMode, Walk};
-use super::implied_folders::check_new_name;
+use super::implied_folders::{check_new_name, occupant};
 use super::shared_folder::{OwnedPath, check_unshared};
 use crate::contents::{self, Change};
 use crate::ids::BlobId;
@@ -273,7 +273,13 @@ fn check_new_place(
     if old == new || (entry.folder().is_some() && new.is_within(old)) {
         return Err(IntoItself.into());
     }
-    match (state.entry(account, to.as_str()), replaces) {
+    // A file must not hide a folder by mistake.
+    let there = if entry.folder().is_some() {
+        occupant(state, account, to.as_str())
+    } else {
+        state.entry(account, to.as_str())
+    };
+    match (there, replaces) {
         (None, _) => check_place(state, account, to).map(|()| false),
         (Some(_), Replaces::Nothing) => Err(Rejection::ConditionFailed),
         (Some(Entry::Folder(_)), Replaces::File) => Err(PathIsFolder { path: to.clone() }.into()),

@@ -24,8 +24,21 @@ static EMPTY: LazyLock<Entry> = LazyLock::new(|| Entry::Folder(Arc::default()));
 fn named_paths<'a>(state: &'a State, account: &AccountName) -> impl Iterator<Item = &'a str> + use<'a> {
     let settings = state.settings_of(account);
     let ruled = state.logins_of(account).flat_map(|login| login.own_settings().rights()).chain(settings.rights());
-    let ruled = ruled.filter(|rule| !rule.rights.is_empty()).map(|rule| rule.folder.as_str());
+    let ruled = ruled.filter(|rule| !rule.rights.is_empty()).map(|rule| folder_of_rule(&rule.folder));
     ruled.chain(settings.folders().map(|folder| folder.path.as_str()))
+}
+
+/// A rule can also name a single file. If its last name has a dot, only its parent is therefore taken for a folder.
+fn folder_of_rule(path: &str) -> &str {
+    let (parent, name) = path.rsplit_once('/').unwrap_or(("", path));
+    if name.contains('.') { parent } else { path }
+}
+
+/// The entry that a move or a copy to this path would replace. A folder that only a rule implies gives way, because scripts fill a folder
+/// under another name and then rename it.
+pub(super) fn occupant<'a>(state: &'a State, account: &AccountName, path: &str) -> Option<&'a Entry> {
+    let is_declared = state.settings_of(account).folders().any(|folder| is_within(folder.path.as_str(), path));
+    if is_declared { state.entry(account, path) } else { state.stored_entry(account, path) }
 }
 
 /// The empty folder at a path that has no stored entry. `at` is the place of that path. Nothing is implied inside a shared folder, which

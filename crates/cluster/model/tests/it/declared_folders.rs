@@ -85,6 +85,20 @@ fn a_stored_file_or_another_spelling_hides_a_named_folder() {
 }
 
 #[test]
+fn a_rule_can_name_a_file_or_the_new_name_of_a_folder() {
+    let mut state = declaring();
+    let rights = vec![rule("work", &Right::ALL), rule("state/now.txt", &Right::ALL)];
+    state.apply(&with("ann", vec![StoredSetting::Rights(rights)])).unwrap();
+    assert_eq!(names(&state, "", None), ["in", "out", "state", "work"]);
+    assert!(names(&state, "state", None).is_empty());
+    crate::automation::apply(&mut state, [sent("ann", "state/now.txt", 1, 1), sent("ann", "tmp/a", 2, 1)]);
+    assert!(matches!(state.apply(&move_to("tmp", "out")), Err(Rejection::ConditionFailed)));
+    state.apply(&move_to("tmp", "work")).unwrap();
+    assert_eq!(names(&state, "work", None), ["a"]);
+    state.check_invariants().unwrap();
+}
+
+#[test]
 fn no_folder_is_implied_while_older_nodes_apply_the_log() {
     let mut state = three_nodes();
     state.apply(&with("ann", vec![StoredSetting::Rights(vec![rule("in", &Right::ALL)])])).unwrap();
