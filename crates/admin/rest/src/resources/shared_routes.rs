@@ -210,9 +210,16 @@ pub(super) fn kind_of(text: &str) -> Result<KindPattern, ApiError> {
 }
 
 fn describe(scope: &Scope, kind: &KindPattern, row: &SharedRoute) -> SharedRouteView {
+    // A delegate for a group does not learn the names of other units.
+    let own = scope.groups().filter(|own| !own.is_empty());
     SharedRouteView {
         kind: kind.to_string(),
-        groups: row.groups.keys().map(ToString::to_string).collect(),
+        groups: row
+            .groups
+            .keys()
+            .filter(|group| own.is_none_or(|own| own.contains(*group)))
+            .map(ToString::to_string)
+            .collect(),
         accounts: row.accounts.keys().filter(|account| scope.covers(account)).map(ToString::to_string).collect(),
         lane: row.route.lane.as_ref().map(ToString::to_string),
         priority: row.route.priority.map(Priority::value),

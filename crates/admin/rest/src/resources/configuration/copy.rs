@@ -82,7 +82,13 @@ pub(super) fn copy_of(
     remarks.push(format!("Not copied from {name}: {}.", left_out.join(", ")));
     if let Some(own) = scope.groups() {
         if let Some(Value::Array(groups)) = set_up.account.get_mut("groups") {
+            let count = groups.len();
             groups.retain(|group| own.iter().any(|own| group == own.as_str()));
+            if groups.len() < count {
+                remarks.push(format!(
+                    "{name} is also in a group that you do not manage. Its settings and limits are not copied."
+                ));
+            }
         }
         if set_up.routes.len() + set_up.shared_routes.len() + set_up.expectations.len() > 0 {
             remarks.push(format!(

@@ -312,6 +312,7 @@ pub(super) fn hand_over(draft: &PartnerDraft) -> SetUpBlock {
         "It has only what this partner may use: addresses, fingerprints, folders, deadlines and our public keys.",
     ));
     row.lines.push(match &draft.saved {
+        Some(_) if draft.visitor.is_delegate() && !draft.may_edit => RowLine::muted("An administrator can open it."),
         Some(name) => RowLine::default().linked(format!("/console/accounts/{name}/sheet"), "Open the sheet"),
         None => RowLine::muted("It is available once the partner is saved."),
     });
