@@ -33,7 +33,7 @@ impl Counted<'_> {
         }
         self.0.picture("partner-review").await?;
         self.click("button[value=set]").await?;
-        self.0.find("button[value=withdraw]").await?;
+        self.0.find("[name=verdict][value=withdraw] + button").await?;
         Ok(self.1.take())
     }
 }

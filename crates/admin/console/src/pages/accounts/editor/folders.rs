@@ -145,6 +145,11 @@ pub(super) fn read(draft: &mut PartnerDraft) {
         rules.retain(|rule| !is_top_rule(rule));
         rules.extend((!switch.is_empty()).then(|| json!({"folder": "", "rights": ["list"]})));
         put(&mut draft.wanted.account, "rights", json!(rules));
+        let opened = format!(
+            "{} can then read, write and delete outside its folders, unless another rule forbids it.",
+            draft.name()
+        );
+        draft.remarks.extend(switch.is_empty().then_some(opened));
     }
 }
 

@@ -52,7 +52,11 @@ fn new_rows(draft: &PartnerDraft) -> Vec<String> {
 }
 
 fn name_of<'a>(draft: &'a PartnerDraft, row: &str) -> &'a str {
-    if row == OWN { draft.name() } else { draft.typed.of_row(row, "name") }
+    match draft.typed.of_row(row, "name") {
+        _ if row == OWN => draft.name(),
+        "" if draft.typed.of_row(row, "kind") == PERSON => draft.typed.of_row(row, "contact"),
+        name => name,
+    }
 }
 
 /// A person's name is usually the mail address.
