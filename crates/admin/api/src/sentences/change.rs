@@ -6,7 +6,7 @@ use flotilla_model::{
     ApprovalRequest, ChangeDescription, ChangeEffect, FieldChange, FieldChangeKind, RequestOutline, visible,
 };
 
-use super::fields::{field_value_in_words, name_in_words};
+use super::fields::{field_value_in_words, lifted_limit, name_in_words};
 use super::labels::{label, plain_label};
 use super::notation;
 use super::step::{Sentence, verb_of};
@@ -70,7 +70,8 @@ fn sentence(change: &FieldChange, is_whole: bool) -> String {
     let place = place.and_then(|(index, setting)| Some((index.parse::<u32>().ok()?, setting.trim_start_matches('.'))));
     let Some((kind, (index, setting))) = change.step.as_deref().zip(place) else {
         let words = |value: &str| field_value_in_words(&change.field, value);
-        return about(&name_in_words(&change.field), change, is_whole, &words);
+        let sentence = about(&name_in_words(&change.field), change, is_whole, &words);
+        return if is_whole { sentence } else { sentence + lifted_limit(change) };
     };
     let (number, step) = (u64::from(index) + 1, |text: &str| step_in_words(text, index == 0));
     match (setting, change.old.as_deref(), change.new.as_deref()) {
@@ -153,6 +154,7 @@ pub fn request_title(request: &ApprovalRequest) -> String {
         // Actions such as a retry or a pause are not told by their effect on a row.
         Some(_) if !is_edit(&request.operation) => return operation_in_words(request),
         Some((ChangeEffect::Add, subject)) => ("Add", subject),
+        Some((ChangeEffect::Act, subject)) if request.operation == "link.add" => ("Add", subject),
         Some((ChangeEffect::Change, subject)) => ("Change", subject),
         Some((ChangeEffect::Remove, subject)) => ("Remove", subject),
         Some((ChangeEffect::Act, _)) | None => return operation_in_words(request),
@@ -219,6 +221,19 @@ mod tests {
             "Rights on folders: / (list); /old (no rights).",
         ];
         assert_eq!(words.sentences, expected);
+    }
+
+    #[test]
+    fn a_removed_limit_reads_as_a_gain() {
+        let fields = [
+            ("rights", r#"(folder="" rights=[list])"#, ""),
+            ("shared_folders", "", "(folder=in name=p owner=nord rights=[list, read])"),
+        ];
+        let expected = [
+            "Rights on folders: no longer set; it was / (list). Wherever no rule is left, also of a group, ALL rights apply.",
+            "Shared folders: /in of the partner nord (list, read; name p).",
+        ];
+        assert_eq!(change("group banks", ChangeEffect::Change, &fields, &[]).in_words().sentences, expected);
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! The names and the values of a description's fields, in the words of the console's forms.
 
+use flotilla_model::{FieldChange, FieldChangeKind};
 use jiff::Timestamp;
 
 use super::labels::{plain_label, value_in_words};
@@ -53,6 +54,20 @@ pub(super) fn name_in_words(field: &str) -> String {
     }
 }
 
+/// Removing a limit reads like a loss, so its sentence is followed by what is allowed from then on.
+pub(super) fn lifted_limit(change: &FieldChange) -> &'static str {
+    let is_unset = change.new.is_none() && change.kind == FieldChangeKind::Value;
+    match change.field.as_str() {
+        "rights" if change.old.is_some() => " Wherever no rule is left, also of a group, ALL rights apply.",
+        "networks" if is_unset => " Unless another limit applies, EVERY address is accepted.",
+        "protocols" if is_unset => " Unless another limit applies, ALL protocols except plain FTP are allowed.",
+        "keys_only" if is_unset => " Unless another limit applies, passwords are accepted.",
+        "expires_at" if is_unset => " Unless another limit applies, it never ends.",
+        "hold_until_scanned" if is_unset => " Unless a group names a scanner, uploads are not held for a scan.",
+        _ => "",
+    }
+}
+
 pub(super) fn field_value_in_words(field: &str, value: &str) -> String {
     if OBJECT_LISTS.contains(&field)
         && let Some(objects) = notation::objects(value)
@@ -88,6 +103,7 @@ fn object_in_words(mut settings: Settings) -> String {
     let mut take = |name: &str| settings.remove(name).map(|values| values.join(", "));
     let mut words: Vec<String> = Vec::new();
     words.extend(take("path").or_else(|| take("folder")).map(|path| format!("/{path}")));
+    words.extend(take("owner").map(|owner| format!("of the partner {owner}")));
     words.extend(take("title").filter(|title| !title.is_empty()).map(|title| format!("“{title}”")));
     let mut parts: Vec<String> = Vec::new();
     parts.extend(take("direction").map(|direction| match direction.as_str() {

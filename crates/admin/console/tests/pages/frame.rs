@@ -62,6 +62,6 @@ async fn a_conflict_names_the_other_change() {
     harness.local().set_parameter(name, Some("8"), None).await.unwrap();
     let answer = root.send(&path, &[("version", &version), ("value", "9"), ("do", "set")]).await;
     let page = answer.text().await.unwrap();
-    assert!(page.contains("local changed it at") && page.contains("Value: 8."), "{page}");
+    assert!(page.contains("local changed it at") && page.contains("Value: “8” instead of"), "{page}");
     harness.stop().await;
 }

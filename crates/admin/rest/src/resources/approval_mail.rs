@@ -114,6 +114,7 @@ fn for_requester(request: &ApprovalView) -> String {
                 request.expires_at
             )
         }
+        ApprovalStatus::Expired => format!("It has expired{note}. Nothing was changed."),
         status => format!("It is {}{note}. Nothing was changed.", status.name()),
     };
     format!("You asked for approval: {}.\n\n{outcome}", request.title)

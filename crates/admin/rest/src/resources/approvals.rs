@@ -159,7 +159,7 @@ pub fn detail(state: &State, id: u64, row: &ApprovalRequest) -> ApprovalDetail {
     let (changes, remarks, obstacle): (Vec<_>, _, _) = match differences {
         Ok(differences) => {
             let remarks = [approvals::remarks_on_request(state, id), configuration::undone_by_request(state, id)];
-            (differences.into_iter().map(change_view).collect(), remarks.concat(), None)
+            (differences.into_iter().map(|one| change_view(state, one)).collect(), remarks.concat(), None)
         }
         Err(rejection) => (Vec::new(), Vec::new(), Some(rejection.to_string())),
     };

@@ -2,19 +2,59 @@
 
 use flotilla_api::sentences::ChangeWords;
 use flotilla_api::{ChangeView, HeldChangeView, HeldValueView, Service};
-use flotilla_model::{Difference, FieldChange, FieldChangeKind, Integration, visible};
+use flotilla_model::{
+    AccountName, ChangeDescription, Difference, FieldChange, FieldChangeKind, Integration, State, visible,
+};
 use flotilla_openpgp::PublicKey;
 
 /// Blocks, because it parses OpenPGP keys and certificates.
-pub(super) fn change_view(Difference { operation, subject, change, integrations }: Difference) -> HeldChangeView {
+pub(super) fn change_view(
+    state: &State,
+    Difference { operation, subject, change, integrations }: Difference,
+) -> HeldChangeView {
     let [old, new] = integrations.each_ref().map(|row| row.as_ref().and_then(keys_in_words));
     let keys = FieldChange { field: "fingerprint".to_owned(), kind: FieldChangeKind::Value, step: None, old, new };
     let keys = (keys.old != keys.new).then_some(keys);
     let mut read = change.clone();
     read.fields.splice(..0, keys);
     let values = read.fields.iter().map(value_view).collect();
-    let ChangeWords { heading, sentences } = ChangeView::from(read).in_words();
+    let ChangeWords { heading, mut sentences } = ChangeView::from(read).in_words();
+    sentences.extend(consequences(state, &change).iter().map(|sentence| visible(sentence)));
     HeldChangeView { operation, subject: visible(&subject), heading, sentences, values, change: Some(change.into()) }
+}
+
+/// The effects that an approver must judge, and that no field of the description shows.
+fn consequences(state: &State, change: &ChangeDescription) -> Vec<String> {
+    match change.subject.split(' ').collect::<Vec<_>>()[..] {
+        ["parameter", name, ..] => flotilla_config::parameters::find(name)
+            .map(|found| format!("Its meaning: {}", found.help))
+            .into_iter()
+            .collect(),
+        ["invitation", "of", name, "at", address] => {
+            let name = AccountName::parse(name).ok();
+            let is_in_use = name.as_ref().and_then(|name| state.login(name)).is_some_and(|login| {
+                login.row.password.hash().is_some() || state.partners.ssh_keys_of(login.name()).next().is_some()
+            });
+            let warning =
+                || format!("This login is already in use. Whoever reads {address} can set its password and add keys.");
+            is_in_use.then(warning).into_iter().collect()
+        }
+        ["account", _] => {
+            let Some(groups) = change.fields.iter().find(|field| field.field == "groups") else { return Vec::new() };
+            let names =
+                |side: &Option<String>, group: &str| side.iter().any(|all| all.split(", ").any(|one| one == group));
+            let mut sentences = Vec::new();
+            for (delegate, delegation) in state.administrators.delegations().iter() {
+                let joined = delegation.groups.iter().map(|group| group.as_str());
+                let mut joined = joined.filter(|group| names(&groups.new, group) && !names(&groups.old, group));
+                sentences.extend(joined.next().map(|group| {
+                    format!("Through the group {group}, the delegate {delegate} sees this partner's files and manages its logins.")
+                }));
+            }
+            sentences
+        }
+        _ => Vec::new(),
+    }
 }
 
 fn value_view(change: &FieldChange) -> HeldValueView {

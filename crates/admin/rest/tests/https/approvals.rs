@@ -73,6 +73,7 @@ async fn a_token_counts_as_its_owner_and_approves_only_if_its_owner_made_it() {
     {
         assert_eq!(code(client.approve(request).await), "forbidden");
     }
+    assert!(bob.approval(request).await.unwrap().changes[0].sentences.concat().contains("Its meaning: "));
     let replicas = || harness.log.state().parameters.effective("Files.replicas", None).map(|row| row.value.clone());
     assert_ne!(replicas().as_deref(), Some("1"));
     assert_eq!(of_bob.approve(request).await.unwrap().status, ApprovalStatus::Applied);

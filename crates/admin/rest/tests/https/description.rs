@@ -99,7 +99,7 @@ async fn the_served_operations_match_the_described_ones() {
 }
 
 /// The operations that admit delegates, for their accounts or for their own resources.
-const FOR_DELEGATES: [&str; 87] = [
+const FOR_DELEGATES: [&str; 88] = [
     "addAdministratorCertificate",
     "addSshKeys",
     "cancelAccountUpload",
@@ -117,6 +117,7 @@ const FOR_DELEGATES: [&str; 87] = [
     "endSession",
     "enrolPartnerFactor",
     "enrolSecondFactor",
+    "explainRequest",
     "exportActivity",
     "exportMonthlyReport",
     "exportTransfers",

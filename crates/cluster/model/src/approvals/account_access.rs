@@ -7,14 +7,16 @@ use crate::state::State;
 use crate::{PutIntegration, ReplaceAuthority, SetParameters, TrustAuthority};
 
 /// The groups of parameters that have no part in a partner's login.
-const GROUPS_WITHOUT_LOGINS: [&str; 16] = [
+const GROUPS_WITHOUT_LOGINS: [&str; 18] = [
     "Activity",
     "Admin",
     "Cluster",
     "EventQueue",
+    "Expiry",
     "Files",
     "Guards",
     "Http",
+    "PartnerPage",
     "Quarantine",
     "Reports",
     "Tracking",
