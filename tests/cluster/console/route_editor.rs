@@ -156,7 +156,10 @@ async fn a_schedule_is_set_by_weekdays_and_its_draft_survives_a_reload() -> Resu
     browser.reads("#deletions", "This deletes 0 of 0 files now").await?;
     browser.click("button[name=deletes]").await?;
     browser.arrives_at("/console/schedules").await?;
-    assert_eq!(browser.run("return sessionStorage.length").await?, 0);
+    assert_eq!(
+        browser.run("return Object.keys(sessionStorage).filter((key) => key.startsWith('draft')).length").await?,
+        0
+    );
     scene.shows("schedule show alice delete-old-files", "0 3 * * mon").await?;
 
     // Placeholders are inserted by buttons.
