@@ -55,7 +55,12 @@ fn render(command: &clap::Command, examples: &[Example], page: &Man) -> Result<S
     let mut text = Vec::new();
     page.render_title(&mut text)?;
     page.render_name_section(&mut text)?;
-    page.render_synopsis_section(&mut text)?;
+    let mut synopsis = Vec::new();
+    page.render_synopsis_section(&mut synopsis)?;
+    // A list of alternatives can fill a line, so it may break after each one, and is not justified.
+    let synopsis = String::from_utf8(synopsis).context("the synopsis is not text")?;
+    text.extend(synopsis.replace('|', "|\\:").replace(".SH SYNOPSIS\n", ".SH SYNOPSIS\n.na\n").as_bytes());
+    text.extend(b".ad\n");
     page.render_description_section(&mut text)?;
     if !command.has_subcommands() && !examples.is_empty() {
         examples_section(examples).to_writer(&mut text)?;
