@@ -74,7 +74,7 @@ async fn the_console_shows_only_what_a_delegate_may_use() -> Result<()> {
     browser.click("main button").await?;
     browser.arrives_at("/console/files").await?;
     let menu = browser.find(".side nav").await?.text().await?;
-    for absent in ["Nodes", "Server", "Certificates", "Administrators", "Audit", "Diagnostics"] {
+    for absent in ["Overview", "Sites", "Keys", "Cluster", "Settings", "Administrators", "Logs"] {
         ensure!(!menu.contains(absent), "{absent}: {menu}");
     }
     browser.reads("main table", "alice").await?;
@@ -85,9 +85,10 @@ async fn the_console_shows_only_what_a_delegate_may_use() -> Result<()> {
     browser.open(&console("accounts")).await?;
     browser.picture("delegate-accounts").await?;
     browser.click("main tbody a").await?;
-    browser.fill("#change [name=password]", "alice has a new one").await?;
-    browser.click("#change button").await?;
-    browser.reads("[role=status]", "The account was saved").await?;
+    browser.click("main a[href$='/logins/alice']").await?;
+    browser.fill("#password [name=password]", "alice has a new one").await?;
+    browser.click("#password button").await?;
+    browser.reads("[role=status]", "The login was saved").await?;
     browser.picture("delegate-account").await?;
     browser.close().await
 }
