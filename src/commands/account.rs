@@ -179,7 +179,16 @@ async fn remark_on_folders(client: &Client, name: &str, change: &AccountChange) 
 
 async fn set_enabled(connection: &ConnectionArguments, name: &str, is_enabled: bool, format: Format) -> Result<()> {
     let change = AccountChange { is_enabled: Some(is_enabled), ..AccountChange::default() };
-    let done = change_existing(&connect(connection)?, name, &change).await?;
+    let client = connect(connection)?;
+    let done = change_existing(&client, name, &change).await?;
+    if is_enabled
+        && let Ok(logins) = client.partner_logins(name).await
+        && logins.iter().all(|login| login.state == flotilla_api::LoginState::Disabled)
+    {
+        crate::output::remark(&format!(
+            "warning: all its logins are still disabled: run 'flotilla account login enable {name} LOGIN'"
+        ));
+    }
     answer(format, &done, |_| format!("account {name} is {}", if is_enabled { "enabled" } else { "disabled" }))
 }
 

@@ -29,7 +29,9 @@ fn totp(secret: &[u8], name: &str, issuer: &str) -> Option<Totp> {
 
 /// Returns the time step for which the secret produces this code, if it is close to `now_ms`.
 pub fn code_step(secret: &[u8], code: &str, now_ms: u64) -> Option<u64> {
-    totp(secret, "any", "")?.check(code.trim(), now_ms / 1000)
+    // Apps show a code in two groups.
+    let digits: String = code.split_whitespace().collect();
+    totp(secret, "any", "")?.check(&digits, now_ms / 1000)
 }
 
 /// `issuer` is the label that the authenticator shows next to the name.
@@ -44,4 +46,16 @@ pub fn qr_picture(text: &str) -> String {
     let (black, white) = (svg::Color("#000"), svg::Color("#fff"));
     let picture = code.render().min_dimensions(200, 200).dark_color(black).light_color(white).build();
     picture.find("<svg").map_or_else(String::new, |begin| picture[begin..].to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The secret and the time are those of RFC 6238, appendix B.
+    #[test]
+    fn a_code_may_be_typed_in_groups() {
+        let steps = ["287082", " 287 082\n", "287 083"].map(|code| code_step(b"12345678901234567890", code, 59_000));
+        assert_eq!(steps, [Some(1), Some(1), None]);
+    }
 }

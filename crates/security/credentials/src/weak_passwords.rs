@@ -20,7 +20,9 @@ const NAME_WORD_CHARACTERS_MIN: usize = 5;
 /// The words that this product and a form for a password suggest, in the languages of the partner's page.
 const EXPECTED_WORDS: &str = "password passwort kennwort motdepasse passphrase secret geheim welcome willkommen bienvenue \
     hello hallo bonjour letmein changeme iloveyou login admin administrator default test user partner account flotilla sftp \
-    file transfer upload download bank spring summer autumn winter sommer herbst printemps automne hiver";
+    file transfer upload download bank spring summer autumn winter sommer herbst printemps automne hiver \
+    january february march april june july august september october november december januar februar juni juli oktober dezember \
+    janvier fevrier avril juin juillet septembre octobre novembre decembre";
 /// The alphabet, and the rows and columns of English, German and French keyboards.
 const SEQUENCES: [&str; 14] = [
     "abcdefghijklmnopqrstuvwxyz",
@@ -144,6 +146,7 @@ mod tests {
             "1q2w3e4r5t6y7u8i",
             "987654321987654321",
             "Willkommen2026!!",
+            "Dezember2026!1234",
             "Summer2026-Winter2027",
             "dragondragondragon",
         ] {

@@ -1,4 +1,5 @@
-//! Finds administrators who lack a required second factor, and exceptions from the rule for unused logins that name nobody.
+//! Finds administrators who lack a required second factor, partners that the rule for unused logins has locked out, and exceptions
+//! from that rule that name nobody.
 
 use flotilla_api::Finding;
 use flotilla_model::reviews::UnusedRule;
@@ -16,7 +17,22 @@ pub(crate) fn login_problems(state: &State, node: NodeId) -> Vec<Finding> {
     let unknown = unknown.map(|names| {
         warning(node, "unused logins", format!("Access.keepUnused names nobody with: {names}"), Some(remedy))
     });
-    missing_factors(state, node).into_iter().chain(unknown).collect()
+    missing_factors(state, node).into_iter().chain(unknown).chain(locked_out(state, node)).collect()
+}
+
+/// Such an account is still listed as enabled, because its routes work.
+fn locked_out(state: &State, node: NodeId) -> Option<Finding> {
+    if UnusedRule::of(state).partner_days == 0 {
+        return None;
+    }
+    let rows = state.partners.accounts().values().filter(|row| row.enabled);
+    let closed = rows.filter(|row| !state.logins_of(&row.name).any(|login| login.is_enabled()));
+    let detail = format!(
+        "enabled accounts without an enabled login: {}",
+        listed(closed.map(|row| row.name.to_string()).collect())?
+    );
+    let remedy = "if the partner still needs to log in, run 'flotilla account login enable ACCOUNT LOGIN'";
+    Some(warning(node, "unused logins", detail, Some(remedy)))
 }
 
 fn missing_factors(state: &State, node: NodeId) -> Option<Finding> {
