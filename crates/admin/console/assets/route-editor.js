@@ -134,6 +134,18 @@ function prepareSample(input) {
   choose(sample);
 }
 
+// The content security policy allows no style in the page itself.
+/** @param {HTMLElement} preview */
+function paintPreview(preview) {
+  const colour = preview.dataset.colour ?? "";
+  if (!/^#[0-9a-f]{6}$/i.test(colour)) return;
+  /** @param {number} at */
+  const light = (at) => ((parseInt(colour.slice(at, at + 2), 16) / 255 + 0.055) / 1.055) ** 2.4;
+  preview.style.setProperty("--brand", colour);
+  // Black and white have the same contrast at this luminance.
+  preview.style.setProperty("--on-brand", 0.2126 * light(1) + 0.7152 * light(3) + 0.0722 * light(5) > 0.179 ? "#000" : "#fff");
+}
+
 /** @param {HTMLFormElement} form */
 function preparePartner(form) {
   const zone = inputOf(form, "browser_zone");
@@ -153,6 +165,7 @@ function preparePartner(form) {
 
 /** @param {ParentNode} root */
 function prepareEditor(root) {
+  /** @type {NodeListOf<HTMLElement>} */ (root.querySelectorAll(".phone[data-colour]")).forEach(paintPreview);
   if (!root.querySelector("[data-draft]")) sample = null;
   /** @type {NodeListOf<HTMLInputElement>} */ (root.querySelectorAll("#trial [type=file]")).forEach(prepareSample);
   /** @type {HTMLFormElement | null} */

@@ -35,7 +35,7 @@ pub(super) const STARTERS: &[Starter] = &[
     },
     Starter {
         name: "decrypt-and-deliver",
-        title: "Decrypt and deliver",
+        title: "Decrypt, unpack and deliver",
         about: "Decrypt, unpack and rename each file that arrives, and send it to a site.",
         trigger: EventKind::FILE_RECEIVED,
         steps: &[

@@ -94,6 +94,10 @@ impl PartnerPage<'_> {
         Parameters(|name: &str| self.parameter(name)).company_name().unwrap_or_else(|| self.frame.cluster.clone())
     }
 
+    fn company_colour(&self) -> Option<String> {
+        Parameters(|name: &str| self.parameter(name)).partner_colour()
+    }
+
     fn company_contact(&self) -> Option<String> {
         Parameters(|name: &str| self.parameter(name)).partner_contact()
     }
