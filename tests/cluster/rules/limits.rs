@@ -81,6 +81,9 @@ fn name(verb: &str, action: &Action) -> String {
 
 /// The secret that a text reveals, if any.
 fn revealed(text: &str) -> Option<&'static str> {
+    // The partner's page reminds a partner of the names that it has sent itself. The gateway's tests cover who sees that list.
+    let (before, sent) = text.split_once("<section id=\"sent-files\"").unwrap_or((text, ""));
+    let text = [before, sent.split_once("</section>").map_or("", |(_, after)| after)].concat();
     let checksum = ring::digest::digest(&ring::digest::SHA256, &contents(FILE_BYTES));
     let checksum: String = checksum.as_ref()[..8].iter().map(|byte| format!("{byte:02x}")).collect();
     let secrets = [(HIDDEN_NAME, "a name"), (CONTENTS, "contents"), (&checksum, "a checksum")];

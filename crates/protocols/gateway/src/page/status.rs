@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use flotilla_languages::{Language, Text};
-use flotilla_model::{AccountName, Activity, FileFault, State, TransferId};
+use flotilla_model::{AccountName, Activity, FileFault, Right, State, TransferId};
 use flotilla_receipts::{FileStatus, SentFile, refused_uploads};
 
+use crate::page::browse::folder_of;
 use crate::page::overview::{RECENT_MS, is_within};
 
 /// The length of the list. The page of receipts has the rest.
@@ -117,29 +118,39 @@ impl SentLine {
     }
 
     pub(super) fn folder(&self) -> &str {
-        super::browse::folder_of(&self.path)
+        folder_of(&self.path)
     }
 }
 
-/// The newest uploads in and below a folder. A refused one is left out once the file has come.
+/// The newest uploads in and below a folder. A refused one is left out once the file has come. Where the login may not list, it
+/// sees only its own files, and only while it may write there.
 pub(super) fn sent_lines(
     state: &State,
     login: &AccountName,
     language: Language,
     (folder, now_ms): (&str, u64),
 ) -> Vec<SentLine> {
-    let stored = SentFile::newest(state, login, |path| is_within(path, folder)).take(SENT_MAX).map(|file| SentLine {
-        status: Status::of(language, &file.status),
-        at_ms: file.stored_ms,
-        by: file.sender.map(|(by, ..)| by).filter(|by| by.as_str() != login.as_str()),
-        transfer: Some(file.id),
-        path: file.path,
-    });
+    let may = |right: Right, path: &str| state.login(login).is_some_and(|own| own.allows(right, folder_of(path)));
+    let is_visible = |file: &SentFile| {
+        let is_own = file.sender.as_ref().is_some_and(|(by, ..)| by.as_str() == login.as_str());
+        may(Right::List, &file.path) || (is_own && may(Right::Write, &file.path))
+    };
+    let stored =
+        SentFile::newest(state, login, |path| is_within(path, folder)).filter(is_visible).take(SENT_MAX).map(|file| {
+            SentLine {
+                status: Status::of(language, &file.status),
+                at_ms: file.stored_ms,
+                by: file.sender.map(|(by, ..)| by).filter(|by| by.as_str() != login.as_str()),
+                transfer: Some(file.id),
+                path: file.path,
+            }
+        });
     let mut lines: Vec<_> = stored.collect();
     let mut seen = BTreeSet::new();
     let refused = refused_uploads(state, login, now_ms.saturating_sub(RECENT_MS)).into_iter().filter(|row| {
         let has_come = lines.iter().any(|line| line.path == row.path && line.at_ms >= row.at_ms);
-        is_within(&row.path, folder) && !has_come && seen.insert(row.path.clone())
+        let is_visible = row.login().unwrap_or(&row.account) == login || may(Right::List, &row.path);
+        is_visible && is_within(&row.path, folder) && !has_come && seen.insert(row.path.clone())
     });
     let line = |row: &Activity| {
         // An AS2 message may be refused before its file has a name.

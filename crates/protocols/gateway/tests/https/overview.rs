@@ -69,6 +69,9 @@ async fn a_login_is_told_of_the_files_and_refusals_that_its_rights_cover() {
     assert!(ann.page(&rig, "/web/files/in/").await.contains("pay.pgp"), "the folder cannot be listed");
     assert!(ann.page(&rig, &receipt).await.contains("2cf24dba5fb0a30e"), "the SHA-256");
 
+    let boss = Visit { cookie: cookie_of(&log_in(&rig, "boss@ann", PASSWORD).await), csrf: String::new() };
+    let page = boss.page(&rig, "/web/files/in/").await;
+    assert!(!page.contains("pay.pgp") && !page.contains("plain.csv"), "a colleague may not list the folder: {page}");
     let reader = Visit { cookie: cookie_of(&log_in(&rig, "reader@ann", PASSWORD).await), csrf: String::new() };
     let page = reader.page(&rig, "/web/files/").await;
     assert!(
