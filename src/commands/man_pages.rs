@@ -75,10 +75,7 @@ fn render(command: &clap::Command, examples: &[Example], page: &Man) -> Result<S
         connection_section().to_writer(&mut text)?;
     }
     exit_status(command).to_writer(&mut text)?;
-    // A long list of alternatives has no spaces to stretch, so the synopsis is not justified.
-    let text = String::from_utf8(text).context("the page is not text")?;
-    let text = text.replacen(".SH SYNOPSIS\n", ".SH SYNOPSIS\n.na\n", 1);
-    Ok(plain(&text.replacen(".SH DESCRIPTION\n", ".ad\n.SH DESCRIPTION\n", 1)))
+    Ok(plain(&String::from_utf8(text).context("the page is not text")?))
 }
 
 /// Uses only characters that every roff implementation can read, whatever encoding it assumes.

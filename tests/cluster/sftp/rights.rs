@@ -167,7 +167,7 @@ async fn the_partners_page_offers_only_what_is_allowed() -> Result<()> {
     browser.click("main button").await?;
     // The top folder lists only the folders to which the partner has rights.
     browser.reads("#files", "in/").await?;
-    assert!(!browser.text_of("#files").await?.contains("top"), "a file that the partner may not see");
+    assert!(!browser.text().await?.contains("top"), "a file that the partner may not see");
     browser.click("a[href$='/out/']").await?;
     browser.reads("#files", "prices").await?;
     assert!(browser.has("#send[hidden]").await? && browser.has("a[download=prices]").await?);

@@ -132,13 +132,7 @@ impl HttpPartner {
             _ => file(verb)?,
         };
         let mut response = accepted(request).await?;
-        let mut text = shown_headers(&response) + &shown(&download(&mut response, flow).await?);
-        // The page tells a partner what it has sent, also if it may not list the folder.
-        if let Some(start) = text.find("<h2>You sent</h2>")
-            && let Some(length) = text[start..].find("</section>")
-        {
-            text.replace_range(start..start + length, "");
-        }
+        let text = shown_headers(&response) + &shown(&download(&mut response, flow).await?);
         // A multi-status response carries its result in the body.
         match text.split("HTTP/1.1 ").nth(1).and_then(|rest| rest.get(..3)?.parse().ok()) {
             Some(status @ 400..) => Err(Reply::new(Status::Http(status), text)),
