@@ -55,7 +55,7 @@ fn pages() -> Vec<ConsolePage> {
         page("files of a partner", &format!("accounts/{first}/files"), ".csv"),
         page("activity of a partner", &format!("accounts/{first}/activity"), "Recent logins"),
         page("limits of a partner", &format!("accounts/{first}/limits"), "quota_mb"),
-        page("changes of a partner", &format!("accounts/{first}/changes"), "number=0"),
+        page("changes of a partner", &format!("accounts/{first}/changes"), &format!("the partner {first}")),
         page("new partner", "new-partner", &format!("site-of-{first}")),
         ConsolePage { form: Some(partner), ..page("review of a new partner", "new-partner", "new-site") },
         ConsolePage { form: Some(copy), ..page("review of a copy", &format!("new-partner?like={first}"), EXPECTATION) },
