@@ -45,9 +45,13 @@ static RECENT: Mutex<VecDeque<RecentForm>> = Mutex::new(VecDeque::new());
 /// Makes an equal form wait until this one is answered.
 struct Turn(OwnedMutexGuard<Filing>);
 
+fn is_recent((_, at, _): &RecentForm) -> bool {
+    at.elapsed() < REMEMBERED_FOR
+}
+
 fn result_of(form: Digest) -> Option<Arc<TurnLock<Filing>>> {
     let mut recent = RECENT.lock().ok()?;
-    recent.retain(|(_, at, _)| at.elapsed() < REMEMBERED_FOR);
+    recent.retain(is_recent);
     if let Some((_, _, result)) = recent.iter().find(|(known, ..)| known.as_ref() == form.as_ref()) {
         return Some(Arc::clone(result));
     }
@@ -97,6 +101,13 @@ pub(super) fn answer(request: &HttpRequest, given: Option<Filed>) -> Option<Http
     let filed = given.or_else(|| Some(Filed { request: visitor.caller.filed_request()?, secret: None }))?;
     if let Some(Turn(mut result)) = turn {
         *result = Some(filed.clone());
+        // A password must not stay in memory until another form happens to arrive.
+        actix_web::rt::spawn(async {
+            actix_web::rt::time::sleep(REMEMBERED_FOR).await;
+            if let Ok(mut recent) = RECENT.lock() {
+                recent.retain(is_recent);
+            }
+        });
     }
     let Filed { request, secret } = filed;
     Some(match secret {

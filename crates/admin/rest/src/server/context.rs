@@ -17,7 +17,7 @@ use tokio::time::timeout;
 
 use super::administrator_use::NotedUses;
 use super::reads::ReadRecorder;
-use super::{Caller, now_ms};
+use super::{Caller, Credential, now_ms};
 use crate::api_token::LastUse;
 use crate::error::ApiError;
 use crate::login_guard::LoginGuard;
@@ -210,7 +210,11 @@ impl Admin {
         let committed = self.shared.parts.log.propose(attributed(caller, &command)).await?;
         if let Outcome::AwaitsApproval { request, needs_repeat } = committed.outcome {
             caller.requester.filed.get_or_init(|| request);
-            self.explain(caller, request).await?;
+            let explained = self.explain(caller, request).await;
+            // The console must still show a generated password. Its page of the request shows that the reason is missing.
+            if !matches!(caller.credential, Credential::Session(_)) {
+                explained?;
+            }
             // As an error, a held change stops its handler and cannot be mistaken for success.
             return Err(ProposalError::Rejected(ApprovalRefusal::Waits { request, needs_repeat }.into()));
         }
