@@ -71,6 +71,9 @@ pub struct ListedReceipt {
     /// The state of a sent file, for the partner's page.
     #[serde(skip)]
     pub status: Option<FileStatus>,
+    /// The recipient of a file request has sent the file.
+    #[serde(skip)]
+    pub is_requested: bool,
 }
 
 impl Listing {
@@ -104,6 +107,7 @@ impl Listing {
                 reason,
                 as2_receipts: exchanges.filter(|one| one.receipt.is_some()).map(|one| one.name).collect(),
                 status: Some(FileStatus::of(state, row, reader)),
+                is_requested: row.protocol == flotilla_model::Protocol::Link,
             }
         }))
     }
@@ -131,6 +135,7 @@ impl Listing {
             reason: None,
             as2_receipts: Vec::new(),
             status: None,
+            is_requested: false,
         }))
     }
 
