@@ -160,6 +160,14 @@ impl<'a> Fixture<'a> {
         Ok(fixture)
     }
 
+    /// Gives the account a login that no cell uses, and returns its name.
+    pub(super) async fn add_colleague(&self) -> Result<String> {
+        let login = format!("clerk@{}", self.account);
+        let settings = json!({"kind": "person", "password_hash": PASSWORD_HASH});
+        self.server.set(&format!("accounts/{}/logins/{login}", self.account), settings).await?;
+        Ok(login)
+    }
+
     /// Gives the account an SSH key, and returns its resource.
     pub(super) async fn use_key(&mut self) -> Result<String> {
         self.uses_key = true;

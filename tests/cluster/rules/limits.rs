@@ -81,9 +81,6 @@ fn name(verb: &str, action: &Action) -> String {
 
 /// The secret that a text reveals, if any.
 fn revealed(text: &str) -> Option<&'static str> {
-    // The partner's page reminds a partner of the names that it has sent itself. The gateway's tests cover who sees that list.
-    let (before, sent) = text.split_once("<section id=\"sent-files\"").unwrap_or((text, ""));
-    let text = [before, sent.split_once("</section>").map_or("", |(_, after)| after)].concat();
     let checksum = ring::digest::digest(&ring::digest::SHA256, &contents(FILE_BYTES));
     let checksum: String = checksum.as_ref()[..8].iter().map(|byte| format!("{byte:02x}")).collect();
     let secrets = [(HIDDEN_NAME, "a name"), (CONTENTS, "contents"), (&checksum, "a checksum")];
@@ -127,9 +124,14 @@ impl<'a> LimitCell<'a> {
 
     async fn store_files(&self) -> Result<()> {
         let Fixture { server, account, .. } = self.fixture;
+        // The partner's page shows a login the names that it has sent itself, so a name is hidden only if another login has sent it.
+        let is_hidden = |path: &String| path.contains(HIDDEN_NAME);
+        let colleague = if self.files().any(is_hidden) { Some(self.fixture.add_colleague().await?) } else { None };
         for path in self.files() {
             if path.ends_with('/') {
                 server.prepare(account, ("MKCOL", path), |request| request).await?;
+            } else if let Some(colleague) = colleague.as_deref().filter(|_| is_hidden(path)) {
+                server.put(colleague, path, contents(self.file_bytes())).await?;
             } else {
                 server.put(account, path, contents(self.file_bytes())).await?;
             }

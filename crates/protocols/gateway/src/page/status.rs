@@ -133,7 +133,9 @@ pub(super) fn sent_lines(
     let may = |right: Right, path: &str| state.login(login).is_some_and(|own| own.allows(right, folder_of(path)));
     let is_visible = |file: &SentFile| {
         let is_own = file.sender.as_ref().is_some_and(|(by, ..)| by.as_str() == login.as_str());
-        may(Right::List, &file.path) || (is_own && may(Right::Write, &file.path))
+        // Listings leave out files that have not been scanned.
+        let is_listed = may(Right::List, &file.path) && (is_own || !state.contents.is_held(file.contents));
+        is_listed || (is_own && may(Right::Write, &file.path))
     };
     let stored =
         SentFile::newest(state, login, |path| is_within(path, folder)).filter(is_visible).take(SENT_MAX).map(|file| {
