@@ -129,6 +129,12 @@ async fn save(arguments: RouteArguments, saving: Saving, format: Format) -> Resu
     let stored: Vec<_> = change.steps.iter().filter_map(|step| flotilla_routes::step_of(step).ok()).collect();
     let (done, deletes) = set(&client, &account, &kind, change, saving).await?;
     shared::warn_of_hidden(&client, &account, &kind, first.as_ref()).await;
+    // The route is already saved, so an error here only costs the warning.
+    if stored.iter().any(|step| step.kind() == "share")
+        && let Ok(RouteView { warning: Some(text), .. }) = client.route(&account, Some(kind.as_str())).await
+    {
+        remark(&format!("warning: {text}"));
+    }
     for text in [flotilla_routes::receiver_warnings(&stored), flotilla_routes::condition_warnings(&stored)].concat() {
         remark(&format!("warning: {text}"));
     }

@@ -19,6 +19,9 @@ pub struct RouteView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub priority: Option<u8>,
     pub steps: Vec<StepView>,
+    /// Why the route's `share` step would fail with the present settings. Lists leave it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
     /// For `If-Match`.
     pub version: u64,
 }

@@ -7,7 +7,7 @@ use flotilla_settings::SettingError;
 use serde_json::json;
 
 use super::warning;
-use crate::resources::{settings_check, steps};
+use crate::resources::{link_warning, settings_check, steps};
 
 /// A generated configuration can repeat one mistake for every account.
 const LISTED_MAX: usize = 200;
@@ -99,6 +99,10 @@ fn check_routes(state: &State, findings: &mut Findings) {
         }
         for problem in flotilla_routes::audience_warnings(state, owner, &route.steps) {
             findings.add("settings", format!("{}: {problem}", Route::title(owner, kind)), "change the step");
+        }
+        if let Some(problem) = owner.and_then(|owner| link_warning(state, &route.steps, std::slice::from_ref(owner))) {
+            let detail = format!("{}: {problem}", Route::title(owner, kind));
+            findings.add("settings", detail, "change the setting or the step");
         }
         for (position, account) in configuration::later_accounts_of(state, owner, route) {
             let detail = format!("{}: the account {account} is newer than the route, so the step fails", at(position));

@@ -147,6 +147,7 @@ use crate::problems::Code;
 use crate::server::{Caller, Versioned};
 
 pub(crate) use cluster::standings;
+pub(crate) use route_reach::link_warning;
 
 /// Adds the routes of all resources.
 pub(crate) fn add(routes: &mut Routes) {

@@ -83,7 +83,7 @@ pub(super) fn reach(
 }
 
 /// Links are off unless somebody has switched them on, which the first file would otherwise have to show.
-fn link_warning(state: &State, steps: &[Step], accounts: &[AccountName]) -> Option<String> {
+pub(crate) fn link_warning(state: &State, steps: &[Step], accounts: &[AccountName]) -> Option<String> {
     steps.iter().filter(|step| step.kind() == "share").find_map(|step| {
         let Some(StepChange::Share(share)) = StepChange::of(step) else { return None };
         let why = accounts.iter().find_map(|account| share.obstacle(state, account, now_ms()))?;

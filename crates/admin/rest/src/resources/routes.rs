@@ -93,7 +93,9 @@ pub async fn show(
     let (account, kind) = (name_in_path(&account)?, kind_of(&query)?);
     scope.require(&account)?;
     let state = admin.view().state;
-    let document = describe(&account, kind.as_str(), find(&state, &account, &kind)?);
+    let route = find(&state, &account, &kind)?;
+    let warning = super::link_warning(&state, &route.steps, std::slice::from_ref(&account));
+    let document = RouteView { warning, ..describe(&account, kind.as_str(), route) };
     Ok(Versioned { version: Some(document.version), document })
 }
 
@@ -312,6 +314,7 @@ fn describe(account: &AccountName, kind: &str, route: &Route) -> RouteView {
         lane: route.lane.as_ref().map(ToString::to_string),
         priority: route.priority.map(Priority::value),
         steps: route.steps.iter().map(steps::describe).collect(),
+        warning: None,
         version: route.version,
     }
 }

@@ -115,5 +115,7 @@ async fn a_route_that_mails_links_warns_while_links_are_off() {
     );
     let report = harness.local().apply_configuration(&file(&text)).await.unwrap();
     assert!(report.warnings.concat().contains("the step share will fail"), "{report:?}");
+    let warning = harness.local().route("nordwind", None).await.unwrap().warning;
+    assert!(warning.unwrap().contains("Links.enabled"));
     harness.stop().await;
 }
