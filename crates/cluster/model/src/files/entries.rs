@@ -273,13 +273,7 @@ fn check_new_place(
     if old == new || (entry.folder().is_some() && new.is_within(old)) {
         return Err(IntoItself.into());
     }
-    // A file must not hide a folder by mistake.
-    let there = if entry.folder().is_some() {
-        occupant(state, account, to.as_str())
-    } else {
-        state.entry(account, to.as_str())
-    };
-    match (there, replaces) {
+    match (occupant(state, account, to.as_str()), replaces) {
         (None, _) => check_place(state, account, to).map(|()| false),
         (Some(_), Replaces::Nothing) => Err(Rejection::ConditionFailed),
         (Some(Entry::Folder(_)), Replaces::File) => Err(PathIsFolder { path: to.clone() }.into()),

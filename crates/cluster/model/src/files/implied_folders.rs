@@ -34,9 +34,9 @@ fn folder_of_rule(path: &str) -> &str {
     if name.contains('.') { parent } else { path }
 }
 
-/// The entry that a move or a copy to this path would replace. A folder that only a rule implies gives way, because scripts fill a folder
-/// under another name and then rename it.
-pub(super) fn occupant<'a>(state: &'a State, account: &AccountName, path: &str) -> Option<&'a Entry> {
+/// The entry that is in the way of a new one at this path. A folder that only a rule implies gives way, because the rule may be meant for
+/// a file, or for a folder that a script fills under another name and then renames.
+pub(crate) fn occupant<'a>(state: &'a State, account: &AccountName, path: &str) -> Option<&'a Entry> {
     let is_declared = state.settings_of(account).folders().any(|folder| is_within(folder.path.as_str(), path));
     if is_declared { state.entry(account, path) } else { state.stored_entry(account, path) }
 }

@@ -53,7 +53,7 @@ pub use file::{FileRecord, Properties, TIME_MAX_MS, Usage};
 pub use folder::{Entry, Folder, FolderRecord};
 pub(crate) use folder::{Extent, FolderMode, OwnedBlobWalk, Walk};
 pub use implied_folders::check_name;
-pub(crate) use implied_folders::name_limits;
+pub(crate) use implied_folders::{name_limits, occupant};
 pub(crate) use lock::forget_locks;
 pub use lock::{Lock, LockToken, Locks};
 pub use numbering::free_name;

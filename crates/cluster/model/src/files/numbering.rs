@@ -40,7 +40,7 @@ pub(crate) struct Numbering {
 
 /// Returns the name of a received file if it is free; otherwise the same name with a number.
 pub fn free_name(state: &State, account: &AccountName, wanted: &FilePath) -> Result<FilePath, Rejection> {
-    let is_free = |path: &FilePath| state.entry(account, path.as_str()).is_none();
+    let is_free = |path: &FilePath| super::occupant(state, account, path.as_str()).is_none();
     if is_free(wanted) {
         return Ok(wanted.clone());
     }
@@ -58,7 +58,7 @@ pub(crate) fn unused_name(
     blob: BlobId,
 ) -> Result<FilePath, Rejection> {
     let is_same = |entry: &Entry| entry.file().is_some_and(|there| there.blob == blob);
-    let is_free = |path: &FilePath| state.entry(account, path.as_str()).is_none_or(is_same);
+    let is_free = |path: &FilePath| super::occupant(state, account, path.as_str()).is_none_or(is_same);
     if is_free(wanted) {
         return Ok(wanted.clone());
     }

@@ -8,6 +8,7 @@ use super::budget::{Footprint, check_budget, check_extent, check_time};
 use super::entries::{arrive_renamed, check_place, check_room_of, replace};
 use super::file::FileRecord;
 use super::folder::Entry;
+use super::implied_folders::occupant;
 use super::shared_folder::OwnedPath;
 use super::temporary_names::temporary_names;
 use crate::added::Added;
@@ -266,7 +267,7 @@ pub(crate) fn check_target_besides(
     if !row.enabled {
         return Err(AccountDisabled { name: account.clone() }.into());
     }
-    let old = match state.entry(account, path.as_str()) {
+    let old = match occupant(state, account, path.as_str()) {
         Some(Entry::File(old)) => Some(FileRecord::clone(old)),
         Some(Entry::Folder(_)) => return Err(PathIsFolder { path: path.clone() }.into()),
         None => {
@@ -341,7 +342,7 @@ pub(super) fn move_file(
         return Err(Rejection::ConditionFailed);
     }
     if !exists {
-        if state.folder_exists(account, to.as_str()) {
+        if occupant(state, account, to.as_str()).and_then(Entry::folder).is_some() {
             return Err(PathIsFolder { path: to.clone() }.into());
         }
         check_place(state, account, to)?;

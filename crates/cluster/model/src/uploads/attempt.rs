@@ -37,7 +37,7 @@ impl State {
     /// name.
     pub fn shown_part<'a>(&'a self, account: &'a AccountName, path: &str) -> Option<&'a PartialUpload> {
         let rows = attempt_rows(self, account).map(|(_, row)| row).filter(|row| row.path.as_str() == path);
-        let is_current = |row: &&PartialUpload| match (row.condition, self.entry(account, path)) {
+        let is_current = |row: &&PartialUpload| match (row.condition, crate::files::occupant(self, account, path)) {
             (PutCondition::Attempt(replaced), _) => is_free_or_has(self, account, path, replaced),
             (_, Some(Entry::File(file))) => row.created_ms >= file.arrived_ms,
             (_, entry) => entry.is_none(),
@@ -66,7 +66,8 @@ fn is_from_before(state: &State, row: &PartialUpload) -> bool {
 
 /// Whether the name is free, or still refers to the file that an attempt started to replace.
 pub fn is_free_or_has(state: &State, account: &AccountName, path: &str, replaced: Option<BlobId>) -> bool {
-    state.entry(account, path).is_none_or(|entry| entry.file().is_some_and(|file| Some(file.blob) == replaced))
+    crate::files::occupant(state, account, path)
+        .is_none_or(|entry| entry.file().is_some_and(|file| Some(file.blob) == replaced))
 }
 
 /// Whether any account has started to replace the file, however long ago. Its client may return to resume, even after the folder was

@@ -95,6 +95,11 @@ fn a_rule_can_name_a_file_or_the_new_name_of_a_folder() {
     assert!(matches!(state.apply(&move_to("tmp", "out")), Err(Rejection::ConditionFailed)));
     state.apply(&move_to("tmp", "work")).unwrap();
     assert_eq!(names(&state, "work", None), ["a"]);
+
+    state.apply(&with("ann", vec![StoredSetting::Rights(vec![rule("READY", &Right::ALL)])])).unwrap();
+    assert!(state.folder_exists(&name("ann"), "READY"));
+    state.apply(&sent("ann", "READY", 3, 1)).unwrap();
+    assert!(state.file(&name("ann"), &path("READY")).is_some());
     state.check_invariants().unwrap();
 }
 
