@@ -135,6 +135,9 @@ impl PartnerInput {
 impl PartnerDraft {
     pub(super) fn input(&self, widget: Widget, name: &str, label: &str) -> PartnerInput {
         let error = self.errors.iter().find(|error| error.field.as_deref() == Some(name));
+        // A browser empties a time field with another spelling, such as 6:00, and that would remove the deadline.
+        let is_clock_time = matches!(self.typed.get(name).as_bytes(), [] | [_, _, b':', _, _]);
+        let widget = if widget == Widget::Time && !is_clock_time { Widget::Text } else { widget };
         PartnerInput {
             name: name.to_owned(),
             widget,
