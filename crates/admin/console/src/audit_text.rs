@@ -135,6 +135,13 @@ const DEEDS: &[(&str, &str)] = &[
 pub(super) fn deed(row: &AuditView) -> String {
     // Most routes are for files, so that kind is omitted.
     let subject = row.subject.strip_prefix("file.received of ").unwrap_or(&row.subject);
+    // The subject of a request has the name of the held operation in the middle: `request 7: account.put ann`.
+    let held = subject.split_once(": ").filter(|_| row.operation.starts_with("approval."));
+    let request = held.map(|(request, held)| match held.split_once(' ') {
+        Some((_, about)) => format!("{request} ({about})"),
+        None => request.to_owned(),
+    });
+    let subject = request.as_deref().unwrap_or(subject);
     let (before, after) = (row.before.as_deref(), row.after.as_deref());
     match (row.operation.as_str(), before, after) {
         ("parameter.set", Some(before), Some(after)) => format!("changed {subject} from {before} to {after}"),

@@ -125,9 +125,14 @@ fn step_in_words(text: &str, is_first: bool) -> String {
 
 /// The partners of all these changes, such as `2 partners: ann, bob`. `None` if there are none.
 pub fn partners_affected<'a>(changes: impl IntoIterator<Item = &'a ChangeView>) -> Option<String> {
-    let (mut names, mut groups, mut largest) = (BTreeSet::<&String>::new(), BTreeSet::<&String>::new(), 0_u64);
-    for ChangeView { partners, .. } in changes {
-        names.extend(&partners.accounts);
+    let (mut names, mut groups, mut largest) = (BTreeSet::<String>::new(), BTreeSet::<&String>::new(), 0_u64);
+    for ChangeView { partners, fields, .. } in changes {
+        names.extend(partners.accounts.iter().cloned());
+        // The description names the members of a group, but a shared folder also affects its owner.
+        let shares = fields.iter().filter(|field| field.field == "shared_folders");
+        let shares =
+            shares.flat_map(|field| field.old.iter().chain(&field.new)).filter_map(|text| notation::objects(text));
+        names.extend(shares.flatten().filter_map(|mut share| share.remove("owner")).flatten());
         if partners.count > partners.accounts.len() as u64 {
             groups.extend(&partners.groups);
             largest = partners.count.max(largest);
@@ -135,7 +140,7 @@ pub fn partners_affected<'a>(changes: impl IntoIterator<Item = &'a ChangeView>) 
     }
     let groups = groups.into_iter().map(|group| format!("the group {group}"));
     let count = largest.max(names.len() as u64);
-    let all: Vec<String> = groups.chain(names.into_iter().cloned()).collect();
+    let all: Vec<String> = groups.chain(names).collect();
     let more = if all.len() > PARTNERS_NAMED_MAX { " and more" } else { "" };
     let named = visible(&all[..all.len().min(PARTNERS_NAMED_MAX)].join(", "));
     match count {
@@ -233,7 +238,9 @@ mod tests {
             "Rights on folders: no longer set; it was / (list). Wherever no rule is left, also of a group, ALL rights apply.",
             "Shared folders: /in of the partner nord (list, read; name p).",
         ];
-        assert_eq!(change("group banks", ChangeEffect::Change, &fields, &[]).in_words().sentences, expected);
+        let changed = change("group banks", ChangeEffect::Change, &fields, &[]);
+        assert_eq!(changed.in_words().sentences, expected);
+        assert_eq!(partners_affected([&changed]).unwrap(), "1 partner: nord");
     }
 
     #[test]
