@@ -40,18 +40,21 @@ pub async fn show(
     super::accounts::find(&state, &name)?;
     let sheet = partner_sheet(&state, &name, login.as_ref(), &nodes, now_ms());
     let mut sheet = sheet.ok_or_else(|| ApiError::not_found(format!("the account {name} has no such login")))?;
+    let (sections, warnings) = (sheet.sections.len(), sheet.warnings.len());
     let keys: Vec<_> = sheet.our_keys.iter().filter_map(key_section).collect();
     sheet.sections.extend(keys);
     let acting = state.login(login.as_ref().unwrap_or(&name));
     if acting.is_some_and(|one| one.account.enabled && one.protocols().contains(&Protocol::As2)) {
         let before = sheet.sections.len();
         add_as2(&state, &name, &nodes, &mut sheet);
-        // AS2 comes first while the partner has neither a password nor a key.
-        if state
-            .logins_of(&name)
-            .all(|one| one.is_keys_only() && state.partners.ssh_keys_of(one.name()).next().is_none())
-        {
-            sheet.sections.rotate_left(before);
+        // An AS2 partner's account has no password, and usually no key either. A login with an SSH certificate shows by its use.
+        let is_unused = state.logins_of(&name).all(|one| {
+            let has_key = state.partners.ssh_keys_of(one.name()).next().is_some();
+            one.is_keys_only() && !has_key && one.last_use().is_none_or(|last| last.protocol == Protocol::As2)
+        });
+        if is_unused && sheet.sections.len() > before {
+            sheet.sections.drain(..sections);
+            sheet.warnings.drain(..warnings);
         }
     }
     Ok(web::Json(sheet))

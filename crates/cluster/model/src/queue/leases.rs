@@ -210,7 +210,7 @@ fn name_to_publish(
 ) -> Result<Option<FilePath>, Rejection> {
     for number in 1..=NUMBERED_MAX {
         let path = if number == 1 { wanted.clone() } else { wanted.numbered(number) };
-        match state.entry(account, path.as_str()) {
+        match crate::files::occupant(state, account, path.as_str()) {
             Some(Entry::File(there)) if there.transfer == transfer => return Ok(None),
             Some(Entry::File(there)) if there.fetched_ms.is_none() => {}
             Some(Entry::Folder(_)) if number > 1 => {}
@@ -221,7 +221,9 @@ fn name_to_publish(
     if !legacy::has_limits(state) {
         return Ok(Some(wanted.numbered(state.header.last_transfer)));
     }
-    let number = free_number(NUMBERED_MAX, |number| state.entry(account, wanted.numbered(number).as_str()).is_none());
+    let number = free_number(NUMBERED_MAX, |number| {
+        crate::files::occupant(state, account, wanted.numbered(number).as_str()).is_none()
+    });
     number
         .map(|number| Some(wanted.numbered(number)))
         .ok_or_else(|| Rejection::Files(NameTaken { path: wanted.clone() }))

@@ -95,11 +95,33 @@ fn a_rule_can_name_a_file_or_the_new_name_of_a_folder() {
     assert!(matches!(state.apply(&move_to("tmp", "out")), Err(Rejection::ConditionFailed)));
     state.apply(&move_to("tmp", "work")).unwrap();
     assert_eq!(names(&state, "work", None), ["a"]);
+    state.check_invariants().unwrap();
+}
 
-    state.apply(&with("ann", vec![StoredSetting::Rights(vec![rule("READY", &Right::ALL)])])).unwrap();
-    assert!(state.folder_exists(&name("ann"), "READY"));
-    state.apply(&sent("ann", "READY", 3, 1)).unwrap();
-    assert!(state.file(&name("ann"), &path("READY")).is_some());
+#[test]
+fn a_file_takes_the_name_of_a_folder_that_only_a_rule_implies() {
+    let (mut state, ann) = (declaring(), name("ann"));
+    let ruled = ["stored", "moved", "copied", "parent/below"].map(|folder| rule(folder, &Right::ALL));
+    let rights = with("ann", vec![StoredSetting::Rights(ruled.to_vec())]);
+    crate::automation::apply(&mut state, [rights, sent("ann", "a", 1, 1)]);
+    let copy = CopyEntry {
+        account: ann.clone(),
+        from: path("a"),
+        to: path("copied"),
+        replaces: Replaces::Nothing,
+        is_shallow: false,
+        now_ms: CREATED_MS,
+    };
+    for (file, command) in [
+        ("stored", sent("ann", "stored", 2, 1)),
+        ("parent", sent("ann", "parent", 3, 1)),
+        ("copied", Command::Files(CopyEntry(copy))),
+        ("moved", move_to("a", "moved")),
+    ] {
+        assert!(state.folder_exists(&ann, file), "{file}");
+        state.apply(&command).unwrap();
+        assert!(state.file(&ann, &path(file)).is_some(), "{file}");
+    }
     state.check_invariants().unwrap();
 }
 
