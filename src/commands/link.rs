@@ -171,6 +171,10 @@ fn one(row: &LinkView) -> String {
         let (size, size_max) = (bytes(request.size_bytes), bytes(request.size_bytes_max));
         lines.push(format!("folder    /{}", request.folder));
         lines.push(format!("received  {} of {} files, {size} of {size_max}", request.files, request.files_max));
+        lines.extend(
+            (request.files_rejected > 0)
+                .then(|| format!("rejected  {}, which did not pass the virus scan", request.files_rejected)),
+        );
     }
     lines.join("\n")
 }

@@ -55,6 +55,9 @@ pub struct FileRequestView {
     /// The request's own subfolder.
     pub folder: String,
     pub files: u32,
+    /// Those of `files` that have not passed their scan, among the account's last 5,000 transfers.
+    #[serde(default)]
+    pub files_rejected: u32,
     pub files_max: u32,
     pub size_bytes: u64,
     pub size_bytes_max: u64,
@@ -73,6 +76,9 @@ impl LinkView {
     /// The files that were downloaded or received, in a few words.
     pub fn result(&self) -> String {
         match &self.request {
+            Some(request) if request.files_rejected > 0 => {
+                format!("{} received, {} of them rejected", request.files, request.files_rejected)
+            }
             Some(request) => format!("{} received", request.files),
             None => {
                 let downloaded = self.files.iter().filter(|one| one.downloads > 0).count();

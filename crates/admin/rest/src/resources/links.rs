@@ -206,6 +206,7 @@ fn describe(state: &State, (id, grant, link): Listed<'_>) -> LinkView {
         request: link.request().map(|request| FileRequestView {
             folder: request.folder.to_string(),
             files: request.files,
+            files_rejected: links::rejected_files(state, grant) as u32,
             files_max: request.files_max,
             size_bytes: request.bytes,
             size_bytes_max: request.bytes_max,

@@ -24,4 +24,4 @@ pub use making::{LinkTerms, NewLink, NewLinkSubject, lifetime_max_ms, upload_byt
 pub(crate) use making::{add_link, kept_contents, let_go, share_files};
 pub use refusal::LinkRefusal;
 pub(crate) use uploads::{asks_for_requested_files, is_unasked, store_requested};
-pub use uploads::{guest_remote, is_routed, split_guest_remote};
+pub use uploads::{guest_remote, is_routed, rejected_files, split_guest_remote};

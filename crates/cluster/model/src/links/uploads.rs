@@ -6,12 +6,15 @@ use super::access::{check_open, check_room};
 use super::link::LinkSubject;
 use super::refusal::LinkRefusal;
 use crate::files::{self, WayIn};
-use crate::grants::GrantId;
+use crate::grants::{Grant, GrantId};
 use crate::outcome::{Outcome, Rejection};
 use crate::routes::{self, Route, Step};
 use crate::state::State;
 use crate::transfers::{Protocol, Transfer};
-use crate::{AccountName, FileStored, PutCondition};
+use crate::{AccountName, FileStored, PutCondition, TransferId};
+
+/// The number of an account's newest transfers among which [`rejected_files`] looks.
+const TRANSFERS_READ_MAX: usize = 5000;
 
 /// The client in the records of a guest.
 pub fn guest_remote(recipient: &str, address: IpAddr) -> String {
@@ -45,6 +48,17 @@ pub(crate) fn store_requested(state: &mut State, id: GrantId, file: &FileStored)
 pub(crate) fn asks_for_requested_files(route: &Route) -> bool {
     let Some(Step::When { selector, .. }) = route.steps.first() else { return false };
     selector.metadata.iter().any(|(key, value)| key == "protocol" && value.eq_ignore_ascii_case(Protocol::Link.name()))
+}
+
+/// The number of a request's files that have not passed their scan.
+pub fn rejected_files(state: &State, grant: &Grant) -> usize {
+    let Some(request) = grant.link().and_then(|link| link.request()) else { return 0 };
+    let is_quarantined = |row: &Transfer| row.notes.get().is_some_and(|notes| notes.quarantined > 0);
+    let rows = state.transfers.of_account(&grant.account, TransferId(u64::MAX)).take(TRANSFERS_READ_MAX);
+    rows.filter(|row| row.protocol == Protocol::Link && row.path.folders().last() == Some(request.folder.as_str()))
+        .take(request.files as usize)
+        .filter(|row| is_quarantined(row) || (row.state.is_failure() && !row.is_scanned()))
+        .count()
 }
 
 /// Whether a route asks for the files of requests into `folder`.

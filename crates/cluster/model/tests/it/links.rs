@@ -210,6 +210,13 @@ fn rule_11_uploads_get_a_new_folder_limits_and_a_scan_and_overwrite_nothing() {
     let blob_at = |file: &str| state.file(&name("a"), &path(&format!("{folder}/{file}"))).unwrap().blob;
     assert_eq!([blob_at("x"), blob_at("x (2)")], [BlobId(7), BlobId(14)]);
     assert!(state.contents.is_held(BlobId(7)) && state.contents.is_held(BlobId(14)));
+    let mut scanned = state.clone();
+    assert_eq!(rejected_files(&scanned, scanned.grants.get(&id).unwrap()), 0);
+    let events = claimed(&mut scanned, 1, 3);
+    let of_file = |event: EventId| Some((event, scanned.queue.events().get(&event)?.file()?.blob));
+    let (event, blob) = events.into_iter().find_map(of_file).unwrap();
+    change(&mut scanned, event, refused(blob.0));
+    assert_eq!(rejected_files(&scanned, scanned.grants.get(&id).unwrap()), 1);
     for (file, expected) in [
         ("y", LinkRefusal::Full { files: 1, bytes: 5 }),
         ("deeper/y", LinkRefusal::Name),

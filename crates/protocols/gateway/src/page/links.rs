@@ -41,6 +41,7 @@ struct LinkLine {
     /// The names of the files, or the request's folder.
     subject: String,
     result: Text,
+    rejected: Option<Text>,
     status: Text,
     /// The recipient can open the link, or is still inside.
     is_running: bool,
@@ -91,11 +92,13 @@ fn line(state: &State, language: Language, (id, grant, link): (GrantId, &Grant, 
         Some(request) => (format!("/{}", request.folder), language.text("links.received").count(request.files)),
         None => (names.join(", "), language.text("links.downloaded").with("some", downloaded).with("all", names.len())),
     };
+    let rejected = links::rejected_files(state, grant);
     LinkLine {
         id: id.0,
         to: grant.recipient.clone(),
         subject,
         result,
+        rejected: (rejected > 0).then(|| language.text("links.rejected").count(rejected)),
         status: language.text(&format!("links.status-{status_name}")),
         is_running,
         is_open: status_name == GrantStatus::Open.name(),
