@@ -161,6 +161,7 @@
     came: 0,
 
     add(file, path, names) {
+      if (this.files === 0) this.result = { sent: 0, flagged: 0, failed: 0 };
       this.since ||= Date.now();
       this.files += 1;
       this.bytes += file.size;
@@ -195,11 +196,17 @@
 
     isAtWork() { return this.running.size + this.waiting.length + this.asking.size > 0; },
 
+    // The heading after the last upload. A stored file may be reported as a problem later than that.
+    sum({ sent, flagged, failed }) {
+      const parts = [['all-sent', sent], ['flagged', flagged], ['not-sent', failed]].filter(([, count], at) => at === 0 || count > 0);
+      heading.textContent = parts.map(([name, count]) => text(name, { count })).join(', ');
+    },
+
     show() {
       tray.hidden = list.children.length === 0;
       const left = this.files - this.over;
-      const result = text('all-sent', { count: this.over - this.failed }) + (this.failed > 0 ? `, ${text('not-sent', { count: this.failed })}` : '');
-      if (this.files > 0) heading.textContent = left > 0 ? text('sending', { files: text('files', { count: this.files }) }) : result;
+      if (left > 0) heading.textContent = text('sending', { files: text('files', { count: this.files }) });
+      else if (this.files > 0) this.sum(Object.assign(this.result, { sent: this.over - this.failed, failed: this.failed }));
       tray.classList.toggle('finished', left === 0);
       close.hidden = left > 0;
       overall.hidden = this.files < 2;
@@ -228,6 +235,7 @@
   class Upload {
     constructor(file, path, names) {
       this.names = names;
+      this.result = batch.result;
       this.file = file;
       this.path = path;
       this.came = 0;
@@ -425,6 +433,8 @@
       const badge = receipt?.querySelector('.badge.bad, .badge.warn');
       if (!badge) return;
       this.item.classList.replace('done', 'failed');
+      this.result.flagged += 1;
+      if (batch.files === 0 && batch.result === this.result) batch.sum(this.result);
       this.say(`${badge.textContent}. ${receipt.querySelector('.why').firstChild.textContent}`);
       told.textContent = `${this.path}: ${this.state.textContent}`;
       if (!this.item.isConnected) list.append(this.item);

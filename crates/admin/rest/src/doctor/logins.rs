@@ -20,7 +20,7 @@ pub(crate) fn login_problems(state: &State, node: NodeId) -> Vec<Finding> {
     missing_factors(state, node).into_iter().chain(unknown).chain(locked_out(state, node)).collect()
 }
 
-/// Such an account is still listed as enabled, because its routes work.
+/// The routes of such an account still work, so nothing else fails.
 fn locked_out(state: &State, node: NodeId) -> Option<Finding> {
     if UnusedRule::of(state).partner_days == 0 {
         return None;

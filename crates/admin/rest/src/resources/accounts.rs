@@ -254,7 +254,7 @@ pub(super) fn describe(account: &Account, state: &State) -> AccountView {
         created_at: from_ms(account.created_ms),
         version: account.version,
         source: Some(login_state::source(state, &account.password)),
-        state: Some(login_state::of_account(state, account, now_ms())),
+        state: Some(login_state::of_partner(state, account, now_ms())),
         password_expires_at: expiry.map(|expiry| from_ms(expiry.at_ms)),
         has_password_expired: expiry.is_some_and(|expiry| expiry.is_over(now_ms())),
         closed_folders: state

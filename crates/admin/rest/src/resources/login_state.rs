@@ -30,6 +30,12 @@ pub(super) fn of_account(state: &State, row: &Account, now_ms: u64) -> LoginStat
     }
 }
 
+/// An account whose logins are all disabled is not shown as able to log in, although its routes work.
+pub(super) fn of_partner(state: &State, row: &Account, now_ms: u64) -> LoginState {
+    let has_login = state.logins_of(&row.name).any(|login| login.is_enabled());
+    if has_login { of_account(state, row, now_ms) } else { LoginState::Disabled }
+}
+
 pub(super) fn of_login(state: &State, login: Login<'_>, now_ms: u64) -> LoginState {
     if !login.is_enabled() {
         LoginState::Disabled

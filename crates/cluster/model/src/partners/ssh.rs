@@ -214,7 +214,12 @@ pub(super) fn change_ssh_access(
             state.partners.second_factors.update(account, |factor| factor.recovery_codes.retain(|code| code != hash));
         }
         SshAccessChange::RemoveFactor => {
+            let was_in_use = state.partners.second_factor(account).is_some();
             state.partners.second_factors.remove(account).ok_or_else(no_factor)?;
+            // A lost device may still be logged in.
+            if was_in_use && state.formats().has(crate::Feature::RecoveryCodes) {
+                state.partners.end_sessions(account);
+            }
         }
         SshAccessChange::SealFactor { former, secret } => {
             let factor = state.partners.second_factors.get(account).filter(|factor| factor.secret == *former);

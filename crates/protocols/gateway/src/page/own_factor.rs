@@ -197,5 +197,5 @@ async fn carry_out(
         return Ok(Some(shown(renew_recovery_codes(context, by, factor).await?)));
     }
     switch_off(context, by).await?;
-    Ok(Some(see_other(&format!("{SECOND_FACTOR}?notice=factor-off"))))
+    Ok(Some(super::login::left("factor-off")))
 }

@@ -63,7 +63,8 @@ async fn a_partner_switches_a_second_factor_on_recovers_and_switches_it_off() {
     let page = change(&own, "codes", PASSWORD, codes[1]).await.text().await.unwrap();
     assert_eq!(change(&own, "off", PASSWORD, codes[2]).await.status(), 401, "new codes replace the old ones");
     let off = change(&own, "off", PASSWORD, between(&page, "<li><code>", '<')[0]).await;
-    assert_eq!(header(&off, "location"), "/web/second-factor?notice=factor-off");
+    assert_eq!(header(&off, "location"), "/web/login?notice=factor-off");
+    assert_eq!(rig.log.state().partners.sessions().len(), 0, "the removal ends every session");
     assert_eq!(status(&rig, "ann", PASSWORD).await, 200);
     let state = rig.log.state();
     let operations = state.audit.values().filter_map(|row| row.operation.strip_prefix("partner-factor."));
