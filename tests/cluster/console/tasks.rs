@@ -28,7 +28,8 @@ async fn a_failed_file_can_be_found_by_name_and_retried_with_similar_failures() 
     })
     .await?;
     let browser = at(&scene, 2, "log").await?;
-    browser.reads(".tally", "3").await?;
+    browser.reads(".side nav .tally", "3").await?;
+    browser.picture("overview").await?;
     // Search for part of the name, from any page, without the mouse.
     browser.run("document.getElementById('main').focus()").await?;
     press(&browser, "/").await?;
@@ -51,7 +52,7 @@ async fn a_failed_file_can_be_found_by_name_and_retried_with_similar_failures() 
     scene.drained(0).await?;
     browser.open(&console(&scene, 0, "files?contains=invoices&state=Processed")).await?;
     browser.reads("main", "3 files").await?;
-    ensure!(browser.find(".tally").await?.text().await?.is_empty(), "something still needs attention");
+    ensure!(browser.find(".side nav .tally").await?.text().await?.is_empty(), "something still needs attention");
     browser.close().await
 }
 

@@ -162,6 +162,10 @@ impl Frame {
                 links.push(MenuLink { name, address: tab.1, is_current, count });
             }
         }
+        // A delegate has only the manual in the last group.
+        if let Some((heading, _)) = groups.last_mut().filter(|(_, links)| links.len() == 1) {
+            *heading = "Help";
+        }
         groups
     }
 
