@@ -112,6 +112,11 @@ impl Overview {
         Self { refused_logins, sending, collecting, sent, names }
     }
 
+    /// Whether a card has a button for uploads.
+    pub(super) fn has_buttons(&self) -> bool {
+        self.sending.iter().any(|card| card.can_send)
+    }
+
     /// Whether a declared folder with this path has a card.
     pub(super) fn shows(&self, path: &str) -> bool {
         self.sending.iter().chain(&self.collecting).any(|card| card.is_declared && card.path == path)
