@@ -27,7 +27,7 @@ async fn a_failed_file_can_be_found_by_name_and_retried_with_similar_failures() 
         Ok((scene.event_statistics(2).await?.queue.dead == 3).then_some(()))
     })
     .await?;
-    let browser = at(&scene, 2, "log").await?;
+    let browser = at(&scene, 2, "overview").await?;
     browser.reads(".side nav .tally", "3").await?;
     browser.picture("overview").await?;
     // Search for part of the name, from any page, without the mouse.
