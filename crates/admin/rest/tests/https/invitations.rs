@@ -32,6 +32,13 @@ fn file(text: &str) -> ConfigurationRequest {
     with_secrets(&format!("version = 1{text}"), "")
 }
 
+/// An invitation's lifetime counts from the log's time, which only a tick brings up to date.
+async fn on_time() -> Harness {
+    let harness = upgraded().await;
+    harness.log.apply(Command::Tick { now_ms: flotilla_clock::now_ms() });
+    harness
+}
+
 async fn recipients(client: &Client) -> Vec<String> {
     client.grants(&GrantQuery::default()).await.unwrap().items.into_iter().map(|grant| grant.to).collect()
 }
@@ -45,11 +52,12 @@ fn accept(harness: &Harness, id: u64) {
         note: GrantMailNote::Secret(secret_hash),
         now_ms,
     }));
+    let armoured = flotilla_openpgp::PrivateKey::generate("ann", now_ms).unwrap().public().armored().unwrap();
     let give = |credential| GuestAction::Give { grant, session, credential, remote: String::new() };
     for action in [
         GuestAction::Enter { secret_hash, code_hash: None, session },
         give(GivenCredential::Password(Password::Hash("$argon2id$".to_owned()))),
-        give(GivenCredential::PgpKey { fingerprint: "A".repeat(40), armoured: "KEY".to_owned() }),
+        give(GivenCredential::PgpKey { fingerprint: "A".repeat(40), armoured }),
     ] {
         harness.log.apply(Command::from(flotilla_model::ActAsGuest { action, now_ms }));
     }
@@ -57,7 +65,7 @@ fn accept(harness: &Harness, id: u64) {
 
 #[actix_web::test]
 async fn a_file_invites_after_one_approval_and_only_once() {
-    let harness = upgraded().await;
+    let harness = on_time().await;
     let bob = document(json!({"password": PASSWORD, "role": "administrator"}));
     harness.local().put_administrator("bob", &bob).await.unwrap();
     let (root, bob) = (harness.with_password("root", PASSWORD), harness.with_password("bob", PASSWORD));
@@ -83,7 +91,7 @@ async fn a_file_invites_after_one_approval_and_only_once() {
 
 #[actix_web::test]
 async fn an_invitation_creates_its_account_or_nothing_and_a_file_keeps_the_partners_key() {
-    let harness = upgraded().await;
+    let harness = on_time().await;
     let root = harness.local();
     root.apply_configuration(&file(MAIL)).await.unwrap();
     let new = |to: &str| -> InvitationRequest {
@@ -109,7 +117,7 @@ async fn an_invitation_creates_its_account_or_nothing_and_a_file_keeps_the_partn
 
 #[actix_web::test]
 async fn a_route_that_mails_links_warns_while_links_are_off() {
-    let harness = upgraded().await;
+    let harness = on_time().await;
     let text = format!(
         "{MAIL}{PARTNER}[routes.nordwind.\"file.received\"]\nsteps = [{{ type = \"share\", to = [\"bo@example.org\"] }}]\n"
     );
