@@ -100,7 +100,7 @@ fn a_rule_can_name_a_file_or_the_new_name_of_a_folder() {
 
 #[test]
 fn a_file_takes_the_name_of_a_folder_that_only_a_rule_implies() {
-    let (mut state, ann) = (declaring(), name("ann"));
+    let (mut state, ann) = (declaring(), name::<flotilla_model::AccountName>("ann"));
     let ruled = ["stored", "moved", "copied", "parent/below"].map(|folder| rule(folder, &Right::ALL));
     let rights = with("ann", vec![StoredSetting::Rights(ruled.to_vec())]);
     crate::automation::apply(&mut state, [rights, sent("ann", "a", 1, 1)]);
