@@ -341,8 +341,7 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
         check_rewriting(&state, &sample);
         let states: Vec<_> = state.queue.events().values().map(|event| event.state.name()).collect();
         assert_eq!(states[..5], ["dead", "leased", "ready", "ready", "blocked"], "version {version}");
-        let mails = if version >= 29 { 2 } else { 0 };
-        assert_eq!(states.len(), mails + if version >= 21 { 6 } else { 5 }, "version {version}");
+        assert_eq!(states.len(), 5 + usize::from(version >= 21) + 2 * usize::from(version >= 29), "version {version}");
         assert_eq!(&*state.queue.events().get(&EventId(4)).unwrap().data().unwrap().read().unwrap(), b"7");
         crate::reserve::reopen(&mut state);
         ended(&mut state, EventId(2), WorkEnd::Done);
