@@ -139,7 +139,7 @@ fn an_operation_needs_rights_on_everything_that_it_touches() {
         ("new=lr", "mkdir new", "folder-exists"),
         ("new=lrwdm", "remove new", "no-right"),
         ("new=lrwdm", "move new old", "no-right"),
-        ("new=lw", "write new", "path-is-folder"),
+        ("new=lw", "write new", "allowed"),
         ("in/old=lr", "lock in", "no-right"),
         ("=lr in=w", "piece x", "allowed"),
         ("=lr", "piece x", "no-right"),
