@@ -114,7 +114,7 @@ const MENU: &[Entry] = &[
     Entry("", "Manual", &[Tab(Section::Manual, "/manual/", "Manual", Audience::Everybody)]),
 ];
 
-/// All pages of the menu, whoever may open them.
+/// All pages of the menu, regardless of the role.
 pub(super) fn all_tabs() -> impl Iterator<Item = &'static Tab> {
     MENU.iter().flat_map(|entry| entry.2)
 }

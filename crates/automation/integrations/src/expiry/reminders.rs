@@ -1,4 +1,4 @@
-//! Decides who is told of which expiry, and writes the mails. A recipient gets one mail for all of its news.
+//! Chooses the recipients for each expiry, and writes the mails. A recipient gets one mail for all of its news.
 
 use std::collections::BTreeMap;
 

@@ -52,7 +52,7 @@ pub async fn show(
     scope.require(&name)?;
     accounts::find(&state, &name)?;
     let mut set_up = stored_set_up(&state, &admin.parts().secrets, &name);
-    // A delegate for single accounts sees their deadlines, but not who is told.
+    // A delegate for single accounts sees their deadlines, but not the recipients.
     for keys in set_up.expectations.values_mut().filter(|_| !scope.administers(&name)) {
         keys.retain(|key, _| !["mail", "to", "mail_on"].contains(&key.as_str()));
     }
