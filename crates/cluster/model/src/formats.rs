@@ -87,6 +87,12 @@ pub enum Feature {
     BlobBatches,
     /// Subfolders for large blobs. Release 0.9 looks for them in one folder.
     BlobSubfolders,
+    /// Imported files, learned passwords, aliases of logins, and routes that pass files on to an old server.
+    Migration,
+    /// Administrators who put, get and move partners' files.
+    FileHandling,
+    /// Rows of logins that describe the partner's program.
+    LoginClients,
 }
 
 /// Each feature, the release that introduced it, and its user-facing name.
@@ -120,6 +126,9 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     (Feature::History, Release::new(0, 10), "history that is kept by age"),
     (Feature::BlobBatches, Release::new(0, 10), "repairs and moves of many files at once"),
     (Feature::BlobSubfolders, Release::new(0, 10), "subfolders for stored files"),
+    (Feature::Migration, Release::new(0, 10), "the move from another server"),
+    (Feature::FileHandling, Release::new(0, 10), "administrators who put, get and move files"),
+    (Feature::LoginClients, Release::new(0, 10), "records of partners' programs and algorithms"),
 ];
 
 impl Release {

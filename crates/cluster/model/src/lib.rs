@@ -21,6 +21,7 @@
 //! | `links` | links to files, and file requests |
 //! | `file_archive` | received and sent files that are kept for a time |
 //! | `reviews` | reminders of what expires; unused logins |
+//! | `migration` | imported files, passwords that are learned from an old server, and flows that are still there |
 //! | `recovery`, `backlog` | restores and promotions; work that is spread over several commands |
 //!
 //! | file | shared by all subjects |
@@ -63,6 +64,7 @@ mod legacy;
 mod limits;
 pub mod links;
 pub mod members;
+pub mod migration;
 mod mix;
 mod named;
 mod names;
@@ -113,6 +115,8 @@ pub use IntegrationCommand::*;
 pub use IntegrationRejection::*;
 pub use MemberCommand::*;
 pub use MemberRejection::*;
+pub use MigrationCommand::*;
+pub use MigrationRejection::*;
 pub use ParameterCommand::*;
 pub use ParameterRejection::*;
 pub use PartnerCommand::*;
@@ -210,6 +214,7 @@ pub use members::{
     MemberRole, Members, NodeStarted, RESERVE_SILENCE_MS, ReserveAnswer, ReserveChange, ReserveReport, StoppedTm,
     ZoneName, ZoneNameError,
 };
+pub use migration::{Flow, Migration, MigrationCommand, MigrationRejection};
 pub use named::NamedError;
 pub use names::{
     AccountName, EventKey, ExpectationName, FilePath, GroupName, IntegrationName, KindName, KindPattern, LaneName,
@@ -259,7 +264,8 @@ pub use snapshot::{PlacePayload, SnapshotError};
 pub use state::State;
 pub use table::{RowSlot, Table};
 pub use tracking::{
-    Activity, ActivityKind, DownloadedFile, FeedEntry, FeedFact, SentFile, Tracking, TrackingCommand, TransferChange,
+    Activity, ActivityKind, AlgorithmUse, DownloadedFile, FeedEntry, FeedFact, LoginClient, SentFile, SshAlgorithm,
+    Tracking, TrackingCommand, TransferChange,
 };
 pub use transfers::{
     DeliveryId, DeliveryStatus, KnownName, Month, MonthlyFigures, NameScope, NotDelivered, Protocol, ReportStart,

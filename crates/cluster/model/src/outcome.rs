@@ -163,6 +163,9 @@ pub enum Rejection {
     #[serde(skip)]
     #[error(transparent)]
     Grants(crate::GrantRejection),
+    #[serde(skip)]
+    #[error(transparent)]
+    Migration(crate::MigrationRejection),
 }
 
 fn how_to_finish(older: &[String]) -> String {

@@ -5,9 +5,9 @@
 use crate::numbered::{numbered, serde_by_number};
 use crate::{
     AdministratorRejection, AuditRejection, ConfigurationRejection, ContentRejection, EncryptionRejection,
-    ExpectationRejection, FileRejection, GrantRejection, IntegrationRejection, MemberRejection, ParameterRejection,
-    PartnerRejection, QueueRejection, RecoveryRejection, Rejection, RouteRejection, RunRejection, TransferRejection,
-    TrustRejection, UploadRejection,
+    ExpectationRejection, FileRejection, GrantRejection, IntegrationRejection, MemberRejection, MigrationRejection,
+    ParameterRejection, PartnerRejection, QueueRejection, RecoveryRejection, Rejection, RouteRejection, RunRejection,
+    TransferRejection, TrustRejection, UploadRejection,
 };
 
 numbered! {
@@ -219,6 +219,18 @@ numbered! {
         NotMailAddress = 169,
         TooManyMails = 170,
         TooManyGrants = 171,
+    }
+    Migration(MigrationRejection) {
+        NoOpenImport = 173,
+        ImportTooWide = 174,
+        NotImported = 175,
+        ImportIntoShare = 176,
+        NotLearning = 177,
+        PasswordWasRefused = 178,
+        PasswordBeingTried = 179,
+        TooManyTrials = 180,
+        AliasTaken = 181,
+        FlowNotMoved = 182,
     }
     Recovery(RecoveryRejection) {
         NotTheOldSite = 149,

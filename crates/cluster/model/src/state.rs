@@ -114,6 +114,7 @@ pub struct State {
     pub guards: Guards,
     pub reviews: crate::Reviews,
     pub grants: crate::Grants,
+    pub migration: crate::Migration,
     pub(crate) recovery: Recovery,
     pub(crate) backlog: Backlog,
     pub(crate) limits: Limits,

@@ -76,6 +76,7 @@ fn samples() -> [Record; 4] {
         failure: None,
         at_ms,
         login: Added::default(),
+        client: Added::default(),
     };
     let (partner, message_id) = (IntegrationName::parse("acme").unwrap(), "1@acme".to_owned());
     let detail = As2Detail::Arrival(As2Arrival { partner, message_id, protection: "signed".to_owned(), receipt: None });

@@ -25,6 +25,9 @@ pub enum AdministratorCommand {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         groups: Vec<GroupName>,
         must_change_password: bool,
+        /// `None` keeps the current value.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        handles_files: Option<bool>,
         now_ms: u64,
     },
     RemoveAdministrator {
@@ -87,14 +90,20 @@ impl AdministratorCommand {
             Self::PutAdministrator {
                 name,
                 password,
-                accounts: Some(accounts),
+                role,
+                accounts,
                 groups,
                 must_change_password,
+                handles_files,
                 now_ms,
-                ..
-            } => put_delegate(state, name, password.as_ref(), *must_change_password, (accounts, groups), *now_ms),
-            Self::PutAdministrator { name, password, role, accounts: None, must_change_password, now_ms, .. } => {
-                put_administrator(state, name, password.as_ref(), *role, *must_change_password, *now_ms)
+            } => {
+                let (password, must_change) = (password.as_ref(), *must_change_password);
+                let outcome = match accounts {
+                    Some(accounts) => put_delegate(state, name, password, must_change, (accounts, groups), *now_ms),
+                    None => put_administrator(state, name, password, *role, must_change, *now_ms),
+                }?;
+                state.administrators.set_file_right(name, *handles_files);
+                Ok(outcome)
             }
             Self::RemoveAdministrator { name } => remove_administrator(state, name),
             Self::CreateApiToken(command) => create_api_token(state, command),

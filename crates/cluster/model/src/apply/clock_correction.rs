@@ -191,6 +191,7 @@ impl State {
         self.expectations.redate(by);
         self.as2.redate(by);
         self.reviews.redate(by);
+        self.migration.redate(by);
         self.grants.redate(by);
     }
 }

@@ -53,6 +53,7 @@ impl State {
                 | C::Runs(ChangeRun(_))
                 | C::Grants(_)
                 | C::History(_)
+                | C::Migration(_)
                 | C::Partners(PutAccount(_) | PutPartnerGroup(_))
         );
         if may_need_feature {
@@ -91,6 +92,7 @@ impl State {
             C::Guards(command) => command.apply(self),
             C::Reviews(command) => command.apply(self),
             C::Grants(command) => command.apply(self),
+            C::Migration(command) => command.apply(self),
             C::Recovery(command) => command.apply(self),
         }
     }

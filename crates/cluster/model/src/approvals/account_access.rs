@@ -30,7 +30,7 @@ const GROUPS_WITHOUT_LOGINS: [&str; 19] = [
     "Passwords",
 ];
 /// The parameters of the other groups that let nobody into an account. A parameter that neither list covers waits as a change of accounts.
-const PARAMETERS_WITHOUT_LOGINS: [&str; 13] = [
+const PARAMETERS_WITHOUT_LOGINS: [&str; 14] = [
     "As2.maxMessageIds",
     "As2.maxReceipts",
     "As2.messageIdRetention",
@@ -43,6 +43,7 @@ const PARAMETERS_WITHOUT_LOGINS: [&str; 13] = [
     "Links.maxUploadSize",
     "Mail.maxPerRecipient",
     "Mail.maxPerSender",
+    "Sftp.disabledAlgorithms",
     "Sftp.nistCurves",
 ];
 
@@ -57,6 +58,12 @@ pub(super) fn opens_accounts(state: &State, command: &Command) -> bool {
         Command::Parameters(SetParameters { changes, .. }) => changes.iter().any(|change| affects_logins(&change.name)),
         // Invitations and password resets pass through this server.
         Command::Integrations(PutIntegration { name, .. }) if crate::grants::is_mail_server(state, name) => true,
+        // The old server decides whether a password is right.
+        Command::Integrations(PutIntegration { name, .. })
+            if state.all_logins().any(|login| login.awaits_password_from(state) == Some(name)) =>
+        {
+            true
+        }
         // An Edge states the partner's address, on which the networks of accounts and keys depend.
         Command::Integrations(PutIntegration { name, integration, .. }) if integration.kind == Integration::EDGE => {
             state

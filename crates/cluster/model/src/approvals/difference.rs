@@ -118,11 +118,21 @@ pub(super) fn hash_of(value: &impl Serialize) -> Sha256 {
 /// The changes that approving an open request would make now. Fails as the approval would, for example if the request is stale. This applies the
 /// change to a copy, which takes seconds for a large batch.
 pub fn difference_of(state: &State, request: u64) -> Result<Vec<Difference>, Rejection> {
+    let (after, change) = approved(state, request)?;
+    Ok(differences(state, &after, &change.commands()))
+}
+
+/// A copy of the state in which an open request was approved now.
+pub fn state_after_request(state: &State, request: u64) -> Result<State, Rejection> {
+    approved(state, request).map(|(after, _)| after)
+}
+
+fn approved(state: &State, request: u64) -> Result<(State, HeldChange), Rejection> {
     let row = state.approvals.requests.get(&request).ok_or(ApprovalRefusal::NoSuchRequest { request })?;
     let (change, by) = (approvable_change(state, request, row)?.0, (&row.origin, row.credential.as_str()));
     let mut after = state.clone();
     replay(&mut after, by, &change, state.header.clock_ms)?;
-    Ok(differences(state, &after, &change.commands()))
+    Ok((after, change))
 }
 
 /// The hash of the values that these commands would replace, and of the requester's rights.

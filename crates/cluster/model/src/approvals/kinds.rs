@@ -123,7 +123,8 @@ impl ChangeKind {
             Self::Resubmissions => ("resubmissions", "resubmitting a file, or sending it again from the archive"),
             Self::Files => (
                 "files",
-                "deleting partners' files, archived files or the history of events, ending a quarantine, and links to files",
+                "importing, putting, getting, moving and deleting partners' files; deleting archived files or the history of events, \
+                 ending a quarantine, and links to files",
             ),
         }
     }
@@ -158,6 +159,7 @@ impl ChangeKind {
             "cluster.restore" | "cluster.recover" | "reserve.promote" | "reserve.promote-forced" => None,
             // Raising `Cluster.maxClockJump` has the same effect.
             "clock.confirm" => Some(Self::Parameters),
+            "file.put" | "file.get" => Some(Self::Files),
             "cluster.backup" | "certificate.export" => Some(Self::Backups),
             name if name.starts_with("certificate.") || name.starts_with("authority.") => Some(Self::Cluster),
             _ => Some(Self::Access),
@@ -215,6 +217,7 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
         }
         C::ChangeApprovals(_) => None,
 
+        C::Administrators(PutAdministrator { handles_files: Some(_), .. }) => Some(K::Access),
         // Everybody may change their own password and set up their own second factor.
         C::Administrators(PutAdministrator { name, role, accounts: None, .. }) => {
             let keeps_role = role_of(name).is_some_and(|old| role.is_none_or(|new| new == old));
@@ -277,7 +280,11 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
             | RevokeCertificate { .. }
             | ChangeAcmeCertificate { .. },
         ) => Some(K::Cluster),
-        C::Files(crate::RemoveArchivedFiles { .. }) => Some(K::Files),
+        C::Files(crate::RemoveArchivedFiles { .. } | MakeFolder { .. } | MoveEntry(_))
+        | C::Migration(crate::BeginImport { .. }) => Some(K::Files),
+        // The import as a whole is approved.
+        C::Migration(crate::EndImport { .. }) => None,
+        C::Migration(crate::ResetPasswordTrials { .. }) => Some(K::Accounts),
         C::Encryption(ChangeErasure { change: ErasureChange::Request { .. }, .. }) => None,
         C::Files(RemoveFile { .. } | EndQuarantine { .. }) | C::Encryption(ChangeErasure { .. }) => Some(K::Files),
 
@@ -317,9 +324,7 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
         | C::Files(
             MoveFile { .. }
             | StoreFile(_)
-            | MakeFolder { .. }
             | RemoveFolder { .. }
-            | MoveEntry(_)
             | CopyEntry(_)
             | ChangeProperties(_)
             | LockEntry { .. }
@@ -348,6 +353,9 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
         | C::WithContents { .. }
         | C::Integrations(SealIntegration { .. } | NoteSite { .. } | RequestSiteSlots { .. })
         | C::Reviews(_)
+        | C::Migration(
+            crate::ChangeImported { .. } | crate::BeginPasswordTrial { .. } | crate::EndPasswordTrial { .. },
+        )
         | C::Expectations(AdvanceDeadlines { .. })
         | C::Configuration(StageBatch { .. })
         | C::Recovery(RecoveryCommand::StageLateContents(_)) => Some(K::Access),

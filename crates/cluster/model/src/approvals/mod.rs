@@ -38,7 +38,7 @@ use crate::table::Table;
 
 pub use decisions::{approvals_needed, check_decision};
 pub(crate) use decisions::{change_approvals, forget_approvals_of};
-pub use difference::difference_of;
+pub use difference::{difference_of, state_after_request};
 pub(crate) use gate::{approvers_in, expire_requests, gated};
 pub use held_change::remarks_on_request;
 pub(crate) use keyholders::Sharing;

@@ -85,6 +85,16 @@ pub(crate) fn action_of(command: &Command) -> Option<AuditAction> {
         }
         C::Administrators(SetAdministratorEnabled { name, .. }) => audit_action("administrator.disable", name),
         C::Files(RemoveFile { account, path, .. }) => audit_action("file.delete", format!("{path} of {account}")),
+        C::Files(crate::MakeFolder { account, path, .. }) => {
+            audit_action("file.make-folder", format!("{path} of {account}"))
+        }
+        C::Files(crate::MoveEntry(entry)) => audit_action("file.move", format!("{} of {}", entry.from, entry.account)),
+        C::Migration(crate::BeginImport { sources, .. }) => match sources.as_slice() {
+            [(account, _)] => audit_action("file.begin-import", account),
+            _ => audit_action("file.begin-import", format!("{} accounts", sources.len())),
+        },
+        C::Migration(crate::EndImport { account, .. }) => audit_action("file.end-import", account),
+        C::Migration(crate::ResetPasswordTrials { login }) => audit_action("account.reset-password-trials", login),
         C::Files(crate::RemoveArchivedFiles { files }) => audit_action("archive.remove", files.in_words()),
         C::Queue(ResubmitTransfer { transfer, archived, .. }) if !archived.is_empty() => {
             audit_action("transfer.resend", format!("transfer {transfer}"))

@@ -44,6 +44,15 @@ pub(crate) fn details_of(command: &Command) -> Fields {
         C::Members(CreateJoinToken { expires_ms, now_ms, .. }) => {
             row.with("lifetime", format!("{} min", expires_ms.saturating_sub(*now_ms) / 60_000))
         }
+        C::Migration(crate::BeginImport { sources, site, .. }) => {
+            let add = |row: Row, (account, folder): &(crate::AccountName, String)| {
+                row.with(&format!("into {account}"), folder)
+            };
+            sources.iter().fold(row.with("from site", site), add)
+        }
+        C::Migration(crate::EndImport { files, bytes, missing, .. }) => {
+            row.with("files", files).with("bytes", bytes).with("left for a person", missing)
+        }
         C::Grants(crate::Invite { lifetime_ms, .. }) => row.with("lifetime", format!("{} s", lifetime_ms / 1000)),
         C::Grants(crate::AddLink(new)) => super::grants::link_details(new),
         C::Trust(DistrustAuthority { force, .. } | FinishRotation { force, .. }) => row.with("force", force),

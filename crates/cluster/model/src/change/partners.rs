@@ -137,7 +137,7 @@ fn users_of_integrations(state: &State) -> BTreeMap<String, Owners> {
 
 /// A step can name an integration through a variable of the partner.
 fn named_by_settings(settings: AccountSettings<'_>) -> BTreeSet<String> {
-    let names = [settings.site(), settings.pgp_key(), settings.hold_until_scanned()];
+    let names = [settings.site(), settings.pgp_key(), settings.hold_until_scanned(), settings.password_from()];
     let values = settings.variables().iter().filter_map(|entry| Some(entry.split_once('=')?.1.to_owned()));
     names.into_iter().flatten().map(ToString::to_string).chain(values).collect()
 }

@@ -214,6 +214,31 @@ impl Lookup<'_> {
             C::Files(RemoveFile { account, path, .. }) => {
                 self.brief(format!("file {path} of {account}")).of(Owners::account(account))
             }
+            C::Files(crate::MakeFolder { account, path, .. }) => {
+                Subject::new(format!("folder {path} of {account}"), None).of(Owners::account(account))
+            }
+            C::Files(crate::MoveEntry(crate::MoveEntry { account, from, to, .. })) => {
+                // A request for approval is stale if either name gets other contents.
+                let at = |path: &crate::FilePath| match state.stored_entry(account, path.as_str())? {
+                    crate::files::Entry::File(file) => Some(format!("{} bytes, SHA-256 {}", file.length, file.sha256)),
+                    crate::files::Entry::Folder(folder) => {
+                        Some(format!("a folder with {} files", folder.usage().files))
+                    }
+                };
+                let row = Row::default().with(&format!("/{from}"), at(from)).with(&format!("/{to}"), at(to));
+                Subject::new(format!("the files of {account}"), Some(row)).of(Owners::account(account))
+            }
+            C::Migration(crate::BeginImport { sources, .. }) => {
+                let accounts = sources.iter().map(|(account, _)| account.clone());
+                Subject::new("an import of files", None).of(Owners::accounts(accounts))
+            }
+            C::Migration(crate::EndImport { account, .. }) => {
+                Subject::new(format!("the import into {account}"), None).of(Owners::account(account))
+            }
+            C::Migration(crate::ResetPasswordTrials { login }) => {
+                Subject::new(format!("the attempts of {login} at the old server"), None)
+                    .of(Owners::of_login(state, login))
+            }
             C::Uploads(CancelUpload { account, id }) => {
                 self.brief(format!("upload {id} of {account}")).of(Owners::account(account))
             }

@@ -109,6 +109,8 @@ pub enum Command {
     Grants(crate::GrantCommand),
     #[serde(skip)]
     History(crate::HistoryCommand),
+    #[serde(skip)]
+    Migration(crate::MigrationCommand),
 }
 
 /// A row whose version a change can be made conditional on. Rows whose commands have their own version field are not listed.

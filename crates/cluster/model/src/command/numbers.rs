@@ -7,8 +7,8 @@ use crate::numbered::numbered;
 use crate::{
     AdministratorCommand, As2Command, AuditCommand, Command, ConfigurationCommand, ContentCommand, EncryptionCommand,
     ExpectationCommand, FileCommand, GrantCommand, GuardCommand, HistoryCommand, IntegrationCommand, MemberCommand,
-    ParameterCommand, PartnerCommand, QueueCommand, RecoveryCommand, ReviewCommand, RouteCommand, RunCommand,
-    TrackingCommand, TrustCommand, UploadCommand,
+    MigrationCommand, ParameterCommand, PartnerCommand, QueueCommand, RecoveryCommand, ReviewCommand, RouteCommand,
+    RunCommand, TrackingCommand, TrustCommand, UploadCommand,
 };
 
 numbered! {
@@ -190,6 +190,14 @@ numbered! {
         EraseRecords = 144,
         AdvanceErasures = 145,
         DiscardSegment = 146,
+    }
+    Migration(MigrationCommand) {
+        BeginImport = 147,
+        ChangeImported = 148,
+        EndImport = 149,
+        BeginPasswordTrial = 150,
+        EndPasswordTrial = 151,
+        ResetPasswordTrials = 152,
     }
     Recovery(RecoveryCommand) {
         StageLateContents = 121,

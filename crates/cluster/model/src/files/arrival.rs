@@ -42,6 +42,12 @@ ways_in! {
     Fetch,
     /// A guest answers a file request.
     Link,
+    /// An administrator puts a file into the account.
+    Put,
+    /// An administrator copies a file from the old server.
+    Import,
+    /// A schedule with `passes_on` fetches a file that the old server has made for the partner.
+    PassOn,
     /// A partner renames or copies an upload that has a temporary name, or one that no route took under its former name.
     FinalName,
     /// Any other rename or move by a partner.
@@ -138,6 +144,11 @@ impl Transfer {
     /// The sender's transfer, if a `publish` step has begun this one. Both have the same contents, unless a step has changed them.
     pub fn published_from(&self) -> Option<TransferId> {
         Some(self.arrival.get()?.provenance.get()?.transfer)
+    }
+
+    /// Whether the file is for the partner, rather than from it: an administrator has put it there, or the old server has made it.
+    pub fn is_for_partner(&self) -> bool {
+        self.protocol == Protocol::Admin || self.protocol == Protocol::PassOn
     }
 
     pub(crate) fn publishing_runs(&self) -> &[(AccountName, u64)] {

@@ -13,7 +13,7 @@ use crate::queue::EventRecord;
 use crate::routes::{self, Routing};
 use crate::state::State;
 use crate::tracking::{self, Activity, ActivityKind, DownloadedFile};
-use crate::transfers::{self, Protocol, Volume};
+use crate::transfers::{self, Protocol, Transfer, Volume};
 use crate::{expectations, uploads};
 
 /// A file at the moment at which it gets a name.
@@ -47,8 +47,9 @@ impl WayIn {
     fn is_of_upload(self) -> bool {
         match self {
             Self::Upload | Self::Resumable | Self::Append | Self::Resume | Self::As2 | Self::Fetch => true,
-            Self::Link | Self::FinalName | Self::Release => true,
+            Self::Link | Self::Put | Self::PassOn | Self::FinalName | Self::Release => true,
             Self::Rename | Self::Copy | Self::Publish | Self::Step | Self::Restore | Self::Sample => false,
+            Self::Import => false,
         }
     }
 }
@@ -90,8 +91,10 @@ pub(super) fn arrive_moved(state: &mut State, arrival: &Arrival<'_>, routing: Ro
 /// Completes the arrival of an upload whose contents are no longer held. The file already has its name.
 pub(super) fn arrive_released(state: &mut State, id: TransferId) {
     let now_ms = state.header.clock_ms;
-    expectations::count_expected_arrival(state, id, None, now_ms);
     let Some(row) = state.transfers.shared(&id).cloned() else { return };
+    if !row.is_for_partner() {
+        expectations::count_expected_arrival(state, id, None, now_ms);
+    }
     for receiver in row.receivers() {
         expectations::count_expected_receipt(state, receiver, id, receiver.at_ms);
     }
@@ -104,6 +107,8 @@ pub(super) fn arrive_released(state: &mut State, id: TransferId) {
 /// Updates the monthly figures. Call this while the name still has its former file.
 fn count_in_report(state: &mut State, arrival: &Arrival<'_>, routing: &Routing) {
     match routing {
+        // The figures tell what the partner has sent.
+        Routing::NewTransfer { .. } if matches!(arrival.way, WayIn::Put | WayIn::PassOn) => {}
         Routing::NewTransfer { row, .. } => transfers::count_new_transfer(state, row, arrival.way == WayIn::Append),
         Routing::FinalName { .. } => {
             transfers::return_to_log(state, arrival.file.transfer);
@@ -126,9 +131,11 @@ fn count_for_sender(state: &mut State, arrival: &Arrival<'_>) {
         // A release counts once the hold has ended, and a restore counts the row, whose file may be gone.
         WayIn::Release | WayIn::Restore => false,
         WayIn::Copy | WayIn::Publish | WayIn::Step | WayIn::Sample => false,
+        // The partner has not sent these.
+        WayIn::Put | WayIn::Import | WayIn::PassOn => false,
     };
-    let is_own =
-        || state.transfers.get(&file.transfer).is_some_and(|row| row.account == **account && row.blob == file.blob);
+    let is_upload = |row: &Transfer| row.account == **account && row.blob == file.blob && !row.is_for_partner();
+    let is_own = || state.transfers.get(&file.transfer).is_some_and(is_upload);
     if counts && !state.expectations.is_empty() && is_own() {
         expectations::count_expected_arrival(state, file.transfer, Some(path), *at_ms);
     }
@@ -160,6 +167,7 @@ fn tell_receiver(state: &mut State, arrival: &Arrival<'_>) {
             failure: None,
             at_ms: receiver.at_ms,
             login: crate::Added::default(),
+            client: crate::Added::default(),
         },
     );
     tracking::forget_activity(state, 2);

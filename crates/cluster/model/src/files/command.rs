@@ -112,6 +112,8 @@ pub enum PutCondition {
     Block(Option<Sha256>),
     /// The file answers this request, and counts against its limits. It gets a number if its name is taken.
     Requested(crate::GrantId),
+    /// The file belongs to the account's open import. It replaces only another imported file, and gets no transfer.
+    Imported,
 }
 
 /// The kinds of existing entry that a file or folder may replace.

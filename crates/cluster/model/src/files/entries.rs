@@ -70,6 +70,28 @@ pub(crate) fn make_folder(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     state.partners.check_open(account)?;
+    add_folder(state, account, path, now_ms)
+}
+
+/// Sets the time of a stored folder in the account's own tree.
+pub(crate) fn date_folder(state: &mut State, account: &AccountName, path: &FilePath, modified_ms: Option<u64>) {
+    state.files.tree.change(account, |top| {
+        top.change(path.as_str(), |entry| {
+            if let Entry::Folder(folder) = entry {
+                let properties = folder.record().properties.clone();
+                Arc::make_mut(folder).note(modified_ms, properties);
+            }
+        });
+    });
+}
+
+/// Like [`make_folder`], also for a disabled account.
+pub(crate) fn add_folder(
+    state: &mut State,
+    account: &AccountName,
+    path: &FilePath,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
     // Scripts that create a folder which is only implied keep working.
     if state.stored_entry(account, path.as_str()).is_some() {
         return Err(NameTaken { path: path.clone() }.into());

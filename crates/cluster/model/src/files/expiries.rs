@@ -77,6 +77,7 @@ pub(crate) fn expire_files(state: &mut State) -> Result<Outcome, Rejection> {
                 failure: None,
                 at_ms: now_ms,
                 login: crate::Added::default(),
+                client: crate::Added::default(),
             });
         }
     }

@@ -20,12 +20,15 @@ use crate::state::State;
 
 static EMPTY: LazyLock<Entry> = LazyLock::new(|| Entry::Folder(Arc::default()));
 
-/// The paths that exist together with their parents: declared folders, and those on which a rule of the account or of one of its logins gives a right.
+/// The paths that exist together with their parents: declared folders, the start folder, and those on which a rule of the account or
+/// of one of its logins gives a right.
 fn named_paths<'a>(state: &'a State, account: &AccountName) -> impl Iterator<Item = &'a str> + use<'a> {
     let settings = state.settings_of(account);
     let ruled = state.logins_of(account).flat_map(|login| login.own_settings().rights()).chain(settings.rights());
     let ruled = ruled.filter(|rule| !rule.rights.is_empty()).map(|rule| folder_of_rule(&rule.folder));
-    ruled.chain(settings.folders().map(|folder| folder.path.as_str()))
+    ruled
+        .chain(settings.folders().map(|folder| folder.path.as_str()))
+        .chain(settings.start_folder().filter(|folder| *folder != "/"))
 }
 
 /// A rule can also name a single file. If its last name has a dot, only its parent is therefore taken for a folder.

@@ -48,7 +48,8 @@ pub(crate) use budget::{check_growth, check_time};
 pub use command::{ChangeProperties, CopyEntry, FileCommand, FileStored, MoveEntry, PutCondition, Replaces, StoreFile};
 pub(crate) use entries::route_renamed;
 pub(crate) use entries::{
-    check_new_folder, check_room_of, keeping, make_folder, note_download, remove_folder, replace,
+    add_folder, check_new_folder, check_room_of, date_folder, keeping, make_folder, note_download, remove_folder,
+    replace,
 };
 pub(crate) use expiries::{ExpiryKey, FileExpiry, expire_after, expire_files, restore_expiry};
 pub use file::{FileRecord, Properties, TIME_MAX_MS, Usage};
@@ -65,8 +66,10 @@ pub(crate) use quarantine::{expire_quarantine, quarantine_late_file, quarantine_
 pub use rejection::FileRejection;
 pub(crate) use shared_folder::{OwnedPath, check_unshared, shares_folder};
 pub use shared_folder::{SharedFolder, place_of};
+pub use storing::check_room_for_file;
 pub(crate) use storing::{
-    EMPTY_FILE_DELAY_MS, check_file, check_target_besides, drop_file, drop_file_at, record_file, store_file,
+    EMPTY_FILE_DELAY_MS, add_contents, check_file, check_target_besides, drop_file, drop_file_at, record_file,
+    store_file,
 };
 pub use temporary_names::{TemporaryNames, temporary_names};
 pub use tree::FileTree;

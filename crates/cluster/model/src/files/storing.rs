@@ -19,8 +19,8 @@ use crate::routes::{self, RouteInput, RoutePlan, Routing};
 use crate::state::State;
 use crate::transfers::{self, NameBound, Transfer, TransferState, Undelivered};
 use crate::{
-    AccountDisabled, BlobTaken, FileStored, NoSuchAccount, NoSuchFile, PathIsFolder, PutCondition, QuotaBytes,
-    QuotaFiles, StoreFile, legacy, partners, uploads,
+    BlobTaken, FileStored, NoSuchAccount, NoSuchFile, PathIsFolder, PutCondition, QuotaBytes, QuotaFiles, StoreFile,
+    legacy, partners, uploads,
 };
 
 /// Some clients create an empty file before sending its contents. Processing of an empty upload waits this long for the contents.
@@ -65,9 +65,8 @@ impl State {
         path: &FilePath,
         length: u64,
     ) -> Result<Option<FileRecord>, Rejection> {
-        let old = check_target_besides(self, account, path, length, 0)?;
-        check_further_file(self, account, path, old.as_ref())?;
-        Ok(old)
+        self.partners.check_open(account)?;
+        check_room_for_file(self, account, path, length)
     }
 }
 
@@ -86,8 +85,12 @@ pub(crate) fn store_file(state: &mut State, command: &StoreFile) -> Result<Outco
     if let PutCondition::Requested(request) = file.condition {
         return crate::links::store_requested(state, request, file);
     }
+    if file.condition == PutCondition::Imported {
+        return crate::migration::store_imported(state, file, *client_modified_ms);
+    }
     check_time(state, *client_modified_ms)?;
-    let target = check_file(state, file, (WayIn::Upload, &file.path), 0, false)?;
+    let way = if file.protocol == crate::Protocol::Admin { WayIn::Put } else { WayIn::Upload };
+    let target = check_file(state, file, (way, &file.path), 0, false)?;
     Ok(record_file(state, file, target.modified_at(*client_modified_ms).sent_by(login.clone())))
 }
 
@@ -126,7 +129,9 @@ pub(crate) fn check_file(
     if !met {
         return Err(Rejection::ConditionFailed);
     }
-    if way != WayIn::Fetch {
+    // No sender could be told of a refusal.
+    let is_fetched = matches!(way, WayIn::Fetch | WayIn::PassOn);
+    if !is_fetched {
         super::check_name(state, account, sent_as)?;
     }
     let is_final = !legacy::has_folders(state) || !temporary_names(state).contain(path.file_name());
@@ -138,7 +143,7 @@ pub(crate) fn check_file(
     if is_placeholder {
         routes::check_routable(state, account, sent_as, 0)?;
     }
-    let can_refuse = way != WayIn::Fetch && !is_placeholder;
+    let can_refuse = !is_fetched && !is_placeholder;
     let plan = if is_final {
         routes::plan_route(state, account, &file, scanner.as_ref(), can_refuse)?
     } else {
@@ -171,14 +176,7 @@ pub(crate) fn record_file(state: &mut State, command: &FileStored, target: FileT
     state.advance_clock(*now_ms);
     state.header.last_transfer += 1;
     let transfer = TransferId(state.header.last_transfer);
-    // An upload's only part keeps its reference while its release is waiting in the backlog.
-    let (id, holders) = (state.contents.blob_of(*blob), copies.clone());
-    if state.contents.key_of(id).is_some() {
-        state.contents.change_holders(id, |old| *old = holders);
-    } else {
-        let references = state.contents.get(blob).map_or(0, |row| row.references);
-        state.contents.insert(*blob, BlobRecord::new(*length, *sha256, holders, references));
-    }
+    add_contents(state, command, copies.clone());
     if let Some(scanner) = scanner {
         state.contents.hold(*blob, scanner);
     }
@@ -217,6 +215,19 @@ pub(crate) fn record_file(state: &mut State, command: &FileStored, target: FileT
         crate::grants::note_test_file(state, transfer);
     }
     Outcome::FileStored { transfer, event, replaced }
+}
+
+/// Records the contents of a file, which `holders` have stored.
+pub(crate) fn add_contents(state: &mut State, file: &FileStored, holders: Vec<NodeId>) {
+    let FileStored { blob, length, sha256, .. } = file;
+    // An upload's only part keeps its reference while its release is waiting in the backlog.
+    let id = state.contents.blob_of(*blob);
+    if state.contents.key_of(id).is_some() {
+        state.contents.change_holders(id, |old| *old = holders);
+    } else {
+        let references = state.contents.get(blob).map_or(0, |row| row.references);
+        state.contents.insert(*blob, BlobRecord::new(*length, *sha256, holders, references));
+    }
 }
 
 /// Withdraws the event of an empty file or a block when more contents arrive. Both uploads count as one arrival, which the second event reports.
@@ -261,10 +272,29 @@ pub(crate) fn check_target_besides(
     length: u64,
     freed_bytes: u64,
 ) -> Result<Option<FileRecord>, Rejection> {
-    let row = state.partners.accounts().get(account).ok_or_else(|| NoSuchAccount { name: account.clone() })?;
-    if !row.enabled {
-        return Err(AccountDisabled { name: account.clone() }.into());
-    }
+    state.partners.check_open(account)?;
+    check_name_and_quota(state, account, path, length, freed_bytes)
+}
+
+/// Like [`State::check_target`], also for a disabled account.
+pub fn check_room_for_file(
+    state: &State,
+    account: &AccountName,
+    path: &FilePath,
+    length: u64,
+) -> Result<Option<FileRecord>, Rejection> {
+    let old = check_name_and_quota(state, account, path, length, 0)?;
+    check_further_file(state, account, path, old.as_ref())?;
+    Ok(old)
+}
+
+fn check_name_and_quota(
+    state: &State,
+    account: &AccountName,
+    path: &FilePath,
+    length: u64,
+    freed_bytes: u64,
+) -> Result<Option<FileRecord>, Rejection> {
     let old = match occupant(state, account, path.as_str()) {
         Some(Entry::File(old)) => Some(FileRecord::clone(old)),
         Some(Entry::Folder(_)) => return Err(PathIsFolder { path: path.clone() }.into()),

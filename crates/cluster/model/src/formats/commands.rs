@@ -17,6 +17,17 @@ impl Command {
             Self::Files(StoreFile(StoreFile { file, .. })) if file.protocol == crate::Protocol::Link => {
                 Some(Feature::Links)
             }
+            Self::Files(StoreFile(StoreFile { file, .. })) if file.condition == PutCondition::Imported => {
+                Some(Feature::Migration)
+            }
+            Self::Migration(_) => Some(Feature::Migration),
+            Self::Files(StoreFile(StoreFile { file, .. })) if file.protocol == crate::Protocol::Admin => {
+                Some(Feature::FileHandling)
+            }
+            Self::Administrators(crate::PutAdministrator { handles_files: Some(_), .. }) => Some(Feature::FileHandling),
+            Self::Tracking(crate::RecordActivity { rows, .. }) => {
+                rows.iter().any(|row| row.client().is_some()).then_some(Feature::LoginClients)
+            }
             Self::Partners(PutAccount(PutAccount { login: Some(_), .. }) | crate::RemoveLogin { .. })
             | Self::Files(StoreFile(StoreFile { login: Some(_), .. })) => Some(Feature::Logins),
             Self::Files(StoreFile(StoreFile { file, .. })) if matches!(file.condition, PutCondition::Block(_)) => {

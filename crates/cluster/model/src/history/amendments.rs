@@ -126,7 +126,7 @@ pub(crate) fn amend(state: &mut State, id: TransferId, amendment: Amendment) {
 
 /// Queues a change to a transfer that is not in the log.
 pub(crate) fn amend_later(state: &mut State, id: TransferId, amendment: impl FnOnce() -> Amendment) {
-    if !state.history.is_begun() || id == TransferId::default() {
+    if !state.history.is_begun() || id.recorded() == TransferId::default() {
         return;
     }
     // Only the row knows the transfer's time.

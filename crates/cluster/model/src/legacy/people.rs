@@ -149,7 +149,18 @@ impl HasOldForm for Administrator {
         };
         let (password, password_record) = (Password::from_old(hash), PasswordRecord::default());
         let sharing = Sharing::default();
-        Self { name, password, password_record, enabled, role, must_change_password, sharing, created_ms, version }
+        Self {
+            name,
+            password,
+            password_record,
+            enabled,
+            role,
+            must_change_password,
+            handles_files: false,
+            sharing,
+            created_ms,
+            version,
+        }
     }
 }
 

@@ -85,7 +85,7 @@ fn old_step(step: Step) -> OldStep {
         Step::Log { message, .. } => OldStep::Log { message },
         Step::Action { kind, settings, .. } => OldStep::Action { kind, settings },
         Step::When { selector, settings, .. } => {
-            OldStep::When { selector: Box::new(Selector { regex: None, ..*selector }), settings }
+            OldStep::When { selector: Box::new(Selector { regex: None, passes_on: false, ..*selector }), settings }
         }
         Step::Scan { scanner, .. } => OldStep::Scan { scanner },
         Step::OnFailure => OldStep::OnFailure,

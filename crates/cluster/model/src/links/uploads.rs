@@ -8,7 +8,7 @@ use super::refusal::LinkRefusal;
 use crate::files::{self, WayIn};
 use crate::grants::{Grant, GrantId};
 use crate::outcome::{Outcome, Rejection};
-use crate::routes::{self, Route, Step};
+use crate::routes::{self, Step};
 use crate::state::State;
 use crate::transfers::{Protocol, Transfer};
 use crate::{AccountName, FileStored, PutCondition};
@@ -39,12 +39,6 @@ pub(crate) fn store_requested(state: &mut State, id: GrantId, file: &FileStored)
         }
     });
     Ok(files::record_file(state, &stored, target))
-}
-
-/// Whether the route begins with `when metadata=protocol=link`. A pattern such as `*` does not ask.
-pub(crate) fn asks_for_requested_files(route: &Route) -> bool {
-    let Some(Step::When { selector, .. }) = route.steps.first() else { return false };
-    selector.metadata.iter().any(|(key, value)| key == "protocol" && value.eq_ignore_ascii_case(Protocol::Link.name()))
 }
 
 fn has_failed_scan(row: &Transfer) -> bool {
@@ -85,7 +79,7 @@ pub fn is_routed(state: &State, account: &AccountName, folder: &str) -> bool {
     routes::file_routes(state, account).any(|(_, route)| {
         let Some(Step::When { selector, .. }) = route.steps.first() else { return false };
         let is_inside = format!("{folder}/").starts_with(&format!("{}/", selector.folder));
-        asks_for_requested_files(route) && (selector.folder.is_empty() || is_inside)
+        route.asks_for(Protocol::Link) && (selector.folder.is_empty() || is_inside)
     })
 }
 

@@ -86,6 +86,8 @@ pub struct Accounts {
     by_group: OrderedSet<(GroupName, AccountName)>,
     /// Each name after the [hash](person_hash) of the account's directory user.
     by_person: OrderedSet<(u64, AccountName)>,
+    /// Each name after each of its aliases, with ASCII letters in lower case.
+    by_alias: OrderedSet<(String, AccountName)>,
 }
 
 pub(super) fn folded(name: &AccountName) -> String {
@@ -104,6 +106,7 @@ impl Accounts {
         self.by_folded_name.insert((folded(&account.name), account.name.clone()));
         self.index_receiver(&account.name, &account.receiver_hashes());
         self.index_groups(&account.name, AccountSettings::own(&account.settings).groups());
+        self.index_aliases(&account.name, account.aliases());
         self.unindex_person(&account.name);
         if let Some(person) = account.password.directory_person() {
             self.by_person.insert((person_hash(&person.directory, &person.id), account.name.clone()));
@@ -118,6 +121,7 @@ impl Accounts {
         self.by_folded_name.remove(&(folded(name), name.clone()));
         self.index_receiver(name, &BTreeSet::new());
         self.index_groups(name, &[]);
+        self.index_aliases(name, &[]);
         self.unindex_person(name);
         if let Some(of) = self.rows.get(name).and_then(|row| row.login.as_ref()) {
             self.by_owner.remove(&(of.account.clone(), name.clone()));
@@ -145,6 +149,23 @@ impl Accounts {
         for group in groups {
             self.by_group.insert((group.clone(), name.clone()));
         }
+    }
+
+    /// Call this while the table still has the account's former row.
+    fn index_aliases(&mut self, name: &AccountName, aliases: &[String]) {
+        for alias in self.rows.get(name).into_iter().flat_map(Account::aliases) {
+            self.by_alias.remove(&(alias.to_ascii_lowercase(), name.clone()));
+        }
+        for alias in aliases {
+            self.by_alias.insert((alias.to_ascii_lowercase(), name.clone()));
+        }
+    }
+
+    /// The rows with an alias that differs from this text by no more than the case of ASCII letters.
+    pub(super) fn with_similar_alias<'a>(&'a self, text: &str) -> impl Iterator<Item = &'a Account> + use<'a> {
+        let wanted = text.to_ascii_lowercase();
+        let names = self.by_alias.range((wanted.clone(), AccountName::lowest())..);
+        names.take_while(move |(other, _)| *other == wanted).filter_map(|(_, name)| self.rows.get(name))
     }
 
     /// Call this while the table still has the account's former row.

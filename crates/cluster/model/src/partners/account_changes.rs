@@ -36,6 +36,7 @@ pub(super) fn put_account(state: &mut State, command: &PutAccount) -> Result<Out
         None => state.partners.check_no_login_has(name).map(|()| state.partners.accounts.get(name).cloned())?,
     };
     let settings = changed_account_settings(state, old.as_ref().map_or(&[], |old| &old.settings), settings)?;
+    state.partners.check_aliases(name, &settings)?;
     check_version(*expected_version, old.as_ref().map_or(0, |account| account.version))?;
     let password = password.clone().or_else(|| Some(old.as_ref()?.password.clone()));
     // A further login may get its credentials later, by invitation.
@@ -105,14 +106,15 @@ pub(super) fn changed_account_settings(
     changed_settings(state, settings, changes)
 }
 
-/// Requires a password, unless these settings limit the account to keys or to its further logins.
+/// Requires a password, unless these settings limit the account to keys or to its further logins, or the old server has it.
 pub(super) fn password_unless_keys_only(
     state: &State,
     password: Option<Password>,
     settings: &[StoredSetting],
 ) -> Result<Password, Rejection> {
     let settings = AccountSettings::of(settings, state);
-    let none = || (settings.is_keys_only() || settings.is_logins_only()).then_some(Password::None);
+    let needs_none = settings.is_keys_only() || settings.is_logins_only() || settings.password_from().is_some();
+    let none = || needs_none.then_some(Password::None);
     password.or_else(none).ok_or(Rejection::Partners(PasswordMissing))
 }
 

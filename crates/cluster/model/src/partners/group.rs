@@ -68,13 +68,13 @@ pub(super) fn changed_settings(
 
 fn check_partner_integration(state: &State, setting: &StoredSetting) -> Result<(), Rejection> {
     let (kind, name) = match setting {
-        StoredSetting::Site(Some(name)) => (crate::Integration::SITE, name),
+        StoredSetting::Site(Some(name)) | StoredSetting::PasswordFrom(Some(name)) => (crate::Integration::SITE, name),
         StoredSetting::PgpKey(Some(name)) => (crate::Integration::PGP_KEY, name),
         _ => return Ok(()),
     };
     // A `send` step delivers to an AS2 partner as it does to a site.
-    let fits =
-        |found: &str| found == kind || (kind, found) == (crate::Integration::SITE, crate::Integration::AS2_PARTNER);
+    let is_destination = matches!(setting, StoredSetting::Site(_));
+    let fits = |found: &str| found == kind || (is_destination && found == crate::Integration::AS2_PARTNER);
     if state.integrations.get(name).is_some_and(|row| fits(&row.kind)) {
         return Ok(());
     }

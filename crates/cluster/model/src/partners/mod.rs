@@ -8,6 +8,7 @@
 //! | `account_settings`, `folder_rights` | settings, and how an account inherits them |
 //! | `declared_folders` | folders with a title, a direction and accepted names |
 //! | `login`, `login_changes`, `login_use` | the logins of an account; the rules for further ones; their last use |
+//! | `aliases` | further names of a login |
 //! | `group` | groups |
 //! | `receivers`, `vacancies` | the account that has a name or a variable; the names and variables that accounts have given up |
 //! | `session` | logins with a browser |
@@ -19,6 +20,7 @@ mod account;
 mod account_changes;
 mod account_import;
 mod account_settings;
+mod aliases;
 mod command;
 mod declared_folders;
 mod directory_refusals;
@@ -46,6 +48,7 @@ pub use account_import::with_accounts;
 pub use account_settings::{
     AccountSettings, StoredSetting, asks_for_code, asks_for_code_after_key, is_code_required, scanner_of,
 };
+pub use aliases::composed_alias;
 pub use command::{NewAccount, OpenPartnerSession, PartnerCommand, PutAccount, PutPartnerGroup};
 pub use declared_folders::{DeclaredFolder, FolderDirection, PartnerFolder, folders_of};
 pub use directory_refusals::DirectoryRefusals;

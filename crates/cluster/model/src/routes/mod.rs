@@ -50,7 +50,8 @@ pub use shared_route::{
     SHARED_ROUTE_NAMES_MAX, SHARED_ROUTES_MAX, SharedRoute, SharedRouteChange, accounts_of_route, shared_routes_of,
 };
 pub use unrouted::{UnroutedFiles, check_routable};
-pub(crate) use unrouted::{all_routes_of, passing_steps, why_never_routed, why_unrouted};
+pub use unrouted::{all_routes_of, with_wildcards};
+pub(crate) use unrouted::{passing_steps, why_never_routed, why_unrouted};
 pub(crate) use version::changed_route;
 pub use version::{REMOVED_ROUTES_MAX, ROUTE_VERSIONS_MAX, RouteVersion, RouteVersionKey};
 

@@ -134,6 +134,7 @@ impl Step {
         match self {
             _ if self.has_several_destinations() => Some(Feature::Destinations),
             Self::Action { kind, .. } => kind.facts().feature,
+            Self::When { selector, .. } if selector.passes_on => Some(Feature::Migration),
             Self::When { selector, .. } => selector.regex.as_ref().map(|_| Feature::FileValues),
             _ => None,
         }

@@ -41,8 +41,8 @@ pub(crate) fn plan_route(
 ) -> Result<RoutePlan, Rejection> {
     let route = state.route_for(account, file, scanner);
     let is_taken = route.is_some() && (scanner.is_none() || matching_route(state, account, file).is_some());
-    // A guest's file is meant for the person who has asked for it, so it needs no route.
-    let is_judged = !is_taken && files::has_arrivals(state) && file.protocol != crate::Protocol::Link;
+    // A visitor's file is meant for the partner, so it needs no route.
+    let is_judged = !is_taken && files::has_arrivals(state) && !file.protocol.is_of_visitor();
     let undelivered = match is_judged.then(|| why_unrouted(state, account, file)).flatten() {
         None => is_judged.then(|| wait_for_run(state, account, file.path)).flatten(),
         Some(reason) => match state.settings_of(account).unrouted_files().unwrap_or(UnroutedFiles::Keep) {

@@ -101,7 +101,11 @@ pub(super) fn fire_schedule(
             due_ms
         }
     };
-    if matches!(firing, Firing::Skipped { .. }) {
+    let rests = crate::migration::rests(state, account, &route);
+    if rests && firing == Firing::Now {
+        return Err(crate::FlowNotMoved { account: account.clone() }.into());
+    }
+    if rests || matches!(firing, Firing::Skipped { .. }) {
         state.routes.schedules.insert(key, row);
         return Ok(Outcome::Done);
     }

@@ -11,6 +11,7 @@ use super::name_regex::NameRegex;
 use super::route::{Route, Step};
 use super::shared_route::shared_routes_of;
 use crate::files::Properties;
+use crate::migration;
 use crate::names::{AccountName, FilePath, IntegrationName, KindPattern};
 use crate::queue::EventKind;
 use crate::state::State;
@@ -32,15 +33,21 @@ pub struct Selector {
     /// The whole name matches this [`NameRegex`].
     #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
     pub regex: Option<String>,
+    /// The route applies only while the account's [flow](crate::Flow) is on the old server, and then no other does.
+    #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
+    pub passes_on: bool,
 }
 
-/// Without a regular expression, the hash is that of earlier releases.
+/// Without the later fields, the hash is that of earlier releases.
 impl Hash for Selector {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        let Self { folder, names, min_bytes, max_bytes, metadata, window, regex } = self;
+        let Self { folder, names, min_bytes, max_bytes, metadata, window, regex, passes_on } = self;
         (folder, names, min_bytes, max_bytes, metadata, window).hash(hasher);
         if let Some(regex) = regex {
             regex.hash(hasher);
+        }
+        if *passes_on {
+            passes_on.hash(hasher);
         }
     }
 }
@@ -146,6 +153,20 @@ impl Selector {
     }
 }
 
+impl Route {
+    /// Whether the route begins with a condition such as `when metadata=protocol=link`. A pattern such as `*` does not ask.
+    pub(crate) fn asks_for(&self, protocol: Protocol) -> bool {
+        let names_it =
+            |(key, value): &(String, String)| key == "protocol" && value.eq_ignore_ascii_case(protocol.name());
+        self.selector().is_some_and(|selector| selector.metadata.iter().any(names_it))
+    }
+
+    /// Whether the route asks for files that the partner has not sent.
+    pub(super) fn is_for_visitors(&self) -> bool {
+        [Protocol::Link, Protocol::Admin, Protocol::PassOn].into_iter().any(|protocol| self.asks_for(protocol))
+    }
+}
+
 impl State {
     /// The steps for a file. If the file is held for a scanner, they start with that scan.
     pub fn route_for(
@@ -163,14 +184,16 @@ impl State {
 }
 
 /// The account's file routes in the order they are tried: the named routes sorted by name, the default route, then the shared
-/// routes sorted by name.
+/// routes sorted by name. The account's flow chooses between those that pass files on and the others.
 pub fn file_routes<'a>(state: &'a State, account: &'a AccountName) -> impl Iterator<Item = (&'a str, &'a Arc<Route>)> {
     let own = state.routes.kind_routes.range((account.clone(), KindPattern::of_files())..);
     let own = own.take_while(move |((owner, kind), _)| owner == account && kind.route_name().is_some());
     let plain = state.routes.file_routes.get(account).map(|route| (EventKind::FILE_RECEIVED, route));
     let shared = shared_routes_of(state, account).filter(|(kind, _)| kind.route_name().is_some());
     let shared = shared.map(|(kind, row)| (kind.as_str(), &row.route));
-    own.map(|((_, kind), route)| (kind.as_str(), route)).chain(plain).chain(shared)
+    let is_old = migration::is_flow_old(state, account);
+    let all = own.map(|((_, kind), route)| (kind.as_str(), route)).chain(plain).chain(shared);
+    all.filter(move |(_, route)| route.passes_on() == is_old)
 }
 
 /// The first route whose conditions the file meets, with its kind.
@@ -179,7 +202,10 @@ pub fn matching_route<'a>(
     account: &'a AccountName,
     file: &RouteInput<'_>,
 ) -> Option<(&'a str, &'a Arc<Route>)> {
-    let may_take = |route: &Route| file.protocol != Protocol::Link || crate::links::asks_for_requested_files(route);
+    let may_take = |route: &Route| {
+        (!file.protocol.is_of_visitor() || route.asks_for(file.protocol))
+            && (!route.passes_on() || migration::may_pass_on(file.protocol))
+    };
     file_routes(state, account).filter(|(_, route)| may_take(route)).find(|(_, route)| match route.steps.first() {
         Some(Step::When { selector, .. }) => selector.matches(file),
         _ => true,

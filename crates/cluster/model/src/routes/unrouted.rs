@@ -11,7 +11,7 @@ use crate::names::{AccountName, FilePath, KindPattern};
 use crate::outcome::Rejection;
 use crate::state::State;
 use crate::transfers::{KnownName, NameScope, Transfer, Undelivered};
-use crate::{NotRouted, files};
+use crate::{NotRouted, files, migration};
 
 /// The reason is stored with each such file.
 const REASON_BYTES_MAX: usize = 300;
@@ -81,7 +81,7 @@ impl Reach {
 }
 
 /// Replaces each placeholder with `*`, because its value is known only during a run.
-fn with_wildcards(template: &str) -> String {
+pub fn with_wildcards(template: &str) -> String {
     let mut parts = template.split('{');
     let mut pattern = parts.next().unwrap_or_default().to_owned();
     for part in parts {
@@ -93,7 +93,7 @@ fn with_wildcards(template: &str) -> String {
 
 impl Step {
     /// Whether the step gives the file to a site, another account, a program or a webhook. A mail only tells of the file.
-    pub(crate) fn passes_file_on(&self) -> bool {
+    pub fn passes_file_on(&self) -> bool {
         match self {
             Self::Action { kind: ActionKind::Copy | ActionKind::Move, settings } => {
                 Reach::of(settings).account.is_some()
@@ -161,7 +161,7 @@ impl Selector {
 }
 
 /// The account's own and shared routes of all kinds, including schedules.
-pub(crate) fn all_routes_of<'a>(state: &'a State, account: &'a AccountName) -> impl Iterator<Item = &'a Route> {
+pub fn all_routes_of<'a>(state: &'a State, account: &'a AccountName) -> impl Iterator<Item = &'a Route> {
     let own = state.routes.kind_routes.range((account.clone(), KindPattern::lowest())..);
     let own = own.take_while(move |((owner, _), _)| owner == account).map(|(_, route)| route);
     let shared = shared_routes_of(state, account).map(|(_, row)| &row.route);
@@ -173,9 +173,16 @@ pub(crate) fn why_unrouted(state: &State, account: &AccountName, file: &RouteInp
     explain_unrouted(state, account, file.path, |selector| selector.matches(file))
 }
 
+/// The strongest way in which a run of the account reaches a file.
+fn reach(state: &State, account: &AccountName, path: &FilePath) -> Option<Reached> {
+    let is_old = migration::is_flow_old(state, account);
+    let running = all_routes_of(state, account).filter(|route| !is_old || route.passes_on());
+    running.filter_map(|route| route.reach_of(path)).max()
+}
+
 /// The mark of a file that starts no route, if a run of its account is set up to select it.
 pub(super) fn wait_for_run(state: &State, account: &AccountName, path: &FilePath) -> Option<Undelivered> {
-    let reached = all_routes_of(state, account).filter_map(|route| route.reach_of(path)).max()?;
+    let reached = reach(state, account, path)?;
     let waits = reached != Reached::AsTrigger && state.owner_of(account, path.as_str()) == *account;
     waits.then_some(Undelivered::AwaitsRun { needs_trigger: reached == Reached::AfterTrigger })
 }
@@ -219,13 +226,14 @@ fn explain_unrouted(
     path: &FilePath,
     takes: impl Fn(&Selector) -> bool,
 ) -> Option<String> {
+    if let Some(reason) = migration::why_not_passed_on(state, account) {
+        return Some(reason);
+    }
     let mut others = Vec::new();
-    for (_, route) in file_routes(state, account).filter(|(_, route)| !crate::links::asks_for_requested_files(route)) {
+    for (_, route) in file_routes(state, account).filter(|(_, route)| !route.is_for_visitors()) {
         others.push(route.selector().filter(|selector| !takes(selector))?);
     }
-    if others.is_empty()
-        || state.owner_of(account, path.as_str()) != *account
-        || all_routes_of(state, account).any(|route| route.reach_of(path).is_some())
+    if others.is_empty() || state.owner_of(account, path.as_str()) != *account || reach(state, account, path).is_some()
     {
         return None;
     }

@@ -85,7 +85,11 @@ pub(super) fn store_fetched(
     } else {
         files::unused_name(state, &mut Numbering::default(), (&account, &wanted), *blob)?
     };
-    let target = files::check_file(state, &command, (WayIn::Fetch, &wanted), 0, false)?;
+    let way = if event.route.passes_on() { WayIn::PassOn } else { WayIn::Fetch };
+    if way == WayIn::PassOn {
+        command.protocol = crate::Protocol::PassOn;
+    }
+    let target = files::check_file(state, &command, (way, &wanted), 0, false)?;
     let modified_ms = modified_ms.filter(|time_ms| files::check_time(state, Some(*time_ms)).is_ok());
     files::record_file(state, &command, target.modified_at(modified_ms));
     Ok(())

@@ -134,8 +134,10 @@ pub(super) const PARTS: &[(RangeInclusive<u32>, usize, Part)] = &[
     (30..=VERSION, 93, crate::history::snapshot::ERASURES),
     (30..=VERSION, 93, crate::history::snapshot::REPLACED),
     (30..=VERSION, 94, contents::snapshot::BEGUN_OBJECTS),
+    (31..=VERSION, 95, crate::migration::snapshot::IMPORTS),
+    (31..=VERSION, 96, crate::migration::snapshot::PASSWORD_TRIALS),
 ];
-const PLACES: usize = 95;
+const PLACES: usize = 97;
 /// A later place is skipped while its tables are empty, so that a release without them has the same digest until they are used.
 const FIRST_PLACES: usize = 32;
 

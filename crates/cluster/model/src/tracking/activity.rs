@@ -3,6 +3,7 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::client::LoginClient;
 use crate::added::{Added, OptionWith};
 use crate::audit::shortened_to;
 use crate::ids::{BlobId, Sha256, TransferId};
@@ -95,13 +96,27 @@ pub struct Activity {
     pub at_ms: u64,
     /// See [`Activity::login`] and [`Activity::by`].
     pub login: Added<Option<AccountName>>,
+    /// See [`Activity::client`] and [`Activity::with_client`].
+    pub client: Added<LoginClient>,
 }
 
 /// The field order defines the format.
 impl Serialize for Activity {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { account, kind, protocol, remote, path, target, bytes, fetched, failure, at_ms, login } = self;
-        (account, kind, protocol, remote, path, target, bytes, fetched, login.stored_with(failure), at_ms)
+        let Self { account, kind, protocol, remote, path, target, bytes, fetched, failure, at_ms, login, client } =
+            self;
+        (
+            account,
+            kind,
+            protocol,
+            remote,
+            path,
+            target,
+            bytes,
+            client.stored_with(fetched),
+            login.stored_with(failure),
+            at_ms,
+        )
             .serialize(serializer)
     }
 }
@@ -111,7 +126,8 @@ impl<'de> Deserialize<'de> for Activity {
         let (account, kind, protocol, remote, path, target, bytes, fetched, failure, at_ms) =
             Deserialize::deserialize(deserializer)?;
         let (failure, login) = OptionWith::split(failure);
-        Ok(Self { account, kind, protocol, remote, path, target, bytes, fetched, failure, at_ms, login })
+        let (fetched, client) = OptionWith::split(fetched);
+        Ok(Self { account, kind, protocol, remote, path, target, bytes, fetched, failure, at_ms, login, client })
     }
 }
 
@@ -126,7 +142,7 @@ pub struct DownloadedFile {
 
 impl DownloadedFile {
     pub fn to_target(self) -> String {
-        format!("{} {} {}", self.transfer, self.length, self.sha256)
+        format!("{} {} {}", self.transfer.recorded(), self.length, self.sha256)
     }
 }
 
@@ -178,6 +194,16 @@ impl Activity {
         self
     }
 
+    /// The program with which the partner has logged in. `None` for other rows, and for logins from before release 0.10.
+    pub fn client(&self) -> Option<&LoginClient> {
+        self.client.get()
+    }
+
+    pub fn with_client(mut self, client: LoginClient) -> Self {
+        self.client.change(|stored| *stored = client.shortened());
+        self
+    }
+
     /// The account that the row belongs to.
     pub fn owner(&self) -> Option<&AccountName> {
         self.kind.is_of_account().then_some(&self.account)
@@ -223,7 +249,7 @@ impl Activity {
     /// The total length of all texts except the names.
     pub fn text_bytes(&self) -> usize {
         let optional = [&self.target, &self.failure].into_iter().flatten().map(String::len);
-        self.remote.len() + self.path.len() + optional.sum::<usize>()
+        self.remote.len() + self.path.len() + optional.sum::<usize>() + self.client().map_or(0, LoginClient::text_bytes)
     }
 
     /// The number of records that the row counts for against `Activity.maxRecords`.

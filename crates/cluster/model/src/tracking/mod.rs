@@ -4,11 +4,13 @@
 //! |---|---|
 //! | `command` | the commands |
 //! | `activity`, `activity_retention` | the activity log |
+//! | `client` | the partner's program and its algorithms, in the row of a login |
 //! | `feed` | the tracking feed |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod activity;
 mod activity_retention;
+mod client;
 mod command;
 mod feed;
 pub(crate) mod snapshot;
@@ -23,6 +25,7 @@ pub(crate) use activity_retention::{
     ACTIVITY_RETENTION_DEFAULT_S, activity_complete_since_ms, add_activity, evict_activity, forget_activity,
     record_activity,
 };
+pub use client::{AlgorithmUse, LoginClient, SshAlgorithm};
 pub use command::TrackingCommand;
 pub use feed::{FeedEntry, FeedFact, SentFile, TransferChange};
 pub(crate) use feed::{add_to_feed, track, trim_feed};

@@ -26,9 +26,19 @@ pub enum Protocol {
     Publish,
     /// The recipient of a link or of a file request, who has no login.
     Link,
+    /// An administrator has put the file into the account.
+    Admin,
+    /// A schedule with `passes_on` has fetched the file from the old server.
+    #[serde(rename = "pass-on")]
+    PassOn,
 }
 
 impl Protocol {
+    /// Whether the sender has no login of the account. Such a file needs no route, and takes only one that asks for its protocol.
+    pub fn is_of_visitor(self) -> bool {
+        matches!(self, Self::Link | Self::Admin | Self::PassOn)
+    }
+
     /// The user-facing name.
     pub fn name(self) -> &'static str {
         match self {
@@ -41,6 +51,8 @@ impl Protocol {
             Self::As2 => "as2",
             Self::Publish => "publish",
             Self::Link => "link",
+            Self::Admin => "admin",
+            Self::PassOn => "pass-on",
         }
     }
 }

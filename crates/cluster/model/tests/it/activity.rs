@@ -18,6 +18,7 @@ pub(crate) fn downloaded(account: &str, file: &str, blob: u128, at_ms: u64) -> A
         failure: None,
         at_ms,
         login: Default::default(),
+        client: Default::default(),
     }
 }
 

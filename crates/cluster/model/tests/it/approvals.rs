@@ -102,6 +102,7 @@ fn restarted(state: &State) -> State {
 fn password(who: &str, hash: &str) -> Command {
     let password = Some(Password::Hash(hash.to_owned()));
     Command::Administrators(PutAdministrator {
+        handles_files: None,
         name: name(who),
         password,
         role: None,
@@ -115,6 +116,7 @@ fn password(who: &str, hash: &str) -> Command {
 fn role(who: &str, role: AdministratorRole) -> Command {
     let role = Some(role);
     Command::Administrators(PutAdministrator {
+        handles_files: None,
         name: name(who),
         password: None,
         role,

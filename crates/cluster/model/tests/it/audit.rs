@@ -51,6 +51,7 @@ fn secrets_are_not_recorded() {
     let mut state = three_nodes();
     state.apply(&attributed("password", &account("c"))).unwrap();
     let administrator = Command::Administrators(PutAdministrator {
+        handles_files: None,
         name: name("ada"),
         password: Some(Password::Hash("$argon2id$".to_owned())),
         role: Some(AdministratorRole::Operator),

@@ -238,6 +238,7 @@ pub(crate) fn attributed(credential: &str, command: &Command) -> Command {
 
 pub(crate) fn administrator(text: &str, role: AdministratorRole) -> Command {
     Command::Administrators(PutAdministrator {
+        handles_files: None,
         name: name(text),
         password: Some(Password::Hash("$argon2id$".to_owned())),
         role: Some(role),

@@ -54,6 +54,7 @@ fn the_last_administrator_cannot_be_disabled() {
     let remove = Command::Administrators(RemoveAdministrator { name: name("ada") });
     assert_eq!(state.apply(&remove), Err(LastAdministrator.into()));
     let demote = Command::Administrators(PutAdministrator {
+        handles_files: None,
         name: name("ada"),
         password: None,
         role: Some(AdministratorRole::Auditor),

@@ -51,6 +51,7 @@ fn samples_of_administration() -> Vec<Command> {
             now_ms: CREATED_MS,
         }),
         Command::Administrators(PutAdministrator {
+            handles_files: None,
             name: name("admin"),
             password: Some(Password::Hash("$argon2id$".to_owned())),
             role: Some(AdministratorRole::Administrator),

@@ -61,6 +61,7 @@ fn rename(state: &mut State, account: &str, from: &str, to: &str) {
         failure: None,
         at_ms: now_ms,
         login: Default::default(),
+        client: Default::default(),
     };
     let moved = MoveEntry { account, from: path(from), to: path(to), replaces: Replaces::File, now_ms };
     apply(state, [Command::Files(MoveEntry(moved)), Command::Tracking(RecordActivity { rows: vec![row], now_ms })]);

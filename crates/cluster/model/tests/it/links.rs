@@ -286,6 +286,7 @@ fn a_resumed_download_counts_once_when_its_last_byte_is_sent() {
             failure: None,
             at_ms: CREATED_MS,
             login: Added::default(),
+            client: Added::default(),
         };
         apply(&mut state, [RecordActivity { rows: vec![row], now_ms: CREATED_MS }.into()]);
         let is_complete = state.tracking.activity().last().unwrap().1.fetched.is_some();

@@ -47,6 +47,7 @@ fn a_session_ends_on_logout_or_expiry() {
 fn changing_or_removing_an_administrator_ends_all_their_sessions() {
     let change = |password: &str, role| {
         Command::Administrators(PutAdministrator {
+            handles_files: None,
             name: name("ada"),
             password: Some(Password::Hash(password.to_owned())),
             role,

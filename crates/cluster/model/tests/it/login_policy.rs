@@ -42,6 +42,7 @@ fn change(state: &mut State, hash: &str, now_ms: u64) {
 fn put_ada(state: &mut State, password: Option<Password>, now_ms: u64) -> Administrator {
     let ada: AccountName = name("ada");
     let command = Command::Administrators(PutAdministrator {
+        handles_files: None,
         name: ada.clone(),
         password,
         role: None,

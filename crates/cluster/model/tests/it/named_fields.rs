@@ -44,6 +44,7 @@ fn the_named_twins_of_the_previous_release_are_read() {
 
     let delegate = r#"{"version":1,"value":{"PutDelegate":{"name":"dora","password":{"hash":"$directory$corp$1"},"must_change_password":false,"accounts":["a"],"now_ms":1}}}"#;
     let command = Command::Administrators(PutAdministrator {
+        handles_files: None,
         name: name("dora"),
         password: Some(Password::Hash("$directory$corp$1".to_owned())),
         role: Some(AdministratorRole::Delegate),

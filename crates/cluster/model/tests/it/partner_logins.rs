@@ -32,6 +32,7 @@ fn logged_in(of: &str, by: &str, key: Option<&str>, at_ms: u64) -> Command {
         failure: None,
         at_ms,
         login: Added::default(),
+        client: Added::default(),
     };
     RecordActivity { rows: vec![row.by(&name(by))], now_ms: at_ms }.into()
 }

@@ -12,6 +12,7 @@ fn with_root() -> State {
 
 pub(crate) fn delegate(who: &str, accounts: &[&str]) -> Command {
     Command::Administrators(PutAdministrator {
+        handles_files: None,
         name: name(who),
         password: Some(Password::Hash("$argon2id$".to_owned())),
         role: Some(AdministratorRole::Delegate),

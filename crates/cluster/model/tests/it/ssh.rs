@@ -63,6 +63,7 @@ fn keys_are_scoped_to_their_account() {
         failure: None,
         at_ms: CREATED_MS + 5,
         login: Default::default(),
+        client: Default::default(),
     };
     state.apply(&RecordActivity { rows: vec![login], now_ms: CREATED_MS + 5 }.into()).unwrap();
     state.apply(&put_key("a", "one", "new label")).unwrap();

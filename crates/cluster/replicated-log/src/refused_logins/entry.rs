@@ -105,6 +105,7 @@ impl RefusalKey {
             failure: Some(Activity::failure_of(attempts, &self.reason)),
             at_ms,
             login: Added::default(),
+            client: Added::default(),
         };
         if let Name::Known(_, login) = &self.name { row.by(login).shortened() } else { row.shortened() }
     }

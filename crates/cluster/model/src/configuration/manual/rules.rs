@@ -117,6 +117,7 @@ impl Rule {
         }
         Some(match key_of(field).and(field.rsplit('.').next()).unwrap_or(field) {
             "is_enabled" => Self::Switch(json!(false)),
+            "flow" => Self::Switch(json!("old")),
             "quota_bytes" | "quota_files" => Self::Switch(json!(0)),
             "paused" | "is_suspended" | "is_keys_only" | "hold_until_scanned" | "steps.scan" => Self::Required,
             "is_logins_only" | "refuse_legacy" | "oaep_only" | "maintenance" => Self::Required,

@@ -173,6 +173,7 @@ fn of_settings(settings: &[StoredSetting]) -> Vec<Reference> {
     let own = AccountSettings::own(settings);
     let integrations = [
         ("site", Integration::SITE, own.site()),
+        ("password_from", Integration::SITE, own.password_from()),
         ("pgp_key", Integration::PGP_KEY, own.pgp_key()),
         ("hold_until_scanned", Integration::SCANNER, own.hold_until_scanned()),
     ];

@@ -155,6 +155,10 @@ pub fn users_of_integration(state: &State, name: &IntegrationName) -> Users {
             users.add(|| format!("a route uses it through a variable of the account {owner}"));
         }
     }
+    let learns_there = |row: &&crate::Account| crate::AccountSettings::own(&row.settings).password_from() == Some(name);
+    for row in state.partners.accounts().values().filter(learns_there) {
+        users.add(|| format!("the account {} takes its password from it", row.name));
+    }
     if crate::grants::is_mail_server(state, name) {
         users.add(|| format!("the parameter {} names it", crate::parameter_names::MAIL_SERVER));
     }

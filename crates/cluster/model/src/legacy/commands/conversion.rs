@@ -181,6 +181,7 @@ impl From<OldCommand> for Command {
             OldCommand::PutAdministrator { name, password_hash, role, must_change_password, now_ms } => {
                 let password = password(password_hash);
                 Self::Administrators(AdministratorCommand::PutAdministrator {
+                    handles_files: None,
                     name,
                     password,
                     role,

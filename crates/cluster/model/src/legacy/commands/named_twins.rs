@@ -39,8 +39,17 @@ impl From<NamedTwin> for Command {
             }
             NamedTwin::PutDelegate { name, password, must_change_password, accounts, now_ms } => {
                 let (role, accounts) = (Some(AdministratorRole::Delegate), Some(accounts));
-                PutAdministrator { name, password, role, accounts, groups: Vec::new(), must_change_password, now_ms }
-                    .into()
+                PutAdministrator {
+                    handles_files: None,
+                    name,
+                    password,
+                    role,
+                    accounts,
+                    groups: Vec::new(),
+                    must_change_password,
+                    now_ms,
+                }
+                .into()
             }
         }
     }

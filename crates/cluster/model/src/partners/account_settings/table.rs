@@ -104,6 +104,18 @@ account_settings! {
     LoginsOnly(bool): find_own is_logins_only, Logins;
     /// The people who may make links and file requests for the account.
     Links(Option<crate::links::LinkPolicy>): find_inherited links, Links;
+    /// Further names under which this login can log in. The first is its name at the old server.
+    Aliases(Vec<String>): find_own aliases, Migration;
+    /// The site at which a password is tried while the login has none.
+    PasswordFrom(Option<IntegrationName>): find_own password_from, Migration;
+    /// No password is tried at the old server from this time on.
+    PasswordUntilMs(Option<u64>): find_inherited password_until_ms, Migration;
+    /// The path under which SFTP and FTPS clients see the top folder. It may contain `{account}` and `{login}`.
+    HomePath(String): find_inherited home_path, Migration;
+    /// The folder in which SFTP and FTPS sessions begin.
+    StartFolder(String): find_inherited start_folder, Migration;
+    /// The server that processes the account's files.
+    Flow(Option<crate::Flow>): find_inherited flow, Migration;
 }
 
 impl StoredSetting {

@@ -63,6 +63,14 @@ impl SettingValue for Option<crate::links::LinkPolicy> {
     }
 }
 
+impl SettingValue for Option<crate::Flow> {
+    type View<'a> = Self;
+
+    fn view(value: Option<&Self>) -> Self {
+        *value?
+    }
+}
+
 impl SettingValue for Option<IntegrationName> {
     type View<'a> = Option<&'a IntegrationName>;
 

@@ -119,7 +119,7 @@ impl OldSiteState {
     }
 
     pub(super) fn is_late(&self, transfer: TransferId) -> bool {
-        transfer > self.promotion.last_transfer
+        transfer.recorded() > self.promotion.last_transfer
     }
 
     /// Whether the file got this name after the reserve's last entry.

@@ -137,6 +137,7 @@ fn a_new_name_does_not_make_a_new_person() {
             let (name, password, role) = (name(who), password.clone(), Some(Admin));
             state
                 .apply(&Command::Administrators(PutAdministrator {
+                    handles_files: None,
                     name,
                     password,
                     role,

@@ -179,6 +179,7 @@ fn nothing_that_an_administrator_can_do_prevents_their_lock_out() {
             made(&mut state.clone(), who, command);
         }
         let temporary = Command::Administrators(PutAdministrator {
+            handles_files: None,
             name: name("cy"),
             password: Some(Password::Hash("own".to_owned())),
             role: None,

@@ -132,6 +132,7 @@ fn partners_and_administrators(state: &State) {
     Sample::changed(state, json!([{"hash": "$argon2id$"}, "operator", true])).check(
         |(password, role, must_change_password)| {
             Command::Administrators(PutAdministrator {
+                handles_files: None,
                 name: name("olga"),
                 password,
                 role,
@@ -145,6 +146,7 @@ fn partners_and_administrators(state: &State) {
     Sample::changed(state, json!([{"hash": "$argon2id$"}, true, ["b"]])).check(
         |(password, must_change_password, accounts)| {
             Command::Administrators(PutAdministrator {
+                handles_files: None,
                 name: name("dora"),
                 password,
                 role: Some(AdministratorRole::Delegate),

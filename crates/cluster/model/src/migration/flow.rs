@@ -1,0 +1,71 @@
+//! Chooses between a partner's own routes and those that pass its files on to the old server. One setting switches both, so each file
+//! takes exactly one of the two ways.
+
+use serde::{Deserialize, Serialize};
+
+use crate::names::AccountName;
+use crate::routes::{ActionKind, Route, Step, file_routes};
+use crate::state::State;
+use crate::transfers::Protocol;
+
+/// The server that processes a partner's files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Flow {
+    /// Only routes and schedules with `passes_on` apply.
+    Old,
+    /// The partner's other routes and schedules apply, as for a partner that was never elsewhere.
+    Moved,
+}
+
+impl Flow {
+    pub const ALL: [Self; 2] = [Self::Old, Self::Moved];
+
+    /// The user-facing name.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Old => "old",
+            Self::Moved => "moved",
+        }
+    }
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct ScheduleSettings {
+    passes_on: bool,
+}
+
+impl Route {
+    /// Whether the route or schedule carries files between a partner and the old server.
+    pub fn passes_on(&self) -> bool {
+        match self.steps.first() {
+            Some(Step::When { selector, .. }) => selector.passes_on,
+            Some(Step::Action { kind: ActionKind::Schedule, settings }) => {
+                serde_json::from_str::<ScheduleSettings>(settings).unwrap_or_default().passes_on
+            }
+            _ => false,
+        }
+    }
+}
+
+pub fn is_flow_old(state: &State, account: &AccountName) -> bool {
+    state.settings_of(account).flow() == Some(Flow::Old)
+}
+
+/// Whether a schedule skips its runs, because the old server still does its work. A schedule that passes files on also runs after the
+/// move, so that it collects what the old server has made last.
+pub fn rests(state: &State, account: &AccountName, schedule: &Route) -> bool {
+    is_flow_old(state, account) && !schedule.passes_on()
+}
+
+/// A fetched file may have come from the old server, and would go round in a circle.
+pub(crate) fn may_pass_on(protocol: Protocol) -> bool {
+    !matches!(protocol, Protocol::Fetch | Protocol::PassOn)
+}
+
+/// Why an upload reaches neither server, if the account has no route that passes files on.
+pub(crate) fn why_not_passed_on(state: &State, account: &AccountName) -> Option<String> {
+    (is_flow_old(state, account) && file_routes(state, account).next().is_none())
+        .then(|| "the flow is on the old server, but no route has passes_on".to_owned())
+}

@@ -1,0 +1,205 @@
+//! Files that an administrator copies from the old server. They have no transfer, so no route, report or expectation sees them.
+
+use serde::{Deserialize, Serialize};
+
+use crate::files::{self, Arrival, Entry, FileRecord, WayIn};
+use crate::ids::TransferId;
+use crate::names::{AccountName, FilePath, IntegrationName};
+use crate::outcome::{Outcome, Rejection};
+use crate::routes::Routing;
+use crate::state::State;
+use crate::{
+    BlobTaken, FileStored, ImportIntoShare, ImportTooWide, NoOpenImport, NoSuchAccount, NotImported, ParentIsFile,
+    contents,
+};
+
+/// The maximum number of accounts that one request, and so one approval, covers.
+pub const IMPORT_ACCOUNTS_MAX: usize = 1000;
+/// The maximum number of changes in one command.
+pub const IMPORT_CHANGES_MAX: usize = 200;
+const SOURCE_BYTES_MAX: usize = 1000;
+/// An approval must not stay usable for long. A longer import is started again, and continues.
+const OPEN_MS: u64 = 3 * 86_400_000;
+
+/// The imports into one account.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct FileImport {
+    pub(super) open: Option<OpenImport>,
+    /// The last import that has ended.
+    pub last: Option<ImportResult>,
+}
+
+/// The permission to import from one place.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OpenImport {
+    pub by: String,
+    /// `None` for a folder on the administrator's machine.
+    pub site: Option<IntegrationName>,
+    pub folder: String,
+    pub began_ms: u64,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ImportResult {
+    pub site: Option<IntegrationName>,
+    pub folder: String,
+    pub began_ms: u64,
+    pub ended_ms: u64,
+    /// The files at the source, and their size.
+    pub files: u64,
+    pub bytes: u64,
+    /// The entries that differ from the source, and were left for a person.
+    pub missing: u64,
+}
+
+/// A change of an import that brings no contents.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ImportChange {
+    /// Creates the folder if it is missing, and sets its time.
+    Folder { path: FilePath, modified_ms: Option<u64> },
+    /// Removes an imported file, which the source no longer has.
+    Remove { path: FilePath },
+}
+
+impl FileImport {
+    pub fn open_at(&self, now_ms: u64) -> Option<&OpenImport> {
+        self.open.as_ref().filter(|open| now_ms < open.began_ms.saturating_add(OPEN_MS))
+    }
+}
+
+impl FileRecord {
+    /// Whether the file, or the one that it was made from, came from an import.
+    pub fn is_imported(&self) -> bool {
+        self.transfer == TransferId::IMPORTED
+    }
+}
+
+fn check_open(state: &State, account: &AccountName, now_ms: u64) -> Result<OpenImport, Rejection> {
+    let open = state.migration.imports.get(account).and_then(|row| row.open_at(now_ms.max(state.header.clock_ms)));
+    open.cloned().ok_or_else(|| NoOpenImport { account: account.clone() }.into())
+}
+
+fn check_own(state: &State, account: &AccountName, path: &FilePath) -> Result<(), Rejection> {
+    let is_own = state.owner_of(account, path.as_str()) == *account;
+    if is_own { Ok(()) } else { Err(ImportIntoShare { path: path.clone() }.into()) }
+}
+
+pub(super) fn begin_import(
+    state: &mut State,
+    sources: &[(AccountName, String)],
+    site: Option<&IntegrationName>,
+    by: &str,
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    if sources.len() > IMPORT_ACCOUNTS_MAX || sources.iter().any(|(_, folder)| folder.len() > SOURCE_BYTES_MAX) {
+        return Err(ImportTooWide { limit: IMPORT_ACCOUNTS_MAX as u64 }.into());
+    }
+    if let Some((name, _)) = sources.iter().find(|(name, _)| !state.partners.accounts().contains(name)) {
+        return Err(NoSuchAccount { name: name.clone() }.into());
+    }
+    state.advance_clock(now_ms);
+    for (account, folder) in sources {
+        let (by, site, folder, began_ms) = (by.to_owned(), site.cloned(), folder.clone(), state.header.clock_ms);
+        let last = state.migration.imports.get(account).and_then(|row| row.last.clone());
+        let row = FileImport { open: Some(OpenImport { by, site, folder, began_ms }), last };
+        state.migration.imports.insert(account.clone(), row);
+    }
+    Ok(Outcome::Done)
+}
+
+pub(super) fn end_import(
+    state: &mut State,
+    account: &AccountName,
+    [files, bytes, missing]: [u64; 3],
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    let OpenImport { site, folder, began_ms, .. } = check_open(state, account, now_ms)?;
+    state.advance_clock(now_ms);
+    let last = ImportResult { site, folder, began_ms, ended_ms: state.header.clock_ms, files, bytes, missing };
+    state.migration.imports.insert(account.clone(), FileImport { open: None, last: Some(last) });
+    Ok(Outcome::Done)
+}
+
+/// Records an imported file. It replaces only another imported file. The account may be disabled, and its accepted names do not apply.
+pub(crate) fn store_imported(
+    state: &mut State,
+    file: &FileStored,
+    modified_ms: Option<u64>,
+) -> Result<Outcome, Rejection> {
+    let FileStored { account, path, blob, length, sha256, holders, now_ms, .. } = file;
+    let outcome = |replaced| Outcome::FileStored { transfer: TransferId::IMPORTED, event: None, replaced };
+    if state.file(account, path).is_some_and(|stored| stored.blob == *blob) {
+        return Ok(outcome(false));
+    }
+    check_open(state, account, *now_ms)?;
+    check_own(state, account, path)?;
+    if state.contents.has_contents(*blob) {
+        return Err(BlobTaken { blob: *blob }.into());
+    }
+    files::check_time(state, modified_ms)?;
+    let copies = contents::check_holders(state, holders)?;
+    let former = files::check_room_for_file(state, account, path, *length)?;
+    let is_being_uploaded = state.shown_part(account, path.as_str()).is_some();
+    if is_being_uploaded || former.as_ref().is_some_and(|former| !former.is_imported()) {
+        return Err(NotImported { path: path.clone() }.into());
+    }
+    state.advance_clock(*now_ms);
+    files::add_contents(state, file, copies);
+    let record = FileRecord {
+        blob: *blob,
+        length: *length,
+        sha256: *sha256,
+        arrived_ms: *now_ms,
+        transfer: TransferId::IMPORTED,
+        client_modified_ms: modified_ms,
+        fetched_ms: None,
+        properties: None,
+    };
+    files::arrive(state, &Arrival::new(WayIn::Import, account, path, record, *now_ms), Routing::None);
+    Ok(outcome(former.is_some()))
+}
+
+/// Makes all changes, or none.
+pub(super) fn change_imported(
+    state: &mut State,
+    account: &AccountName,
+    changes: &[ImportChange],
+    now_ms: u64,
+) -> Result<Outcome, Rejection> {
+    check_open(state, account, now_ms)?;
+    if changes.len() > IMPORT_CHANGES_MAX {
+        return Err(ImportTooWide { limit: IMPORT_CHANGES_MAX as u64 }.into());
+    }
+    let mut changed = state.clone();
+    changed.advance_clock(now_ms);
+    changes.iter().try_for_each(|change| change_entry(&mut changed, account, change))?;
+    *state = changed;
+    Ok(Outcome::Done)
+}
+
+fn change_entry(state: &mut State, account: &AccountName, change: &ImportChange) -> Result<(), Rejection> {
+    let (ImportChange::Folder { path, .. } | ImportChange::Remove { path }) = change;
+    check_own(state, account, path)?;
+    match (change, state.stored_entry(account, path.as_str())) {
+        (ImportChange::Remove { .. }, None) => {}
+        (ImportChange::Remove { .. }, Some(Entry::File(file))) if file.is_imported() => {
+            files::drop_file(state, account, path);
+        }
+        (ImportChange::Remove { .. }, Some(_)) => return Err(NotImported { path: path.clone() }.into()),
+        (ImportChange::Folder { .. }, Some(Entry::File(_))) => {
+            return Err(ParentIsFile { folder: path.to_string() }.into());
+        }
+        (ImportChange::Folder { modified_ms, .. }, entry) => {
+            let is_missing = entry.is_none();
+            files::check_time(state, *modified_ms)?;
+            if is_missing {
+                files::add_folder(state, account, path, state.header.clock_ms)?;
+            }
+            files::date_folder(state, account, path, *modified_ms);
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,66 @@
+//! The move from another server. See `docs/design/migration.md`.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `command`, `rejection` | the commands, and why they are rejected |
+//! | `imports` | files that are copied from the old server, and start nothing |
+//! | `old_passwords` | the passwords that were tried at the old server |
+//! | `flow` | the routes that apply while a partner's files are still processed on the old server |
+//! | `snapshot` | the tables in a snapshot |
+
+mod command;
+mod flow;
+mod imports;
+mod old_passwords;
+mod rejection;
+pub(crate) mod snapshot;
+
+use crate::apply::Correction;
+use crate::names::AccountName;
+use crate::table::Table;
+
+pub use command::MigrationCommand;
+pub use flow::{Flow, is_flow_old, rests};
+pub(crate) use flow::{may_pass_on, why_not_passed_on};
+pub(crate) use imports::store_imported;
+pub use imports::{FileImport, IMPORT_ACCOUNTS_MAX, IMPORT_CHANGES_MAX, ImportChange, ImportResult, OpenImport};
+pub use old_passwords::{OldServerAnswer, PasswordTrial, PasswordTrials, TrialState};
+pub use rejection::MigrationRejection;
+
+/// The progress of each partner's move.
+#[derive(Clone, Default)]
+pub struct Migration {
+    imports: Table<AccountName, FileImport>,
+    /// By the name of the login.
+    password_trials: Table<AccountName, PasswordTrials>,
+}
+
+impl Migration {
+    pub fn import_of(&self, account: &AccountName) -> Option<&FileImport> {
+        self.imports.get(account)
+    }
+
+    pub fn trials_of(&self, login: &AccountName) -> Option<&PasswordTrials> {
+        self.password_trials.get(login)
+    }
+
+    /// A later account or login with this name inherits nothing.
+    pub(crate) fn forget(&mut self, name: &AccountName) {
+        self.imports.remove(name);
+        self.password_trials.remove(name);
+    }
+
+    pub(crate) fn redate(&mut self, by: Correction) {
+        self.imports.change_all(|row| {
+            row.open.iter_mut().for_each(|open| by.redate(&mut open.began_ms));
+            for result in row.last.iter_mut() {
+                by.redate(&mut result.began_ms);
+                by.redate(&mut result.ended_ms);
+            }
+        });
+        self.password_trials.change_all(|row| {
+            row.trials.iter_mut().for_each(|trial| by.redate(&mut trial.at_ms));
+            row.learned_ms.iter_mut().for_each(|at_ms| by.redate(at_ms));
+        });
+    }
+}
