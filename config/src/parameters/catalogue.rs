@@ -594,6 +594,13 @@ pub const CATALOGUE: &[Parameter] = &[
     ),
     integer(PASSWORD_LENGTH, (8, 24), "8", Unit::None, "The minimum length of a new password, in characters."),
     integer(
+        OLD_SERVER_ATTEMPTS,
+        (1, 20),
+        "2",
+        Unit::None,
+        "How many wrong passwords of one login are tried at the old server. Keep this below the number that locks a user out there.",
+    ),
+    integer(
         PARTNER_PASSWORD_AGE,
         (0, 3650 * DAY_S),
         "0",
@@ -628,6 +635,12 @@ pub const CATALOGUE: &[Parameter] = &[
         scope: Scope::Cluster,
         help: "The public keys of the CAs whose SSH certificates are accepted for partner logins.",
     },
+    word(
+        SFTP_DISABLED_ALGORITHMS,
+        Kind::SshAlgorithms,
+        "",
+        "SSH algorithms that no port offers or accepts. Rehearse a change first, to see whom it would lock out.",
+    ),
     word(
         SFTP_NIST_CURVES,
         Kind::Boolean,

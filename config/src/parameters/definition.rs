@@ -49,6 +49,8 @@ pub enum Kind {
     PublicKeys {
         length_max: usize,
     },
+    /// Some of the [`SSH_ALGORITHMS`](super::SSH_ALGORITHMS), separated by spaces; may be empty.
+    SshAlgorithms,
     /// A host and a port; may be empty.
     HostAndPort,
     /// One HTTPS origin; may be empty.
@@ -145,6 +147,9 @@ impl Parameter {
             }
             Kind::PublicKeys { length_max } => {
                 format!("public keys such as ssh-ed25519 AAAA…, separated by commas; up to {length_max} characters")
+            }
+            Kind::SshAlgorithms => {
+                "names of SFTP's algorithms, such as aes128-cbc, separated by spaces; a strong one of each kind must remain".to_owned()
             }
             Kind::HostAndPort => "a host and a port, such as files.example.org:22".to_owned(),
             Kind::Line { length_max } => format!("a line of up to {length_max} characters"),

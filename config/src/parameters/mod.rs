@@ -11,6 +11,7 @@
 //! | `catalogue` | the table of all parameters, with their ranges, defaults and help texts |
 //! | `history` | the rows of the parameters `History.*` |
 //! | `validate` | the conversion of text to a value |
+//! | `ssh_algorithms` | the algorithms that can be disabled |
 //! | `typed` | typed access for components |
 //! | `tls_port` | the parameter that selects each port's certificate |
 
@@ -18,6 +19,7 @@ mod catalogue;
 mod definition;
 mod history;
 mod keys;
+mod ssh_algorithms;
 mod tls_port;
 mod typed;
 mod validate;
@@ -25,6 +27,7 @@ mod validate;
 pub use catalogue::{CATALOGUE, defaults, find, names};
 pub use definition::{Kind, Parameter, Scope, Unit};
 pub use keys::{ADMIN_CRYPTO_ALIAS, CLUSTER_CRYPTO_ALIAS, GATEWAY_CRYPTO_ALIAS};
+pub use ssh_algorithms::SSH_ALGORITHMS;
 pub use tls_port::TlsPort;
 pub use typed::{ClusterMode, FailBack, GmpSizing, Parameters, RebalanceMode};
 pub use validate::{ParameterError, Value, abridged, validate};

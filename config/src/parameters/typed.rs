@@ -243,6 +243,15 @@ impl<L: Fn(&str) -> Option<String>> Parameters<L> {
         self.text(SHEET_SFTP_ADDRESS).parse().ok()
     }
 
+    /// Names, separated by blanks.
+    pub fn sftp_disabled_algorithms(&self) -> String {
+        self.text(SFTP_DISABLED_ALGORITHMS)
+    }
+
+    pub fn old_server_attempts(&self) -> u32 {
+        self.integer(OLD_SERVER_ATTEMPTS) as u32
+    }
+
     pub fn sftp_nist_curves(&self) -> bool {
         self.text(SFTP_NIST_CURVES) != "false"
     }

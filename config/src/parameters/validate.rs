@@ -128,6 +128,7 @@ fn parse(parameter: &Parameter, text: &str) -> Option<Value> {
             let text = keys.join(", ");
             (text.len() <= length_max && keys.iter().all(|key| is_public_key(key))).then_some(Value::Text(text))
         }
+        Kind::SshAlgorithms => super::ssh_algorithms::disabled(text).map(Value::Text),
         Kind::HostAndPort => {
             (text.is_empty() || text.parse::<crate::HostPort>().is_ok()).then(|| Value::Text(text.to_owned()))
         }

@@ -91,6 +91,16 @@ pub fn open_as2_identity(
     Ok(Password::new(key.as_str()))
 }
 
+/// Converts an old server's host key from PKCS#12, or from a file with a passphrase, to OpenSSH's form. This can take seconds.
+pub fn open_host_key_file(file: &[u8], passphrase: Option<&str>) -> Result<Zeroizing<String>, SettingError> {
+    let refused = |error| SettingError::new("private_key", error);
+    let text = std::str::from_utf8(file).unwrap_or_default();
+    if flotilla_ssh_keys::is_private_key(text) && !text.contains("CERTIFICATE-----") {
+        return flotilla_ssh_keys::unlock_private_key(text, passphrase).map_err(refused);
+    }
+    flotilla_ssh_keys::unlock_private_key(&read_bundle(file, passphrase)?.key.to_pem(), None).map_err(refused)
+}
+
 fn read_bundle(file: &[u8], passphrase: Option<&str>) -> Result<Bundle, SettingError> {
     let read = match Bundle::read(file, passphrase) {
         // A PKCS#12 file that was saved without a password has the empty one.

@@ -55,6 +55,7 @@ pub struct Services {
     clients: Mutex<BTreeMap<IntegrationName, (u64, ServiceClient)>>,
     pub(crate) edges: Arc<NodeEdges>,
     pub(crate) pools: SitePools,
+    pub(crate) old_servers: crate::old_servers::OldServerLogins,
     pub(crate) as2: As2Cache,
     pub expiry_dates: Arc<ExpiryDates>,
     /// From the last review: the items of each kind that expire soon, and those that have expired.
@@ -100,6 +101,7 @@ impl Services {
             clients: Mutex::default(),
             edges: Arc::default(),
             pools: SitePools::default(),
+            old_servers: Default::default(),
             as2: As2Cache::default(),
             expiry_dates: Arc::default(),
             expiry_counts: Mutex::default(),
@@ -191,6 +193,22 @@ impl Services {
         settings.edges = vec![edge.to_owned()];
         let parts = self.secret(&key, &row).map_err(|error| unusable(name, error))?;
         let site = self.tls(&row, &parts).and_then(|tls| self.build_site(&row, &parts, settings, tls));
+        site.map_err(|error| unusable(name, error))
+    }
+
+    /// A new client that has only this password: neither the site's key nor its client certificate can make its login succeed.
+    pub(crate) fn site_with_password(
+        &self,
+        name: &str,
+        change: impl FnOnce(SiteSettings) -> SiteSettings,
+        password: &str,
+    ) -> Result<Site, ServiceError> {
+        let (key, row) = self.row(Integration::SITE, name)?;
+        let Some(Service::Site(settings)) = Service::of(&row) else {
+            return Err(unusable(name, "its settings cannot be read"));
+        };
+        let parts = self.secret(&key, &row).map_err(|error| unusable(name, error))?.for_other_user(password);
+        let site = self.tls(&row, &parts).and_then(|tls| self.build_site(&row, &parts, change(settings), tls));
         site.map_err(|error| unusable(name, error))
     }
 

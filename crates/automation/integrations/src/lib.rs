@@ -13,6 +13,7 @@
 //! | `as2_receipts` | the partners' receipts for our AS2 messages |
 //! | `edges` | integrations that are reached through Edges |
 //! | `sites` | connecting to a site, and testing it |
+//! | `old_servers` | partners' passwords, tried at the server that they come from |
 //! | `site_logins` | login turns, and holding a site back |
 //! | `availability` | pauses, maintenance windows and outages, and what they mean for a step |
 //! | `site_lines`, `site_targets`, `outage_reports` | releasing the events that wait for a site; the events about an outage |
@@ -33,6 +34,7 @@ mod clients;
 mod edges;
 mod expiry;
 mod health;
+mod old_servers;
 mod outage_reports;
 mod secrets;
 mod settings;
@@ -44,7 +46,7 @@ mod sites;
 mod slot_plan;
 mod slot_sharing;
 
-pub use as2_certificates::{as2_certificates, as2_certificates_of, open_as2_identity};
+pub use as2_certificates::{as2_certificates, as2_certificates_of, open_as2_identity, open_host_key_file};
 pub use as2_checks::as2_partners_with;
 pub use as2_client::{As2Client, As2Exchange, As2HttpError, As2Request, As2Response};
 pub use as2_partners::As2Partner;
@@ -57,6 +59,7 @@ pub use edges::{Payload, edge_destinations, edges_of};
 pub use expiry::{Expiry, ExpiryDates, ExpiryHolder, ExpiryKind, ExpiryMail, reminder_commands};
 pub use flotilla_mail::check_address;
 pub use flotilla_sites::{presented_host_keys, site_errors};
+pub use old_servers::{OldLoginError, why_not_an_old_server};
 pub use outage_reports::{OutageReport, SITE_DOWN, SITE_UP, outage_reports};
 pub use secrets::{NewSecrets, SecretParts};
 pub use settings::{check_keys, check_service, detail, hosts, warnings};

@@ -43,6 +43,13 @@ impl SecretParts {
         Self::decode(&row.kind, &keys.iter().find_map(|key| key.open(&secret_context(name), &sealed.0).ok())?)
     }
 
+    /// Only this password, and the one for the proxy.
+    pub(crate) fn for_other_user(mut self, password: &str) -> Self {
+        self.0.retain(|part, _| *part == SecretPart::ProxyPassword);
+        self.0.insert(SecretPart::Password, Password::new(password));
+        self
+    }
+
     fn decode(kind: &str, opened: &[u8]) -> Option<Self> {
         if let [SEVERAL_PARTS, json @ ..] = opened {
             return serde_json::from_slice(json).ok().map(Self);

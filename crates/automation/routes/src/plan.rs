@@ -44,6 +44,8 @@ pub(crate) struct Rehearsal<'a> {
     pub(crate) state: &'a State,
     pub(crate) account: &'a AccountName,
     pub(crate) step: &'a StepChange,
+    /// All steps of the route.
+    pub(crate) steps: &'a [Step],
     pub(crate) values: Placeholders<'a>,
     pub(crate) data: Option<&'a [u8]>,
     /// The paths of the results, if the step declares a naming.
@@ -247,6 +249,15 @@ impl<'a> Plan<'a> {
             ..Placeholders::default()
         };
         let paths = naming.map(|naming| naming.paths(&values)).transpose()?.unwrap_or_default();
-        step.declaration().dry_run(&Rehearsal { state, account, step, values, data, paths, ending: &self.ending })
+        step.declaration().dry_run(&Rehearsal {
+            state,
+            account,
+            step,
+            steps: &self.steps,
+            values,
+            data,
+            paths,
+            ending: &self.ending,
+        })
     }
 }

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use flotilla_model::{AccountName, BlobId, Entry, FilePath, FileRecord, State, WorkFile, files, matches_pattern, runs};
+use flotilla_model::{
+    AccountName, BlobId, Entry, FilePath, FileRecord, State, Step, WorkFile, files, matches_pattern, runs,
+};
 
 use crate::names::abridged;
 use crate::{NamingError, Placeholders, SelectStep, WaitForStep};
@@ -21,7 +23,7 @@ pub struct Selection {
     pub remaining: usize,
     /// The patterns of a `wait-for` that no file matches.
     pub missing: Vec<String>,
-    /// A note about files that no step can process because their paths are too long.
+    /// A note about imported files, and about those that no step can process because their paths are too long.
     pub left_out: Option<String>,
 }
 
@@ -123,11 +125,12 @@ impl<'a> Collector<'a> {
     }
 }
 
-/// Skips incomplete files and files that another run is still processing. May walk all of the account's files.
+/// Skips incomplete files and files that another run is still processing. If one of the route's `steps` passes files on, it also skips
+/// imported ones, which the old server has delivered. May walk all of the account's files.
 pub fn selected(
     state: &State,
     account: &AccountName,
-    step: &SelectStep,
+    (step, steps): (&SelectStep, &[Step]),
     values: &Placeholders<'_>,
     now_ms: u64,
 ) -> Result<Selection, NamingError> {
@@ -149,17 +152,27 @@ pub fn selected(
                 || event.file().is_some_and(|file| state.owner_of(&event.account, file.path.as_str()) == owner)
         })
     };
+    let (takes_imported, mut imported) = (step.imported || !steps.iter().any(Step::passes_file_on), 0_u64);
     let mut collector = Collector::default();
     collector.walk((state, account), (&folder, step.recursive), &runs::reserved_files(state, account), |name, row| {
         let sent_as = || files::name_before_numbering(state, row.transfer, name);
-        (matches_any(&names, name) || sent_as().is_some_and(|sent| matches_any(&names, &sent)))
+        let matches = (matches_any(&names, name) || sent_as().is_some_and(|sent| matches_any(&names, &sent)))
             && (!temporary.contain(name) || takes_temporary(name))
             && arrived_until_ms.is_none_or(|until| row.arrived_ms <= until)
             && fetched_until_ms.is_none_or(|until| row.fetched_ms.is_some_and(|fetched| fetched <= until))
             && !is_unfinished(row.blob)
-            && !flotilla_model::holds::is_withheld(state, row.transfer, route)
+            && !flotilla_model::holds::is_withheld(state, row.transfer, route);
+        let is_old = matches && row.is_imported() && !takes_imported;
+        imported += u64::from(is_old);
+        matches && !is_old
     });
-    Ok(collector.into_selection(account))
+    let mut selection = collector.into_selection(account);
+    if imported > 0 {
+        let remark = format!("imported files left out: {imported}; `imported=true` takes them");
+        selection.left_out =
+            Some(selection.left_out.map_or_else(|| remark.clone(), |other| format!("{other}; {remark}")));
+    }
+    Ok(selection)
 }
 
 /// The patterns for one folder, each with its position among all patterns.
@@ -207,11 +220,12 @@ pub fn awaited(
     }
     let (mut collector, temporary) = (Collector::default(), files::temporary_names(state));
     for (folder, patterns) in &folders {
-        collector.walk((state, account), (folder, false), &BTreeSet::new(), |name, _| {
+        collector.walk((state, account), (folder, false), &BTreeSet::new(), |name, row| {
             let mut is_wanted = false;
             // A file whose path is too long cannot be processed, so it satisfies no pattern.
             let is_usable = folder.len() + name.len() < FilePath::MAX_LENGTH;
-            for position in patterns.matching(name).filter(|_| !temporary.contain(name)) {
+            // An imported trigger file belongs to a delivery of the old server.
+            for position in patterns.matching(name).filter(|_| !temporary.contain(name) && !row.is_imported()) {
                 missing[position].take_if(|_| is_usable);
                 is_wanted = true;
             }

@@ -25,6 +25,8 @@ const FOLDERS_AT_ONCE_MAX: usize = 8;
 pub struct Listing {
     /// Sorted by path.
     pub files: Vec<RemoteFile>,
+    /// The subfolders, sorted by path. Only [`Session::one_level`] fills this.
+    pub folders: Vec<String>,
     /// Sorted by path.
     pub left_out: Vec<LeftOut>,
     /// Paths in `files` that were listed with several versions. Mailbox servers list messages with the same name that way.
@@ -160,6 +162,19 @@ impl Session {
             }
         }
         listing.files.iter_mut().for_each(|file| self.drop_ignored_time(file));
+        listing.sort();
+        Ok(listing)
+    }
+
+    /// The files and the subfolders of one folder, for a caller that walks a tree of any size.
+    pub async fn one_level(&self, folder: &str) -> Result<Listing> {
+        if !folder.is_empty() {
+            check_path(folder)?;
+        }
+        let mut listing = Listing::default();
+        listing.folders = listing.add(folder, self.link().await?.protocol().entries(folder).await?, true);
+        listing.files.iter_mut().for_each(|file| self.drop_ignored_time(file));
+        listing.folders.sort_unstable();
         listing.sort();
         Ok(listing)
     }

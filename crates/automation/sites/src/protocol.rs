@@ -68,6 +68,10 @@ pub(crate) enum WriteMode {
 pub(crate) trait SiteProtocol: Send + Sync {
     /// Checks the site's base folder and describes the result.
     async fn probe(&self) -> Result<String>;
+    /// Fails unless the server has accepted the login. Kinds that log in while they connect have shown that already.
+    async fn confirm_login(&self) -> Result<()> {
+        Ok(())
+    }
     async fn entries(&self, folder: &str) -> Result<FolderEntries>;
     /// Returns `None` unless the path is a regular file. `Refused` means that the server withholds the information.
     async fn stat(&self, path: &str) -> Result<Option<RemoteFile>>;

@@ -156,6 +156,24 @@ impl Site {
         Err(SiteError::Invalid("a site needs an address".into()))
     }
 
+    /// Only logs in, and sends the password at most once. The next address is tried only if one cannot be reached.
+    pub async fn try_login(&self) -> Result<()> {
+        let mut result = Err(SiteError::Invalid("a site needs an address".into()));
+        for url in &self.context.config.urls {
+            let attempt = async {
+                let link = self.context.open(&SiteAddress::parse(url)?).await?;
+                let confirmed = link.protocol().confirm_login().await;
+                link.protocol().close();
+                confirmed
+            };
+            result = attempt.await;
+            if !matches!(result, Err(SiteError::Unreachable(_))) {
+                break;
+            }
+        }
+        result
+    }
+
     /// Like [`Self::test_in`], with a slot of this client's own pool.
     pub async fn test(&self, url: &str) -> Result<String> {
         let slot = self.pool.slot_within(self.context.timeout).await.ok_or_else(SiteError::no_free_connection)?;

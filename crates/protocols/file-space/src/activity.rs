@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use flotilla_model::{
-    Account, AccountName, Activity, ActivityKind, Added, BlobId, Command, DownloadedFile, FileRecord, RecordActivity,
-    State,
+    Account, AccountName, Activity, ActivityKind, Added, BlobId, Command, DownloadedFile, Feature, FileRecord,
+    LoginClient, RecordActivity, State,
 };
 use flotilla_replicated_log::{ProposalError, RefusalKind, RefusalLog, RefusedAttempt, ReplicatedLog};
 use parking_lot::Mutex;
@@ -40,8 +40,8 @@ pub struct Recorder {
     refusals: Arc<RefusalLog>,
 }
 
-/// The login's name and incarnation, its address, and its SSH key.
-type Login = (AccountName, u64, Client, Option<String>);
+/// The login's name and incarnation, its address, its SSH key, and its program.
+type Login = (AccountName, u64, Client, Option<String>, LoginClient);
 
 #[derive(Default)]
 struct UnreportedActivity {
@@ -109,12 +109,15 @@ impl Recorder {
 
     /// Records a login. Call this after the last factor and the session limit have been checked. `key` is the fingerprint of the SSH key
     /// used.
-    pub fn logged_in(self: &Arc<Self>, login: &AccountName, client: Client, key: Option<&str>) {
+    pub fn logged_in(self: &Arc<Self>, login: &AccountName, client: Client, key: Option<&str>, program: LoginClient) {
         let state = Arc::clone(&self.log.view().state);
+        let sent_name = program.sent_name.filter(|name| name != login.as_str());
+        let program = LoginClient { sent_name, ..program }.shortened();
+        let program = if state.formats().has(Feature::LoginClients) { program } else { LoginClient::default() };
         let incarnation = state.partners.login_row(login).map_or(0, Account::incarnation);
         let mut logins = self.logins.lock();
         let target = key.map(str::to_owned);
-        let key = (login.clone(), incarnation, client, target.clone());
+        let key = (login.clone(), incarnation, client, target.clone(), program.clone());
         if logins.get(&key).is_some_and(|at| at.elapsed() < LOGIN_LASTS) {
             return;
         }
@@ -126,7 +129,7 @@ impl Recorder {
         }
         drop(logins);
         let row = activity(ActivityKind::Login, state.partners.account_of(login), client, "");
-        self.note(Activity { target, ..row.by(login) });
+        self.note(Activity { target, ..row.by(login).with_client(program) });
     }
 
     pub fn refused(&self, account: &AccountName, client: Client, reason: &str) {
@@ -237,6 +240,7 @@ fn activity(kind: ActivityKind, account: &AccountName, client: Client, path: &st
         failure: None,
         at_ms: now_ms(),
         login: Added::default(),
+        client: Added::default(),
     }
 }
 

@@ -100,6 +100,7 @@ codes! {
     RECORDS_UNAVAILABLE = SERVICE_UNAVAILABLE, "records-unavailable", "The record cannot be read at the moment", "try again later, or use another node";
     UPLOAD_BUSY = LOCKED, "upload-busy", "The upload is being stored", "repeat HEAD until the upload is complete";
     DIRECTORY_UNAVAILABLE = SERVICE_UNAVAILABLE, "directory-unavailable", "The company's directory is not responding", "try again later; the password was not checked";
+    OLD_SERVER_UNAVAILABLE = SERVICE_UNAVAILABLE, "old-server-unavailable", "The server that knows the password has not confirmed it", "try again later; if the error persists, ask the administrator";
     AS2_BUSY = SERVICE_UNAVAILABLE, "as2-busy", "The AS2 message or receipt cannot be processed now", "send it again with the same Message-ID";
     PASSWORDS_BUSY = SERVICE_UNAVAILABLE, "passwords-busy", "Too many passwords are being checked", "try again; nothing was done";
     STORAGE_FAILED = SERVICE_UNAVAILABLE, "storage-failed", "This node cannot store the file", "use another node; nothing was stored";

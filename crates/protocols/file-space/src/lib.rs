@@ -8,6 +8,7 @@
 //! | `partners` | [`Partners`]: the log, the files and the limits that the protocols of a node share |
 //! | `partner` | a partner who is logged in over SFTP or FTPS |
 //! | `login`, `guard` | password logins, and the limit on failed attempts |
+//! | `old_server` | passwords that are learned from the old server |
 //! | `second_factor` | one-time codes |
 //! | `authority` | authorisation of every operation: [`Caller::authorise`] |
 //! | `space` | the file space, which accepts only a [`Permit`] |
@@ -31,6 +32,7 @@ pub mod error_mapping;
 mod guard;
 mod limits;
 mod login;
+mod old_server;
 pub mod partner;
 mod partners;
 pub mod port;
@@ -48,6 +50,7 @@ pub use error_mapping::BodyError;
 pub use guard::LoginAttempt;
 pub use limits::{Direction, Presence};
 pub use login::{Client, check_password, check_password_age, check_password_of_any_age, refused};
+pub use old_server::{OldServerFault, OldServers};
 pub use partners::{CARRIED_MAX_BYTES, Partners, PartnersConfig, Services, Standby, new_id, now_ms};
 pub use problem::Problem;
 pub use space::{NewUpload, storage};

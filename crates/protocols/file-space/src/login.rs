@@ -15,6 +15,7 @@ use crate::codes;
 use crate::counters::add;
 use crate::error_mapping::RETRY_AFTER_S;
 use crate::guard::LoginAttempt;
+use crate::old_server::{self, Learned};
 use crate::partners::{Partners, now_ms};
 use crate::problem::Problem;
 
@@ -38,9 +39,9 @@ pub struct Client {
 }
 
 impl Partners {
-    /// The stored spelling of a login's name. Names are case-insensitive.
-    pub fn known_name(&self, name: AccountName) -> AccountName {
-        self.state().login_named(&name).map_or(name, |login| login.name().clone())
+    /// The name of the login that a client means by a name in any case, or by an alias. An unknown name stays, if it is valid.
+    pub fn known_name(&self, sent: &str) -> Option<AccountName> {
+        self.state().login_called(sent).map(|login| login.name().clone()).or_else(|| AccountName::parse(sent).ok())
     }
 
     /// Looks up a partner in the directories after they offer an unknown key. Returns whether anything may have changed.
@@ -60,9 +61,9 @@ impl Partners {
     /// Why no login with this name can succeed now, regardless of the credential. Only for the activity log: the client must not learn the
     /// reason.
     pub fn reason_against(&self, name: &str, client: Client) -> Option<&'static str> {
-        let Ok(name) = AccountName::parse(name) else { return Some("the name is not valid") };
-        let state = self.state();
-        state.login_named(&name).map_or(Some("no account has this name"), |login| shut_out(login, client))
+        let unknown =
+            if AccountName::parse(name).is_ok() { "no account has this name" } else { "the name is not valid" };
+        self.state().login_called(name).map_or(Some(unknown), |login| shut_out(login, client))
     }
 
     /// Starts the check of an AS2 message or receipt. Failures are limited like wrong passwords, but counted apart from them.
@@ -120,7 +121,7 @@ impl CredentialCheck<'_> {
     fn reason_against(&self) -> Option<&'static str> {
         self.partners.reason_against(self.name, self.client).or_else(|| {
             let state = self.partners.state();
-            let login = state.login_named(&AccountName::parse(self.name).ok()?)?;
+            let login = state.login_called(self.name)?;
             shut_out_with_password(login, self.client)
                 .filter(|_| [WRONG_PASSWORD, REFUSED_BY_DIRECTORY].contains(&self.reason))
         })
@@ -182,7 +183,7 @@ pub async fn check_password_of_any_age(
     credentials: &BasicCredentials,
     client: Client,
 ) -> Result<(AccountName, Arc<State>), Problem> {
-    let account = AccountName::parse(&credentials.name).ok().map(|name| partners.known_name(name));
+    let account = partners.known_name(&credentials.name);
     let name = account.as_ref().map_or(credentials.name.as_str(), AccountName::as_str);
     let mut check = partners.begin_check((name, account.as_ref()), client, WRONG_PASSWORD).await?;
     let found = find(partners, credentials, account.as_ref(), &mut check).await;
@@ -201,9 +202,21 @@ async fn find(
     {
         return Ok(found);
     }
+    if let Some(name) = account.filter(|name| awaits_password(&partners.state(), name, check.client))
+        && let Learned::No(reason) = old_server::learn(partners, name, &credentials.password).await?
+    {
+        (check.attempt.is_wrong, check.reason) = (true, reason);
+        return Err(refused());
+    }
     let matching = matching(partners, credentials, (account, check.client), &mut check.attempt).await?;
     let (account, state) = account.zip(matching).ok_or_else(refused)?;
     Ok((account.clone(), renew_hash(partners, credentials, account, state).await))
+}
+
+/// The old server sees only Flotilla's address, so the login's limits are enforced before a password goes there.
+fn awaits_password(state: &State, name: &AccountName, client: Client) -> bool {
+    let login = state.login(name).filter(|login| login.awaits_password_from(state).is_some());
+    login.is_some_and(|login| shut_out_with_password(login, client).is_none())
 }
 
 /// Checks the password against the directories. Returns `None` if the account has a local password, or if no directory has the name.

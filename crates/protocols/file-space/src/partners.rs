@@ -19,6 +19,7 @@ use crate::counters::Counters;
 use crate::error_mapping::RETRY_AFTER_S;
 use crate::guard::Guard;
 use crate::limits::Limits;
+use crate::old_server::OldServers;
 use crate::partner::{ActiveUploads, RecentUploads};
 use crate::problem::Problem;
 use crate::slots::Slots;
@@ -74,6 +75,8 @@ pub struct Services {
     pub passwords: Passwords,
     /// The company directories that check users' passwords. `None` in tests.
     pub directories: Option<Arc<Directories>>,
+    /// The sites from which passwords are learned. `None` in tests.
+    pub old_servers: Option<Arc<dyn OldServers>>,
     /// The secrets that seal cookies, host keys and second factors.
     pub secrets: SecretHandle,
     pub tracer: Tracer,
@@ -88,6 +91,7 @@ pub struct Partners {
     pub files: Files,
     pub passwords: Passwords,
     pub directories: Option<Arc<Directories>>,
+    pub(crate) old_servers: Option<Arc<dyn OldServers>>,
     pub secrets: SecretHandle,
     pub tracer: Tracer,
     pub counters: Arc<Counters>,
@@ -102,7 +106,7 @@ pub struct Partners {
 impl Partners {
     /// Must be called on a tokio runtime.
     pub fn new(config: PartnersConfig, services: Services, counters: Arc<Counters>) -> Arc<Self> {
-        let Services { node, log, standby, files, passwords, directories, secrets, tracer } = services;
+        let Services { node, log, standby, files, passwords, directories, old_servers, secrets, tracer } = services;
         let activity = Recorder::new(Arc::clone(&log));
         let guard = Guard::new(config.attempts_max, config.attempts_recover);
         let uploads = Slots::default();
@@ -114,6 +118,7 @@ impl Partners {
             files,
             passwords,
             directories,
+            old_servers,
             secrets,
             tracer,
             counters,

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use flotilla_file_space::partner::{Partner, below_the_top, resolve};
+use flotilla_file_space::partner::{Partner, below_the_top};
 use flotilla_file_space::{add, now_ms};
 use flotilla_model::Replaces;
 use tokio_util::sync::CancellationToken;
@@ -45,7 +45,11 @@ impl Session {
         let answered = match command.verb.as_str() {
             "FEAT" => Ok(Reply::new(211, "End").with(FEATURES.map(str::to_owned).into())),
             "SYST" => Ok(Reply::new(215, "UNIX Type: L8")),
-            "NOOP" | "CLNT" => Ok(Reply::new(200, "OK")),
+            "NOOP" => Ok(Reply::new(200, "OK")),
+            "CLNT" => {
+                self.program.software = command.text();
+                Ok(Reply::new(200, "OK"))
+            }
             "HELP" => Ok(Reply::new(214, "see FEAT")),
             "OPTS" => Ok(options(&command.text())),
             "PBSZ" if self.is_secure => Ok(Reply::new(200, "PBSZ=0")),
@@ -67,16 +71,9 @@ impl Session {
         Ok(Reply::new(200, "data connections use TLS"))
     }
 
-    /// The full path of an argument.
+    /// The path in the account for an argument.
     pub(crate) fn path(&self, argument: &[u8]) -> Result<String, Reply> {
-        Ok(resolve(&self.in_current_folder(argument))?)
-    }
-
-    pub(crate) fn in_current_folder(&self, argument: &[u8]) -> Vec<u8> {
-        if argument.starts_with(b"/") || argument == b"~" || argument.starts_with(b"~/") {
-            return argument.to_vec();
-        }
-        [b"/", self.folder.as_bytes(), b"/", argument].concat()
+        Ok(self.home.inside(&self.home.absolute(&self.folder, argument)?)?)
     }
 
     async fn request(&mut self, partner: &Arc<Partner>, command: &Command) -> Result<Reply, Reply> {
@@ -135,7 +132,7 @@ impl Session {
             "MKD" | "XMKD" => {
                 let path = self.path(argument)?;
                 partner.make_folder(&path).await?;
-                Ok(Reply::new(257, format!("{} was created", quoted(&path))))
+                Ok(Reply::new(257, format!("{} was created", quoted(&self.home.shown(&path)))))
             }
             "RMD" | "XRMD" => {
                 partner.remove_folder(&self.path(argument)?).await?;
@@ -170,7 +167,7 @@ impl Session {
         let (modified_ms, path) = time_and_path(argument).ok_or_else(usage)?;
         let path = below_the_top(&self.path(path)?)?;
         let path = partner.set_attributes(path.as_str(), None, Some(modified_ms)).await?;
-        Ok(Reply::new(213, format!("Modify={}; /{path}", show_time(modified_ms))))
+        Ok(Reply::new(213, format!("Modify={}; /{}", show_time(modified_ms), self.home.shown(&path))))
     }
 
     /// Files have no modes here. The command still succeeds, as over SFTP, so that scripts that set modes after an upload continue.
@@ -193,7 +190,10 @@ impl Session {
     }
 
     async fn enter_folder(&mut self, partner: &Partner, argument: &[u8]) -> Result<Reply, Reply> {
-        let path = partner.enter_folder(&self.path(argument)?).await?;
+        let mut path = self.home.absolute(&self.folder, argument)?;
+        if !self.home.is_above(&path) {
+            path = self.home.shown(&partner.enter_folder(&self.home.inside(&path)?).await?);
+        }
         let reply = Reply::new(250, format!("{} is the current folder", quoted(&path)));
         self.folder = path;
         Ok(reply)
@@ -206,7 +206,7 @@ impl Session {
             "SIZE" => Ok(Reply::new(213, attributes.length)),
             "MDTM" => Ok(Reply::new(213, show_time(attributes.modified_ms))),
             _ => {
-                let facts = line(Form::Facts, "", &format!("/{path}"), attributes, now_ms());
+                let facts = line(Form::Facts, "", &format!("/{}", self.home.shown(&path)), attributes, now_ms());
                 Ok(Reply::new(250, "End").with(vec!["Listing:".to_owned(), facts]))
             }
         }

@@ -111,16 +111,16 @@ async fn serve(shared: Arc<Shared>, stream: TcpStream, peer: SocketAddr, is_impl
     };
     let Some(client) = client else { return };
     let Some(login_slot) = shared.port.admit(client) else { return };
-    let stream: Box<dyn Duplex> = if is_implicit {
+    let (tls, stream): (_, Box<dyn Duplex>) = if is_implicit {
         match timeout(LOGIN_TIMEOUT, shared.control_tls.accept(stream)).await {
-            Ok(Ok(stream)) => Box::new(stream),
+            Ok(Ok(stream)) => (Some(flotilla_pki::tls_algorithms(stream.get_ref().1)), Box::new(stream)),
             _ => return tracing::debug!(%client, "a client did not start TLS"),
         }
     } else {
-        Box::new(stream)
+        (None, Box::new(stream))
     };
     let local = flotilla_tcp::canonical(local);
-    if let Err(error) = Session::new(shared, stream, is_implicit, (client, local), edge, login_slot).run().await {
+    if let Err(error) = Session::new(shared, stream, tls, (client, local), edge, login_slot).run().await {
         tracing::debug!(%client, %error, "a connection ended with an error");
     }
 }

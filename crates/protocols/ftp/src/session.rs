@@ -7,10 +7,12 @@ use std::time::Duration;
 
 use flotilla_credentials::BasicCredentials;
 use flotilla_credentials::PreLoginSlot;
-use flotilla_file_space::partner::Partner;
+use flotilla_file_space::partner::{Home, Partner};
 use flotilla_file_space::port::LOGIN_TIMEOUT;
 use flotilla_file_space::{Caller, Client, Problem, Proof, check_password, codes};
+use flotilla_model::LoginClient;
 use flotilla_model::{Protocol, partners};
+use flotilla_pki::tls_algorithms;
 use flotilla_tcp::EdgeDataPorts;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
@@ -44,7 +46,10 @@ pub(crate) struct Session {
     pub(crate) partner: Option<Arc<Partner>>,
     /// Whether data connections use TLS.
     pub(crate) protects_data: bool,
-    /// The current folder, against which relative paths are resolved. Empty for the root.
+    pub(crate) home: Home,
+    /// What is known of the client's program, for the record of its login.
+    pub(crate) program: LoginClient,
+    /// The current folder as the client sees it. Empty for the root.
     pub(crate) folder: String,
     pub(crate) passive: Option<Passive>,
     /// The offset at which the next transfer starts.
@@ -87,7 +92,7 @@ impl Session {
     pub(crate) fn new(
         shared: Arc<Shared>,
         stream: Box<dyn Duplex>,
-        is_secure: bool,
+        tls: Option<String>,
         (client, local): (SocketAddr, SocketAddr),
         edge: Option<Arc<dyn EdgeDataPorts>>,
         login_slot: PreLoginSlot,
@@ -99,12 +104,14 @@ impl Session {
             client,
             local,
             edge,
-            is_secure,
+            is_secure: tls.is_some(),
             login_slot: Some(login_slot),
             deadline,
             user: None,
             partner: None,
             protects_data: false,
+            home: Home::default(),
+            program: LoginClient { algorithms: tls.unwrap_or_default(), ..LoginClient::default() },
             folder: String::new(),
             passive: None,
             offset: 0,
@@ -228,7 +235,9 @@ impl Session {
         let stream = std::mem::replace(&mut self.control, nothing).into_stream()?;
         let late = |_| io::Error::new(io::ErrorKind::TimedOut, "the client did not start TLS");
         let stream = timeout(LOGIN_TIMEOUT, self.shared.control_tls.accept(stream)).await;
-        self.control = Control::new(Box::new(stream.map_err(late)??));
+        let stream = stream.map_err(late)??;
+        self.program.algorithms = tls_algorithms(stream.get_ref().1);
+        self.control = Control::new(Box::new(stream));
         (self.is_secure, self.user) = (true, None);
         Ok(false)
     }
@@ -241,7 +250,7 @@ impl Session {
     /// Without TLS, asks for a password only if the account allows plain FTP, since anyone on the network path could read it. An Edge
     /// never relays plain FTP.
     fn take_name(&mut self, command: &Command) -> Reply {
-        let name = command.text();
+        let name = flotilla_credentials::login_name(command.argument.trim_ascii());
         if self.partner.is_some() {
             return Reply::new(503, "you are already logged in: reconnect to use another account");
         }
@@ -283,7 +292,9 @@ impl Session {
         let caller = Caller::new(partners, &state, login.clone(), client, Proof::password(&state, &login));
         let partner = Partner::enter(caller, &state, self.client);
         let partner = partner.inspect_err(|problem| partners.activity.refused(&login, client, problem.detail()))?;
-        partners.activity.logged_in(&login, client, None);
+        let program = LoginClient { sent_name: Some(credentials.name.clone()), ..self.program.clone() };
+        partners.activity.logged_in(&login, client, None, program);
+        (self.home, self.folder) = (partner.home.clone(), partner.home.start().to_owned());
         self.partner = Some(Arc::new(partner));
         self.login_slot = None;
         Ok(())

@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
-use flotilla_file_space::partner::{LiveAttributes, Mode, PAUSE, Partner, Upload, resolve_file};
+use flotilla_file_space::partner::{LiveAttributes, Mode, PAUSE, Partner, Upload, file_argument};
 use flotilla_file_space::{Counters, Problem, add, codes};
 use futures::stream;
 use tokio::time::{Instant, timeout};
@@ -40,7 +40,7 @@ impl Session {
         }
         let name =
             if is_exclusive { self.free_name(partner, &command.argument).await? } else { command.argument.clone() };
-        let path = resolve_file(&self.in_current_folder(&name))?;
+        let path = self.path(file_argument(&name)?)?;
         // An overwrite hides the old file from here on, so run all other checks first.
         self.check_port()?;
         let has_offset = self.follows_rest && command.verb == "STOR";

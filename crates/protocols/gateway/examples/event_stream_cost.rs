@@ -202,6 +202,7 @@ async fn main() -> Result<()> {
         files,
         passwords,
         directories: None,
+        old_servers: None,
         secrets: SecretHandle::new(SecretSet::new(ClusterSecret::generate()?)),
         tracer: Default::default(),
     };

@@ -9,6 +9,7 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
+use flotilla_model::{AlgorithmUse, LoginClient, SshAlgorithm};
 use russh::keys::{Algorithm, EcdsaCurve, HashAlg, PrivateKey};
 use russh::server::Config;
 use russh::{MethodKind, MethodSet, Preferred, SshId, cipher, compression, kex, mac};
@@ -90,4 +91,69 @@ pub(crate) fn config(mut keys: Vec<PrivateKey>, with_nist_curves: bool, idle_tim
     config.inactivity_timeout = Some(idle_timeout);
     config.nodelay = true;
     config
+}
+
+/// Removes the algorithms of `Sftp.disabledAlgorithms`.
+pub(crate) fn disable(preferred: &mut Preferred, names: &str) {
+    let stays = |name: &str| !names.split(' ').any(|disabled| disabled == name);
+    preferred.kex.to_mut().retain(|one| stays(one.as_ref()));
+    preferred.key.to_mut().retain(|one| stays(one.as_str()));
+    preferred.cipher.to_mut().retain(|one| stays(one.as_ref()));
+    preferred.mac.to_mut().retain(|one| stays(one.as_ref()));
+}
+
+fn is_offered(preferred: &Preferred, algorithm: SshAlgorithm) -> bool {
+    match algorithm.used_as {
+        AlgorithmUse::KeyExchange => preferred.kex.iter().any(|one| one.as_ref() == algorithm.name),
+        AlgorithmUse::HostKey => preferred.key.iter().any(|one| one.as_str() == algorithm.name),
+        AlgorithmUse::Cipher => preferred.cipher.iter().any(|one| one.as_ref() == algorithm.name),
+        AlgorithmUse::Mac => preferred.mac.iter().any(|one| one.as_ref() == algorithm.name),
+    }
+}
+
+/// The algorithms of a connection with this client, separated by blanks.
+pub(crate) fn negotiated(config: &Config, client: &LoginClient) -> String {
+    let has_key = |algorithm: SshAlgorithm| {
+        let is_of = |key: &PrivateKey| {
+            let kind = key.algorithm();
+            (if kind.clone().is_rsa() { "ssh-rsa" } else { kind.as_str() }) == algorithm.key_type()
+        };
+        algorithm.used_as != AlgorithmUse::HostKey || config.keys.iter().any(is_of)
+    };
+    let agreed = client.negotiate(|algorithm| is_offered(&config.preferred, algorithm) && has_key(algorithm));
+    agreed.unwrap_or_default().iter().map(|one| one.name).collect::<Vec<_>>().join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A rehearsal judges by the model's table, and the parameter accepts the names of the catalogue's.
+    #[test]
+    fn the_model_and_the_catalogue_know_the_algorithms_that_each_port_offers() {
+        let disabled = "aes128-ctr hmac-sha1";
+        for (is_legacy_port, with_nist_curves) in [(false, true), (false, false), (true, true)] {
+            let mut preferred = config(Vec::new(), with_nist_curves, Duration::ZERO).preferred;
+            if is_legacy_port {
+                crate::legacy::add_weak_algorithms(&mut preferred);
+                let extensions = 2;
+                let count = preferred.kex.len() + preferred.key.len() + preferred.cipher.len() + preferred.mac.len();
+                assert_eq!(count - extensions, SshAlgorithm::ALL.len());
+            }
+            disable(&mut preferred, disabled);
+            // Without the NIST curves, the server leaves out the host keys instead of their algorithms.
+            for one in SshAlgorithm::ALL.iter().filter(|one| with_nist_curves || !one.name.starts_with("ecdsa")) {
+                let is_served = one.is_served(is_legacy_port, with_nist_curves, disabled);
+                assert_eq!(is_offered(&preferred, *one), is_served, "{}", one.name);
+            }
+        }
+        for (used_as, (strong, weak)) in AlgorithmUse::ALL.into_iter().zip(flotilla_config::parameters::SSH_ALGORITHMS)
+        {
+            let names = |is_weak| {
+                let found = SshAlgorithm::ALL.iter().filter(|one| (one.used_as, one.is_weak) == (used_as, is_weak));
+                found.map(|one| one.name).collect::<Vec<_>>().join(" ")
+            };
+            assert_eq!([names(false), names(true)], [strong, weak]);
+        }
+    }
 }

@@ -2,24 +2,26 @@
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
 use flotilla_credentials::BasicCredentials;
 use flotilla_credentials::PreLoginSlot;
 use flotilla_file_space::second_factor::check_code;
 use flotilla_file_space::{Caller, Client, Problem, Proof, check_password, codes};
-use flotilla_model::{AccountName, Protocol, State};
+use flotilla_model::{AccountName, LoginClient, Protocol, State};
 use russh::client::GexParams;
 use russh::kex::dh::groups::{DH_GROUP14, DhGroup};
 use russh::keys::{Algorithm, Certificate, PublicKey};
-use russh::server::{Auth, ChannelOpenHandle, Handler, Msg, PublicKeyOffer, Response, Session, VerifiedPublicKey};
+use russh::server::{
+    Auth, ChannelOpenHandle, Config, Handler, Msg, PublicKeyOffer, Response, Session, VerifiedPublicKey,
+};
 use russh::{Channel, ChannelId, ChannelOpenFailure, Disconnect, MethodKind, MethodSet, Pty, Sig};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use zeroize::Zeroizing;
 
-use crate::algorithms::methods;
+use crate::algorithms::{methods, negotiated};
 use crate::attributes::OWNER_ID;
 use crate::legacy::Profile;
 use crate::login::{by_certificate, by_key};
@@ -38,12 +40,19 @@ struct PartialLogin {
     account: AccountName,
     state: Arc<State>,
     credential: Proof,
+    /// The name as the client sent it.
+    sent_name: String,
+    /// The algorithm with which a key has signed.
+    signature: Option<String>,
 }
 
 pub(crate) struct Connection {
     shared: Arc<Shared>,
     peer: SocketAddr,
     profile: Profile,
+    config: Arc<Config>,
+    /// Set before the key exchange ends.
+    pub(crate) greeting: Arc<OnceLock<LoginClient>>,
     /// The connection's slot among the unauthenticated connections, held until login.
     login_slot: Option<PreLoginSlot>,
     /// An accepted key or password that still needs a one-time code.
@@ -59,12 +68,19 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    pub(crate) fn new(shared: Arc<Shared>, peer: SocketAddr, login_slot: PreLoginSlot, profile: Profile) -> Self {
+    pub(crate) fn new(
+        shared: Arc<Shared>,
+        peer: SocketAddr,
+        login_slot: PreLoginSlot,
+        (profile, config): (Profile, Arc<Config>),
+    ) -> Self {
         Self {
             offers: Offers::new(Arc::clone(&shared.partners), Client { address: peer.ip(), protocol: Protocol::Sftp }),
             shared,
             peer,
             profile,
+            config,
+            greeting: Arc::default(),
             login_slot: Some(login_slot),
             half: None,
             partner: None,
@@ -108,14 +124,18 @@ impl Connection {
     }
 
     fn enter(&mut self, partial: PartialLogin) {
-        let PartialLogin { account, state, credential } = partial;
+        let PartialLogin { account, state, credential, sent_name, signature } = partial;
         self.offers.settle(&account);
         self.offers.record();
         let partners = &self.shared.partners;
         let caller = Caller::new(partners, &state, account.clone(), self.client(), credential.clone());
         match flotilla_file_space::partner::Partner::enter(caller, &state, self.peer) {
             Ok(logged_in) => {
-                partners.activity.logged_in(&account, self.client(), credential.fingerprint());
+                let offer = self.greeting.get().cloned().unwrap_or_default();
+                let (algorithms, is_legacy_port) = (negotiated(&self.config, &offer), self.profile == Profile::Legacy);
+                let program =
+                    LoginClient { sent_name: Some(sent_name), algorithms, signature, is_legacy_port, ..offer };
+                partners.activity.logged_in(&account, self.client(), credential.fingerprint(), program);
                 let (shared, logged_in) = (Arc::clone(&self.shared), Arc::new(logged_in));
                 let recent_bytes = RecentBytes::new(Instant::now()).into();
                 self.partner = Some(Arc::new(Partner { shared, logged_in, recent_bytes }));
@@ -130,7 +150,7 @@ impl Connection {
 
     /// Also checks the latest state, since the key may have just been added through another node.
     async fn key(&self, user: &str, key: &PublicKey) -> Option<PartialLogin> {
-        let account = self.shared.partners.known_name(AccountName::parse(user).ok()?);
+        let account = self.shared.partners.known_name(user)?;
         let address = self.peer.ip();
         let mut state = self.shared.partners.state();
         let mut credential = by_key(&state, &account, key, address);
@@ -142,14 +162,15 @@ impl Connection {
             state = self.shared.partners.latest().await?;
             credential = by_key(&state, &account, key, address);
         }
-        Some(PartialLogin { account, state, credential: credential? })
+        Some(PartialLogin { account, state, credential: credential?, sent_name: user.to_owned(), signature: None })
     }
 
     async fn password(&mut self, user: &str, password: &str) -> Result<PartialLogin, Problem> {
         self.offers.password();
         let credentials = BasicCredentials { name: user.to_owned(), password: Zeroizing::new(password.to_owned()) };
         let (account, state) = check_password(&self.shared.partners, &credentials, self.client()).await?;
-        Ok(PartialLogin { credential: Proof::password(&state, &account), account, state })
+        let credential = Proof::password(&state, &account);
+        Ok(PartialLogin { account, state, credential, sent_name: credentials.name, signature: None })
     }
 
     async fn code(&mut self, code: &str) -> Auth {
@@ -209,6 +230,12 @@ impl Handler for Connection {
     async fn auth_publickey_offered(&mut self, user: &str, offer: PublicKeyOffer<'_>) -> Result<Auth, Self::Error> {
         // Signatures with SHA-1 can be forged.
         let is_too_weak = matches!(offer.algorithm, Algorithm::Rsa { hash: None }) && self.profile != Profile::Legacy;
+        let partners = &self.shared.partners;
+        let disabled = partners.parameters(&partners.state()).sftp_disabled_algorithms();
+        if disabled.split(' ').any(|name| name == offer.algorithm.as_str()) {
+            self.offers.disabled_algorithm(user, offer.public_key);
+            return Ok(Self::refused());
+        }
         let is_accepted = !is_too_weak && (self.key(user, offer.public_key).await.is_some() || self.has_authorities());
         self.offers.key(user, offer.public_key, is_too_weak);
         Ok(if is_accepted { Auth::Accept } else { Self::refused() })
@@ -219,18 +246,18 @@ impl Handler for Connection {
             return Ok(Self::refused());
         }
         let partial = self.key(user, key.public_key).await;
-        Ok(partial.map_or_else(Self::refused, |partial| self.accept(partial)))
+        let signature = Some(key.algorithm.as_str().to_owned());
+        Ok(partial.map_or_else(Self::refused, |partial| self.accept(PartialLogin { signature, ..partial })))
     }
 
     async fn auth_openssh_certificate(&mut self, user: &str, certificate: &Certificate) -> Result<Auth, Self::Error> {
         let partners = &self.shared.partners;
-        let Ok(account) = AccountName::parse(user) else { return Ok(Self::refused()) };
-        let account = partners.known_name(account);
+        let Some(account) = partners.known_name(user) else { return Ok(Self::refused()) };
         let Some(state) = partners.latest().await else { return Ok(Self::refused()) };
         let authorities = partners.parameters(&state).sftp_certificate_authorities();
         Ok(match by_certificate(&state, &account, certificate, self.peer.ip(), &authorities) {
             Ok(credential) if partners.refuse_on_standby().is_ok() => {
-                self.accept(PartialLogin { account, state, credential })
+                self.accept(PartialLogin { account, state, credential, sent_name: user.to_owned(), signature: None })
             }
             Ok(_) => Self::refused(),
             Err(refusal) => {
@@ -253,7 +280,7 @@ impl Handler for Connection {
         }
         self.offers.named(user);
         // Credentials presented under another name do not count.
-        self.half = self.half.take().filter(|half| half.account.as_str() == user);
+        self.half = self.half.take().filter(|half| half.sent_name == user);
         let answer = response.and_then(|mut response| response.next());
         let Some(answer) = answer else {
             return Ok(if self.half.is_some() { Self::ask(CODE, true) } else { Self::ask(PASSWORD, false) });

@@ -8,6 +8,7 @@
 //! | `server` | listening, host keys and the connection lifecycle |
 //! | `algorithms`, `legacy` | the algorithms that the server offers, and the port for weak ones |
 //! | `connection` | one SSH connection: login and channels |
+//! | `greeting` | the client's version and algorithms |
 //! | `login` | keys, certificates and one-time codes |
 //! | `offered_keys` | refused keys, until it is known whether the login failed |
 //! | `session` | the request loop of one channel |
@@ -24,6 +25,7 @@ mod connection;
 mod download;
 mod extensions;
 pub mod fuzzing;
+mod greeting;
 mod legacy;
 mod login;
 mod offered_keys;

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use flotilla_file_space::{Client, Proof, is_from, shut_out};
-use flotilla_model::{AccountName, Login, Protocol, State};
+use flotilla_model::{Account, AccountName, Login, Protocol, State};
 use flotilla_ssh_keys::PublicKey;
 use russh::keys::{Certificate, HashAlg};
 
@@ -58,7 +58,8 @@ pub(crate) fn by_certificate(
         return Err(CertificateRefusal::Authority);
     }
     // OpenSSH accepts a certificate without principals for any account, which is rarely intended.
-    if !certificate.valid_principals().iter().any(|name| name == account.as_str()) {
+    let aliases = state.partners.login_row(account).map_or(&[][..], Account::aliases);
+    if !certificate.valid_principals().iter().any(|name| name == account.as_str() || aliases.contains(name)) {
         return Err(CertificateRefusal::Principal);
     }
     for (option, value) in certificate.critical_options().iter() {

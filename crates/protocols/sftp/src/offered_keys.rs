@@ -58,9 +58,16 @@ impl Offers {
         self.add(Offer { name: shortened(name), fingerprint: Some(fingerprint), reason });
     }
 
+    pub(crate) fn disabled_algorithm(&mut self, name: &str, key: &PublicKey) {
+        self.named(name);
+        let fingerprint = Some(key.fingerprint(HashAlg::Sha256).to_string());
+        let reason = "the client signs with an algorithm of Sftp.disabledAlgorithms";
+        self.add(Offer { name: shortened(name), fingerprint, reason });
+    }
+
     fn reason_against_key(&self, name: &str, fingerprint: &str) -> &'static str {
         let state = self.partners.state();
-        let account = AccountName::parse(name).ok().map(|name| self.partners.known_name(name));
+        let account = self.partners.known_name(name);
         match account.and_then(|account| state.partners.ssh_keys().get(&(account, fingerprint.to_owned()))) {
             None => "the account does not have this key",
             Some(key) if key.expires_ms.is_some_and(|expires_ms| expires_ms <= now_ms()) => "the key has expired",

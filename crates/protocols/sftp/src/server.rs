@@ -23,6 +23,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::algorithms;
 use crate::connection::Connection;
+use crate::greeting::GreetingReader;
 use crate::legacy::{self, Profile};
 use crate::window;
 
@@ -72,6 +73,7 @@ pub(crate) struct Shared {
 struct SshSettings {
     host_keys_digest: u64,
     with_nist_curves: bool,
+    disabled_algorithms: String,
     default: Arc<Config>,
     /// Like `default`, for connections that begin while many uploads run.
     narrow: Arc<Config>,
@@ -137,10 +139,12 @@ impl Shared {
         };
         let state = self.partners.state();
         let with_nist_curves = self.partners.parameters(&state).sftp_nist_curves();
+        let disabled_algorithms = self.partners.parameters(&state).sftp_disabled_algorithms();
         let host_keys_digest = state.trust.ssh_host_keys().digest();
         let mut known = self.ssh.lock();
         if let Some(known) = &*known
             && (known.host_keys_digest, known.with_nist_curves) == (host_keys_digest, with_nist_curves)
+            && known.disabled_algorithms == disabled_algorithms
         {
             return Some(chosen(known));
         }
@@ -153,15 +157,19 @@ impl Shared {
             return None;
         }
         let keys: Vec<_> = keys.into_iter().map(|(_, key)| key).collect();
-        let default = Arc::new(algorithms::config(keys.clone(), with_nist_curves, IDLE_TIMEOUT));
+        let mut default = algorithms::config(keys.clone(), with_nist_curves, IDLE_TIMEOUT);
         let mut narrow = algorithms::config(keys.clone(), with_nist_curves, IDLE_TIMEOUT);
         narrow.window_size = window::NARROW_BYTES;
         let mut legacy = algorithms::config(keys, true, IDLE_TIMEOUT);
         legacy::add_weak_algorithms(&mut legacy.preferred);
+        for config in [&mut default, &mut narrow, &mut legacy] {
+            algorithms::disable(&mut config.preferred, &disabled_algorithms);
+        }
         Some(chosen(known.insert(SshSettings {
             host_keys_digest,
             with_nist_curves,
-            default,
+            disabled_algorithms,
+            default: Arc::new(default),
             narrow: Arc::new(narrow),
             legacy: Arc::new(legacy),
         })))
@@ -181,7 +189,8 @@ pub(crate) async fn serve(shared: Arc<Shared>, stream: TcpStream, peer: SocketAd
     let Some(ssh) = shared.ssh(profile) else {
         return tracing::info!(%client, reason = "the cluster has no SFTP host keys yet", "a connection was refused");
     };
-    let connection = Connection::new(Arc::clone(&shared), client, login_slot, profile);
+    let connection = Connection::new(Arc::clone(&shared), client, login_slot, (profile, Arc::clone(&ssh)));
+    let stream = GreetingReader::new(stream, Arc::clone(&connection.greeting));
     let (logged_in, sessions) = (connection.logged_in.clone(), connection.sessions.clone());
     let deadline = sleep(LOGIN_TIMEOUT);
     tokio::pin!(deadline);

@@ -8,7 +8,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use flotilla_file_space::partner::{self, Attributes, Listing, Mode, below_the_top, resolve, resolve_file};
+use flotilla_file_space::partner::{self, Attributes, Listing, Mode, below_the_top, file_argument};
 use flotilla_file_space::{Problem, add, codes, now_ms};
 use flotilla_model::Replaces;
 use flotilla_sftp_codec::{Fields, Malformed, kind, open};
@@ -264,7 +264,7 @@ impl Session {
                 if self.handles.contains_key(&handle) { self.answers.ok(id) } else { self.unknown_handle(id) }
             }
             b"statvfs@openssh.com" => {
-                let path = resolve(&fields.string()?).unwrap_or_default();
+                let path = self.partner.home.resolve(&fields.string()?).unwrap_or_default();
                 return Ok(space(&self.partner, &path, &self.answers, id));
             }
             b"fstatvfs@openssh.com" => {
@@ -343,7 +343,7 @@ impl Session {
 
     /// Resolves a request's path, after waiting for the uploads that affect it.
     async fn settled(&mut self, raw: &[u8]) -> Result<String, Problem> {
-        let path = resolve(raw)?;
+        let path = self.partner.home.resolve(raw)?;
         self.settle(&self.spelled(&path)).await;
         Ok(path)
     }
@@ -372,6 +372,11 @@ impl Session {
     }
 
     async fn stat(&mut self, id: u32, raw: &[u8]) -> Result<(), Problem> {
+        let home = &self.partner.home;
+        if home.is_above(&home.absolute(home.start(), raw)?) {
+            self.answers.attributes(id, Attributes::folder(0));
+            return Ok(());
+        }
         let path = self.settled(raw).await?;
         let (_, attributes) = self.partner.stat(&path).await.map_err(|problem| self.with_cause(&path, problem))?;
         self.answers.attributes(id, attributes);
@@ -390,7 +395,12 @@ impl Session {
     }
 
     fn real_path(&self, id: u32, raw: &[u8]) -> Result<(), Problem> {
-        let path = format!("/{}", resolve(raw)?);
+        let home = &self.partner.home;
+        let path = home.absolute(home.start(), raw)?;
+        if !home.is_above(&path) {
+            home.inside(&path)?;
+        }
+        let path = format!("/{path}");
         self.answers.names(id, &[(path.clone(), path, Attributes::folder(0))]);
         Ok(())
     }
@@ -469,7 +479,7 @@ impl Session {
             if flags & (open::READ | open::TRUNCATE) == open::READ {
                 open.download = self.open_for_reading(&path).await.ok();
             }
-            let begun = self.open_for_writing(&resolve_file(raw)?, flags, wanted).await?;
+            let begun = self.open_for_writing(&self.partner.home.resolve(file_argument(raw)?)?, flags, wanted).await?;
             let readable = open.download.as_ref().map(|download| &download.record);
             open.upload = Some(Upload::begin(&self.partner, &self.answers, begun, flags & open::READ != 0, readable));
         }

@@ -29,13 +29,18 @@ pub fn parse_basic(header: &str) -> Option<BasicCredentials> {
         return None;
     }
     let decoded = Zeroizing::new(STANDARD.decode(encoded.trim()).ok()?);
-    let text = std::str::from_utf8(&decoded).ok()?;
+    let colon = decoded.iter().position(|byte| *byte == b':')?;
+    let (name, password) = (login_name(&decoded[..colon]), std::str::from_utf8(&decoded[colon + 1..]).ok()?);
     // RFC 7617 forbids control characters in both parts.
-    if text.chars().any(char::is_control) {
+    if name.chars().chain(password.chars()).any(char::is_control) {
         return None;
     }
-    let (name, password) = text.split_once(':')?;
-    Some(BasicCredentials { name: name.to_owned(), password: Zeroizing::new(password.to_owned()) })
+    Some(BasicCredentials { name, password: Zeroizing::new(password.to_owned()) })
+}
+
+/// Reads a name that a client has sent. Older clients of FTP and HTTP send umlauts in ISO 8859-1.
+pub fn login_name(bytes: &[u8]) -> String {
+    std::str::from_utf8(bytes).map_or_else(|_| bytes.iter().copied().map(char::from).collect(), str::to_owned)
 }
 
 #[cfg(test)]

@@ -28,7 +28,7 @@ mod random;
 mod waiting_room;
 mod weak_passwords;
 
-pub use basic::{BasicCredentials, parse_basic};
+pub use basic::{BasicCredentials, login_name, parse_basic};
 pub use generated_hashes::hash_generated_password;
 pub use leaky_buckets::{LeakyBuckets, Rate};
 pub use one_time_code::{Authenticator, CODE_SECRET_BYTES, authenticator, code_step, qr_picture};

@@ -169,6 +169,14 @@ impl Passwords {
     /// Returns the hash to store, in PHC string format (`$argon2id$v=19$…`). The password must pass [`check_password`].
     pub async fn hash(&self, password: &str) -> Result<String, CredentialError> {
         check_password(password)?;
+        self.hash_existing(password).await
+    }
+
+    /// Like [`Self::hash`], for a password from another server, which may be too short for a new one.
+    pub async fn hash_existing(&self, password: &str) -> Result<String, CredentialError> {
+        if password.len() > PASSWORD_BYTES_MAX {
+            return Err(CredentialError::TooLong);
+        }
         let password = Zeroizing::new(password.to_owned());
         let permits = self.admit().await?;
         blocking(permits, move || compute_hash(&password)).await

@@ -84,6 +84,6 @@ pub use suitability::{HttpsChain, UnusableCertificate};
 pub use tls::{
     ShownError, crypto_provider, https_client_config, https_server_config, mesh_client_config, mesh_server_config,
     own_node_client_config, pinned_client_config, shown_client_config, system_authorities, system_client_config,
-    trusting_client_config,
+    tls_algorithms, trusting_client_config,
 };
 pub use trust::TrustStore;

@@ -139,3 +139,10 @@ pub enum ShownError {
     #[error("certificate and key cannot be used: {0}")]
     Tls(#[from] rustls::Error),
 }
+
+/// The version and the cipher suite of a connection, such as `TLSv1.3 TLS13_AES_256_GCM_SHA384`.
+pub fn tls_algorithms(connection: &rustls::CommonState) -> String {
+    let version = connection.protocol_version().and_then(|version| version.as_str()).unwrap_or_default();
+    let suite = connection.negotiated_cipher_suite().and_then(|suite| suite.suite().as_str()).unwrap_or_default();
+    format!("{} {suite}", version.replace('_', "."))
+}

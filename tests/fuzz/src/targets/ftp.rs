@@ -2,7 +2,7 @@
 
 use std::io::Cursor;
 
-use flotilla_file_space::partner::resolve;
+use flotilla_file_space::partner::Home;
 use flotilla_ftp::fuzzing::{FuzzedCommand, read_commands};
 use tokio::io::{AsyncRead, AsyncReadExt};
 
@@ -32,7 +32,7 @@ pub(super) fn check(input: &[u8]) -> bool {
     }
     for command in &commands {
         assert!(command.argument.ends_with(&command.listed) && !command.listed.starts_with(b"-"));
-        if let Ok(path) = resolve(&command.listed) {
+        if let Ok(path) = Home::default().resolve(&command.listed) {
             assert_storable(&path);
         }
         if let Some(time) = &command.time {

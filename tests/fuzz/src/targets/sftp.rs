@@ -1,6 +1,6 @@
 //! SFTP packets: the requests that the server reads, and the responses that the site client reads.
 
-use flotilla_file_space::partner::resolve;
+use flotilla_file_space::partner::Home;
 use flotilla_sftp::fuzzing::read_requests;
 use flotilla_sites::fuzzing::{FuzzedFetch, fetch_over_sftp};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
@@ -59,9 +59,9 @@ pub(super) fn check_requests(input: &[u8]) -> bool {
         assert_eq!(request.id, packet[1..].first_chunk().copied().map(u32::from_be_bytes));
         let mut fields = packet.get(if request.kind == WRITE { WRITE_HEAD_BYTES - 4 } else { 5 }..).unwrap_or_default();
         assert_eq!(request.subject.as_deref(), take_packet(&mut fields));
-        if let Some(Ok(path)) = request.subject.as_deref().map(resolve) {
+        if let Some(Ok(path)) = request.subject.as_deref().map(|raw| Home::default().resolve(raw)) {
             assert_storable(&path);
-            assert_eq!(resolve(format!("/{path}").as_bytes()).ok(), Some(path));
+            assert_eq!(Home::default().resolve(format!("/{path}").as_bytes()).ok(), Some(path));
         }
     }
     !requests.is_empty() && rest.is_empty()

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::StepChange;
 
 /// The protocols that transfers record. WebDAV counts as HTTPS, and SCP as SFTP.
-const PROTOCOLS: [Protocol; 8] = [
+const PROTOCOLS: [Protocol; 10] = [
     Protocol::Https,
     Protocol::Sftp,
     Protocol::Ftps,
@@ -16,6 +16,8 @@ const PROTOCOLS: [Protocol; 8] = [
     Protocol::Fetch,
     Protocol::Publish,
     Protocol::Link,
+    Protocol::Admin,
+    Protocol::PassOn,
 ];
 
 fn problem_of(key: &str, value: &str) -> Option<String> {

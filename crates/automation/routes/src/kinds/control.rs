@@ -11,6 +11,7 @@ use crate::schedule::zone;
 use crate::steps::{Declaration, refuse_if};
 use crate::{InTest, MenuGroup, NamingError, StepKind, Times};
 
+const NEW_IN_RELEASE: &str = "this is new in 0.10; finish the upgrade first";
 const DAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 
 /// As the first step: selects the files that take this route. After a `read` step: tests `values`, and governs the steps up to the next
@@ -44,6 +45,9 @@ pub struct WhenStep {
     /// Conditions on values, such as `currency=EUR|USD`, `type!=TEST`, `iban~DE*` or `sum>1000000`. Leave this empty to end the previous condition.
     #[schema(format = "text-template")]
     pub values: Vec<String>,
+    /// The route passes files on to the old server. It applies only while the account's `flow` is `old`, and then no other route does.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub passes_on: bool,
 }
 
 impl WhenStep {
@@ -53,7 +57,7 @@ impl WhenStep {
         in_test: InTest::Runs,
         menu: MenuGroup::Check.entry(5, "Begin or end a condition"),
         verb: "When",
-        sentence: " a file[names: named {}][regex: whose name matches {}] arrives[folder: in folder {}][days:, {}][hours:, during {}][time_zone:, {} time][min_size:, of at least {}][max_size:, of at most {}][metadata:, with {}]",
+        sentence: " a file[names: named {}][regex: whose name matches {}] arrives[folder: in folder {}][days:, {}][hours:, during {}][time_zone:, {} time][min_size:, of at least {}][max_size:, of at most {}][metadata:, with {}][passes_on:, while the flow is on the old server]",
         usual_settings: &["names", "folder"],
         ..StepKind::USUAL
     };
@@ -62,13 +66,15 @@ impl WhenStep {
 impl Declaration for WhenStep {
     fn check(&self) -> Result<(), SettingError> {
         self.regex.as_deref().map(NameRegex::parse).transpose().map_err(|error| SettingError::new("regex", error))?;
+        refuse_if(self.passes_on && !self.values.is_empty(), "passes_on", "this belongs to the first step of a route")?;
         self.check_values()
     }
 
     fn check_release(&self, formats: Release) -> Result<(), SettingError> {
+        refuse_if(self.passes_on && !formats.has(Feature::Migration), "passes_on", NEW_IN_RELEASE)?;
         let field = if self.values.is_empty() { "regex" } else { "values" };
         let is_new = self.regex.is_some() || !self.values.is_empty();
-        refuse_if(is_new && !formats.has(Feature::FileValues), field, "this is new in 0.10; finish the upgrade first")
+        refuse_if(is_new && !formats.has(Feature::FileValues), field, NEW_IN_RELEASE)
     }
 
     fn dry_run(&self, run: &Rehearsal<'_>) -> Result<Planned, NamingError> {
@@ -113,7 +119,16 @@ pub(crate) fn selector_of(step: &WhenStep) -> Result<Selector, SettingError> {
         TimeWindow { zone_rule: zone(step.time_zone.as_deref())?.posix_rule(), days, from_minute, until_minute };
     let window = (step.hours.is_some() || !step.days.is_empty()).then_some(window);
     let regex = step.regex.clone().filter(|text| !text.is_empty());
-    Ok(Selector { folder, names: step.names.clone(), min_bytes, max_bytes, metadata, window, regex })
+    Ok(Selector {
+        folder,
+        names: step.names.clone(),
+        min_bytes,
+        max_bytes,
+        metadata,
+        window,
+        regex,
+        passes_on: step.passes_on,
+    })
 }
 
 pub(crate) fn days(text: &str) -> Option<u8> {
@@ -147,6 +162,10 @@ pub struct ScheduleStep {
     pub missed: Option<MissedRuns>,
     /// Run only when an operator starts it.
     pub paused: bool,
+    /// The schedule fetches the partner's files from the old server. Other schedules rest while the account's `flow` is `old`. The
+    /// fetched files start no route.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub passes_on: bool,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -162,7 +181,7 @@ impl ScheduleStep {
     pub(super) const KIND: StepKind = StepKind {
         is_preliminary: true,
         verb: "Run",
-        sentence: "[cron: {}][every: every {}][time_zone:, {} time|, UTC][calendar:, except on the holidays of {}][paused: (paused)]",
+        sentence: "[cron: {}][every: every {}][time_zone:, {} time|, UTC][calendar:, except on the holidays of {}][passes_on:, to pass files on from the old server][paused: (paused)]",
         usual_settings: &["repeat", "days", "at", "every", "time_zone", "calendar"],
         ..StepKind::USUAL
     };
@@ -173,6 +192,10 @@ impl Declaration for ScheduleStep {
         let why = "months differ in length; use cron, such as '0 6 1 * *' for the first day of each month";
         refuse_if(self.every.as_ref().is_some_and(|every| every.has_months()), "every", why)?;
         Times::new(self, Default::default()).map(drop)
+    }
+
+    fn check_release(&self, formats: Release) -> Result<(), SettingError> {
+        refuse_if(self.passes_on && !formats.has(Feature::Migration), "passes_on", NEW_IN_RELEASE)
     }
 
     fn dry_run(&self, run: &Rehearsal<'_>) -> Result<Planned, NamingError> {

@@ -1,6 +1,7 @@
 //! The steps that find files in the account: `select` and `wait-for`.
 
 use flotilla_config::TimeSpan;
+use flotilla_model::{Feature, Release};
 use flotilla_settings::SettingError;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -27,6 +28,9 @@ pub struct SelectStep {
     pub fetched_before: Option<TimeSpan>,
     /// Fail if there is no file.
     pub required: bool,
+    /// Also take imported files, although the route passes files on.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub imported: bool,
 }
 
 impl SelectStep {
@@ -36,16 +40,24 @@ impl SelectStep {
         in_test: InTest::Runs,
         menu: MenuGroup::Get.entry(1, "Select files"),
         verb: "Select",
-        sentence: " the files[names: named {}] in [folder:folder {}|the top folder][recursive: and its subfolders][older_than: that are older than {}][fetched_before:, if downloaded at least {} ago][required:, and fail if there is none]",
+        sentence: " the files[names: named {}] in [folder:folder {}|the top folder][recursive: and its subfolders][older_than: that are older than {}][fetched_before:, if downloaded at least {} ago][imported:, also imported ones][required:, and fail if there is none]",
         usual_settings: &["folder", "names", "older_than", "recursive"],
         ..StepKind::USUAL
     };
 }
 
 impl Declaration for SelectStep {
+    fn check_release(&self, formats: Release) -> Result<(), SettingError> {
+        refuse_if(
+            self.imported && !formats.has(Feature::Migration),
+            "imported",
+            "this is new in 0.10; finish the upgrade first",
+        )
+    }
+
     fn dry_run(&self, run: &Rehearsal<'_>) -> Result<Planned, NamingError> {
         let Selection { files, remaining, left_out, .. } =
-            selected(run.state, run.account, self, &run.values, run.values.at_ms)?;
+            selected(run.state, run.account, (self, run.steps), &run.values, run.values.at_ms)?;
         Ok(Planned { remaining, ..Planned::on(format!("takes {{files}}{}", remark(left_out)), files) })
     }
 }

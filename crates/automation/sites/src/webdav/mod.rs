@@ -159,6 +159,20 @@ impl SiteProtocol for WebDavClient {
         }
     }
 
+    /// One request, which is never repeated. A redirection may lead to a page that asks for a new password.
+    async fn confirm_login(&self) -> Result<()> {
+        let response = self.site.http.send(self.request("GET", "")).await?;
+        let is_redirected = Url::parse(&self.url("")).is_ok_and(|asked| asked != *response.url());
+        match response.status().as_u16() {
+            200..=299 if !is_redirected => Ok(()),
+            401 if !is_redirected => Err(status_error(response.status(), &self.base, "")),
+            _ => Err(SiteError::Unexpected(format!(
+                "the server answered with {} or a redirection; the address must give each partner 200, and strangers 401",
+                response.status()
+            ))),
+        }
+    }
+
     async fn entries(&self, folder: &str) -> Result<FolderEntries> {
         let path = if folder.is_empty() { String::new() } else { format!("{folder}/") };
         let unable = || SiteError::Refused("the server cannot list folders; ask the partner to enable WebDAV".into());

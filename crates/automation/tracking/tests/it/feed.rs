@@ -140,6 +140,7 @@ impl TestFeed {
                 failure: None,
                 at_ms: NOW_MS,
                 login: Default::default(),
+                client: Default::default(),
             };
             self.state.apply(&Command::Tracking(RecordActivity { rows: vec![row.clone()], now_ms: NOW_MS })).unwrap();
             self.push(FeedFact::Activity {
@@ -163,6 +164,7 @@ impl TestFeed {
             failure: Some(Activity::failure_of(attempts, "wrong")),
             at_ms: NOW_MS,
             login: Default::default(),
+            client: Default::default(),
         };
         self.state.apply(&Command::Tracking(RecordActivity { rows: vec![row.clone()], now_ms: NOW_MS })).unwrap();
         self.push(FeedFact::Activity { number: *self.state.tracking.activity().last().unwrap().0, row: row.into() });

@@ -66,6 +66,7 @@ impl Scene {
             failure: None,
             at_ms: now_ms,
             login: Default::default(),
+            client: Default::default(),
         };
         self.apply(&Command::Tracking(RecordActivity { rows: vec![row], now_ms }));
     }

@@ -6,6 +6,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `names` | client paths and namespace changes |
+//! | `home` | the place of the account's folders in a client's paths |
 //! | `visible_entry`, `attributes` | the entry that an account finds under a path |
 //! | `listing` | folder listings |
 //! | `upload_mode` | whether an upload replaces, resumes or appends |
@@ -17,6 +18,7 @@
 mod active_uploads;
 mod attempt;
 mod attributes;
+mod home;
 mod listing;
 mod names;
 mod recent_uploads;
@@ -34,8 +36,9 @@ use parking_lot::Mutex;
 
 pub use active_uploads::LiveAttributes;
 pub use attributes::Attributes;
+pub use home::Home;
 pub use listing::Listing;
-pub use names::{below_the_top, resolve, resolve_file};
+pub use names::{below_the_top, file_argument};
 pub use rescue::rescue;
 pub use upload::{PAUSE, Received, Rewrite, Upload};
 pub use upload_mode::Mode;
@@ -54,6 +57,8 @@ const REPORTED_MAX: usize = 64;
 
 pub struct Partner {
     caller: Caller,
+    /// As it was at the login.
+    pub home: Home,
     peer: SocketAddr,
     /// The connection's sequence number on this node. Later connections have higher numbers.
     connection: u64,
@@ -98,6 +103,7 @@ impl Partner {
     pub fn enter(caller: Caller, state: &State, peer: SocketAddr) -> Result<Self, Problem> {
         Ok(Self {
             peer,
+            home: Home::of(caller.login_in(state)?),
             connection: caller.partners.active_uploads.next_connection(),
             memory: Mutex::default(),
             _presence: caller.partners.enter(state, &caller.account)?,

@@ -11,14 +11,10 @@ use crate::codes;
 use crate::problem::Problem;
 use crate::unicode_names::spelled;
 
-/// Resolves a path relative to the account's root, which is both `/` and the client's initial folder. Dot segments are resolved, and cannot
-/// go above the root.
-pub fn resolve(raw: &[u8]) -> Result<String, Problem> {
-    let bad = |reason: &dyn std::fmt::Display| Problem::new(&codes::BAD_PATH, reason);
-    let text = std::str::from_utf8(raw).map_err(|_| bad(&"names must be UTF-8: set the client to UTF-8"))?;
-    let text = text.strip_prefix('~').filter(|rest| rest.is_empty() || rest.starts_with('/')).unwrap_or(text);
+/// Appends a path to a folder's. Dot segments are resolved, and cannot go above the root.
+pub(super) fn joined(folder: &str, path: &str) -> String {
     let mut names: Vec<&str> = Vec::new();
-    for name in text.split('/') {
+    for name in folder.split('/').chain(path.split('/')) {
         match name {
             "" | "." => {}
             ".." => {
@@ -27,19 +23,24 @@ pub fn resolve(raw: &[u8]) -> Result<String, Problem> {
             name => names.push(name),
         }
     }
-    let path = names.join("/");
+    names.join("/")
+}
+
+/// Passes the top folder, and any path that a file can have.
+pub(super) fn valid(path: String) -> Result<String, Problem> {
     if !path.is_empty() {
-        FilePath::parse(&path).map_err(|error| bad(&error))?;
+        below_the_top(&path)?;
     }
     Ok(path)
 }
 
-/// Like [`resolve`], for a file to be written. `put x in/` must not create a file named `in` if that folder is missing.
-pub fn resolve_file(raw: &[u8]) -> Result<String, Problem> {
+/// Checks the argument for a file to be written. `put x in/` must not create a file named `in` if that folder is missing.
+pub fn file_argument(raw: &[u8]) -> Result<&[u8], Problem> {
     if raw.ends_with(b"/") {
-        return Err(Problem::new(&codes::BAD_PATH, "a file name cannot end with a slash"));
+        Err(Problem::new(&codes::BAD_PATH, "a file name cannot end with a slash"))
+    } else {
+        Ok(raw)
     }
-    resolve(raw)
 }
 
 /// Parses a path that must not be the root folder.
@@ -200,6 +201,7 @@ impl Partner {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::partner::Home;
 
     #[test]
     fn paths_cannot_escape_the_root() {
@@ -217,11 +219,11 @@ mod tests {
             ("../../etc/passwd", "etc/passwd"),
             ("/ä b/ü", "ä b/ü"),
         ] {
-            assert_eq!(resolve(raw.as_bytes()).unwrap(), expected, "{raw}");
+            assert_eq!(Home::default().resolve(raw.as_bytes()).unwrap(), expected, "{raw}");
         }
         let long = "x".repeat(256);
         for raw in [b"\xff".as_slice(), b"a\0b", b"a\nb", b"a\\b", long.as_bytes()] {
-            assert!(resolve(raw).unwrap_err().is_of(&codes::BAD_PATH), "{raw:?}");
+            assert!(Home::default().resolve(raw).unwrap_err().is_of(&codes::BAD_PATH), "{raw:?}");
         }
     }
 }

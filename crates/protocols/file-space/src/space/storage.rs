@@ -193,6 +193,27 @@ where
     Ok(stored)
 }
 
+/// Stores a file for an administrator, whom the admin server has authorised. `command` records it.
+pub async fn store_for_administrator<S, E>(
+    partners: &Partners,
+    blob: BlobId,
+    (length, sha256): (u64, Option<Sha256>),
+    bytes: S,
+    command: impl Fn(&StoredBlob) -> Command,
+) -> Result<(StoredBlob, Committed), Problem>
+where
+    S: Stream<Item = Result<Bytes, E>>,
+    E: Into<BoxError>,
+{
+    let ReplicaPlan { replicas, candidates } = ReplicaPlan::plan(&partners.state(), partners.node, blob)?;
+    let gathered_max = gathered_max(partners);
+    let request =
+        UploadRequest { blob, length: Some(length), sha256, limit_bytes: length, replicas, candidates, gathered_max };
+    let mut stored = partners.files.upload(request, bytes).await?;
+    let committed = record(partners, None, blob, &mut stored, command).await?;
+    Ok((stored, committed))
+}
+
 /// The largest file that may currently be carried in the log.
 fn gathered_max(partners: &Partners) -> usize {
     if may_be_carried(&partners.state()) { partners.config.carried_max_bytes } else { 0 }
@@ -208,7 +229,8 @@ pub async fn appear(incoming: &mut IncomingFile, stored: &mut StoredBlob) -> Res
 }
 
 /// Proposes the command that references the blob, retrying until its outcome is known. A blob that no command will reference is removed
-/// immediately; if that is uncertain, the sweep removes it later. The permit is absent only when another node's upload is rescued.
+/// immediately; if that is uncertain, the sweep removes it later. The permit is absent for an administrator's file, and when another
+/// node's upload is rescued.
 pub(crate) async fn record(
     partners: &Partners,
     permit: Option<&Permit>,

@@ -30,7 +30,7 @@ pub(crate) async fn authenticate(context: &Context, head: RequestHead<'_>) -> Re
         context.activity.refused(&login, head.client(), "a one-time code is needed");
         return Err(Problem::new(&codes::CODE_NEEDED, "name and password alone are not enough for this account"));
     }
-    context.activity.logged_in(&login, head.client(), None);
+    context.activity.logged_in(&login, head.client(), None, head.program(Some(&credentials.name)));
     head.note_login();
     let proof = Proof::password(&state, &login);
     Ok(Caller::new(&context.partners, &state, login, head.client(), proof).holding(named_locks(head)))

@@ -94,7 +94,7 @@ impl IncomingMessage<'_> {
         drop(attempt);
         if verdict.signature.is_some() {
             self.head.note_login();
-            self.context.activity.logged_in(&self.caller.account, self.caller.client, None);
+            self.context.activity.logged_in(&self.caller.account, self.caller.client, None, self.head.program(None));
         }
         match stored {
             Ok(receipt) => {

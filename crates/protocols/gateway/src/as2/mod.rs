@@ -34,8 +34,9 @@ use crate::request::head::RequestHead;
 /// The allowance for headers, keys and signatures in a body. Base64 and line ends can also enlarge the file, but by less than three times.
 const FRAMING_BYTES_MAX: u64 = 1 << 20;
 
-pub(crate) fn is_target(path: &str) -> bool {
-    matches!(path, "/as2" | "/as2/")
+/// Partners keep the address that another server has given them, so a message is taken under any path.
+pub(crate) fn is_target(head: RequestHead<'_>) -> bool {
+    matches!(head.uri.path(), "/as2" | "/as2/") || (head.method == "POST" && head.headers.contains_key("as2-from"))
 }
 
 pub(crate) async fn answer(

@@ -9,7 +9,7 @@ use actix_web::web::Payload;
 use askama::Template;
 use flotilla_file_space::Problem;
 use flotilla_file_space::commit::{Repeat, commit};
-use flotilla_model::{AccountName, Command, GrantClosed, Rejection, RequestReset, State};
+use flotilla_model::{Command, GrantClosed, Rejection, RequestReset, State};
 use serde::Deserialize;
 
 use super::guest::{COOKIE, Guest, with_cookie};
@@ -67,7 +67,7 @@ pub(super) async fn request(
 
 async fn propose(context: Arc<Context>, name: String, language: String, remote: String) {
     tokio::time::sleep(ANSWER_AHEAD).await;
-    let Ok(login) = AccountName::parse(name.trim()) else { return };
+    let Some(login) = context.known_name(name.trim()) else { return };
     let (state, client) = (context.state(), remote.clone());
     let known = state.login_named(&login).map(|login| login.name().to_string());
     let command = Command::Grants(RequestReset { login, language, remote, now_ms: now_ms() });

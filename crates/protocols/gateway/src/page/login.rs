@@ -166,7 +166,7 @@ pub(super) async fn open_session(
 ) -> Result<String, Problem> {
     let stored = store_session(context, head, account.clone(), state).await;
     match &stored {
-        Ok(_) => context.activity.logged_in(&account, head.client(), None),
+        Ok(_) => context.activity.logged_in(&account, head.client(), None, head.program(None)),
         Err(problem) => context.activity.refused(&account, head.client(), problem.detail()),
     }
     stored

@@ -114,6 +114,7 @@ mod tests {
             headers: &headers,
             peer: None,
             login_slot: None,
+            tls: None,
         })
     }
 

@@ -8,7 +8,7 @@ use actix_web::http::{Method, Uri};
 use flotilla_credentials::PreLoginSlot;
 use flotilla_file_space::storage::Sender;
 use flotilla_file_space::{Client, Problem};
-use flotilla_model::Protocol;
+use flotilla_model::{LoginClient, Protocol};
 
 #[derive(Clone, Copy)]
 pub(crate) struct RequestHead<'a> {
@@ -18,7 +18,11 @@ pub(crate) struct RequestHead<'a> {
     pub(crate) peer: Option<SocketAddr>,
     /// The connection's slot among the unauthenticated connections.
     pub(crate) login_slot: Option<&'a PreLoginSlot>,
+    pub(crate) tls: Option<&'a TlsAlgorithms>,
 }
+
+/// The version and the cipher suite of a connection.
+pub(crate) struct TlsAlgorithms(pub(crate) String);
 
 impl RequestHead<'_> {
     /// Stops counting the connection as unauthenticated.
@@ -30,6 +34,17 @@ impl RequestHead<'_> {
 
     pub(crate) fn address(&self) -> IpAddr {
         self.peer.map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |peer| peer.ip())
+    }
+
+    /// The client's program, for the record of its login.
+    pub(crate) fn program(&self, sent_name: Option<&str>) -> LoginClient {
+        let agent = self.headers.get("user-agent").map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned());
+        LoginClient {
+            software: agent.unwrap_or_default(),
+            sent_name: sent_name.map(str::to_owned),
+            algorithms: self.tls.map(|tls| tls.0.clone()).unwrap_or_default(),
+            ..LoginClient::default()
+        }
     }
 
     pub(crate) fn client(&self) -> Client {

@@ -36,6 +36,10 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
+    pub(crate) fn tls_algorithms(&self) -> crate::request::head::TlsAlgorithms {
+        crate::request::head::TlsAlgorithms(flotilla_pki::tls_algorithms(self.stream.get_ref().1))
+    }
+
     pub(crate) fn new(
         stream: TlsStream<RawStream>,
         open: OpenConnection,

@@ -69,6 +69,7 @@ pub(crate) fn server(
                 .graceful_shutdown_signal(move || draining.clone().cancelled_owned())
                 .on_connect_ext(|connection: &Connection, data| {
                     data.insert(connection.activity().clone());
+                    data.insert(connection.tls_algorithms());
                 })
                 .expect(fn_service(move |request: Request| service::expected(expect_context.clone(), request)))
                 .h1(map_config(app, |()| AppConfig::default()));

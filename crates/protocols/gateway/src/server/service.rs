@@ -38,8 +38,14 @@ pub(crate) async fn serve(
     let context = context.into_inner();
     let peer = forwarded::client(&context.config.forwarded_for, request.peer_addr(), request.headers());
     let login_slot = request.conn_data::<Activity>().and_then(Activity::login_slot);
-    let head =
-        RequestHead { method: request.method(), uri: request.uri(), headers: request.headers(), peer, login_slot };
+    let head = RequestHead {
+        method: request.method(),
+        uri: request.uri(),
+        headers: request.headers(),
+        peer,
+        login_slot,
+        tls: request.conn_data(),
+    };
     let origin = Origin::allowed(&context, head);
     let mut response = match origin.as_ref().and_then(|origin| origin.preflight(head)) {
         Some(response) => response,
@@ -87,7 +93,14 @@ pub(crate) async fn expected(
     let headers = &request.head().headers;
     let peer = forwarded::client(&context.config.forwarded_for, request.head().peer_addr, headers);
     let login_slot = request.conn_data::<Activity>().and_then(Activity::login_slot);
-    let head = RequestHead { method: request.method(), uri: request.uri(), headers, peer, login_slot };
+    let head = RequestHead {
+        method: request.method(),
+        uri: request.uri(),
+        headers,
+        peer,
+        login_slot,
+        tls: request.conn_data(),
+    };
     if head.method != Method::PUT {
         return Ok(request);
     }
@@ -116,14 +129,15 @@ async fn dispatch(
     client_left: CancellationToken,
 ) -> Result<HttpResponse, Problem> {
     let serves = context.refuse_on_standby();
+    if as2::is_target(head) {
+        serves?;
+        // Boxed, so that other requests do not pay for the size of this future.
+        return Box::pin(as2::answer(context, head, payload)).await;
+    }
     if let Some(target) = resumable::TusTarget::parse(head.uri.path()) {
         return Ok(resumable::answer(context, head, serves.and(target), payload).await);
     }
     serves?;
-    if as2::is_target(head.uri.path()) {
-        // Boxed, so that other requests do not pay for the size of this future.
-        return Box::pin(as2::answer(context, head, payload)).await;
-    }
     if let Some(target) = events::EventTarget::parse(head.uri.path()) {
         return events::answer(context, head, target?, payload, client_left).await;
     }
@@ -148,10 +162,6 @@ async fn dispatch(
         "COPY" => files::place(context, head, MoveOrCopy::Copy).await,
         "LOCK" => webdav::lock(context, head, &mut payload).await,
         "UNLOCK" => webdav::unlock(context, head).await,
-        "POST" if head.headers.contains_key("as2-from") => {
-            let detail = "this address does not receive AS2 messages: post them to /as2";
-            Err(Problem::new(&codes::METHOD_NOT_ALLOWED, detail).with(header::ALLOW, ALLOW))
-        }
         other => {
             let problem = Problem::new(&codes::METHOD_NOT_ALLOWED, format!("{other:.20} is not allowed on files"));
             Err(problem.with(header::ALLOW, ALLOW))

@@ -97,6 +97,7 @@ pub(crate) async fn second(
         files: nodes.files(node),
         passwords: passwords.clone(),
         directories: None,
+        old_servers: None,
         secrets: SECRETS.clone(),
         tracer: Tracer::off(),
     };
