@@ -59,6 +59,7 @@ use crate::commands::link::LinkCommand;
 use crate::commands::log::LogArguments;
 use crate::commands::man_pages::ManArguments;
 use crate::commands::metrics::MetricsArguments;
+use crate::commands::migration::MigrationCommand;
 use crate::commands::node::{InitArguments, JoinArguments, RunArguments};
 use crate::commands::nodes::NodeCommand;
 use crate::commands::parameter::arguments::ParameterCommand;
@@ -231,6 +232,9 @@ pub(crate) enum Command {
     Statistics(StatisticsArguments),
     /// Report on a month of a partner or group: files received, delivered and failed, and deadlines met.
     Report(MonthlyReportArguments),
+    /// See how far partners have moved in from another server.
+    #[command(subcommand)]
+    Migration(MigrationCommand),
     /// Review everything that expires, and everybody who can log in.
     #[command(subcommand)]
     Review(ReviewCommand),

@@ -13,14 +13,21 @@ use crate::exit::{USAGE, coded};
 /// Reads a text file; `-` is standard input. An oversized file is refused rather than truncated, since its beginning might parse as a
 /// complete file.
 pub(crate) fn read_text(file: &Path, length_max_bytes: u64) -> Result<Zeroizing<String>> {
-    let name = file.display();
+    decode(file, &read_bytes(file, length_max_bytes)?)
+}
+
+/// Like [`read_text`], for a file that need not be text.
+pub(crate) fn read_bytes(file: &Path, length_max_bytes: u64) -> Result<Zeroizing<Vec<u8>>> {
     let bytes = if file == Path::new("-") {
         read_whole(std::io::stdin().lock(), length_max_bytes)
     } else {
         File::open(file).and_then(|open| read_whole(open, length_max_bytes))
     };
-    let bytes = bytes.with_context(|| format!("cannot read {name}"))?;
-    let text = text::decode(&bytes).map_err(|error| coded(USAGE, format!("{name}: {error}")))?;
+    bytes.with_context(|| format!("cannot read {}", file.display()))
+}
+
+pub(crate) fn decode(file: &Path, bytes: &[u8]) -> Result<Zeroizing<String>> {
+    let text = text::decode(bytes).map_err(|error| coded(USAGE, format!("{}: {error}", file.display())))?;
     Ok(Zeroizing::new(text))
 }
 

@@ -143,9 +143,11 @@ fn change(name: &str, arguments: &AccountArguments) -> Result<AccountChange> {
     })
 }
 
-/// Whether a new account with these settings is limited to its further logins, or to keys, directly or through a group.
-async fn is_keys_only(client: &Client, change: &AccountChange) -> Result<bool> {
-    let mut is_keys_only = change.is_keys_only == Some(true) || change.is_logins_only == Some(true);
+/// Whether a new account with these settings learns its password, or is limited to its further logins or to keys, also through a group.
+async fn needs_no_password(client: &Client, change: &AccountChange) -> Result<bool> {
+    let mut is_keys_only = change.is_keys_only == Some(true)
+        || change.is_logins_only == Some(true)
+        || matches!(change.password_from, Some(Some(_)));
     for group in change.groups.iter().flatten() {
         is_keys_only |= call(client.group(group).await)?.is_keys_only;
     }
@@ -195,7 +197,10 @@ async fn set_enabled(connection: &ConnectionArguments, name: &str, is_enabled: b
 async fn add(connection: &ConnectionArguments, name: &str, arguments: &AccountArguments, format: Format) -> Result<()> {
     let client = connect(connection)?;
     let mut change = change(name, arguments)?;
-    let added = if change.password_hash.is_some() || is_keys_only(&client, &change).await? {
+    let added = if change.password_hash.is_some()
+        || (needs_no_password(&client, &change).await?
+            && !(change.password.is_some() && change.password_from.is_some()))
+    {
         Added::new(name)
     } else {
         let (added, password) = Added::with_password(name, change.password.take())?;

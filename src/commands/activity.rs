@@ -144,6 +144,8 @@ fn table_of(rows: &[ActivityView]) -> Table {
             Some(target) => format!("{} -> {target}", row.path),
             None => row.path.clone(),
         };
+        let program = row.client.iter().chain(&row.algorithms).chain(Some(&path).filter(|path| !path.is_empty()));
+        let path = program.map(String::as_str).collect::<Vec<_>>().join(" ");
         let size = if row.kind == "download" { bytes(row.size_bytes) } else { String::new() };
         let result = row.failure.clone().unwrap_or_else(|| "done".to_owned());
         [

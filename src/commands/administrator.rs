@@ -52,13 +52,16 @@ pub(crate) enum AdministratorCommand {
         /// The password is valid for one login, at which it must be changed.
         #[arg(long)]
         must_change: bool,
+        /// Grant the right to import, put, get and move partners' files.
+        #[arg(long)]
+        handle_files: bool,
     },
     /// Change an administrator's role, accounts, groups or password, and keep the rest.
     #[command(group(
         ArgGroup::new("change")
             .required(true)
             .multiple(true)
-            .args(["role", "accounts", "no_accounts", "groups", "password_stdin", "new_password", "must_change"])
+            .args(["role", "accounts", "no_accounts", "groups", "password_stdin", "new_password", "must_change", "handle_files", "no_handle_files"])
     ))]
     Set {
         #[command(flatten)]
@@ -79,6 +82,12 @@ pub(crate) enum AdministratorCommand {
         /// The password is valid for one login, at which it must be changed.
         #[arg(long)]
         must_change: bool,
+        /// Grant the right to import, put, get and move partners' files.
+        #[arg(long)]
+        handle_files: bool,
+        /// Withdraw that right.
+        #[arg(long, conflicts_with = "handle_files")]
+        no_handle_files: bool,
     },
     /// Set the password of an administrator. Without --password-stdin, one is created and printed once.
     Password {
@@ -228,13 +237,25 @@ pub(super) async fn run(command: AdministratorCommand, format: Format) -> Result
             let row = call(connect(&connection)?.administrator(&name).await)?;
             answer(format, &row, one)
         }
-        AdministratorCommand::Add { connection, name, role, delegation, password_stdin, must_change } => {
+        AdministratorCommand::Add { connection, name, role, delegation, password_stdin, must_change, handle_files } => {
             let mut change = role_change(Some(&role), delegation)?;
+            change.handles_files = handle_files.then_some(true);
             change.must_change_password = must_change.then_some(true);
             save_with_password(&connect(&connection)?, &name, change, password_stdin, Saving::Add, format).await
         }
-        AdministratorCommand::Set { connection, name, role, delegation, password_stdin, new_password, must_change } => {
+        AdministratorCommand::Set {
+            connection,
+            name,
+            role,
+            delegation,
+            password_stdin,
+            new_password,
+            must_change,
+            handle_files,
+            no_handle_files,
+        } => {
             let mut change = role_change(role.as_deref(), delegation)?;
+            change.handles_files = (handle_files || no_handle_files).then_some(handle_files);
             change.must_change_password = must_change.then_some(true);
             let client = connect(&connection)?;
             if password_stdin || new_password {
@@ -331,7 +352,14 @@ fn one(row: &AdministratorView) -> String {
         ("source", row.source_in_words()),
     ];
     let expiry = password_expiry(row.password_expires_at, row.has_password_expired).map(|text| ("password", text));
-    lines.into_iter().chain(expiry).map(|(name, text)| format!("{name:<15}{text}")).collect::<Vec<_>>().join("\n")
+    let files = row.handles_files.then(|| ("files", "may import, put, get and move them".to_owned()));
+    lines
+        .into_iter()
+        .chain(expiry)
+        .chain(files)
+        .map(|(name, text)| format!("{name:<15}{text}"))
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 /// Such as `expires 2027-03-28T09:30:00Z`. `None` if the password does not expire.

@@ -117,15 +117,15 @@ pub(super) async fn run(command: ApprovalsCommand, format: Format) -> Result<()>
             list.print(format, call(connect(&connection)?.approvals(&ApprovalsQuery { all }).await)?.items, table_of)
         }
         ApprovalsCommand::Show { connection, id } => {
-            answer(format, &call(connect(&connection)?.approval(id).await)?, detail)
+            answer(format, &rehearsed(&connect(&connection)?, id).await?, RehearsedRequest::in_words)
         }
         ApprovalsCommand::Approve { connection, id, yes } => {
             let client = connect(&connection)?;
             if !yes {
-                let shown = call(client.approval(id).await)?;
+                let shown = rehearsed(&client, id).await?;
                 // Otherwise the node's refusal says what is wrong.
-                if shown.request.status == ApprovalStatus::Waiting && shown.obstacle.is_none() {
-                    remark(&detail(&shown));
+                if shown.detail.request.status == ApprovalStatus::Waiting && shown.detail.obstacle.is_none() {
+                    remark(&shown.in_words());
                     confirm(&format!("Approve request {id}?"))?;
                 }
             }
@@ -204,6 +204,35 @@ fn outcome(row: &ApprovalView) -> String {
         ApprovalStatus::Applied => format!("request {id} is approved by {approvers}, and the change was made{note}"),
         status => format!("request {id} is {}{note}", status.name()),
     }
+}
+
+#[derive(serde::Serialize)]
+struct RehearsedRequest {
+    #[serde(flatten)]
+    detail: ApprovalDetail,
+    /// Present if the change touches the logins, rights or routes of a partner.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rehearsal: Option<flotilla_api::RehearsalReport>,
+}
+
+impl RehearsedRequest {
+    fn in_words(&self) -> String {
+        let rehearsal = self.rehearsal.iter().flat_map(super::migration::rehearsal_in_words);
+        std::iter::once(detail(&self.detail)).chain(rehearsal).collect::<Vec<_>>().join("\n")
+    }
+}
+
+/// A delegate may not rehearse, and a node of release 0.9 cannot.
+async fn rehearsed(client: &flotilla_client::Client, id: u64) -> Result<RehearsedRequest> {
+    let mut shown = RehearsedRequest { detail: call(client.approval(id).await)?, rehearsal: None };
+    if !shown.detail.changes.is_empty() && !shown.detail.request.needs_repeat {
+        match client.rehearse_request(id).await {
+            Ok(report) => shown.rehearsal = Some(report).filter(|report| report.accounts > 0),
+            Err(error) if error.problem().is_some_and(|problem| problem.status == 403) => {}
+            Err(error) => remark(&format!("the change was not rehearsed: {error}")),
+        }
+    }
+    Ok(shown)
 }
 
 fn detail(view: &ApprovalDetail) -> String {

@@ -71,6 +71,9 @@ pub(crate) struct ApplyArguments {
     /// Exit with 6 if the file differs from the cluster, or did so before it was applied.
     #[arg(long)]
     exit_code: bool,
+    /// Change nothing, and replay the logins and transfers of this period, such as 30d, against the result.
+    #[arg(long, value_name = "PERIOD", value_parser = flotilla_config::parse_seconds)]
+    rehearse: Option<u64>,
 }
 
 pub(super) async fn export(arguments: ExportArguments, format: Format) -> Result<()> {
@@ -92,7 +95,8 @@ pub(super) async fn export(arguments: ExportArguments, format: Format) -> Result
 }
 
 pub(super) async fn apply(arguments: ApplyArguments, format: Format) -> Result<()> {
-    let ApplyArguments { connection, files, values, dry_run, prune, undo, keep_partner_keys, exit_code } = arguments;
+    let ApplyArguments { connection, files, values, dry_run, prune, undo, keep_partner_keys, exit_code, rehearse } =
+        arguments;
     if values.iter().chain(&files).filter(|name| name.as_path() == Path::new("-")).count() > 1 {
         return Err(coded(USAGE, "only one file can come from standard input"));
     }
@@ -107,7 +111,8 @@ pub(super) async fn apply(arguments: ApplyArguments, format: Format) -> Result<(
         file_name: Some(file_name),
         more_files: more.iter().map(read).collect::<Result<_>>()?,
         values: configuration_values::gather(&values, std::env::vars_os())?,
-        dry_run,
+        dry_run: dry_run || rehearse.is_some(),
+        rehearse_s: rehearse,
         prune,
         allow_undo: undo.allow_undo,
         keep_partner_keys,
@@ -181,6 +186,7 @@ fn in_words(report: &ConfigurationReport) -> String {
         };
         format!("{effect}: {}", change.in_words())
     }));
+    lines.extend(report.rehearsal.iter().flat_map(super::migration::rehearsal_in_words));
     let count = |action: ItemAction| report.changes.iter().filter(|change| change.action == action).count();
     let [added, changed, removed] = [ItemAction::Add, ItemAction::Change, ItemAction::Remove].map(count);
     let unchanged = report.unchanged;

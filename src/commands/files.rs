@@ -1,12 +1,15 @@
 //! `flotilla file`
 
+use std::path::PathBuf;
+
 use anyhow::{Context, Result};
 use clap::{Args, Subcommand};
-use flotilla_api::{FileName, FileQuery, FileView};
+use flotilla_api::{EntryMove, EntryName, FileName, FileQuery, FileView};
 use flotilla_client::Client;
 use serde::Serialize;
 
-use super::call;
+use super::file_import::{self, ImportFilesArguments};
+use super::{call, file_handling};
 use crate::cli::{ConnectionArguments, WatchArguments};
 use crate::connection::connect;
 use crate::exit::{AWAITS_APPROVAL, coded};
@@ -44,6 +47,62 @@ pub(crate) enum FilesCommand {
         #[arg(long)]
         yes: bool,
     },
+    /// Copy a folder or a site into accounts, with times and empty folders. No route starts, and a second run takes only what has changed.
+    #[command(after_help = crate::cli::exit_codes::FILE_IMPORT)]
+    Import(ImportFilesArguments),
+    /// Put a file into an account. Only a route with `when metadata=protocol=admin` takes it.
+    Put {
+        #[command(flatten)]
+        target: AccountArguments,
+        /// The file on this machine.
+        file: PathBuf,
+        /// Its path in the account, or its folder with a slash at the end.
+        path: String,
+        /// Replace a file that has this name.
+        #[arg(long)]
+        replace: bool,
+    },
+    /// Download a file of an account. It does not count as fetched by the partner.
+    #[command(alias = "download")]
+    Get {
+        #[command(flatten)]
+        target: AccountArguments,
+        /// The path in the account.
+        path: String,
+        /// File to write; it must not exist yet.
+        #[arg(long)]
+        out: PathBuf,
+    },
+    /// Move or rename a file or a folder within an account.
+    #[command(alias = "rename")]
+    Move {
+        #[command(flatten)]
+        target: AccountArguments,
+        /// The present path.
+        from: String,
+        /// The new path, or the new folder with a slash at the end.
+        to: String,
+        /// Replace a file that has the new name.
+        #[arg(long)]
+        replace: bool,
+    },
+    /// Create a folder in an account, with its parents.
+    #[command(alias = "make-folder")]
+    Mkdir {
+        #[command(flatten)]
+        target: AccountArguments,
+        /// The folder's path.
+        path: String,
+    },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct AccountArguments {
+    #[command(flatten)]
+    connection: ConnectionArguments,
+    /// The account that has the files.
+    #[arg(long)]
+    account: String,
 }
 
 /// Filters that select files.
@@ -85,6 +144,23 @@ pub(super) async fn run(command: FilesCommand, format: Format) -> Result<()> {
             delete(&client, &files).await?;
             let text = |deleted: &Deleted| format!("{} files deleted", deleted.deleted);
             answer(format, &Deleted { deleted: files.len() as u64 }, text)
+        }
+        FilesCommand::Import(arguments) => file_import::run(arguments, format).await,
+        FilesCommand::Put { target: AccountArguments { connection, account }, file, path, replace } => {
+            file_handling::put(&connect(&connection)?, &file, EntryName { account, path }, replace, format).await
+        }
+        FilesCommand::Get { target: AccountArguments { connection, account }, path, out } => {
+            file_handling::get(&connect(&connection)?, &EntryName { account, path }, &out, format).await
+        }
+        FilesCommand::Move { target: AccountArguments { connection, account }, from, to, replace } => {
+            let request = EntryMove { account, from, to, replace };
+            let done = call(connect(&connection)?.move_file(&request).await)?;
+            answer(format, &done, |_| format!("{} was moved to {}", request.from, request.to))
+        }
+        FilesCommand::Mkdir { target: AccountArguments { connection, account }, path } => {
+            let folder = EntryName { account, path };
+            let done = call(connect(&connection)?.make_folder(&folder).await)?;
+            answer(format, &done, |_| format!("{} has the folder {}", folder.account, folder.path))
         }
     }
 }

@@ -13,6 +13,7 @@
 //! | `certificate`, `authority`, `acme`, `secret` | certificates, `ca`, and the cluster secret |
 //! | `root_key` | the key that protects a node's cluster secret |
 //! | `encryption` | the encryption of stored data, and its keys |
+//! | `migration`, `file_import`, `file_handling` | the move from another server; putting and getting files |
 //! | `status`, `doctor`, `zones`, `metrics`, `statistics`, `report`, `review`, `history` | monitoring |
 //! | `configuration`, `configuration_values` | `export` and `apply`, and the values that `apply` reads |
 //! | `documentation`, `man_pages` | `manual` and `man` |
@@ -49,6 +50,8 @@ pub(crate) mod encryption;
 pub(crate) mod erase;
 pub(crate) mod expect;
 pub(crate) mod file_archive;
+mod file_handling;
+mod file_import;
 pub(crate) mod files;
 pub(crate) mod grant;
 pub(crate) mod group;
@@ -62,6 +65,7 @@ mod login;
 pub(crate) mod man_pages;
 mod member;
 pub(crate) mod metrics;
+pub(crate) mod migration;
 pub(crate) mod node;
 pub(crate) mod nodes;
 mod owner;
@@ -169,6 +173,7 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
         Command::Receipt(command) => receipts::run(command, format).await,
         Command::Statistics(arguments) => statistics::run(arguments, format).await,
         Command::Report(arguments) => report::run(arguments, format).await,
+        Command::Migration(command) => migration::run(command, format).await,
         Command::Review(command) => review::run(command, format).await,
         Command::History(arguments) => history::run(arguments, format).await,
         Command::Log(arguments) => log::run(arguments, format).await,

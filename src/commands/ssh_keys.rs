@@ -100,8 +100,11 @@ pub(crate) enum HostKeyCommand {
     Import {
         #[command(flatten)]
         connection: ConnectionArguments,
-        /// The private key, such as /etc/ssh/ssh_host_rsa_key; `-` reads standard input.
+        /// The private key, such as /etc/ssh/ssh_host_rsa_key, or a PKCS#12 file; `-` reads standard input.
         file: PathBuf,
+        /// Read the file's passphrase from the first line of standard input.
+        #[arg(long)]
+        passphrase_stdin: bool,
     },
     /// Stop offering the host key for an algorithm.
     Remove {
@@ -196,9 +199,8 @@ pub(super) async fn host_keys(command: HostKeyCommand, format: Format) -> Result
                 None => table_of_host_keys(rows),
             })
         }
-        HostKeyCommand::Import { connection, file } => {
-            let request =
-                SshHostKeyRequest { private_key: Password::new(read_text(&file, TEXT_MAX_BYTES)?.to_string()) };
+        HostKeyCommand::Import { connection, file, passphrase_stdin } => {
+            let request = SshHostKeyRequest { private_key: host_key_in(&file, passphrase_stdin)? };
             let done = call(connect(&connection)?.import_ssh_host_key(&request).await)?;
             answer(format, &done, |_| "new connections now get this host key: see 'flotilla host-key list'".to_owned())
         }
@@ -207,6 +209,23 @@ pub(super) async fn host_keys(command: HostKeyCommand, format: Format) -> Result
             answer(format, &done, |_| format!("the host key {algorithm} is no longer offered to clients"))
         }
     }
+}
+
+/// The node reads a key without a passphrase itself, and names what is wrong with any other text.
+fn host_key_in(file: &std::path::Path, passphrase_stdin: bool) -> Result<Password> {
+    anyhow::ensure!(
+        !passphrase_stdin || file.as_os_str() != "-",
+        "only one of the key and its passphrase can come from standard input"
+    );
+    let bytes = crate::saved_text::read_bytes(file, TEXT_MAX_BYTES)?;
+    // PKCS#12 begins with the tag of a sequence, and a length in its long form.
+    if !passphrase_stdin && !matches!(**bytes, [0x30, 0x80..=0x84, ..]) {
+        return Ok(Password::new(crate::saved_text::decode(file, &bytes)?.as_str()));
+    }
+    let passphrase = passphrase_stdin.then(|| crate::standard_input::read_line("passphrase")).transpose()?;
+    let opened = flotilla_integrations::open_host_key_file(&bytes, passphrase.as_deref());
+    let hint = if passphrase_stdin { "" } else { "; give a passphrase with --passphrase-stdin" };
+    Ok(Password::new(opened.map_err(|error| anyhow::anyhow!("{}: {}{hint}", file.display(), error.message))?.as_str()))
 }
 
 fn table_of_host_keys(rows: &[SshHostKeyView]) -> Table {

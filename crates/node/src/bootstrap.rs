@@ -56,6 +56,7 @@ impl FirstCommand {
             Self::PutAdministrator { name, password_hash, role, must_change_password, now_ms } => {
                 let password = Some(Password::Hash(password_hash));
                 Command::Administrators(AdministratorCommand::PutAdministrator {
+                    handles_files: None,
                     name,
                     password,
                     role: Some(role),

@@ -137,6 +137,7 @@ impl BankFile {
             failure: None,
             at_ms: self.started_ms() - 40,
             login: Added::default(),
+            client: Added::default(),
         };
         let download = Activity {
             kind: ActivityKind::Download,

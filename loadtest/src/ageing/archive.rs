@@ -85,6 +85,7 @@ pub(super) fn write(bank: &Bank, password_hash: &str, scratch: &Path, output: im
 fn configure(state: &mut State, bank: &Bank, password_hash: &str) -> Result<()> {
     let now_ms = state.clock_ms();
     state.apply(&Command::Administrators(PutAdministrator {
+        handles_files: None,
         name: AccountName::parse(ADMINISTRATOR)?,
         password: Some(Password::Hash(password_hash.to_owned())),
         role: Some(AdministratorRole::Administrator),

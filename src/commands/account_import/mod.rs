@@ -89,7 +89,7 @@ pub(super) async fn run(arguments: AccountImportArguments, format: Format) -> Re
 /// Returns the account, with a generated password if the file has none. Only the server knows whether a group limits the account to keys.
 fn with_password(record: &Record) -> Result<AccountToImport> {
     let mut settings = record.change.clone();
-    if !record.has_password() {
+    if !record.has_password() && !matches!(settings.password_from, Some(Some(_))) {
         settings.password = Some(random_password()?);
     }
     Ok(AccountToImport { name: record.name.clone(), settings, public_keys: record.public_keys.clone() })

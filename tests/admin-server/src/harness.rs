@@ -317,6 +317,7 @@ fn serve(
         route_tests: Arc::new(NoSteps),
         passwords: passwords(),
         directories: None,
+        file_store: None,
         sign_ons: None,
         edges: None,
         credentials: credentials.clone(),
@@ -404,6 +405,7 @@ fn fill(log: &MemoryLog) {
         ("first", AdministratorRole::Administrator, true),
     ] {
         log.apply(Command::Administrators(PutAdministrator {
+            handles_files: None,
             name: AccountName::parse(name).unwrap(),
             password: Some(Password::Hash(hash())),
             role: Some(role),

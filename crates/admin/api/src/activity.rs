@@ -36,6 +36,18 @@ pub struct ActivityView {
     /// The number of refusals that the row represents, if more than one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attempts: Option<u64>,
+    /// For a login: the SSH version string, the user agent, or the argument of FTP's `CLNT`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client: Option<String>,
+    /// For a login: the negotiated algorithms of SSH, or the version and the cipher suite of TLS.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub algorithms: Vec<String>,
+    /// For a login with an SSH key: the algorithm of its signature.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signature: Option<String>,
+    /// For a login: the name that the client sent, if that is an alias or another spelling.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sent_name: Option<String>,
 }
 
 /// Query of `GET logs/activity`, newest first, and of `GET logs/activity/export`, oldest first.

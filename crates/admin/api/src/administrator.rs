@@ -13,6 +13,9 @@ pub struct AdministratorView {
     #[schema(value_type = super::schemas::AdministratorRole)]
     pub role: AdministratorRole,
     pub must_change_password: bool,
+    /// The right to import, put, get and move partners' files.
+    #[serde(default)]
+    pub handles_files: bool,
     /// A disabled administrator cannot log in and has no API tokens.
     #[serde(default = "yes")]
     pub is_enabled: bool,
@@ -72,6 +75,9 @@ pub struct AdministratorChange {
     /// The password is temporary, and can only be used to set a new one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub must_change_password: Option<bool>,
+    /// The right to import, put, get and move partners' files, which no role includes. It has no effect for an auditor.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub handles_files: Option<bool>,
     /// The accounts that a delegate may manage, besides the members of `groups`; delegates only. If absent, the current list is kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accounts: Option<Vec<String>>,

@@ -60,6 +60,9 @@ pub struct ConfigurationRequest {
     /// Leaves the SSH keys alone that partners have added or removed themselves.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keep_partner_keys: bool,
+    /// Replays the logins and transfers of this many seconds before now against the result. Needs `dry_run`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rehearse_s: Option<u64>,
 }
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -103,6 +106,9 @@ pub struct ConfigurationReport {
     /// The changes by hand that the file overwrites.
     #[serde(default)]
     pub manual_changes: Vec<ManualChangeView>,
+    /// Present if the request has `rehearse_s`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rehearsal: Option<crate::RehearsalReport>,
 }
 
 /// A change that was made by hand since a file last described its item.

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 /// A file in an account.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct FileView {
     pub account: String,
     pub path: String,
@@ -18,6 +18,12 @@ pub struct FileView {
     pub nodes: Vec<NodeId>,
     /// Whether a running node or an object store has a copy.
     pub is_available: bool,
+    /// The file came from an import, so no route has taken it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_imported: bool,
+    /// The transfer that brought the file, or the one from which a step made it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub transfer: Option<u64>,
 }
 
 /// A page of files, sorted by account and path.
@@ -61,4 +67,54 @@ pub struct FileName {
     /// Delete the file only if its contents have this SHA-256.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sha256: Option<String>,
+}
+
+/// A file or a folder of an account.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, IntoParams, ToSchema)]
+#[into_params(parameter_in = Query)]
+#[serde(deny_unknown_fields)]
+pub struct EntryName {
+    pub account: String,
+    pub path: String,
+}
+
+/// A move or a rename within an account.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EntryMove {
+    pub account: String,
+    pub from: String,
+    pub to: String,
+    /// Replaces a file that has the new name.
+    #[serde(default)]
+    pub replace: bool,
+}
+
+/// A file whose contents are the request's body.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[serde(deny_unknown_fields)]
+pub struct NewFileQuery {
+    pub account: String,
+    pub path: String,
+    pub size_bytes: u64,
+    /// The audit log records it, and an approval holds only for these contents.
+    pub sha256: String,
+    /// Replaces a file that has the name.
+    #[serde(default)]
+    pub replace: bool,
+    /// Makes the checks and requests a needed approval, but stores nothing. The body is ignored.
+    #[serde(default)]
+    pub check_only: bool,
+}
+
+/// A file that was stored. After `check_only`, both fields are absent.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct FileSaved {
+    /// Of the bytes that the node has stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sha256: Option<String>,
+    /// Absent for an imported file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub transfer: Option<u64>,
 }

@@ -10,6 +10,7 @@
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
 //! | `grants` | invitations, password resets and other mailed links |
 //! | `links` | links to files, and file requests |
+//! | `migration`, `file_import`, `rehearsal` | the move from another server; the replay of records against a change |
 //! | `file_archive` | the archive of received and sent files; resubmissions |
 //! | `record_erasure` | the erasure of an account's records |
 //! | `route_test` | the test of a route on a copy |
@@ -56,6 +57,7 @@ mod event;
 mod expectation;
 mod file;
 mod file_archive;
+mod file_import;
 mod grants;
 mod group;
 mod guard;
@@ -68,6 +70,7 @@ mod join;
 pub mod join_token;
 mod links;
 mod login_state;
+mod migration;
 pub mod nodes;
 mod old_site;
 mod page;
@@ -79,6 +82,7 @@ mod problem;
 mod queue;
 mod record_erasure;
 mod records;
+mod rehearsal;
 mod report;
 mod reserve;
 mod review;
@@ -170,10 +174,14 @@ pub use expectation::{
     CountedFileView, DeadlineResultView, DeadlineView, DeadlinesQuery, ExpectationOwnerQuery, ExpectationView,
     ExpectationsQuery,
 };
-pub use file::{FileList, FileName, FileQuery, FileView};
+pub use file::{EntryMove, EntryName, FileList, FileName, FileQuery, FileSaved, FileView, NewFileQuery};
 pub use file_archive::{
     ArchiveQuery, ArchiveRemovalQuery, ArchivedFileList, ArchivedFileView, EarlierDeliveryView, ResubmissionQuery,
     ResubmissionView, Resubmitted,
+};
+pub use file_import::{
+    EntryProblem, ImportChanges, ImportRequest, ImportResultView, ImportTotals, ImportedFile, ImportedFolder,
+    OpenImportView, SiteCopy, SiteCopyRequest, SiteCopyResult, SourceFile, SourceListing, SourceQuery,
 };
 pub use grants::{GrantQuery, GrantView, InvitationRequest};
 pub use group::{GroupChange, GroupView};
@@ -190,6 +198,7 @@ pub use integration_change::IntegrationPatch;
 pub use join::{JoinAnswer, JoinMember, JoinRequest, JoinTokenAnswer, JoinTokenRequest};
 pub use links::{FileRequestView, LinkQuery, LinkRequest, LinkView, LinkedFileView};
 pub use login_state::{LoginSource, LoginState, SourceKind};
+pub use migration::{MigrationQuery, PartnerMove, PasswordProgress};
 pub use old_site::{
     LateChangesMade, LateChangesRequest, LateContents, LateFilesPermission, LateFilesRequest, OldNodeView, OldSite,
     RefusedLateChange,
@@ -206,6 +215,7 @@ pub use problem::Problem;
 pub use queue::{EventStatistics, LaneChange, LaneQuery, LaneView, QueueStatus, RoomStatus};
 pub use record_erasure::{RecordErasureQuery, RecordErasureRequest, RecordErasureView, SegmentRemovalQuery};
 pub use records::{RecordGap, RecordGapCause, RecordPage};
+pub use rehearsal::{FindingKind, RehearsalFinding, RehearsalQuery, RehearsalReport};
 pub use report::{AccountReport, MonthlyReport, MonthlyReportQuery, ReportFigures, ReportNote};
 pub use reserve::{ReserveStatus, ReserveView, RunningEvent, SiteHandOver, SiteHandOverPhase, SiteHandOverRequest};
 pub use review::{AccessQuery, ExpiryQuery, ExpiryView, LoginReview};

@@ -137,8 +137,8 @@ async function send(form, button) {
       isLeaving = true;
       return leaveForLogin(true);
     }
-    const name = /attachment; filename="([^"]+)"/.exec(answer.headers.get("Content-Disposition") ?? "");
-    if (name) return save(name[1], await answer.blob());
+    const name = /attachment; filename(?:="([^"]+)"|\*=UTF-8''(.+))/.exec(answer.headers.get("Content-Disposition") ?? "");
+    if (name) return save(name[1] ?? decodeURIComponent(name[2]), await answer.blob());
     const text = await answer.text();
     const problem = new DOMParser().parseFromString(text, "text/html");
     const reasons = problem.querySelectorAll(".reasons [data-field]");

@@ -29,6 +29,7 @@ pub(super) struct Frame {
     pub(super) who: String,
     pub(super) role: &'static str,
     pub(super) may_operate: bool,
+    pub(super) may_handle_files: bool,
     pub(super) may_administer: bool,
     pub(super) is_delegate: bool,
     pub(super) has_four_eyes: bool,

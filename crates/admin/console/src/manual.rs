@@ -115,6 +115,7 @@ pub(super) fn page_for(section: Section, path: &str) -> &'static str {
         Section::Links => "/manual/how-to/links.html",
         Section::Expiry => "/manual/how-to/review-expiry.html",
         Section::Access => "/manual/how-to/review-access.html",
+        Section::Migration => "/manual/how-to/migration.html",
         Section::Quarantine => "/manual/how-to/virus-scanning.html",
         Section::Nodes if is_below("cluster/add") => "/manual/how-to/add-a-node.html",
         Section::Nodes if is_below("cluster/zone") => "/manual/how-to/data-centres.html",

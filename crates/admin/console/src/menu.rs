@@ -22,6 +22,7 @@ pub(super) enum Section {
     Quarantine,
     Expiry,
     Access,
+    Migration,
     Links,
     Archive,
     Nodes,
@@ -81,6 +82,7 @@ const MENU: &[Entry] = &[
         Tab(Section::Report, "/console/report", "Monthly report", Audience::Everybody),
         Tab(Section::Access, "/console/access", "Access review", Audience::Everybody),
         Tab(Section::Expiry, "/console/expiry", "Expiry", Audience::Everybody),
+        Tab(Section::Migration, "/console/migration", "Migration", Audience::Everybody),
     ]),
     Entry("Set up", "Partners", &[
         Tab(Section::Accounts, "/console/accounts", "Partners", Audience::Everybody),

@@ -12,6 +12,7 @@
 //! | `resources`, `listing`, `records` | the REST API, its lists, and its searches in the history |
 //! | `interface`, `reader` | the API description, and the pages generated from it |
 //! | `node_problem`, `statuses`, `history`, `server_log`, `doctor` | requests to individual nodes, and the evaluation of their responses |
+//! | `rehearsal` | recorded logins and transfers, replayed against a changed configuration |
 //! | `outlook` | what would happen if a zone were lost now |
 //! | `certificates`, `acme` | checks of certificates and of orders from public CAs |
 //! | `backup`, `changes`, `statistics` | backup contents, live changes and statistics |
@@ -34,6 +35,7 @@ mod ports;
 pub mod problems;
 mod reader;
 pub mod records;
+pub mod rehearsal;
 pub mod resources;
 mod second_factor;
 pub mod server;
@@ -43,7 +45,8 @@ pub mod statistics;
 pub mod statuses;
 
 pub use ports::{
-    ContentSource, ContentStream, NewContent, NodeFacts, PeerFacts, RouteTester, SyncFacts, WantedContent,
+    ContentSource, ContentStream, FileOrder, FileStore, NewContent, NodeFacts, PeerFacts, RouteTester, SyncFacts,
+    WantedContent,
 };
 pub use problems::reference_page as problems_page;
 pub use server::{Admin, AdminParts, AdminServer, StartError};

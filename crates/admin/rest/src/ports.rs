@@ -6,8 +6,10 @@ use std::pin::Pin;
 
 use actix_web::web::Bytes;
 use async_trait::async_trait;
-use flotilla_api::{LinkStatus, NodeRole, NodeStatus, ReadyStatus, RouteTest};
-use flotilla_model::{BlobId, NodeId, ReserveReport, Sha256};
+use flotilla_api::{EntryProblem, FileSaved, LinkStatus, NodeRole, NodeStatus, ReadyStatus, RouteTest, SourceListing};
+use flotilla_model::{
+    AccountName, BlobId, FilePath, IntegrationName, NodeId, Protocol, PutCondition, ReserveReport, Sha256,
+};
 use flotilla_routes::TestOrder;
 use futures::Stream;
 use prometheus_client::registry::Registry;
@@ -101,6 +103,36 @@ pub trait ContentSource: Send + Sync + 'static {
 
     /// Stores the contents on as many nodes as an upload, and records them. Returns the index of the log entry.
     async fn restore(&self, content: &NewContent, bytes: ContentStream) -> Result<u64, ApiError>;
+}
+
+/// A file that an administrator puts or imports. The fields are those of `StoreFile`.
+#[derive(Debug, Clone)]
+pub struct FileOrder {
+    pub account: AccountName,
+    pub account_created_ms: Option<u64>,
+    pub path: FilePath,
+    pub length: u64,
+    pub sha256: Option<Sha256>,
+    pub modified_ms: Option<u64>,
+    pub protocol: Protocol,
+    pub remote: String,
+    pub condition: PutCondition,
+}
+
+/// Stores administrators' files like uploads, and reads the sites that they import from.
+#[async_trait]
+pub trait FileStore: Send + Sync + 'static {
+    async fn store(&self, order: FileOrder, bytes: ContentStream) -> Result<FileSaved, ApiError>;
+
+    /// Paths are relative to the base of the site.
+    async fn list_site(&self, site: &IntegrationName, folder: &str) -> Result<SourceListing, ApiError>;
+
+    /// Each order follows its path at the site, and gets its length from there. Returns the files that were not copied.
+    async fn copy_from_site(
+        &self,
+        site: &IntegrationName,
+        orders: Vec<(String, FileOrder)>,
+    ) -> Result<Vec<EntryProblem>, ApiError>;
 }
 
 /// Runs the steps of a route on a private copy.

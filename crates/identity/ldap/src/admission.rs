@@ -298,6 +298,7 @@ fn put_account(name: &AccountName, row: Option<&Account>, password: Password, se
 fn put_administrator(name: &AccountName, password: Password, role: Option<AdministratorRole>) -> Command {
     let name = name.clone();
     Command::Administrators(PutAdministrator {
+        handles_files: None,
         name,
         password: Some(password),
         role,

@@ -116,14 +116,14 @@ impl Node {
             // The log records this process only after the formats are raised.
             take_part(&parts).await?;
         }
-        let admin = administration::start(admin_listener, &parts, manual)?;
+        let partners = parts.partners(&telemetry);
+        let admin = administration::start(admin_listener, &parts, Arc::clone(&partners), manual)?;
 
         take_part(&parts).await?;
         let of_loop = consensus.clone();
         background.push(tokio::spawn(loops.keep("dead-letters", move || dead_letters::report(of_loop.clone(), id))));
         wait_certificate(parts.actors.certificates.status()).await;
 
-        let partners = parts.partners(&telemetry);
         let (rescues, of_loop) = (parts.rescues.clone(), Arc::clone(&partners));
         background.push(tokio::spawn(loops.keep("rescues", move || rescues.clone().run(Arc::clone(&of_loop)))));
         parts.start_partner_ports(partners).await?;

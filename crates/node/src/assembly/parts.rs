@@ -256,6 +256,7 @@ impl Parts {
             files: self.files.clone(),
             passwords: self.logins.passwords.clone(),
             directories: Some(Arc::clone(&self.logins.directories)),
+            old_servers: Some(Arc::new(crate::wiring::OldServerSites(Arc::clone(&self.core.services)))),
             secrets: self.ground.secrets.clone(),
             tracer: telemetry.tracer(),
         };

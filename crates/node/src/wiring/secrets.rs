@@ -288,6 +288,7 @@ mod tests {
             for command in [
                 Command::Members(CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: 1 }),
                 Command::Administrators(PutAdministrator {
+                    handles_files: None,
                     name: ada.clone(),
                     password: Some(flotilla_model::Password::Hash("x".to_owned())),
                     role: None,

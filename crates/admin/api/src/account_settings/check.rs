@@ -69,8 +69,9 @@ pub(super) fn protocols(mut protocols: Vec<Protocol>) -> Result<Vec<Protocol>, I
     if protocols.contains(&Protocol::Webdav) {
         return Err(InvalidSetting::new("WebDAV is part of https").remedy("write https"));
     }
-    if let Some(own) =
-        protocols.iter().find(|protocol| matches!(protocol, Protocol::Fetch | Protocol::Publish | Protocol::Link))
+    if let Some(own) = protocols
+        .iter()
+        .find(|protocol| matches!(protocol, Protocol::Fetch | Protocol::Publish) || protocol.is_of_visitor())
     {
         return Err(InvalidSetting::new(format!("partners do not connect by {}", own.name())));
     }

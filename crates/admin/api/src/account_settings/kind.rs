@@ -73,6 +73,8 @@ pub enum ValueKind {
     Shares,
     /// `Vec<String>`: entries `NAME=VALUE`.
     Variables,
+    /// `Vec<String>`: names that may contain blanks.
+    Lines,
 }
 
 impl ValueKind {
@@ -86,6 +88,7 @@ impl ValueKind {
                 | Self::Folders
                 | Self::Shares
                 | Self::Variables
+                | Self::Lines
         )
     }
 
@@ -99,7 +102,7 @@ impl ValueKind {
         match self {
             Self::Text | Self::Paragraph | Self::Switch { .. } => None,
             Self::Count | Self::Days | Self::Rate => Some("0"),
-            Self::Name | Self::Folders | Self::Shares | Self::Variables => Some("none"),
+            Self::Name | Self::Folders | Self::Shares | Self::Variables | Self::Lines => Some("none"),
             Self::Expiry => Some("never"),
             Self::Words { keyword } => Some(keyword),
             Self::Protocols | Self::Rights => Some("all"),
@@ -123,7 +126,7 @@ impl ValueKind {
                 "Give the path and what the partner does there (send, collect or both), then optionally a title and the accepted names: \
                 `in=send; title=Payment files; names=*.pgp,*.zip`.",
             ),
-            Self::Variables => Some("Separate several with `;`."),
+            Self::Variables | Self::Lines => Some("Separate several with `;`."),
             Self::Shares => Some(
                 "Give the name that the accounts see, the owner and folder, and the rights, such as \
                 `prices=bank/out/prices=download-only`.",
@@ -149,7 +152,7 @@ impl ValueKind {
             Self::Words { .. } => json!(words(text)?),
             Self::Protocols | Self::CodeProtocols => json!(protocols(text)?),
             Self::Rights => json!(FolderRightsView::parse_list(text)?),
-            Self::Variables => json!(super::variables::parse_list(text)?),
+            Self::Variables | Self::Lines => json!(super::variables::parse_list(text)?),
             Self::Folders => json!(DeclaredFolderView::parse_list(text)?),
             Self::Shares => json!(SharedFolderView::parse_list(text)?),
         })
@@ -160,7 +163,7 @@ impl ValueKind {
         let line = match (self, value) {
             (Self::Rights, _) => return entries::<FolderRightsView>(value),
             (Self::Folders, _) => return entries::<DeclaredFolderView>(value),
-            (Self::Variables, _) => return entries::<String>(value),
+            (Self::Variables | Self::Lines, _) => return entries::<String>(value),
             (Self::Shares, _) => return entries::<SharedFolderView>(value),
             (_, Value::Null | Value::Bool(false)) => String::new(),
             (Self::Switch { shown, .. }, _) => shown.to_owned(),

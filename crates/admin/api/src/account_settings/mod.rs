@@ -10,6 +10,7 @@
 //! | `kind` | the kinds of value, and their text form |
 //! | `check`, `folders` | validation of values before they are stored |
 //! | `macros` | the code that the table generates |
+//! | `migration` | the checks of aliases, old paths and the flow |
 //! | `reference` | the reference page |
 //! | `variables` | the variables that steps use |
 
@@ -17,6 +18,7 @@ mod check;
 mod folders;
 mod kind;
 mod macros;
+mod migration;
 mod reference;
 mod table;
 mod variables;

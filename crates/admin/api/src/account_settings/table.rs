@@ -9,7 +9,7 @@ use flotilla_model::{AccountSettings, StoredSetting, UnroutedFiles};
 
 use super::macros::account_settings;
 use super::variables::check_variables;
-use super::{AccountSetting, FormField, InvalidSetting, ValueKind, check, folders};
+use super::{AccountSetting, FormField, InvalidSetting, ValueKind, check, folders, migration};
 use crate::from_ms;
 
 fn check_unrouted_files(text: Option<String>) -> Result<Option<UnroutedFiles>, InvalidSetting> {
@@ -415,6 +415,114 @@ account_settings! {
             before: Some("variables_before"),
             label: "Partner's variables",
             hint: "One on each line, such as `number=4711`. Steps use it as `{partner.number}`.",
+        },
+    }
+
+    /// Further login names, which may contain blanks, `+`, `\` and umlauts. The first is the name at the old server.
+    aliases: Vec<String> {
+        accounts: true, groups: false, in_force: false,
+        load: |settings| settings.aliases().to_vec(),
+        store: Aliases(migration::aliases),
+        kind: ValueKind::Lines,
+        example: "Müller GmbH; ann+erp",
+        flag: "--alias NAME",
+        line: "alias",
+        column: Some("aliases"),
+        form: FormField {
+            name: "aliases",
+            before: Some("aliases_before"),
+            label: "Further login names",
+            hint: "One on each line. The first is the name at the old server.",
+        },
+    }
+
+    /// The site at which a password is tried while the account has none. If it is accepted there, it becomes the account's.
+    password_from: Option<String> {
+        accounts: true, groups: false, in_force: false,
+        load: |settings| settings.password_from().map(ToString::to_string),
+        store: PasswordFrom(check::name),
+        kind: ValueKind::Name,
+        example: "ann-sftp",
+        flag: "--password-from SITE",
+        line: "password from",
+        column: Some("password_from"),
+        form: FormField {
+            name: "password_from",
+            before: Some("password_from_before"),
+            label: "Learn the password from",
+            hint: "The name of the old server's site.",
+        },
+    }
+
+    /// The end of the time in which `password_from` is asked. Without one, it is never asked.
+    password_until: Option<jiff::Timestamp> {
+        accounts: true, groups: true, in_force: true,
+        load: |settings| settings.password_until_ms().map(from_ms),
+        store: PasswordUntilMs(check::time),
+        kind: ValueKind::Expiry,
+        example: "2028-01-01T00:00:00Z",
+        flag: "--password-until DAY",
+        line: "password until",
+        column: Some("password_until"),
+        form: FormField {
+            name: "password_until",
+            before: Some("password_until_before"),
+            label: "Last day to learn the password (UTC)",
+            hint: "",
+        },
+    }
+
+    /// The path under which SFTP and FTPS clients see the top folder. It may contain `{account}` and `{login}`. Default: `/`.
+    home_path: String {
+        accounts: true, groups: true, in_force: true,
+        load: |settings| settings.home_path().unwrap_or_default().to_owned(),
+        store: HomePath(migration::home_path),
+        kind: ValueKind::Text,
+        example: "/home/{login}",
+        flag: "--home-path PATH",
+        line: "home path",
+        column: Some("home_path"),
+        form: FormField {
+            name: "home_path",
+            before: Some("home_path_before"),
+            label: "Path of the top folder",
+            hint: "For scripts that use the old server's paths, such as `/home/{login}`.",
+        },
+    }
+
+    /// The folder in which SFTP and FTPS sessions begin. Default: the top folder.
+    start_folder: String {
+        accounts: true, groups: true, in_force: true,
+        load: |settings| settings.start_folder().unwrap_or_default().to_owned(),
+        store: StartFolder(migration::start_folder),
+        kind: ValueKind::Text,
+        example: "upload",
+        flag: "--start-folder FOLDER",
+        line: "start folder",
+        column: Some("start_folder"),
+        form: FormField {
+            name: "start_folder",
+            before: Some("start_folder_before"),
+            label: "Start folder",
+            hint: "The folder in which SFTP and FTPS sessions begin.",
+        },
+    }
+
+    /// The server that processes the files. With `old`, only routes and schedules with `passes_on` apply. Default: moved.
+    flow: Option<String> {
+        accounts: true, groups: true, in_force: true,
+        load: |settings| settings.flow().map(|flow| flow.name().to_owned()),
+        store: Flow(migration::flow),
+        kind: ValueKind::Choice(&[("old", "on the old server"), ("moved", "here")]),
+        example: "old",
+        flag: "--flow WHERE",
+        line: "flow",
+        column: Some("flow"),
+        form: FormField {
+            name: "flow",
+            before: Some("flow_before"),
+            label: "Files are processed",
+            hint: "While the flow is on the old server, files are only passed on.",
         },
     }
 }

@@ -1,10 +1,20 @@
 //! Calls for the files, browser sessions and unfinished uploads of accounts.
 
-use reqwest::Method;
+use std::convert::Infallible;
 
+use bytes::Bytes;
+use futures::{Stream, StreamExt};
+use reqwest::header::CONTENT_TYPE;
+use reqwest::{Body, Method, RequestBuilder};
+use serde::de::DeserializeOwned;
+
+use super::backup::{ANSWER_TIMEOUT, reader};
 use super::calls::segment;
-use super::{Client, ClientError};
-use flotilla_api::{Done, FileList, FileName, FileQuery, Page, PartnerSessionView, UploadView};
+use super::{AnswerReader, Client, ClientError, decode, success};
+use flotilla_api::{
+    Done, EntryMove, EntryName, FileList, FileName, FileQuery, FileSaved, NewFileQuery, Page, PartnerSessionView,
+    UploadView,
+};
 
 impl Client {
     /// Returns one page, sorted by account and path.
@@ -14,6 +24,51 @@ impl Client {
 
     pub async fn delete_file(&self, file: &FileName) -> Result<Done, ClientError> {
         self.read(self.request(Method::DELETE, "files").query(file)).await
+    }
+
+    pub async fn file_contents(&self, file: &EntryName) -> Result<AnswerReader, ClientError> {
+        Ok(reader(self.open_stream(self.request(Method::GET, "files/contents").query(file)).await?))
+    }
+
+    /// Fails as [`Self::put_file`] would, and requests its approval. A refusal in the middle of a stream may not reach the caller.
+    pub async fn check_put(&self, file: &NewFileQuery) -> Result<FileSaved, ClientError> {
+        let request =
+            self.request(Method::PUT, "files/contents").query(&NewFileQuery { check_only: true, ..file.clone() });
+        self.read(request.header(CONTENT_TYPE, "application/octet-stream").body(Bytes::new())).await
+    }
+
+    pub async fn put_file(
+        &self,
+        file: &NewFileQuery,
+        pieces: impl Stream<Item = Bytes> + Send + 'static,
+    ) -> Result<FileSaved, ClientError> {
+        self.send_stream(self.request(Method::PUT, "files/contents").query(file), pieces).await
+    }
+
+    pub async fn make_folder(&self, folder: &EntryName) -> Result<Done, ClientError> {
+        self.send(Method::POST, "files/folders", folder, None).await
+    }
+
+    pub async fn move_file(&self, request: &EntryMove) -> Result<Done, ClientError> {
+        self.send(Method::POST, "files/operations/move", request, None).await
+    }
+
+    /// A stream can be sent only once, so this uses the node that responded last, and no other.
+    pub(super) async fn send_stream<T: DeserializeOwned>(
+        &self,
+        request: RequestBuilder,
+        pieces: impl Stream<Item = Bytes> + Send + 'static,
+    ) -> Result<T, ClientError> {
+        let request = request.header(CONTENT_TYPE, "application/octet-stream").timeout(ANSWER_TIMEOUT).build();
+        let request = request.map_err(|source| ClientError::Request { source })?;
+        for index in self.nodes.in_turn() {
+            let Some(mut request) = self.nodes.addressed(&request, index) else { break };
+            if self.log_in_elsewhere(&mut request, index) {
+                *request.body_mut() = Some(Body::wrap_stream(pieces.map(Ok::<_, Infallible>)));
+                return decode(success(self.ask(request, index).await?)?);
+            }
+        }
+        Err(ClientError::of_all(Vec::new()))
     }
 }
 

@@ -1,18 +1,15 @@
 //! Calls that restore the late files of an old site.
 
-use std::convert::Infallible;
-
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use flotilla_api::{Done, LateChangesMade, LateChangesRequest, LateContents, LateFilesPermission, LateFilesRequest};
 use flotilla_model::{BlobId, LateChanges};
-use futures::{Stream, StreamExt};
-use reqwest::header::CONTENT_TYPE;
-use reqwest::{Body, Method};
+use futures::Stream;
+use reqwest::Method;
 
-use super::backup::{ANSWER_TIMEOUT, reader};
-use super::{AnswerReader, Client, ClientError, decode, success};
+use super::backup::reader;
+use super::{AnswerReader, Client, ClientError};
 
 impl Client {
     /// Starts a restore, which is recorded in the audit log.
@@ -30,7 +27,6 @@ impl Client {
         Ok(reader(self.open("cluster/oldSite/lateFiles/state", &request).await?))
     }
 
-    /// A stream can be sent only once, so this uses the node that responded last, and no other.
     pub async fn store_late_contents(
         &self,
         id: BlobId,
@@ -38,16 +34,7 @@ impl Client {
         pieces: impl Stream<Item = Bytes> + Send + 'static,
     ) -> Result<Done, ClientError> {
         let request = self.request(Method::PUT, &format!("cluster/oldSite/lateFiles/contents/{id}")).query(described);
-        let request = request.header(CONTENT_TYPE, "application/octet-stream").timeout(ANSWER_TIMEOUT).build();
-        let request = request.map_err(|source| ClientError::Request { source })?;
-        for index in self.nodes.in_turn() {
-            let Some(mut request) = self.nodes.addressed(&request, index) else { break };
-            if self.log_in_elsewhere(&mut request, index) {
-                *request.body_mut() = Some(Body::wrap_stream(pieces.map(Ok::<_, Infallible>)));
-                return decode(success(self.ask(request, index).await?)?);
-            }
-        }
-        Err(ClientError::of_all(Vec::new()))
+        self.send_stream(request, pieces).await
     }
 
     pub async fn restore_late_files(

@@ -10,6 +10,7 @@ use flotilla_api::{
 };
 use flotilla_config::parse_seconds;
 use flotilla_model::{ApprovalPolicy, ApprovalStatus, ChangeKind};
+use flotilla_rest::rehearsal::{PAGE_PATIENCE, PERIOD_S};
 use serde::Deserialize;
 
 use crate::error::ApiError;
@@ -94,6 +95,7 @@ struct RequestPage {
     remarks: Vec<String>,
     is_own: bool,
     may_approve: bool,
+    rehearsal: Option<flotilla_api::RehearsalReport>,
 }
 
 async fn show(visitor: Visitor, id: web::Path<u64>) -> Answer {
@@ -107,7 +109,13 @@ async fn show(visitor: Visitor, id: web::Path<u64>) -> Answer {
     let is_other = frame.may_administer && !is_requester && !request.approved_by.contains(&frame.who);
     let may_approve = is_other && request.status == ApprovalStatus::Waiting && obstacle.is_none() && omitted == 0;
     let is_new = is_own && request.status == ApprovalStatus::Waiting && visitor.notice() == Some(FILED_NOTICE);
+    let mut rehearsal = None;
+    if let Some(guard) = visitor.read().ok().filter(|_| !changes.is_empty() && !request.needs_repeat) {
+        let report = approvals::rehearse_within(&visitor.admin, guard, request.id, (PERIOD_S, PAGE_PATIENCE)).await?;
+        rehearsal = Some(report).filter(|report| report.accounts > 0);
+    }
     Ok(page(&RequestPage {
+        rehearsal,
         frame,
         request,
         changes,

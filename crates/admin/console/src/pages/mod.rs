@@ -8,7 +8,7 @@
 //! | `accounts`, `partner_login`, `groups`, `sheets`, `routes`, `sites`, `as2`, `integrations`, `services` | partners, their routes, and the company's systems |
 //! | `setup`, `cluster`, `parameters`, `certificates`, `secret` | the cluster and its keys |
 //! | `links` | links to files, and file requests |
-//! | `reviews` | what expires, and who can log in |
+//! | `reviews`, `migration` | what expires, and who can log in |
 //! | `file_archive`, `resubmission` | the archive, and the question before a file is sent again |
 //! | `doctor`, `log`, `audit` | diagnostics and logs |
 //! | `administrators`, `approvals`, `login`, `sign_on`, `password`, `second_factor` | administrators and their logins |
@@ -36,6 +36,7 @@ mod integrations;
 mod links;
 mod log;
 mod login;
+mod migration;
 mod overview;
 mod parameters;
 mod partner_login;
@@ -89,6 +90,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .configure(statistics::configure)
         .configure(report::configure)
         .configure(reviews::configure)
+        .configure(migration::configure)
         .configure(control::configure)
         .configure(setup::configure)
         .configure(secret::configure)

@@ -212,6 +212,15 @@ fn describe(id: u64, row: &Activity) -> ActivityView {
         succeeded: row.failure.is_none(),
         failure: row.failure.clone(),
         attempts: Some(row.attempts()).filter(|attempts| *attempts > 1),
+        client: row.client().map(|client| client.software.clone()).filter(|software| !software.is_empty()),
+        algorithms: row
+            .client()
+            .iter()
+            .flat_map(|client| client.algorithms.split_whitespace())
+            .map(str::to_owned)
+            .collect(),
+        signature: row.client().and_then(|client| client.signature.clone()),
+        sent_name: row.client().and_then(|client| client.sent_name.clone()),
     }
 }
 

@@ -143,8 +143,9 @@ impl Patch for AdministratorChange {
 /// Everyone may change their own password; other changes require the administrator role. A user with a temporary password must replace it
 /// first, and only another administrator can lift that requirement.
 fn require(state: &State, caller: &Caller, name: &AccountName, change: &AdministratorChange) -> Result<(), ApiError> {
-    let AdministratorChange { password, role, must_change_password, accounts, groups, .. } = change;
-    let sets_password = password.is_some() && role.is_none() && accounts.is_none() && groups.is_none();
+    let AdministratorChange { password, role, must_change_password, accounts, groups, handles_files, .. } = change;
+    let sets_password =
+        password.is_some() && role.is_none() && accounts.is_none() && groups.is_none() && handles_files.is_none();
     if caller.must_change_password && !(sets_password && must_change_password.is_none()) {
         return Err(new_password_first(state, &caller.name));
     }
@@ -252,6 +253,7 @@ fn command(
     let role = if is_delegate { Some(AdministratorRole::Delegate) } else { change.role };
     let password = password_hash.map(Password::Hash);
     Ok(Command::Administrators(PutAdministrator {
+        handles_files: change.handles_files,
         name,
         password,
         role,
@@ -324,6 +326,7 @@ fn describe(row: &Administrator, state: &State, now_ms: u64) -> AdministratorVie
         name: row.name.to_string(),
         role: row.role,
         must_change_password: row.must_change_password,
+        handles_files: row.handles_files,
         is_enabled: row.enabled,
         created_at: from_ms(row.created_ms),
         version: row.version,

@@ -4,7 +4,7 @@ use actix_web::web;
 use flotilla_api::sentences::{partners_affected, request_title};
 use flotilla_api::{
     ApprovalDetail, ApprovalExplanation, ApprovalRejection, ApprovalView, ApprovalsQuery, FourEyesChange, FourEyesView,
-    Page, from_ms,
+    Page, RehearsalQuery, RehearsalReport, from_ms,
 };
 use flotilla_model::{
     AdministratorRole, ApprovalChange, ApprovalPolicy, ApprovalRefusal, ApprovalRequest, ApprovalStatus, ChangeKind,
@@ -17,6 +17,7 @@ use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::problems::Code;
+use crate::rehearsal;
 use crate::server::{Administer, Anybody, Body, Caller, Credential, Read, checked_reason};
 
 const REASON_BYTES_MAX: usize = 200;
@@ -37,6 +38,10 @@ pub(super) fn add(routes: &mut Routes) {
         .get("/approvals/{id}", show)
         .named("getApproval", "One request, with the old and new values")
         .refuses(&[Code::NotFound]);
+    routes
+        .get("/approvals/{id}/rehearsal", rehearse)
+        .named("rehearseRequest", "Recorded logins and transfers, replayed as if an open request were approved")
+        .refuses(&[Code::NotFound, Code::WrongState]);
     routes
         .post("/approvals/{id}/operations/approve", approve)
         .named("approveRequest", "Approves another administrator's request")
@@ -151,6 +156,29 @@ pub async fn show(
     let row = find(&state, &caller, id)?.clone();
     let detail = web::block(move || detail(&state, id, &row)).await;
     Ok(web::Json(detail.map_err(|error| ApiError::internal(error.to_string()))?))
+}
+
+async fn rehearse(
+    admin: web::Data<Admin>,
+    guard: Read,
+    id: web::Path<u64>,
+    query: web::Query<RehearsalQuery>,
+) -> Result<web::Json<RehearsalReport>, ApiError> {
+    let period_s = query.period_s.unwrap_or(rehearsal::PERIOD_S);
+    rehearse_within(&admin, guard, *id, (period_s, rehearsal::PATIENCE)).await.map(web::Json)
+}
+
+pub async fn rehearse_within(
+    admin: &Admin,
+    Read(caller): Read,
+    id: u64,
+    (period_s, patience): (u64, std::time::Duration),
+) -> Result<RehearsalReport, ApiError> {
+    let state = admin.latest_view().await.state;
+    find(&state, &caller, id)?;
+    let before = std::sync::Arc::clone(&state);
+    let after = web::block(move || approvals::state_after_request(&before, id)).await;
+    admin.rehearse((state, after.map_err(|error| ApiError::internal(error.to_string()))??), period_s, patience).await
 }
 
 /// A request as its approver reads it. Blocks, because it applies the change to a copy of the state.

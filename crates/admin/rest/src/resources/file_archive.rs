@@ -5,7 +5,7 @@ use actix_web::http::{StatusCode, header};
 use actix_web::{HttpResponse, web};
 use flotilla_api::{ArchiveQuery, ArchiveRemovalQuery, ArchivedFileList, ArchivedFileView, Done, from_ms, to_ms};
 use flotilla_model::{
-    AccountName, ArchiveSelection, ArchivedAs, ArchivedFile, Command, NoSuchArchivedFile, Rejection,
+    AccountName, ArchiveSelection, ArchivedAs, ArchivedFile, BlobId, Command, FilePath, NoSuchArchivedFile, Rejection,
     RemoveArchivedFiles, State, TransferId,
 };
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
@@ -18,7 +18,7 @@ use crate::listing::{Found, Part, SortKey, select};
 use crate::problems::Code;
 use crate::server::{Administer, ReadOf, Scope, now_ms};
 
-const CONTENTS: &str = "application/octet-stream";
+pub(super) const CONTENTS: &str = "application/octet-stream";
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Logs);
@@ -151,14 +151,24 @@ pub async fn contents(admin: web::Data<Admin>, _: Administer, id: web::Path<u64>
         let error = ApiError::new(Code::WrongState, format!("the virus scanner has not released {}", row.path));
         return Err(error.remedy("wait for the scan, or see 'flotilla quarantine list'"));
     }
-    let stream = admin.parts().contents.open_clear(row.blob).await.map_err(|error| {
-        ApiError::new(Code::Unavailable, format!("the contents of {} cannot be read: {error}", row.path))
-    })?;
-    let name = utf8_percent_encode(row.path.file_name(), NON_ALPHANUMERIC);
+    attachment(&admin, (row.blob, row.length), &row.path).await
+}
+
+/// The contents as a download under the file's name.
+pub(super) async fn attachment(
+    admin: &Admin,
+    (blob, length): (BlobId, u64),
+    path: &FilePath,
+) -> Result<HttpResponse, ApiError> {
+    let stream =
+        admin.parts().contents.open_clear(blob).await.map_err(|error| {
+            ApiError::new(Code::Unavailable, format!("the contents of {path} cannot be read: {error}"))
+        })?;
+    let name = utf8_percent_encode(path.file_name(), NON_ALPHANUMERIC);
     Ok(HttpResponse::Ok()
         .content_type(CONTENTS)
         .insert_header((header::CONTENT_DISPOSITION, format!("attachment; filename*=UTF-8''{name}")))
-        .body(SizedStream::new(row.length, stream)))
+        .body(SizedStream::new(length, stream)))
 }
 
 pub async fn remove(

@@ -1,4 +1,4 @@
-//! `files`: lets administrators list and delete the files of accounts. File contents are not served here.
+//! `files`: lets administrators list and delete the files of accounts. `file_contents` serves their contents.
 
 use actix_web::web;
 use flotilla_api::{Done, FileList, FileName, FileQuery, FileView, from_ms};
@@ -141,6 +141,8 @@ fn describe(state: &State, account: &AccountName, path: &FilePath, file: &FileRe
         modified_at: from_ms(file.modified_ms()),
         nodes,
         is_available,
+        is_imported: file.is_imported(),
+        transfer: Some(file.transfer.recorded().0).filter(|id| *id > 0),
     }
 }
 

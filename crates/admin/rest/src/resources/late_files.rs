@@ -3,9 +3,6 @@
 //! The changes contain whole events with their routes, so the restore as a whole needs an approval under four eyes. As with a backup, the
 //! administrator then receives a permission for the further requests.
 
-use std::io;
-use std::time::Duration;
-
 use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
 use base64::Engine;
@@ -17,9 +14,8 @@ use flotilla_model::{
     Command, LateChange, LateChanges, LateRunMissing, NameTaken, NoSuchBlob, NoSuchEvent, NodeId, Outcome,
     RecordOperation, Rejection, RestoreLateFiles, Sha256, WrongEventState, recovery,
 };
-use futures::{SinkExt, StreamExt};
-use tokio::time::timeout;
 
+use super::file_contents::with_body;
 use crate::Admin;
 use crate::backup::{self, LIFETIME_MS, Permission};
 use crate::error::ApiError;
@@ -29,8 +25,6 @@ use crate::problems::Code;
 use crate::server::{Administer, Body, LargeBody, now_ms};
 
 const BYTES: &str = "application/octet-stream";
-/// The longest wait for more bytes of a file.
-const STALL_TIMEOUT: Duration = Duration::from_secs(300);
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Cluster);
@@ -107,7 +101,7 @@ async fn store(
     Administer(caller): Administer,
     id: web::Path<String>,
     query: web::Query<LateContents>,
-    mut body: web::Payload,
+    body: web::Payload,
 ) -> Result<web::Json<Done>, ApiError> {
     Permission::LateFiles.require(&admin, &caller, &query.permission)?;
     let content = NewContent {
@@ -116,16 +110,7 @@ async fn store(
             .ok_or_else(|| ApiError::invalid("sha256", "64 hexadecimal digits are expected"))?,
         length: query.size_bytes,
     };
-    // The request's body cannot leave its thread.
-    let (mut sender, pieces) = futures::channel::mpsc::channel(1);
-    let pass_on = async move {
-        while let Some(piece) = timeout(STALL_TIMEOUT, body.next()).await.ok().flatten() {
-            if sender.send(piece.map_err(|error| io::Error::other(error.to_string()))).await.is_err() {
-                return;
-            }
-        }
-    };
-    let ((), stored) = futures::join!(pass_on, admin.parts().contents.restore(&content, pieces.boxed()));
+    let stored = with_body(body, async |pieces| admin.parts().contents.restore(&content, pieces).await).await;
     Ok(web::Json(Done { version: None, log_index: stored? }))
 }
 

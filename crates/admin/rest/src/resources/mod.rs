@@ -21,6 +21,7 @@
 //! | `status`, `health`, `doctor`, `zones`, `metrics`, `lane_metrics`, `pass_metrics`, `history_metrics`, `statistics`, `reports`, `history` | monitoring |
 //! | `grants` | invitations, and the list of all mailed links |
 //! | `links` | links to files, and file requests |
+//! | `file_contents`, `file_imports`, `migration` | administrators' own work on files; the move from another server |
 //! | `file_archive`, `resubmission` | the archive of received and sent files; sending a file again |
 //! | `approvals`, `held_changes`, `approval_mail` | four eyes |
 //! | `edge_keys` | pairing an Edge, and taking it over after a restore |
@@ -64,6 +65,8 @@ mod event_view;
 pub mod events;
 pub mod expectations;
 pub mod file_archive;
+pub mod file_contents;
+mod file_imports;
 pub mod files;
 mod grants;
 pub mod groups;
@@ -87,6 +90,7 @@ pub mod logins;
 mod mappings;
 pub mod member_zone;
 mod metrics;
+pub mod migration;
 mod new_password;
 mod old_site;
 pub mod parameters;
@@ -193,6 +197,9 @@ fn add_partners_and_flows(routes: &mut Routes) {
     ssh_keys::add(routes);
     partner_factor::add(routes);
     files::add(routes);
+    file_contents::add(routes);
+    file_imports::add(routes);
+    migration::add(routes);
     integrations::add(routes);
     site_probe::add(routes);
     site_pause::add(routes);

@@ -199,6 +199,17 @@ impl CheckedRoute {
         web::block(work_out).await.map_err(|error| ApiError::internal(error.to_string()))
     }
 
+    /// Replays the recent transfers as if the route were saved. `None` for a schedule, or a route for events.
+    pub async fn rehearse(&self, admin: &Admin) -> Result<Option<flotilla_api::RehearsalReport>, ApiError> {
+        let (state, (account, kind), wanted) = (admin.view().state, self.key.clone(), self.wanted.clone());
+        if !kind.as_str().starts_with(flotilla_model::EventKind::FILE_RECEIVED) {
+            return Ok(None);
+        }
+        let mut after = State::clone(&state);
+        after.apply(&routes::put_command((account, kind), &wanted, None))?;
+        admin.rehearse((state, after), crate::rehearsal::PERIOD_S, crate::rehearsal::PAGE_PATIENCE).await.map(Some)
+    }
+
     /// `expected_version` is 0 for a new route.
     pub async fn save(
         self,

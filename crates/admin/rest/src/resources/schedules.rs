@@ -112,7 +112,9 @@ fn describe(state: &State, key: &(AccountName, KindPattern), known: &mut KnownRo
     let times = known.times.as_ref().map_err(Clone::clone);
     let times =
         if state.partners.accounts().get(&key.0)?.enabled { times } else { Err("the account is disabled".into()) };
-    let times = if row.is_suspended {
+    let times = if flotilla_model::migration::rests(state, &key.0, route) {
+        Err("the schedule rests while the flow is on the old server".into())
+    } else if row.is_suspended {
         Err("suspended by a restore: check its files, then resume or save it".into())
     } else {
         times

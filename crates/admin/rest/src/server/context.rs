@@ -39,6 +39,8 @@ pub struct AdminParts {
     pub facts: Arc<dyn NodeFacts>,
     pub nodes: Arc<dyn NodeOperations>,
     pub contents: Arc<dyn ContentSource>,
+    /// `None` in tests.
+    pub file_store: Option<Arc<dyn crate::FileStore>>,
     /// The records of transfers and activity, also those that have left the state.
     pub history: flotilla_history::History,
     /// Opens the data of events.

@@ -127,6 +127,7 @@ async fn a_password_change_by_a_delegate_leaves_their_account_list_unchanged() {
         AdministratorChange { password: Some("another password".to_owned()), ..AdministratorChange::default() };
     // An administrator removes the account concurrently, so the node's view is stale.
     harness.log.overtake(Command::Administrators(PutAdministrator {
+        handles_files: None,
         name: AccountName::parse("dora").unwrap(),
         password: None,
         role: Some(AdministratorRole::Delegate),

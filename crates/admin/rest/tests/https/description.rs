@@ -203,6 +203,7 @@ async fn the_described_roles_match_the_enforced_ones() {
     };
     let client = harness.local();
     harness.log.apply(flotilla_model::Command::Administrators(flotilla_model::PutAdministrator {
+        handles_files: None,
         name: flotilla_model::AccountName::parse("dora").unwrap(),
         password: Some(Password::Hash(String::new())),
         role: Some(AdministratorRole::Delegate),

@@ -135,6 +135,7 @@ async fn partner_activity_is_listed_and_exported() {
         failure: failure.map(str::to_owned),
         at_ms: NOW_MS,
         login: Default::default(),
+        client: Default::default(),
     };
     let rows = vec![
         row("ann", ActivityKind::Login, "", None, Some("wrong password")),

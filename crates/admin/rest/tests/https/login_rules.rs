@@ -133,6 +133,7 @@ async fn the_factor_is_required_of_directory_users_but_not_with_single_sign_on()
         local.put_integration(name, &request).await.unwrap();
         let person = DirectoryPerson { directory: name.parse().unwrap(), id: "1".to_owned(), is_gone: false };
         harness.log.apply(Command::Administrators(PutAdministrator {
+            handles_files: None,
             name: name.parse().unwrap(),
             password: Some(Password::Directory(person)),
             role: None,

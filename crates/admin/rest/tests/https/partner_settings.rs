@@ -121,6 +121,7 @@ async fn lists_show_the_source_and_the_effective_state() {
         }));
         let name = name(of);
         harness.log.apply(Command::Administrators(PutAdministrator {
+            handles_files: None,
             name: name.clone(),
             password: password.clone(),
             role: None,

@@ -64,6 +64,7 @@ pub(crate) fn download(account: &str) -> Activity {
         failure: None,
         at_ms: NOW_MS,
         login: Default::default(),
+        client: Default::default(),
     }
 }
 

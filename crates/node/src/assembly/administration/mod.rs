@@ -2,6 +2,7 @@
 
 mod contents;
 mod facts;
+mod file_store;
 mod route_tests;
 
 use std::net::TcpListener;
@@ -18,12 +19,18 @@ use flotilla_steps::RouteTests;
 use tokio::runtime::Handle;
 
 use self::contents::Contents;
+use self::file_store::AdministratorsFiles;
 use self::route_tests::Tester;
 use super::parts::Parts;
 use crate::wiring::AnyNode;
 
 /// Serves the REST API, the console and the manual on a bound listener.
-pub(super) fn start(listener: TcpListener, parts: &Parts, manual: &'static Site) -> Result<AdminServer> {
+pub(super) fn start(
+    listener: TcpListener,
+    parts: &Parts,
+    partners: Arc<flotilla_file_space::Partners>,
+    manual: &'static Site,
+) -> Result<AdminServer> {
     let Parts { ground, core, logins, facts, .. } = parts;
     let port_of = |protocol| facts.partner_ports.address(protocol).map(|address| address.port());
     let admin = Admin::new(AdminParts {
@@ -32,6 +39,7 @@ pub(super) fn start(listener: TcpListener, parts: &Parts, manual: &'static Site)
         history: facts.records.clone(),
         nodes: Arc::new(AnyNode { own: parts.operations(), mesh: core.mesh.clone() }),
         contents: Arc::new(Contents { files: parts.files.clone(), log: core.log.clone(), node: ground.identity.node }),
+        file_store: Some(Arc::new(AdministratorsFiles { partners, services: Arc::clone(&core.services) })),
         data_keys: Arc::new(parts.files.keyring().clone()),
         route_tests: Arc::new(Tester(RouteTests::new(Arc::clone(&parts.actors.steps), Handle::current()))),
         passwords: logins.passwords.clone(),

@@ -7,12 +7,14 @@
 //! | `actions` | the buttons of those tabs |
 //! | `add`, `access` | the page with new passwords; forms that pages of the previous release submit |
 //! | `settings`, `quota` | the fields for the settings of accounts, groups and logins |
+//! | `file_handling` | putting, getting and moving files |
 //! | `retention` | how long the files of a folder are kept |
 
 mod access;
 mod actions;
 mod add;
 mod editor;
+mod file_handling;
 mod limits;
 pub(super) mod quota;
 mod retention;
@@ -46,6 +48,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .configure(editor::configure)
         .configure(tabs::configure)
         .configure(actions::configure)
+        .configure(file_handling::configure)
         .configure(retention::configure);
 }
 

@@ -63,11 +63,16 @@ async fn change_groups(Form { visitor, fields }: Form<GroupChoice>, name: Name) 
 #[derive(Deserialize)]
 struct Role {
     role: AdministratorRole,
+    handles_files: Option<String>,
+    /// Whether the page showed the right as granted.
+    #[serde(default)]
+    handled_files: bool,
     version: u64,
 }
 
 async fn set_role(Form { visitor, fields }: Form<Role>, name: Name) -> Answer {
-    let change = AdministratorChange { role: Some(fields.role), ..AdministratorChange::default() };
+    let handles_files = Some(fields.handles_files.is_some()).filter(|wanted| *wanted != fields.handled_files);
+    let change = AdministratorChange { role: Some(fields.role), handles_files, ..AdministratorChange::default() };
     let (path, expected) = (of_name(&name, "administrator-saved"), Precondition(Some(fields.version)));
     administrators::change(visitor.admin.clone(), visitor.anybody()?, name, expected, Body(change)).await?;
     Ok(see_other(&path))

@@ -16,7 +16,7 @@ use super::view::frame_of;
 use crate::error::ApiError;
 use crate::resources::route_drafts::{CheckedRoute, RouteEffects};
 use crate::resources::route_failures;
-use crate::{Frame, page, see_other};
+use crate::{Frame, filters, page, see_other};
 
 /// The number of partners whose problem is spelled out.
 const PROBLEMS_MAX: usize = 5;
@@ -36,6 +36,7 @@ struct ReviewPage {
     partners: String,
     /// The number of failed events that the saved version of the route would take.
     failed: usize,
+    rehearsal: Option<flotilla_api::RehearsalReport>,
 }
 
 struct Finding {
@@ -112,6 +113,7 @@ async fn review_page(
         findings: findings(editing, effects),
         deletions: effects.deletes,
         partners: partners(effects.accounts.len()),
+        rehearsal: route.rehearse(&editing.visitor.admin).await.map_err(|error| vec![error])?,
         failed: failed_events(editing).await.map_err(|error| vec![error])?,
     }))
 }

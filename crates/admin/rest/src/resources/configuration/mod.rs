@@ -79,10 +79,14 @@ async fn apply(
     body: LargeBody<ConfigurationRequest>,
 ) -> Result<web::Json<ConfigurationReport>, ApiError> {
     let (request, turn) = body.read_in_turn().await?;
-    let (state, dry_run) = (admin.fresh_view().await?.state, request.dry_run);
+    let (state, dry_run, rehearse_s) = (admin.fresh_view().await?.state, request.dry_run, request.rehearse_s);
+    if rehearse_s.is_some_and(|period_s| period_s == 0 || !dry_run) {
+        return Err(ApiError::invalid("rehearse_s", "a rehearsal needs dry_run, and a period of at least a second"));
+    }
+    let before = std::sync::Arc::clone(&state);
     let (handle, author, batch) = (Admin::clone(&admin), caller.name.clone(), u128::from_le_bytes(random_bytes()?));
     let planning = web::block(move || {
-        let (commands, report) = plan::plan(&handle, &state, &author, &request)?;
+        let (commands, report, after) = plan::plan(&handle, &state, &author, &request)?;
         super::settings_check::check_new_accounts_in(&state, &commands)?;
         audit::check_holds(&state, &commands)?;
         if !dry_run {
@@ -91,9 +95,13 @@ async fn apply(
         let batch =
             (!commands.is_empty()).then(|| configuration::batch_of(&state, &commands, batch, now_ms())).transpose()?;
         // This thread holds the turn, because it continues if the client leaves.
-        Ok::<_, ApiError>((batch, report, turn))
+        Ok::<_, ApiError>((batch, report, after, turn))
     });
-    let (batch, mut report, _turn) = planning.await.map_err(|error| ApiError::internal(error.to_string()))??;
+    let (batch, mut report, after, turn) = planning.await.map_err(|error| ApiError::internal(error.to_string()))??;
+    if let Some(period_s) = rehearse_s {
+        drop(turn);
+        report.rehearsal = Some(admin.rehearse((before, after), period_s, crate::rehearsal::PATIENCE).await?);
+    }
     if let Some(batch) = batch.filter(|_| !dry_run) {
         super::staging::commit(&admin, &caller, batch, "either all changes were made or none; apply the file again")
             .await?;

@@ -30,13 +30,13 @@ pub(super) struct Planner<'a> {
     pub(super) report: ConfigurationReport,
 }
 
-/// Returns the commands of the batch. Without changes, they can still take over changes that were made by hand.
+/// Returns the commands of the batch, and the state after them. Without changes, they can still take over changes that were made by hand.
 pub(super) fn plan(
     admin: &Admin,
     state: &State,
     author: &str,
     request: &ConfigurationRequest,
-) -> Result<(Vec<Command>, ConfigurationReport), ApiError> {
+) -> Result<(Vec<Command>, ConfigurationReport, State), ApiError> {
     let Contents { entries, errors, keeps_partner_keys } =
         reader::read(request).map_err(|errors| refusal(request, errors))?;
     // Later errors quote values, so this one cannot wait for them.
@@ -67,7 +67,7 @@ pub(super) fn plan(
     let mut settlement = configuration::settlement(state, &after, &commands, manual::stated_items(&entries, request));
     manual::note_undone(&mut settlement, &after, &report.manual_changes);
     commands.extend(settlement);
-    Ok((commands, report))
+    Ok((commands, report, after))
 }
 
 pub(super) fn in_words(error: ApiError) -> String {

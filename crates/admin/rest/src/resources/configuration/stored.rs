@@ -140,7 +140,8 @@ pub(super) fn account(state: &State, item: &Item, omits_partner_keys: bool) -> O
     let settings = if login.is_first() { state.settings_of(name).without_groups() } else { login.own_settings() };
     let mut fields = with_settings(&AccountView::of_settings(settings), own);
     // Without this key, another cluster would ask for the password of an account that has none.
-    let needs_password = login.is_first() && !login.is_keys_only() && !settings.is_logins_only();
+    let needs_password =
+        login.is_first() && !login.is_keys_only() && !settings.is_logins_only() && settings.password_from().is_none();
     if needs_password && row.password == flotilla_model::Password::None {
         fields.insert("invite".to_owned(), json!(false));
     }

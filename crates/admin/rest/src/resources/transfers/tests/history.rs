@@ -81,6 +81,7 @@ fn a_receiver_learns_that_the_transfers_of_an_erased_sender_are_missing() {
         failure: None,
         at_ms: now_ms,
         login: Default::default(),
+        client: Default::default(),
     };
     scene.apply(RecordActivity { rows: vec![received], now_ms }.into());
     assert_eq!(found(&scene, delegate("bob"), json!({}), 9).1, []);

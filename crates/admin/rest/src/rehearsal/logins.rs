@@ -1,0 +1,125 @@
+//! Judges a recorded login by two configurations.
+
+use flotilla_api::FindingKind;
+use flotilla_config::parameters::Parameters;
+use flotilla_file_space::{Client, Proof, shut_out};
+use flotilla_model::{Activity, AlgorithmUse, LoginClient, Protocol, SshAlgorithm, State};
+
+use super::Difference;
+
+/// What a configuration demands of every login.
+pub(super) struct LoginRules<'a> {
+    state: &'a State,
+    pub(super) algorithms: ServedAlgorithms,
+}
+
+#[derive(PartialEq)]
+pub(super) struct ServedAlgorithms {
+    with_nist_curves: bool,
+    disabled: String,
+    host_key_types: Vec<String>,
+}
+
+impl ServedAlgorithms {
+    /// The type of the host key that the client would get, or why it would not get in.
+    fn admit(&self, client: &LoginClient) -> Result<Option<&'static str>, String> {
+        let is_only_nist = self.host_key_types.iter().all(|kind| kind.contains("nistp"));
+        let is_served = |one: SshAlgorithm| {
+            let is_host_key = one.used_as == AlgorithmUse::HostKey;
+            let with_nist_curves = self.with_nist_curves || (is_host_key && is_only_nist);
+            one.is_served(client.is_legacy_port, with_nist_curves, &self.disabled)
+                && (!is_host_key || self.host_key_types.iter().any(|kind| kind == one.key_type()))
+        };
+        let agreed = client.negotiate(is_served).map_err(|used_as| {
+            let offers: Vec<_> = client.offers().filter(|one| one.used_as == used_as).map(|one| one.name).collect();
+            format!("no common {}: the client has only {}", used_as.name(), offers.join(", "))
+        })?;
+        if let Some(signature) =
+            client.signature.as_ref().filter(|used| self.disabled.split(' ').any(|name| name == *used))
+        {
+            return Err(format!("the client signs with {signature}, which is disabled; it may have another algorithm"));
+        }
+        Ok(agreed.into_iter().find(|one| one.used_as == AlgorithmUse::HostKey).map(SshAlgorithm::key_type))
+    }
+}
+
+impl<'a> LoginRules<'a> {
+    pub(super) fn of(state: &'a State) -> Self {
+        let parameters = Parameters(|name: &str| state.parameters.effective(name, None).map(|row| row.value.clone()));
+        let algorithms = ServedAlgorithms {
+            with_nist_curves: parameters.sftp_nist_curves(),
+            disabled: parameters.sftp_disabled_algorithms(),
+            host_key_types: state.trust.ssh_host_keys().values().map(|key| key.algorithm.clone()).collect(),
+        };
+        Self { state, algorithms }
+    }
+
+    pub(super) fn differs_from(&self, other: &Self) -> bool {
+        self.algorithms != other.algorithms
+    }
+
+    /// The type of the host key that the client would get, or why the login would fail. `proof` is `None` for a certificate.
+    fn admit(&self, row: &Activity, client: Client, proof: Option<&Proof>) -> Result<Option<&'static str>, String> {
+        let (state, name) = (self.state, row.login().unwrap_or(&row.account));
+        let login =
+            state.login(name).filter(|login| login.account.name == row.account).ok_or("the login is removed")?;
+        if let Some(sent) = row.client().and_then(|program| program.sent_name.as_ref())
+            && state.login_called(sent).is_none_or(|found| found.name() != name)
+        {
+            return Err(format!("the name {sent:?} no longer leads to this login"));
+        }
+        if let Some(reason) = shut_out(login, client) {
+            return Err(reason.to_owned());
+        }
+        match proof.filter(|proof| !proof.is_valid(state, name, client)) {
+            Some(Proof::Key(key)) => return Err(format!("the key {key} is removed, expired, or not for this address")),
+            Some(_) if login.is_keys_only() => return Err("only SSH keys are accepted".to_owned()),
+            Some(_) => return Err("the password is replaced".to_owned()),
+            None => {}
+        }
+        row.client()
+            .filter(|_| !lacks_algorithms(row) && row.protocol == Protocol::Sftp)
+            .map_or(Ok(None), |program| self.algorithms.admit(program))
+    }
+}
+
+pub(super) fn lacks_algorithms(row: &Activity) -> bool {
+    row.protocol == Protocol::Sftp && row.client().is_none_or(|program| program.offered.is_empty())
+}
+
+/// A login that would already fail today is not the change's doing.
+pub(super) fn difference([before, after]: &[LoginRules<'_>; 2], row: &Activity) -> Option<Difference> {
+    let (client, name) =
+        (Client { address: row.remote.parse().ok()?, protocol: row.protocol }, row.login().unwrap_or(&row.account));
+    let proof = match &row.target {
+        // A key that the login does not have is that of a certificate, or was removed.
+        Some(key) => {
+            before.state.partners.ssh_keys().contains(&(name.clone(), key.clone())).then(|| Proof::Key(key.clone()))
+        }
+        None => (row.protocol != Protocol::As2).then(|| Proof::password(before.state, name)),
+    };
+    let host_key = before.admit(row, client, proof.as_ref()).ok()?;
+    let needs_code =
+        |rules: &LoginRules<'_>| proof.as_ref().is_some_and(|proof| proof.needs_code(rules.state, name, row.protocol));
+    let locked_out = |reason: &str| {
+        Some((FindingKind::LockedOut, format!("could no longer log in over {}: {reason}", row.protocol.name())))
+    };
+    match after.admit(row, client, proof.as_ref()) {
+        Err(reason) => locked_out(&reason),
+        Ok(_) if needs_code(after) && !needs_code(before) => locked_out("a one-time code is needed"),
+        Ok(new) => {
+            let (old, new) = host_key.zip(new).filter(|(old, new)| old != new)?;
+            Some((
+                FindingKind::OtherHostKey,
+                format!("would get the host key {new} instead of {old}, and may not know it"),
+            ))
+        }
+    }
+}
+
+pub(super) fn client_in_words(row: &Activity) -> String {
+    match row.client().map(|program| program.software.as_str()).filter(|software| !software.is_empty()) {
+        Some(software) => format!("{software} from {}", row.remote),
+        None => format!("from {}", row.remote),
+    }
+}

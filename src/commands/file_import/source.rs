@@ -1,0 +1,252 @@
+//! Reads the names, sizes and times at the source of an import.
+
+use std::collections::BTreeMap;
+use std::fs::{File, Metadata};
+use std::io;
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+use flotilla_api::{EntryProblem, SourceQuery, to_ms};
+use flotilla_client::Client;
+use flotilla_model::{FilePath, matches_pattern};
+
+use super::copying::patiently;
+use crate::commands::call;
+
+pub(super) use flotilla_model::partners::composed_alias as composed;
+
+/// The entries that an import leaves alone on both sides.
+#[derive(Default)]
+pub(super) struct Selection {
+    pub(super) excluded: Vec<String>,
+    /// Patterns of the folders whose files a schedule fetches.
+    pub(super) passed_on: Vec<String>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct SourceEntry {
+    /// The path at the source, relative to its folder.
+    pub(super) origin: String,
+    /// The path in the account.
+    pub(super) path: String,
+    pub(super) length: u64,
+    pub(super) modified_ms: Option<u64>,
+    /// When the entry last got its contents or its name, as far as the source tells.
+    pub(super) changed_ms: Option<u64>,
+}
+
+#[derive(Default)]
+pub(super) struct SourceTree {
+    /// `None` for a site.
+    pub(super) root: Option<PathBuf>,
+    selection: Selection,
+    /// By their path in the account.
+    pub(super) files: BTreeMap<String, SourceEntry>,
+    /// Parents come before their subfolders.
+    pub(super) folders: Vec<SourceEntry>,
+    pub(super) unreadable: Vec<EntryProblem>,
+    pub(super) excluded: u64,
+    pub(super) passed_on: u64,
+}
+
+fn folder_of(path: &str) -> &str {
+    path.rsplit_once('/').map_or("", |(folder, _)| folder)
+}
+
+/// The path, and each of its folders.
+fn with_folders(path: &str) -> impl Iterator<Item = &str> {
+    std::iter::successors(Some(path), |path| Some(folder_of(path)).filter(|folder| !folder.is_empty()))
+}
+
+impl Selection {
+    fn excludes(&self, path: &str) -> bool {
+        let name = path.rsplit('/').next().unwrap_or(path);
+        self.excluded
+            .iter()
+            .map(|pattern| pattern.trim_matches('/'))
+            .any(|pattern| matches_pattern(pattern, path) || matches_pattern(pattern, name))
+    }
+}
+
+impl SourceTree {
+    pub(super) fn is_passed_on(&self, path: &str) -> bool {
+        self.selection.passed_on.iter().any(|pattern| matches_pattern(pattern, folder_of(path)))
+    }
+
+    /// Whether the source could have this file without the tree showing it.
+    pub(super) fn is_unknown(&self, path: &str) -> bool {
+        with_folders(path)
+            .any(|one| self.selection.excludes(one) || self.unreadable.iter().any(|entry| entry.path == one))
+    }
+
+    fn leave_out(&mut self, origin: &str, problem: impl ToString) {
+        let path = composed(origin);
+        if self.selection.excludes(&path) {
+            self.excluded += 1;
+        } else {
+            self.unreadable.push(EntryProblem { path, problem: problem.to_string() });
+        }
+    }
+
+    /// Returns whether the entry is a folder that has to be read.
+    pub(super) fn add(&mut self, entry: SourceEntry, is_folder: bool) -> bool {
+        let entry = SourceEntry { path: composed(&entry.origin), ..entry };
+        if self.selection.excludes(&entry.path) {
+            self.excluded += 1;
+        } else if let Err(error) = FilePath::parse(&entry.path) {
+            self.leave_out(&entry.origin, format!("{error}; rename it at the source"));
+        } else if is_folder {
+            self.folders.push(entry);
+            return true;
+        } else if self.is_passed_on(&entry.path) {
+            self.passed_on += 1;
+        } else if self.files.contains_key(&entry.path) {
+            self.leave_out(
+                &entry.origin,
+                "another file has this name in another Unicode form; rename one at the source",
+            );
+        } else {
+            self.files.insert(entry.path.clone(), entry);
+        }
+        false
+    }
+}
+
+fn to_milliseconds(seconds: i64, nanoseconds: i64) -> u64 {
+    u64::try_from(seconds.saturating_mul(1000).saturating_add(nanoseconds / 1_000_000)).unwrap_or(0)
+}
+
+fn entry_of(origin: String, facts: &Metadata) -> SourceEntry {
+    let modified_ms = Some(to_milliseconds(facts.mtime(), facts.mtime_nsec()));
+    let changed_ms = Some(to_milliseconds(facts.ctime(), facts.ctime_nsec()));
+    SourceEntry { origin, path: String::new(), length: facts.len(), modified_ms, changed_ms }
+}
+
+/// Blocks. Follows no link below `root`, because a partner may have made it.
+pub(super) fn of_folder(root: &Path, selection: Selection) -> Result<SourceTree> {
+    let root = root.canonicalize().with_context(|| format!("cannot read the folder {}", root.display()))?;
+    let mut tree = SourceTree { root: Some(root.clone()), selection, ..SourceTree::default() };
+    let mut waiting = vec![String::new()];
+    while let Some(folder) = waiting.pop() {
+        let entries = std::fs::read_dir(root.join(&folder)).and_then(Iterator::collect::<io::Result<Vec<_>>>);
+        let entries = match entries {
+            Ok(entries) => entries,
+            Err(error) if folder.is_empty() => {
+                return Err(error).context(format!("cannot read the folder {}", root.display()));
+            }
+            Err(error) => {
+                tree.leave_out(&folder, format!("cannot read the folder: {error}"));
+                continue;
+            }
+        };
+        for entry in entries {
+            let name = entry.file_name();
+            let origin = format!("{folder}{}{}", if folder.is_empty() { "" } else { "/" }, name.to_string_lossy());
+            match entry.metadata() {
+                _ if name.to_str().is_none() => {
+                    tree.leave_out(&origin, "the name is not UTF-8; convert it, for example with convmv")
+                }
+                Ok(facts) if facts.is_dir() || facts.is_file() => {
+                    waiting.extend(tree.add(entry_of(origin.clone(), &facts), facts.is_dir()).then_some(origin));
+                }
+                Ok(facts) if facts.is_symlink() => {
+                    tree.leave_out(&origin, "it is a symbolic link, which is not followed")
+                }
+                Ok(_) => tree.leave_out(&origin, "it is neither a file nor a folder"),
+                Err(error) => tree.leave_out(&origin, error),
+            }
+        }
+    }
+    Ok(tree)
+}
+
+/// Opens a file that the walk has found. A partner may have put a link or a pipe in its way since.
+pub(super) fn open(root: &Path, entry: &SourceEntry) -> io::Result<File> {
+    let path = root.join(&entry.origin);
+    check_unchanged(&path.symlink_metadata()?, entry)?;
+    let file = File::open(&path)?;
+    let opened = std::fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd())).or_else(|_| path.canonicalize())?;
+    if opened == path { Ok(file) } else { Err(io::Error::other("it was moved, or replaced by a link")) }
+}
+
+pub(super) fn check_unchanged(facts: &Metadata, entry: &SourceEntry) -> io::Result<()> {
+    let now = entry_of(String::new(), facts);
+    let is_same = facts.is_file() && (now.length, now.modified_ms) == (entry.length, entry.modified_ms);
+    if is_same { Ok(()) } else { Err(io::Error::other("it has changed during the import; run the import again")) }
+}
+
+pub(super) async fn of_site(client: &Client, account: &str, selection: Selection) -> Result<SourceTree> {
+    let (mut tree, mut waiting) = (SourceTree { selection, ..SourceTree::default() }, vec![String::new()]);
+    while let Some(folder) = waiting.pop() {
+        let query = SourceQuery { folder };
+        let listing = match call(patiently(async || client.import_source(account, &query).await).await) {
+            Ok(listing) => listing,
+            Err(error) if query.folder.is_empty() => return Err(error),
+            Err(error) => {
+                tree.leave_out(&query.folder, error);
+                continue;
+            }
+        };
+        listing.left_out.iter().for_each(|entry| tree.leave_out(&entry.path, &entry.problem));
+        for file in listing.files {
+            let modified_ms = file.modified_at.map(to_ms);
+            let entry = SourceEntry {
+                origin: file.path,
+                path: String::new(),
+                length: file.size_bytes,
+                modified_ms,
+                changed_ms: modified_ms,
+            };
+            tree.add(entry, false);
+        }
+        for origin in listing.folders {
+            waiting.extend(
+                tree.add(SourceEntry { origin: origin.clone(), ..SourceEntry::default() }, true).then_some(origin),
+            );
+        }
+    }
+    Ok(tree)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::ffi::OsStrExt;
+
+    use super::*;
+
+    #[test]
+    fn a_folder_is_read_without_following_links_and_each_omission_is_counted_or_named() {
+        let folder = tempfile::tempdir().unwrap();
+        let at = |path: &str| folder.path().join(path);
+        ["in", "out", "empty", ".ssh"].iter().for_each(|path| std::fs::create_dir(at(path)).unwrap());
+        for path in ["in/Mu\u{308}ller.xml", "in/a\\b", "out/statement", ".ssh/authorized_keys"] {
+            std::fs::write(at(path), "x").unwrap();
+        }
+        std::fs::write(folder.path().join(std::ffi::OsStr::from_bytes(b"M\xfcller")), "x").unwrap();
+        std::os::unix::fs::symlink(at("out"), at("link")).unwrap();
+        let selection = Selection { excluded: vec![".ssh".to_owned()], passed_on: vec!["out".to_owned()] };
+        let tree = of_folder(folder.path(), selection).unwrap();
+        let sorted = |mut paths: Vec<String>| {
+            paths.sort();
+            paths
+        };
+        assert_eq!(tree.files.keys().collect::<Vec<_>>(), ["in/Müller.xml"]);
+        assert_eq!(sorted(tree.folders.iter().map(|one| one.path.clone()).collect()), ["empty", "in", "out"]);
+        assert_eq!(
+            sorted(tree.unreadable.iter().map(|one| one.path.clone()).collect()),
+            ["M\u{fffd}ller", "in/a\\b", "link"]
+        );
+        assert_eq!((tree.excluded, tree.passed_on), (1, 1));
+        assert!(
+            tree.is_unknown("link/statement") && tree.is_unknown(".ssh/known_hosts") && !tree.is_unknown("in/gone")
+        );
+
+        let (root, entry) = (tree.root.as_deref().unwrap(), &tree.files["in/Müller.xml"]);
+        assert!(open(root, entry).is_ok());
+        std::fs::rename(at("in"), at("elsewhere")).unwrap();
+        std::os::unix::fs::symlink(at("elsewhere"), at("in")).unwrap();
+        assert_eq!(open(root, entry).unwrap_err().to_string(), "it was moved, or replaced by a link");
+    }
+}
