@@ -62,6 +62,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             ]),
             DIFFERENCES,
             KEY_FILES,
+            SSHD_SETTINGS,
             SSHD_SITES,
             SSHD_CLUSTERS,
             DRILL,
@@ -435,7 +436,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
     Need {
         name: "OpenSSH's server",
         source: Source::Debian(&[file("/usr/sbin/sshd", "openssh-server")]),
-        tests: &[SSHD_SITES, SSHD_CLUSTERS, DRILL, COMPARED_OPENSSH],
+        tests: &[SSHD_SETTINGS, SSHD_SITES, SSHD_CLUSTERS, DRILL, COMPARED_OPENSSH],
     },
     Need {
         name: "OpenSSH's sftp-server",
@@ -694,6 +695,7 @@ pub(super) const PROTOC: Need<'static> = Need {
 };
 
 // Test selections that several requirements share.
+const SSHD_SETTINGS: Tests = Tests::of("flotilla-importer", &["openssh::tests::sshd_reads_the_same_settings"]);
 const SSHD_SITES: Tests = Tests::of("flotilla-sites", &["sftp::", "logins::"])
     .except(&["logins::client_certificate_alerts_count_as_rejected_logins"]);
 const PROXY_LOGINS: &str = "logins::every_kind_of_site_can_log_in_to_its_proxy";
