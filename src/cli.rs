@@ -53,6 +53,7 @@ use crate::commands::grant::GrantCommand;
 use crate::commands::group::GroupCommand;
 use crate::commands::guard::GuardCommand;
 use crate::commands::history::HistoryArguments;
+use crate::commands::import::ImportCommand;
 use crate::commands::integration::IntegrationCommand;
 use crate::commands::join_token::JoinTokenCommand;
 use crate::commands::link::LinkCommand;
@@ -232,6 +233,9 @@ pub(crate) enum Command {
     Statistics(StatisticsArguments),
     /// Report on a month of a partner or group: files received, delivered and failed, and deadlines met.
     Report(MonthlyReportArguments),
+    /// Translate the configuration of SecureTransport or OpenSSH into a file for `apply`, with a report. Needs no cluster.
+    #[command(subcommand, alias = "imports")]
+    Import(ImportCommand),
     /// See how far partners have moved in from another server.
     #[command(subcommand)]
     Migration(MigrationCommand),
@@ -326,6 +330,7 @@ impl Command {
                 | Self::Recover(_)
                 | Self::Reserve(ReserveCommand::Promote(_) | ReserveCommand::Rehearse(_))
                 | Self::Run(_)
+                | Self::Import(_)
                 | Self::RootKey(_)
                 | Self::Profile(_)
                 | Self::Manual(_)

@@ -33,6 +33,7 @@ pub(super) const HEADINGS: &[(&str, &[Entry])] = &[
             ("site", "Servers and buckets to send files to or fetch them from"),
             ("as2", "AS2 partners and your AS2 identities"),
             ("pgp", "OpenPGP keys"),
+            ("import", "Translate another server's configuration for `apply`"),
             ("migration", "See how far partners have moved in from another server"),
             ("host-key", "The cluster's SSH host keys"),
         ],

@@ -33,6 +33,7 @@ const FORMS: &[&[&str]] = &[
     &["log", "logs"],
     &["login", "logins"],
     &["metric", "metrics"],
+    &["migration", "migrations"],
     &["node", "nodes", "server", "servers"],
     &["param", "params", "parameter", "parameters"],
     &["primary", "primaries"],

@@ -13,7 +13,7 @@
 //! | `certificate`, `authority`, `acme`, `secret` | certificates, `ca`, and the cluster secret |
 //! | `root_key` | the key that protects a node's cluster secret |
 //! | `encryption` | the encryption of stored data, and its keys |
-//! | `migration`, `file_import`, `file_handling` | the move from another server; putting and getting files |
+//! | `import`, `migration`, `file_import`, `file_handling` | the move from another server; putting and getting files |
 //! | `status`, `doctor`, `zones`, `metrics`, `statistics`, `report`, `review`, `history` | monitoring |
 //! | `configuration`, `configuration_values` | `export` and `apply`, and the values that `apply` reads |
 //! | `documentation`, `man_pages` | `manual` and `man` |
@@ -57,6 +57,7 @@ pub(crate) mod grant;
 pub(crate) mod group;
 pub(crate) mod guard;
 pub(crate) mod history;
+pub(crate) mod import;
 pub(crate) mod integration;
 pub(crate) mod join_token;
 pub(crate) mod link;
@@ -173,6 +174,7 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
         Command::Receipt(command) => receipts::run(command, format).await,
         Command::Statistics(arguments) => statistics::run(arguments, format).await,
         Command::Report(arguments) => report::run(arguments, format).await,
+        Command::Import(command) => import::run(command, format).await,
         Command::Migration(command) => migration::run(command, format).await,
         Command::Review(command) => review::run(command, format).await,
         Command::History(arguments) => history::run(arguments, format).await,

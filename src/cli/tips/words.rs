@@ -62,7 +62,6 @@ pub(super) const OTHER_WORDS: &[(&str, &str, &[&str])] = &[
     ("", "serve daemon", &["run"]),
     ("", "start", &["run", "processing start"]),
     ("", "setup set-up install bootstrap", &["init", "join"]),
-    ("", "import", &["apply", "account import"]),
     ("", "diff plan", &["apply"]),
     ("", "tail", &["log"]),
     ("", "resend replay", &["transfer resubmit"]),
