@@ -6,7 +6,7 @@
 //! | `drill` | the loss of a zone, with a report for auditors |
 //! | `ageing` | a cluster with millions of files and years of records, under load |
 //! | `histories` | the model-based test of puts, appends and resumes |
-//! | `figures`, `events`, `encryption`, `growth`, `partners`, `statements`, `slow_uploads`, `flames`, `compare` | measurements |
+//! | `figures`, `events`, `encryption`, `growth`, `partners`, `statements`, `file_import`, `slow_uploads`, `flames`, `compare` | measurements |
 //! | `testbed`, `clients`, `partner`, `publisher`, `sink`, `daemon` | the cluster under test, its clients, and other servers |
 //! | `arguments`, `collector`, `meter`, `statistics`, `terminal` | flags, runs, figures and their output |
 
@@ -21,6 +21,7 @@ mod drill;
 mod encryption;
 mod events;
 mod figures;
+mod file_import;
 mod flames;
 mod growth;
 mod histories;
@@ -93,6 +94,8 @@ enum Command {
     Partners(partners::PartnersArguments),
     /// Measure statements that reach many partners by a number in their name, against a fixed destination, and with a guard.
     Statements(statements::StatementsArguments),
+    /// Measure `flotilla file import` with large and small files, against rclone.
+    FileImport(file_import::ImportArguments),
     /// Hold many slow uploads on one node, time a quick one meanwhile, and report memory, threads and open files.
     SlowUploads(slow_uploads::SlowUploadsArguments),
     /// Draw flame graphs of the CPU time of three local nodes under load. Needs `perf`.
@@ -147,6 +150,7 @@ fn carry_out(cli: Cli) -> Result<()> {
         Command::SlowUploads(flags) => {
             runtime.block_on(unless_ended(collect(&flags.cluster, &flags, slow_uploads::run)))
         }
+        Command::FileImport(flags) => runtime.block_on(unless_ended(collect(&flags.cluster, &flags, file_import::run))),
         Command::Statements(flags) => runtime.block_on(unless_ended(collect(&flags.cluster, &flags, statements::run))),
         Command::Flames(arguments) => runtime.block_on(unless_ended(flames::run(&arguments))),
         Command::Compare(arguments) => runtime.block_on(unless_ended(compare::run(&arguments))),

@@ -227,7 +227,9 @@ async fn rehearsed(client: &flotilla_client::Client, id: u64) -> Result<Rehearse
     let mut shown = RehearsedRequest { detail: call(client.approval(id).await)?, rehearsal: None };
     if !shown.detail.changes.is_empty() && !shown.detail.request.needs_repeat {
         match client.rehearse_request(id).await {
-            Ok(report) => shown.rehearsal = Some(report).filter(|report| report.accounts > 0),
+            Ok(report) => {
+                shown.rehearsal = Some(report).filter(|report| report.accounts > 0 || !report.not_judged.is_empty())
+            }
             Err(error) if error.problem().is_some_and(|problem| problem.status == 403) => {}
             Err(error) => remark(&format!("the change was not rehearsed: {error}")),
         }

@@ -107,6 +107,9 @@ pub(crate) struct ScheduleArguments {
     /// Create the schedule paused. Until `schedule resume`, only `schedule run` starts it.
     #[arg(long)]
     paused: bool,
+    /// The schedule fetches a partner's files from the old server. It runs whatever the account's flow is, and its files start no route.
+    #[arg(long)]
+    passes_on: bool,
     #[command(flatten)]
     steps: StepArguments,
 }
@@ -194,15 +197,16 @@ impl AnySchedule {
 }
 
 async fn save(arguments: ScheduleArguments, saving: Saving, format: Format) -> Result<()> {
-    let ScheduleArguments { schedule, partners, cron, every, time_zone, calendar, missed, paused, steps } = arguments;
-    let paused = Some(paused.to_string());
+    let ScheduleArguments { schedule, partners, cron, every, time_zone, calendar, missed, paused, passes_on, steps } =
+        arguments;
     let pairs = [
         ("cron", cron),
         ("every", every),
         ("time_zone", time_zone),
         ("calendar", calendar),
         ("missed", missed),
-        ("paused", paused),
+        ("paused", Some(paused.to_string())),
+        ("passes_on", Some(passes_on.to_string())),
     ];
     let times =
         StepChange::from_pairs("schedule", &pairs.map(|(name, value)| (name.to_owned(), value.unwrap_or_default())))?;

@@ -1,4 +1,5 @@
-//! Measures the history: the bytes of a record, the rate of indexing, and the time of searches. `HISTORY_RECORDS` sets its size.
+//! Measures the history: the bytes of a record, the rate of indexing, and the time of searches and of a rehearsal.
+//! `HISTORY_RECORDS` sets its size.
 //!
 //! The segments are plain files here. A node also decrypts them, and reads some from its peers.
 
@@ -17,8 +18,9 @@ use flotilla_bank::{Bank, BankFile, Simulation};
 use flotilla_history::segment::{SegmentStore, SegmentWriter};
 use flotilla_history::{Hint, History, Order, Query};
 use flotilla_model::{
-    BlobId, Command, HistoryCommand, NewSegment, NodeId, ParameterChange, Record, Segment, SegmentChange, SegmentStep,
-    Sha256, State, Stream, Transfer, parameter_names,
+    BlobId, ChangeSshHostKeys, Command, HistoryCommand, LoginClient, NewSegment, NodeId, ParameterChange, Record,
+    Sealed, Segment, SegmentChange, SegmentStep, Sha256, SshAlgorithm, SshHostKey, SshHostKeyChange, State, Stream,
+    Transfer, parameter_names,
 };
 use flotilla_pki::{ClusterSecret, SecretHandle, SecretSet};
 
@@ -63,17 +65,44 @@ pub(crate) fn measure(records: u64) {
     println!("history: index of {} bytes for each record", status.bytes / records);
     println!("history: {rate:.0} records indexed a second, on {THREADS} threads");
     search(&bank, &state, &history);
+    rehearse(&bank, &state, &history);
+}
+
+/// Retires a cipher, so that the records of all accounts are judged.
+fn rehearse(bank: &Bank, state: &State, history: &History) {
+    let (name, value) = ("Sftp.disabledAlgorithms".to_owned(), Some("aes128-ctr".to_owned()));
+    let (change, mut after) = (ParameterChange { name, node: None, value, expected_version: None }, state.clone());
+    after.apply(&Command::set_parameter(change, "parts".to_owned(), state.clock_ms())).unwrap();
+    let (records, started) = (flotilla_receipts::Records { state, history }, Instant::now());
+    let report = flotilla_rest::rehearsal::rehearse(records, &after, 0, Duration::from_secs(86_400));
+    assert!(report.transfers >= bank.files && report.logins >= bank.files, "{report:?}");
+    let (logins, transfers, actions, seconds) =
+        (report.logins, report.transfers, report.actions, started.elapsed().as_secs_f64());
+    println!("history: rehearsal of {transfers} transfers, {logins} logins and {actions} downloads in {seconds:.1} s");
 }
 
 fn on_threads(work: &(dyn Fn() + Sync)) {
     thread::scope(|scope| (0..THREADS).for_each(|_| drop(scope.spawn(work))));
 }
 
+/// A client that has every algorithm.
+fn client_of(file: &BankFile) -> LoginClient {
+    let algorithms = "curve25519-sha256 ssh-ed25519 aes128-gcm@openssh.com".to_owned();
+    let mut client = LoginClient {
+        software: format!("SSH-2.0-OpenSSH_9.{}", file.number % 10),
+        algorithms,
+        ..LoginClient::default()
+    };
+    SshAlgorithm::ALL.iter().for_each(|one| client.note_offer(one.name));
+    client
+}
+
 fn records_of(file: &BankFile, stream: Stream) -> Vec<Record> {
     if stream == Stream::Transfers {
         return vec![Record::Transfer(Arc::new(file.transfer()))];
     }
-    let rows = file.activity().into_iter().zip(file.at_ms * 1000..);
+    let [login, download] = file.activity();
+    let rows = [login.with_client(client_of(file)), download].into_iter().zip(file.at_ms * 1000..);
     rows.map(|(row, number)| Record::Activity { number, row: Arc::new(row) }).collect()
 }
 
@@ -104,7 +133,16 @@ fn write_segments(bank: &Bank, folder: &Folder) -> Vec<Segment> {
 /// A few files pass through the state, which assigns the segments' sequence numbers.
 fn state_with(bank: &Bank, segments: Vec<Segment>) -> State {
     let mut simulation = Simulation::new(bank, "$argon2id$", None).unwrap();
-    let now_ms = simulation.state.clock_ms();
+    let (now_ms, text) = (simulation.state.clock_ms(), || "ssh-ed25519".to_owned());
+    let key = SshHostKey {
+        algorithm: text(),
+        fingerprint: text(),
+        public: text(),
+        private: Sealed(vec![1]),
+        added_by: text(),
+        added_ms: now_ms,
+    };
+    simulation.state.apply(&Command::Trust(ChangeSshHostKeys { change: SshHostKeyChange::Put(key), now_ms })).unwrap();
     simulation.state.apply(&Command::History(HistoryCommand::BeginHistory { now_ms })).unwrap();
     for name in [parameter_names::MAX_TRANSFERS, parameter_names::MAX_ACTIVITY] {
         let (name, value) = (name.to_owned(), Some("1".to_owned()));

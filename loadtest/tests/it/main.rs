@@ -3,13 +3,14 @@
 //! | file | subject |
 //! |---|---|
 //! | `scenarios`, `faults`, `histories`, `ageing` | load with faults, and its verification |
-//! | `compare`, `partners`, `slow_uploads`, `statements` | measurements |
+//! | `compare`, `file_import`, `partners`, `slow_uploads`, `statements` | measurements |
 
 #![allow(clippy::unwrap_used, reason = "test code")]
 
 mod ageing;
 mod compare;
 mod faults;
+mod file_import;
 mod histories;
 mod partners;
 mod scenarios;

@@ -49,6 +49,9 @@ pub(crate) struct OpenSshArguments {
     /// Import this user, even a system user; may be repeated.
     #[arg(long, value_name = "NAME")]
     user: Vec<String>,
+    /// The accounts' protocols, separated by commas. Add ftps if an FTP server has the same users; its configuration is not read.
+    #[arg(long, value_delimiter = ',', default_value = "sftp", value_parser = ["sftp", "ftps", "https"])]
+    protocols: Vec<String>,
     #[command(flatten)]
     common: CommonImportArguments,
 }
@@ -179,6 +182,7 @@ fn from_openssh(arguments: &OpenSshArguments, format: Format) -> Result<()> {
         config_text: &text,
         users: &arguments.user,
         unix_groups: &arguments.unix_group,
+        protocols: &arguments.protocols,
     };
     let translation = openssh::translate(&source, &options).map_err(|error| coded(USAGE, error))?;
     outputs.finish(&translation, format)

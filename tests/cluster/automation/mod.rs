@@ -28,6 +28,7 @@
 //! | `links` | a link that a route mails |
 //! | `recover` | recovery of files that exist only in an object store |
 //! | `restored` | counters, the database and the bucket after a restore |
+//! | `moving_in` | partners who move in from OpenSSH and vsftpd |
 //! | `bank_day` | the bank of the manual, with all its flows and faults |
 
 mod bank_day;
@@ -44,6 +45,7 @@ mod holds;
 mod late_schedules;
 mod links;
 mod mainframes;
+mod moving_in;
 mod object_store;
 mod on_copy;
 mod outages;

@@ -95,6 +95,9 @@ impl Way {
             // The cluster itself fetches and publishes files; no partner logs in.
             Protocol::Fetch => [],
             Protocol::Publish => [],
+            Protocol::PassOn => [],
+            // An administrator does not act as the partner.
+            Protocol::Admin => [],
             // A guest has no login. The tests of links cover its rules.
             Protocol::Link => [],
         })

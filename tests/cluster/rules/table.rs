@@ -116,11 +116,32 @@ const NO_MOVE: Expected = NotApplicable("moves and copies over HTTPS are in the 
 const NO_TRANSFER: Expected = NotApplicable("GET and PUT are in the column of HTTPS");
 const NO_TREES: Expected = NotApplicable("no request reaches below the folder that it names");
 
+fn limit(limit: Limit, sources: &[Source]) -> Vec<(Rule, Source)> {
+    sources.iter().map(|source| (Rule::Limit(limit), *source)).collect()
+}
+
+fn change(change: Change, sources: &[Source]) -> Vec<(Rule, Source)> {
+    sources.iter().map(|source| (Rule::Change(change), *source)).collect()
+}
+
+fn rows_of_accounts_and_files() -> Vec<Vec<(Rule, Source)>> {
+    use Source::{AboveLogin, Account, Group, Login, Member, Share};
+    vec![
+        limit(Limit::QuotaBytes, &[Account, Share, Member]),
+        limit(Limit::QuotaFiles, &[Group, Share, Member]),
+        limit(Limit::LockedFile, &[Account, Share]),
+        limit(Limit::LockedFolder, &[Account, Share]),
+        change(Change::Locked, &[Account]),
+        change(Change::Disabled, &[Account, Login, AboveLogin]),
+        change(Change::Removed, &[Account, Login]),
+        change(Change::NewPassword, &[Account, Login]),
+        change(Change::KeyRemoved, &[Account, Login]),
+    ]
+}
+
 /// All rows. Adding an account option or a right causes a compile error until its rows are listed here.
 pub(super) fn rows() -> Vec<(Rule, Source)> {
     use Source::{AboveLogin, Account, Group, Login, Member, Share};
-    let limit = |limit, sources: &[Source]| sources.iter().map(|source| (Rule::Limit(limit), *source)).collect();
-    let change = |change, sources: &[Source]| sources.iter().map(|source| (Rule::Change(change), *source)).collect();
     let of_right = |right| -> [Vec<_>; 3] {
         [
             limit(Limit::Without(right), &[Account, Share, Login]),
@@ -144,6 +165,9 @@ pub(super) fn rows() -> Vec<(Rule, Source)> {
         StoredSetting::ArchiveDays(_) => [],
         // Links change nothing for a login's own requests.
         StoredSetting::Links(_) => [],
+        // These refuse no request of a session. `automation/moving_in` tries them with each protocol.
+        StoredSetting::Aliases(_) | StoredSetting::PasswordFrom(_) | StoredSetting::PasswordUntilMs(_) => [],
+        StoredSetting::HomePath(_) | StoredSetting::StartFolder(_) | StoredSetting::Flow(_) => [],
         StoredSetting::ExpiresMs(_) =>
             [change(Change::Expired, &[Account, Group, Login]), change(Change::ExpiryReached, &[Group])],
         StoredSetting::Networks(_) => [change(Change::OtherNetwork, &[Account, Group, Login])],
@@ -174,18 +198,7 @@ pub(super) fn rows() -> Vec<(Rule, Source)> {
         StoredSetting::BytesPerSecond(_) => [limit(Limit::Bandwidth, &[Account])],
         StoredSetting::HoldUntilScanned(_) => [limit(Limit::Held, &[Account, Share]), limit(Limit::Unscanned, &[Share])],
     });
-    let of_accounts_and_files = [
-        limit(Limit::QuotaBytes, &[Account, Share, Member]),
-        limit(Limit::QuotaFiles, &[Group, Share, Member]),
-        limit(Limit::LockedFile, &[Account, Share]),
-        limit(Limit::LockedFolder, &[Account, Share]),
-        change(Change::Locked, &[Account]),
-        change(Change::Disabled, &[Account, Login, AboveLogin]),
-        change(Change::Removed, &[Account, Login]),
-        change(Change::NewPassword, &[Account, Login]),
-        change(Change::KeyRemoved, &[Account, Login]),
-    ];
-    of_settings.into_iter().chain(of_accounts_and_files).flatten().collect()
+    of_settings.into_iter().chain(rows_of_accounts_and_files()).flatten().collect()
 }
 
 pub(super) fn expected(rule: Rule, source: Source, way: Way) -> Expected {

@@ -1,4 +1,5 @@
-//! A TCP relay that counts the connections to a server, and can drop their traffic as a firewall does.
+//! A TCP relay that counts the connections to a server. It can drop their traffic as a firewall does, and change the server as a load
+//! balancer does.
 
 use std::io;
 use std::sync::Arc;
@@ -17,6 +18,7 @@ pub struct ConnectionCounts {
     pub open_max: usize,
     /// Connections that were closed immediately. They do not count in `total`.
     pub refused: usize,
+    target: u16,
     admits_only_one: bool,
     /// The traffic of the first connections, up to this number, is dropped.
     silenced: usize,
@@ -37,12 +39,13 @@ impl Drop for CountingRelay {
 
 impl CountingRelay {
     pub async fn start(target: u16) -> Result<Self> {
-        let (socket, counts) = (TcpListener::bind("127.0.0.1:0").await?, Arc::<Mutex<ConnectionCounts>>::default());
+        let counts = Arc::new(Mutex::new(ConnectionCounts { target, ..ConnectionCounts::default() }));
+        let socket = TcpListener::bind("127.0.0.1:0").await?;
         let (port, shared) = (socket.local_addr()?.port(), Arc::clone(&counts));
         let listener = tokio::spawn(async move {
             let mut connections = JoinSet::new();
             while let Ok((client, _)) = socket.accept().await {
-                connections.spawn(relay(client, target, Arc::clone(&shared)));
+                connections.spawn(relay(client, Arc::clone(&shared)));
                 while connections.try_join_next().is_some() {}
             }
         });
@@ -51,6 +54,11 @@ impl CountingRelay {
 
     pub fn counts(&self) -> ConnectionCounts {
         *self.counts.lock()
+    }
+
+    /// Sends new connections to another port. The existing ones stay.
+    pub fn redirect(&self, target: u16) {
+        self.counts.lock().target = target;
     }
 
     /// From now on, refuses new connections while another one is open.
@@ -65,8 +73,8 @@ impl CountingRelay {
     }
 }
 
-async fn relay(mut client: TcpStream, target: u16, counts: Arc<Mutex<ConnectionCounts>>) -> io::Result<()> {
-    let ConnectionCounts { total: number, open, admits_only_one, .. } = *counts.lock();
+async fn relay(mut client: TcpStream, counts: Arc<Mutex<ConnectionCounts>>) -> io::Result<()> {
+    let ConnectionCounts { total: number, open, target, admits_only_one, .. } = *counts.lock();
     if admits_only_one && open > 0 {
         counts.lock().refused += 1;
         return Ok(());

@@ -6,6 +6,7 @@
 //! | `habits` | mock sites with the quirks of difficult servers |
 //! | `counting_relay` | counts the connections to a server, and drops their traffic |
 //! | `vsftpd`, `proftpd`, `pyftpdlib` | sites over FTPS; vsftpd is also a server to compare with |
+//! | `old_host` | OpenSSH and vsftpd with many users, from which partners move in |
 //! | `clamav` | ClamAV, with c-icap in front |
 //! | `smtp` | a mail server |
 //! | `postgres`, `rsyslog` | readers of the tracking feed |
@@ -17,6 +18,7 @@ pub mod counting_relay;
 pub mod habits;
 pub mod moto;
 pub mod nginx;
+pub mod old_host;
 pub mod postgres;
 mod process;
 pub mod proftpd;

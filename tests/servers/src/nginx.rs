@@ -24,7 +24,7 @@ impl Nginx {
     pub const USER: &str = "partner";
     pub const PASSWORD: &str = "correct horse";
 
-    /// Starts a server. `options` are extra directives for its `server` block.
+    /// Starts a server. `options` are extra directives for its `server` block. The log format `logins` has the user and the status.
     pub async fn start(options: &str) -> Result<Self> {
         let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
         let (path, root) = (folder.path(), folder.path().join("files"));
@@ -36,6 +36,7 @@ impl Nginx {
             "load_module /usr/lib/nginx/modules/ngx_http_dav_ext_module.so;
              daemon off; master_process off; pid pid; error_log stderr; events {{}}
              http {{
+                 log_format logins '$remote_user $status';
                  access_log off; client_max_body_size 0; client_body_temp_path tmp1; proxy_temp_path tmp2;
                  fastcgi_temp_path tmp3; uwsgi_temp_path tmp4; scgi_temp_path tmp5;
                  server {{

@@ -78,6 +78,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "sftp::programs::rclone_copies_a_tree_through_two_nodes",
             ]),
             Tests::of("flotilla-gateway", &["rclone::"]),
+            Tests::of("flotilla-loadtest", &["file_import::"]),
         ],
     },
     Need {
@@ -86,6 +87,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         tests: &[
             cluster(&["ftps::lftp_mirrors_a_tree_with_its_times", "sftp::programs::curl_appends_and_lftp_resumes"]),
             COMPARED_LFTP,
+            MOVING_IN,
         ],
     },
     Need {
@@ -104,7 +106,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             file("/usr/share/java/jsch.jar", "libjsch-java"),
             program("javac", "default-jdk-headless"),
         ]),
-        tests: &[cluster(&["sftp::libraries::an_old_jsch_logs_in_and_resumes"]), JAVA_LIBRARIES],
+        tests: &[cluster(&["sftp::libraries::an_old_jsch_logs_in_and_resumes"]), JAVA_LIBRARIES, MOVING_IN],
     },
     Need {
         name: "Commons VFS",
@@ -171,6 +173,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             "edge::idle_clients_use_little_memory_and_block_no_other_clients",
             "sftp::failures::without_a_majority_no_file_looks_complete",
             "sftp::habits::",
+            WAVES,
             "sftp::libraries::all_paramiko_file_operations_work",
             "sftp::libraries::asyncssh_and_ssh2_keep_many_requests_in_flight",
             "sftp::libraries::the_drivers_of_fsspec_work_over_every_protocol",
@@ -194,6 +197,8 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             cluster(&[
                 "directory::",
                 "port_certificates::",
+                WAVES,
+                OLD_FTPS,
                 "procedure::how_tos::backup",
                 "as2_sending::counterparts::openssl_sends_and_receives",
                 "receipts::receipts_verify_with_one_certificate_after_the_ca_and_the_secret_have_changed",
@@ -428,6 +433,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         ]),
         tests: &[
             cluster(&["automation::sites::each_of_200_firings_delivers_once_while_nodes_die", "edge::outgoing::"]),
+            cluster(&["automation::moving_in::logins::"]).except(&[OLD_FTPS]),
             CLIENT_CERTIFICATES,
             Tests::of("flotilla-sites", &[PROXY_LOGINS]),
             Tests::of("flotilla-sites", &["http::"]).except(&["http::moto_conforms_and_transfers_resume"]),
@@ -705,6 +711,7 @@ const KEY_FILES: Tests =
     Tests::of("flotilla-ssh-keys", &["private::tests::keys_from_real_programs_decrypt_only_with_their_passphrase"]);
 const SSHD_CLUSTERS: Tests = cluster(&[
     SECRET_PARTS,
+    WAVES,
     "automation::bank_day::",
     "automation::fetching::",
     "automation::outages::",
@@ -742,6 +749,8 @@ const VSFTPD: &[Tests] = &[
     cluster(&[
         "differences::ftps_differs_from_vsftpd_only_as_documented",
         "automation::ftps_sites::",
+        WAVES,
+        OLD_FTPS,
         "edge::outgoing::",
     ]),
     Tests::of(
@@ -765,6 +774,9 @@ const PROFTPD: Tests = Tests::of(
         "ftps::proftpd_is_read_from_the_start_if_it_refuses_an_offset",
     ],
 );
+const MOVING_IN: Tests = cluster(&[WAVES]);
+const WAVES: &str = "automation::moving_in::partners_move_in_waves_under_traffic_and_notice_nothing";
+const OLD_FTPS: &str = "automation::moving_in::logins::an_ftps_server_is_asked_only_if_it_has_the_pinned_certificate";
 const JAVA_LIBRARIES: Tests = cluster(&["sftp::libraries::commons_vfs_and_mina_work_with_their_defaults"]);
 const SSHFS: Tests = cluster(&["sftp::programs::a_folder_can_be_mounted"]);
 

@@ -111,7 +111,7 @@ pub struct NewFileQuery {
 /// A file that was stored. After `check_only`, both fields are absent.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct FileSaved {
-    /// Of the bytes that the node has stored.
+    /// The checksum of the bytes that the node has stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sha256: Option<String>,
     /// Absent for an imported file.

@@ -34,7 +34,7 @@ pub struct PartnerMove {
     pub password: PasswordProgress,
     pub password_until: Option<Timestamp>,
     pub is_flow_moved: bool,
-    /// What needs a person.
+    /// The problems that need a person.
     pub problems: Vec<String>,
 }
 

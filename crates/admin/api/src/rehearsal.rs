@@ -16,7 +16,7 @@ pub struct RehearsalQuery {
     pub period_s: Option<u64>,
 }
 
-/// What would have gone differently. Each record is judged by the present and by the changed configuration, and only differences count.
+/// The records that would have gone differently. Each record is judged by the present and by the changed configuration, and only differences count.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RehearsalReport {
     pub since: Timestamp,
@@ -96,7 +96,7 @@ impl RehearsalReport {
         )
     }
 
-    /// What the findings do not cover.
+    /// The things that the findings do not cover.
     pub fn reservations(&self) -> impl Iterator<Item = String> {
         let omitted = (self.omitted > 0).then(|| format!("{} further findings are not listed", self.omitted));
         omitted.into_iter().chain(self.not_judged.iter().cloned()).chain(self.gaps.iter().map(|gap| gap.detail.clone()))

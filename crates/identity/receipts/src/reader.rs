@@ -43,7 +43,7 @@ impl Reader {
             && self.sees_place(state, row.path.as_str(), (row.login(), row.stored_ms))
             // A partner has a receipt for each received file, and did not send this one.
             && (self.is_staff() || row.published_from().is_none())
-            && (row.protocol != Protocol::Fetch || self.sees_contents(state, row))
+            && ((row.protocol != Protocol::Fetch && !row.is_for_partner()) || self.sees_contents(state, row))
     }
 
     /// Over these protocols a partner can append to a file that it may not read. The row does not always record whether it did, and the hash would

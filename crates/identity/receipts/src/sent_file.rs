@@ -153,7 +153,7 @@ impl SentFile {
             sha256: reader.sees_sha256(state, row).then(|| row.sha256.to_string()),
             stored_ms: row.stored_ms,
             ended_ms: whole.standing().ended_ms,
-            sender: (!matches!(row.protocol, Protocol::Fetch | Protocol::Link))
+            sender: (row.protocol != Protocol::Fetch && !row.protocol.is_of_visitor())
                 .then(|| (by.to_string(), row.protocol.name(), row.remote.clone())),
             status: FileStatus::of(state, whole, reader),
         })
@@ -174,7 +174,7 @@ impl SentFile {
         let oldest_ms = logged.take(Self::READ_MAX).last().map_or(u64::MAX, |row| row.stored_ms);
         let since_ms = own.since_ms.max(Some(oldest_ms.min(state.clock_ms().saturating_sub(Self::RECENT_MS))));
         let coverage = records.history.transfers(state, &Query { hint, since_ms, ..own }, |row| {
-            if row.protocol != Protocol::Link && row.continued_by().is_none() && row.path.as_str().starts_with(folder) {
+            if !row.protocol.is_of_visitor() && row.continued_by().is_none() && row.path.as_str().starts_with(folder) {
                 files.extend(Self::of_rows(records.state, &reader, row, row).filter(&is_wanted));
             }
             read += 1;

@@ -69,7 +69,11 @@ pub(crate) fn facts(records: Records<'_>, row: &Transfer, reader: &Reader) -> Fa
 }
 
 pub(crate) fn kind(row: &Transfer) -> &'static str {
-    if matches!(row.protocol, Protocol::Fetch | Protocol::Publish) { row.protocol.name() } else { "upload" }
+    if matches!(row.protocol, Protocol::Fetch | Protocol::Publish) || row.is_for_partner() {
+        row.protocol.name()
+    } else {
+        "upload"
+    }
 }
 
 /// Like [`Records::whole`], within the state.
@@ -125,13 +129,13 @@ pub(crate) fn outcome(state: &State, row: &Transfer, reader: &Reader) -> (Outcom
 }
 
 pub(crate) fn sender(row: &Transfer, reader: &Reader) -> Party {
-    if row.protocol == Protocol::Fetch {
+    if matches!(row.protocol, Protocol::Fetch | Protocol::PassOn) {
         return site(&row.remote, reader);
     }
     if row.protocol == Protocol::Link {
         return Party::guest(&row.account, &row.remote);
     }
-    if row.protocol == Protocol::Publish {
+    if matches!(row.protocol, Protocol::Publish | Protocol::Admin) {
         return Party::Withheld;
     }
     Party::Client {

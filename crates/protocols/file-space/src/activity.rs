@@ -14,8 +14,8 @@ use flotilla_replicated_log::{ProposalError, RefusalKind, RefusalLog, RefusedAtt
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 
+use crate::Client;
 use crate::authority::Caller;
-use crate::login::Client;
 use crate::partners::now_ms;
 use crate::problem::Problem;
 

@@ -13,7 +13,6 @@
 //! | `authority` | authorisation of every operation: [`Caller::authorise`] |
 //! | `space` | the file space, which accepts only a [`Permit`] |
 //! | `state_view` | the state that a request works with, and its release during a transfer |
-//! | `unicode_names` | which names are equivalent |
 //! | `port` | SFTP and FTPS connections, and their limits before login |
 //! | `admission`, `slots`, `pressure` | whether a file may be uploaded now |
 //! | `limits` | per-account limits on connections, transfers and bandwidth |
@@ -42,20 +41,20 @@ pub mod second_factor;
 pub mod slots;
 mod space;
 mod state_view;
-mod unicode_names;
 
-pub use authority::{BoxError, Caller, Operation, Permit, Proof, is_from, settings_digest, shut_out};
+pub use authority::{BoxError, Caller, Operation, Permit, Proof, settings_digest};
 pub use counters::{Counters, OwnedGauge, add};
 pub use error_mapping::BodyError;
+pub use flotilla_model::files::spelled;
+pub use flotilla_model::partners::{Client, is_from};
 pub use guard::LoginAttempt;
 pub use limits::{Direction, Presence};
-pub use login::{Client, check_password, check_password_age, check_password_of_any_age, refused};
+pub use login::{check_password, check_password_age, check_password_of_any_age, refused};
 pub use old_server::{OldServerFault, OldServers};
 pub use partners::{CARRIED_MAX_BYTES, Partners, PartnersConfig, Services, Standby, new_id, now_ms};
 pub use problem::Problem;
 pub use space::{NewUpload, storage};
 pub use state_view::StateView;
-pub use unicode_names::spelled;
 
 /// The reason of a refused SSH connection that ended before the client gave a name.
 pub const NO_COMMON_ALGORITHM: &str = "the client and the server have no algorithm in common";

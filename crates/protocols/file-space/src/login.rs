@@ -1,16 +1,16 @@
 //! Password logins for partners.
 
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_credentials::{BasicCredentials, CredentialError, is_of_other_kind};
 use flotilla_ldap::{DirectoryVerdict, local_name};
-use flotilla_model::{AccountName, Command, IntegrationName, Password, Protocol, PutAccount, State, administrators};
+use flotilla_model::{AccountName, Command, IntegrationName, Password, PutAccount, State, administrators};
 use http::header;
 use tokio::time::timeout;
 
-use crate::authority::{Caller, shut_out, shut_out_with_password};
+use crate::Client;
+use crate::authority::Caller;
 use crate::codes;
 use crate::counters::add;
 use crate::error_mapping::RETRY_AFTER_S;
@@ -30,13 +30,6 @@ const DIRECTORY_PAUSE_S: u64 = 300;
 
 const WRONG_PASSWORD: &str = "wrong password";
 const REFUSED_BY_DIRECTORY: &str = "the directory refused the name or the password";
-
-/// Where a request or a session comes from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Client {
-    pub address: IpAddr,
-    pub protocol: Protocol,
-}
 
 impl Partners {
     /// The name of the login that a client means by a name in any case, or by an alias. An unknown name stays, if it is valid.
@@ -63,7 +56,7 @@ impl Partners {
     pub fn reason_against(&self, name: &str, client: Client) -> Option<&'static str> {
         let unknown =
             if AccountName::parse(name).is_ok() { "no account has this name" } else { "the name is not valid" };
-        self.state().login_called(name).map_or(Some(unknown), |login| shut_out(login, client))
+        self.state().login_called(name).map_or(Some(unknown), |login| login.shut_out(client, now_ms()))
     }
 
     /// Starts the check of an AS2 message or receipt. Failures are limited like wrong passwords, but counted apart from them.
@@ -122,7 +115,8 @@ impl CredentialCheck<'_> {
         self.partners.reason_against(self.name, self.client).or_else(|| {
             let state = self.partners.state();
             let login = state.login_called(self.name)?;
-            shut_out_with_password(login, self.client)
+            login
+                .shut_out_with_password(self.client, now_ms())
                 .filter(|_| [WRONG_PASSWORD, REFUSED_BY_DIRECTORY].contains(&self.reason))
         })
     }
@@ -216,7 +210,7 @@ async fn find(
 /// The old server sees only Flotilla's address, so the login's limits are enforced before a password goes there.
 fn awaits_password(state: &State, name: &AccountName, client: Client) -> bool {
     let login = state.login(name).filter(|login| login.awaits_password_from(state).is_some());
-    login.is_some_and(|login| shut_out_with_password(login, client).is_none())
+    login.is_some_and(|login| login.shut_out_with_password(client, now_ms()).is_none())
 }
 
 /// Checks the password against the directories. Returns `None` if the account has a local password, or if no directory has the name.
@@ -262,7 +256,7 @@ async fn by_directory(
         state = partners.latest_or_refuse().await?;
     }
     let login = state.login(&account).filter(|login| login.is_first()).ok_or_else(refused)?;
-    if shut_out_with_password(login, check.client).is_some() {
+    if login.shut_out_with_password(check.client, now_ms()).is_some() {
         add(&partners.counters.logins_failed, 1);
         return Err(refused());
     }
@@ -322,7 +316,7 @@ async fn matching(
 
 fn stored_hash(state: &State, account: Option<&AccountName>, client: Client) -> Option<String> {
     let login = state.login(account?)?;
-    login.row.password.hash().filter(|_| shut_out_with_password(login, client).is_none()).map(str::to_owned)
+    login.row.password.hash().filter(|_| login.shut_out_with_password(client, now_ms()).is_none()).map(str::to_owned)
 }
 
 async fn verify(partners: &Partners, credentials: &BasicCredentials, stored: Option<&str>) -> Result<bool, Problem> {

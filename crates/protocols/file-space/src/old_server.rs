@@ -48,7 +48,7 @@ pub enum OldServerFault {
     Unclear(String),
 }
 
-/// What a login does after [`learn`].
+/// The next step of a login after [`learn`].
 pub(crate) enum Learned {
     /// Check the password against the login's row, as for any login.
     Maybe,

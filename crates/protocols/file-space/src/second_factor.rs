@@ -9,9 +9,9 @@ use flotilla_pki::Purpose;
 use flotilla_ssh_keys::partner_factor_context;
 use zeroize::Zeroizing;
 
+use crate::Client;
 use crate::codes;
 use crate::commit::{CommitError, Repeat, commit};
-use crate::login::Client;
 use crate::partners::{Partners, now_ms};
 use crate::problem::Problem;
 

@@ -47,7 +47,7 @@ pub(crate) struct Session {
     /// Whether data connections use TLS.
     pub(crate) protects_data: bool,
     pub(crate) home: Home,
-    /// What is known of the client's program, for the record of its login.
+    /// The client's program, for the record of its login.
     pub(crate) program: LoginClient,
     /// The current folder as the client sees it. Empty for the root.
     pub(crate) folder: String,

@@ -2,14 +2,14 @@
 
 use std::net::IpAddr;
 
-use flotilla_file_space::{Client, Proof, is_from, shut_out};
+use flotilla_file_space::{Client, Proof, is_from};
 use flotilla_model::{Account, AccountName, Login, Protocol, State};
 use flotilla_ssh_keys::PublicKey;
 use russh::keys::{Certificate, HashAlg};
 
 fn admitted<'a>(state: &'a State, name: &AccountName, address: IpAddr) -> Option<Login<'a>> {
     let client = Client { address, protocol: Protocol::Sftp };
-    state.login(name).filter(|login| shut_out(*login, client).is_none())
+    state.login(name).filter(|login| login.shut_out(client, flotilla_file_space::now_ms()).is_none())
 }
 
 /// Returns the proof if the account may log in with this key from this address.

@@ -35,7 +35,7 @@ pub(super) fn home_path(text: String) -> Result<String, InvalidSetting> {
         return Ok(text);
     }
     let sample = text.replace("{account}", "x").replace("{login}", "x");
-    if !text.starts_with('/') || sample.contains(['{', '}']) {
+    if !text.starts_with('/') || sample.contains(['{', '}', '%']) {
         let invalid = InvalidSetting::new("the path begins with '/', and has no placeholder but {account} and {login}");
         return Err(invalid.remedy("use a value like /home/{login}"));
     }

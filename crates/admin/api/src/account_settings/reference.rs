@@ -5,7 +5,7 @@ use super::{ALL, AccountSetting, ValueKind};
 const HEAD: &str = "# Settings of accounts and groups
 
 Each setting is a flag of `flotilla account add`, `account set` and `group set`, a field in REST and in the console, and a column of
-[`account import`](../how-to/migration.md#accounts). A change replaces the former value. For examples and quotas, see
+[`account import`](../how-to/import-accounts.md). A change replaces the former value. For examples and quotas, see
 [limit what a partner can do](../how-to/limit-a-partner.md).
 
 In REST, an omitted field stays unchanged. An empty text or list removes a setting, and so does `null` for a number, a name or a time.

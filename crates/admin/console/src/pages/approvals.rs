@@ -112,7 +112,7 @@ async fn show(visitor: Visitor, id: web::Path<u64>) -> Answer {
     let mut rehearsal = None;
     if let Some(guard) = visitor.read().ok().filter(|_| !changes.is_empty() && !request.needs_repeat) {
         let report = approvals::rehearse_within(&visitor.admin, guard, request.id, (PERIOD_S, PAGE_PATIENCE)).await?;
-        rehearsal = Some(report).filter(|report| report.accounts > 0);
+        rehearsal = Some(report).filter(|report| report.accounts > 0 || !report.not_judged.is_empty());
     }
     Ok(page(&RequestPage {
         rehearsal,

@@ -46,7 +46,7 @@ const ROUTES: &str = r#"{
   {"type": "sign", "key": "{partner.new}", "detached": true}
 ],
 "file.received.values": [
-  {"type": "when", "regex": "PAY_\\d{2,4}\\.csv"},
+  {"type": "when", "regex": "PAY_\\d{2,4}\\.csv", "passes_on": true},
   {"type": "read", "from": "name", "regex": "PAY_(?<number>\\d{2,4}).*"},
   {"type": "read", "from": "csv", "values": ["sum=sum(Amount[Type=D])", "rows=count()"], "delimiter": ";", "has_header": true,
     "decimal_comma": true, "charset": "Windows-1252"},
@@ -76,14 +76,16 @@ const ROUTES: &str = r#"{
   {"type": "afterwards", "original": "delete", "results": "keep", "folder": "done", "for": "30d", "max_size": "1GB"}
 ],
 "file.scheduled.fetch": [
-  {"type": "schedule", "cron": "0 6 * * mon-fri", "time_zone": "Australia/Sydney", "calendar": "closed", "missed": "skip", "paused": true},
+  {"type": "schedule", "cron": "0 6 * * mon-fri", "time_zone": "Australia/Sydney", "calendar": "closed", "missed": "skip", "paused": true,
+    "passes_on": true},
   {"type": "fetch", "site": "{partner.site}", "folder": "f", "into": "i", "marker": "{name}.ok", "move_to": "done", "names": ["*.a", "*.b"],
     "stable_for": "30s", "recursive": true, "required": true},
   {"type": "fetch", "site": "{partner.site}", "deletes": true, "before": ["SITE RDW"], "as_text": true}
 ],
 "file.scheduled.select": [
   {"type": "schedule", "every": "2h"},
-  {"type": "select", "folder": "old", "names": ["*.a"], "older_than": "36h", "fetched_before": "1h", "recursive": true, "required": true},
+  {"type": "select", "folder": "old", "names": ["*.a"], "older_than": "36h", "fetched_before": "1h", "recursive": true, "required": true,
+    "imported": true},
   {"type": "move", "folder": "older"}
 ]}"#;
 

@@ -47,6 +47,8 @@ pub struct Source<'a> {
     pub config_text: &'a str,
     pub users: &'a [String],
     pub unix_groups: &'a [String],
+    /// The protocols over which the users come.
+    pub protocols: &'a [String],
 }
 
 impl Source<'_> {
@@ -97,7 +99,7 @@ pub fn translate(source: &Source<'_>, options: &Options) -> Result<Translation, 
             Ok(layout) => {
                 let mut partner = Partner::new(item, &names[index]);
                 partner.keep_login_name(&user.name);
-                partner.restrict("protocols", json!(["sftp"]));
+                partner.restrict("protocols", json!(source.protocols));
                 credentials::add(&mut partner, source.files, user, &accesses[index], options.now);
                 add_folders(&mut partner, layout, &owners[layout.old_home.as_str()]);
                 partner.write(&mut draft);

@@ -59,7 +59,17 @@ impl Host {
 
     fn translate(&self, config: &str, users: &[String], options: &Options) -> Result<Translation, HostError> {
         let config_text = &format!("Subsystem sftp internal-sftp\n{config}");
-        translate(&Source { files: self, config_name: "sshd_config", config_text, users, unix_groups: &[] }, options)
+        translate(
+            &Source {
+                files: self,
+                config_name: "sshd_config",
+                config_text,
+                users,
+                unix_groups: &[],
+                protocols: &["sftp".to_owned()],
+            },
+            options,
+        )
     }
 
     /// The table of ann, and the finding about her.

@@ -1,7 +1,9 @@
 //! Judges a recorded transfer, download, deletion or rename by two configurations.
 
 use flotilla_api::FindingKind;
-use flotilla_model::{AccountName, Activity, ActivityKind, Protocol, Right, Route, State, Transfer, files, routes};
+use flotilla_model::{
+    AccountName, Activity, ActivityKind, FailureText, Protocol, Right, Route, State, Transfer, files, routes,
+};
 
 use super::Difference;
 
@@ -35,16 +37,16 @@ pub(super) fn of_action(sides: [&State; 2], row: &Activity) -> Option<Option<Dif
 }
 
 /// The route that the file would take, or why it would not be stored.
-fn fate<'a>(state: &'a State, row: &'a Transfer) -> Result<Option<(&'a str, &'a Route)>, &'static str> {
+fn fate<'a>(state: &'a State, row: &'a Transfer) -> Result<Option<(&'a str, &'a Route)>, FailureText> {
     let (account, path) = (&row.account, row.sent_as());
     match state.partners.accounts().get(account) {
-        None => return Err("the account is removed"),
-        Some(found) if !found.enabled => return Err("the account is disabled"),
+        None => return Err("the account is removed".into()),
+        Some(found) if !found.enabled => return Err("the account is disabled".into()),
         Some(_) => {}
     }
     if is_of_partner(row.protocol) {
         if !allows(state, row.login().unwrap_or(account), Right::Write, path.as_str()) {
-            return Err("the right to write there is missing");
+            return Err("the right to write there is missing".into());
         }
         files::check_name(state, account, path).map_err(|_| "the folder does not accept the name")?;
     }

@@ -2,12 +2,22 @@
 
 use flotilla_api::FindingKind;
 use flotilla_config::parameters::Parameters;
-use flotilla_file_space::{Client, Proof, shut_out};
-use flotilla_model::{Activity, AlgorithmUse, LoginClient, Protocol, SshAlgorithm, State};
+use flotilla_model::partners::{self, Client};
+use flotilla_model::{Activity, AlgorithmUse, FailureText, LoginClient, Password, Protocol, SshAlgorithm, State};
 
 use super::Difference;
+use crate::server::now_ms;
 
-/// What a configuration demands of every login.
+/// The credential of a recorded login.
+#[derive(Clone, Copy)]
+enum Proof<'a> {
+    Password(&'a Password),
+    Key(&'a String),
+    /// A certificate, or a key that is gone.
+    Other,
+}
+
+/// The demands of a configuration on every login.
 pub(super) struct LoginRules<'a> {
     state: &'a State,
     pub(super) algorithms: ServedAlgorithms,
@@ -22,7 +32,7 @@ pub(super) struct ServedAlgorithms {
 
 impl ServedAlgorithms {
     /// The type of the host key that the client would get, or why it would not get in.
-    fn admit(&self, client: &LoginClient) -> Result<Option<&'static str>, String> {
+    fn admit(&self, client: &LoginClient) -> Result<Option<&'static str>, FailureText> {
         let is_only_nist = self.host_key_types.iter().all(|kind| kind.contains("nistp"));
         let is_served = |one: SshAlgorithm| {
             let is_host_key = one.used_as == AlgorithmUse::HostKey;
@@ -37,7 +47,9 @@ impl ServedAlgorithms {
         if let Some(signature) =
             client.signature.as_ref().filter(|used| self.disabled.split(' ').any(|name| name == *used))
         {
-            return Err(format!("the client signs with {signature}, which is disabled; it may have another algorithm"));
+            return Err(
+                format!("the client signs with {signature}, which is disabled; it may have another algorithm").into()
+            );
         }
         Ok(agreed.into_iter().find(|one| one.used_as == AlgorithmUse::HostKey).map(SshAlgorithm::key_type))
     }
@@ -58,24 +70,33 @@ impl<'a> LoginRules<'a> {
         self.algorithms != other.algorithms
     }
 
-    /// The type of the host key that the client would get, or why the login would fail. `proof` is `None` for a certificate.
-    fn admit(&self, row: &Activity, client: Client, proof: Option<&Proof>) -> Result<Option<&'static str>, String> {
+    /// The type of the host key that the client would get, or why the login would fail.
+    fn admit(&self, row: &Activity, client: Client, proof: Proof<'_>) -> Result<Option<&'static str>, FailureText> {
         let (state, name) = (self.state, row.login().unwrap_or(&row.account));
         let login =
             state.login(name).filter(|login| login.account.name == row.account).ok_or("the login is removed")?;
         if let Some(sent) = row.client().and_then(|program| program.sent_name.as_ref())
             && state.login_called(sent).is_none_or(|found| found.name() != name)
         {
-            return Err(format!("the name {sent:?} no longer leads to this login"));
+            return Err(format!("the name {sent:?} no longer leads to this login").into());
         }
-        if let Some(reason) = shut_out(login, client) {
-            return Err(reason.to_owned());
+        if let Some(reason) = login.shut_out(client, now_ms()) {
+            return Err(reason.into());
         }
-        match proof.filter(|proof| !proof.is_valid(state, name, client)) {
-            Some(Proof::Key(key)) => return Err(format!("the key {key} is removed, expired, or not for this address")),
-            Some(_) if login.is_keys_only() => return Err("only SSH keys are accepted".to_owned()),
-            Some(_) => return Err("the password is replaced".to_owned()),
-            None => {}
+        let has_key = |key: &String| {
+            state
+                .partners
+                .ssh_keys()
+                .get(&(name.clone(), key.clone()))
+                .is_some_and(|row| row.admits(client.address, now_ms()))
+        };
+        match proof {
+            Proof::Key(key) if !has_key(key) => {
+                return Err(format!("the key {key} is removed, expired, or not for this address").into());
+            }
+            Proof::Password(_) if login.is_keys_only() => return Err("only SSH keys are accepted".into()),
+            Proof::Password(password) if !login.has_password(password) => return Err("the password is replaced".into()),
+            _ => {}
         }
         row.client()
             .filter(|_| !lacks_algorithms(row) && row.protocol == Protocol::Sftp)
@@ -92,19 +113,20 @@ pub(super) fn difference([before, after]: &[LoginRules<'_>; 2], row: &Activity) 
     let (client, name) =
         (Client { address: row.remote.parse().ok()?, protocol: row.protocol }, row.login().unwrap_or(&row.account));
     let proof = match &row.target {
-        // A key that the login does not have is that of a certificate, or was removed.
-        Some(key) => {
-            before.state.partners.ssh_keys().contains(&(name.clone(), key.clone())).then(|| Proof::Key(key.clone()))
-        }
-        None => (row.protocol != Protocol::As2).then(|| Proof::password(before.state, name)),
+        Some(key) if before.state.partners.ssh_keys().contains(&(name.clone(), key.clone())) => Proof::Key(key),
+        None if row.protocol != Protocol::As2 => Proof::Password(&before.state.login(name)?.row.password),
+        _ => Proof::Other,
     };
-    let host_key = before.admit(row, client, proof.as_ref()).ok()?;
-    let needs_code =
-        |rules: &LoginRules<'_>| proof.as_ref().is_some_and(|proof| proof.needs_code(rules.state, name, row.protocol));
+    let host_key = before.admit(row, client, proof).ok()?;
+    let needs_code = |rules: &LoginRules<'_>| match proof {
+        Proof::Password(_) => partners::asks_for_code(rules.state, name, row.protocol),
+        Proof::Key(_) => partners::asks_for_code_after_key(rules.state, name),
+        Proof::Other => false,
+    };
     let locked_out = |reason: &str| {
         Some((FindingKind::LockedOut, format!("could no longer log in over {}: {reason}", row.protocol.name())))
     };
-    match after.admit(row, client, proof.as_ref()) {
+    match after.admit(row, client, proof) {
         Err(reason) => locked_out(&reason),
         Ok(_) if needs_code(after) && !needs_code(before) => locked_out("a one-time code is needed"),
         Ok(new) => {

@@ -79,7 +79,7 @@ pub(super) fn handled_account(state: &State, guard: &OperateOf, account: &str) -
 pub(super) fn path_in(state: &State, account: &AccountName, (field, text): (&str, &str)) -> Result<FilePath, ApiError> {
     let parse =
         |text: &str| FilePath::parse(text).map_err(|error| ApiError::invalid(field, format!("{text:.300?}: {error}")));
-    parse(&flotilla_file_space::spelled(state, account, parse(text.trim_end_matches('/'))?.as_str()))
+    parse(&flotilla_model::files::spelled(state, account, parse(text.trim_end_matches('/'))?.as_str()))
 }
 
 /// Like [`path_in`]. A shared folder holds another account's files, which a delegate may not be allowed to see.

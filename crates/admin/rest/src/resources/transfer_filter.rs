@@ -286,11 +286,8 @@ fn hint_of_word(word: &str) -> Hint {
 }
 
 fn is_sent_by(row: &Transfer, login: &str) -> bool {
-    let is_upload = !matches!(
-        row.protocol,
-        flotilla_model::Protocol::Fetch | flotilla_model::Protocol::Publish | flotilla_model::Protocol::Link
-    );
-    is_upload && row.login().unwrap_or(&row.account).as_str() == login
+    let is_of_cluster = matches!(row.protocol, flotilla_model::Protocol::Fetch | flotilla_model::Protocol::Publish);
+    !is_of_cluster && !row.protocol.is_of_visitor() && row.login().unwrap_or(&row.account).as_str() == login
 }
 
 fn has_hash(row: &Transfer, digits: &str) -> bool {

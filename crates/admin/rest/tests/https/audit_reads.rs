@@ -12,7 +12,7 @@ use crate::queue::{event, publish};
 use crate::scenes::scene;
 
 /// The first segments of the `GET` operations that show only settings, figures and the cluster itself.
-const WITHOUT_PARTNER_DATA: [&str; 42] = [
+const WITHOUT_PARTNER_DATA: [&str; 43] = [
     "",
     "accounts",
     "acmeCertificates",
@@ -34,6 +34,7 @@ const WITHOUT_PARTNER_DATA: [&str; 42] = [
     "lanes",
     "livez",
     "metrics",
+    "migration",
     "openapi.json",
     "problems",
     "reader.css",

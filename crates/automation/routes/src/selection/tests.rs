@@ -84,7 +84,7 @@ fn files_with_overlong_paths_are_skipped_and_reported() {
     assert!(remark.contains("too long: 3, the first at a/xxx") && remark.len() < 400, "{remark}");
 
     let step = serde_json::from_value(json!({"folder": format!("a/{long}/b"), "names": ["y*"]})).unwrap();
-    let found = awaited(&state, &ann(), (&step, &[]), &Placeholders::default()).unwrap();
+    let found = awaited(&state, &ann(), &step, &Placeholders::default()).unwrap();
     assert!(found.files.is_empty() && found.missing == ["y*"] && found.left_out.is_some(), "{found:?}");
 }
 
@@ -93,8 +93,7 @@ fn each_awaited_file_is_found_once_and_missing_names_keep_their_order() {
     let state = with_files(["in/A.ok", "in/b.idx", "in/c.ok", "in/sub/b.ok"].map(str::to_owned));
     let files = ["in/b.dat", "in/a.dat"].map(|path| crate::check::example(path).unwrap());
     let step = serde_json::from_value(json!({"names": ["{stem}.ok", "{stem}.idx", "*.idx"], "include": true})).unwrap();
-    let found =
-        awaited(&state, &ann(), (&step, &[]), &Placeholders { files: &files, ..Placeholders::default() }).unwrap();
+    let found = awaited(&state, &ann(), &step, &Placeholders { files: &files, ..Placeholders::default() }).unwrap();
     assert_eq!(paths(&found), ["in/A.ok", "in/b.idx"]);
     assert_eq!(found.missing, ["b.ok", "a.idx"]);
 }

@@ -102,7 +102,7 @@ impl StepRun<'_> {
         let (state, account) = (self.state(), &self.work.event.account);
         let is_own_site = |name: &str| state.settings_of(account).site().is_some_and(|site| site.as_str() == name);
         let row = state.transfers.get(&one.file.transfer);
-        let row = row.filter(|row| row.published_from().is_none());
+        let row = row.filter(|row| row.published_from().is_none() && !row.is_for_partner());
         row.is_some_and(|row| row.account == *account && (row.protocol != Protocol::Fetch || is_own_site(&row.remote)))
     }
 

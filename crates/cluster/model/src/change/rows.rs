@@ -23,8 +23,12 @@ use crate::state::State;
 use crate::trust::AcmeSettings;
 
 /// Stored in milliseconds, and described as times under the names of the REST API.
-const TIMES: [(&str, &str); 3] =
-    [("expires_ms", "expires_at"), ("not_before_ms", "not_before"), ("not_after_ms", "not_after")];
+const TIMES: [(&str, &str); 4] = [
+    ("expires_ms", "expires_at"),
+    ("password_until_ms", "password_until"),
+    ("not_before_ms", "not_before"),
+    ("not_after_ms", "not_after"),
+];
 /// These hold certificates or keys in ASCII armour.
 const ARMOURED: [&str; 4] = ["authorities_pem", "certificate", "certificates", "public_key"];
 

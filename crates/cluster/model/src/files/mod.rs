@@ -7,7 +7,7 @@
 //! | `implied_folders` | folders that the settings name, and the names that they accept |
 //! | `storing`, `entries` | storing, renaming, copying and removing |
 //! | `arrival`, `arrivals` | the one way in for files, and its record |
-//! | `temporary_names`, `numbering` | names during an upload; unused names |
+//! | `temporary_names`, `numbering`, `unicode_names` | names during an upload; unused names; equivalent names |
 //! | `budget` | limits on an account's share of the state |
 //! | `lock` | WebDAV locks |
 //! | `expiries` | files that are kept for a limited time |
@@ -32,6 +32,7 @@ pub(crate) mod snapshot;
 mod storing;
 mod temporary_names;
 mod tree;
+mod unicode_names;
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -74,6 +75,7 @@ pub(crate) use storing::{
 pub use temporary_names::{TemporaryNames, temporary_names};
 pub use tree::FileTree;
 pub(crate) use tree::FlatRecord;
+pub use unicode_names::spelled;
 
 /// The accounts' files, readable as a tree, with their locks and expiries, and the quarantine.
 #[derive(Clone, Default)]

@@ -94,6 +94,25 @@ pub(crate) fn store_file(state: &mut State, command: &StoreFile) -> Result<Outco
     Ok(record_file(state, file, target.modified_at(*client_modified_ms).sent_by(login.clone())))
 }
 
+fn meets_condition(state: &State, command: &FileStored, old: Option<&FileRecord>) -> bool {
+    let FileStored { account, path, condition, .. } = command;
+    match (condition, old) {
+        (PutCondition::Any, _) | (PutCondition::MustNotExist, None) | (PutCondition::MustExist, Some(_)) => true,
+        (PutCondition::MustMatch(expected), Some(old)) => old.sha256 == *expected,
+        (PutCondition::Block(_), _) if !has_arrivals(state) => false,
+        (PutCondition::Block(None), _) => true,
+        (PutCondition::Extends(base) | PutCondition::Block(base), _) => {
+            old.map(|old| old.sha256) == *base
+                && state.shown_part(account, path.as_str()).is_none()
+                && !uploads::is_being_replaced(state, account, path)
+        }
+        (PutCondition::Continues(began_ms), _) => {
+            state.shown_part(account, path.as_str()).is_some_and(|part| part.created_ms == *began_ms)
+        }
+        _ => false,
+    }
+}
+
 /// Checks that the file in a `FileStored`, which was sent under the name `sent_as`, can be recorded, given that recording it frees
 /// `freed_bytes`. `is_part` means that the contents are an upload's only part, and are therefore already recorded.
 pub(crate) fn check_file(
@@ -111,22 +130,7 @@ pub(crate) fn check_file(
     let copies = contents::check_holders(state, holders)?;
     let old = check_target_besides(state, account, path, *length, freed_bytes)?;
     check_further_file(state, account, path, old.as_ref())?;
-    let met = match (condition, &old) {
-        (PutCondition::Any, _) | (PutCondition::MustNotExist, None) | (PutCondition::MustExist, Some(_)) => true,
-        (PutCondition::MustMatch(expected), Some(old)) => old.sha256 == *expected,
-        (PutCondition::Block(_), _) if !has_arrivals(state) => false,
-        (PutCondition::Block(None), _) => true,
-        (PutCondition::Extends(base) | PutCondition::Block(base), _) => {
-            old.as_ref().map(|old| old.sha256) == *base
-                && state.shown_part(account, path.as_str()).is_none()
-                && !uploads::is_being_replaced(state, account, path)
-        }
-        (PutCondition::Continues(began_ms), _) => {
-            state.shown_part(account, path.as_str()).is_some_and(|part| part.created_ms == *began_ms)
-        }
-        _ => false,
-    };
-    if !met {
+    if !meets_condition(state, command, old.as_ref()) {
         return Err(Rejection::ConditionFailed);
     }
     // No sender could be told of a refusal.

@@ -8,6 +8,7 @@
 //! | `account_settings`, `folder_rights` | settings, and how an account inherits them |
 //! | `declared_folders` | folders with a title, a direction and accepted names |
 //! | `login`, `login_changes`, `login_use` | the logins of an account; the rules for further ones; their last use |
+//! | `access` | login restrictions: addresses, expiry and protocols |
 //! | `aliases` | further names of a login |
 //! | `group` | groups |
 //! | `receivers`, `vacancies` | the account that has a name or a variable; the names and variables that accounts have given up |
@@ -16,6 +17,7 @@
 //! | `directory_refusals` | wrong passwords of directory users |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
+mod access;
 mod account;
 mod account_changes;
 mod account_import;
@@ -41,6 +43,7 @@ use crate::indexed_table::IndexedTable;
 use crate::names::{AccountName, GroupName};
 use crate::table::Table;
 
+pub use access::{Client, is_from};
 pub use account::{Account, Accounts};
 pub(crate) use account_changes::{check_same_account, check_version};
 pub(crate) use account_import::import_accounts;

@@ -1,4 +1,4 @@
-//! What a login records about the partner's program, so that a change of algorithms or names can be rehearsed.
+//! The record of a partner's program at its login, so that a change of algorithms or names can be rehearsed.
 
 use serde::{Deserialize, Serialize};
 

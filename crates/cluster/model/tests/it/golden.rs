@@ -25,8 +25,15 @@ fn variant(command: &Command) -> String {
 
 /// The command's name and fields, formatted identically whether the fields are inline or in a struct of the same name.
 fn text_of(command: &Command) -> String {
-    // The samples are older than the field `login`.
-    let text = format!("{command:?}").replace(", login: None", "").replace(", login: Added(None)", "");
+    // The samples are older than these fields.
+    let added = [
+        ", login: None",
+        ", login: Added(None)",
+        ", handles_files: None",
+        ", client: Added(None)",
+        ", passes_on: false",
+    ];
+    let text = added.iter().fold(format!("{command:?}"), |text, field| text.replace(field, ""));
     let subject = text.split_once('(').filter(|_| !text.starts_with(command.name()));
     let text = subject.and_then(|(_, rest)| rest.strip_suffix(')')).unwrap_or(&text);
     let within = text.strip_prefix(&format!("{}(", variant(command))).and_then(|rest| rest.strip_suffix(')'));
@@ -139,6 +146,7 @@ pub(crate) fn samples() -> BTreeMap<String, Command> {
     samples.extend(crate::reviews::samples());
     samples.extend(crate::grants::samples());
     samples.extend(crate::links::samples());
+    samples.extend(crate::migration::samples());
     samples.extend(crate::shared_routes::samples());
     let mut runner = TestRunner::deterministic();
     samples.extend((0..2000).map(|_| any_command().new_tree(&mut runner).unwrap().current()));
@@ -258,6 +266,23 @@ fn values_guards_and_holds_keep_their_encoding() {
     keeps(
         (EventState::Held { since_ms: 300 }, TransferState::Held, TransferChange::Held, FileFault::Refused),
         "06ac02050c13",
+    );
+}
+
+#[test]
+fn the_values_of_a_migration_keep_their_encoding() {
+    keeps((Protocol::Admin, Protocol::PassOn, PutCondition::Imported), "090a0b");
+    let answers = [
+        migration::OldServerAnswer::Refused,
+        migration::OldServerAnswer::Unclear,
+        migration::OldServerAnswer::NotAsked,
+    ];
+    keeps(answers.map(|answer| answer(String::new())), "010002000300");
+    keeps(Flow::ALL, "0001");
+    let offers: Vec<_> = SshAlgorithm::ALL.iter().map(|one| one.name).collect();
+    assert_eq!(
+        [offers[0], offers[8], offers[15], offers[27]],
+        ["mlkem768x25519-sha256", "ssh-ed25519", "aes128-gcm@openssh.com", "hmac-sha1"]
     );
 }
 

@@ -23,6 +23,7 @@
 //! | `file_archive` | archived files, and sending them again |
 //! | `erasure` | the erasure of deleted contents |
 //! | `history` | records that leave their tables |
+//! | `migration` | imported files, learned passwords, aliases and flows |
 //! | `clock_correction` | setting the log's time back |
 //! | `file_values` | the values of a run, and conditions on them |
 //! | `reports` | monthly figures |
@@ -93,6 +94,7 @@ mod listing;
 mod login;
 mod login_policy;
 mod manual_changes;
+mod migration;
 mod named_fields;
 mod operators;
 mod ordering;

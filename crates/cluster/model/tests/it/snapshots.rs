@@ -262,6 +262,7 @@ fn filled_completely() -> State {
     crate::grants::fill(&mut state);
     crate::reviews::fill(&mut state);
     crate::history::fill(&mut state);
+    crate::migration::fill(&mut state);
     crate::backlog::fill(&mut state);
     crate::zones::fill(&mut state);
     // The hand-over comes last, because it closes the site.
@@ -272,7 +273,7 @@ fn filled_completely() -> State {
 /// During an upgrade, a node writes the bytes that the previous release writes. No other old version is written.
 fn check_rewriting(state: &State, sample: &[u8]) {
     let (version, written) = (version_of(sample), encoded(state));
-    assert_eq!(version_of(&written), if version <= 24 { 24 } else { 30 });
+    assert_eq!(version_of(&written), if version <= 24 { 24 } else { 31 });
     assert!(version != version_of(&written) || written == sample, "version {version} is written in another form");
     assert_eq!(State::check_snapshot(&mut written.as_slice()).ok(), Some(state.digest()), "version {version}");
     let read = State::decode_snapshot(&mut written.as_slice()).unwrap();
@@ -324,8 +325,9 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
             [version >= 23; 2],
             "version {version}"
         );
-        assert_eq!(crate::as2_inbox::is_filled(&state), version >= 24, "version {version}");
-        assert_eq!(crate::as2_outbox::is_filled(&state), version >= 24, "version {version}");
+        let of_as2 = [crate::as2_inbox::is_filled, crate::as2_outbox::is_filled].map(|is_filled| is_filled(&state));
+        assert_eq!(of_as2, [version >= 24; 2], "version {version}");
+        assert_eq!(crate::migration::is_filled(&state), [version >= 31; 5], "version {version}");
         let since_18 = [state.integrations.site_states().len(), state.runs.downloads().len()];
         assert_eq!(since_18, [usize::from(version >= 18); 2], "version {version}");
         assert_eq!(State::check_snapshot(&mut sample.as_slice()).ok(), Some(state.digest()), "version {version}");
@@ -333,11 +335,8 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
         let settings = state.settings_of(&name("b"));
         let said = (version >= 14).then_some(("Bob", 9));
         assert_eq!(settings.contact().zip(settings.expires_ms()), said, "version {version}");
-        let since_15 = (settings.sessions_max(), settings.bytes_per_second(), settings.code_protocols());
-        assert_eq!(
-            since_15,
-            if version >= 15 { (Some(4), Some(5), &[Protocol::Https][..]) } else { (None, None, &[][..]) }
-        );
+        let since_15 = if version >= 15 { (Some(4), Some(5), &[Protocol::Https][..]) } else { (None, None, &[][..]) };
+        assert_eq!((settings.sessions_max(), settings.bytes_per_second(), settings.code_protocols()), since_15);
         assert_eq!(state.entry(&name("b"), "ours").is_some(), version >= 15, "version {version}");
         check_rewriting(&state, &sample);
         let states: Vec<_> = state.queue.events().values().map(|event| event.state.name()).collect();

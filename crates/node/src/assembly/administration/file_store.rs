@@ -40,11 +40,11 @@ impl AdministratorsFiles {
     }
 
     /// The download checks that the file has not changed meanwhile, and its checksum if the site offers one.
-    async fn copy(&self, session: &Session, from: &str, order: FileOrder) -> Result<(), String> {
+    async fn copy(&self, session: &Session, from: &str, order: FileOrder) -> Result<(), flotilla_model::FailureText> {
         let file = session.stat(from).await.map_err(|error| error.to_string())?;
         let file = file.ok_or("it is gone, or is not a regular file")?;
         let stored = self.store(FileOrder { length: file.length, ..order }, session.read(&file, 0..file.length)).await;
-        stored.map(drop).map_err(|error| error.to_string())
+        stored.map(drop).map_err(flotilla_model::FailureText::of)
     }
 }
 
@@ -126,7 +126,10 @@ impl FileStore for AdministratorsFiles {
             if session.files_in_flight() > 1 { session.files_in_flight() * COMMITS_PER_DOWNLOAD } else { 1 };
         let copies = stream::iter(orders).map(|(from, order)| async move {
             let path = order.path.to_string();
-            self.copy(session, &from, order).await.err().map(|problem| EntryProblem { path, problem })
+            self.copy(session, &from, order)
+                .await
+                .err()
+                .map(|problem| EntryProblem { path, problem: problem.to_string() })
         });
         Ok(copies.buffer_unordered(in_flight).filter_map(std::future::ready).collect().await)
     }

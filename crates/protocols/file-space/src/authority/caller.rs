@@ -8,13 +8,12 @@ use flotilla_model::{
 };
 use futures::Stream;
 
-use super::access::{is_from, shut_out};
 use super::guest::GuestProof;
 use super::rights::Rights;
 use super::{BoxError, Operation, Permit, contents, locks};
+use crate::Client;
 use crate::codes;
 use crate::limits::Direction;
-use crate::login::Client;
 use crate::partners::{Partners, cannot_know, now_ms};
 use crate::problem::Problem;
 
@@ -72,14 +71,11 @@ impl Proof {
     }
 
     pub fn is_valid(&self, state: &State, login: &AccountName, client: Client) -> bool {
-        let is_usable = |key: &SshKey| {
-            key.expires_ms.is_none_or(|expires_ms| now_ms() < expires_ms)
-                && is_from(client.address, key.networks.iter().map(String::as_str))
-        };
+        let is_usable = |key: &SshKey| key.admits(client.address, now_ms());
         match self {
-            Self::Password(password) => state
-                .login(login)
-                .is_some_and(|login| password.as_deref() == Some(&login.row.password) && !login.is_keys_only()),
+            Self::Password(password) => {
+                state.login(login).zip(password.as_ref()).is_some_and(|(login, password)| login.has_password(password))
+            }
             Self::Key(fingerprint) => {
                 state.partners.ssh_keys().get(&(login.clone(), fingerprint.clone())).is_some_and(is_usable)
             }
@@ -164,7 +160,7 @@ impl Caller {
 
     /// Fails if the partner could no longer log in with the same credentials.
     pub fn check(&self, state: &State) -> Result<(), Problem> {
-        if let Some(reason) = shut_out(self.login_in(state)?, self.client) {
+        if let Some(reason) = self.login_in(state)?.shut_out(self.client, now_ms()) {
             Err(Problem::new(&codes::ACCOUNT_DISABLED, reason))
         } else if !self.proof.is_valid(state, &self.login, self.client) {
             Err(self.proof.lapsed(|name| state.integrations.contains(name)))

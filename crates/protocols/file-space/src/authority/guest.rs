@@ -9,8 +9,8 @@ use flotilla_model::links::{self, Link, LinkDownload, LinkRefusal};
 use flotilla_model::{AccountName, LoginSessionId, Protocol, State, files};
 
 use super::{Caller, Operation, Permit, Proof, contents};
+use crate::Client;
 use crate::codes;
-use crate::login::Client;
 use crate::partners::{Partners, now_ms};
 use crate::problem::Problem;
 

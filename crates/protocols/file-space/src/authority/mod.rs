@@ -8,10 +8,8 @@
 //! | `caller` | a logged-in partner, and authorisation |
 //! | `guest` | the recipient of a link |
 //! | `operation`, `permit` | the request and the proof that it was allowed |
-//! | `access` | login restrictions: addresses, expiry and protocols |
 //! | `rights`, `locks`, `contents` | the rules: rights on folders, WebDAV locks, holds for the scanner and quotas |
 
-mod access;
 mod caller;
 mod contents;
 mod guest;
@@ -22,9 +20,6 @@ mod rights;
 #[cfg(test)]
 mod tests;
 
-pub use access::{is_from, shut_out};
 pub use caller::{Caller, Proof};
 pub use operation::Operation;
 pub use permit::{BoxError, Permit, settings_digest};
-
-pub(crate) use access::shut_out_with_password;

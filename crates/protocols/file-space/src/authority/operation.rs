@@ -4,7 +4,7 @@ use flotilla_model::{AccountName, FilePath, Replaces, State};
 
 use crate::codes;
 use crate::problem::Problem;
-use crate::unicode_names::spelled;
+use crate::spelled;
 
 /// An operation on a partner's files. Paths have no leading or trailing slash. A `String` path may be empty, meaning the root folder.
 #[derive(Clone, Debug, PartialEq, Eq)]

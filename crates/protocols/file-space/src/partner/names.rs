@@ -9,7 +9,7 @@ use crate::admission::check_folder_above;
 use crate::authority::{Operation, Permit};
 use crate::codes;
 use crate::problem::Problem;
-use crate::unicode_names::spelled;
+use crate::spelled;
 
 /// Appends a path to a folder's. Dot segments are resolved, and cannot go above the root.
 pub(super) fn joined(folder: &str, path: &str) -> String {

@@ -3,7 +3,7 @@
 
 use flotilla_as2::{As2Name, Headers};
 use flotilla_file_space::error_mapping::RETRY_AFTER_S;
-use flotilla_file_space::{Caller, Client, LoginAttempt, Problem, Proof, add, codes, shut_out};
+use flotilla_file_space::{Caller, Client, LoginAttempt, Problem, Proof, add, codes};
 use flotilla_model::{Protocol, State};
 
 use super::link::{As2Link, As2Relationship};
@@ -89,7 +89,9 @@ impl Claim<'_> {
         };
         let account = relationship.account.clone();
         let login = state.login(&account).filter(|login| login.is_first());
-        if let Some(reason) = login.map_or(Some("no account has this name"), |login| shut_out(login, self.client)) {
+        if let Some(reason) = login.map_or(Some("no account has this name"), |login| {
+            login.shut_out(self.client, flotilla_file_space::now_ms())
+        }) {
             return Err(Denial { name: account.to_string(), reason: reason.to_owned(), is_ours: false });
         }
         let proof = Proof::As2Partner { name: relationship.name.clone(), version };

@@ -33,7 +33,9 @@ impl<'a> Origins<'a> {
     fn is_for_partner(self, file: &FileRecord) -> bool {
         self.is_ours
             || self.state.transfer(file.transfer).is_some_and(|row| {
-                row.account != self.login.account.name || matches!(row.protocol, Protocol::Publish | Protocol::Link)
+                row.account != self.login.account.name
+                    || row.protocol == Protocol::Publish
+                    || row.protocol.is_of_visitor()
             })
     }
 

@@ -7,7 +7,7 @@ use askama::Template;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use flotilla_file_space::second_factor::{check_code, enrol, renew_recovery_codes};
-use flotilla_file_space::{Problem, codes, shut_out};
+use flotilla_file_space::{Problem, codes};
 use flotilla_model::{AccountName, Feature, State};
 use flotilla_pki::Purpose;
 use serde::{Deserialize, Serialize};
@@ -109,7 +109,7 @@ pub(super) async fn check(context: &Context, head: RequestHead<'_>, payload: Pay
     let state = context.latest_or_refuse().await?;
     let login = state.login(&half.account).filter(|login| login.row.version == half.version);
     let changed = "the account changed before the one-time code was entered";
-    if let Some(reason) = login.map_or(Some(changed), |login| shut_out(login, head.client())) {
+    if let Some(reason) = login.map_or(Some(changed), |login| login.shut_out(head.client(), now_ms())) {
         context.activity.refused(&half.account, head.client(), reason);
         return Ok(again());
     }

@@ -17,7 +17,7 @@ use crate::page::frame::{Frame, html, see_other, sentence};
 use crate::page::login::{local, open_session};
 use crate::page::target::SIGN_ON;
 use crate::request::head::{RequestHead, text};
-use flotilla_file_space::{Problem, codes, shut_out};
+use flotilla_file_space::{Problem, codes};
 
 /// A page that forwards to another page. Browsers send a new session's cookie only with requests from our own pages, and do not follow a
 /// form's redirect to another site.
@@ -95,7 +95,7 @@ async fn finish(context: &Context, head: RequestHead<'_>, sign_ons: &SignOns) ->
 async fn admit(context: &Context, head: RequestHead<'_>, account: &AccountName) -> Result<Arc<State>, Problem> {
     let state = context.latest_or_refuse().await?;
     let login = state.login(account).filter(|login| login.is_first()).ok_or_else(flotilla_file_space::refused)?;
-    match shut_out(login, head.client()) {
+    match login.shut_out(head.client(), flotilla_file_space::now_ms()) {
         Some(reason) => Err(Problem::new(&codes::ACCOUNT_DISABLED, reason)),
         None => Ok(state),
     }

@@ -41,6 +41,7 @@ pub enum PartnerData {
 
 pub const REST_READS: RecordedReads = &[
     ("GET", "/accounts/{name}/uploads", PartnerData::Files),
+    ("GET", "/approvals/{id}/rehearsal", PartnerData::Transfers),
     ("GET", "/archive", PartnerData::Archive),
     ("GET", "/archive/{id}", PartnerData::ArchivedFile),
     ("GET", "/archive/{id}/contents", PartnerData::ArchivedContents),
@@ -53,6 +54,8 @@ pub const REST_READS: RecordedReads = &[
     ("GET", "/events/causes", PartnerData::Events),
     ("GET", "/events/{id}", PartnerData::Event),
     ("GET", "/files", PartnerData::Files),
+    ("GET", "/files/contents", PartnerData::Files),
+    ("GET", "/files/imports/{name}/source", PartnerData::Files),
     ("GET", "/guards/series", PartnerData::GuardSeries),
     ("GET", "/links", PartnerData::Links),
     ("GET", "/links/{id}", PartnerData::Link),

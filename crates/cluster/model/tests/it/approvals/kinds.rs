@@ -8,7 +8,8 @@ use crate::people_of_accounts::delegate;
 use crate::ssh::{change, put_key};
 
 /// The commands that can pass when only accounts are guarded. Every other command must wait, so a new one needs a decision here.
-const PASSING: [(&str, &[&str]); 6] = [
+const PASSING: [(&str, &[&str]); 7] = [
+    ("they handle files, which the kind files guards", &["BeginImport", "EndImport", "MakeFolder", "MoveEntry"]),
     (
         "their values decide, which the next test covers",
         &[

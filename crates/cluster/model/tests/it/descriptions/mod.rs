@@ -87,6 +87,12 @@ fn settings(except: &str) -> Vec<Value> {
         json!({"unrouted_files": "fail"}),
         json!({"archive_days": 91}),
         json!({"links": "staff"}),
+        json!({"aliases": ["Ann B"]}),
+        json!({"password_from": "site"}),
+        json!({"password_until_ms": 3_000_000}),
+        json!({"home_path": "/home/ann"}),
+        json!({"start_folder": "inbox"}),
+        json!({"flow": "old"}),
         json!({"folders": [{"path": "in", "direction": "send", "title": "Payments", "names": ["*.pgp"]}]}),
     ];
     for variant in variants_of::<StoredSetting>() {

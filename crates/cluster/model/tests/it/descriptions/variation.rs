@@ -11,8 +11,8 @@ use crate::common::attributed;
 /// Conditions and bookkeeping, and the selector, which is derived from the settings beside it.
 const NOT_FIELDS: [&str; 5] = ["expected_version", "is_same_password", "now_ms", "selector", "version"];
 /// Another value for each enum in the samples.
-const OTHER_VARIANTS: [&str; 10] =
-    ["sftp", "read", "refuse", "fetch", "missing", "routes", "TlsAlpn01", "collect", "administrator", "all"];
+const OTHER_VARIANTS: [&str; 11] =
+    ["sftp", "read", "refuse", "fetch", "missing", "routes", "TlsAlpn01", "collect", "administrator", "all", "moved"];
 const SECRETS: [&str; 3] = ["hash", "key", "secret"];
 
 /// The names that serde expects where it finds `?`.

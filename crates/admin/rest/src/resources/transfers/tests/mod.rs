@@ -1,8 +1,15 @@
 //! Crosses every way in which a file arrives or gets its name with everything that reacts. The test is in this crate because it is the
 //! lowest one that has the searches and the receipts.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `scene`, `ways` | the state, and the table of the ways in |
+//! | `undelivered`, `history`, `export` | files that nothing delivers, old records, and exports |
+//! | `rehearsal` | the past, replayed against a change |
 
 mod export;
 mod history;
+mod rehearsal;
 mod scene;
 mod undelivered;
 mod ways;
@@ -129,6 +136,11 @@ impl Cell<'_> {
             assert_eq!((found["outcome"].as_str(), found["undelivered"].as_str()), (Some(outcome), self.undelivered()));
             assert_eq!(found["reason"].is_string(), self.row.undelivered.is_some(), "{found}");
             assert_eq!(found["file"]["path"], self.row.path);
+            let is_for_partner = self.state.transfer(self.id).is_some_and(Transfer::is_for_partner);
+            assert!(
+                !is_for_partner || (found["kind"] != "upload" && found["sender"].get("account").is_none()),
+                "{found}"
+            );
             assert_eq!(found["file"]["appended_bytes"].as_u64().unwrap_or(10), self.row.bytes);
             let deliveries = found["deliveries"].as_array().unwrap();
             let paths: Vec<_> = deliveries.iter().map(|one| one["path"].as_str()).collect();

@@ -215,7 +215,11 @@ impl Scene {
 
     /// Starts a run of a schedule with these steps.
     pub(super) fn fire(&mut self, steps: Vec<Step>) -> EventId {
-        self.put_route("file.scheduled.s", [vec![action(ActionKind::Schedule, "{}")], steps].concat());
+        self.fire_with("{}", steps)
+    }
+
+    fn fire_with(&mut self, schedule: &str, steps: Vec<Step>) -> EventId {
+        self.put_route("file.scheduled.s", [vec![action(ActionKind::Schedule, schedule)], steps].concat());
         let (kind, now_ms) = (KindPattern::parse("file.scheduled.s").unwrap(), self.now_ms());
         self.apply(Command::Routes(FireSchedule {
             account: name("ann"),
@@ -228,7 +232,12 @@ impl Scene {
     }
 
     pub(super) fn fetch(&mut self, text: &str) -> TransferId {
-        let event = self.fire(vec![action(ActionKind::Fetch, "{}")]);
+        self.fetch_by(text, "{}")
+    }
+
+    /// Fetches the file by a schedule with these settings.
+    pub(super) fn fetch_by(&mut self, text: &str, schedule: &str) -> TransferId {
+        let event = self.fire_with(schedule, vec![action(ActionKind::Fetch, "{}")]);
         let file = FileStored { protocol: Protocol::Fetch, ..self.file(text) };
         let (source, version, file) = (Sha256([0; 32]), file.sha256, EncodedCommand::new(&Command::from(file)));
         self.change(event, 1, RunChange::Fetched { source, name: source, version, modified_ms: None, file });

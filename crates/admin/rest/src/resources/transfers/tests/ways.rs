@@ -58,6 +58,10 @@ impl Row {
         Self { steps: vec![step], report: (self.report.0, self.report.1, 1), ..self.received(path) }
     }
 
+    fn for_partner(self) -> Self {
+        Self { is_expected: false, report: (0, 0, 0), ..self }
+    }
+
     fn unrouted(self) -> Self {
         Self { undelivered: Some(UndeliveredKind::NoRoute), is_expected: false, ..self.at("pay.txt") }
     }
@@ -102,6 +106,9 @@ pub(super) fn rows(way: WayIn) -> Vec<Row> {
             row("fetch without a route", |scene| scene.fetch("pay.txt")).unrouted(),
         ],
         WayIn::Link => vec![row("file request", requested).at("request-100/pay.csv")],
+        WayIn::Put => vec![row("put by an administrator", put).for_partner()],
+        WayIn::PassOn => vec![row("fetched from the old server", passed_on).for_partner()],
+        WayIn::Import => vec![row("upload over an imported file", over_imported)],
         WayIn::FinalName => final_names(),
         WayIn::Rename => vec![
             row("folder moved to a share", after("day/pay.csv", |scene| scene.rename("day", "shared/day")))
@@ -231,13 +238,38 @@ fn releases() -> Vec<Row> {
     ]
 }
 
+fn ask_for(scene: &mut Scene, protocol: Protocol) {
+    let selector =
+        Selector { metadata: vec![("protocol".to_owned(), protocol.name().to_owned())], ..Selector::default() };
+    scene.put_route("file.received", vec![Step::When { selector: Box::new(selector), settings: "{}".to_owned() }]);
+}
+
+fn put(scene: &mut Scene) -> TransferId {
+    ask_for(scene, Protocol::Admin);
+    let file = FileStored { protocol: Protocol::Admin, ..scene.file("pay.csv") };
+    scene.store(file)
+}
+
+fn passed_on(scene: &mut Scene) -> TransferId {
+    ask_for(scene, Protocol::PassOn);
+    scene.fetch_by("pay.csv", r#"{"passes_on":true}"#)
+}
+
+/// Nothing may react to an import, so the row's checks must find only the upload.
+fn over_imported(scene: &mut Scene) -> TransferId {
+    let (sources, now_ms) = (vec![(name("ann"), "old".to_owned())], scene.now_ms());
+    scene.apply(BeginImport { sources, site: None, by: "test".to_owned(), now_ms }.into());
+    let file = FileStored { protocol: Protocol::Admin, condition: PutCondition::Imported, ..scene.file("pay.csv") };
+    scene.store(file);
+    scene.upload("pay.csv")
+}
+
 /// A guest answers a request of `ann`, who has a route for such files.
 fn requested(scene: &mut Scene) -> TransferId {
     use flotilla_model::links::*;
     scene.hold_for_scanner();
     scene.set("ann", vec![StoredSetting::Links(Some(LinkPolicy::Staff))]);
-    let selector = Selector { metadata: vec![("protocol".to_owned(), "link".to_owned())], ..Selector::default() };
-    scene.put_route("file.received", vec![Step::When { selector: Box::new(selector), settings: "{}".to_owned() }]);
+    ask_for(scene, Protocol::Link);
     let (now_ms, integration) =
         (scene.now_ms(), Integration { kind: Integration::MAIL.to_owned(), ..Integration::default() });
     scene.apply(PutIntegration { name: name("relay"), integration, expected_version: None, now_ms }.into());

@@ -2,11 +2,16 @@
 
 use std::net::IpAddr;
 
-use flotilla_model::{AccountSettings, Login, Protocol};
 use ipnet::IpNet;
 
-use crate::login::Client;
-use crate::partners::now_ms;
+use crate::{AccountSettings, Login, Password, Protocol, SshKey};
+
+/// Where a request or a session comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Client {
+    pub address: IpAddr,
+    pub protocol: Protocol,
+}
 
 /// The reasons for which one set of limits refuses a login.
 struct Reasons {
@@ -36,9 +41,9 @@ const REASONS: [Reasons; 2] = [
 ];
 
 impl Reasons {
-    fn against(&self, settings: AccountSettings<'_>, client: Client) -> Option<&'static str> {
+    fn against(&self, settings: AccountSettings<'_>, client: Client, now_ms: u64) -> Option<&'static str> {
         let protocols = settings.protocols();
-        if settings.expires_ms().is_some_and(|expires_ms| expires_ms <= now_ms()) {
+        if settings.expires_ms().is_some_and(|expires_ms| expires_ms <= now_ms) {
             Some(self.expired)
         } else if !protocols.is_empty() && !protocols.contains(&client.protocol) {
             Some(self.protocol)
@@ -52,28 +57,42 @@ impl Reasons {
     }
 }
 
-/// Why a login cannot be used now, even with the right password. Only for administrators: the client must not learn the reason.
-pub fn shut_out(login: Login<'_>, client: Client) -> Option<&'static str> {
-    let ([of_account, own], [for_account, for_login]) = (login.limits(), &REASONS);
-    if !login.account.enabled {
-        Some(for_account.disabled)
-    } else if login.account.password.is_gone() {
-        Some("the directory no longer admits this user")
-    } else if !login.is_enabled() && client.protocol != Protocol::As2 {
-        // An AS2 partner acts as the account, but does not log in under its name.
-        Some(for_login.disabled)
-    } else if client.protocol == Protocol::Ftp && !of_account.protocols().contains(&Protocol::Ftp) {
-        Some("the account may not log in without TLS")
-    } else {
-        for_account.against(of_account, client).or_else(|| for_login.against(own, client))
+impl Login<'_> {
+    /// Why a login cannot be used now, even with the right password. Only for administrators: the client must not learn the reason.
+    pub fn shut_out(self, client: Client, now_ms: u64) -> Option<&'static str> {
+        let ([of_account, own], [for_account, for_login]) = (self.limits(), &REASONS);
+        if !self.account.enabled {
+            Some(for_account.disabled)
+        } else if self.account.password.is_gone() {
+            Some("the directory no longer admits this user")
+        } else if !self.is_enabled() && client.protocol != Protocol::As2 {
+            // An AS2 partner acts as the account, but does not log in under its name.
+            Some(for_login.disabled)
+        } else if client.protocol == Protocol::Ftp && !of_account.protocols().contains(&Protocol::Ftp) {
+            Some("the account may not log in without TLS")
+        } else {
+            for_account.against(of_account, client, now_ms).or_else(|| for_login.against(own, client, now_ms))
+        }
+    }
+
+    /// Like [`Self::shut_out`], for a password login.
+    pub fn shut_out_with_password(self, client: Client, now_ms: u64) -> Option<&'static str> {
+        let mut limits = self.limits().into_iter().zip(&REASONS);
+        self.shut_out(client, now_ms)
+            .or_else(|| limits.find(|(settings, _)| settings.is_keys_only()).map(|(_, reasons)| reasons.keys_only))
+    }
+
+    /// Whether a client that has proved this password is still admitted by it.
+    pub fn has_password(self, password: &Password) -> bool {
+        self.row.password == *password && !self.is_keys_only()
     }
 }
 
-/// Like [`shut_out`], for a password login.
-pub(crate) fn shut_out_with_password(login: Login<'_>, client: Client) -> Option<&'static str> {
-    let mut limits = login.limits().into_iter().zip(&REASONS);
-    shut_out(login, client)
-        .or_else(|| limits.find(|(settings, _)| settings.is_keys_only()).map(|(_, reasons)| reasons.keys_only))
+impl SshKey {
+    pub fn admits(&self, address: IpAddr, now_ms: u64) -> bool {
+        self.expires_ms.is_none_or(|expires_ms| now_ms < expires_ms)
+            && is_from(address, self.networks.iter().map(String::as_str))
+    }
 }
 
 /// Whether the address is in one of the networks. An empty list allows every address.

@@ -3,8 +3,9 @@
 //!
 //! New names are stored in composed form (NFC). Existing names are found however they were spelled.
 
-use flotilla_model::{AccountName, FilePath, State};
 use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
+
+use crate::{AccountName, FilePath, State};
 
 /// The path in its stored spelling, or in the spelling under which it will be stored.
 pub fn spelled(state: &State, account: &AccountName, path: &str) -> String {
