@@ -113,7 +113,7 @@ async fn import(
     };
     let stored = stored_files(client, &open.account).await?;
     let rules = Rules {
-        previous: open.previous.as_ref().filter(|_| open.has_logged_in && !arguments.restore),
+        previous: open.previous.as_ref().filter(|_| !arguments.restore),
         has_logged_in: open.has_logged_in,
         deletes: arguments.delete,
     };
@@ -125,7 +125,7 @@ async fn import(
     copier.remove(&open.account, &work.remove, result).await?;
     copier.copy(&open.account, &tree, &work.copy, result).await?;
     // Each new file changes its folder's time, so the folders come last. Those that the partner has removed stay so.
-    let is_wanted = |changed_ms: Option<u64>| rules.is_new(changed_ms);
+    let is_wanted = |changed_ms: Option<u64>| !open.has_logged_in || rules.is_new(changed_ms);
     copier
         .make_folders(&open.account, tree.folders.iter().filter(|folder| is_wanted(folder.changed_ms)), result)
         .await?;

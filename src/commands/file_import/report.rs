@@ -87,7 +87,11 @@ impl AccountImport {
 fn listed(entries: Vec<(&String, &str)>) -> impl Iterator<Item = String> {
     let more =
         (entries.len() > SHOWN_MAX).then(|| format!("  and {} more, which --json lists", entries.len() - SHOWN_MAX));
-    entries.into_iter().take(SHOWN_MAX).map(|(path, problem)| printable(&format!("  /{path}: {problem}"))).chain(more)
+    entries
+        .into_iter()
+        .take(SHOWN_MAX)
+        .map(|(path, problem)| printable(&format!("  /{path}: {problem}")).replace('\n', "\\n"))
+        .chain(more)
 }
 
 pub(super) fn in_words(results: &[AccountImport]) -> String {

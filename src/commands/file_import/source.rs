@@ -71,6 +71,13 @@ impl Selection {
 }
 
 impl SourceTree {
+    pub(super) fn is_empty(&self) -> bool {
+        self.files.is_empty()
+            && self.folders.is_empty()
+            && self.unreadable.is_empty()
+            && self.excluded + self.passed_on == 0
+    }
+
     pub(super) fn is_passed_on(&self, path: &str) -> bool {
         self.selection.passed_on.iter().any(|pattern| matches_pattern(pattern, folder_of(path)))
     }
@@ -82,7 +89,7 @@ impl SourceTree {
     }
 
     fn leave_out(&mut self, origin: &str, problem: impl ToString) {
-        let path = composed(origin);
+        let path = composed(&flotilla_sites::readable(origin));
         if self.selection.excludes(&path) {
             self.excluded += 1;
         } else {
@@ -92,7 +99,7 @@ impl SourceTree {
 
     /// Returns whether the entry is a folder that has to be read.
     pub(super) fn add(&mut self, entry: SourceEntry, is_folder: bool) -> bool {
-        let entry = SourceEntry { path: composed(&entry.origin), ..entry };
+        let entry = SourceEntry { path: composed(&flotilla_sites::readable(&entry.origin)), ..entry };
         if self.selection.excludes(&entry.path) {
             self.excluded += 1;
         } else if let Err(error) = FilePath::parse(&entry.path) {

@@ -433,7 +433,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         ]),
         tests: &[
             cluster(&["automation::sites::each_of_200_firings_delivers_once_while_nodes_die", "edge::outgoing::"]),
-            cluster(&["automation::moving_in::logins::"]).except(&[OLD_FTPS]),
+            cluster(&["automation::moving_in::logins::"]).except(&[OLD_FTPS, OLD_SFTP]),
             CLIENT_CERTIFICATES,
             Tests::of("flotilla-sites", &[PROXY_LOGINS]),
             Tests::of("flotilla-sites", &["http::"]).except(&["http::moto_conforms_and_transfers_resume"]),
@@ -712,6 +712,8 @@ const KEY_FILES: Tests =
 const SSHD_CLUSTERS: Tests = cluster(&[
     SECRET_PARTS,
     WAVES,
+    OLD_SFTP,
+    "automation::moving_in::files::an_import_from_a_site_follows_no_link_and_undoes_no_move",
     "automation::bank_day::",
     "automation::fetching::",
     "automation::outages::",
@@ -776,6 +778,7 @@ const PROFTPD: Tests = Tests::of(
 );
 const MOVING_IN: Tests = cluster(&[WAVES]);
 const WAVES: &str = "automation::moving_in::partners_move_in_waves_under_traffic_and_notice_nothing";
+const OLD_SFTP: &str = "automation::moving_in::logins::a_user_whom_the_server_admits_without_a_password_teaches_none";
 const OLD_FTPS: &str = "automation::moving_in::logins::an_ftps_server_is_asked_only_if_it_has_the_pinned_certificate";
 const JAVA_LIBRARIES: Tests = cluster(&["sftp::libraries::commons_vfs_and_mina_work_with_their_defaults"]);
 const SSHFS: Tests = cluster(&["sftp::programs::a_folder_can_be_mounted"]);

@@ -135,7 +135,7 @@ pub fn for_partner(state: &State, account: &AccountName, change: &StepChange) ->
             return Err(ValueError::Missing { account: account.clone(), lacking: all.join("; and ") });
         };
         let value = parsed.apply(value)?;
-        match place.check(&value) {
+        match place.check_variable(name, &value) {
             Ok(()) => Ok(value),
             Err(problem) => Err(ValueError::Unfit { name: name.to_owned(), account: account.clone(), problem, value }),
         }

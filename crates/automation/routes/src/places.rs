@@ -4,6 +4,9 @@ use flotilla_model::{IntegrationName, Reference};
 
 use crate::{StepKind, Syntax};
 
+/// The variable with the path of an account's folder on the server that it comes from.
+const OLD_HOME: &str = "old_home";
+
 /// The kind of setting that a value is inserted into.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Place {
@@ -13,6 +16,8 @@ pub enum Place {
     Address,
     /// The value is a part of one file or folder name.
     Path,
+    /// Like `Path`, in the folder at a site. The variable [`OLD_HOME`] may be a whole path there.
+    SiteFolder,
     /// Like `Path`, in a pattern with `*` and `?`.
     Pattern,
     /// The value follows the operator of a condition, which may be a pattern.
@@ -53,6 +58,7 @@ impl Place {
             Syntax::PatternTemplate => Self::Pattern,
             Syntax::TextTemplate | Syntax::LineTemplate => Self::Text,
             Syntax::CommandBefore | Syntax::CommandAfter => Self::Word,
+            Syntax::SiteFolderTemplate => Self::SiteFolder,
             syntax if syntax.is_template() => Self::Path,
             _ => return names_integration().then_some(Self::Integration),
         })
@@ -62,13 +68,23 @@ impl Place {
         matches!(self, Self::Integration | Self::Address)
     }
 
+    pub(crate) fn check_variable(self, name: &str, value: &str) -> Result<(), Unfitness> {
+        if (self, name) == (Self::SiteFolder, OLD_HOME) {
+            value.split('/').try_for_each(|part| self.check(part))
+        } else {
+            self.check(value)
+        }
+    }
+
     pub(crate) fn check(self, value: &str) -> Result<(), Unfitness> {
         let is_of_word = |one: char| one.is_ascii_alphanumeric() || "._-+@#$".contains(one);
         match self {
             _ if value.contains(char::is_control) => Err(Unfitness::Control),
             Self::Integration if IntegrationName::parse(value).is_err() => Err(Unfitness::Name),
             Self::Address if value.matches('@').count() != 1 => Err(Unfitness::Address),
-            Self::Path | Self::Pattern if value.contains(['/', '\\']) || matches!(value, "." | "..") => {
+            Self::Path | Self::SiteFolder | Self::Pattern
+                if value.contains(['/', '\\']) || matches!(value, "." | "..") =>
+            {
                 Err(Unfitness::Path)
             }
             Self::Pattern | Self::Operand if value.contains(['*', '?']) => Err(Unfitness::Wildcard),

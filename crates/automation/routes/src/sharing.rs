@@ -22,6 +22,10 @@ fn selector_of(steps: &[Step]) -> Option<&Selector> {
 /// Whether a route with the steps `first` takes every file that one with the steps `second` would take. Patterns are compared as text,
 /// so `false` does not prove that a file is left for the second route.
 pub fn takes_all_files_of(first: &[Step], second: &[Step]) -> bool {
+    let passes_on = |steps| selector_of(steps).is_some_and(|selector| selector.passes_on);
+    if passes_on(first) != passes_on(second) {
+        return false;
+    }
     let (Some(wide), all) = (selector_of(first), Selector::default()) else { return true };
     let narrow = selector_of(second).unwrap_or(&all);
     let below = narrow.folder.strip_prefix(wide.folder.as_str());

@@ -166,13 +166,20 @@ impl Session {
         Ok(listing)
     }
 
-    /// The files and the subfolders of one folder, for a caller that walks a tree of any size.
+    /// The files and the subfolders of one folder, for a caller that walks a tree of any size. Links are left out, because a partner
+    /// may have made them.
     pub async fn one_level(&self, folder: &str) -> Result<Listing> {
         if !folder.is_empty() {
             check_path(folder)?;
         }
         let mut listing = Listing::default();
-        listing.folders = listing.add(folder, self.link().await?.protocol().entries(folder).await?, true);
+        let mut entries = self.link().await?.protocol().entries(folder).await?;
+        let links = BTreeSet::from_iter(std::mem::take(&mut entries.links));
+        let linked = entries.files.extract_if(.., |file| links.contains(&file.path));
+        entries
+            .unusable
+            .extend(linked.map(|file| (file.path, false, "it is a link, which is not followed".to_owned())));
+        listing.folders = listing.add(folder, entries, true);
         listing.files.iter_mut().for_each(|file| self.drop_ignored_time(file));
         listing.folders.sort_unstable();
         listing.sort();

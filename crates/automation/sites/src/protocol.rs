@@ -24,6 +24,8 @@ pub(crate) struct FolderEntries {
     pub folders: Vec<String>,
     /// Each entry's name, whether it is a folder, and why it cannot be read.
     pub unusable: Vec<(String, bool, String)>,
+    /// The names that the server has listed as links, including those in `files`.
+    pub links: Vec<String>,
 }
 
 impl FolderEntries {

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use flotilla_config::{SiteSettings, Size, TimeSpan};
@@ -73,6 +74,8 @@ pub(crate) struct SiteContext {
     pub http: Http,
     pub uploads: UnfinishedUploads,
     pub ftps: FtpsQuirks,
+    /// The server has been given the password. Some admit a user without asking for it.
+    pub has_given_password: AtomicBool,
 }
 
 fn check(urls: &[String], settings: &SiteSettings) -> Result<()> {
@@ -93,6 +96,7 @@ impl Site {
             http: Http::new(&config, timeout, connections)?,
             uploads: UnfinishedUploads::default(),
             ftps: FtpsQuirks::default(),
+            has_given_password: AtomicBool::default(),
             config,
         };
         Ok(Self { context: Arc::new(context), pool: ConnectionPool::new(connections, || ()) })
@@ -164,7 +168,9 @@ impl Site {
                 let link = self.context.open(&SiteAddress::parse(url)?).await?;
                 let confirmed = link.protocol().confirm_login().await;
                 link.protocol().close();
-                confirmed
+                confirmed?;
+                let unasked = || SiteError::Invalid("the server admits this user without a password".into());
+                self.context.has_given_password.load(Ordering::Relaxed).then_some(()).ok_or_else(unasked)
             };
             result = attempt.await;
             if !matches!(result, Err(SiteError::Unreachable(_))) {

@@ -21,6 +21,7 @@ use crate::problem::Problem;
 
 /// How long a login waits for another one with the same password, and how long a result is proposed.
 const WAIT: Duration = Duration::from_secs(60);
+const COMPARED_CHARACTERS: usize = 60;
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// The sites that know partners' passwords. `crates/node` connects this to the clients for sites.
@@ -103,7 +104,10 @@ pub(crate) async fn learn(partners: &Partners, name: &AccountName, password: &st
         }
         let mut trials = state.migration.trials_of(name).into_iter().flat_map(|row| &row.trials);
         if !trials.any(|trial| trial.tag == tag && trial.is_pending(now_ms())) {
-            old_servers.check(site).await.map_err(unavailable)?;
+            if let Err(fault) = old_servers.check(site).await {
+                note_obstacle(&*partners.log, &state, (name, tag, limit), fault.to_string()).await;
+                return Err(unavailable(fault));
+            }
             let hash = match partners.passwords.hash_existing(password).await {
                 Ok(hash) => hash,
                 Err(error) if error.is_retryable() => {
@@ -132,6 +136,26 @@ pub(crate) async fn learn(partners: &Partners, name: &AccountName, password: &st
     }
 }
 
+/// Records for the administrator why the old server is not asked. The end of a reason may vary, and a repetition costs no entry.
+async fn note_obstacle(
+    log: &dyn ReplicatedLog,
+    state: &State,
+    (login, tag, limit): (&AccountName, u32, u32),
+    reason: String,
+) {
+    let noted = state.migration.trials_of(login).and_then(|row| row.problem.as_deref());
+    if noted.is_some_and(|noted| noted.chars().take(COMPARED_CHARACTERS).eq(reason.chars().take(COMPARED_CHARACTERS))) {
+        return;
+    }
+    let (login, id, answer) = (login.clone(), new_id() as u64, OldServerAnswer::NotAsked(reason));
+    let begin = BeginPasswordTrial { login: login.clone(), id, tag, limit, now_ms: now_ms() };
+    for command in [begin, EndPasswordTrial { login, id, answer, now_ms: now_ms() }] {
+        if let Err(error) = propose(log, Command::Migration(command)).await {
+            tracing::debug!(%error, "the reason why the old server is not asked was not recorded");
+        }
+    }
+}
+
 /// One attempt at the old server.
 struct Trial {
     log: Arc<dyn ReplicatedLog>,
@@ -147,7 +171,9 @@ impl Trial {
     /// Returns `None` if another login is trying the same password.
     async fn run(self, tag: u32, limit: u32) -> Result<Option<Learned>, Problem> {
         let (login, id) = (self.login.clone(), new_id() as u64);
-        match self.propose(Command::Migration(BeginPasswordTrial { login, id, tag, limit, now_ms: now_ms() })).await {
+        match propose(&*self.log, Command::Migration(BeginPasswordTrial { login, id, tag, limit, now_ms: now_ms() }))
+            .await
+        {
             Ok(()) => {}
             Err(ProposalError::Rejected(Rejection::Migration(rejection))) => {
                 return Ok(match rejection {
@@ -167,20 +193,20 @@ impl Trial {
             Err(OldServerFault::NotAsked(why)) => (OldServerAnswer::NotAsked(why.clone()), Err(unavailable(why))),
         };
         let end = EndPasswordTrial { login: self.login.clone(), id, answer, now_ms: now_ms() };
-        self.propose(Command::Migration(end)).await.map_err(unavailable)?;
+        propose(&*self.log, Command::Migration(end)).await.map_err(unavailable)?;
         learned.map(Some)
     }
+}
 
-    /// Both commands can be repeated without harm.
-    async fn propose(&self, command: Command) -> Result<(), ProposalError> {
-        let deadline = Instant::now() + WAIT / 2;
-        loop {
-            match self.log.propose(command.clone()).await {
-                Err(ProposalError::NotDone { .. } | ProposalError::Unknown { .. }) if Instant::now() < deadline => {
-                    sleep(PAUSE).await;
-                }
-                result => return result.map(drop),
+/// Both commands can be repeated without harm.
+async fn propose(log: &dyn ReplicatedLog, command: Command) -> Result<(), ProposalError> {
+    let deadline = Instant::now() + WAIT / 2;
+    loop {
+        match log.propose(command.clone()).await {
+            Err(ProposalError::NotDone { .. } | ProposalError::Unknown { .. }) if Instant::now() < deadline => {
+                sleep(PAUSE).await;
             }
+            result => return result.map(drop),
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::process::Output;
 
 use anyhow::{Result, ensure};
+use flotilla_test_servers::sshd::Sshd;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 
@@ -40,6 +41,26 @@ async fn an_import_keeps_times_starts_no_route_and_then_takes_only_changes() -> 
     assert!(refusal.contains("1 of 1 accounts differ"), "{refusal}");
     assert_eq!(counts(scene.run(&format!("{import} --exclude link --delete --checksum")).await?), [0, 2, 1]);
     assert_eq!(scene.paths("alice").await?, ["in/Köln 1.csv", "none"]);
+    Ok(())
+}
+
+#[tokio::test]
+async fn an_import_from_a_site_follows_no_link_and_undoes_no_move() -> Result<()> {
+    let (scene, old) = tokio::try_join!(Scene::automated(1, &[]), Sshd::start(""))?;
+    shell(&old.root, "echo a > $'lat\\xe4n'; echo bb > kept; touch -d 2019-05-01 *; ln -s /etc/passwd link").await?;
+    let site = format!(
+        "site add old --server sftp://127.0.0.1:{} user={} host_keys={} --secret-stdin",
+        old.port,
+        Sshd::USER,
+        old.fingerprint
+    );
+    scene.run_with_secret(&site, Sshd::PASSWORD).await?;
+    let import = "file import / --site old --account alice --delete";
+    assert!(scene.refusal(import).await?.contains("differ from their source"));
+    assert_eq!(scene.paths("alice").await?, ["kept", "latän"]);
+    scene.run("file move kept moved --account alice").await?;
+    scene.refusal(&format!("{import} --exclude link")).await?;
+    assert_eq!(scene.paths("alice").await?, ["latän", "moved"]);
     Ok(())
 }
 

@@ -5,6 +5,7 @@ use std::path::Path;
 use anyhow::Result;
 use flotilla_pki::Fingerprint;
 use flotilla_test_servers::nginx::Nginx;
+use flotilla_test_servers::sshd::Sshd;
 use flotilla_test_servers::vsftpd::Vsftpd;
 use reqwest::StatusCode;
 
@@ -14,11 +15,7 @@ use crate::common::Scene;
 impl Scene {
     /// `alice` had the name `partner` on the old server.
     async fn learning_from(&self, url: &str, pin: &str) -> Result<()> {
-        self.run_with_secret(
-            &format!("site add old --server {url} user=mover certificates={pin} --secret-stdin"),
-            "unused",
-        )
-        .await?;
+        self.run_with_secret(&format!("site add old --server {url} user=mover {pin} --secret-stdin"), "unused").await?;
         self.run(
             "account add alice --alias partner --alias 'Müller GmbH' --password-from old --password-until 2099-12-31",
         )
@@ -32,6 +29,10 @@ impl Scene {
     }
 }
 
+fn pin_of(certificate: &[u8]) -> String {
+    format!("certificates={}", Fingerprint::of(certificate))
+}
+
 async fn failures_in(log: &Path) -> Result<usize> {
     Ok(tokio::fs::read_to_string(log).await?.lines().filter(|line| *line == "partner 401").count())
 }
@@ -42,9 +43,7 @@ async fn all_nodes_together_send_two_wrong_passwords_and_none_twice() -> Result<
     let log = folder.path().join("access");
     let options = format!("access_log {} logins; autoindex on;", log.display());
     let (scene, old) = tokio::try_join!(Scene::start(3), Nginx::start(&options))?;
-    scene
-        .learning_from(&format!("https://127.0.0.1:{}", old.port), &Fingerprint::of(old.certificate.der()).to_string())
-        .await?;
+    scene.learning_from(&format!("https://127.0.0.1:{}", old.port), &pin_of(old.certificate.der())).await?;
     let same = tokio::try_join!(
         scene.logs_in(0, "alice", "typo"),
         scene.logs_in(1, "partner", "typo"),
@@ -68,23 +67,32 @@ async fn all_nodes_together_send_two_wrong_passwords_and_none_twice() -> Result<
 #[tokio::test]
 async fn a_server_that_accepts_everything_teaches_no_password() -> Result<()> {
     let (scene, old) = tokio::try_join!(Scene::start(1), Nginx::start("location / { auth_basic off; autoindex on; }"))?;
-    scene
-        .learning_from(&format!("https://127.0.0.1:{}", old.port), &Fingerprint::of(old.certificate.der()).to_string())
-        .await?;
+    scene.learning_from(&format!("https://127.0.0.1:{}", old.port), &pin_of(old.certificate.der())).await?;
     assert_eq!(scene.logs_in(0, "alice", "anything").await?, StatusCode::SERVICE_UNAVAILABLE);
-    scene.shows("migration status", "\"password\":\"awaited\"").await.map(drop)
+    scene.shows("migration status", "has accepted a made-up name").await.map(drop)
+}
+
+#[tokio::test]
+async fn a_user_whom_the_server_admits_without_a_password_teaches_none() -> Result<()> {
+    let (scene, old) = tokio::try_join!(Scene::start(1), Sshd::start("PermitEmptyPasswords yes"))?;
+    // `passwd` is mounted, so it is changed in place.
+    let script = r#"users=$(sed -E 's/^partner:[^:]*/partner:/' passwd); echo "$users" > passwd; sed -i 's/nodelay/& nullok/' pam.d/sshd"#;
+    shell(old.folder.path(), script).await?;
+    scene.learning_from(&format!("sftp://127.0.0.1:{}", old.port), &format!("host_keys={}", old.fingerprint)).await?;
+    assert_eq!(scene.logs_in(0, "alice", "anything").await?, StatusCode::SERVICE_UNAVAILABLE);
+    scene.shows("migration status", "without a password").await.map(drop)
 }
 
 #[tokio::test]
 async fn an_ftps_server_is_asked_only_if_it_has_the_pinned_certificate() -> Result<()> {
     let (scene, old) = tokio::try_join!(Scene::start(1), Vsftpd::start())?;
-    scene.learning_from(&format!("ftpes://127.0.0.1:{}", old.port), &Fingerprint::of(b"another").to_string()).await?;
+    scene.learning_from(&format!("ftpes://127.0.0.1:{}", old.port), &pin_of(b"another")).await?;
     // More often than the limit, because a password that was not sent does not count.
     for _ in 0..3 {
         assert_eq!(scene.logs_in(0, "alice", Vsftpd::PASSWORD).await?, StatusCode::SERVICE_UNAVAILABLE);
     }
-    let pin = Fingerprint::of(&shell(old.folder.path(), "openssl x509 -in server.pem -outform der").await?);
-    scene.run(&format!("site set old --server ftpes://127.0.0.1:{} user=mover certificates={pin}", old.port)).await?;
+    let pin = pin_of(&shell(old.folder.path(), "openssl x509 -in server.pem -outform der").await?);
+    scene.run(&format!("site set old --server ftpes://127.0.0.1:{} user=mover {pin}", old.port)).await?;
     assert_eq!(scene.logs_in(0, "alice", "typo").await?, StatusCode::UNAUTHORIZED);
     assert_eq!(scene.logs_in(0, "alice", Vsftpd::PASSWORD).await?, StatusCode::OK);
     Ok(())

@@ -49,6 +49,7 @@ impl Move {
             page.split("\n## ").find(|section| section.lines().next() == Some(title)).context("no such section")?;
         let commands: Vec<&str> = section.lines().filter_map(|line| line.strip_prefix("    ")).collect();
         ensure!(!commands.is_empty(), "{title} has no commands");
+        println!("{:.0}: {title}", jiff::Timestamp::now());
         let host = &self.traffic.host;
         let always = [
             ("old.example.org", format!("127.0.0.1:{}", host.sftp_port)),
@@ -144,7 +145,11 @@ impl Move {
 
     /// The partners collect until all statements have arrived.
     async fn settle(&self) -> Result<()> {
-        wait_until("each file has arrived once", 3 * DEADLINE, async || {
+        for state in ["failed", "undelivered"] {
+            let found = self.scene.run(&format!("transfer list --state {state} --contains pay- --limit 3")).await?;
+            ensure!(found["items"] == serde_json::json!([]), "{found}");
+        }
+        wait_until("each file has arrived once", 2 * DEADLINE, async || {
             let failures = self.traffic.round(false).await?;
             ensure!(failures.is_empty(), "{failures:?}");
             self.scene.drained(0).await?;

@@ -113,29 +113,18 @@ impl Partner {
         Ok(names_in(&self.folder.join("send"))?.into_iter().map(upload).collect())
     }
 
-    async fn sftp(&self, port: u16, batch: &str) -> Result<()> {
-        let mut command = Command::new("sftp");
-        command.args([
-            "-F",
-            "none",
-            "-oBatchMode=no",
-            "-oStrictHostKeyChecking=yes",
-            "-oUserKnownHostsFile=known_hosts",
-        ]);
-        command.args(["-oIdentitiesOnly=yes", "-oNumberOfPasswordPrompts=1", "-i", "key", "-b", "-"]);
-        command.args([format!("-oUser={}", self.name), format!("-P{port}"), "127.0.0.1".to_owned()]);
-        command
-            .env("SSH_ASKPASS", self.folder.join("ask"))
-            .env("SSH_ASKPASS_REQUIRE", "force")
-            .current_dir(&self.folder);
-        with_input(&mut command, batch).await.map(drop)
-    }
-
+    /// The removals are written once the downloads have ended, so that one session does both.
     async fn visit_with_sftp(&self, port: u16, round: &str) -> Result<()> {
-        self.sftp(port, &format!("{}-get out/*.txt {round}/\n", self.uploads(["", "rename"])?)).await?;
-        let removals: String =
-            names_in(&self.folder.join(round))?.iter().map(|name| format!("rm out/{name}\n")).collect();
-        if removals.is_empty() { Ok(()) } else { self.sftp(port, &removals).await }
+        let batch = format!("{}-get out/*.txt {round}/\n!ls {round} > {round}.pipe\n", self.uploads(["", "rename"])?);
+        let script = format!(
+            "mkfifo {round}.pipe; {{ cat; timeout 100 sed 's|^|rm out/|' {round}.pipe; }} | sftp -F none -oBatchMode=no \
+             -oStrictHostKeyChecking=yes -oUserKnownHostsFile=known_hosts -oIdentitiesOnly=yes -oNumberOfPasswordPrompts=1 \
+             -i key -b - -oUser={} -P{port} 127.0.0.1",
+            self.name
+        );
+        let mut command = Command::new("bash");
+        command.args(["-c", &script]).env("SSH_ASKPASS", self.folder.join("ask")).env("SSH_ASKPASS_REQUIRE", "force");
+        with_input(command.current_dir(&self.folder), &batch).await.map(drop)
     }
 
     async fn visit_with_lftp(&self, port: u16, round: &str) -> Result<()> {

@@ -122,23 +122,20 @@ async fn begin(
     };
     let new: Vec<_> =
         sources.iter().filter(|one| !is_open(one)).map(|(folder, account)| (account.clone(), folder.clone())).collect();
-    if !new.is_empty() {
-        let command = BeginImport { sources: new, site: site.clone(), by: guard.0.name.clone(), now_ms: now_ms() };
+    for part in new.chunks(flotilla_model::migration::IMPORT_ACCOUNTS_MAX) {
+        let command =
+            BeginImport { sources: part.to_vec(), site: site.clone(), by: guard.0.name.clone(), now_ms: now_ms() };
         admin.change(&guard.0, Command::Migration(command)).await?;
     }
-    let items = sources.into_iter().map(|(folder, account)| describe(&state, &account, (site.as_ref(), folder)));
+    let items = sources.into_iter().map(|(folder, account)| describe(&state, &account, folder));
     Ok(web::Json(Page { items: items.collect(), next_cursor: None }))
 }
 
-fn describe(
-    state: &State,
-    account: &AccountName,
-    (site, folder): (Option<&IntegrationName>, String),
-) -> OpenImportView {
+fn describe(state: &State, account: &AccountName, folder: String) -> OpenImportView {
     let last = state.migration.import_of(account).and_then(|row| row.last.as_ref());
     OpenImportView {
         account: account.to_string(),
-        previous: last.filter(|last| last.site.as_ref() == site && last.folder == folder).map(describe_result),
+        previous: last.map(describe_result),
         folder,
         has_logged_in: state.logins_of(account).any(|login| login.last_use().is_some()),
         passed_on: passed_on_folders(state, account),

@@ -1,9 +1,14 @@
 //! `migration`: how far each partner has moved in from another server.
 
+use std::collections::BTreeMap;
+
 use actix_web::web;
 use flotilla_api::{Done, MigrationQuery, Page, PartnerMove, PasswordProgress, from_ms};
 use flotilla_config::parameters::Parameters;
-use flotilla_model::{Account, Command, Flow, GroupName, Login, Password, ResetPasswordTrials, Route, State, routes};
+use flotilla_model::{
+    Account, AccountName, Command, EventId, Flow, GroupName, Login, Password, Protocol, ResetPasswordTrials, Route,
+    State, UndeliveredKind, routes, transfers,
+};
 use flotilla_routes::StepChange;
 
 use super::file_imports::describe_result;
@@ -48,7 +53,8 @@ pub async fn list(
         let waits = |one: &PartnerMove| {
             one.logged_in_at.is_none() || matches!(one.password, PasswordProgress::Awaited | PasswordProgress::Stopped)
         };
-        rows.filter_map(|row| describe(&state, row)).filter(|one| !is_waiting || waits(one)).collect()
+        let stuck = stuck_files(&state);
+        rows.filter_map(|row| describe(&state, row, &stuck)).filter(|one| !is_waiting || waits(one)).collect()
     });
     Ok(web::Json(Page {
         items: found.await.map_err(|error| ApiError::internal(error.to_string()))?,
@@ -56,8 +62,24 @@ pub async fn list(
     }))
 }
 
+/// For each account, the numbers of its failed runs and of its uploads that no route has taken.
+type StuckFiles<'a> = BTreeMap<&'a AccountName, [u64; 2]>;
+
+fn stuck_files(state: &State) -> StuckFiles<'_> {
+    let mut stuck = StuckFiles::new();
+    for event in state.queue.dead_events(EventId(0)) {
+        stuck.entry(&event.account).or_default()[0] += 1;
+    }
+    for (row, _) in transfers::waiting_files(state)
+        .filter(|(row, kind)| *kind == UndeliveredKind::NoRoute && row.protocol != Protocol::Fetch)
+    {
+        stuck.entry(&row.account).or_default()[1] += 1;
+    }
+    stuck
+}
+
 /// `None` for an account that does not come from another server.
-pub fn describe(state: &State, row: &Account) -> Option<PartnerMove> {
+fn describe(state: &State, row: &Account, stuck: &StuckFiles<'_>) -> Option<PartnerMove> {
     let (name, settings) = (&row.name, state.settings_of(&row.name));
     let import = state.migration.import_of(name);
     if settings.flow().is_none() && settings.password_from().is_none() && import.is_none() {
@@ -66,6 +88,14 @@ pub fn describe(state: &State, row: &Account) -> Option<PartnerMove> {
     let (login, mut problems) = (state.login(name)?, Vec::new());
     let password = password_progress(state, login, &mut problems);
     problems.extend(flow_problems(state, row));
+    let counts = stuck
+        .get(name)
+        .into_iter()
+        .flatten()
+        .zip([("runs that have failed", "failed"), ("uploads without a route", "no-route")]);
+    problems.extend(counts.filter(|(count, _)| **count > 0).map(|(count, (what, state))| {
+        format!("{what}: {count}; see 'flotilla transfer list --account {name} --state {state}'")
+    }));
     Some(PartnerMove {
         account: name.to_string(),
         groups: settings.groups().iter().map(ToString::to_string).collect(),

@@ -99,7 +99,7 @@ async fn the_served_operations_match_the_described_ones() {
 }
 
 /// The operations that admit delegates, for their accounts or for their own resources.
-const FOR_DELEGATES: [&str; 100] = [
+const FOR_DELEGATES: [&str; 99] = [
     "addAdministratorCertificate",
     "addSshKeys",
     "beginImport",
@@ -192,7 +192,6 @@ const FOR_DELEGATES: [&str; 100] = [
     "resolveEvents",
     "retryEvent",
     "retryEvents",
-    "retryOldPassword",
     "reviewAccess",
     "revokeApiToken",
     "revokeGrant",

@@ -83,6 +83,20 @@ fn a_value_that_does_not_fit_its_place_is_refused() {
 }
 
 #[test]
+fn only_the_old_home_may_be_a_path_and_only_at_a_site() {
+    let (at_site, here) = (Place::of("send", "folder").unwrap(), Place::of("move", "folder").unwrap());
+    assert_eq!(
+        (Place::of("fetch", "folder"), at_site.check_variable("old_home", "/home/ann")),
+        (Some(at_site), Ok(()))
+    );
+    for (place, name, value) in
+        [(at_site, "old_home", "/home/../etc"), (at_site, "number", "a/b"), (here, "old_home", "a/b")]
+    {
+        assert_eq!(place.check_variable(name, value), Err(Unfitness::Path), "{name}={value}");
+    }
+}
+
+#[test]
 fn placeholders_are_checked_when_a_step_is_saved() {
     for (step, field) in [
         (json!({"type": "send", "site": "{partner.site}", "folder": "in/{partner.number}"}), None),

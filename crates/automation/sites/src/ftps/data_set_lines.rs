@@ -118,7 +118,7 @@ mod tests {
             (MEMBERS, "PAY1 is 1/2 lost", "unusable PAY1 is 1-2 lost"),
             (MODULES, "PAYPGM    000710   03370C          00 FO             RN RU   31    ANY", "unusable PAYPGM"),
         ] {
-            let FolderEntries { files, folders, unusable } = read(header, line);
+            let FolderEntries { files, folders, unusable, .. } = read(header, line);
             let mut found: Vec<_> = files.iter().map(|file| format!("file {}", file.path)).collect();
             found.extend(folders.iter().map(|name| format!("folder {name}")));
             found.extend(unusable.iter().map(|(name, ..)| format!("unusable {name}")));

@@ -58,6 +58,7 @@ impl FtpControl {
     /// Asks for what the line lacks. A link to a file is treated as that file.
     async fn add_entry(&mut self, folder: &str, line: ListingLine, entries: &mut FolderEntries) -> Result<()> {
         let ListingLine { name, kind, length, modified_ms } = line;
+        entries.links.extend((kind == LineKind::Link).then(|| name.clone()));
         if kind == LineKind::Folder {
             entries.folders.push(name);
             return Ok(());

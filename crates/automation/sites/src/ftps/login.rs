@@ -172,6 +172,7 @@ async fn authenticate(site: &Arc<SiteContext>, address: &SiteAddress) -> Result<
             }
             other => other,
         })?;
+        site.has_given_password.store(true, Relaxed);
         reply = answer.hiding(&site.config.secret);
     }
     Ok((control, reply))

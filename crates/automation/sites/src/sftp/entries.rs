@@ -110,6 +110,7 @@ impl SftpClient {
         let examined = self.examined_ahead(folder, &all).await;
         for listed in all {
             let examined = examined.get(&listed.name).copied();
+            entries.links.extend((listed.entry_type == Some(EntryType::Link)).then(|| listed.name.clone()));
             let Listed { name, entry_type, attributes } = self.completed(folder, listed, examined).await?;
             match entry_type {
                 Some(EntryType::File) | None => entries.files.push(describe(&name, &attributes)),

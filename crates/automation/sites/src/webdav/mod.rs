@@ -162,6 +162,7 @@ impl SiteProtocol for WebDavClient {
     /// One request, which is never repeated. A redirection may lead to a page that asks for a new password.
     async fn confirm_login(&self) -> Result<()> {
         let response = self.site.http.send(self.request("GET", "")).await?;
+        self.site.has_given_password.store(true, std::sync::atomic::Ordering::Relaxed);
         let is_redirected = Url::parse(&self.url("")).is_ok_and(|asked| asked != *response.url());
         match response.status().as_u16() {
             200..=299 if !is_redirected => Ok(()),
@@ -203,6 +204,7 @@ impl SiteProtocol for WebDavClient {
                 .collect(),
             folders: all.folders.iter().filter_map(|path| name_of(path)).collect(),
             unusable: all.unusable,
+            links: Vec::new(),
         })
     }
 

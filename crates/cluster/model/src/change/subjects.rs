@@ -230,7 +230,7 @@ impl Lookup<'_> {
             }
             C::Migration(crate::BeginImport { sources, .. }) => {
                 let accounts = sources.iter().map(|(account, _)| account.clone());
-                Subject::new("an import of files", None).of(Owners::accounts(accounts))
+                Subject::new("the import of files", None).of(Owners::accounts(accounts))
             }
             C::Migration(crate::EndImport { account, .. }) => {
                 Subject::new(format!("the import into {account}"), None).of(Owners::account(account))

@@ -80,12 +80,16 @@ pub(super) fn store_fetched(
         .insert(key, FetchedFile { version, blob: *blob, fate: RemoteFate::Present, since_ms: state.header.clock_ms });
     // The route is chosen by the name that the file has at its source.
     let (account, wanted) = (account.clone(), path.clone());
-    *path = if files::has_arrivals(state) {
+    let way = if event.route.passes_on() { WayIn::PassOn } else { WayIn::Fetch };
+    // The old server may write the same name every day. A file that the partner has not collected must not be lost by that.
+    let is_collected = || state.file(&account, &wanted).is_some_and(|file| file.fetched_ms.is_some());
+    *path = if way == WayIn::PassOn && is_collected() {
+        wanted.clone()
+    } else if files::has_arrivals(state) {
         files::free_name(state, &account, &wanted)?
     } else {
         files::unused_name(state, &mut Numbering::default(), (&account, &wanted), *blob)?
     };
-    let way = if event.route.passes_on() { WayIn::PassOn } else { WayIn::Fetch };
     if way == WayIn::PassOn {
         command.protocol = crate::Protocol::PassOn;
     }

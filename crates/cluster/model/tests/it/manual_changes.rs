@@ -161,6 +161,14 @@ fn reversal(file: &Command, hand: &Command) -> OverwrittenChange {
 }
 
 #[test]
+fn a_flow_that_was_set_back_stays_so() {
+    for item in [setting, group] {
+        let [old, moved] = ["old", "moved"].map(|flow| item(json!({"flow": flow})));
+        assert!(reversal(&moved, &old).is_emergency && !reversal(&old, &moved).is_emergency);
+    }
+}
+
+#[test]
 fn undoing_an_emergency_of_a_partner_is_recognised() {
     let rights = |rights: &[&str]| setting(json!({"rights": [{"folder": "in", "rights": rights}]}));
     let networks = |networks: &[&str]| setting(json!({"networks": networks}));

@@ -282,6 +282,18 @@ fn only_a_schedule_that_passes_files_on_runs_before_the_move() {
     // The account's own route takes every upload, but not a file that the old server has made for the partner.
     assert!(state.file(&name("a"), &path("out/statement")).is_some());
     assert_eq!(state.queue.events().len(), 1);
+
+    let again = |blob: u8| {
+        let file = EncodedCommand::new(&stored("a", "out/statement", blob.into(), 1));
+        RunChange::Fetched { source, name: source, version: Sha256([blob; 32]), modified_ms: None, file }
+    };
+    let blob_of = |state: &State, file: &str| state.file(&name("a"), &path(file)).map(|file| file.blob.0);
+    change(&mut state, event, again(2));
+    let rows = vec![crate::activity::downloaded("a", "out/statement", 1, CREATED_MS)];
+    apply(&mut state, [RecordActivity { rows, now_ms: CREATED_MS }.into()]);
+    change(&mut state, event, again(3));
+    let found = [blob_of(&state, "out/statement"), blob_of(&state, "out/statement (2)")];
+    assert_eq!(found, [Some(3), Some(2)], "only a collected file is replaced");
 }
 
 #[test]

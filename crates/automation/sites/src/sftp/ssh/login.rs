@@ -3,6 +3,7 @@
 //! Partners lock an account after a few wrong passwords, so one connection sends the password at most once.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use russh::client::{AuthResult, KeyboardInteractiveAuthResponse, RemoteDisconnectInfo};
 use russh::keys::{HashAlg, PrivateKey, PrivateKeyWithHashAlg, decode_secret_key};
@@ -133,6 +134,7 @@ impl SshConnection {
                     return if answer.success() { Ok(()) } else { Err(self.unanswered(&login, &methods).await) };
                 }
                 login.password_verdict = verdict_of(&answer);
+                site.has_given_password.store(true, Ordering::Relaxed);
                 // A server may list both methods from the start, and yet accept the key only after the password.
                 unsent_key = login.key.clone().filter(|_| {
                     login.password_verdict == ProofVerdict::Accepted && login.key_verdict != ProofVerdict::Accepted

@@ -139,7 +139,7 @@ impl Fields {
                 "expires_ms" => self.plain("expires_at", value),
                 "keys_only" => self.plain("is_keys_only", value),
                 "logins_only" => self.plain("is_logins_only", value),
-                "networks" | "protocols" | "code_protocols" | "rights" => self.plain(&name, value),
+                "networks" | "protocols" | "code_protocols" | "rights" | "flow" => self.plain(&name, value),
                 "groups" => {
                     self.entries(&name, texts(&value));
                     self.plain(GROUP_ORDER, value.as_array().filter(|groups| groups.len() > 1));
