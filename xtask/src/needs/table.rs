@@ -433,7 +433,11 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         ]),
         tests: &[
             cluster(&["automation::sites::each_of_200_firings_delivers_once_while_nodes_die", "edge::outgoing::"]),
-            cluster(&["automation::moving_in::logins::"]).except(&[OLD_FTPS, OLD_SFTP]),
+            cluster(&["automation::moving_in::logins::"]).except(&[
+                OLD_FTPS,
+                OLD_SFTP,
+                "automation::moving_in::logins::a_login_on_the_page_records_its_alias",
+            ]),
             CLIENT_CERTIFICATES,
             Tests::of("flotilla-sites", &[PROXY_LOGINS]),
             Tests::of("flotilla-sites", &["http::"]).except(&["http::moto_conforms_and_transfers_resume"]),

@@ -65,6 +65,16 @@ async fn all_nodes_together_send_two_wrong_passwords_and_none_twice() -> Result<
 }
 
 #[tokio::test]
+async fn a_login_on_the_page_records_its_alias() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    scene.run("account set alice --alias 'Alice B'").await?;
+    let request = scene.cluster.client().post(format!("{}/web/login", scene.cluster.nodes[0].transfer_url()));
+    let form = format!("name=Alice+B&password={}", crate::common::PASSWORD);
+    request.header("content-type", "application/x-www-form-urlencoded").body(form).send().await?;
+    scene.shows("activity list --kind login", "\"sent_name\":\"Alice B\"").await.map(drop)
+}
+
+#[tokio::test]
 async fn a_server_that_accepts_everything_teaches_no_password() -> Result<()> {
     let (scene, old) = tokio::try_join!(Scene::start(1), Nginx::start("location / { auth_basic off; autoindex on; }"))?;
     scene.learning_from(&format!("https://127.0.0.1:{}", old.port), &pin_of(old.certificate.der())).await?;

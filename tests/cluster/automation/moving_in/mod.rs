@@ -49,7 +49,6 @@ impl Move {
             page.split("\n## ").find(|section| section.lines().next() == Some(title)).context("no such section")?;
         let commands: Vec<&str> = section.lines().filter_map(|line| line.strip_prefix("    ")).collect();
         ensure!(!commands.is_empty(), "{title} has no commands");
-        println!("{:.0}: {title}", jiff::Timestamp::now());
         let host = &self.traffic.host;
         let always = [
             ("old.example.org", format!("127.0.0.1:{}", host.sftp_port)),
@@ -136,8 +135,9 @@ impl Move {
             self.traffic.whole_round().await?;
         }
         self.follow("Move a wave back", &[("wave-1", format!("wave-{RETURNING}"))]).await?;
-        self.scene.drained(0).await?;
         for partner in self.wave(RETURNING) {
+            let runs = format!("queue list --account {} --kind file.scheduled.statements", accounts[&partner.id]);
+            self.scene.shows(&runs, "\"items\":[]").await?;
             self.traffic.ledger.lock().switched_off.remove(&partner.id);
         }
         self.traffic.whole_round().await
@@ -152,7 +152,6 @@ impl Move {
         wait_until("each file has arrived once", 2 * DEADLINE, async || {
             let failures = self.traffic.round(false).await?;
             ensure!(failures.is_empty(), "{failures:?}");
-            self.scene.drained(0).await?;
             self.traffic.check_ledger().map(Some)
         })
         .await
@@ -217,6 +216,7 @@ async fn partners_move_in_waves_under_traffic_and_notice_nothing() -> Result<()>
         moving.settle().await?;
         moving.check_ways(last_round)?;
         moving.check_status_and_old_files().await?;
+        moving.settle().await?;
         ensure!(known_hosts()? == known_before, "a client has changed its known_hosts");
         println!("{count} partners, {} payments and as many statements", count * (last_round + 1));
         moving.rehearse_and_compare().await

@@ -150,7 +150,7 @@ async fn open(
         context.activity.code_expected(&state, &account, head.client());
         return second_factor::ask(context, head, &state, account, next).await;
     }
-    let cookie = open_session(context, head, account, &state).await?;
+    let cookie = open_session(context, head, (account, Some(&credentials.name)), &state).await?;
     let mut answer = see_other(local(next));
     answer.headers_mut().insert(header::SET_COOKIE, header::HeaderValue::from_str(&cookie).map_err(internal)?);
     Ok(answer)
@@ -161,12 +161,12 @@ async fn open(
 pub(super) async fn open_session(
     context: &Context,
     head: RequestHead<'_>,
-    account: AccountName,
+    (account, sent_name): (AccountName, Option<&str>),
     state: &State,
 ) -> Result<String, Problem> {
     let stored = store_session(context, head, account.clone(), state).await;
     match &stored {
-        Ok(_) => context.activity.logged_in(&account, head.client(), None, head.program(None)),
+        Ok(_) => context.activity.logged_in(&account, head.client(), None, head.program(sent_name)),
         Err(problem) => context.activity.refused(&account, head.client(), problem.detail()),
     }
     stored
