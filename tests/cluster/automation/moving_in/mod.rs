@@ -60,8 +60,9 @@ impl Move {
         let script =
             always.iter().chain(stand_ins).fold(commands.join("\n"), |text, (shown, real)| text.replace(shown, real));
         let (program, config) = (binary().display(), self.scene.cluster.nodes[0].config_file());
+        // A file may leave the old server during an import. The imported files are checked at the end.
         let function = format!(
-            "flotilla() {{ if [ $1 = import ]; then '{program}' \"$@\" >&2; else '{program}' \"$@\" --config '{}' >&2; fi; }}",
+            "flotilla() {{ if [ $1 = import ]; then '{program}' \"$@\" >&2; else '{program}' \"$@\" --config '{}' >&2 || [ $? = 5 -a $1 = file ]; fi; }}",
             config.display()
         );
         shell(self.traffic.folder.path(), &format!("{function}\n{script}")).await.map(drop)

@@ -106,8 +106,7 @@ async fn options_lists_the_methods_and_unknown_methods_are_refused() {
     }
     for path in ["/", "/as2/HttpReceiver"] {
         let response = rig.ask("POST", path).header("AS2-From", "SHOP").send().await.unwrap();
-        assert_eq!(response.status(), 405);
-        assert!(response.text().await.unwrap().contains("post them to /as2"), "{path}");
+        assert_eq!(response.status(), 403, "{path} receives AS2, and does not know this partner");
     }
 }
 
