@@ -57,6 +57,7 @@ mod tests {
         assert_eq!((credentials.name.as_str(), credentials.password.as_str()), ("ünal", "pa:ss"));
         assert!(!format!("{credentials:?}").contains("pa:ss"));
         assert!(parse_basic("bAsIc YTpi").is_some());
+        assert_eq!(parse_basic(&header(b"M\xfcller:b")).unwrap().name, "Müller");
     }
 
     #[test]
@@ -69,7 +70,7 @@ mod tests {
             "Basic !!",
             &header(b"no-colon"),
             &header(b"a\0:b"),
-            &header(b"\xff:b"),
+            &header(b"a:\xff"),
             &long,
         ];
         for case in cases {
