@@ -102,8 +102,10 @@ pub(crate) async fn run(arguments: &ImportArguments, dir: &Path, collector: &mut
         }
         let is_equal = take_files(&testbed, &ours).await? == take_files(&testbed, &theirs).await?;
         ensure!(is_equal, "the import and rclone have stored different files");
-        times.small = import(&testbed, &small, &ours, arguments.files).await?;
-        times.small_again = import(&testbed, &small, &ours, 0).await?;
+        let many = format!("small-{run}");
+        testbed.add_account(&many).await?;
+        times.small = import(&testbed, &small, &many, arguments.files).await?;
+        times.small_again = import(&testbed, &small, &many, 0).await?;
         rounds.push(times);
     }
     let (megabytes, files) = ((LARGE_FILES * arguments.megabytes) as f64, arguments.files as f64);
