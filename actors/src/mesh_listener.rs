@@ -35,7 +35,7 @@ mod tests {
     use std::sync::atomic::{AtomicU32, Ordering};
     use std::time::Duration;
 
-    use async_trait::async_trait;
+    use futures::future::BoxFuture;
 
     use super::*;
     use crate::ports::PortError;
@@ -46,14 +46,15 @@ mod tests {
     #[derive(Default)]
     struct Mortal(AtomicU32);
 
-    #[async_trait]
     impl MeshListener for Mortal {
-        async fn listen(&self) -> Result<(), PortError> {
-            match self.0.fetch_add(1, Ordering::SeqCst) {
-                0 => Err("out of descriptors".into()),
-                1 => panic!("the listener panicked"),
-                _ => std::future::pending().await,
-            }
+        fn listen(&self) -> BoxFuture<'_, Result<(), PortError>> {
+            Box::pin(async move {
+                match self.0.fetch_add(1, Ordering::SeqCst) {
+                    0 => Err("out of descriptors".into()),
+                    1 => panic!("the listener panicked"),
+                    _ => std::future::pending().await,
+                }
+            })
         }
     }
 

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_consensus::sim::SimTransport;
 use flotilla_consensus::{TrafficClass, Transport, TransportError};
 use flotilla_model::NodeId;
+use futures::future::BoxFuture;
 
 /// Message and byte counters for all nodes together.
 #[derive(Default)]
@@ -34,18 +34,19 @@ pub(crate) struct Counted {
     pub(crate) traffic: Arc<Traffic>,
 }
 
-#[async_trait]
 impl Transport for Counted {
-    async fn call(
+    fn call(
         &self,
         to: NodeId,
         class: TrafficClass,
         request: Vec<Bytes>,
         deadline: Duration,
-    ) -> Result<Bytes, TransportError> {
-        self.traffic.count(&request);
-        let answer = self.inner.call(to, class, request, deadline).await?;
-        self.traffic.count(std::slice::from_ref(&answer));
-        Ok(answer)
+    ) -> BoxFuture<'_, Result<Bytes, TransportError>> {
+        Box::pin(async move {
+            self.traffic.count(&request);
+            let answer = self.inner.call(to, class, request, deadline).await?;
+            self.traffic.count(std::slice::from_ref(&answer));
+            Ok(answer)
+        })
     }
 }

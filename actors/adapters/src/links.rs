@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use async_trait::async_trait;
 use flotilla_actors::ports::{
     Changes, Heartbeat, LinkLevel, LinkView, MeshLinks, MeshListener, Peer, PortError, changes,
 };
 use flotilla_mesh::{LinkStatus, Mesh, PeerReachability, TrafficClass};
 use flotilla_model::NodeId;
+use futures::future::BoxFuture;
 use tokio::runtime::Handle;
 
 use crate::heartbeat;
@@ -91,10 +91,11 @@ impl MeshLinks for Links {
 /// The cluster listener, monitored by its actor.
 pub struct Listening(pub Mesh);
 
-#[async_trait]
 impl MeshListener for Listening {
-    async fn listen(&self) -> Result<(), PortError> {
-        self.0.accept().await;
-        Ok(())
+    fn listen(&self) -> BoxFuture<'_, Result<(), PortError>> {
+        Box::pin(async move {
+            self.0.accept().await;
+            Ok(())
+        })
     }
 }

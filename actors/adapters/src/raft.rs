@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use async_trait::async_trait;
 use flotilla_actors::ports::{Changes, Checkpoint, RaftControl, RaftFailure, RaftStatus};
 use flotilla_consensus::{Consensus, MembershipError, PeerAddress, Role};
 use flotilla_model::NodeId;
+use futures::future::BoxFuture;
 use futures::stream;
 use tokio::runtime::Handle;
 
@@ -21,7 +21,6 @@ fn failed(error: MembershipError) -> RaftFailure {
     RaftFailure(error.to_string())
 }
 
-#[async_trait]
 impl RaftControl for RaftLevers {
     fn status(&self) -> RaftStatus {
         let status = self.consensus.status();
@@ -57,16 +56,16 @@ impl RaftControl for RaftLevers {
         Box::pin(stream::unfold(changes, |mut changes| async move { changes.changed().await.then_some(((), changes)) }))
     }
 
-    async fn add_learner(&self, node: NodeId, name: String, address: String) -> Result<(), RaftFailure> {
-        self.consensus.add_learner(node, PeerAddress { name, address }).await.map_err(failed)
+    fn add_learner(&self, node: NodeId, name: String, address: String) -> BoxFuture<'_, Result<(), RaftFailure>> {
+        Box::pin(async move { self.consensus.add_learner(node, PeerAddress { name, address }).await.map_err(failed) })
     }
 
-    async fn change_voters(&self, voters: Vec<NodeId>) -> Result<(), RaftFailure> {
-        self.consensus.change_voters(&voters.into_iter().collect()).await.map_err(failed)
+    fn change_voters(&self, voters: Vec<NodeId>) -> BoxFuture<'_, Result<(), RaftFailure>> {
+        Box::pin(async move { self.consensus.change_voters(&voters.into_iter().collect()).await.map_err(failed) })
     }
 
-    async fn remove_node(&self, node: NodeId) -> Result<(), RaftFailure> {
-        self.consensus.remove(node).await.map_err(failed)
+    fn remove_node(&self, node: NodeId) -> BoxFuture<'_, Result<(), RaftFailure>> {
+        Box::pin(async move { self.consensus.remove(node).await.map_err(failed) })
     }
 
     fn set_promotion_order(&self, order: Vec<NodeId>) {
@@ -80,14 +79,16 @@ impl RaftControl for RaftLevers {
         self.runtime.spawn(async move { consensus.suspect_dead(primary, None).await });
     }
 
-    async fn campaign(&self) -> Result<(), RaftFailure> {
-        if let Some(primary) = self.consensus.status().leader {
-            self.consensus.suspect_dead(primary, Some(self.node)).await;
-        }
-        Ok(())
+    fn campaign(&self) -> BoxFuture<'_, Result<(), RaftFailure>> {
+        Box::pin(async move {
+            if let Some(primary) = self.consensus.status().leader {
+                self.consensus.suspect_dead(primary, Some(self.node)).await;
+            }
+            Ok(())
+        })
     }
 
-    async fn transfer_leadership(&self, to: NodeId) -> Result<(), RaftFailure> {
-        self.consensus.transfer_leadership(to).await.map_err(failed)
+    fn transfer_leadership(&self, to: NodeId) -> BoxFuture<'_, Result<(), RaftFailure>> {
+        Box::pin(async move { self.consensus.transfer_leadership(to).await.map_err(failed) })
     }
 }

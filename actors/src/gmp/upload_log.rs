@@ -5,8 +5,8 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use flotilla_model::{AccountName, Command, FilePath, MoveEntry, State, StoreFile, files, routes};
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 
 use super::core::PoolCore;
@@ -60,40 +60,41 @@ impl UploadLog {
     }
 }
 
-#[async_trait]
 impl ReplicatedLog for UploadLog {
     fn view(&self) -> View {
         self.log.view()
     }
 
-    async fn latest(&self) -> Result<View, ProposalError> {
-        self.log.latest().await
+    fn latest(&self) -> BoxFuture<'_, Result<View, ProposalError>> {
+        Box::pin(async move { self.log.latest().await })
     }
 
-    async fn probe_majority(&self) -> Result<View, ProposalError> {
-        self.log.probe_majority().await
+    fn probe_majority(&self) -> BoxFuture<'_, Result<View, ProposalError>> {
+        Box::pin(async move { self.log.probe_majority().await })
     }
 
     fn changes(&self) -> Changes {
         self.log.changes()
     }
 
-    async fn propose_many(&self, commands: &[Command]) -> Result<Applied, ProposalError> {
-        let round = if let [command] = commands { self.round_after(command) } else { None };
-        let Some((id, of_pool)) = round else { return self.log.propose_many(commands).await };
-        let mut round = JoinedRound { log: self, id, answer: None };
-        self.tools.runner.flush();
-        let mut applied = self.log.propose_many(&[commands, &of_pool].concat()).await;
-        round.answer = Some(match &mut applied {
-            Ok(Applied { index, answers }) => {
-                Ok(Applied { index: *index, answers: answers.split_off(commands.len().min(answers.len())) })
-            }
-            Err(error) => Err(error.clone()),
-        });
-        applied
+    fn propose_many<'a>(&'a self, commands: &'a [Command]) -> BoxFuture<'a, Result<Applied, ProposalError>> {
+        Box::pin(async move {
+            let round = if let [command] = commands { self.round_after(command) } else { None };
+            let Some((id, of_pool)) = round else { return self.log.propose_many(commands).await };
+            let mut round = JoinedRound { log: self, id, answer: None };
+            self.tools.runner.flush();
+            let mut applied = self.log.propose_many(&[commands, &of_pool].concat()).await;
+            round.answer = Some(match &mut applied {
+                Ok(Applied { index, answers }) => {
+                    Ok(Applied { index: *index, answers: answers.split_off(commands.len().min(answers.len())) })
+                }
+                Err(error) => Err(error.clone()),
+            });
+            applied
+        })
     }
 
-    async fn propose_as_primary(&self, commands: &[Command]) -> Result<Applied, ProposalError> {
-        self.log.propose_as_primary(commands).await
+    fn propose_as_primary<'a>(&'a self, commands: &'a [Command]) -> BoxFuture<'a, Result<Applied, ProposalError>> {
+        Box::pin(async move { self.log.propose_as_primary(commands).await })
     }
 }

@@ -1,10 +1,10 @@
 //! The node's TLS credentials, certificates from public CAs and the cluster secrets, as the actors see them.
 
-use async_trait::async_trait;
 use flotilla_config::parameters::TlsPort;
 use flotilla_model::{
     AcmeCertificate, AcmeIssue, Authority, CertificateRecord, Command, NodeId, SecretRotation, State,
 };
+use futures::future::BoxFuture;
 use serde::Serialize;
 
 use super::PortError;
@@ -88,25 +88,24 @@ pub struct StoredCredentials {
 }
 
 /// Stores and publishes credentials.
-#[async_trait]
 pub trait CredentialStore: Send + Sync + 'static {
     /// Validates and publishes the credentials, and returns the cluster certificate. If a port's new certificate is unusable, that port
     /// keeps its current one. The other ports, the trusted CAs and the revocations are still updated.
-    async fn publish(&self, trust: Trust) -> Result<CredentialReport, PortError>;
+    fn publish(&self, trust: Trust) -> BoxFuture<'_, Result<CredentialReport, PortError>>;
 
     /// Issues and stores a new certificate for the alias, signed by this node's CA. It takes effect with the next
     /// [`CredentialStore::publish`].
-    async fn renew(&self, alias: String) -> Result<(), PortError>;
+    fn renew(&self, alias: String) -> BoxFuture<'_, Result<(), PortError>>;
 
     /// Replaces the certificate and key under this alias with the renewed ones from another node. The change takes effect with the next
     /// [`CredentialStore::publish`].
-    async fn adopt(&self, alias: String, from: NodeId) -> Result<(), PortError>;
+    fn adopt(&self, alias: String, from: NodeId) -> BoxFuture<'_, Result<(), PortError>>;
 
     /// Replaces this node's CA with a new one and keeps the old CA's certificate.
-    async fn renew_authority(&self) -> Result<(), PortError>;
+    fn renew_authority(&self) -> BoxFuture<'_, Result<(), PortError>>;
 
     /// Reads the store. Issuers are looked up among the CAs in `trust`.
-    async fn stored(&self, trust: Trust) -> Result<StoredCredentials, PortError>;
+    fn stored(&self, trust: Trust) -> BoxFuture<'_, Result<StoredCredentials, PortError>>;
 }
 
 /// A failed order.
@@ -119,26 +118,24 @@ pub struct OrderRefusal {
 }
 
 /// Orders certificates and installs them in this node's store.
-#[async_trait]
 pub trait CertificateOrders: Send + Sync + 'static {
     /// Carries out one order. On success, the certificate is in the log.
-    async fn order(&self, alias: String, wanted: AcmeCertificate) -> Result<(), OrderRefusal>;
+    fn order(&self, alias: String, wanted: AcmeCertificate) -> BoxFuture<'_, Result<(), OrderRefusal>>;
 
     /// Installs a certificate and its key in this node's store, replacing the previous one with this alias.
-    async fn install(&self, alias: String, issue: AcmeIssue) -> Result<(), PortError>;
+    fn install(&self, alias: String, issue: AcmeIssue) -> BoxFuture<'_, Result<(), PortError>>;
 }
 
 /// The cluster secrets, on disk and in use.
-#[async_trait]
 pub trait SecretStore: Send + Sync + 'static {
     /// The fingerprints of the current secret and of any other secret that is also accepted.
     fn in_force(&self) -> (String, Option<String>);
 
     /// Unseals the new secret, writes it to disk and activates it. The old secret is still accepted.
-    async fn adopt(&self, rotation: SecretRotation) -> Result<(), PortError>;
+    fn adopt(&self, rotation: SecretRotation) -> BoxFuture<'_, Result<(), PortError>>;
 
     /// Stops accepting the previous secret.
-    async fn retire(&self) -> Result<(), PortError>;
+    fn retire(&self) -> BoxFuture<'_, Result<(), PortError>>;
 
     /// Builds the commands that reseal any values in the state that are not sealed with the current secret.
     fn seal_anew(&self, state: &State) -> Result<Vec<Command>, PortError>;

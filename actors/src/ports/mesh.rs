@@ -1,8 +1,8 @@
 //! The actors' interface to the mesh: link levels, heartbeats, and the peers to dial.
 
-use async_trait::async_trait;
 use flotilla_model::{NodeId, SessionId};
 use flotilla_replicated_log::Changes;
+use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 
 use super::PortError;
@@ -136,8 +136,7 @@ pub trait MeshLinks: Send + Sync + 'static {
 }
 
 /// The mesh's listener, in a form that can be restarted.
-#[async_trait]
 pub trait MeshListener: Send + Sync + 'static {
     /// Listens until the future is cancelled or the listener fails.
-    async fn listen(&self) -> Result<(), PortError>;
+    fn listen(&self) -> BoxFuture<'_, Result<(), PortError>>;
 }

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use async_trait::async_trait;
 use flotilla_model::NodeId;
 use flotilla_replicated_log::Changes;
+use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -57,7 +57,6 @@ pub struct RaftStatus {
 pub struct RaftFailure(pub String);
 
 /// The Raft operations that actors may use.
-#[async_trait]
 pub trait RaftControl: Send + Sync + 'static {
     fn status(&self) -> RaftStatus;
 
@@ -65,13 +64,13 @@ pub trait RaftControl: Send + Sync + 'static {
     fn changes(&self) -> Changes;
 
     /// Starts replicating to a node without a vote. Returns when the change is committed, without waiting for the node to catch up.
-    async fn add_learner(&self, node: NodeId, name: String, address: String) -> Result<(), RaftFailure>;
+    fn add_learner(&self, node: NodeId, name: String, address: String) -> BoxFuture<'_, Result<(), RaftFailure>>;
 
     /// Sets the voters. Former voters stay as learners.
-    async fn change_voters(&self, voters: Vec<NodeId>) -> Result<(), RaftFailure>;
+    fn change_voters(&self, voters: Vec<NodeId>) -> BoxFuture<'_, Result<(), RaftFailure>>;
 
     /// Removes a learner.
-    async fn remove_node(&self, node: NodeId) -> Result<(), RaftFailure>;
+    fn remove_node(&self, node: NodeId) -> BoxFuture<'_, Result<(), RaftFailure>>;
 
     /// Sets the promotion order, which determines each node's election delay.
     fn set_promotion_order(&self, order: Vec<NodeId>);
@@ -80,8 +79,8 @@ pub trait RaftControl: Send + Sync + 'static {
     fn suspect_primary(&self, primary: NodeId);
 
     /// Stands for election immediately. Pre-vote and quorum still apply.
-    async fn campaign(&self) -> Result<(), RaftFailure>;
+    fn campaign(&self) -> BoxFuture<'_, Result<(), RaftFailure>>;
 
     /// Hands over the primary role.
-    async fn transfer_leadership(&self, to: NodeId) -> Result<(), RaftFailure>;
+    fn transfer_leadership(&self, to: NodeId) -> BoxFuture<'_, Result<(), RaftFailure>>;
 }

@@ -4,9 +4,9 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use async_trait::async_trait;
 use flotilla_model::{StepReport, WorkEnd, WorkItem, WorkerId};
 use flotilla_supervised_tasks::WorkPermit;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 
 use super::fence::{Fence, Fenced};
@@ -24,13 +24,12 @@ pub struct WorkOutcome {
 }
 
 /// Runs the steps of events. The caller handles panics, hangs and leaks.
-#[async_trait]
 pub trait StepRunner: Send + Sync + 'static {
     /// Runs the event's steps, starting at `next_step`. The start and end of each step are recorded in `progress`, so that a run that never
     /// returns is reported accurately. Runs on the shared runtime, and is cancelled when dropped.
     ///
     /// A step is polled only while its run may act. Work that it hands to another task or thread must check [`WorkPermit::current`].
-    async fn run(&self, work: Arc<WorkItem>, worker: WorkerId, progress: Progress) -> WorkOutcome;
+    fn run(&self, work: Arc<WorkItem>, worker: WorkerId, progress: Progress) -> BoxFuture<'_, WorkOutcome>;
 
     /// Flushes output that steps have buffered. Called before their results are proposed.
     fn flush(&self) {}

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use flotilla_model::{
     AccountName, Command, FinishRotation, NodeId, RotateSecret, Sealed, SecretAdopted, SecretRotation, State,
 };
 use flotilla_replicated_log::{MemoryLog, ProposalFault};
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 
 use super::RotationPorts;
@@ -83,20 +83,23 @@ fn steps_run_one_at_a_time_with_a_pause_after_a_failure() {
 /// Stores names instead of secrets.
 struct FakeSecrets(Mutex<(String, Option<String>)>);
 
-#[async_trait]
 impl SecretStore for FakeSecrets {
     fn in_force(&self) -> (String, Option<String>) {
         self.0.lock().clone()
     }
 
-    async fn adopt(&self, rotation: SecretRotation) -> Result<(), PortError> {
-        *self.0.lock() = (rotation.fingerprint, Some(rotation.previous));
-        Ok(())
+    fn adopt(&self, rotation: SecretRotation) -> BoxFuture<'_, Result<(), PortError>> {
+        Box::pin(async move {
+            *self.0.lock() = (rotation.fingerprint, Some(rotation.previous));
+            Ok(())
+        })
     }
 
-    async fn retire(&self) -> Result<(), PortError> {
-        self.0.lock().1 = None;
-        Ok(())
+    fn retire(&self) -> BoxFuture<'_, Result<(), PortError>> {
+        Box::pin(async move {
+            self.0.lock().1 = None;
+            Ok(())
+        })
     }
 
     fn seal_anew(&self, _state: &State) -> Result<Vec<Command>, PortError> {

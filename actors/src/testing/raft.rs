@@ -1,7 +1,7 @@
 //! A fake Raft that carries out and records all requests.
 
-use async_trait::async_trait;
 use flotilla_model::NodeId;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
@@ -30,7 +30,6 @@ impl FakeRaft {
     }
 }
 
-#[async_trait]
 impl RaftControl for FakeRaft {
     fn status(&self) -> RaftStatus {
         self.status.borrow().clone()
@@ -40,29 +39,35 @@ impl RaftControl for FakeRaft {
         changes(self.status.subscribe())
     }
 
-    async fn add_learner(&self, node: NodeId, name: String, address: String) -> Result<(), RaftFailure> {
-        self.status.send_modify(|status| {
-            status.learners.push(node);
-            status.replicated_index.insert(node, status.last_log_index);
-        });
-        self.note(format!("add {node} {name} {address}"));
-        Ok(())
+    fn add_learner(&self, node: NodeId, name: String, address: String) -> BoxFuture<'_, Result<(), RaftFailure>> {
+        Box::pin(async move {
+            self.status.send_modify(|status| {
+                status.learners.push(node);
+                status.replicated_index.insert(node, status.last_log_index);
+            });
+            self.note(format!("add {node} {name} {address}"));
+            Ok(())
+        })
     }
 
-    async fn change_voters(&self, voters: Vec<NodeId>) -> Result<(), RaftFailure> {
-        self.status.send_modify(|status| {
-            let before = std::mem::replace(&mut status.voters, voters.clone());
-            status.learners.extend(before);
-            status.learners.retain(|node| !voters.contains(node));
-        });
-        self.note(format!("voters {voters:?}"));
-        Ok(())
+    fn change_voters(&self, voters: Vec<NodeId>) -> BoxFuture<'_, Result<(), RaftFailure>> {
+        Box::pin(async move {
+            self.status.send_modify(|status| {
+                let before = std::mem::replace(&mut status.voters, voters.clone());
+                status.learners.extend(before);
+                status.learners.retain(|node| !voters.contains(node));
+            });
+            self.note(format!("voters {voters:?}"));
+            Ok(())
+        })
     }
 
-    async fn remove_node(&self, node: NodeId) -> Result<(), RaftFailure> {
-        self.status.send_modify(|status| status.learners.retain(|other| *other != node));
-        self.note(format!("remove {node}"));
-        Ok(())
+    fn remove_node(&self, node: NodeId) -> BoxFuture<'_, Result<(), RaftFailure>> {
+        Box::pin(async move {
+            self.status.send_modify(|status| status.learners.retain(|other| *other != node));
+            self.note(format!("remove {node}"));
+            Ok(())
+        })
     }
 
     fn set_promotion_order(&self, order: Vec<NodeId>) {
@@ -73,13 +78,17 @@ impl RaftControl for FakeRaft {
         self.note(format!("suspect {primary}"));
     }
 
-    async fn campaign(&self) -> Result<(), RaftFailure> {
-        self.note("campaign".to_owned());
-        Ok(())
+    fn campaign(&self) -> BoxFuture<'_, Result<(), RaftFailure>> {
+        Box::pin(async move {
+            self.note("campaign".to_owned());
+            Ok(())
+        })
     }
 
-    async fn transfer_leadership(&self, to: NodeId) -> Result<(), RaftFailure> {
-        self.note(format!("transfer {to}"));
-        Ok(())
+    fn transfer_leadership(&self, to: NodeId) -> BoxFuture<'_, Result<(), RaftFailure>> {
+        Box::pin(async move {
+            self.note(format!("transfer {to}"));
+            Ok(())
+        })
     }
 }

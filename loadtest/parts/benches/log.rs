@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use criterion::{Criterion, Throughput};
 use flotilla_consensus::disk::DirectoryDisk;
 use flotilla_consensus::{Config, Consensus, PeerAddress, TrafficClass, Transport, TransportError};
 use flotilla_model::NodeId;
+use futures::future::BoxFuture;
 
 use crate::{BATCH, runtime, state};
 
@@ -31,10 +31,15 @@ pub(crate) fn measure(criterion: &mut Criterion) {
 /// A stub network: a single node has no peers to call.
 struct Nobody;
 
-#[async_trait]
 impl Transport for Nobody {
-    async fn call(&self, to: NodeId, _: TrafficClass, _: Vec<Bytes>, _: Duration) -> Result<Bytes, TransportError> {
-        Err(TransportError::Unreachable { reason: format!("there is no node {to}") })
+    fn call(
+        &self,
+        to: NodeId,
+        _: TrafficClass,
+        _: Vec<Bytes>,
+        _: Duration,
+    ) -> BoxFuture<'_, Result<Bytes, TransportError>> {
+        Box::pin(async move { Err(TransportError::Unreachable { reason: format!("there is no node {to}") }) })
     }
 }
 

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use criterion::{Criterion, Throughput};
 use flotilla_mesh::{
@@ -12,6 +11,7 @@ use flotilla_mesh::{
 };
 use flotilla_model::NodeId;
 use flotilla_pki::{Authority, ClusterSecret, CredentialsHandle, SecretHandle, SecretSet};
+use futures::future::BoxFuture;
 
 use crate::{RECORD_BYTES, runtime, tls};
 
@@ -72,21 +72,22 @@ async fn node(number: u64, authority: &Authority, secret: &ClusterSecret) -> Mes
 /// Echoes requests, and counts the bytes of streams.
 struct Service;
 
-#[async_trait]
 impl Handler for Service {
-    async fn request(&self, _: NodeId, _: TrafficClass, body: Bytes) -> Result<Bytes, Refusal> {
-        Ok(body)
+    fn request(&self, _: NodeId, _: TrafficClass, body: Bytes) -> BoxFuture<'_, Result<Bytes, Refusal>> {
+        Box::pin(async move { Ok(body) })
     }
 
-    async fn upload(&self, _: NodeId, _: Bytes, chunks: &mut ChunkReader) -> Result<Bytes, Refusal> {
-        let mut bytes = 0;
-        while let Some(chunk) = chunks.next().await.map_err(|error| Refusal::new(400, error.to_string()))? {
-            bytes += chunk.len();
-        }
-        Ok(Bytes::from(bytes.to_string()))
+    fn upload<'a>(&'a self, _: NodeId, _: Bytes, chunks: &'a mut ChunkReader) -> BoxFuture<'a, Result<Bytes, Refusal>> {
+        Box::pin(async move {
+            let mut bytes = 0;
+            while let Some(chunk) = chunks.next().await.map_err(|error| Refusal::new(400, error.to_string()))? {
+                bytes += chunk.len();
+            }
+            Ok(Bytes::from(bytes.to_string()))
+        })
     }
 
-    async fn download(&self, _: NodeId, _: Bytes, _: &mut ChunkWriter) -> Result<(), Refusal> {
-        Err(Refusal::new(404, "nothing to download"))
+    fn download<'a>(&'a self, _: NodeId, _: Bytes, _: &'a mut ChunkWriter) -> BoxFuture<'a, Result<(), Refusal>> {
+        Box::pin(async move { Err(Refusal::new(404, "nothing to download")) })
     }
 }

@@ -9,12 +9,12 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_files::{
     BATCH_BLOBS_MAX, BlobDigest, BlobId, BlobStore, BlobStoreConfig, ByteRange, ChunkStream, Files, FilesConfig,
     NodeId, ReplicaError, Replicator, Seal, Sha256,
 };
+use futures::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
@@ -103,32 +103,31 @@ async fn start_and_copy(folder: &Path) {
 /// A node that only sends batches.
 struct Holder(BlobStore);
 
-#[async_trait]
 impl Replicator for Holder {
     fn reaches(&self, _: NodeId) -> bool {
         true
     }
 
-    async fn put(
+    fn put(
         &self,
         _: NodeId,
         _: BlobId,
         _: Option<u64>,
         _: ChunkStream,
         _: oneshot::Receiver<Seal>,
-    ) -> Result<BlobDigest, ReplicaError> {
-        Err(ReplicaError::NotFound)
+    ) -> BoxFuture<'_, Result<BlobDigest, ReplicaError>> {
+        Box::pin(async move { Err(ReplicaError::NotFound) })
     }
 
-    async fn get(&self, _: NodeId, _: BlobId, _: ByteRange) -> Result<ChunkStream, ReplicaError> {
-        Err(ReplicaError::NotFound)
+    fn get(&self, _: NodeId, _: BlobId, _: ByteRange) -> BoxFuture<'_, Result<ChunkStream, ReplicaError>> {
+        Box::pin(async move { Err(ReplicaError::NotFound) })
     }
 
-    async fn get_many(&self, _: NodeId, blobs: &[BlobId]) -> Result<ChunkStream, ReplicaError> {
-        Ok(self.0.read_batch(blobs.to_vec()))
+    fn get_many<'a>(&'a self, _: NodeId, blobs: &'a [BlobId]) -> BoxFuture<'a, Result<ChunkStream, ReplicaError>> {
+        Box::pin(async move { Ok(self.0.read_batch(blobs.to_vec())) })
     }
 
-    async fn remove(&self, _: NodeId, _: BlobId) -> Result<(), ReplicaError> {
-        Ok(())
+    fn remove(&self, _: NodeId, _: BlobId) -> BoxFuture<'_, Result<(), ReplicaError>> {
+        Box::pin(async move { Ok(()) })
     }
 }

@@ -5,7 +5,6 @@ use std::path::Path;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use async_trait::async_trait;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use flotilla_api::join_token::Peers;
@@ -29,6 +28,7 @@ use flotilla_rest::{
     WantedContent,
 };
 use flotilla_routes::TestOrder;
+use futures::future::BoxFuture;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
 
@@ -60,48 +60,57 @@ pub fn expire_api_tokens(log: &MemoryLog) {
 /// A stub in which nodes accept the next secret, and respond to nothing else.
 struct NoNodes;
 
-#[async_trait]
 impl NodeOperations for NoNodes {
-    async fn ask(&self, node: NodeId, request: NodeRequest) -> Result<NodeAnswer, NodeProblem> {
-        if matches!(request, NodeRequest::KeepNextSecret { .. }) {
-            return Ok(NodeAnswer::Done);
-        }
-        Err(NodeProblem::unavailable(format!("node {node} is not reached")))
+    fn ask(&self, node: NodeId, request: NodeRequest) -> BoxFuture<'_, Result<NodeAnswer, NodeProblem>> {
+        Box::pin(async move {
+            if matches!(request, NodeRequest::KeepNextSecret { .. }) {
+                return Ok(NodeAnswer::Done);
+            }
+            Err(NodeProblem::unavailable(format!("node {node} is not reached")))
+        })
     }
 }
 
 /// A stub without any file contents.
 struct NoContents;
 
-#[async_trait]
 impl ContentSource for NoContents {
-    async fn open(&self, _: &WantedContent) -> std::io::Result<ContentStream> {
-        Err(std::io::Error::other("there are no files"))
+    fn open<'a>(&'a self, _: &'a WantedContent) -> BoxFuture<'a, std::io::Result<ContentStream>> {
+        Box::pin(async move { Err(std::io::Error::other("there are no files")) })
     }
 
-    async fn open_clear(&self, _: flotilla_model::BlobId) -> std::io::Result<ContentStream> {
-        Err(std::io::Error::other("there are no files"))
+    fn open_clear(&self, _: flotilla_model::BlobId) -> BoxFuture<'_, std::io::Result<ContentStream>> {
+        Box::pin(async move { Err(std::io::Error::other("there are no files")) })
     }
 
-    async fn restore(&self, _: &flotilla_rest::NewContent, _: ContentStream) -> Result<u64, ApiError> {
-        Err(ApiError::internal("there are no files"))
+    fn restore<'a>(
+        &'a self,
+        _: &'a flotilla_rest::NewContent,
+        _: ContentStream,
+    ) -> BoxFuture<'a, Result<u64, ApiError>> {
+        Box::pin(async move { Err(ApiError::internal("there are no files")) })
     }
 }
 
 /// A stub that runs no step, and reports each as skipped.
 struct NoSteps;
 
-#[async_trait]
 impl RouteTester for NoSteps {
-    async fn run(&self, order: TestOrder) -> Result<api::RouteTest, ApiError> {
-        let steps = order.route.steps.iter().zip(0..).map(|(step, index)| api::TestedStep {
-            step: index,
-            kind: step.kind().to_owned(),
-            outcome: api::TestedStepOutcome::Skipped,
-            detail: "this server runs no steps".to_owned(),
-            files: api::TestedFiles::default(),
-        });
-        Ok(api::RouteTest { account: order.account.to_string(), steps: steps.collect(), ..api::RouteTest::default() })
+    fn run(&self, order: TestOrder) -> BoxFuture<'_, Result<api::RouteTest, ApiError>> {
+        Box::pin(async move {
+            let steps = order.route.steps.iter().zip(0..).map(|(step, index)| api::TestedStep {
+                step: index,
+                kind: step.kind().to_owned(),
+                outcome: api::TestedStepOutcome::Skipped,
+                detail: "this server runs no steps".to_owned(),
+                files: api::TestedFiles::default(),
+            });
+            Ok(api::RouteTest {
+                account: order.account.to_string(),
+                steps: steps.collect(),
+                ..api::RouteTest::default()
+            })
+        })
     }
 }
 

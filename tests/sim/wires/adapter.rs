@@ -3,33 +3,34 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_actor_ports::decode_heartbeat;
 use flotilla_actors::failover::Heartbeats;
 use flotilla_consensus::{Consensus, TrafficClass, Transport, TransportError};
 use flotilla_mesh::{CallError, Handler, Mesh, Refusal};
 use flotilla_model::NodeId;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 
 pub(super) struct MeshTransport(pub(super) Mesh);
 
-#[async_trait]
 impl Transport for MeshTransport {
-    async fn call(
+    fn call(
         &self,
         to: NodeId,
         class: TrafficClass,
         request: Vec<Bytes>,
         deadline: Duration,
-    ) -> Result<Bytes, TransportError> {
-        let class = match class {
-            TrafficClass::Raft => flotilla_mesh::TrafficClass::Raft,
-            TrafficClass::Control => flotilla_mesh::TrafficClass::Control,
-        };
-        self.0.call(to, class, request, deadline).await.map_err(|error| match error {
-            CallError::NotSent(_) => TransportError::Unreachable { reason: error.to_string() },
-            CallError::Unknown(_) | CallError::Refused(_) => TransportError::Unknown { reason: error.to_string() },
+    ) -> BoxFuture<'_, Result<Bytes, TransportError>> {
+        Box::pin(async move {
+            let class = match class {
+                TrafficClass::Raft => flotilla_mesh::TrafficClass::Raft,
+                TrafficClass::Control => flotilla_mesh::TrafficClass::Control,
+            };
+            self.0.call(to, class, request, deadline).await.map_err(|error| match error {
+                CallError::NotSent(_) => TransportError::Unreachable { reason: error.to_string() },
+                CallError::Unknown(_) | CallError::Refused(_) => TransportError::Unknown { reason: error.to_string() },
+            })
         })
     }
 }
@@ -41,19 +42,25 @@ pub(super) struct MeshHandler {
     pub(super) beats: Heartbeats,
 }
 
-#[async_trait]
 impl Handler for MeshHandler {
-    async fn request(&self, from: NodeId, class: flotilla_mesh::TrafficClass, body: Bytes) -> Result<Bytes, Refusal> {
-        let class = match class {
-            flotilla_mesh::TrafficClass::Raft => TrafficClass::Raft,
-            flotilla_mesh::TrafficClass::Control => TrafficClass::Control,
-            flotilla_mesh::TrafficClass::Liveness => {
-                self.beats.put(from, decode_heartbeat(&body)?);
-                return Ok(Bytes::new());
-            }
-            other => return Err(Refusal::new(400, format!("nothing is asked in the traffic class {other:?}"))),
-        };
-        let consensus = self.consensus.lock().clone().ok_or_else(|| Refusal::new(503, "the node is starting"))?;
-        Ok(consensus.handle(from, class, body).await)
+    fn request(
+        &self,
+        from: NodeId,
+        class: flotilla_mesh::TrafficClass,
+        body: Bytes,
+    ) -> BoxFuture<'_, Result<Bytes, Refusal>> {
+        Box::pin(async move {
+            let class = match class {
+                flotilla_mesh::TrafficClass::Raft => TrafficClass::Raft,
+                flotilla_mesh::TrafficClass::Control => TrafficClass::Control,
+                flotilla_mesh::TrafficClass::Liveness => {
+                    self.beats.put(from, decode_heartbeat(&body)?);
+                    return Ok(Bytes::new());
+                }
+                other => return Err(Refusal::new(400, format!("nothing is asked in the traffic class {other:?}"))),
+            };
+            let consensus = self.consensus.lock().clone().ok_or_else(|| Refusal::new(503, "the node is starting"))?;
+            Ok(consensus.handle(from, class, body).await)
+        })
     }
 }

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use flotilla_actors::failover::Heartbeats;
 use flotilla_consensus::Transport;
 use flotilla_consensus::sim::{LinkFaults, SimNetwork};
 use flotilla_model::NodeId;
+use futures::future::BoxFuture;
 
 use super::liveness::Liveness;
 use super::{Plug, Wires};
@@ -31,19 +31,20 @@ impl Drop for DirectWires {
     }
 }
 
-#[async_trait]
 impl Wires for DirectWires {
-    async fn plug(&self, node: NodeId, beats: Heartbeats) -> Plug {
-        let transport = Arc::new(self.network.transport(node));
-        let (network, liveness) = (self.network.clone(), Arc::clone(&self.liveness));
-        Plug {
-            transport: Arc::clone(&transport) as Arc<dyn Transport>,
-            links: self.liveness.starts(node, beats),
-            open: Box::new(move |consensus| {
-                network.attach(&transport, consensus);
-                liveness.answers(node);
-            }),
-        }
+    fn plug(&self, node: NodeId, beats: Heartbeats) -> BoxFuture<'_, Plug> {
+        Box::pin(async move {
+            let transport = Arc::new(self.network.transport(node));
+            let (network, liveness) = (self.network.clone(), Arc::clone(&self.liveness));
+            Plug {
+                transport: Arc::clone(&transport) as Arc<dyn Transport>,
+                links: self.liveness.starts(node, beats),
+                open: Box::new(move |consensus| {
+                    network.attach(&transport, consensus);
+                    liveness.answers(node);
+                }),
+            }
+        })
     }
 
     fn unplug(&self, node: NodeId) {

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use flotilla_actor_ports::Links;
 use flotilla_actors::failover::Heartbeats;
 use flotilla_consensus::random_u64;
 use flotilla_consensus::sim::LinkFaults;
 use flotilla_mesh::{Identity, MemoryFaults, MemoryNetwork, Mesh, MeshConfig, PeerRole};
 use flotilla_model::NodeId;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 
@@ -42,29 +42,30 @@ impl Drop for MeshWires {
     }
 }
 
-#[async_trait]
 impl Wires for MeshWires {
-    async fn plug(&self, node: NodeId, beats: Heartbeats) -> Plug {
-        let identity = Identity {
-            node_id: node,
-            role: PeerRole::Member,
-            cluster_id: "simulation".to_owned(),
-            software_version: "0.1.0".to_owned(),
-        };
-        let mut config = MeshConfig::new(identity, address(node).address);
-        config.network = Arc::new(self.network.node(&name(node)));
-        config.seed = Some(random_u64());
-        let (credentials, secrets) = trust::of(node);
-        let handler = MeshHandler { consensus: Arc::default(), beats };
-        self.handlers.lock().push(handler.clone());
-        let mesh = Mesh::bind(config, credentials, secrets, Arc::new(handler.clone())).await.unwrap();
-        mesh.set_peers(self.nodes.iter().map(|peer| (*peer, address(*peer).address)).collect());
-        self.running.lock().insert(node, mesh.clone());
-        Plug {
-            links: Arc::new(Links { mesh: mesh.clone(), runtime: Handle::current() }),
-            transport: Arc::new(MeshTransport(mesh)),
-            open: Box::new(move |consensus| *handler.consensus.lock() = Some(consensus)),
-        }
+    fn plug(&self, node: NodeId, beats: Heartbeats) -> BoxFuture<'_, Plug> {
+        Box::pin(async move {
+            let identity = Identity {
+                node_id: node,
+                role: PeerRole::Member,
+                cluster_id: "simulation".to_owned(),
+                software_version: "0.1.0".to_owned(),
+            };
+            let mut config = MeshConfig::new(identity, address(node).address);
+            config.network = Arc::new(self.network.node(&name(node)));
+            config.seed = Some(random_u64());
+            let (credentials, secrets) = trust::of(node);
+            let handler = MeshHandler { consensus: Arc::default(), beats };
+            self.handlers.lock().push(handler.clone());
+            let mesh = Mesh::bind(config, credentials, secrets, Arc::new(handler.clone())).await.unwrap();
+            mesh.set_peers(self.nodes.iter().map(|peer| (*peer, address(*peer).address)).collect());
+            self.running.lock().insert(node, mesh.clone());
+            Plug {
+                links: Arc::new(Links { mesh: mesh.clone(), runtime: Handle::current() }),
+                transport: Arc::new(MeshTransport(mesh)),
+                open: Box::new(move |consensus| *handler.consensus.lock() = Some(consensus)),
+            }
+        })
     }
 
     fn unplug(&self, node: NodeId) {

@@ -8,12 +8,12 @@ mod trust;
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use flotilla_actors::failover::Heartbeats;
 use flotilla_actors::ports::MeshLinks;
 use flotilla_consensus::sim::LinkFaults;
 use flotilla_consensus::{Consensus, Transport};
 use flotilla_model::NodeId;
+use futures::future::BoxFuture;
 
 pub(crate) use direct::DirectWires;
 pub(crate) use mesh::MeshWires;
@@ -27,10 +27,9 @@ pub(crate) struct Plug {
     pub(crate) open: Box<dyn FnOnce(Consensus) + Send>,
 }
 
-#[async_trait]
 pub(crate) trait Wires: Send + Sync {
     /// Connects a starting process. Heartbeats from other nodes go to `beats`.
-    async fn plug(&self, node: NodeId, beats: Heartbeats) -> Plug;
+    fn plug(&self, node: NodeId, beats: Heartbeats) -> BoxFuture<'_, Plug>;
 
     /// Disconnects a dying process. Messages in flight to and from it are lost.
     fn unplug(&self, node: NodeId);

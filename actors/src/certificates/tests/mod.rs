@@ -6,12 +6,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use async_trait::async_trait;
 use flotilla_model::{
     AccountName, Authority, CertificateRecord, Command, KindPattern, NodeId, PublishEvents, PutKindRoute,
     RevokeCertificate, SessionId, Step,
 };
 use flotilla_replicated_log::MemoryLog;
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 
 use crate::certificates::{self, CertificatesConfig, CertificatesCore, CertificatesPorts, EXPIRING, Effect};
@@ -386,31 +386,34 @@ struct FakeStore {
     refused: AtomicBool,
 }
 
-#[async_trait]
 impl CredentialStore for FakeStore {
-    async fn publish(&self, trust: Trust) -> Result<CredentialReport, PortError> {
-        if !self.refused.swap(true, Ordering::SeqCst) {
-            return Err("not at first".into());
-        }
-        Ok(CredentialReport { alias: trust.alias, ..report(0, 1_000_000) })
+    fn publish(&self, trust: Trust) -> BoxFuture<'_, Result<CredentialReport, PortError>> {
+        Box::pin(async move {
+            if !self.refused.swap(true, Ordering::SeqCst) {
+                return Err("not at first".into());
+            }
+            Ok(CredentialReport { alias: trust.alias, ..report(0, 1_000_000) })
+        })
     }
 
-    async fn renew(&self, _alias: String) -> Result<(), PortError> {
-        Err("not asked for".into())
+    fn renew(&self, _alias: String) -> BoxFuture<'_, Result<(), PortError>> {
+        Box::pin(async move { Err("not asked for".into()) })
     }
 
-    async fn adopt(&self, _alias: String, _from: NodeId) -> Result<(), PortError> {
-        Err("not asked for".into())
+    fn adopt(&self, _alias: String, _from: NodeId) -> BoxFuture<'_, Result<(), PortError>> {
+        Box::pin(async move { Err("not asked for".into()) })
     }
 
-    async fn renew_authority(&self) -> Result<(), PortError> {
-        Err("not asked for".into())
+    fn renew_authority(&self) -> BoxFuture<'_, Result<(), PortError>> {
+        Box::pin(async move { Err("not asked for".into()) })
     }
 
-    async fn stored(&self, _trust: Trust) -> Result<StoredCredentials, PortError> {
-        let mut stored = store(0, 1_000_000);
-        stored.authority = Some(own_authority("ca-1", 0, 1_000_000 * DAY_MS));
-        Ok(stored)
+    fn stored(&self, _trust: Trust) -> BoxFuture<'_, Result<StoredCredentials, PortError>> {
+        Box::pin(async move {
+            let mut stored = store(0, 1_000_000);
+            stored.authority = Some(own_authority("ca-1", 0, 1_000_000 * DAY_MS));
+            Ok(stored)
+        })
     }
 }
 

@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use async_trait::async_trait;
 use flotilla_model::{EventId, EventState, NodeId, SessionId, StepReport, StepResult, WorkEnd, WorkItem, WorkerId};
 use flotilla_replicated_log::MemoryLog;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
@@ -66,38 +66,39 @@ impl Default for FakeRunner {
     }
 }
 
-#[async_trait]
 impl StepRunner for FakeRunner {
-    async fn run(&self, work: Arc<WorkItem>, worker: WorkerId, progress: Progress) -> WorkOutcome {
-        self.runs.lock().push(work.event.id);
-        let mishap = self.next.lock().take();
-        let hangs = matches!(mishap, Some(Mishap::Hang | Mishap::Block));
-        let timeout = if hangs { Duration::from_millis(20) } else { Duration::from_secs(60) };
-        progress.may_begin().await;
-        if progress.begin(0, self.idempotent.load(Ordering::SeqCst), timeout).is_err() {
-            return WorkOutcome { steps: Vec::new(), end: WorkEnd::Returned };
-        }
-        self.begun.add_permits(1);
-        match mishap {
-            Some(Mishap::Panic) => panic!("the step was told to panic"),
-            Some(Mishap::Hang) => std::future::pending::<()>().await,
-            Some(Mishap::Block) => drop(self.blocked.lock().take().map(|blocked| blocked.recv())),
-            Some(Mishap::Leak) => progress.leaked("two processes".to_owned()),
-            None => {}
-        }
-        self.gate.acquire().await.unwrap().forget();
-        progress.end(StepReport {
-            step: 0,
-            kind: "checksum".to_owned(),
-            attempt: work.lease.attempt,
-            node: work.lease.node,
-            worker,
-            started_ms: 0,
-            duration_us: 1,
-            result: StepResult::Succeeded { detail: String::new() },
-        });
-        self.ended.fetch_add(1, Ordering::SeqCst);
-        WorkOutcome { steps: progress.ended(), end: WorkEnd::Done }
+    fn run(&self, work: Arc<WorkItem>, worker: WorkerId, progress: Progress) -> BoxFuture<'_, WorkOutcome> {
+        Box::pin(async move {
+            self.runs.lock().push(work.event.id);
+            let mishap = self.next.lock().take();
+            let hangs = matches!(mishap, Some(Mishap::Hang | Mishap::Block));
+            let timeout = if hangs { Duration::from_millis(20) } else { Duration::from_secs(60) };
+            progress.may_begin().await;
+            if progress.begin(0, self.idempotent.load(Ordering::SeqCst), timeout).is_err() {
+                return WorkOutcome { steps: Vec::new(), end: WorkEnd::Returned };
+            }
+            self.begun.add_permits(1);
+            match mishap {
+                Some(Mishap::Panic) => panic!("the step was told to panic"),
+                Some(Mishap::Hang) => std::future::pending::<()>().await,
+                Some(Mishap::Block) => drop(self.blocked.lock().take().map(|blocked| blocked.recv())),
+                Some(Mishap::Leak) => progress.leaked("two processes".to_owned()),
+                None => {}
+            }
+            self.gate.acquire().await.unwrap().forget();
+            progress.end(StepReport {
+                step: 0,
+                kind: "checksum".to_owned(),
+                attempt: work.lease.attempt,
+                node: work.lease.node,
+                worker,
+                started_ms: 0,
+                duration_us: 1,
+                result: StepResult::Succeeded { detail: String::new() },
+            });
+            self.ended.fetch_add(1, Ordering::SeqCst);
+            WorkOutcome { steps: progress.ended(), end: WorkEnd::Done }
+        })
     }
 
     fn flush(&self) {

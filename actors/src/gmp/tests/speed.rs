@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use async_trait::async_trait;
 use flotilla_model::{NodeId, SessionId, WorkEnd, WorkItem, WorkerId};
 use flotilla_replicated_log::MemoryLog;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 
 use super::bench::THREADS;
@@ -20,20 +20,21 @@ struct Waiting {
     running: Mutex<(u32, u32)>,
 }
 
-#[async_trait]
 impl StepRunner for Waiting {
-    async fn run(&self, _: Arc<WorkItem>, _: WorkerId, progress: Progress) -> WorkOutcome {
-        {
-            let mut running = self.running.lock();
-            running.0 += 1;
-            running.1 = running.1.max(running.0);
-        }
-        progress.may_begin().await;
-        progress.begin(0, true, Duration::from_secs(60)).unwrap();
-        // This sleep is the simulated work, not a substitute for waiting on a condition.
-        tokio::time::sleep(self.for_how_long).await;
-        self.running.lock().0 -= 1;
-        WorkOutcome { steps: Vec::new(), end: WorkEnd::Done }
+    fn run(&self, _: Arc<WorkItem>, _: WorkerId, progress: Progress) -> BoxFuture<'_, WorkOutcome> {
+        Box::pin(async move {
+            {
+                let mut running = self.running.lock();
+                running.0 += 1;
+                running.1 = running.1.max(running.0);
+            }
+            progress.may_begin().await;
+            progress.begin(0, true, Duration::from_secs(60)).unwrap();
+            // This sleep is the simulated work, not a substitute for waiting on a condition.
+            tokio::time::sleep(self.for_how_long).await;
+            self.running.lock().0 -= 1;
+            WorkOutcome { steps: Vec::new(), end: WorkEnd::Done }
+        })
     }
 }
 

@@ -5,7 +5,6 @@ use std::io;
 use std::pin::Pin;
 
 use actix_web::web::Bytes;
-use async_trait::async_trait;
 use flotilla_api::{
     EntryProblem, FileSaved, LinkStatus, NodeRole, NodeStatus, ReadyFor, ReadyStatus, RouteTest, SourceListing,
 };
@@ -14,6 +13,7 @@ use flotilla_model::{
 };
 use flotilla_routes::TestOrder;
 use futures::Stream;
+use futures::future::BoxFuture;
 use prometheus_client::registry::Registry;
 
 use crate::error::ApiError;
@@ -95,15 +95,14 @@ pub struct NewContent {
 }
 
 /// Reads file contents from whichever node holds them, and takes those of late files.
-#[async_trait]
 pub trait ContentSource: Send + Sync + 'static {
-    async fn open(&self, content: &WantedContent) -> io::Result<ContentStream>;
+    fn open<'a>(&'a self, content: &'a WantedContent) -> BoxFuture<'a, io::Result<ContentStream>>;
 
     /// Reads contents that the state knows, decrypted.
-    async fn open_clear(&self, contents: BlobId) -> io::Result<ContentStream>;
+    fn open_clear(&self, contents: BlobId) -> BoxFuture<'_, io::Result<ContentStream>>;
 
     /// Stores the contents on as many nodes as an upload, and records them. Returns the index of the log entry.
-    async fn restore(&self, content: &NewContent, bytes: ContentStream) -> Result<u64, ApiError>;
+    fn restore<'a>(&'a self, content: &'a NewContent, bytes: ContentStream) -> BoxFuture<'a, Result<u64, ApiError>>;
 }
 
 /// A file that an administrator puts or imports. The fields are those of `StoreFile`.
@@ -121,24 +120,26 @@ pub struct FileOrder {
 }
 
 /// Stores administrators' files like uploads, and reads the sites that they import from.
-#[async_trait]
 pub trait FileStore: Send + Sync + 'static {
-    async fn store(&self, order: FileOrder, bytes: ContentStream) -> Result<FileSaved, ApiError>;
+    fn store(&self, order: FileOrder, bytes: ContentStream) -> BoxFuture<'_, Result<FileSaved, ApiError>>;
 
     /// Paths are relative to the base of the site.
-    async fn list_site(&self, site: &IntegrationName, folder: &str) -> Result<SourceListing, ApiError>;
+    fn list_site<'a>(
+        &'a self,
+        site: &'a IntegrationName,
+        folder: &'a str,
+    ) -> BoxFuture<'a, Result<SourceListing, ApiError>>;
 
     /// Each order follows its path at the site, and gets its length from there. Returns the files that were not copied.
-    async fn copy_from_site(
-        &self,
-        site: &IntegrationName,
+    fn copy_from_site<'a>(
+        &'a self,
+        site: &'a IntegrationName,
         orders: Vec<(String, FileOrder)>,
-    ) -> Result<Vec<EntryProblem>, ApiError>;
+    ) -> BoxFuture<'a, Result<Vec<EntryProblem>, ApiError>>;
 }
 
 /// Runs the steps of a route on a private copy.
-#[async_trait]
 pub trait RouteTester: Send + Sync + 'static {
     /// Dropping the future ends the test. The result's `kind`, `is_shared` and `remarks` are left to the caller.
-    async fn run(&self, order: TestOrder) -> Result<RouteTest, ApiError>;
+    fn run(&self, order: TestOrder) -> BoxFuture<'_, Result<RouteTest, ApiError>>;
 }

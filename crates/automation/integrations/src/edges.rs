@@ -5,12 +5,12 @@ use std::io;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use async_trait::async_trait;
 use flotilla_config::{As2PartnerSettings, EdgeDestination};
 use flotilla_model::{Integration, IntegrationName, State};
 use flotilla_settings::{Service, SettingError};
 use flotilla_sites::{destination_of_url, destinations_of_site};
 use flotilla_tcp::{EdgeDialler, EdgePath};
+use futures::future::BoxFuture;
 use tokio::net::TcpStream;
 
 use crate::Services;
@@ -32,22 +32,25 @@ impl NodeEdges {
     }
 }
 
-#[async_trait]
 impl EdgeDialler for NodeEdges {
-    async fn dial(
-        &self,
-        edges: &[String],
-        host: &str,
+    fn dial<'a>(
+        &'a self,
+        edges: &'a [String],
+        host: &'a str,
         port: u16,
         limit: Duration,
-    ) -> io::Result<(TcpStream, EdgePath)> {
-        let dialler = self.get()?;
-        dialler.dial(edges, host, port, limit).await
+    ) -> BoxFuture<'a, io::Result<(TcpStream, EdgePath)>> {
+        Box::pin(async move {
+            let dialler = self.get()?;
+            dialler.dial(edges, host, port, limit).await
+        })
     }
 
-    async fn dial_data(&self, path: &EdgePath, port: u16, limit: Duration) -> io::Result<TcpStream> {
-        let dialler = self.get()?;
-        dialler.dial_data(path, port, limit).await
+    fn dial_data<'a>(&'a self, path: &'a EdgePath, port: u16, limit: Duration) -> BoxFuture<'a, io::Result<TcpStream>> {
+        Box::pin(async move {
+            let dialler = self.get()?;
+            dialler.dial_data(path, port, limit).await
+        })
     }
 }
 

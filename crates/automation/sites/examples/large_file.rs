@@ -16,6 +16,7 @@ use flotilla_sites::{
     BlobHash, Chunks, Delivery, FurtherSecrets, RemoteFile, Site, SiteConfig, Source, TransferOptions,
 };
 use flotilla_test_servers::{azurite::Azurite, nginx::Nginx, samba::Samba};
+use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt, stream};
 use ring::digest;
 
@@ -27,20 +28,21 @@ struct Original {
     delivery: Delivery,
 }
 
-#[async_trait::async_trait]
 impl Source for Original {
-    async fn read_from(&self, offset: u64) -> io::Result<Chunks> {
-        let mut file = File::open(&self.path)?;
-        file.seek(SeekFrom::Start(offset))?;
-        let next = move || {
-            let mut chunk = Vec::with_capacity(CHUNK_BYTES);
-            (&file)
-                .take(CHUNK_BYTES as u64)
-                .read_to_end(&mut chunk)
-                .map(|read| (read > 0).then(|| chunk.into()))
-                .transpose()
-        };
-        Ok(stream::iter(std::iter::from_fn(next)).boxed())
+    fn read_from(&self, offset: u64) -> BoxFuture<'_, io::Result<Chunks>> {
+        Box::pin(async move {
+            let mut file = File::open(&self.path)?;
+            file.seek(SeekFrom::Start(offset))?;
+            let next = move || {
+                let mut chunk = Vec::with_capacity(CHUNK_BYTES);
+                (&file)
+                    .take(CHUNK_BYTES as u64)
+                    .read_to_end(&mut chunk)
+                    .map(|read| (read > 0).then(|| chunk.into()))
+                    .transpose()
+            };
+            Ok(stream::iter(std::iter::from_fn(next)).boxed())
+        })
     }
 
     fn advanced(&self) {}

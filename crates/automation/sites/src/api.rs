@@ -4,8 +4,8 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use futures::{StreamExt, stream};
 use reqwest::{Method, RequestBuilder, Response, StatusCode};
 
@@ -138,128 +138,149 @@ impl ApiClient {
     }
 }
 
-#[async_trait]
 impl ObjectSite for ApiClient {
     /// Many servers ignore the condition of a PUT, so the name is also looked up.
-    async fn stage_parts(&self, delivery: &Delivery, _source: &dyn Source) -> Result<StagedParts> {
-        if self.puts() && !delivery.replaces {
-            match self.send(self.request(Method::HEAD, &delivery.path, "")).await?.status() {
-                StatusCode::OK => return Err(SiteError::Exists(delivery.path.clone())),
-                status if matches!(status.as_u16(), 401 | 407 | 408 | 429 | 500 | 502..) => {
-                    return Err(status_error(status, &delivery.path, ""));
+    fn stage_parts<'a>(
+        &'a self,
+        delivery: &'a Delivery,
+        _source: &'a dyn Source,
+    ) -> BoxFuture<'a, Result<StagedParts>> {
+        Box::pin(async move {
+            if self.puts() && !delivery.replaces {
+                match self.send(self.request(Method::HEAD, &delivery.path, "")).await?.status() {
+                    StatusCode::OK => return Err(SiteError::Exists(delivery.path.clone())),
+                    status if matches!(status.as_u16(), 401 | 407 | 408 | 429 | 500 | 502..) => {
+                        return Err(status_error(status, &delivery.path, ""));
+                    }
+                    _ => {}
                 }
-                _ => {}
             }
-        }
-        Ok(StagedParts::Nothing)
+            Ok(StagedParts::Nothing)
+        })
     }
 
-    async fn commit_parts(
-        &self,
-        delivery: &Delivery,
+    fn commit_parts<'a>(
+        &'a self,
+        delivery: &'a Delivery,
         _parts: StagedParts,
-        source: &dyn Source,
-    ) -> Result<Option<String>> {
-        let (request, around) = self.upload_request(delivery);
-        let [head, tail] = &around;
-        let upload = |request| async move {
-            let file = contents(source, delivery, 0).await?;
-            let body = stream::iter([Ok(head.clone())]).chain(file).chain(stream::iter([Ok(tail.clone())]));
-            let (pieces, signal) = signalling(self.site.pacer.pace(body.boxed()));
-            let length = delivery.length + (head.len() + tail.len()) as u64;
-            reporting(source, &signal, self.site.http.upload(request, length, pieces)).await
-        };
-        let answer = async { self.verdict(with_token(&self.site, request, upload).await?, &delivery.path).await };
-        match answer.await {
-            Err(SiteError::Interrupted(why)) if !self.site.config.settings.idempotent => Err(SiteError::Unconfirmed(
-                format!("{why}; ask the partner about the request with the Idempotency-Key {}", tag(delivery)),
-            )),
-            answer => answer.map(Some),
-        }
+        source: &'a dyn Source,
+    ) -> BoxFuture<'a, Result<Option<String>>> {
+        Box::pin(async move {
+            let (request, around) = self.upload_request(delivery);
+            let [head, tail] = &around;
+            let upload = |request| async move {
+                let file = contents(source, delivery, 0).await?;
+                let body = stream::iter([Ok(head.clone())]).chain(file).chain(stream::iter([Ok(tail.clone())]));
+                let (pieces, signal) = signalling(self.site.pacer.pace(body.boxed()));
+                let length = delivery.length + (head.len() + tail.len()) as u64;
+                reporting(source, &signal, self.site.http.upload(request, length, pieces)).await
+            };
+            let answer = async { self.verdict(with_token(&self.site, request, upload).await?, &delivery.path).await };
+            match answer.await {
+                Err(SiteError::Interrupted(why)) if !self.site.config.settings.idempotent => {
+                    Err(SiteError::Unconfirmed(format!(
+                        "{why}; ask the partner about the request with the Idempotency-Key {}",
+                        tag(delivery)
+                    )))
+                }
+                answer => answer.map(Some),
+            }
+        })
     }
 
-    async fn outcome_of(&self, _delivery: &Delivery) -> Result<CommitOutcome> {
-        Ok(if self.site.config.settings.idempotent { CommitOutcome::NotDelivered } else { CommitOutcome::Unknown })
+    fn outcome_of<'a>(&'a self, _delivery: &'a Delivery) -> BoxFuture<'a, Result<CommitOutcome>> {
+        Box::pin(async move {
+            Ok(if self.site.config.settings.idempotent { CommitOutcome::NotDelivered } else { CommitOutcome::Unknown })
+        })
     }
 
-    async fn move_file(&self, _from: &str, _to: &str) -> Result<()> {
-        Err(has_no_files())
+    fn move_file<'a>(&'a self, _from: &'a str, _to: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move { Err(has_no_files()) })
     }
 }
 
-#[async_trait]
 impl SiteProtocol for ApiClient {
-    async fn probe(&self) -> Result<String> {
-        let status = self.send(self.request(Method::HEAD, "", "")).await?.status();
-        match status.as_u16() {
-            401 | 407 => Err(status_error(status, &self.url, "")),
-            502..=504 => Err(SiteError::Unreachable(format!("the server returned {status}"))),
-            _ => Ok(format!(
-                "the server answers HEAD with {status}; only a file shows whether it accepts the login and the path"
-            )),
-        }
+    fn probe(&self) -> BoxFuture<'_, Result<String>> {
+        Box::pin(async move {
+            let status = self.send(self.request(Method::HEAD, "", "")).await?.status();
+            match status.as_u16() {
+                401 | 407 => Err(status_error(status, &self.url, "")),
+                502..=504 => Err(SiteError::Unreachable(format!("the server returned {status}"))),
+                _ => Ok(format!(
+                    "the server answers HEAD with {status}; only a file shows whether it accepts the login and the path"
+                )),
+            }
+        })
     }
 
     /// The files have no size and no time, so `fetch` recognises them by their contents.
-    async fn entries(&self, folder: &str) -> Result<FolderEntries> {
-        let (mut entries, prefix) =
-            (FolderEntries::default(), if folder.is_empty() { String::new() } else { format!("{folder}/") });
-        for rest in
-            self.site.config.settings.downloads.iter().filter_map(|path| without_query(path).strip_prefix(&prefix))
-        {
-            match rest.split_once('/') {
-                Some((inner, _)) if entries.folders.iter().any(|known| known == inner) => {}
-                Some((inner, _)) => entries.folders.push(inner.to_owned()),
-                None => entries.files.push(RemoteFile {
-                    path: rest.to_owned(),
-                    length: 0,
-                    modified_ms: None,
-                    version: "0-0".to_owned(),
-                }),
+    fn entries<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<FolderEntries>> {
+        Box::pin(async move {
+            let (mut entries, prefix) =
+                (FolderEntries::default(), if folder.is_empty() { String::new() } else { format!("{folder}/") });
+            for rest in
+                self.site.config.settings.downloads.iter().filter_map(|path| without_query(path).strip_prefix(&prefix))
+            {
+                match rest.split_once('/') {
+                    Some((inner, _)) if entries.folders.iter().any(|known| known == inner) => {}
+                    Some((inner, _)) => entries.folders.push(inner.to_owned()),
+                    None => entries.files.push(RemoteFile {
+                        path: rest.to_owned(),
+                        length: 0,
+                        modified_ms: None,
+                        version: "0-0".to_owned(),
+                    }),
+                }
             }
-        }
-        if entries.count() == 0 {
-            return Err(SiteError::Refused(format!(
-                "an API has no listing, and the site's `downloads` names no path in {folder:?}"
-            )));
-        }
-        Ok(entries)
+            if entries.count() == 0 {
+                return Err(SiteError::Refused(format!(
+                    "an API has no listing, and the site's `downloads` names no path in {folder:?}"
+                )));
+            }
+            Ok(entries)
+        })
     }
 
     /// Frameworks answer HEAD with the code for GET, which could use up a message.
-    async fn stat(&self, _path: &str) -> Result<Option<RemoteFile>> {
-        Err(has_no_files())
+    fn stat<'a>(&'a self, _path: &'a str) -> BoxFuture<'a, Result<Option<RemoteFile>>> {
+        Box::pin(async move { Err(has_no_files()) })
     }
 
-    async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming> {
-        self.open_to_end(file, range.start).await
+    fn open<'a>(&'a self, file: &'a RemoteFile, range: Range<u64>) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(async move { self.open_to_end(file, range.start).await })
     }
 
-    async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming> {
-        let download = self.site.config.settings.downloads.iter().find(|download| without_query(download) == file.path);
-        let query = download.map_or("", |download| &download[file.path.len()..]);
-        let request = self.request(Method::GET, &file.path, query).header("accept-encoding", "identity");
-        let response = self.send(from_offset(request, offset)).await?;
-        let status = response.status();
-        if status == StatusCode::NO_CONTENT {
-            return Err(SiteError::Missing(file.path.clone()));
-        }
-        if !status.is_success() {
-            return Err(status_error(status, &file.path, &self.excerpt(response).await));
-        }
-        if !matches!(header(&response, "content-encoding"), "" | "identity") && !file.path.ends_with(".gz") {
-            return Err(SiteError::Refused(format!(
-                "the server has compressed {:?}, although it was asked not to",
-                file.path
-            )));
-        }
-        if is_web_page(&response) && !file.path.contains(".htm") {
-            return Err(SiteError::Unexpected(format!("the server returned a web page instead of {:?}", file.path)));
-        }
-        self.site.http.incoming(response, offset)
+    fn open_to_end<'a>(&'a self, file: &'a RemoteFile, offset: u64) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(async move {
+            let download =
+                self.site.config.settings.downloads.iter().find(|download| without_query(download) == file.path);
+            let query = download.map_or("", |download| &download[file.path.len()..]);
+            let request = self.request(Method::GET, &file.path, query).header("accept-encoding", "identity");
+            let response = self.send(from_offset(request, offset)).await?;
+            let status = response.status();
+            if status == StatusCode::NO_CONTENT {
+                return Err(SiteError::Missing(file.path.clone()));
+            }
+            if !status.is_success() {
+                return Err(status_error(status, &file.path, &self.excerpt(response).await));
+            }
+            if !matches!(header(&response, "content-encoding"), "" | "identity") && !file.path.ends_with(".gz") {
+                return Err(SiteError::Refused(format!(
+                    "the server has compressed {:?}, although it was asked not to",
+                    file.path
+                )));
+            }
+            if is_web_page(&response) && !file.path.contains(".htm") {
+                return Err(SiteError::Unexpected(format!(
+                    "the server returned a web page instead of {:?}",
+                    file.path
+                )));
+            }
+            self.site.http.incoming(response, offset)
+        })
     }
 
-    async fn remove(&self, _path: &str) -> Result<()> {
-        Err(has_no_files())
+    fn remove<'a>(&'a self, _path: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move { Err(has_no_files()) })
     }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
-use async_trait::async_trait;
+use futures::future::BoxFuture;
 use futures::future::join_all;
 use futures::{StreamExt, TryStreamExt, stream};
 use parking_lot::Mutex;
@@ -181,80 +181,105 @@ fn occupying(incoming: Incoming, connection: InUse<Arc<dyn FileTree>>) -> Incomi
     Incoming { pieces: pieces.boxed(), ..incoming }
 }
 
-#[async_trait]
 impl SiteProtocol for ExclusiveConnections {
-    async fn probe(&self) -> Result<String> {
-        let connection = self.connection().await?;
-        connection.user.probe().await
+    fn probe(&self) -> BoxFuture<'_, Result<String>> {
+        Box::pin(async move {
+            let connection = self.connection().await?;
+            connection.user.probe().await
+        })
     }
 
-    async fn entries(&self, folder: &str) -> Result<FolderEntries> {
-        let connection = self.connection().await?;
-        connection.user.entries(folder).await
+    fn entries<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<FolderEntries>> {
+        Box::pin(async move {
+            let connection = self.connection().await?;
+            connection.user.entries(folder).await
+        })
     }
 
-    async fn stat(&self, path: &str) -> Result<Option<RemoteFile>> {
-        let connection = self.connection().await?;
-        connection.user.stat(path).await
+    fn stat<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Option<RemoteFile>>> {
+        Box::pin(async move {
+            let connection = self.connection().await?;
+            connection.user.stat(path).await
+        })
     }
 
-    async fn glance(&self, path: &str) -> Result<Option<RemoteFile>> {
-        let connection = self.connection().await?;
-        connection.user.glance(path).await
+    fn glance<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Option<RemoteFile>>> {
+        Box::pin(async move {
+            let connection = self.connection().await?;
+            connection.user.glance(path).await
+        })
     }
 
-    async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming> {
-        let connection = self.connection().await?;
-        let incoming = connection.user.open(file, range).await?;
-        Ok(occupying(incoming, connection))
+    fn open<'a>(&'a self, file: &'a RemoteFile, range: Range<u64>) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(async move {
+            let connection = self.connection().await?;
+            let incoming = connection.user.open(file, range).await?;
+            Ok(occupying(incoming, connection))
+        })
     }
 
-    async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming> {
-        self.open_with(file, offset, &TransferOptions::default()).await
+    fn open_to_end<'a>(&'a self, file: &'a RemoteFile, offset: u64) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(async move { self.open_with(file, offset, &TransferOptions::default()).await })
     }
 
-    async fn open_with(&self, file: &RemoteFile, offset: u64, options: &TransferOptions) -> Result<Incoming> {
-        let connection = self.connection().await?;
-        let incoming = connection.user.open_with(file, offset, options).await?;
-        Ok(occupying(incoming, connection))
+    fn open_with<'a>(
+        &'a self,
+        file: &'a RemoteFile,
+        offset: u64,
+        options: &'a TransferOptions,
+    ) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(async move {
+            let connection = self.connection().await?;
+            let incoming = connection.user.open_with(file, offset, options).await?;
+            Ok(occupying(incoming, connection))
+        })
     }
 
-    async fn remove(&self, path: &str) -> Result<()> {
-        let connection = self.connection().await?;
-        connection.user.remove(path).await
+    fn remove<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let connection = self.connection().await?;
+            connection.user.remove(path).await
+        })
     }
 }
 
-#[async_trait]
 impl FileTree for ExclusiveConnections {
-    async fn make_folder(&self, path: &str) -> Result<()> {
-        let connection = self.connection().await?;
-        connection.user.make_folder(path).await
+    fn make_folder<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let connection = self.connection().await?;
+            connection.user.make_folder(path).await
+        })
     }
 
-    async fn write(&self, path: &str, mode: WriteMode, length: u64, pieces: Pieces) -> Result<()> {
-        self.write_with(path, mode, length, pieces, &TransferOptions::default()).await
+    fn write<'a>(&'a self, path: &'a str, mode: WriteMode, length: u64, pieces: Pieces) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move { self.write_with(path, mode, length, pieces, &TransferOptions::default()).await })
     }
 
-    async fn write_with(
-        &self,
-        path: &str,
+    fn write_with<'a>(
+        &'a self,
+        path: &'a str,
         mode: WriteMode,
         length: u64,
         pieces: Pieces,
-        options: &TransferOptions,
-    ) -> Result<()> {
-        let connection = self.connection().await?;
-        connection.user.write_with(path, mode, length, pieces, options).await
+        options: &'a TransferOptions,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let connection = self.connection().await?;
+            connection.user.write_with(path, mode, length, pieces, options).await
+        })
     }
 
-    async fn run_commands(&self, options: &TransferOptions) -> Result<()> {
-        let connection = self.connection().await?;
-        connection.user.run_commands(options).await
+    fn run_commands<'a>(&'a self, options: &'a TransferOptions) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let connection = self.connection().await?;
+            connection.user.run_commands(options).await
+        })
     }
 
-    async fn rename(&self, from: &str, to: &str, replaces: bool) -> Result<()> {
-        let connection = self.connection().await?;
-        connection.user.rename(from, to, replaces).await
+    fn rename<'a>(&'a self, from: &'a str, to: &'a str, replaces: bool) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let connection = self.connection().await?;
+            connection.user.rename(from, to, replaces).await
+        })
     }
 }

@@ -11,9 +11,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_supervised_tasks::WorkPermit;
+use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt, stream};
 use rustix::fs::{self, AtFlags, Dir, FileType, Mode, OFlags, RenameFlags, Stat};
 use rustix::io::Errno;
@@ -133,125 +133,141 @@ fn describe(path: &str, stat: &Stat) -> Option<RemoteFile> {
     })
 }
 
-#[async_trait]
 impl SiteProtocol for NodeFolder {
-    async fn probe(&self) -> Result<String> {
-        let may_write =
-            |base: &OwnedFd, _: &Path| Ok(fs::accessat(base, ".", fs::Access::WRITE_OK, AtFlags::empty()).is_ok());
-        let rights = if self.at("", may_write).await? { "read and write" } else { "only read" };
-        Ok(format!("the folder exists, and the node can {rights} it"))
+    fn probe(&self) -> BoxFuture<'_, Result<String>> {
+        Box::pin(async move {
+            let may_write =
+                |base: &OwnedFd, _: &Path| Ok(fs::accessat(base, ".", fs::Access::WRITE_OK, AtFlags::empty()).is_ok());
+            let rights = if self.at("", may_write).await? { "read and write" } else { "only read" };
+            Ok(format!("the folder exists, and the node can {rights} it"))
+        })
     }
 
-    async fn entries(&self, folder: &str) -> Result<FolderEntries> {
-        self.at(folder, |parent, name| {
-            let folder = descend(parent, name)?;
-            let mut entries = FolderEntries::default();
-            for (count, entry) in Dir::read_from(&folder)?.enumerate() {
-                if let Err(error) = check_count(count) {
-                    return Ok(Err(error));
-                }
-                let entry = entry?;
-                let name = from_bytes(entry.file_name().to_bytes());
-                let why = match fs::statat(&folder, entry.file_name(), AtFlags::SYMLINK_NOFOLLOW) {
-                    Err(Errno::NOENT) => continue,
-                    Err(error) => format!("the node cannot examine it: {error}"),
-                    Ok(stat) if FileType::from_raw_mode(stat.st_mode).is_dir() => {
-                        entries.folders.push(name);
-                        continue;
+    fn entries<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<FolderEntries>> {
+        Box::pin(async move {
+            self.at(folder, |parent, name| {
+                let folder = descend(parent, name)?;
+                let mut entries = FolderEntries::default();
+                for (count, entry) in Dir::read_from(&folder)?.enumerate() {
+                    if let Err(error) = check_count(count) {
+                        return Ok(Err(error));
                     }
-                    Ok(stat) => match describe(&name, &stat) {
-                        Some(file) => {
-                            entries.files.push(file);
+                    let entry = entry?;
+                    let name = from_bytes(entry.file_name().to_bytes());
+                    let why = match fs::statat(&folder, entry.file_name(), AtFlags::SYMLINK_NOFOLLOW) {
+                        Err(Errno::NOENT) => continue,
+                        Err(error) => format!("the node cannot examine it: {error}"),
+                        Ok(stat) if FileType::from_raw_mode(stat.st_mode).is_dir() => {
+                            entries.folders.push(name);
                             continue;
                         }
-                        None => "it is a link or another special file, which a node does not follow".to_owned(),
-                    },
-                };
-                entries.unusable.push((name, false, why));
-            }
-            Ok(Ok(entries))
-        })
-        .await?
-    }
-
-    async fn stat(&self, path: &str) -> Result<Option<RemoteFile>> {
-        let stat = self.at(path, |parent, name| Ok(fs::statat(parent, name, AtFlags::SYMLINK_NOFOLLOW)?)).await?;
-        Ok(describe(path, &stat))
-    }
-
-    async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming> {
-        let (limit, end, last_version) = (self.timeout, range.end, Arc::new(OnceLock::new()));
-        let start = (self.open_file(&file.path, OFlags::RDONLY).await?, file.path.clone(), range.start);
-        let noted = Arc::clone(&last_version);
-        let pieces = stream::try_unfold(start, move |(file, path, offset)| {
-            let (reader, noted) = (file.clone(), noted.clone());
-            let read = move || {
-                let mut buffer = vec![0; (end - offset).min(PIECE_BYTES_MAX) as usize];
-                let count = reader.read_at(&mut buffer, offset)?;
-                if count == 0
-                    && let Some(now) = describe("", &fs::fstat(&*reader)?)
-                {
-                    noted.get_or_init(|| now.version);
+                        Ok(stat) => match describe(&name, &stat) {
+                            Some(file) => {
+                                entries.files.push(file);
+                                continue;
+                            }
+                            None => "it is a link or another special file, which a node does not follow".to_owned(),
+                        },
+                    };
+                    entries.unusable.push((name, false, why));
                 }
-                Ok(Bytes::from(buffer).slice(..count))
-            };
-            async move {
-                let piece = blocking(limit, &path, read).await?;
-                let next = offset + piece.len() as u64;
-                Ok((next > offset).then_some((piece, (file, path, next))))
-            }
-        });
-        Ok(Incoming { last_version, ..Incoming::new(pieces.boxed(), None) })
+                Ok(Ok(entries))
+            })
+            .await?
+        })
     }
 
-    async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming> {
-        self.open(file, offset..u64::MAX).await
+    fn stat<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Option<RemoteFile>>> {
+        Box::pin(async move {
+            let stat = self.at(path, |parent, name| Ok(fs::statat(parent, name, AtFlags::SYMLINK_NOFOLLOW)?)).await?;
+            Ok(describe(path, &stat))
+        })
     }
 
-    async fn remove(&self, path: &str) -> Result<()> {
-        self.at(path, |parent, name| Ok(fs::unlinkat(parent, name, AtFlags::empty()).and_then(|()| fs::fsync(parent))?))
+    fn open<'a>(&'a self, file: &'a RemoteFile, range: Range<u64>) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(async move {
+            let (limit, end, last_version) = (self.timeout, range.end, Arc::new(OnceLock::new()));
+            let start = (self.open_file(&file.path, OFlags::RDONLY).await?, file.path.clone(), range.start);
+            let noted = Arc::clone(&last_version);
+            let pieces = stream::try_unfold(start, move |(file, path, offset)| {
+                let (reader, noted) = (file.clone(), noted.clone());
+                let read = move || {
+                    let mut buffer = vec![0; (end - offset).min(PIECE_BYTES_MAX) as usize];
+                    let count = reader.read_at(&mut buffer, offset)?;
+                    if count == 0
+                        && let Some(now) = describe("", &fs::fstat(&*reader)?)
+                    {
+                        noted.get_or_init(|| now.version);
+                    }
+                    Ok(Bytes::from(buffer).slice(..count))
+                };
+                async move {
+                    let piece = blocking(limit, &path, read).await?;
+                    let next = offset + piece.len() as u64;
+                    Ok((next > offset).then_some((piece, (file, path, next))))
+                }
+            });
+            Ok(Incoming { last_version, ..Incoming::new(pieces.boxed(), None) })
+        })
+    }
+
+    fn open_to_end<'a>(&'a self, file: &'a RemoteFile, offset: u64) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(async move { self.open(file, offset..u64::MAX).await })
+    }
+
+    fn remove<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            self.at(path, |parent, name| {
+                Ok(fs::unlinkat(parent, name, AtFlags::empty()).and_then(|()| fs::fsync(parent))?)
+            })
             .await
+        })
     }
 }
 
-#[async_trait]
 impl FileTree for NodeFolder {
-    async fn make_folder(&self, path: &str) -> Result<()> {
-        self.at(path, |parent, name| match fs::mkdirat(parent, name, Mode::from_raw_mode(0o777)) {
-            Err(Errno::EXIST) => Ok(()),
-            made => Ok(made.and_then(|()| fs::fsync(parent))?),
+    fn make_folder<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            self.at(path, |parent, name| match fs::mkdirat(parent, name, Mode::from_raw_mode(0o777)) {
+                Err(Errno::EXIST) => Ok(()),
+                made => Ok(made.and_then(|()| fs::fsync(parent))?),
+            })
+            .await
         })
-        .await
     }
 
-    async fn write(&self, path: &str, mode: WriteMode, _: u64, pieces: Pieces) -> Result<()> {
-        let (flags, offset) = match mode {
-            WriteMode::Create => (OFlags::CREATE | OFlags::EXCL, 0),
-            WriteMode::Replace => (OFlags::CREATE | OFlags::TRUNC, 0),
-            WriteMode::ResumeAt(offset) => (OFlags::empty(), offset),
-        };
-        let file = self.open_file(path, flags | OFlags::WRONLY).await?;
-        self.fill(path, file, offset, pieces).await.map_err(SiteError::after_opening)
+    fn write<'a>(&'a self, path: &'a str, mode: WriteMode, _: u64, pieces: Pieces) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let (flags, offset) = match mode {
+                WriteMode::Create => (OFlags::CREATE | OFlags::EXCL, 0),
+                WriteMode::Replace => (OFlags::CREATE | OFlags::TRUNC, 0),
+                WriteMode::ResumeAt(offset) => (OFlags::empty(), offset),
+            };
+            let file = self.open_file(path, flags | OFlags::WRONLY).await?;
+            self.fill(path, file, offset, pieces).await.map_err(SiteError::after_opening)
+        })
     }
 
-    async fn rename(&self, from: &str, to: &str, replaces: bool) -> Result<()> {
-        let (base, folder, from) = (self.base.clone(), on_disk(split(from).0), on_disk(split(from).1));
-        let permit = WorkPermit::current();
-        self.at(to, move |parent, to| {
-            let flags = if replaces { RenameFlags::empty() } else { RenameFlags::NOREPLACE };
-            let folder = descend(&base, &folder)?;
-            permit.check()?;
-            match fs::renameat_with(&folder, &from, parent, to, flags) {
-                // NFS does not support rename flags. The caller has just checked that the name is free.
-                Err(Errno::INVAL | Errno::NOSYS) => {
-                    permit.check()?;
-                    fs::renameat(&folder, &from, parent, to)?;
+    fn rename<'a>(&'a self, from: &'a str, to: &'a str, replaces: bool) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let (base, folder, from) = (self.base.clone(), on_disk(split(from).0), on_disk(split(from).1));
+            let permit = WorkPermit::current();
+            self.at(to, move |parent, to| {
+                let flags = if replaces { RenameFlags::empty() } else { RenameFlags::NOREPLACE };
+                let folder = descend(&base, &folder)?;
+                permit.check()?;
+                match fs::renameat_with(&folder, &from, parent, to, flags) {
+                    // NFS does not support rename flags. The caller has just checked that the name is free.
+                    Err(Errno::INVAL | Errno::NOSYS) => {
+                        permit.check()?;
+                        fs::renameat(&folder, &from, parent, to)?;
+                    }
+                    renamed => renamed?,
                 }
-                renamed => renamed?,
-            }
-            // The file is visible now, so a failure must not look like a refusal.
-            fs::fsync(parent).map_err(io::Error::other)
+                // The file is visible now, so a failure must not look like a refusal.
+                fs::fsync(parent).map_err(io::Error::other)
+            })
+            .await
         })
-        .await
     }
 }

@@ -3,9 +3,9 @@
 use std::io;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_cipher::{BlobHash, HashAlgorithm};
+use futures::future::BoxFuture;
 use futures::{StreamExt, stream};
 
 use crate::error::{Result, SiteError};
@@ -32,10 +32,9 @@ pub struct Habits {
 
 struct ProbeFile;
 
-#[async_trait]
 impl Source for ProbeFile {
-    async fn read_from(&self, offset: u64) -> io::Result<Chunks> {
-        Ok(stream::iter([Ok(Bytes::from_static(&CONTENTS[offset as usize..]))]).boxed())
+    fn read_from(&self, offset: u64) -> BoxFuture<'_, io::Result<Chunks>> {
+        Box::pin(async move { Ok(stream::iter([Ok(Bytes::from_static(&CONTENTS[offset as usize..]))]).boxed()) })
     }
 
     fn advanced(&self) {}

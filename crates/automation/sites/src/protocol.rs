@@ -4,8 +4,8 @@ use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
-use async_trait::async_trait;
 use flotilla_supervised_tasks::WorkPermit;
+use futures::future::BoxFuture;
 
 use crate::error::{Result, SiteError};
 use crate::names::TEMPORARY_SUFFIXES;
@@ -66,30 +66,34 @@ pub(crate) enum WriteMode {
     ResumeAt(u64),
 }
 
-#[async_trait]
 pub(crate) trait SiteProtocol: Send + Sync {
     /// Checks the site's base folder and describes the result.
-    async fn probe(&self) -> Result<String>;
+    fn probe(&self) -> BoxFuture<'_, Result<String>>;
     /// Fails unless the server has accepted the login. Kinds that log in while they connect have shown that already.
-    async fn confirm_login(&self) -> Result<()> {
-        Ok(())
+    fn confirm_login(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move { Ok(()) })
     }
-    async fn entries(&self, folder: &str) -> Result<FolderEntries>;
+    fn entries<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<FolderEntries>>;
     /// Returns `None` unless the path is a regular file. `Refused` means that the server withholds the information.
-    async fn stat(&self, path: &str) -> Result<Option<RemoteFile>>;
+    fn stat<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Option<RemoteFile>>>;
     /// Like `stat`, but spends no listing on a proof that the file is missing. For callers that do no harm if `None` is wrong.
-    async fn glance(&self, path: &str) -> Result<Option<RemoteFile>> {
-        self.stat(path).await
+    fn glance<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Option<RemoteFile>>> {
+        Box::pin(async move { self.stat(path).await })
     }
     /// Starts reading a non-empty range.
-    async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming>;
+    fn open<'a>(&'a self, file: &'a RemoteFile, range: Range<u64>) -> BoxFuture<'a, Result<Incoming>>;
     /// Starts reading from the offset until the server reports the end. The file's length is only a hint.
-    async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming>;
+    fn open_to_end<'a>(&'a self, file: &'a RemoteFile, offset: u64) -> BoxFuture<'a, Result<Incoming>>;
     /// Like `open_to_end`. The session has checked that the kind supports the options.
-    async fn open_with(&self, file: &RemoteFile, offset: u64, _options: &TransferOptions) -> Result<Incoming> {
-        self.open_to_end(file, offset).await
+    fn open_with<'a>(
+        &'a self,
+        file: &'a RemoteFile,
+        offset: u64,
+        _options: &'a TransferOptions,
+    ) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(async move { self.open_to_end(file, offset).await })
     }
-    async fn remove(&self, path: &str) -> Result<()>;
+    fn remove<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<()>>;
     fn is_closed(&self) -> bool {
         false
     }
@@ -98,8 +102,8 @@ pub(crate) trait SiteProtocol: Send + Sync {
         false
     }
     /// Sends a request without effect, and returns whether it has succeeded.
-    async fn responds(&self) -> bool {
-        false
+    fn responds(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async move { false })
     }
     /// Names the permit for the requests that a background task sends.
     fn assign(&self, _permit: WorkPermit) {}
@@ -108,37 +112,36 @@ pub(crate) trait SiteProtocol: Send + Sync {
 }
 
 /// A site with real folders, on which files can be renamed.
-#[async_trait]
 pub(crate) trait FileTree: SiteProtocol {
     /// Creates one folder unless it exists.
-    async fn make_folder(&self, path: &str) -> Result<()>;
+    fn make_folder<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<()>>;
     /// Writes a file. `Refused`, `Missing`, `Exists`, `NotOpened`, `LoginRejected` and `Unreachable` mean that nothing was written.
-    async fn write(&self, path: &str, mode: WriteMode, length: u64, pieces: Pieces) -> Result<()>;
+    fn write<'a>(&'a self, path: &'a str, mode: WriteMode, length: u64, pieces: Pieces) -> BoxFuture<'a, Result<()>>;
     /// Like `write`. The session has checked that the kind supports the options.
-    async fn write_with(
-        &self,
-        path: &str,
+    fn write_with<'a>(
+        &'a self,
+        path: &'a str,
         mode: WriteMode,
         length: u64,
         pieces: Pieces,
-        _options: &TransferOptions,
-    ) -> Result<()> {
-        self.write(path, mode, length, pieces).await
+        _options: &'a TransferOptions,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move { self.write(path, mode, length, pieces).await })
     }
     /// Only `Interrupted` leaves the outcome of a command unknown.
-    async fn run_commands(&self, _options: &TransferOptions) -> Result<()> {
-        Err(commands_need_ftps())
+    fn run_commands<'a>(&'a self, _options: &'a TransferOptions) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move { Err(commands_need_ftps()) })
     }
     /// A server that cannot rename onto a file returns `Exists` even with `replaces`.
-    async fn rename(&self, from: &str, to: &str, replaces: bool) -> Result<()>;
+    fn rename<'a>(&'a self, from: &'a str, to: &'a str, replaces: bool) -> BoxFuture<'a, Result<()>>;
     /// Writes a file like [`WriteMode::Replace`]. Returns `true` if the file was read back meanwhile, and the closed file is known to equal
     /// the pieces. `false` proves nothing.
-    async fn write_and_verify(&self, path: &str, length: u64, pieces: Pieces) -> Result<bool> {
-        self.write(path, WriteMode::Replace, length, pieces).await.map(|()| false)
+    fn write_and_verify<'a>(&'a self, path: &'a str, length: u64, pieces: Pieces) -> BoxFuture<'a, Result<bool>> {
+        Box::pin(async move { self.write(path, WriteMode::Replace, length, pieces).await.map(|()| false) })
     }
     /// Renames a partner's file without replacing another. Where the protocol allows it, a delayed request spares a newer file at `from`.
-    async fn move_current(&self, from: &str, to: &str) -> Result<()> {
-        self.rename(from, to, false).await
+    fn move_current<'a>(&'a self, from: &'a str, to: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move { self.rename(from, to, false).await })
     }
     /// Whether concurrent requests share one connection.
     fn is_pipelined(&self) -> bool {
@@ -166,19 +169,18 @@ pub(crate) enum StagedParts {
 }
 
 /// A site without renames, at which one request makes a whole file appear.
-#[async_trait]
 pub(crate) trait ObjectSite: SiteProtocol {
-    async fn stage_parts(&self, delivery: &Delivery, source: &dyn Source) -> Result<StagedParts>;
+    fn stage_parts<'a>(&'a self, delivery: &'a Delivery, source: &'a dyn Source) -> BoxFuture<'a, Result<StagedParts>>;
     /// `Interrupted` and `Missing` mean that the file may have appeared. Returns the site's confirmation if no comparison is possible.
-    async fn commit_parts(
-        &self,
-        delivery: &Delivery,
+    fn commit_parts<'a>(
+        &'a self,
+        delivery: &'a Delivery,
         parts: StagedParts,
-        source: &dyn Source,
-    ) -> Result<Option<String>>;
+        source: &'a dyn Source,
+    ) -> BoxFuture<'a, Result<Option<String>>>;
     /// Looks for the result of a commit whose answer was lost. `NotDelivered` means that another commit cannot deliver a second copy.
-    async fn outcome_of(&self, delivery: &Delivery) -> Result<crate::CommitOutcome>;
-    async fn move_file(&self, from: &str, to: &str) -> Result<()>;
+    fn outcome_of<'a>(&'a self, delivery: &'a Delivery) -> BoxFuture<'a, Result<crate::CommitOutcome>>;
+    fn move_file<'a>(&'a self, from: &'a str, to: &'a str) -> BoxFuture<'a, Result<()>>;
     /// Only S3 can be the cluster's own object store.
     fn into_store(self: Arc<Self>) -> Option<Arc<S3Client>> {
         None

@@ -5,9 +5,9 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_supervised_tasks::WorkPermit;
+use futures::future::BoxFuture;
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt, TryStreamExt};
 use parking_lot::Mutex;
@@ -27,10 +27,9 @@ pub(crate) const PIECE_BYTES_MAX: u64 = 256 * 1024;
 const BURST: Duration = Duration::from_millis(50);
 
 /// A file to send.
-#[async_trait]
 pub trait Source: Send + Sync {
     /// Returns the contents from the offset to the end.
-    async fn read_from(&self, offset: u64) -> io::Result<Chunks>;
+    fn read_from(&self, offset: u64) -> BoxFuture<'_, io::Result<Chunks>>;
     /// Reports any progress, including during verification.
     fn advanced(&self);
 }

@@ -3,11 +3,11 @@
 use std::io;
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use flotilla_actors::ports::{Progress, ReplicatedLog, WorkPermit};
 use flotilla_files::{BlobDigest, ByteRange, Files, Location, ReadRequest};
 use flotilla_model::BlobId;
 use flotilla_sites::{Chunks, Source};
+use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt};
 
 use crate::TestStore;
@@ -38,26 +38,27 @@ impl ContentReader {
     }
 }
 
-#[async_trait]
 impl Source for ContentReader {
-    async fn read_from(&self, offset: u64) -> io::Result<Chunks> {
-        if let Some(chunks) = self.test_store.as_ref().and_then(|store| store.read(self.blob, offset)) {
-            return Ok(chunks);
-        }
-        let (state, range) = (self.log.view().state, ByteRange { start: offset, end: None });
-        let deleted = || io::Error::other("the file was deleted");
-        let download = if self.is_as_stored {
-            let row = state.contents.get(&self.blob).ok_or_else(deleted)?;
-            let (digest, holders) = (BlobDigest::of(row), row.holders.clone());
-            self.files.read(ReadRequest { blob: self.blob, digest, range, holders }).await
-        } else {
-            self.files.read_contents(Location::of(&state, self.blob).ok_or_else(deleted)?, range).await
-        };
-        let (chunks, progress) = (download.map_err(io::Error::other)?.chunks, self.progress.clone());
-        // An HTTP client reads the body of a request in a task of its own.
-        let permit = WorkPermit::current();
-        let chunks = chunks.map_err(io::Error::other).map(move |chunk| permit.check().and(chunk));
-        Ok(chunks.inspect(move |_| progress.iter().for_each(Progress::advanced)).boxed())
+    fn read_from(&self, offset: u64) -> BoxFuture<'_, io::Result<Chunks>> {
+        Box::pin(async move {
+            if let Some(chunks) = self.test_store.as_ref().and_then(|store| store.read(self.blob, offset)) {
+                return Ok(chunks);
+            }
+            let (state, range) = (self.log.view().state, ByteRange { start: offset, end: None });
+            let deleted = || io::Error::other("the file was deleted");
+            let download = if self.is_as_stored {
+                let row = state.contents.get(&self.blob).ok_or_else(deleted)?;
+                let (digest, holders) = (BlobDigest::of(row), row.holders.clone());
+                self.files.read(ReadRequest { blob: self.blob, digest, range, holders }).await
+            } else {
+                self.files.read_contents(Location::of(&state, self.blob).ok_or_else(deleted)?, range).await
+            };
+            let (chunks, progress) = (download.map_err(io::Error::other)?.chunks, self.progress.clone());
+            // An HTTP client reads the body of a request in a task of its own.
+            let permit = WorkPermit::current();
+            let chunks = chunks.map_err(io::Error::other).map(move |chunk| permit.check().and(chunk));
+            Ok(chunks.inspect(move |_| progress.iter().for_each(Progress::advanced)).boxed())
+        })
     }
 
     fn advanced(&self) {

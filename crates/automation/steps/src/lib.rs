@@ -34,7 +34,6 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use async_trait::async_trait;
 use flotilla_actors::ports::{Progress, ReplicatedLog, StepRunner, WorkOutcome};
 use flotilla_clock::now_ms;
 use flotilla_files::Files;
@@ -44,6 +43,7 @@ use flotilla_model::{
 };
 use flotilla_pki::SecretHandle;
 use flotilla_routes::StepKind;
+use futures::future::BoxFuture;
 
 use actions::StepRun;
 pub use clients::{ClientError, HttpClients, causes, refused_certificate};
@@ -84,14 +84,15 @@ pub struct Steps {
     pub test_store: Option<Arc<TestStore>>,
 }
 
-#[async_trait]
 impl StepRunner for Steps {
-    async fn run(&self, work: Arc<WorkItem>, worker: WorkerId, progress: Progress) -> WorkOutcome {
-        let watch = self.watch.run(&work, worker);
-        let outcome = self.run_steps(Arc::clone(&work), worker, progress, &watch).await;
-        watch.end(&outcome.end);
-        failure::log(&work, &outcome);
-        outcome
+    fn run(&self, work: Arc<WorkItem>, worker: WorkerId, progress: Progress) -> BoxFuture<'_, WorkOutcome> {
+        Box::pin(async move {
+            let watch = self.watch.run(&work, worker);
+            let outcome = self.run_steps(Arc::clone(&work), worker, progress, &watch).await;
+            watch.end(&outcome.end);
+            failure::log(&work, &outcome);
+            outcome
+        })
     }
 
     fn flush(&self) {

@@ -5,7 +5,7 @@ use std::io;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use async_trait::async_trait;
+use futures::future::BoxFuture;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
 
@@ -19,20 +19,23 @@ pub struct EdgePath {
 }
 
 /// Connects to servers through Edges. The peer of each returned socket is the Edge. `limit` is the time for the whole call.
-#[async_trait]
 pub trait EdgeDialler: Send + Sync {
     /// Uses the first of `edges` that reaches the server. The error names each Edge with its reason.
-    async fn dial(&self, edges: &[String], host: &str, port: u16, limit: Duration)
-    -> io::Result<(TcpStream, EdgePath)>;
+    fn dial<'a>(
+        &'a self,
+        edges: &'a [String],
+        host: &'a str,
+        port: u16,
+        limit: Duration,
+    ) -> BoxFuture<'a, io::Result<(TcpStream, EdgePath)>>;
 
     /// Opens an FTPS data connection. The control connection that took `path` must still be open.
-    async fn dial_data(&self, path: &EdgePath, port: u16, limit: Duration) -> io::Result<TcpStream>;
+    fn dial_data<'a>(&'a self, path: &'a EdgePath, port: u16, limit: Duration) -> BoxFuture<'a, io::Result<TcpStream>>;
 }
 
 /// Opens ports for the data connections of one FTPS client, on the Edge that relays its control connection.
-#[async_trait]
 pub trait EdgeDataPorts: Send + Sync {
-    async fn open(&self) -> io::Result<EdgeDataPort>;
+    fn open(&self) -> BoxFuture<'_, io::Result<EdgeDataPort>>;
 }
 
 /// A port of an Edge that waits for one connection from the client's address. Dropping this value closes the port.

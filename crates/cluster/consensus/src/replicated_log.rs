@@ -1,8 +1,8 @@
 //! Implements the replicated log interface that the rest of the node uses.
 
-use async_trait::async_trait;
 use flotilla_model::{Command, NodeLost, Rejection};
 use flotilla_replicated_log::{Applied, Changes, ProposalError, ReplicatedLog, View, changes};
+use futures::future::BoxFuture;
 use tokio::time::Instant;
 
 use crate::batch::Commands;
@@ -14,51 +14,58 @@ use crate::status::Role;
 /// primary is not started close to that limit.
 const QUORUM_SILENCE_MAX_MS: u64 = 450;
 
-#[async_trait]
 impl ReplicatedLog for Consensus {
     fn view(&self) -> View {
         View::clone(&Consensus::view(self))
     }
 
-    async fn latest(&self) -> Result<View, ProposalError> {
-        let latest = self.linearizable_view().await;
-        latest.map(|view| View::clone(&view)).map_err(|error| ProposalError::NotDone { reason: error.to_string() })
+    fn latest(&self) -> BoxFuture<'_, Result<View, ProposalError>> {
+        Box::pin(async move {
+            let latest = self.linearizable_view().await;
+            latest.map(|view| View::clone(&view)).map_err(|error| ProposalError::NotDone { reason: error.to_string() })
+        })
     }
 
-    async fn probe_majority(&self) -> Result<View, ProposalError> {
-        let latest = self.view_by_heartbeats(Instant::now() + self.inner.config.propose_timeout()).await;
-        latest.map(|view| View::clone(&view)).map_err(|error| ProposalError::NotDone { reason: error.to_string() })
+    fn probe_majority(&self) -> BoxFuture<'_, Result<View, ProposalError>> {
+        Box::pin(async move {
+            let latest = self.view_by_heartbeats(Instant::now() + self.inner.config.propose_timeout()).await;
+            latest.map(|view| View::clone(&view)).map_err(|error| ProposalError::NotDone { reason: error.to_string() })
+        })
     }
 
     fn changes(&self) -> Changes {
         changes(self.watch())
     }
 
-    async fn propose_many(&self, commands: &[Command]) -> Result<Applied, ProposalError> {
-        match Consensus::propose_many(self, commands).await {
-            Ok(applied) => Ok(Applied {
-                index: applied.last().map_or(0, |last| last.index),
-                answers: applied.into_iter().map(|one| one.outcome).collect(),
-            }),
-            Err(ProposeError::Unreadable) => self.propose_readable(commands).await,
-            Err(error) => Err(proposal_error(error)),
-        }
+    fn propose_many<'a>(&'a self, commands: &'a [Command]) -> BoxFuture<'a, Result<Applied, ProposalError>> {
+        Box::pin(async move {
+            match Consensus::propose_many(self, commands).await {
+                Ok(applied) => Ok(Applied {
+                    index: applied.last().map_or(0, |last| last.index),
+                    answers: applied.into_iter().map(|one| one.outcome).collect(),
+                }),
+                Err(ProposeError::Unreadable) => self.propose_readable(commands).await,
+                Err(error) => Err(proposal_error(error)),
+            }
+        })
     }
 
-    async fn propose_as_primary(&self, commands: &[Command]) -> Result<Applied, ProposalError> {
-        let status = self.status();
-        if !takes_writes(status.role, status.quorum_silence_ms) {
-            return Err(ProposalError::NotDone {
-                reason: "no majority has confirmed this node as the primary".to_owned(),
-            });
-        }
-        let log_end = || (status.term, self.status().last_log_index.unwrap_or(0));
-        let declare = |command: &Command| match command {
-            Command::Members(NodeLost { node, .. }) => Some(self.inner.losses.begin(*node, log_end)),
-            _ => None,
-        };
-        let _declarations: Vec<_> = commands.iter().filter_map(declare).collect();
-        ReplicatedLog::propose_many(self, commands).await
+    fn propose_as_primary<'a>(&'a self, commands: &'a [Command]) -> BoxFuture<'a, Result<Applied, ProposalError>> {
+        Box::pin(async move {
+            let status = self.status();
+            if !takes_writes(status.role, status.quorum_silence_ms) {
+                return Err(ProposalError::NotDone {
+                    reason: "no majority has confirmed this node as the primary".to_owned(),
+                });
+            }
+            let log_end = || (status.term, self.status().last_log_index.unwrap_or(0));
+            let declare = |command: &Command| match command {
+                Command::Members(NodeLost { node, .. }) => Some(self.inner.losses.begin(*node, log_end)),
+                _ => None,
+            };
+            let _declarations: Vec<_> = commands.iter().filter_map(declare).collect();
+            ReplicatedLog::propose_many(self, commands).await
+        })
     }
 }
 

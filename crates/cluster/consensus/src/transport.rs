@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_model::NodeId;
+use futures::future::BoxFuture;
 
 /// The connection that a call uses. Traffic classes keep bulk traffic from delaying the messages that keep the cluster alive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -28,14 +28,13 @@ pub enum TransportError {
 
 /// Calls other nodes. The other end answers with [`crate::Consensus::handle`]. As long as a traffic class's calls share one connection, their
 /// handlers are first polled in the order the calls were made.
-#[async_trait]
 pub trait Transport: Send + Sync + 'static {
     /// Sends the concatenated pieces of `request` to a node and returns its response within `deadline`.
-    async fn call(
+    fn call(
         &self,
         to: NodeId,
         class: TrafficClass,
         request: Vec<Bytes>,
         deadline: Duration,
-    ) -> Result<Bytes, TransportError>;
+    ) -> BoxFuture<'_, Result<Bytes, TransportError>>;
 }

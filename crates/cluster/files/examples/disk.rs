@@ -15,6 +15,7 @@ use std::{
 
 use bytes::Bytes;
 use flotilla_files::*;
+use futures::future::BoxFuture;
 use futures::{StreamExt, future::join_all};
 use tokio::{runtime::Handle, sync::oneshot};
 
@@ -232,28 +233,27 @@ async fn start(folder: &Path) {
 /// The replicator for a single-node cluster.
 struct Nobody;
 
-#[async_trait::async_trait]
 impl Replicator for Nobody {
     fn reaches(&self, _: NodeId) -> bool {
         false
     }
 
-    async fn put(
+    fn put(
         &self,
         _: NodeId,
         _: BlobId,
         _: Option<u64>,
         _: ChunkStream,
         _: oneshot::Receiver<Seal>,
-    ) -> Result<BlobDigest, ReplicaError> {
-        Err(ReplicaError::Unreachable("there is no other node".into()))
+    ) -> BoxFuture<'_, Result<BlobDigest, ReplicaError>> {
+        Box::pin(async move { Err(ReplicaError::Unreachable("there is no other node".into())) })
     }
 
-    async fn get(&self, _: NodeId, _: BlobId, _: ByteRange) -> Result<ChunkStream, ReplicaError> {
-        Err(ReplicaError::NotFound)
+    fn get(&self, _: NodeId, _: BlobId, _: ByteRange) -> BoxFuture<'_, Result<ChunkStream, ReplicaError>> {
+        Box::pin(async move { Err(ReplicaError::NotFound) })
     }
 
-    async fn remove(&self, _: NodeId, _: BlobId) -> Result<(), ReplicaError> {
-        Ok(())
+    fn remove(&self, _: NodeId, _: BlobId) -> BoxFuture<'_, Result<(), ReplicaError>> {
+        Box::pin(async move { Ok(()) })
     }
 }

@@ -1,49 +1,47 @@
 //! The interface for accessing blobs on other nodes, and the service that handles their requests for this node's blobs.
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_model::{BlobId, NodeId};
+use futures::future::BoxFuture;
 use futures::{Stream, StreamExt};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::chunker::{Chunker, ticks};
 use crate::{BlobDigest, BlobStore, ByteRange, ChunkStream, PartialCopy, ReplicaError, Seal, StoreError, StreamError};
 
-#[async_trait]
 pub trait Replicator: Send + Sync + 'static {
     /// Whether a node is believed to be reachable. Does not contact the node.
     fn reaches(&self, node: NodeId) -> bool;
 
     /// Sends a blob's chunks to a node, followed by their seal. An empty chunk only shows that the sender is alive. The node answers with the digest once they are durable. If the stream ends
     /// in an error or the future is dropped, the node must discard what it has received.
-    async fn put(
+    fn put(
         &self,
         node: NodeId,
         blob: BlobId,
         length: Option<u64>,
         chunks: ChunkStream,
         seal: oneshot::Receiver<Seal>,
-    ) -> Result<BlobDigest, ReplicaError>;
+    ) -> BoxFuture<'_, Result<BlobDigest, ReplicaError>>;
 
     /// Fetches a range of a blob from a node.
-    async fn get(&self, node: NodeId, blob: BlobId, range: ByteRange) -> Result<ChunkStream, ReplicaError>;
+    fn get(&self, node: NodeId, blob: BlobId, range: ByteRange) -> BoxFuture<'_, Result<ChunkStream, ReplicaError>>;
 
     /// Fetches the node's [`BlobStore::read_batch`]. After an error, the caller fetches each blob alone.
-    async fn get_many(&self, node: NodeId, _blobs: &[BlobId]) -> Result<ChunkStream, ReplicaError> {
-        Err(ReplicaError::Refused(format!("node {node} sends no batches")))
+    fn get_many<'a>(&'a self, node: NodeId, _blobs: &'a [BlobId]) -> BoxFuture<'a, Result<ChunkStream, ReplicaError>> {
+        Box::pin(async move { Err(ReplicaError::Refused(format!("node {node} sends no batches"))) })
     }
 
     /// Removes a blob from a node. Also succeeds if the node does not have it.
-    async fn remove(&self, node: NodeId, blob: BlobId) -> Result<(), ReplicaError>;
+    fn remove(&self, node: NodeId, blob: BlobId) -> BoxFuture<'_, Result<(), ReplicaError>>;
 }
 
 /// The port to copies in object stores.
-#[async_trait]
 pub trait ObjectSource: Send + Sync + 'static {
     fn has(&self, blob: BlobId) -> bool;
 
     /// The source applies its own timeouts.
-    async fn get(&self, blob: BlobId, range: std::ops::Range<u64>) -> Result<ChunkStream, crate::StreamError>;
+    fn get(&self, blob: BlobId, range: std::ops::Range<u64>) -> BoxFuture<'_, Result<ChunkStream, crate::StreamError>>;
 }
 
 #[derive(Clone)]

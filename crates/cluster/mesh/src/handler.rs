@@ -1,8 +1,8 @@
 //! The trait for handling the peers' requests, and the body of a request.
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_model::NodeId;
+use futures::future::BoxFuture;
 
 use crate::bulk::{ChunkReader, ChunkWriter};
 use crate::error::Refusal;
@@ -17,26 +17,35 @@ const CODE_NOT_OFFERED: u16 = 501;
 ///
 /// Until its first await, a request runs in the task that reads the connection. Requests on one connection therefore start in the order in
 /// which they were sent, and a long computation at that point delays the requests behind it.
-#[async_trait]
 pub trait Handler: Send + Sync + 'static {
     /// Answers a request.
-    async fn request(&self, from: NodeId, class: TrafficClass, body: Bytes) -> Result<Bytes, Refusal>;
+    fn request(&self, from: NodeId, class: TrafficClass, body: Bytes) -> BoxFuture<'_, Result<Bytes, Refusal>>;
 
     /// Receives a stream. `chunks` yields `None` only when the sender has sent everything. An aborted or cut stream ends with an error, and
     /// the result of this function is then ignored.
-    async fn upload(&self, _from: NodeId, _header: Bytes, _chunks: &mut ChunkReader) -> Result<Bytes, Refusal> {
-        Err(Refusal::new(CODE_NOT_OFFERED, "this node does not accept uploads"))
+    fn upload<'a>(
+        &'a self,
+        _from: NodeId,
+        _header: Bytes,
+        _chunks: &'a mut ChunkReader,
+    ) -> BoxFuture<'a, Result<Bytes, Refusal>> {
+        Box::pin(async move { Err(Refusal::new(CODE_NOT_OFFERED, "this node does not accept uploads")) })
     }
 
     /// Sends a stream: call [`ChunkWriter::start`] once, then send the chunks. `Ok` marks the stream as complete. `Err` is a refusal before
     /// the start; after the start it is an abort, which the reader sees as an error.
-    async fn download(&self, _from: NodeId, _header: Bytes, _sink: &mut ChunkWriter) -> Result<(), Refusal> {
-        Err(Refusal::new(CODE_NOT_OFFERED, "this node does not serve downloads"))
+    fn download<'a>(
+        &'a self,
+        _from: NodeId,
+        _header: Bytes,
+        _sink: &'a mut ChunkWriter,
+    ) -> BoxFuture<'a, Result<(), Refusal>> {
+        Box::pin(async move { Err(Refusal::new(CODE_NOT_OFFERED, "this node does not serve downloads")) })
     }
 
     /// Answers a [`crate::plain_call`], which **anybody** who reaches the port can send. `None` closes the connection.
-    async fn plain_request(&self, _request: PlainRequest) -> Option<PlainAnswer> {
-        None
+    fn plain_request(&self, _request: PlainRequest) -> BoxFuture<'_, Option<PlainAnswer>> {
+        Box::pin(async move { None })
     }
 }
 

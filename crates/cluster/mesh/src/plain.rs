@@ -141,6 +141,8 @@ mod tests {
     use flotilla_model::NodeId;
     use tokio::time::Instant;
 
+    use futures::future::BoxFuture;
+
     use super::*;
     use crate::{Refusal, TrafficClass};
 
@@ -148,14 +150,13 @@ mod tests {
 
     struct Echo;
 
-    #[async_trait::async_trait]
     impl Handler for Echo {
-        async fn request(&self, _: NodeId, _: TrafficClass, body: Bytes) -> Result<Bytes, Refusal> {
-            Ok(body)
+        fn request(&self, _: NodeId, _: TrafficClass, body: Bytes) -> BoxFuture<'_, Result<Bytes, Refusal>> {
+            Box::pin(async move { Ok(body) })
         }
 
-        async fn plain_request(&self, request: PlainRequest) -> Option<PlainAnswer> {
-            Some(PlainAnswer::Stopping { receipts: request.proofs().to_vec() })
+        fn plain_request(&self, request: PlainRequest) -> BoxFuture<'_, Option<PlainAnswer>> {
+            Box::pin(async move { Some(PlainAnswer::Stopping { receipts: request.proofs().to_vec() }) })
         }
     }
 

@@ -10,8 +10,8 @@ use std::fmt;
 use std::pin::Pin;
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use flotilla_model::{Command, Outcome, Rejection, State};
+use futures::future::BoxFuture;
 use futures::{Stream, StreamExt};
 use thiserror::Error;
 use tokio::sync::watch;
@@ -80,19 +80,18 @@ pub fn changes<T: Send + Sync + 'static>(receiver: watch::Receiver<T>) -> Change
 }
 
 /// The replicated log.
-#[async_trait]
 pub trait ReplicatedLog: Send + Sync + 'static {
     /// This node's latest view. Never blocks.
     fn view(&self) -> View;
 
     /// Returns a view that includes every write acknowledged on any node before the call. Fails with [`ProposalError::NotDone`] if no
     /// primary with a majority responds, or if this node is far behind.
-    async fn latest(&self) -> Result<View, ProposalError>;
+    fn latest(&self) -> BoxFuture<'_, Result<View, ProposalError>>;
 
     /// Like [`ReplicatedLog::latest`], for a caller that keeps a fence open with the result. The primary itself contacts a majority, so
     /// that its successor can tell when that fence closes at the latest. On a follower, this takes one more round trip.
-    async fn probe_majority(&self) -> Result<View, ProposalError> {
-        self.latest().await
+    fn probe_majority(&self) -> BoxFuture<'_, Result<View, ProposalError>> {
+        Box::pin(async move { self.latest().await })
     }
 
     /// Notifies the caller of newer views.
@@ -100,28 +99,32 @@ pub trait ReplicatedLog: Send + Sync + 'static {
 
     /// Proposes commands as one entry and waits until this node has applied it. Never returns [`ProposalError::Rejected`], because each
     /// command has its own result.
-    async fn propose_many(&self, commands: &[Command]) -> Result<Applied, ProposalError>;
+    fn propose_many<'a>(&'a self, commands: &'a [Command]) -> BoxFuture<'a, Result<Applied, ProposalError>>;
 
     /// Like [`ReplicatedLog::propose_many`], for commands that are valid only while this node is the primary. Fails immediately if no
     /// majority is responding to this node, since the commands would otherwise wait and reach the next primary.
-    async fn propose_as_primary(&self, commands: &[Command]) -> Result<Applied, ProposalError>;
+    fn propose_as_primary<'a>(&'a self, commands: &'a [Command]) -> BoxFuture<'a, Result<Applied, ProposalError>>;
 
     /// Proposes one command and waits until this node has applied it.
-    async fn propose(&self, command: Command) -> Result<Committed, ProposalError> {
-        let applied = self.propose_many(std::slice::from_ref(&command)).await?;
-        match applied.answers.into_iter().next() {
-            Some(answer) => Ok(Committed { index: applied.index, outcome: answer? }),
-            None => Err(ProposalError::Unknown { reason: "the entry has no result for the command".to_owned() }),
-        }
+    fn propose(&self, command: Command) -> BoxFuture<'_, Result<Committed, ProposalError>> {
+        Box::pin(async move {
+            let applied = self.propose_many(std::slice::from_ref(&command)).await?;
+            match applied.answers.into_iter().next() {
+                Some(answer) => Ok(Committed { index: applied.index, outcome: answer? }),
+                None => Err(ProposalError::Unknown { reason: "the entry has no result for the command".to_owned() }),
+            }
+        })
     }
 
     /// Waits until [`ReplicatedLog::view`] is past `index`. Never returns if the log shuts down first.
-    async fn later_than(&self, index: u64) {
-        let mut changes = self.changes();
-        while self.view().index <= index {
-            if changes.next().await.is_none() {
-                std::future::pending::<()>().await;
+    fn later_than(&self, index: u64) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let mut changes = self.changes();
+            while self.view().index <= index {
+                if changes.next().await.is_none() {
+                    std::future::pending::<()>().await;
+                }
             }
-        }
+        })
     }
 }

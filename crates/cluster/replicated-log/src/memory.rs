@@ -5,8 +5,8 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use flotilla_model::{Command, Outcome, Rejection, State};
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
@@ -153,62 +153,65 @@ impl MemoryLog {
     }
 }
 
-#[async_trait]
 impl ReplicatedLog for MemoryLog {
     fn view(&self) -> View {
         let inner = self.inner.lock();
         inner.old.as_ref().unwrap_or(&inner.view).clone()
     }
 
-    async fn latest(&self) -> Result<View, ProposalError> {
-        let mut inner = self.inner.lock();
-        if inner.is_cut_off {
-            return Err(no_majority());
-        }
-        // As on a real node, the view is never older than the last response.
-        inner.old = inner.old.as_ref().map(|_| inner.view.clone());
-        Ok(inner.view.clone())
+    fn latest(&self) -> BoxFuture<'_, Result<View, ProposalError>> {
+        Box::pin(async move {
+            let mut inner = self.inner.lock();
+            if inner.is_cut_off {
+                return Err(no_majority());
+            }
+            // As on a real node, the view is never older than the last response.
+            inner.old = inner.old.as_ref().map(|_| inner.view.clone());
+            Ok(inner.view.clone())
+        })
     }
 
     fn changes(&self) -> Changes {
         changes(self.index.subscribe())
     }
 
-    async fn propose_many(&self, commands: &[Command]) -> Result<Applied, ProposalError> {
-        let latency = {
-            let mut inner = self.inner.lock();
-            inner.proposed.push(commands.to_vec());
-            inner.latency
-        };
-        if !latency.is_zero() {
-            tokio::time::sleep(latency).await;
-        }
-        // Cannot fail, because `self` holds the sender.
-        let _ = self.is_held.subscribe().wait_for(|is_held| !is_held).await;
-        let (trouble, overtaking) = {
-            let mut inner = self.inner.lock();
-            if inner.is_cut_off {
-                return Err(no_majority());
+    fn propose_many<'a>(&'a self, commands: &'a [Command]) -> BoxFuture<'a, Result<Applied, ProposalError>> {
+        Box::pin(async move {
+            let latency = {
+                let mut inner = self.inner.lock();
+                inner.proposed.push(commands.to_vec());
+                inner.latency
+            };
+            if !latency.is_zero() {
+                tokio::time::sleep(latency).await;
             }
-            (inner.next.pop_front().or(inner.always), inner.overtaking.take())
-        };
-        match trouble {
-            Some(ProposalFault::Refused) => return Err(no_majority()),
-            Some(ProposalFault::Lost) => return Err(answer_lost()),
-            Some(ProposalFault::AnswerLost) | None => {}
-        }
-        let applied = self.change(|view| {
-            if let Some(overtaking) = overtaking {
-                apply(view, &overtaking).expect("the faster command is accepted");
+            // Cannot fail, because `self` holds the sender.
+            let _ = self.is_held.subscribe().wait_for(|is_held| !is_held).await;
+            let (trouble, overtaking) = {
+                let mut inner = self.inner.lock();
+                if inner.is_cut_off {
+                    return Err(no_majority());
+                }
+                (inner.next.pop_front().or(inner.always), inner.overtaking.take())
+            };
+            match trouble {
+                Some(ProposalFault::Refused) => return Err(no_majority()),
+                Some(ProposalFault::Lost) => return Err(answer_lost()),
+                Some(ProposalFault::AnswerLost) | None => {}
             }
-            let answers = commands.iter().map(|command| apply(view, command)).collect();
-            Applied { index: view.index, answers }
-        });
-        if trouble.is_some() { Err(answer_lost()) } else { Ok(applied) }
+            let applied = self.change(|view| {
+                if let Some(overtaking) = overtaking {
+                    apply(view, &overtaking).expect("the faster command is accepted");
+                }
+                let answers = commands.iter().map(|command| apply(view, command)).collect();
+                Applied { index: view.index, answers }
+            });
+            if trouble.is_some() { Err(answer_lost()) } else { Ok(applied) }
+        })
     }
 
-    async fn propose_as_primary(&self, commands: &[Command]) -> Result<Applied, ProposalError> {
-        self.propose_many(commands).await
+    fn propose_as_primary<'a>(&'a self, commands: &'a [Command]) -> BoxFuture<'a, Result<Applied, ProposalError>> {
+        Box::pin(async move { self.propose_many(commands).await })
     }
 }
 

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use async_trait::async_trait;
 use flotilla_config::{FtpsSection, NodeConfig};
 use flotilla_file_space::port::PortConfig;
 use flotilla_ftp::{Dependencies, Ftp, FtpConfig, Metrics};
 use flotilla_model::Protocol;
 use flotilla_pki::https_server_config;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
@@ -30,7 +30,6 @@ impl FtpsPort {
     }
 }
 
-#[async_trait]
 impl PartnerPort for FtpsPort {
     fn protocol(&self) -> Protocol {
         Protocol::Ftps
@@ -45,27 +44,32 @@ impl PartnerPort for FtpsPort {
         [listen].iter().chain(&self.settings.implicit_listen).map(SocketAddr::port).collect()
     }
 
-    async fn start(&self, parts: &PortParts) -> Result<()> {
-        let settings = &self.settings;
-        let Some(listen) = settings.listen else { return Ok(()) };
-        let (connections_max, loops) = (parts.connections_max, parts.loops.clone());
-        let port = PortConfig { connections_max, proxy_protocol: settings.proxy_protocol.clone(), loops };
-        let dependencies = Dependencies { partners: Arc::clone(&parts.partners), metrics: Arc::clone(&self.metrics) };
-        let config = FtpConfig {
-            listen,
-            implicit_listen: settings.implicit_listen,
-            passive_ports: settings.passive_ports.clone(),
-            public_address: settings.public_address,
-            port,
-        };
-        let server = Ftp::start(config, https_server_config(&parts.credentials)?, dependencies)?;
-        *self.server.lock() = Some(server);
-        Ok(())
+    fn start<'a>(&'a self, parts: &'a PortParts) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let settings = &self.settings;
+            let Some(listen) = settings.listen else { return Ok(()) };
+            let (connections_max, loops) = (parts.connections_max, parts.loops.clone());
+            let port = PortConfig { connections_max, proxy_protocol: settings.proxy_protocol.clone(), loops };
+            let dependencies =
+                Dependencies { partners: Arc::clone(&parts.partners), metrics: Arc::clone(&self.metrics) };
+            let config = FtpConfig {
+                listen,
+                implicit_listen: settings.implicit_listen,
+                passive_ports: settings.passive_ports.clone(),
+                public_address: settings.public_address,
+                port,
+            };
+            let server = Ftp::start(config, https_server_config(&parts.credentials)?, dependencies)?;
+            *self.server.lock() = Some(server);
+            Ok(())
+        })
     }
 
-    async fn stop(&self, patience: Duration) {
-        let Some(server) = self.server.lock().take() else { return };
-        server.stop(patience).await;
+    fn stop(&self, patience: Duration) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let Some(server) = self.server.lock().take() else { return };
+            server.stop(patience).await;
+        })
     }
 
     fn traffic(&self) -> Traffic {

@@ -6,12 +6,12 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use anyhow::Result;
-use async_trait::async_trait;
 use flotilla_config::{GatewaySection, NodeConfig};
 use flotilla_file_space::Counters;
 use flotilla_gateway::{Dependencies, Gateway, GatewayConfig, LATENCY_BOUNDS_MS, METHODS, Metrics};
 use flotilla_model::Protocol;
 use flotilla_pki::{answer_acme_challenges, https_server_config};
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, NoLabelSet};
@@ -64,7 +64,6 @@ impl HttpsPort {
     }
 }
 
-#[async_trait]
 impl PartnerPort for HttpsPort {
     fn protocol(&self) -> Protocol {
         Protocol::Https
@@ -79,27 +78,29 @@ impl PartnerPort for HttpsPort {
         Vec::new()
     }
 
-    async fn start(&self, parts: &PortParts) -> Result<()> {
-        let mut config = GatewayConfig::new(self.settings.listen);
-        config.connections_max = parts.connections_max;
-        config.proxy_protocol.clone_from(&self.settings.proxy_protocol);
-        config.forwarded_for.clone_from(&self.settings.forwarded_for);
-        config.loops = parts.loops.clone();
-        config.read_pgp_key = Some(super::pgp_keys::read_pgp_key);
-        config.node_addresses = parts.node_addresses;
-        let dependencies = Dependencies {
-            cluster_id: parts.cluster_id,
-            history: parts.history.clone(),
-            partners: Arc::clone(&parts.partners),
-            sign_ons: Some(Arc::clone(&parts.sign_ons)),
-            as2: Some(Arc::clone(&parts.as2)),
-            metrics: Arc::clone(&self.metrics),
-        };
-        let mut tls = https_server_config(&parts.credentials)?;
-        answer_acme_challenges(&mut tls, tls_answers(parts.consensus.clone()));
-        let server = Gateway::start(config, tls, dependencies).await?;
-        *self.server.lock() = Some(server);
-        Ok(())
+    fn start<'a>(&'a self, parts: &'a PortParts) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let mut config = GatewayConfig::new(self.settings.listen);
+            config.connections_max = parts.connections_max;
+            config.proxy_protocol.clone_from(&self.settings.proxy_protocol);
+            config.forwarded_for.clone_from(&self.settings.forwarded_for);
+            config.loops = parts.loops.clone();
+            config.read_pgp_key = Some(super::pgp_keys::read_pgp_key);
+            config.node_addresses = parts.node_addresses;
+            let dependencies = Dependencies {
+                cluster_id: parts.cluster_id,
+                history: parts.history.clone(),
+                partners: Arc::clone(&parts.partners),
+                sign_ons: Some(Arc::clone(&parts.sign_ons)),
+                as2: Some(Arc::clone(&parts.as2)),
+                metrics: Arc::clone(&self.metrics),
+            };
+            let mut tls = https_server_config(&parts.credentials)?;
+            answer_acme_challenges(&mut tls, tls_answers(parts.consensus.clone()));
+            let server = Gateway::start(config, tls, dependencies).await?;
+            *self.server.lock() = Some(server);
+            Ok(())
+        })
     }
 
     fn announce_stop(&self) {
@@ -108,9 +109,11 @@ impl PartnerPort for HttpsPort {
         }
     }
 
-    async fn stop(&self, patience: Duration) {
-        let Some(server) = self.server.lock().take() else { return };
-        server.stop(patience).await;
+    fn stop(&self, patience: Duration) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let Some(server) = self.server.lock().take() else { return };
+            server.stop(patience).await;
+        })
     }
 
     fn traffic(&self) -> Traffic {

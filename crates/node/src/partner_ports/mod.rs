@@ -11,7 +11,6 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use anyhow::Result;
-use async_trait::async_trait;
 use flotilla_api::GatewayStatus;
 use flotilla_config::NodeConfig;
 use flotilla_consensus::Consensus;
@@ -21,6 +20,7 @@ use flotilla_model::Protocol;
 use flotilla_oidc::SignOns;
 use flotilla_pki::CredentialsHandle;
 use flotilla_supervised_tasks::Loops;
+use futures::future::BoxFuture;
 use futures::future::join_all;
 use prometheus_client::registry::Registry;
 
@@ -29,7 +29,6 @@ use self::https::HttpsPort;
 use self::sftp::SftpPort;
 
 /// The server of one protocol. A port exists even if it is switched off or not yet started, so that every node reports the same metrics.
-#[async_trait]
 trait PartnerPort: Send + Sync {
     fn protocol(&self) -> Protocol;
 
@@ -42,13 +41,13 @@ trait PartnerPort: Send + Sync {
     }
 
     /// Starts the server, unless the port is switched off. An error stops the node.
-    async fn start(&self, parts: &PortParts) -> Result<()>;
+    fn start<'a>(&'a self, parts: &'a PortParts) -> BoxFuture<'a, Result<()>>;
 
     /// Asks clients to move to other nodes, if the protocol can. The server keeps serving.
     fn announce_stop(&self) {}
 
     /// Closes the listener, and gives running transfers up to `patience` to finish.
-    async fn stop(&self, patience: Duration);
+    fn stop(&self, patience: Duration) -> BoxFuture<'_, ()>;
 
     fn traffic(&self) -> Traffic;
 

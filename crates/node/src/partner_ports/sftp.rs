@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use async_trait::async_trait;
 use flotilla_config::{NodeConfig, SftpSection};
 use flotilla_file_space::port::PortConfig;
 use flotilla_model::Protocol;
 use flotilla_sftp::{Dependencies, Metrics, Sftp};
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::{ConstCounter, Counter};
@@ -36,7 +36,6 @@ impl SftpPort {
     }
 }
 
-#[async_trait]
 impl PartnerPort for SftpPort {
     fn protocol(&self) -> Protocol {
         Protocol::Sftp
@@ -47,31 +46,36 @@ impl PartnerPort for SftpPort {
     }
 
     /// If no port is configured and another program uses the default one, the node runs without SFTP.
-    async fn start(&self, parts: &PortParts) -> Result<()> {
-        let settings = &self.settings;
-        let Some(listen) = settings.listen else { return Ok(()) };
-        let (connections_max, loops) = (parts.connections_max, parts.loops.clone());
-        let port = PortConfig { connections_max, proxy_protocol: settings.proxy_protocol.clone(), loops };
-        let dependencies = Dependencies { partners: Arc::clone(&parts.partners), metrics: Arc::clone(&self.metrics) };
-        match Sftp::start(listen, port, dependencies) {
-            Ok(server) => {
-                if let Some((address, last_day)) = settings.legacy {
-                    server.open_legacy(address, last_day)?;
+    fn start<'a>(&'a self, parts: &'a PortParts) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let settings = &self.settings;
+            let Some(listen) = settings.listen else { return Ok(()) };
+            let (connections_max, loops) = (parts.connections_max, parts.loops.clone());
+            let port = PortConfig { connections_max, proxy_protocol: settings.proxy_protocol.clone(), loops };
+            let dependencies =
+                Dependencies { partners: Arc::clone(&parts.partners), metrics: Arc::clone(&self.metrics) };
+            match Sftp::start(listen, port, dependencies) {
+                Ok(server) => {
+                    if let Some((address, last_day)) = settings.legacy {
+                        server.open_legacy(address, last_day)?;
+                    }
+                    *self.server.lock() = Some(server);
                 }
-                *self.server.lock() = Some(server);
+                Err(error) if !settings.is_named => {
+                    let reason = error.source.to_string();
+                    tracing::warn!(%listen, reason, "SFTP is disabled on this node: set sftp.listen to a free port, or to off");
+                }
+                Err(error) => return Err(error.into()),
             }
-            Err(error) if !settings.is_named => {
-                let reason = error.source.to_string();
-                tracing::warn!(%listen, reason, "SFTP is disabled on this node: set sftp.listen to a free port, or to off");
-            }
-            Err(error) => return Err(error.into()),
-        }
-        Ok(())
+            Ok(())
+        })
     }
 
-    async fn stop(&self, patience: Duration) {
-        let Some(server) = self.server.lock().take() else { return };
-        server.stop(patience).await;
+    fn stop(&self, patience: Duration) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let Some(server) = self.server.lock().take() else { return };
+            server.stop(patience).await;
+        })
     }
 
     fn traffic(&self) -> Traffic {

@@ -5,7 +5,6 @@ use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::sync::atomic::AtomicBool;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_consensus::disk::DirectoryDisk;
 use flotilla_consensus::{Config, PeerAddress, TrafficClass, Transport, TransportError};
@@ -18,6 +17,7 @@ use flotilla_model::{
     FileStored, MemberRole, NodeLost, NodeStarted, ParameterChange, Password, Payload, Protocol, PutAccount,
     PutCondition, Release, RemoveFile, ReplicaLost, SessionId, SetMemberZone, Sha256, StoreFile, ZoneName,
 };
+use futures::future::BoxFuture;
 use tempfile::TempDir;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
@@ -34,10 +34,15 @@ pub(super) const LONG_AGO_MS: u64 = 1_000_000;
 
 struct NoPeers;
 
-#[async_trait]
 impl Transport for NoPeers {
-    async fn call(&self, _: NodeId, _: TrafficClass, _: Vec<Bytes>, _: Duration) -> Result<Bytes, TransportError> {
-        Err(TransportError::Unreachable { reason: "there are no peers".to_owned() })
+    fn call(
+        &self,
+        _: NodeId,
+        _: TrafficClass,
+        _: Vec<Bytes>,
+        _: Duration,
+    ) -> BoxFuture<'_, Result<Bytes, TransportError>> {
+        Box::pin(async move { Err(TransportError::Unreachable { reason: "there are no peers".to_owned() }) })
     }
 }
 
@@ -46,53 +51,60 @@ struct Peer {
     is_up: AtomicBool,
 }
 
-#[async_trait]
 impl Replicator for Peer {
     fn reaches(&self, _: NodeId) -> bool {
         false
     }
 
-    async fn put(
+    fn put(
         &self,
         _: NodeId,
         _: BlobId,
         _: Option<u64>,
         _: ChunkStream,
         _: oneshot::Receiver<Seal>,
-    ) -> Result<BlobDigest, ReplicaError> {
-        Err(ReplicaError::Refused("nothing is sent here".to_owned()))
+    ) -> BoxFuture<'_, Result<BlobDigest, ReplicaError>> {
+        Box::pin(async move { Err(ReplicaError::Refused("nothing is sent here".to_owned())) })
     }
 
-    async fn get(&self, _: NodeId, blob: BlobId, range: ByteRange) -> Result<ChunkStream, ReplicaError> {
-        if !self.is_up.load(Ordering::Relaxed) {
-            return Err(ReplicaError::Unreachable("it is down".to_owned()));
-        }
-        let found = FileService::new(self.store.clone()).handle_get(blob, range).await;
-        Ok(found.map_err(|_| ReplicaError::NotFound)?.1)
+    fn get(&self, _: NodeId, blob: BlobId, range: ByteRange) -> BoxFuture<'_, Result<ChunkStream, ReplicaError>> {
+        Box::pin(async move {
+            if !self.is_up.load(Ordering::Relaxed) {
+                return Err(ReplicaError::Unreachable("it is down".to_owned()));
+            }
+            let found = FileService::new(self.store.clone()).handle_get(blob, range).await;
+            Ok(found.map_err(|_| ReplicaError::NotFound)?.1)
+        })
     }
 
-    async fn get_many(&self, _: NodeId, blobs: &[BlobId]) -> Result<ChunkStream, ReplicaError> {
-        Ok(self.store.read_batch(blobs.to_vec()))
+    fn get_many<'a>(&'a self, _: NodeId, blobs: &'a [BlobId]) -> BoxFuture<'a, Result<ChunkStream, ReplicaError>> {
+        Box::pin(async move { Ok(self.store.read_batch(blobs.to_vec())) })
     }
 
-    async fn remove(&self, _: NodeId, _: BlobId) -> Result<(), ReplicaError> {
-        Ok(())
+    fn remove(&self, _: NodeId, _: BlobId) -> BoxFuture<'_, Result<(), ReplicaError>> {
+        Box::pin(async move { Ok(()) })
     }
 }
 
-#[async_trait]
 impl CopyHolders for Peer {
-    async fn disk_size_bytes(&self, _: NodeId) -> anyhow::Result<u64> {
-        Ok(self.store.disk_size_bytes()?)
+    fn disk_size_bytes(&self, _: NodeId) -> BoxFuture<'_, anyhow::Result<u64>> {
+        Box::pin(async move { Ok(self.store.disk_size_bytes()?) })
     }
 
-    async fn verify(&self, _: NodeId, copies: &[(BlobId, BlobDigest)], _: Duration) -> anyhow::Result<Vec<BlobId>> {
-        if !self.is_up.load(Ordering::Relaxed) {
-            anyhow::bail!("it is down");
-        }
-        let itself = Arc::new(Self { store: self.store.clone(), is_up: AtomicBool::new(false) });
-        let files = Files::new(OTHER, self.store.clone(), itself, FilesConfig::default(), Handle::current());
-        Ok(files.verify_copies(copies).await)
+    fn verify<'a>(
+        &'a self,
+        _: NodeId,
+        copies: &'a [(BlobId, BlobDigest)],
+        _: Duration,
+    ) -> BoxFuture<'a, anyhow::Result<Vec<BlobId>>> {
+        Box::pin(async move {
+            if !self.is_up.load(Ordering::Relaxed) {
+                anyhow::bail!("it is down");
+            }
+            let itself = Arc::new(Self { store: self.store.clone(), is_up: AtomicBool::new(false) });
+            let files = Files::new(OTHER, self.store.clone(), itself, FilesConfig::default(), Handle::current());
+            Ok(files.verify_copies(copies).await)
+        })
     }
 }
 

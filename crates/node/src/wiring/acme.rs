@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
-use async_trait::async_trait;
 use flotilla_acme::{
     ChallengeKind, ChallengeResponse, ExternalAccount, Issued, OrderFailure, OrderRequest, OrderStorage, StorageError,
 };
@@ -21,6 +20,7 @@ use flotilla_model::{
 };
 use flotilla_pki::{Alias, LocalCertificate, Purpose, Replace, SecretHandle, Store};
 use futures::StreamExt;
+use futures::future::BoxFuture;
 use ring::digest::{SHA256, digest};
 use tokio::sync::watch;
 use zeroize::Zeroizing;
@@ -142,22 +142,25 @@ fn local(alias: &str, chain_pem: &str, key_pem: &[u8]) -> Result<LocalCertificat
     Ok(LocalCertificate::from_pem(alias.parse::<Alias>()?, chain_pem.as_bytes(), key_pem)?)
 }
 
-#[async_trait]
 impl CertificateOrders for AcmeProtocol {
-    async fn order(&self, alias: String, wanted: AcmeCertificate) -> Result<(), OrderRefusal> {
-        self.carry_out(&alias, &wanted).await
+    fn order(&self, alias: String, wanted: AcmeCertificate) -> BoxFuture<'_, Result<(), OrderRefusal>> {
+        Box::pin(async move { self.carry_out(&alias, &wanted).await })
     }
 
-    async fn install(&self, alias: String, issue: AcmeIssue) -> Result<(), PortError> {
-        if alias_in_force(&self.log.view().state, self.node, TlsPort::Cluster) == alias {
-            return Err("the nodes present the certificate with this alias to each other: Cluster.Crypto.Alias".into());
-        }
-        let key_pem = self.open(&alias, &issue.key)?;
-        let local = local(&alias, &issue.chain_pem, &key_pem)?;
-        let store = self.store.clone();
-        tokio::task::spawn_blocking(move || store.add_local(&local, Replace::Yes, now_ms())).await??;
-        self.store_changed.send_replace(());
-        Ok(())
+    fn install(&self, alias: String, issue: AcmeIssue) -> BoxFuture<'_, Result<(), PortError>> {
+        Box::pin(async move {
+            if alias_in_force(&self.log.view().state, self.node, TlsPort::Cluster) == alias {
+                return Err(
+                    "the nodes present the certificate with this alias to each other: Cluster.Crypto.Alias".into()
+                );
+            }
+            let key_pem = self.open(&alias, &issue.key)?;
+            let local = local(&alias, &issue.chain_pem, &key_pem)?;
+            let store = self.store.clone();
+            tokio::task::spawn_blocking(move || store.add_local(&local, Replace::Yes, now_ms())).await??;
+            self.store_changed.send_replace(());
+            Ok(())
+        })
     }
 }
 
@@ -167,27 +170,30 @@ struct KeptInLog<'a> {
     version: u64,
 }
 
-#[async_trait]
 impl OrderStorage for KeptInLog<'_> {
-    async fn keep_account(&self, account: Zeroizing<String>) -> Result<(), StorageError> {
-        let account = self.protocol.seal(self.alias, account.as_bytes())?;
-        self.protocol.tell(self.alias, AcmeChange::Account { version: self.version, account }).await?;
-        Ok(())
+    fn keep_account(&self, account: Zeroizing<String>) -> BoxFuture<'_, Result<(), StorageError>> {
+        Box::pin(async move {
+            let account = self.protocol.seal(self.alias, account.as_bytes())?;
+            self.protocol.tell(self.alias, AcmeChange::Account { version: self.version, account }).await?;
+            Ok(())
+        })
     }
 
-    async fn publish(&self, answers: Vec<ChallengeResponse>) -> Result<(), StorageError> {
-        let answer =
-            |ChallengeResponse { name, token, key_authorization }| AcmeAnswer { name, token, key_authorization };
-        let answers = answers.into_iter().map(answer).collect();
-        let index = self.protocol.tell(self.alias, AcmeChange::Answers { version: self.version, answers }).await?;
-        let everywhere = async {
-            let mut changes = self.protocol.beats.changes();
-            while !self.protocol.have_applied(index) && changes.next().await.is_some() {}
-        };
-        if tokio::time::timeout(ANSWERS_WITHIN, everywhere).await.is_err() {
-            tracing::warn!(alias = self.alias, "some nodes may not have the response to the CA's challenge yet");
-        }
-        Ok(())
+    fn publish(&self, answers: Vec<ChallengeResponse>) -> BoxFuture<'_, Result<(), StorageError>> {
+        Box::pin(async move {
+            let answer =
+                |ChallengeResponse { name, token, key_authorization }| AcmeAnswer { name, token, key_authorization };
+            let answers = answers.into_iter().map(answer).collect();
+            let index = self.protocol.tell(self.alias, AcmeChange::Answers { version: self.version, answers }).await?;
+            let everywhere = async {
+                let mut changes = self.protocol.beats.changes();
+                while !self.protocol.have_applied(index) && changes.next().await.is_some() {}
+            };
+            if tokio::time::timeout(ANSWERS_WITHIN, everywhere).await.is_err() {
+                tracing::warn!(alias = self.alias, "some nodes may not have the response to the CA's challenge yet");
+            }
+            Ok(())
+        })
     }
 }
 

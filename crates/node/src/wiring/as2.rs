@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use flotilla_as2::{As2Name, Certificate, Document, Headers};
 use flotilla_clock::now_ms;
 use flotilla_file_space::{BoxError, Problem, codes};
 use flotilla_gateway::{As2Link, As2Relationship};
 use flotilla_integrations::{As2Partner, As2ReceiptError, ServiceError, Services};
 use flotilla_model::IntegrationName;
+use futures::future::BoxFuture;
 use tokio::task::spawn_blocking;
 
 pub(crate) struct As2Partners(pub(crate) Arc<Services>);
@@ -32,28 +32,36 @@ fn relationship_with(partner: Arc<As2Partner>) -> As2Relationship {
     }
 }
 
-#[async_trait]
 impl As2Link for As2Partners {
-    async fn relationship(
-        &self,
-        theirs: &As2Name,
-        ours: Option<&As2Name>,
-    ) -> Result<Option<As2Relationship>, BoxError> {
-        let (services, theirs, ours) = (Arc::clone(&self.0), theirs.clone(), ours.cloned());
-        // After a change of the settings, keys and certificates are parsed again.
-        let found = spawn_blocking(move || services.as2_partner_by_names(&theirs, ours.as_ref())).await;
-        match found? {
-            Ok(partner) => Ok(Some(relationship_with(partner))),
-            Err(ServiceError::Missing { .. }) => Ok(None),
-            Err(error @ ServiceError::Unusable { .. }) => Err(error.into()),
-        }
+    fn relationship<'a>(
+        &'a self,
+        theirs: &'a As2Name,
+        ours: Option<&'a As2Name>,
+    ) -> BoxFuture<'a, Result<Option<As2Relationship>, BoxError>> {
+        Box::pin(async move {
+            let (services, theirs, ours) = (Arc::clone(&self.0), theirs.clone(), ours.cloned());
+            // After a change of the settings, keys and certificates are parsed again.
+            let found = spawn_blocking(move || services.as2_partner_by_names(&theirs, ours.as_ref())).await;
+            match found? {
+                Ok(partner) => Ok(Some(relationship_with(partner))),
+                Err(ServiceError::Missing { .. }) => Ok(None),
+                Err(error @ ServiceError::Unusable { .. }) => Err(error.into()),
+            }
+        })
     }
 
-    async fn accept_receipt(&self, partner: &IntegrationName, headers: Headers, body: Vec<u8>) -> Result<(), Problem> {
-        let accepted = Arc::clone(&self.0).accept_as2_receipt(partner, Document { headers, body }).await;
-        accepted.map_err(|error| match error {
-            As2ReceiptError::Invalid(reason) => Problem::new(&codes::AS2_REFUSED, reason),
-            As2ReceiptError::Unavailable(reason) => Problem::new(&codes::AS2_BUSY, reason).retryable(),
+    fn accept_receipt<'a>(
+        &'a self,
+        partner: &'a IntegrationName,
+        headers: Headers,
+        body: Vec<u8>,
+    ) -> BoxFuture<'a, Result<(), Problem>> {
+        Box::pin(async move {
+            let accepted = Arc::clone(&self.0).accept_as2_receipt(partner, Document { headers, body }).await;
+            accepted.map_err(|error| match error {
+                As2ReceiptError::Invalid(reason) => Problem::new(&codes::AS2_REFUSED, reason),
+                As2ReceiptError::Unavailable(reason) => Problem::new(&codes::AS2_BUSY, reason).retryable(),
+            })
         })
     }
 }

@@ -1,7 +1,6 @@
 //! The node's stored and active credentials, for the certificates actor.
 
 use anyhow::{Context, Result, ensure};
-use async_trait::async_trait;
 use flotilla_actors::ports::{
     CredentialReport, CredentialStore, OwnAuthority, PortError, StoredCertificate, StoredCredentials, Trust,
 };
@@ -14,6 +13,7 @@ use flotilla_pki::{
     Alias, Bundle, CertificateInfo, Credentials, CredentialsParts, IssueParameters, Replace, RevokedSerials,
     SerialNumber, Store, StoreError, TrustStore,
 };
+use futures::future::BoxFuture;
 
 use super::operations::ask_other;
 use crate::setup::CLUSTER_ALIAS;
@@ -251,40 +251,45 @@ fn own_authority(node: NodeId, der: &[u8], pem: String) -> Result<OwnAuthority> 
     })
 }
 
-#[async_trait]
 impl CredentialStore for NodeCredentials {
-    async fn publish(&self, trust: Trust) -> Result<CredentialReport, PortError> {
-        Ok(self.blocking(move |credentials| credentials.put_into_force(&trust)).await?)
+    fn publish(&self, trust: Trust) -> BoxFuture<'_, Result<CredentialReport, PortError>> {
+        Box::pin(async move { Ok(self.blocking(move |credentials| credentials.put_into_force(&trust)).await?) })
     }
 
-    async fn renew(&self, alias: String) -> Result<(), PortError> {
-        let alias: Alias = alias.parse()?;
-        Ok(self.blocking(move |credentials| renew(&credentials.store, &alias)).await?)
+    fn renew(&self, alias: String) -> BoxFuture<'_, Result<(), PortError>> {
+        Box::pin(async move {
+            let alias: Alias = alias.parse()?;
+            Ok(self.blocking(move |credentials| renew(&credentials.store, &alias)).await?)
+        })
     }
 
-    async fn adopt(&self, alias: String, from: NodeId) -> Result<(), PortError> {
-        // The key needs no password, because the mesh is encrypted and both ends are members.
-        let export = ExportCertificate { format: ExportFormat::Pem, password: None };
-        let request = NodeRequest::Pki(PkiRequest::Export { alias: alias.clone(), export });
-        let answer = ask_other(&self.mesh, from, &request).await.map_err(|problem| problem.detail)?;
-        let NodeAnswer::Pki(PkiAnswer::Exported(exported)) = answer else {
-            return Err(format!("node {from} sent an unexpected response").into());
-        };
-        let alias: Alias = alias.parse()?;
-        Ok(self.blocking(move |credentials| credentials.succeed(alias, exported.file.bytes())).await?)
+    fn adopt(&self, alias: String, from: NodeId) -> BoxFuture<'_, Result<(), PortError>> {
+        Box::pin(async move {
+            // The key needs no password, because the mesh is encrypted and both ends are members.
+            let export = ExportCertificate { format: ExportFormat::Pem, password: None };
+            let request = NodeRequest::Pki(PkiRequest::Export { alias: alias.clone(), export });
+            let answer = ask_other(&self.mesh, from, &request).await.map_err(|problem| problem.detail)?;
+            let NodeAnswer::Pki(PkiAnswer::Exported(exported)) = answer else {
+                return Err(format!("node {from} sent an unexpected response").into());
+            };
+            let alias: Alias = alias.parse()?;
+            Ok(self.blocking(move |credentials| credentials.succeed(alias, exported.file.bytes())).await?)
+        })
     }
 
-    async fn renew_authority(&self) -> Result<(), PortError> {
-        let renewed = self.blocking(|credentials| {
-            let old = credentials.store.load_authority()?.ok_or(StoreError::NoAuthority)?;
-            let parameters = old.renewal_parameters()?;
-            credentials.store.renew_authority(&parameters)?;
-            Ok(())
-        });
-        Ok(renewed.await?)
+    fn renew_authority(&self) -> BoxFuture<'_, Result<(), PortError>> {
+        Box::pin(async move {
+            let renewed = self.blocking(|credentials| {
+                let old = credentials.store.load_authority()?.ok_or(StoreError::NoAuthority)?;
+                let parameters = old.renewal_parameters()?;
+                credentials.store.renew_authority(&parameters)?;
+                Ok(())
+            });
+            Ok(renewed.await?)
+        })
     }
 
-    async fn stored(&self, trust: Trust) -> Result<StoredCredentials, PortError> {
-        Ok(self.blocking(move |credentials| credentials.read_store(&trust)).await?)
+    fn stored(&self, trust: Trust) -> BoxFuture<'_, Result<StoredCredentials, PortError>> {
+        Box::pin(async move { Ok(self.blocking(move |credentials| credentials.read_store(&trust)).await?) })
     }
 }

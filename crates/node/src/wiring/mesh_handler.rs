@@ -5,7 +5,6 @@
 
 use std::sync::{Arc, OnceLock};
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_actors::ports::Heartbeat;
 use flotilla_consensus::Consensus;
@@ -13,6 +12,7 @@ use flotilla_files::{BlobDigest, ByteRange, ChunkStream, FileService, Seal, Stre
 use flotilla_mesh::{ChunkReader, ChunkWriter, Handler, PlainAnswer, PlainRequest, Refusal, TrafficClass};
 use flotilla_model::{BlobId, NodeId};
 use futures::StreamExt;
+use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
@@ -94,70 +94,88 @@ pub(super) fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8], what: &str) -> Res
     }
 }
 
-#[async_trait]
 impl Handler for MeshHandler {
-    async fn request(&self, from: NodeId, class: TrafficClass, body: Bytes) -> Result<Bytes, Refusal> {
-        match class {
-            TrafficClass::Raft => {
-                let consensus = self.consensus.get().ok_or_else(starting)?;
-                Ok(consensus.handle(from, flotilla_consensus::TrafficClass::Raft, body).await)
-            }
-            TrafficClass::Control => self.control(from, body).await,
-            TrafficClass::Liveness => {
-                let heartbeat = flotilla_actor_ports::decode_heartbeat(&body)?;
-                let sink = self.heartbeats.get().ok_or_else(starting)?;
-                sink(from, heartbeat);
-                Ok(Bytes::new())
-            }
-            TrafficClass::Bulk => Err(malformed("a request on the bulk lane")),
-        }
-    }
-
-    async fn plain_request(&self, request: PlainRequest) -> Option<PlainAnswer> {
-        Some(self.succession.get()?.answer(request).await)
-    }
-
-    async fn upload(&self, _from: NodeId, header: Bytes, chunks: &mut ChunkReader) -> Result<Bytes, Refusal> {
-        let files = self.files.get().ok_or_else(starting)?;
-        let header = decode::<PutHeader>(&header, "the header of the blob")?;
-        let (sealed, seal) = oneshot::channel();
-        // The stream ends without an error only if the sender has marked it as complete.
-        let stream = futures::stream::unfold(Some((chunks, sealed)), |rest| async move {
-            let (chunks, sealed) = rest?;
-            match chunks.next().await {
-                Ok(Some(chunk)) => Some((Ok(chunk), Some((chunks, sealed)))),
-                Ok(None) => {
-                    // Without a readable seal the channel closes, and the copy is refused.
-                    let _ = decode(chunks.trailer(), "the seal").map(|seal: Seal| sealed.send(seal));
-                    None
+    fn request(&self, from: NodeId, class: TrafficClass, body: Bytes) -> BoxFuture<'_, Result<Bytes, Refusal>> {
+        Box::pin(async move {
+            match class {
+                TrafficClass::Raft => {
+                    let consensus = self.consensus.get().ok_or_else(starting)?;
+                    Ok(consensus.handle(from, flotilla_consensus::TrafficClass::Raft, body).await)
                 }
-                Err(error) => Some((Err(StreamError::Aborted(error.to_string())), None)),
+                TrafficClass::Control => self.control(from, body).await,
+                TrafficClass::Liveness => {
+                    let heartbeat = flotilla_actor_ports::decode_heartbeat(&body)?;
+                    let sink = self.heartbeats.get().ok_or_else(starting)?;
+                    sink(from, heartbeat);
+                    Ok(Bytes::new())
+                }
+                TrafficClass::Bulk => Err(malformed("a request on the bulk lane")),
             }
-        });
-        let seal = header.is_sealed.then_some(seal);
-        let digest = files.handle_put(header.blob, header.length, Box::pin(stream), seal).await;
-        let digest = digest.map_err(|error| Refusal::new(CODE_FAILED, error.to_string()))?;
-        encode(&digest).map_err(|_| malformed("the digest"))
+        })
     }
 
-    async fn download(&self, _from: NodeId, header: Bytes, sink: &mut ChunkWriter) -> Result<(), Refusal> {
-        if header.first() == Some(&state_stream::STATE) {
-            let consensus = self.consensus.get().ok_or_else(starting)?;
-            return state_stream::send(consensus, sink).await;
-        }
-        if header.first() == Some(&BLOB_BATCH) {
-            let store = self.replication.get().ok_or_else(starting)?.files.store();
-            let chunks = store.read_batch(decode(&header[1..], "the list of blobs")?);
-            return send_all(Bytes::from_static(&[FORMAT_VERSION]), chunks, sink).await;
-        }
-        let files = self.files.get().ok_or_else(starting)?;
-        let header: GetHeader = decode(&header, "the header of the request")?;
-        let (digest, chunks) = files.handle_get(header.blob, header.range).await.map_err(|error| {
-            let code =
-                if matches!(error, flotilla_files::StoreError::NotFound { .. }) { CODE_NOT_FOUND } else { CODE_FAILED };
-            Refusal::new(code, error.to_string())
-        })?;
-        send_all(encode(&digest).map_err(|_| malformed("the digest"))?, chunks, sink).await
+    fn plain_request(&self, request: PlainRequest) -> BoxFuture<'_, Option<PlainAnswer>> {
+        Box::pin(async move { Some(self.succession.get()?.answer(request).await) })
+    }
+
+    fn upload<'a>(
+        &'a self,
+        _from: NodeId,
+        header: Bytes,
+        chunks: &'a mut ChunkReader,
+    ) -> BoxFuture<'a, Result<Bytes, Refusal>> {
+        Box::pin(async move {
+            let files = self.files.get().ok_or_else(starting)?;
+            let header = decode::<PutHeader>(&header, "the header of the blob")?;
+            let (sealed, seal) = oneshot::channel();
+            // The stream ends without an error only if the sender has marked it as complete.
+            let stream = futures::stream::unfold(Some((chunks, sealed)), |rest| async move {
+                let (chunks, sealed) = rest?;
+                match chunks.next().await {
+                    Ok(Some(chunk)) => Some((Ok(chunk), Some((chunks, sealed)))),
+                    Ok(None) => {
+                        // Without a readable seal the channel closes, and the copy is refused.
+                        let _ = decode(chunks.trailer(), "the seal").map(|seal: Seal| sealed.send(seal));
+                        None
+                    }
+                    Err(error) => Some((Err(StreamError::Aborted(error.to_string())), None)),
+                }
+            });
+            let seal = header.is_sealed.then_some(seal);
+            let digest = files.handle_put(header.blob, header.length, Box::pin(stream), seal).await;
+            let digest = digest.map_err(|error| Refusal::new(CODE_FAILED, error.to_string()))?;
+            encode(&digest).map_err(|_| malformed("the digest"))
+        })
+    }
+
+    fn download<'a>(
+        &'a self,
+        _from: NodeId,
+        header: Bytes,
+        sink: &'a mut ChunkWriter,
+    ) -> BoxFuture<'a, Result<(), Refusal>> {
+        Box::pin(async move {
+            if header.first() == Some(&state_stream::STATE) {
+                let consensus = self.consensus.get().ok_or_else(starting)?;
+                return state_stream::send(consensus, sink).await;
+            }
+            if header.first() == Some(&BLOB_BATCH) {
+                let store = self.replication.get().ok_or_else(starting)?.files.store();
+                let chunks = store.read_batch(decode(&header[1..], "the list of blobs")?);
+                return send_all(Bytes::from_static(&[FORMAT_VERSION]), chunks, sink).await;
+            }
+            let files = self.files.get().ok_or_else(starting)?;
+            let header: GetHeader = decode(&header, "the header of the request")?;
+            let (digest, chunks) = files.handle_get(header.blob, header.range).await.map_err(|error| {
+                let code = if matches!(error, flotilla_files::StoreError::NotFound { .. }) {
+                    CODE_NOT_FOUND
+                } else {
+                    CODE_FAILED
+                };
+                Refusal::new(code, error.to_string())
+            })?;
+            send_all(encode(&digest).map_err(|_| malformed("the digest"))?, chunks, sink).await
+        })
     }
 }
 

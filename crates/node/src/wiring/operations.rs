@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use flotilla_api::nodes::{NodeAnswer, NodeOperations, NodeProblem, NodeRequest};
 use flotilla_mesh::{CallError, Mesh, TrafficClass};
 use flotilla_model::NodeId;
+use futures::future::BoxFuture;
 
 use super::mesh_handler::{CODE_MALFORMED, CODE_STARTING, OPERATION, encode_json};
 use super::transport::tagged;
@@ -21,13 +21,14 @@ pub(crate) struct AnyNode {
     pub(crate) mesh: Mesh,
 }
 
-#[async_trait]
 impl NodeOperations for AnyNode {
-    async fn ask(&self, node: NodeId, request: NodeRequest) -> Result<NodeAnswer, NodeProblem> {
-        if node == self.own.node {
-            return self.own.carry_out(request).await;
-        }
-        ask_other(&self.mesh, node, &request).await
+    fn ask(&self, node: NodeId, request: NodeRequest) -> BoxFuture<'_, Result<NodeAnswer, NodeProblem>> {
+        Box::pin(async move {
+            if node == self.own.node {
+                return self.own.carry_out(request).await;
+            }
+            ask_other(&self.mesh, node, &request).await
+        })
     }
 }
 

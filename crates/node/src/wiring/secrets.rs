@@ -1,7 +1,6 @@
 //! The node's stored and active cluster secrets, for the rotation.
 
 use anyhow::{Result, bail};
-use async_trait::async_trait;
 use flotilla_actors::ports::{PortError, SecretStore};
 use flotilla_api::{AUDIT_KEY_CONTEXT, acme_context, second_factor_context};
 use flotilla_clock::now_ms;
@@ -15,6 +14,7 @@ use flotilla_model::{
 use flotilla_pki::{ClusterSecret, Purpose, SecretHandle, SecretSet, Store};
 use flotilla_routes::WEBHOOK_KEY_CONTEXT;
 use flotilla_ssh_keys::{host_key_context, partner_factor_context};
+use futures::future::BoxFuture;
 
 use super::{SecretSource, in_store};
 
@@ -37,32 +37,33 @@ impl Secrets {
     }
 }
 
-#[async_trait]
 impl SecretStore for Secrets {
     fn in_force(&self) -> (String, Option<String>) {
         let set = self.handle.current();
         (set.current().fingerprint(), set.previous().map(ClusterSecret::fingerprint))
     }
 
-    async fn adopt(&self, rotation: SecretRotation) -> Result<(), PortError> {
-        let new = if rotation.sealed.0.is_empty() {
-            self.source.fetch(&self.store, &rotation.fingerprint).await?
-        } else {
-            self.handle.current().open_next(&rotation.sealed.0)?
-        };
-        if new.fingerprint() != rotation.fingerprint {
-            return Err(format!(
-                "the new secret has the fingerprint {}, not {}",
-                new.fingerprint(),
-                rotation.fingerprint
-            )
-            .into());
-        }
-        Ok(self.change(move |store| store.adopt_secret(&new)).await?)
+    fn adopt(&self, rotation: SecretRotation) -> BoxFuture<'_, Result<(), PortError>> {
+        Box::pin(async move {
+            let new = if rotation.sealed.0.is_empty() {
+                self.source.fetch(&self.store, &rotation.fingerprint).await?
+            } else {
+                self.handle.current().open_next(&rotation.sealed.0)?
+            };
+            if new.fingerprint() != rotation.fingerprint {
+                return Err(format!(
+                    "the new secret has the fingerprint {}, not {}",
+                    new.fingerprint(),
+                    rotation.fingerprint
+                )
+                .into());
+            }
+            Ok(self.change(move |store| store.adopt_secret(&new)).await?)
+        })
     }
 
-    async fn retire(&self) -> Result<(), PortError> {
-        Ok(self.change(Store::retire_secret).await?)
+    fn retire(&self) -> BoxFuture<'_, Result<(), PortError>> {
+        Box::pin(async move { Ok(self.change(Store::retire_secret).await?) })
     }
 
     fn seal_anew(&self, state: &State) -> Result<Vec<Command>, PortError> {

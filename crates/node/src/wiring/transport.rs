@@ -2,36 +2,37 @@
 
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_consensus::{TrafficClass, Transport, TransportError};
 use flotilla_mesh::{CallError, Mesh};
 use flotilla_model::NodeId;
+use futures::future::BoxFuture;
 
 use super::mesh_handler::CONSENSUS;
 
 /// Raft's transport over the mesh. It is set once the mesh exists, because consensus is built before it may dial.
 pub(crate) struct MeshTransport(pub(crate) Mesh);
 
-#[async_trait]
 impl Transport for MeshTransport {
-    async fn call(
+    fn call(
         &self,
         to: NodeId,
         class: TrafficClass,
         mut request: Vec<Bytes>,
         deadline: Duration,
-    ) -> Result<Bytes, TransportError> {
-        let class = match class {
-            TrafficClass::Raft => flotilla_mesh::TrafficClass::Raft,
-            TrafficClass::Control => {
-                request.insert(0, Bytes::from_static(&[CONSENSUS]));
-                flotilla_mesh::TrafficClass::Control
-            }
-        };
-        self.0.call(to, class, request, deadline).await.map_err(|error| match error {
-            CallError::NotSent(_) => TransportError::Unreachable { reason: error.to_string() },
-            CallError::Unknown(_) | CallError::Refused(_) => TransportError::Unknown { reason: error.to_string() },
+    ) -> BoxFuture<'_, Result<Bytes, TransportError>> {
+        Box::pin(async move {
+            let class = match class {
+                TrafficClass::Raft => flotilla_mesh::TrafficClass::Raft,
+                TrafficClass::Control => {
+                    request.insert(0, Bytes::from_static(&[CONSENSUS]));
+                    flotilla_mesh::TrafficClass::Control
+                }
+            };
+            self.0.call(to, class, request, deadline).await.map_err(|error| match error {
+                CallError::NotSent(_) => TransportError::Unreachable { reason: error.to_string() },
+                CallError::Unknown(_) | CallError::Refused(_) => TransportError::Unknown { reason: error.to_string() },
+            })
         })
     }
 }

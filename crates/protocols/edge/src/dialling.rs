@@ -4,10 +4,10 @@ use std::io;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use flotilla_config::EdgeDestination;
 use flotilla_tcp::{EdgeDialler, EdgePath};
 use futures::StreamExt;
+use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -33,26 +33,29 @@ struct DialTarget<'a> {
     control_address: Option<IpAddr>,
 }
 
-#[async_trait]
 impl EdgeDialler for Edges {
-    async fn dial(
-        &self,
-        edges: &[String],
-        host: &str,
+    fn dial<'a>(
+        &'a self,
+        edges: &'a [String],
+        host: &'a str,
         port: u16,
         limit: Duration,
-    ) -> io::Result<(TcpStream, EdgePath)> {
-        self.reach(self.ordered(edges, host, port), DialTarget { host, port, control_address: None }, limit).await
+    ) -> BoxFuture<'a, io::Result<(TcpStream, EdgePath)>> {
+        Box::pin(async move {
+            self.reach(self.ordered(edges, host, port), DialTarget { host, port, control_address: None }, limit).await
+        })
     }
 
-    async fn dial_data(&self, path: &EdgePath, port: u16, limit: Duration) -> io::Result<TcpStream> {
-        let target = DialTarget { host: &path.host, port, control_address: Some(path.address) };
-        let reached = self.reach(vec![path.edge.as_str()], target, limit).await;
-        if let Err(error) = &reached {
-            let reason = error.to_string();
-            self.detours.lock().note_failure(&path.edge, &path.host, ServerPort::Passive, &reason, Instant::now());
-        }
-        Ok(reached?.0)
+    fn dial_data<'a>(&'a self, path: &'a EdgePath, port: u16, limit: Duration) -> BoxFuture<'a, io::Result<TcpStream>> {
+        Box::pin(async move {
+            let target = DialTarget { host: &path.host, port, control_address: Some(path.address) };
+            let reached = self.reach(vec![path.edge.as_str()], target, limit).await;
+            if let Err(error) = &reached {
+                let reason = error.to_string();
+                self.detours.lock().note_failure(&path.edge, &path.host, ServerPort::Passive, &reason, Instant::now());
+            }
+            Ok(reached?.0)
+        })
     }
 }
 

@@ -5,10 +5,10 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use flotilla_config::EdgePortRange;
 use flotilla_model::IntegrationName;
 use flotilla_tcp::{EdgeDataPort, EdgeDataPorts};
+use futures::future::BoxFuture;
 use ring::rand::{SecureRandom, SystemRandom};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
@@ -31,23 +31,24 @@ pub(crate) struct SessionPorts {
     pub(crate) local: IpAddr,
 }
 
-#[async_trait]
 impl EdgeDataPorts for SessionPorts {
-    async fn open(&self) -> io::Result<EdgeDataPort> {
-        let intent = Intent::Passive { client: self.client, local: self.local };
-        // The partner reads the returned error, which must not reveal inside addresses.
-        let mut tunnel = self.edges.connect_by_name(self.edge.as_str(), intent).await.map_err(|error| {
-            tracing::warn!(edge = %self.edge, %error, "cannot ask an Edge for a data port");
-            io::Error::other("the relay does not respond")
-        })?;
-        let answer: PassiveAnswer = timeout(SILENCE, receive(&mut tunnel)).await??;
-        match answer {
-            PassiveAnswer::Opened { address, port } => {
-                send_byte(&mut tunnel, TAKEN).await?;
-                Ok(EdgeDataPort { address, port, socket: tunnel.into_inner().0 })
+    fn open(&self) -> BoxFuture<'_, io::Result<EdgeDataPort>> {
+        Box::pin(async move {
+            let intent = Intent::Passive { client: self.client, local: self.local };
+            // The partner reads the returned error, which must not reveal inside addresses.
+            let mut tunnel = self.edges.connect_by_name(self.edge.as_str(), intent).await.map_err(|error| {
+                tracing::warn!(edge = %self.edge, %error, "cannot ask an Edge for a data port");
+                io::Error::other("the relay does not respond")
+            })?;
+            let answer: PassiveAnswer = timeout(SILENCE, receive(&mut tunnel)).await??;
+            match answer {
+                PassiveAnswer::Opened { address, port } => {
+                    send_byte(&mut tunnel, TAKEN).await?;
+                    Ok(EdgeDataPort { address, port, socket: tunnel.into_inner().0 })
+                }
+                PassiveAnswer::Failed { reason } => Err(io::Error::other(reason.replace(char::is_control, " "))),
             }
-            PassiveAnswer::Failed { reason } => Err(io::Error::other(reason.replace(char::is_control, " "))),
-        }
+        })
     }
 }
 

@@ -13,7 +13,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use async_trait::async_trait;
 use base64::Engine;
 use flotilla_credentials::{Limits, Passwords};
 use flotilla_file_space::{Partners, PartnersConfig, Services};
@@ -27,6 +26,7 @@ use flotilla_model::{
 };
 use flotilla_pki::{ClusterSecret, SecretHandle, SecretSet};
 use flotilla_replicated_log::{Applied, Changes, ProposalError, ReplicatedLog, View};
+use futures::future::BoxFuture;
 use rustls::pki_types::{PrivatePkcs8KeyDer, ServerName};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -44,7 +44,6 @@ struct InstantLog {
     proposals: AtomicU64,
 }
 
-#[async_trait]
 impl ReplicatedLog for InstantLog {
     fn view(&self) -> View {
         View { state: self.state.clone(), ..View::default() }
@@ -54,50 +53,51 @@ impl ReplicatedLog for InstantLog {
         Box::pin(futures::stream::pending())
     }
 
-    async fn latest(&self) -> Result<View, ProposalError> {
-        Ok(self.view())
+    fn latest(&self) -> BoxFuture<'_, Result<View, ProposalError>> {
+        Box::pin(async move { Ok(self.view()) })
     }
 
-    async fn propose_many(&self, commands: &[Command]) -> Result<Applied, ProposalError> {
-        let [Command::Queue(PublishEvents { events, .. })] = commands else {
-            return Err(ProposalError::NotDone { reason: "only events are published here".to_owned() });
-        };
-        self.proposals.fetch_add(1, Ordering::Relaxed);
-        let first = self.last_event.fetch_add(events.len() as u64, Ordering::Relaxed) + 1;
-        let published = (first..first + events.len() as u64).map(|id| Publication::New(EventId(id))).collect();
-        Ok(Applied { index: 1, answers: vec![Ok(Outcome::Published(published))] })
+    fn propose_many<'a>(&'a self, commands: &'a [Command]) -> BoxFuture<'a, Result<Applied, ProposalError>> {
+        Box::pin(async move {
+            let [Command::Queue(PublishEvents { events, .. })] = commands else {
+                return Err(ProposalError::NotDone { reason: "only events are published here".to_owned() });
+            };
+            self.proposals.fetch_add(1, Ordering::Relaxed);
+            let first = self.last_event.fetch_add(events.len() as u64, Ordering::Relaxed) + 1;
+            let published = (first..first + events.len() as u64).map(|id| Publication::New(EventId(id))).collect();
+            Ok(Applied { index: 1, answers: vec![Ok(Outcome::Published(published))] })
+        })
     }
 
-    async fn propose_as_primary(&self, commands: &[Command]) -> Result<Applied, ProposalError> {
-        self.propose_many(commands).await
+    fn propose_as_primary<'a>(&'a self, commands: &'a [Command]) -> BoxFuture<'a, Result<Applied, ProposalError>> {
+        Box::pin(async move { self.propose_many(commands).await })
     }
 }
 
 struct NoReplicas;
 
-#[async_trait]
 impl Replicator for NoReplicas {
     fn reaches(&self, _: NodeId) -> bool {
         false
     }
 
-    async fn put(
+    fn put(
         &self,
         _: NodeId,
         _: BlobId,
         _: Option<u64>,
         _: ChunkStream,
         _: oneshot::Receiver<Seal>,
-    ) -> Result<BlobDigest, ReplicaError> {
-        Err(ReplicaError::NotFound)
+    ) -> BoxFuture<'_, Result<BlobDigest, ReplicaError>> {
+        Box::pin(async move { Err(ReplicaError::NotFound) })
     }
 
-    async fn get(&self, _: NodeId, _: BlobId, _: ByteRange) -> Result<ChunkStream, ReplicaError> {
-        Err(ReplicaError::NotFound)
+    fn get(&self, _: NodeId, _: BlobId, _: ByteRange) -> BoxFuture<'_, Result<ChunkStream, ReplicaError>> {
+        Box::pin(async move { Err(ReplicaError::NotFound) })
     }
 
-    async fn remove(&self, _: NodeId, _: BlobId) -> Result<(), ReplicaError> {
-        Ok(())
+    fn remove(&self, _: NodeId, _: BlobId) -> BoxFuture<'_, Result<(), ReplicaError>> {
+        Box::pin(async move { Ok(()) })
     }
 }
 

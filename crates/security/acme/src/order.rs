@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use async_trait::async_trait;
+use futures::future::BoxFuture;
 use instant_acme::{
     Account, AuthorizationStatus, ChallengeType, Error, ExternalAccountKey, Identifier, NewAccount, NewOrder, Order,
     OrderStatus, RetryPolicy,
@@ -70,13 +70,12 @@ pub struct ChallengeResponse {
 pub type StorageError = Box<dyn std::error::Error + Send + Sync>;
 
 /// Storage for data that must outlive an order or be visible to other servers.
-#[async_trait]
 pub trait OrderStorage: Send + Sync {
     /// Stores the account, including its private key, for the next order.
-    async fn keep_account(&self, account: Zeroizing<String>) -> Result<(), StorageError>;
+    fn keep_account(&self, account: Zeroizing<String>) -> BoxFuture<'_, Result<(), StorageError>>;
 
     /// Publishes the challenge responses. Returns once every server that the CA might reach is serving them.
-    async fn publish(&self, answers: Vec<ChallengeResponse>) -> Result<(), StorageError>;
+    fn publish(&self, answers: Vec<ChallengeResponse>) -> BoxFuture<'_, Result<(), StorageError>>;
 }
 
 /// A newly issued certificate.

@@ -9,8 +9,8 @@ mod pki;
 mod problem;
 mod request;
 
-use async_trait::async_trait;
 use flotilla_model::NodeId;
+use futures::future::BoxFuture;
 
 pub use examination::{
     CertificateFacts, ContentFacts, DiskFacts, Examination, MemberCertificate, PortFacts, RootKeyFacts, TargetFacts,
@@ -22,8 +22,7 @@ pub use problem::NodeProblem;
 pub use request::{NodeAnswer, NodeRequest};
 
 /// Sends requests to individual nodes.
-#[async_trait]
 pub trait NodeOperations: Send + Sync + 'static {
     /// Sends a request to a node, which may be this one, and waits for the response.
-    async fn ask(&self, node: NodeId, request: NodeRequest) -> Result<NodeAnswer, NodeProblem>;
+    fn ask(&self, node: NodeId, request: NodeRequest) -> BoxFuture<'_, Result<NodeAnswer, NodeProblem>>;
 }

@@ -53,8 +53,8 @@ fn part(content: &WantedContent, bytes: ContentStream) -> ContentStream {
 
 #[cfg(test)]
 mod tests {
-    use async_trait::async_trait;
     use flotilla_model::{BlobHash, BlobId};
+    use futures::future::BoxFuture;
 
     use super::*;
     use crate::error::ApiError;
@@ -63,19 +63,21 @@ mod tests {
     /// Contents of four bytes. The second fails after its first half.
     struct WithDamage;
 
-    #[async_trait]
     impl ContentSource for WithDamage {
-        async fn open(&self, content: &WantedContent) -> io::Result<ContentStream> {
-            let end = if content.id == BlobId(2) { Err(io::Error::other("damaged")) } else { Ok(Bytes::from("cd")) };
-            Ok(iter([Ok(Bytes::from("ab")), end]).boxed())
+        fn open<'a>(&'a self, content: &'a WantedContent) -> BoxFuture<'a, io::Result<ContentStream>> {
+            Box::pin(async move {
+                let end =
+                    if content.id == BlobId(2) { Err(io::Error::other("damaged")) } else { Ok(Bytes::from("cd")) };
+                Ok(iter([Ok(Bytes::from("ab")), end]).boxed())
+            })
         }
 
-        async fn open_clear(&self, _: BlobId) -> io::Result<ContentStream> {
-            unreachable!("a backup has the stored bytes")
+        fn open_clear(&self, _: BlobId) -> BoxFuture<'_, io::Result<ContentStream>> {
+            Box::pin(async move { unreachable!("a backup has the stored bytes") })
         }
 
-        async fn restore(&self, _: &NewContent, _: ContentStream) -> Result<u64, ApiError> {
-            unreachable!("a backup only reads")
+        fn restore<'a>(&'a self, _: &'a NewContent, _: ContentStream) -> BoxFuture<'a, Result<u64, ApiError>> {
+            Box::pin(async move { unreachable!("a backup only reads") })
         }
     }
 

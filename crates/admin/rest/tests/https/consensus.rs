@@ -4,21 +4,26 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_api::AccountChange;
 use flotilla_consensus::disk::DirectoryDisk;
 use flotilla_consensus::{Config, Consensus, PeerAddress, TrafficClass, Transport, TransportError};
 use flotilla_model::{Command, CreateCluster, NodeId};
+use futures::future::BoxFuture;
 
 use crate::harness::{Harness, NOW_MS, code, wait_until};
 
 struct NoPeers;
 
-#[async_trait]
 impl Transport for NoPeers {
-    async fn call(&self, _: NodeId, _: TrafficClass, _: Vec<Bytes>, _: Duration) -> Result<Bytes, TransportError> {
-        Err(TransportError::Unreachable { reason: "there are no peers".to_owned() })
+    fn call(
+        &self,
+        _: NodeId,
+        _: TrafficClass,
+        _: Vec<Bytes>,
+        _: Duration,
+    ) -> BoxFuture<'_, Result<Bytes, TransportError>> {
+        Box::pin(async move { Err(TransportError::Unreachable { reason: "there are no peers".to_owned() }) })
     }
 }
 

@@ -6,8 +6,8 @@ mod upload;
 use std::ops::Range;
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use flotilla_config::SiteSettings;
+use futures::future::BoxFuture;
 use reqwest::{Method, RequestBuilder, Response};
 use roxmltree::Node;
 
@@ -139,64 +139,77 @@ fn read_page(root: Node<'_, '_>, prefix: &str) -> Result<(FolderEntries, Option<
     Ok((entries, (!text_of(root, "NextMarker").is_empty()).then(|| token_of(root, "NextMarker")).transpose()?))
 }
 
-#[async_trait]
 impl SiteProtocol for AzureClient {
-    async fn probe(&self) -> Result<String> {
-        let login = self.login.in_words();
-        match self.page("", None, 1).await {
-            Ok(_) => Ok(format!("Azure accepts {login}, and the container can be listed")),
-            Err(SiteError::Refused(why)) if requests::NO_PERMISSION.iter().any(|code| why.contains(code)) => {
-                Ok(format!(
-                    "Azure accepts {login}, but denies listing the container: `fetch` cannot work, and write access was not tested"
-                ))
+    fn probe(&self) -> BoxFuture<'_, Result<String>> {
+        Box::pin(async move {
+            let login = self.login.in_words();
+            match self.page("", None, 1).await {
+                Ok(_) => Ok(format!("Azure accepts {login}, and the container can be listed")),
+                Err(SiteError::Refused(why)) if requests::NO_PERMISSION.iter().any(|code| why.contains(code)) => {
+                    Ok(format!(
+                        "Azure accepts {login}, but denies listing the container: `fetch` cannot work, and write access was not tested"
+                    ))
+                }
+                Err(error) => Err(error),
             }
-            Err(error) => Err(error),
-        }
+        })
     }
 
-    async fn entries(&self, folder: &str) -> Result<FolderEntries> {
-        let (mut entries, mut marker) = (FolderEntries::default(), None);
-        for _ in 0..PAGES_MAX {
-            let (page, next) = self.page(folder, marker.as_deref(), PAGE_BLOBS).await?;
-            entries.files.extend(page.files);
-            entries.folders.extend(page.folders);
-            entries.unusable.extend(page.unusable);
-            check_count(entries.count())?;
-            marker = next;
-            if marker.is_none() {
-                // A prefix may appear on both sides of a page's end.
-                entries.folders.dedup();
-                return Ok(entries);
+    fn entries<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<FolderEntries>> {
+        Box::pin(async move {
+            let (mut entries, mut marker) = (FolderEntries::default(), None);
+            for _ in 0..PAGES_MAX {
+                let (page, next) = self.page(folder, marker.as_deref(), PAGE_BLOBS).await?;
+                entries.files.extend(page.files);
+                entries.folders.extend(page.folders);
+                entries.unusable.extend(page.unusable);
+                check_count(entries.count())?;
+                marker = next;
+                if marker.is_none() {
+                    // A prefix may appear on both sides of a page's end.
+                    entries.folders.dedup();
+                    return Ok(entries);
+                }
             }
-        }
-        Err(SiteError::Failed(format!("the listing has more than {PAGES_MAX} pages; remove old blobs and versions")))
+            Err(SiteError::Failed(format!(
+                "the listing has more than {PAGES_MAX} pages; remove old blobs and versions"
+            )))
+        })
     }
 
-    async fn stat(&self, path: &str) -> Result<Option<RemoteFile>> {
-        let response = self.head(path).await?;
-        let file = RemoteFile {
-            path: path.into(),
-            length: header(&response, "content-length").parse().map_err(|_| SiteError::malformed("Azure"))?,
-            modified_ms: date_ms(header(&response, "last-modified")),
-            version: version(header(&response, "etag")),
-        };
-        Ok((file.length > 0 || header(&response, &format!("x-ms-meta-{FOLDER_MARK}")) != "true").then_some(file))
+    fn stat<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Option<RemoteFile>>> {
+        Box::pin(async move {
+            let response = self.head(path).await?;
+            let file = RemoteFile {
+                path: path.into(),
+                length: header(&response, "content-length").parse().map_err(|_| SiteError::malformed("Azure"))?,
+                modified_ms: date_ms(header(&response, "last-modified")),
+                version: version(header(&response, "etag")),
+            };
+            Ok((file.length > 0 || header(&response, &format!("x-ms-meta-{FOLDER_MARK}")) != "true").then_some(file))
+        })
     }
 
-    async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming> {
-        self.get(with_range(self.request(Method::GET, &file.path, ""), file, &range), file, range.start).await
+    fn open<'a>(&'a self, file: &'a RemoteFile, range: Range<u64>) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(async move {
+            self.get(with_range(self.request(Method::GET, &file.path, ""), file, &range), file, range.start).await
+        })
     }
 
-    async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming> {
-        self.get(from_offset(self.request(Method::GET, &file.path, ""), offset), file, offset).await
+    fn open_to_end<'a>(&'a self, file: &'a RemoteFile, offset: u64) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(
+            async move { self.get(from_offset(self.request(Method::GET, &file.path, ""), offset), file, offset).await },
+        )
     }
 
-    async fn remove(&self, path: &str) -> Result<()> {
-        match self.stat(path).await {
-            Ok(Some(file)) => self.remove_version(path, &file.version).await,
-            // The login may delete, but not read.
-            Err(SiteError::Refused(_)) => self.remove_version(path, "").await,
-            other => other.map(drop),
-        }
+    fn remove<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            match self.stat(path).await {
+                Ok(Some(file)) => self.remove_version(path, &file.version).await,
+                // The login may delete, but not read.
+                Err(SiteError::Refused(_)) => self.remove_version(path, "").await,
+                other => other.map(drop),
+            }
+        })
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use async_trait::async_trait;
+use futures::future::BoxFuture;
 use futures::future::try_join;
 use reqwest::{Method, RequestBuilder};
 use ring::digest::{SHA256, digest};
@@ -69,101 +69,111 @@ impl AzureClient {
     }
 }
 
-#[async_trait]
 impl ObjectSite for AzureClient {
-    async fn stage_parts(&self, delivery: &Delivery, source: &dyn Source) -> Result<StagedParts> {
-        let (path, block_bytes) = (&delivery.path, BLOCK_BYTES.max(delivery.length.div_ceil(BLOCKS_MAX)));
-        check_name(path)?;
-        if delivery.length <= BLOCK_BYTES {
-            return Ok(StagedParts::Nothing);
-        }
-        let (stored, mut reader) =
-            (self.uncommitted_blocks(path).await.unwrap_or_default(), reader(delivery, source).await?);
-        let (mut block, mut unread, mut ids) = (reader.next(block_bytes).await?, delivery.length, Vec::new());
-        while block.length > 0 {
-            unread -= block.length;
-            // The id covers the bytes, so a block from a damaged copy is never reused. Its 64 digits are valid base64.
-            let id = hex::encode(digest(&SHA256, format!("{} {} {}", mark(delivery), ids.len(), block.md5).as_bytes()));
-            let sending = async {
-                if !stored.contains(&id) {
-                    let request = self.request(Method::PUT, path, &format!("comp=block&blockid={id}"));
-                    self.exchange(&request, Some((&block, source)), path, true).await?;
-                }
-                Ok(())
-            };
-            block = try_join(sending, reader.next(block_bytes.min(unread))).await?.1;
-            ids.push(id);
-        }
-        Ok(StagedParts::Blocks(ids))
+    fn stage_parts<'a>(&'a self, delivery: &'a Delivery, source: &'a dyn Source) -> BoxFuture<'a, Result<StagedParts>> {
+        Box::pin(async move {
+            let (path, block_bytes) = (&delivery.path, BLOCK_BYTES.max(delivery.length.div_ceil(BLOCKS_MAX)));
+            check_name(path)?;
+            if delivery.length <= BLOCK_BYTES {
+                return Ok(StagedParts::Nothing);
+            }
+            let (stored, mut reader) =
+                (self.uncommitted_blocks(path).await.unwrap_or_default(), reader(delivery, source).await?);
+            let (mut block, mut unread, mut ids) = (reader.next(block_bytes).await?, delivery.length, Vec::new());
+            while block.length > 0 {
+                unread -= block.length;
+                // The id covers the bytes, so a block from a damaged copy is never reused. Its 64 digits are valid base64.
+                let id =
+                    hex::encode(digest(&SHA256, format!("{} {} {}", mark(delivery), ids.len(), block.md5).as_bytes()));
+                let sending = async {
+                    if !stored.contains(&id) {
+                        let request = self.request(Method::PUT, path, &format!("comp=block&blockid={id}"));
+                        self.exchange(&request, Some((&block, source)), path, true).await?;
+                    }
+                    Ok(())
+                };
+                block = try_join(sending, reader.next(block_bytes.min(unread))).await?.1;
+                ids.push(id);
+            }
+            Ok(StagedParts::Blocks(ids))
+        })
     }
 
-    async fn commit_parts(
-        &self,
-        delivery: &Delivery,
+    fn commit_parts<'a>(
+        &'a self,
+        delivery: &'a Delivery,
         parts: StagedParts,
-        source: &dyn Source,
-    ) -> Result<Option<String>> {
-        let path = &delivery.path;
-        let (request, payload) = if let StagedParts::Blocks(ids) = parts {
-            let blocks: String = ids.iter().map(|id| format!("<Uncommitted>{id}</Uncommitted>")).collect();
-            let list = format!("<?xml version=\"1.0\" encoding=\"utf-8\"?><BlockList>{blocks}</BlockList>");
-            (
-                self.request(Method::PUT, path, "comp=blocklist").header("content-type", "application/xml").body(list),
-                None,
-            )
-        } else {
-            let payload = reader(delivery, source).await?.next(delivery.length).await?;
-            (self.request(Method::PUT, path, "").header("x-ms-blob-type", "BlockBlob"), Some(payload))
-        };
-        let request = request
-            .header("x-ms-blob-content-type", "application/octet-stream")
-            .header(DELIVERY_METADATA, mark(delivery));
-        let request = self.conditional(request, delivery).await?;
-        match self.exchange(&request, payload.as_ref().map(|payload| (payload, source)), path, false).await {
-            Err(SiteError::Exists(_) | SiteError::Missing(_)) if delivery.replaces => {
-                Err(SiteError::Failed(format!("{path:?} changed while it was being replaced")))
+        source: &'a dyn Source,
+    ) -> BoxFuture<'a, Result<Option<String>>> {
+        Box::pin(async move {
+            let path = &delivery.path;
+            let (request, payload) = if let StagedParts::Blocks(ids) = parts {
+                let blocks: String = ids.iter().map(|id| format!("<Uncommitted>{id}</Uncommitted>")).collect();
+                let list = format!("<?xml version=\"1.0\" encoding=\"utf-8\"?><BlockList>{blocks}</BlockList>");
+                (
+                    self.request(Method::PUT, path, "comp=blocklist")
+                        .header("content-type", "application/xml")
+                        .body(list),
+                    None,
+                )
+            } else {
+                let payload = reader(delivery, source).await?.next(delivery.length).await?;
+                (self.request(Method::PUT, path, "").header("x-ms-blob-type", "BlockBlob"), Some(payload))
+            };
+            let request = request
+                .header("x-ms-blob-content-type", "application/octet-stream")
+                .header(DELIVERY_METADATA, mark(delivery));
+            let request = self.conditional(request, delivery).await?;
+            match self.exchange(&request, payload.as_ref().map(|payload| (payload, source)), path, false).await {
+                Err(SiteError::Exists(_) | SiteError::Missing(_)) if delivery.replaces => {
+                    Err(SiteError::Failed(format!("{path:?} changed while it was being replaced")))
+                }
+                // Blocks are committed at most once. A failure of the repetition says nothing about the first request.
+                Err(lost @ SiteError::Interrupted(_)) if payload.is_none() => {
+                    self.send(request, path).await.map(|_| None).map_err(|_| lost)
+                }
+                committed => committed.map(|_| None),
             }
-            // Blocks are committed at most once. A failure of the repetition says nothing about the first request.
-            Err(lost @ SiteError::Interrupted(_)) if payload.is_none() => {
-                self.send(request, path).await.map(|_| None).map_err(|_| lost)
-            }
-            committed => committed.map(|_| None),
-        }
+        })
     }
 
-    async fn outcome_of(&self, delivery: &Delivery) -> Result<CommitOutcome> {
-        match self.head(&delivery.path).await {
-            Ok(blob) if header(&blob, DELIVERY_METADATA) == mark(delivery) => Ok(CommitOutcome::Delivered),
-            Ok(_) | Err(SiteError::Missing(_) | SiteError::Refused(_)) => Ok(CommitOutcome::Unknown),
-            Err(error) => Err(error),
-        }
+    fn outcome_of<'a>(&'a self, delivery: &'a Delivery) -> BoxFuture<'a, Result<CommitOutcome>> {
+        Box::pin(async move {
+            match self.head(&delivery.path).await {
+                Ok(blob) if header(&blob, DELIVERY_METADATA) == mark(delivery) => Ok(CommitOutcome::Delivered),
+                Ok(_) | Err(SiteError::Missing(_) | SiteError::Refused(_)) => Ok(CommitOutcome::Unknown),
+                Err(error) => Err(error),
+            }
+        })
     }
 
     /// Azure may finish a copy in the background. The original stays until it has.
-    async fn move_file(&self, from: &str, to: &str) -> Result<()> {
-        check_name(to)?;
-        let original = self.head(from).await?;
-        if header(&original, "x-ms-lease-status") == "locked" {
-            return Err(SiteError::Failed(format!("{from:?} has a lease{IN_USE}")));
-        }
-        let version = super::version(header(&original, "etag"));
-        let request = self.request(Method::PUT, to, "").header("content-length", 0).header("if-none-match", "*");
-        let request = request
-            .header("x-ms-copy-source", self.url(from, ""))
-            .header("x-ms-source-if-match", format!("\"{version}\""));
-        let mut copy = self.exchange(&request, None, to, false).await?;
-        let finishing = async {
-            while header(&copy, "x-ms-copy-status") == "pending" {
-                tokio::time::sleep(COPY_POLL).await;
-                copy = self.head(to).await?;
+    fn move_file<'a>(&'a self, from: &'a str, to: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            check_name(to)?;
+            let original = self.head(from).await?;
+            if header(&original, "x-ms-lease-status") == "locked" {
+                return Err(SiteError::Failed(format!("{from:?} has a lease{IN_USE}")));
             }
-            Ok::<_, SiteError>(printable(header(&copy, "x-ms-copy-status")))
-        };
-        match within(self.site.timeout, finishing).await??.as_str() {
-            "success" => self.remove_version(from, &version).await,
-            status => {
-                Err(SiteError::Failed(format!("the copy to {to:?} has the status {status:?}, so the original stays")))
+            let version = super::version(header(&original, "etag"));
+            let request = self.request(Method::PUT, to, "").header("content-length", 0).header("if-none-match", "*");
+            let request = request
+                .header("x-ms-copy-source", self.url(from, ""))
+                .header("x-ms-source-if-match", format!("\"{version}\""));
+            let mut copy = self.exchange(&request, None, to, false).await?;
+            let finishing = async {
+                while header(&copy, "x-ms-copy-status") == "pending" {
+                    tokio::time::sleep(COPY_POLL).await;
+                    copy = self.head(to).await?;
+                }
+                Ok::<_, SiteError>(printable(header(&copy, "x-ms-copy-status")))
+            };
+            match within(self.site.timeout, finishing).await??.as_str() {
+                "success" => self.remove_version(from, &version).await,
+                status => Err(SiteError::Failed(format!(
+                    "the copy to {to:?} has the status {status:?}, so the original stays"
+                ))),
             }
-        }
+        })
     }
 }

@@ -39,7 +39,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use async_trait::async_trait;
+use futures::future::BoxFuture;
 use ring::digest::{SHA256, digest};
 use rustls::ProtocolVersion;
 use tokio::sync::Mutex;
@@ -81,50 +81,59 @@ impl FtpsSiteClient {
     }
 }
 
-#[async_trait]
 impl SiteProtocol for FtpsSiteClient {
-    async fn probe(&self) -> Result<String> {
-        let mut control = self.control.lock().await;
-        let folder = control.describe_base().await?;
-        drop(control.connect_passively().await?);
-        control.skip_stray_reply().await?;
-        let tls = control.stream.get_ref().1;
-        let version = if tls.protocol_version() == Some(ProtocolVersion::TLSv1_3) { "1.3" } else { "1.2" };
-        let certificate = tls.peer_certificates().and_then(|chain| chain.first());
-        let fingerprint = certificate.map(|certificate| hex::encode(digest(&SHA256, certificate))).unwrap_or_default();
-        Ok(format!(
-            "logged in with TLS {version}, a passive port is reachable, and {folder}; the certificate is {fingerprint}"
-        ))
+    fn probe(&self) -> BoxFuture<'_, Result<String>> {
+        Box::pin(async move {
+            let mut control = self.control.lock().await;
+            let folder = control.describe_base().await?;
+            drop(control.connect_passively().await?);
+            control.skip_stray_reply().await?;
+            let tls = control.stream.get_ref().1;
+            let version = if tls.protocol_version() == Some(ProtocolVersion::TLSv1_3) { "1.3" } else { "1.2" };
+            let certificate = tls.peer_certificates().and_then(|chain| chain.first());
+            let fingerprint =
+                certificate.map(|certificate| hex::encode(digest(&SHA256, certificate))).unwrap_or_default();
+            Ok(format!(
+                "logged in with TLS {version}, a passive port is reachable, and {folder}; the certificate is {fingerprint}"
+            ))
+        })
     }
 
-    async fn entries(&self, folder: &str) -> Result<FolderEntries> {
-        self.control.lock().await.read_folder(folder).await
+    fn entries<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<FolderEntries>> {
+        Box::pin(async move { self.control.lock().await.read_folder(folder).await })
     }
 
-    async fn stat(&self, path: &str) -> Result<Option<RemoteFile>> {
-        self.control.lock().await.stat(path).await
+    fn stat<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Option<RemoteFile>>> {
+        Box::pin(async move { self.control.lock().await.stat(path).await })
     }
 
-    async fn glance(&self, path: &str) -> Result<Option<RemoteFile>> {
-        self.control.lock().await.glance(path).await
+    fn glance<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Option<RemoteFile>>> {
+        Box::pin(async move { self.control.lock().await.glance(path).await })
     }
 
     /// FTP has no end of a range. The caller stops reading there.
-    async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming> {
-        self.open_to_end(file, range.start).await
+    fn open<'a>(&'a self, file: &'a RemoteFile, range: Range<u64>) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(async move { self.open_to_end(file, range.start).await })
     }
 
-    async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming> {
-        self.open_with(file, offset, &TransferOptions::default()).await
+    fn open_to_end<'a>(&'a self, file: &'a RemoteFile, offset: u64) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(async move { self.open_with(file, offset, &TransferOptions::default()).await })
     }
 
-    async fn open_with(&self, file: &RemoteFile, offset: u64, options: &TransferOptions) -> Result<Incoming> {
-        let control = Arc::clone(&self.control).lock_owned().await;
-        Ok(Incoming::new(transfers::download(control, file, offset, options).await?, None))
+    fn open_with<'a>(
+        &'a self,
+        file: &'a RemoteFile,
+        offset: u64,
+        options: &'a TransferOptions,
+    ) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(async move {
+            let control = Arc::clone(&self.control).lock_owned().await;
+            Ok(Incoming::new(transfers::download(control, file, offset, options).await?, None))
+        })
     }
 
-    async fn remove(&self, path: &str) -> Result<()> {
-        self.control.lock().await.remove(path).await
+    fn remove<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move { self.control.lock().await.remove(path).await })
     }
 
     fn is_closed(&self) -> bool {
@@ -136,8 +145,8 @@ impl SiteProtocol for FtpsSiteClient {
     }
 
     /// Many servers answer `NOOP` without a login, so it would not reveal a session that has expired.
-    async fn responds(&self) -> bool {
-        self.control.lock().await.ask("TYPE I").await.is_ok_and(|reply| reply.code == 200)
+    fn responds(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async move { self.control.lock().await.ask("TYPE I").await.is_ok_and(|reply| reply.code == 200) })
     }
 
     fn close(&self) {
@@ -147,46 +156,49 @@ impl SiteProtocol for FtpsSiteClient {
     }
 }
 
-#[async_trait]
 impl FileTree for FtpsSiteClient {
     /// No code means "already exists". If the folder is missing after a refusal, the upload will fail.
-    async fn make_folder(&self, path: &str) -> Result<()> {
-        let mut control = self.control.lock().await;
-        // A prefix needs no creation, and `MKD` would create a library.
-        if control.has_data_sets() {
-            return Ok(());
-        }
-        let full = control.full(path);
-        control.ask_with("MKD", &full).await.map(drop)
+    fn make_folder<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let mut control = self.control.lock().await;
+            // A prefix needs no creation, and `MKD` would create a library.
+            if control.has_data_sets() {
+                return Ok(());
+            }
+            let full = control.full(path);
+            control.ask_with("MKD", &full).await.map(drop)
+        })
     }
 
-    async fn write(&self, path: &str, mode: WriteMode, length: u64, pieces: Pieces) -> Result<()> {
-        self.write_with(path, mode, length, pieces, &TransferOptions::default()).await
+    fn write<'a>(&'a self, path: &'a str, mode: WriteMode, length: u64, pieces: Pieces) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move { self.write_with(path, mode, length, pieces, &TransferOptions::default()).await })
     }
 
-    async fn write_with(
-        &self,
-        path: &str,
+    fn write_with<'a>(
+        &'a self,
+        path: &'a str,
         mode: WriteMode,
         _: u64,
         pieces: Pieces,
-        options: &TransferOptions,
-    ) -> Result<()> {
-        self.control.lock().await.upload(path, mode, pieces, options).await
+        options: &'a TransferOptions,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move { self.control.lock().await.upload(path, mode, pieces, options).await })
     }
 
-    async fn run_commands(&self, options: &TransferOptions) -> Result<()> {
-        self.control.lock().await.send_commands(options).await
+    fn run_commands<'a>(&'a self, options: &'a TransferOptions) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move { self.control.lock().await.send_commands(options).await })
     }
 
-    async fn rename(&self, from: &str, to: &str, _: bool) -> Result<()> {
-        let (mut control, mut repeats) = (self.control.lock().await, Repeats::default());
-        loop {
-            match control.rename(from, to).await {
-                Err(error) if error.is_in_use() && repeats.pause(Duration::ZERO).await => {}
-                renamed => return renamed,
+    fn rename<'a>(&'a self, from: &'a str, to: &'a str, _: bool) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let (mut control, mut repeats) = (self.control.lock().await, Repeats::default());
+            loop {
+                match control.rename(from, to).await {
+                    Err(error) if error.is_in_use() && repeats.pause(Duration::ZERO).await => {}
+                    renamed => return renamed,
+                }
             }
-        }
+        })
     }
 }
 

@@ -11,8 +11,8 @@ mod upload;
 use std::ops::Range;
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use flotilla_config::SiteSettings;
+use futures::future::BoxFuture;
 use object_store::aws::AwsCredential;
 use percent_encoding::percent_decode_str;
 use reqwest::{Method, RequestBuilder, Response};
@@ -210,31 +210,36 @@ fn read_page(root: Node<'_, '_>, prefix: &str) -> Result<(FolderEntries, Option<
     Ok((entries, next.transpose()?))
 }
 
-#[async_trait]
 impl ObjectSite for S3Client {
-    async fn stage_parts(&self, delivery: &Delivery, source: &dyn Source) -> Result<StagedParts> {
-        Ok(self.stage(delivery, source).await?.map_or(StagedParts::Nothing, StagedParts::Upload))
+    fn stage_parts<'a>(&'a self, delivery: &'a Delivery, source: &'a dyn Source) -> BoxFuture<'a, Result<StagedParts>> {
+        Box::pin(
+            async move { Ok(self.stage(delivery, source).await?.map_or(StagedParts::Nothing, StagedParts::Upload)) },
+        )
     }
 
-    async fn commit_parts(
-        &self,
-        delivery: &Delivery,
+    fn commit_parts<'a>(
+        &'a self,
+        delivery: &'a Delivery,
         parts: StagedParts,
-        source: &dyn Source,
-    ) -> Result<Option<String>> {
-        let upload = if let StagedParts::Upload(upload) = parts { Some(upload) } else { None };
-        self.commit(delivery, upload, source).await.map(|()| None)
+        source: &'a dyn Source,
+    ) -> BoxFuture<'a, Result<Option<String>>> {
+        Box::pin(async move {
+            let upload = if let StagedParts::Upload(upload) = parts { Some(upload) } else { None };
+            self.commit(delivery, upload, source).await.map(|()| None)
+        })
     }
 
-    async fn outcome_of(&self, delivery: &Delivery) -> Result<CommitOutcome> {
-        if self.can_complete(delivery).await? {
-            return Ok(CommitOutcome::NotDelivered);
-        }
-        Ok(if self.holds(delivery).await? { CommitOutcome::Delivered } else { CommitOutcome::Unknown })
+    fn outcome_of<'a>(&'a self, delivery: &'a Delivery) -> BoxFuture<'a, Result<CommitOutcome>> {
+        Box::pin(async move {
+            if self.can_complete(delivery).await? {
+                return Ok(CommitOutcome::NotDelivered);
+            }
+            Ok(if self.holds(delivery).await? { CommitOutcome::Delivered } else { CommitOutcome::Unknown })
+        })
     }
 
-    async fn move_file(&self, from: &str, to: &str) -> Result<()> {
-        self.move_object(from, to).await
+    fn move_file<'a>(&'a self, from: &'a str, to: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move { self.move_object(from, to).await })
     }
 
     fn into_store(self: Arc<Self>) -> Option<Arc<Self>> {
@@ -242,59 +247,72 @@ impl ObjectSite for S3Client {
     }
 }
 
-#[async_trait]
 impl SiteProtocol for S3Client {
-    async fn probe(&self) -> Result<String> {
-        let query = format!("list-type=2&max-keys=1&prefix={}", encode(&self.prefix));
-        let request = self.site.http.client(&self.bucket_url).get(format!("{}?{query}", self.bucket_url));
-        let listing = || async {
-            match self.send_once(&request, None, &self.prefix).await {
-                // The store checks the signature before the permissions, so the login is valid.
-                Err(failure) if failure.code == ACCESS_DENIED => Ok(None),
-                answer => answer.map(Some),
+    fn probe(&self) -> BoxFuture<'_, Result<String>> {
+        Box::pin(async move {
+            let query = format!("list-type=2&max-keys=1&prefix={}", encode(&self.prefix));
+            let request = self.site.http.client(&self.bucket_url).get(format!("{}?{query}", self.bucket_url));
+            let listing = || async {
+                match self.send_once(&request, None, &self.prefix).await {
+                    // The store checks the signature before the permissions, so the login is valid.
+                    Err(failure) if failure.code == ACCESS_DENIED => Ok(None),
+                    answer => answer.map(Some),
+                }
+            };
+            let Some(response) = repeating(listing).await? else {
+                return Ok("the store accepts the access key, but denies listing the bucket: \
+                           `fetch` cannot work, and write access was not tested"
+                    .into());
+            };
+            self.site.http.xml(response, "ListBucketResult", |_| Ok(())).await?;
+            Ok("the store accepts the access key, and the bucket can be listed".into())
+        })
+    }
+
+    fn entries<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<FolderEntries>> {
+        Box::pin(async move {
+            let (mut entries, mut token) = (FolderEntries::default(), None);
+            for _ in 0..PAGES_MAX {
+                token = self.page(folder, token.as_deref(), &mut entries).await?;
+                check_count(entries.count())?;
+                if token.is_none() {
+                    return Ok(entries);
+                }
             }
-        };
-        let Some(response) = repeating(listing).await? else {
-            return Ok("the store accepts the access key, but denies listing the bucket: \
-                       `fetch` cannot work, and write access was not tested"
-                .into());
-        };
-        self.site.http.xml(response, "ListBucketResult", |_| Ok(())).await?;
-        Ok("the store accepts the access key, and the bucket can be listed".into())
+            Err(SiteError::Failed(format!(
+                "the listing has more than {PAGES_MAX} pages; remove old objects and versions"
+            )))
+        })
     }
 
-    async fn entries(&self, folder: &str) -> Result<FolderEntries> {
-        let (mut entries, mut token) = (FolderEntries::default(), None);
-        for _ in 0..PAGES_MAX {
-            token = self.page(folder, token.as_deref(), &mut entries).await?;
-            check_count(entries.count())?;
-            if token.is_none() {
-                return Ok(entries);
-            }
-        }
-        Err(SiteError::Failed(format!("the listing has more than {PAGES_MAX} pages; remove old objects and versions")))
+    fn stat<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Option<RemoteFile>>> {
+        Box::pin(async move {
+            let response = self.head(path).await?;
+            Ok(Some(RemoteFile {
+                path: path.into(),
+                length: header(&response, "content-length").parse().map_err(|_| SiteError::malformed("S3"))?,
+                modified_ms: date_ms(header(&response, "last-modified")),
+                version: version(header(&response, "etag")),
+            }))
+        })
     }
 
-    async fn stat(&self, path: &str) -> Result<Option<RemoteFile>> {
-        let response = self.head(path).await?;
-        Ok(Some(RemoteFile {
-            path: path.into(),
-            length: header(&response, "content-length").parse().map_err(|_| SiteError::malformed("S3"))?,
-            modified_ms: date_ms(header(&response, "last-modified")),
-            version: version(header(&response, "etag")),
-        }))
+    fn open<'a>(&'a self, file: &'a RemoteFile, range: Range<u64>) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(async move {
+            self.get(with_range(self.request(Method::GET, &file.path, ""), file, &range), file, range.start).await
+        })
     }
 
-    async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming> {
-        self.get(with_range(self.request(Method::GET, &file.path, ""), file, &range), file, range.start).await
+    fn open_to_end<'a>(&'a self, file: &'a RemoteFile, offset: u64) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(
+            async move { self.get(from_offset(self.request(Method::GET, &file.path, ""), offset), file, offset).await },
+        )
     }
 
-    async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming> {
-        self.get(from_offset(self.request(Method::GET, &file.path, ""), offset), file, offset).await
-    }
-
-    async fn remove(&self, path: &str) -> Result<()> {
-        // A gateway answers HEAD with 404 for more reasons than a missing object, so DELETE is sent in any case.
-        self.remove_version(path, &self.etag(path).await?.unwrap_or_default()).await
+    fn remove<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            // A gateway answers HEAD with 404 for more reasons than a missing object, so DELETE is sent in any case.
+            self.remove_version(path, &self.etag(path).await?.unwrap_or_default()).await
+        })
     }
 }

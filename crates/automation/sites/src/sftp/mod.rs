@@ -22,9 +22,9 @@ mod writing;
 use std::ops::Range;
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use flotilla_sftp_codec::{SftpAttributes, kind, open};
 use flotilla_supervised_tasks::WorkPermit;
+use futures::future::BoxFuture;
 
 use self::entries::{EntryType, describe};
 use self::handle::SftpHandle;
@@ -123,38 +123,48 @@ impl SftpClient {
     }
 }
 
-#[async_trait]
 impl SiteProtocol for SftpClient {
-    async fn probe(&self) -> Result<String> {
-        let folder = match self.attributes("").await {
-            Ok(attributes) if EntryType::of(&attributes) == Some(EntryType::File) => {
-                return Err(SiteError::Refused(format!("{:?} is a file; the address must name a folder", self.base)));
-            }
-            Err(SiteError::Refused(_)) => "but the server does not report whether the folder exists",
-            examined => examined.map(|_| "and the folder exists")?,
-        };
-        Ok(format!("logged in, {folder}; the host key is {}", self.host_key))
+    fn probe(&self) -> BoxFuture<'_, Result<String>> {
+        Box::pin(async move {
+            let folder = match self.attributes("").await {
+                Ok(attributes) if EntryType::of(&attributes) == Some(EntryType::File) => {
+                    return Err(SiteError::Refused(format!(
+                        "{:?} is a file; the address must name a folder",
+                        self.base
+                    )));
+                }
+                Err(SiteError::Refused(_)) => "but the server does not report whether the folder exists",
+                examined => examined.map(|_| "and the folder exists")?,
+            };
+            Ok(format!("logged in, {folder}; the host key is {}", self.host_key))
+        })
     }
 
-    async fn entries(&self, folder: &str) -> Result<FolderEntries> {
-        self.read_folder(folder).await
+    fn entries<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<FolderEntries>> {
+        Box::pin(async move { self.read_folder(folder).await })
     }
 
-    async fn stat(&self, path: &str) -> Result<Option<RemoteFile>> {
-        let attributes = self.attributes(path).await?;
-        Ok(matches!(EntryType::of(&attributes), Some(EntryType::File) | None).then(|| describe(path, &attributes)))
+    fn stat<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Option<RemoteFile>>> {
+        Box::pin(async move {
+            let attributes = self.attributes(path).await?;
+            Ok(matches!(EntryType::of(&attributes), Some(EntryType::File) | None).then(|| describe(path, &attributes)))
+        })
     }
 
-    async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming> {
-        Ok(Incoming::new(self.reads.read(self.open_file(&file.path, open::READ).await?, range), None))
+    fn open<'a>(&'a self, file: &'a RemoteFile, range: Range<u64>) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(async move {
+            Ok(Incoming::new(self.reads.read(self.open_file(&file.path, open::READ).await?, range), None))
+        })
     }
 
-    async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming> {
-        Ok(self.reads.read_to_end(self.open_file(&file.path, open::READ).await?, offset, file.length))
+    fn open_to_end<'a>(&'a self, file: &'a RemoteFile, offset: u64) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(async move {
+            Ok(self.reads.read_to_end(self.open_file(&file.path, open::READ).await?, offset, file.length))
+        })
     }
 
-    async fn remove(&self, path: &str) -> Result<()> {
-        self.change(SftpRequest::new(kind::REMOVE, self.full(path)), path).await
+    fn remove<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move { self.change(SftpRequest::new(kind::REMOVE, self.full(path)), path).await })
     }
 
     fn is_closed(&self) -> bool {
@@ -167,8 +177,8 @@ impl SiteProtocol for SftpClient {
 
     /// Clients send this request after every login, so even servers that forbid `stat` answer it. A gateway whose session has expired
     /// returns an error.
-    async fn responds(&self) -> bool {
-        self.channel.call(SftpRequest::new(kind::REALPATH, "."), kind::NAME, ".").await.is_ok()
+    fn responds(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async move { self.channel.call(SftpRequest::new(kind::REALPATH, "."), kind::NAME, ".").await.is_ok() })
     }
 
     fn assign(&self, permit: WorkPermit) {
@@ -180,43 +190,49 @@ impl SiteProtocol for SftpClient {
     }
 }
 
-#[async_trait]
 impl FileTree for SftpClient {
-    async fn make_folder(&self, path: &str) -> Result<()> {
-        if self.exists(path).await? == Some(true) {
-            return Ok(());
-        }
-        match self.change(SftpRequest::new(kind::MKDIR, self.full(path)).u32(NO_ATTRIBUTES), path).await {
-            // The folder may exist but be hidden, or another delivery may have just created it. If it is missing, the upload will fail.
-            Err(SiteError::Refused(_) | SiteError::Failed(_) | SiteError::Missing(_)) => Ok(()),
-            made => made,
-        }
+    fn make_folder<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            if self.exists(path).await? == Some(true) {
+                return Ok(());
+            }
+            match self.change(SftpRequest::new(kind::MKDIR, self.full(path)).u32(NO_ATTRIBUTES), path).await {
+                // The folder may exist but be hidden, or another delivery may have just created it. If it is missing, the upload will fail.
+                Err(SiteError::Refused(_) | SiteError::Failed(_) | SiteError::Missing(_)) => Ok(()),
+                made => made,
+            }
+        })
     }
 
-    async fn write(&self, path: &str, mode: WriteMode, _: u64, pieces: Pieces) -> Result<()> {
-        let (flags, offset) = match mode {
-            WriteMode::Create => (open::CREATE | open::EXCLUSIVE, 0),
-            WriteMode::Replace => (open::CREATE | open::TRUNCATE, 0),
-            WriteMode::ResumeAt(offset) => (0, offset),
-        };
-        let file = self.open_file(path, open::WRITE | flags).await?;
-        file.write(offset, pieces, None).await.map(drop).map_err(SiteError::after_opening)
+    fn write<'a>(&'a self, path: &'a str, mode: WriteMode, _: u64, pieces: Pieces) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let (flags, offset) = match mode {
+                WriteMode::Create => (open::CREATE | open::EXCLUSIVE, 0),
+                WriteMode::Replace => (open::CREATE | open::TRUNCATE, 0),
+                WriteMode::ResumeAt(offset) => (0, offset),
+            };
+            let file = self.open_file(path, open::WRITE | flags).await?;
+            file.write(offset, pieces, None).await.map(drop).map_err(SiteError::after_opening)
+        })
     }
 
-    async fn write_and_verify(&self, path: &str, length: u64, pieces: Pieces) -> Result<bool> {
-        if length < READ_BESIDE_BYTES_MIN || !self.channel.is_like_openssh() {
-            return self.write(path, WriteMode::Replace, length, pieces).await.map(|()| false);
-        }
-        let writer = self.open_file(path, open::WRITE | open::CREATE | open::TRUNCATE);
-        let (writer, reader) = futures::future::join(writer, self.open_file(path, open::READ)).await;
-        let sealed = writer?.write(0, pieces, reader.ok()).await.map_err(SiteError::after_opening)?;
-        let Some(sealed) = sealed else { return Ok(false) };
-        // The samples reveal a server that converts the file when it is closed, and keeps its size and time.
-        let Ok(closed) = self.open_file(path, open::READ).await else { return Ok(false) };
-        // The file is examined last, because a mailbox drops it when it has been read.
-        let (has_samples, now) = futures::future::join(closed.has_blocks(sealed.samples), self.attributes(path)).await;
-        let seal = (Some(length), Some(sealed.modified_seconds));
-        Ok(has_samples && now.is_ok_and(|now| (now.length, now.modified_seconds) == seal))
+    fn write_and_verify<'a>(&'a self, path: &'a str, length: u64, pieces: Pieces) -> BoxFuture<'a, Result<bool>> {
+        Box::pin(async move {
+            if length < READ_BESIDE_BYTES_MIN || !self.channel.is_like_openssh() {
+                return self.write(path, WriteMode::Replace, length, pieces).await.map(|()| false);
+            }
+            let writer = self.open_file(path, open::WRITE | open::CREATE | open::TRUNCATE);
+            let (writer, reader) = futures::future::join(writer, self.open_file(path, open::READ)).await;
+            let sealed = writer?.write(0, pieces, reader.ok()).await.map_err(SiteError::after_opening)?;
+            let Some(sealed) = sealed else { return Ok(false) };
+            // The samples reveal a server that converts the file when it is closed, and keeps its size and time.
+            let Ok(closed) = self.open_file(path, open::READ).await else { return Ok(false) };
+            // The file is examined last, because a mailbox drops it when it has been read.
+            let (has_samples, now) =
+                futures::future::join(closed.has_blocks(sealed.samples), self.attributes(path)).await;
+            let seal = (Some(length), Some(sealed.modified_seconds));
+            Ok(has_samples && now.is_ok_and(|now| (now.length, now.modified_seconds) == seal))
+        })
     }
 
     fn is_pipelined(&self) -> bool {
@@ -227,21 +243,24 @@ impl FileTree for SftpClient {
         !replaces || self.channel.offers(POSIX_RENAME)
     }
 
-    async fn rename(&self, from: &str, to: &str, replaces: bool) -> Result<()> {
-        if replaces && self.channel.offers(POSIX_RENAME) {
-            let request = SftpRequest::new(kind::EXTENDED, POSIX_RENAME).string(self.full(from)).string(self.full(to));
-            return self.change(request, to).await;
-        }
-        match self.change(SftpRequest::new(kind::RENAME, self.full(from)).string(self.full(to)), to).await {
-            // SFTP version 3 has no status code for "already exists", and no atomic replace.
-            Err(error @ SiteError::Failed(_)) if !error.is_in_use() && self.exists(to).await? == Some(true) => {
-                Err(match self.exists(from).await? {
-                    Some(true) => SiteError::Exists(to.into()),
-                    Some(false) => SiteError::Missing(from.into()),
-                    None => error,
-                })
+    fn rename<'a>(&'a self, from: &'a str, to: &'a str, replaces: bool) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            if replaces && self.channel.offers(POSIX_RENAME) {
+                let request =
+                    SftpRequest::new(kind::EXTENDED, POSIX_RENAME).string(self.full(from)).string(self.full(to));
+                return self.change(request, to).await;
             }
-            renamed => renamed,
-        }
+            match self.change(SftpRequest::new(kind::RENAME, self.full(from)).string(self.full(to)), to).await {
+                // SFTP version 3 has no status code for "already exists", and no atomic replace.
+                Err(error @ SiteError::Failed(_)) if !error.is_in_use() && self.exists(to).await? == Some(true) => {
+                    Err(match self.exists(from).await? {
+                        Some(true) => SiteError::Exists(to.into()),
+                        Some(false) => SiteError::Missing(from.into()),
+                        None => error,
+                    })
+                }
+                renamed => renamed,
+            }
+        })
     }
 }

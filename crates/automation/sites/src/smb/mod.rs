@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, UNIX_EPOCH};
 
-use async_trait::async_trait;
 use flotilla_supervised_tasks::WorkPermit;
+use futures::future::BoxFuture;
 use smb2::client::connection::Connection;
 use smb2::crypto::encryption::Cipher;
 use smb2::pack::FileTime;
@@ -187,66 +187,74 @@ impl SmbClient {
     }
 }
 
-#[async_trait]
 impl SiteProtocol for SmbClient {
-    async fn probe(&self) -> Result<String> {
-        let protection = if self.connection.should_encrypt() { "encrypted" } else { "signed, but not encrypted" };
-        match self.attributes("").await {
-            Ok(base) if base.is_directory => {
-                Ok(format!("logged in, and the folder exists; the traffic is {protection}"))
+    fn probe(&self) -> BoxFuture<'_, Result<String>> {
+        Box::pin(async move {
+            let protection = if self.connection.should_encrypt() { "encrypted" } else { "signed, but not encrypted" };
+            match self.attributes("").await {
+                Ok(base) if base.is_directory => {
+                    Ok(format!("logged in, and the folder exists; the traffic is {protection}"))
+                }
+                Ok(_) | Err(SiteError::Missing(_)) => {
+                    Err(SiteError::Refused(format!("the share has no folder {:?}; check the address", self.base)))
+                }
+                Err(error) => Err(error),
             }
-            Ok(_) | Err(SiteError::Missing(_)) => {
-                Err(SiteError::Refused(format!("the share has no folder {:?}; check the address", self.base)))
-            }
-            Err(error) => Err(error),
-        }
+        })
     }
 
-    async fn entries(&self, folder: &str) -> Result<FolderEntries> {
-        let mut reader =
-            self.ask(folder, self.tree.open_directory_reader(self.connection.clone(), &self.located(folder)?)).await?;
-        let (mut entries, mut count) = (FolderEntries::default(), 0);
-        while let Some(batch) = self.ask(folder, reader.next_batch()).await? {
-            count += batch.len().max(1);
-            check_count(count)?;
-            for entry in batch.into_iter().filter(|entry| !matches!(entry.name.as_str(), "." | "..")) {
-                if entry.is_link() {
-                    entries.unusable.push((
-                        entry.name,
-                        entry.is_directory,
-                        "it is a link, which is not followed".into(),
-                    ));
-                } else if !is_windows_name(&entry.name) {
-                    entries.unusable.push((
-                        entry.name,
-                        entry.is_directory,
-                        format!("{FORBIDDEN_NAME}; ask the partner to rename it"),
-                    ));
-                } else if entry.is_directory {
-                    entries.folders.push(entry.name);
-                } else {
-                    entries.files.push(remote_file(entry.name, entry.size, entry.modified));
+    fn entries<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<FolderEntries>> {
+        Box::pin(async move {
+            let mut reader = self
+                .ask(folder, self.tree.open_directory_reader(self.connection.clone(), &self.located(folder)?))
+                .await?;
+            let (mut entries, mut count) = (FolderEntries::default(), 0);
+            while let Some(batch) = self.ask(folder, reader.next_batch()).await? {
+                count += batch.len().max(1);
+                check_count(count)?;
+                for entry in batch.into_iter().filter(|entry| !matches!(entry.name.as_str(), "." | "..")) {
+                    if entry.is_link() {
+                        entries.unusable.push((
+                            entry.name,
+                            entry.is_directory,
+                            "it is a link, which is not followed".into(),
+                        ));
+                    } else if !is_windows_name(&entry.name) {
+                        entries.unusable.push((
+                            entry.name,
+                            entry.is_directory,
+                            format!("{FORBIDDEN_NAME}; ask the partner to rename it"),
+                        ));
+                    } else if entry.is_directory {
+                        entries.folders.push(entry.name);
+                    } else {
+                        entries.files.push(remote_file(entry.name, entry.size, entry.modified));
+                    }
                 }
             }
-        }
-        self.ask(folder, reader.close()).await.map(|()| entries)
+            self.ask(folder, reader.close()).await.map(|()| entries)
+        })
     }
 
-    async fn stat(&self, path: &str) -> Result<Option<RemoteFile>> {
-        let found = self.attributes(path).await?;
-        Ok((!found.is_directory).then(|| remote_file(path.into(), found.size, found.modified)))
+    fn stat<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Option<RemoteFile>>> {
+        Box::pin(async move {
+            let found = self.attributes(path).await?;
+            Ok((!found.is_directory).then(|| remote_file(path.into(), found.size, found.modified)))
+        })
     }
 
-    async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming> {
-        OpenFile::open(self, &file.path, None).await?.read(range).await
+    fn open<'a>(&'a self, file: &'a RemoteFile, range: Range<u64>) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(async move { OpenFile::open(self, &file.path, None).await?.read(range).await })
     }
 
-    async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming> {
-        self.open(file, offset..u64::MAX).await
+    fn open_to_end<'a>(&'a self, file: &'a RemoteFile, offset: u64) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(async move { self.open(file, offset..u64::MAX).await })
     }
 
-    async fn remove(&self, path: &str) -> Result<()> {
-        self.ask(path, self.tree.delete_file(&mut self.connection.clone(), &self.located(path)?)).await
+    fn remove<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            self.ask(path, self.tree.delete_file(&mut self.connection.clone(), &self.located(path)?)).await
+        })
     }
 
     fn is_closed(&self) -> bool {
@@ -257,8 +265,8 @@ impl SiteProtocol for SmbClient {
         !self.is_closed() && self.unfinished.load(Ordering::Relaxed) == 0
     }
 
-    async fn responds(&self) -> bool {
-        self.attributes("").await.is_ok()
+    fn responds(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async move { self.attributes("").await.is_ok() })
     }
 
     fn assign(&self, permit: WorkPermit) {
@@ -270,41 +278,46 @@ impl SiteProtocol for SmbClient {
     }
 }
 
-#[async_trait]
 impl FileTree for SmbClient {
-    async fn make_folder(&self, path: &str) -> Result<()> {
-        match self.ask(path, self.tree.create_directory(&mut self.connection.clone(), &self.located(path)?)).await {
-            Err(SiteError::Exists(_)) => Ok(()),
-            Err(SiteError::Refused(_)) if self.attributes(path).await.is_ok() => Ok(()),
-            made => made,
-        }
+    fn make_folder<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            match self.ask(path, self.tree.create_directory(&mut self.connection.clone(), &self.located(path)?)).await {
+                Err(SiteError::Exists(_)) => Ok(()),
+                Err(SiteError::Refused(_)) if self.attributes(path).await.is_ok() => Ok(()),
+                made => made,
+            }
+        })
     }
 
-    async fn write(&self, path: &str, mode: WriteMode, _length: u64, pieces: Pieces) -> Result<()> {
-        OpenFile::open(self, path, Some(mode)).await?.write(pieces).await.map_err(SiteError::after_opening)
+    fn write<'a>(&'a self, path: &'a str, mode: WriteMode, _length: u64, pieces: Pieces) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            OpenFile::open(self, path, Some(mode)).await?.write(pieces).await.map_err(SiteError::after_opening)
+        })
     }
 
-    async fn rename(&self, from: &str, to: &str, replaces: bool) -> Result<()> {
-        let (old, new, options) =
-            (self.located(from)?, self.located(to)?, RenameOptions::new().replace_if_exists(replaces));
-        // Samba would replace a file that another program is writing.
-        if replaces {
-            match OpenFile::open(self, to, None).await {
-                Ok(target) => drop(target.close().await?),
-                Err(SiteError::NotOpened(why)) => return Err(SiteError::Failed(why)),
-                Err(SiteError::Missing(_) | SiteError::Refused(_)) => {}
-                Err(error) => return Err(error),
+    fn rename<'a>(&'a self, from: &'a str, to: &'a str, replaces: bool) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let (old, new, options) =
+                (self.located(from)?, self.located(to)?, RenameOptions::new().replace_if_exists(replaces));
+            // Samba would replace a file that another program is writing.
+            if replaces {
+                match OpenFile::open(self, to, None).await {
+                    Ok(target) => drop(target.close().await?),
+                    Err(SiteError::NotOpened(why)) => return Err(SiteError::Failed(why)),
+                    Err(SiteError::Missing(_) | SiteError::Refused(_)) => {}
+                    Err(error) => return Err(error),
+                }
             }
-        }
-        match self.ask(to, self.tree.rename_with(&mut self.connection.clone(), &old, &new, options)).await {
-            // Windows reports a target that is open as a denied access.
-            Err(SiteError::Refused(why))
-                if replaces && self.attributes(to).await.is_ok_and(|target| !target.is_directory) =>
-            {
-                Err(SiteError::Failed(why + crate::error::IN_USE))
+            match self.ask(to, self.tree.rename_with(&mut self.connection.clone(), &old, &new, options)).await {
+                // Windows reports a target that is open as a denied access.
+                Err(SiteError::Refused(why))
+                    if replaces && self.attributes(to).await.is_ok_and(|target| !target.is_directory) =>
+                {
+                    Err(SiteError::Failed(why + crate::error::IN_USE))
+                }
+                renamed => renamed,
             }
-            renamed => renamed,
-        }
+        })
     }
 
     fn is_pipelined(&self) -> bool {

@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
+use futures::future::BoxFuture;
 use reqwest::{Method, RequestBuilder, Response, StatusCode, Url};
 
 use self::download::read_download;
@@ -147,166 +147,189 @@ fn is_turned_away(status: StatusCode) -> bool {
     matches!(status, StatusCode::LOCKED | StatusCode::TOO_MANY_REQUESTS)
 }
 
-#[async_trait]
 impl SiteProtocol for WebDavClient {
-    async fn probe(&self) -> Result<String> {
-        match self.properties("", "0").await? {
-            Some(answer) if answer.entries.folders.is_empty() => Err(SiteError::Missing(self.base.clone())),
-            Some(_) => Ok("the WebDAV server grants access, and the folder exists".into()),
-            None => Ok("the server responds but has no WebDAV: the login and the folder were not tested, \
-                        files cannot be listed, and sending needs `skip_temporary_name`"
-                .into()),
-        }
-    }
-
-    /// One request, which is never repeated. A redirection may lead to a page that asks for a new password.
-    async fn confirm_login(&self) -> Result<()> {
-        let response = self.site.http.send(self.request("GET", "")).await?;
-        self.site.has_given_password.store(true, std::sync::atomic::Ordering::Relaxed);
-        let is_redirected = Url::parse(&self.url("")).is_ok_and(|asked| asked != *response.url());
-        match response.status().as_u16() {
-            200..=299 if !is_redirected => Ok(()),
-            401 if !is_redirected => Err(status_error(response.status(), &self.base, "")),
-            _ => Err(SiteError::Unexpected(format!(
-                "the server answered with {} or a redirection; the address must give each partner 200, and strangers 401",
-                response.status()
-            ))),
-        }
-    }
-
-    async fn entries(&self, folder: &str) -> Result<FolderEntries> {
-        let path = if folder.is_empty() { String::new() } else { format!("{folder}/") };
-        let unable = || SiteError::Refused("the server cannot list folders; ask the partner to enable WebDAV".into());
-        let Multistatus { entries: mut all, failed } = self.properties(&path, "1").await?.ok_or_else(unable)?;
-        // A server behind a reverse proxy may use a different path for the folder: the shortest one in its response.
-        let asked = path_on_server(&self.url(&path), "").unwrap_or_default();
-        let shortest = all.folders.iter().min_by_key(|path| path.len());
-        let own = shortest.filter(|path| split(path).0 != asked).unwrap_or(&asked);
-        let name_of = |path: &str| (path != own && split(path).0 == own).then(|| split(path).1.to_owned());
-        // An entry with status 404 has disappeared in the meantime.
-        for entry in failed.iter().filter(|entry| entry.status != StatusCode::NOT_FOUND) {
-            let Some(name) = name_of(&entry.path) else { return Err(entry.error(&self.url(folder))) };
-            all.unusable.push((name, entry.is_folder, format!("the server returned {} for it", entry.status)));
-        }
-        // Some servers ignore the depth and list the contents of subfolders too.
-        let folders: BTreeSet<_> = all.folders.iter().map(String::as_str).collect();
-        let has_place =
-            |path: &str| name_of(path).is_some() || (folders.contains(own.as_str()) && folders.contains(split(path).0));
-        for file in all.files.iter().filter(|file| !has_place(&file.path)) {
-            let why = format!("the server lists it as {:?}, which is outside the folder", printable(&file.path));
-            all.unusable.push((printable(split(&file.path).1), false, why));
-        }
-        Ok(FolderEntries {
-            files: all
-                .files
-                .into_iter()
-                .filter_map(|file| Some(RemoteFile { path: name_of(&file.path)?, ..file }))
-                .collect(),
-            folders: all.folders.iter().filter_map(|path| name_of(path)).collect(),
-            unusable: all.unusable,
-            links: Vec::new(),
+    fn probe(&self) -> BoxFuture<'_, Result<String>> {
+        Box::pin(async move {
+            match self.properties("", "0").await? {
+                Some(answer) if answer.entries.folders.is_empty() => Err(SiteError::Missing(self.base.clone())),
+                Some(_) => Ok("the WebDAV server grants access, and the folder exists".into()),
+                None => Ok("the server responds but has no WebDAV: the login and the folder were not tested, \
+                            files cannot be listed, and sending needs `skip_temporary_name`"
+                    .into()),
+            }
         })
     }
 
-    async fn stat(&self, path: &str) -> Result<Option<RemoteFile>> {
-        if let Some(Multistatus { mut entries, .. }) = self.properties(path, "0").await? {
-            if entries.files.is_empty() && entries.folders.is_empty() {
-                return Err(SiteError::Refused(format!("the server's response does not describe {path:?}")));
+    /// One request, which is never repeated. A redirection may lead to a page that asks for a new password.
+    fn confirm_login(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let response = self.site.http.send(self.request("GET", "")).await?;
+            self.site.has_given_password.store(true, std::sync::atomic::Ordering::Relaxed);
+            let is_redirected = Url::parse(&self.url("")).is_ok_and(|asked| asked != *response.url());
+            match response.status().as_u16() {
+                200..=299 if !is_redirected => Ok(()),
+                401 if !is_redirected => Err(status_error(response.status(), &self.base, "")),
+                _ => Err(SiteError::Unexpected(format!(
+                    "the server answered with {} or a redirection; the address must give each partner 200, and strangers 401",
+                    response.status()
+                ))),
             }
-            let file = entries.files.pop().filter(|_| entries.folders.is_empty());
-            return Ok(file.map(|file| RemoteFile { path: path.into(), ..file }));
-        }
-        let response = self.send(self.request("HEAD", path), path).await?;
-        let [length, modified, etag] = ["content-length", "last-modified", "etag"].map(|name| header(&response, name));
-        Ok(Some(describe(path, length, modified, etag)))
+        })
     }
 
-    async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming> {
-        let request = self.request("GET", &file.path).header("accept-encoding", "identity");
-        let request = with_range(request.header("want-repr-digest", "sha-256=1"), file, &range);
-        let response = self.send(request, &file.path).await?;
-        if response.status() == 200 && response.content_length().is_some_and(|length| length != file.length) {
-            return Err(SiteError::Changed(file.path.clone()));
-        }
-        self.site.http.incoming(response, range.start)
+    fn entries<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<FolderEntries>> {
+        Box::pin(async move {
+            let path = if folder.is_empty() { String::new() } else { format!("{folder}/") };
+            let unable =
+                || SiteError::Refused("the server cannot list folders; ask the partner to enable WebDAV".into());
+            let Multistatus { entries: mut all, failed } = self.properties(&path, "1").await?.ok_or_else(unable)?;
+            // A server behind a reverse proxy may use a different path for the folder: the shortest one in its response.
+            let asked = path_on_server(&self.url(&path), "").unwrap_or_default();
+            let shortest = all.folders.iter().min_by_key(|path| path.len());
+            let own = shortest.filter(|path| split(path).0 != asked).unwrap_or(&asked);
+            let name_of = |path: &str| (path != own && split(path).0 == own).then(|| split(path).1.to_owned());
+            // An entry with status 404 has disappeared in the meantime.
+            for entry in failed.iter().filter(|entry| entry.status != StatusCode::NOT_FOUND) {
+                let Some(name) = name_of(&entry.path) else { return Err(entry.error(&self.url(folder))) };
+                all.unusable.push((name, entry.is_folder, format!("the server returned {} for it", entry.status)));
+            }
+            // Some servers ignore the depth and list the contents of subfolders too.
+            let folders: BTreeSet<_> = all.folders.iter().map(String::as_str).collect();
+            let has_place = |path: &str| {
+                name_of(path).is_some() || (folders.contains(own.as_str()) && folders.contains(split(path).0))
+            };
+            for file in all.files.iter().filter(|file| !has_place(&file.path)) {
+                let why = format!("the server lists it as {:?}, which is outside the folder", printable(&file.path));
+                all.unusable.push((printable(split(&file.path).1), false, why));
+            }
+            Ok(FolderEntries {
+                files: all
+                    .files
+                    .into_iter()
+                    .filter_map(|file| Some(RemoteFile { path: name_of(&file.path)?, ..file }))
+                    .collect(),
+                folders: all.folders.iter().filter_map(|path| name_of(path)).collect(),
+                unusable: all.unusable,
+                links: Vec::new(),
+            })
+        })
     }
 
-    async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming> {
-        let request = self.request("GET", &file.path).header("accept-encoding", "identity");
-        let request = from_offset(request.header("want-repr-digest", "sha-256=1"), offset);
-        let response = self.send(request, &file.path).await?;
-        read_download(&self.site, response, file, offset)
-    }
-
-    async fn remove(&self, path: &str) -> Result<()> {
-        // DELETE would remove a folder with all its contents.
-        let Some(file) = self.find(path).await? else { return Ok(()) };
-        match self.send(if_match(self.request("DELETE", path), etag_of(&file)), path).await {
-            // The server may have weak ETags, or no conditions. A newer file stays.
-            Err(error) if may_reject_condition(&error) && !etag_of(&file).is_empty() => {
-                if self.find(path).await?.is_some_and(|now| etag_of(&now) == etag_of(&file)) {
-                    self.send(self.request("DELETE", path), path).await?;
+    fn stat<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<Option<RemoteFile>>> {
+        Box::pin(async move {
+            if let Some(Multistatus { mut entries, .. }) = self.properties(path, "0").await? {
+                if entries.files.is_empty() && entries.folders.is_empty() {
+                    return Err(SiteError::Refused(format!("the server's response does not describe {path:?}")));
                 }
-                Ok(())
+                let file = entries.files.pop().filter(|_| entries.folders.is_empty());
+                return Ok(file.map(|file| RemoteFile { path: path.into(), ..file }));
             }
-            deleted => deleted.map(drop),
-        }
+            let response = self.send(self.request("HEAD", path), path).await?;
+            let [length, modified, etag] =
+                ["content-length", "last-modified", "etag"].map(|name| header(&response, name));
+            Ok(Some(describe(path, length, modified, etag)))
+        })
+    }
+
+    fn open<'a>(&'a self, file: &'a RemoteFile, range: Range<u64>) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(async move {
+            let request = self.request("GET", &file.path).header("accept-encoding", "identity");
+            let request = with_range(request.header("want-repr-digest", "sha-256=1"), file, &range);
+            let response = self.send(request, &file.path).await?;
+            if response.status() == 200 && response.content_length().is_some_and(|length| length != file.length) {
+                return Err(SiteError::Changed(file.path.clone()));
+            }
+            self.site.http.incoming(response, range.start)
+        })
+    }
+
+    fn open_to_end<'a>(&'a self, file: &'a RemoteFile, offset: u64) -> BoxFuture<'a, Result<Incoming>> {
+        Box::pin(async move {
+            let request = self.request("GET", &file.path).header("accept-encoding", "identity");
+            let request = from_offset(request.header("want-repr-digest", "sha-256=1"), offset);
+            let response = self.send(request, &file.path).await?;
+            read_download(&self.site, response, file, offset)
+        })
+    }
+
+    fn remove<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            // DELETE would remove a folder with all its contents.
+            let Some(file) = self.find(path).await? else { return Ok(()) };
+            match self.send(if_match(self.request("DELETE", path), etag_of(&file)), path).await {
+                // The server may have weak ETags, or no conditions. A newer file stays.
+                Err(error) if may_reject_condition(&error) && !etag_of(&file).is_empty() => {
+                    if self.find(path).await?.is_some_and(|now| etag_of(&now) == etag_of(&file)) {
+                        self.send(self.request("DELETE", path), path).await?;
+                    }
+                    Ok(())
+                }
+                deleted => deleted.map(drop),
+            }
+        })
     }
 }
 
-#[async_trait]
 impl FileTree for WebDavClient {
-    async fn make_folder(&self, path: &str) -> Result<()> {
-        let response = self.exchange(&self.request("MKCOL", &format!("{path}/")), true).await?;
-        match response.status().as_u16() {
-            // The folder either exists or cannot be created; the upload will reveal which.
-            403 | 405 | 501 => Ok(()),
-            _ => self.accepted(response, path).await.map(drop),
-        }
-    }
-
-    async fn write(&self, path: &str, mode: WriteMode, length: u64, pieces: Pieces) -> Result<()> {
-        let mut request = self.request("PUT", path).header("content-type", "application/octet-stream");
-        if mode == WriteMode::Create {
-            request = request.header("if-none-match", "*");
-        }
-        let response = self.site.http.upload(request, length, pieces).await?;
-        // The server returns 409 if the file's folder is missing.
-        let is_unwritten = is_turned_away(response.status()) || response.status() == StatusCode::CONFLICT;
-        match self.accepted(response, path).await {
-            Err(SiteError::Failed(why)) if is_unwritten => Err(SiteError::NotOpened(why)),
-            // Servers add a page to a 201 too, but gateways send their notices with 200.
-            Ok(answer) if answer.status() == StatusCode::OK && is_web_page(&answer) => {
-                Err(SiteError::NotClosed("the answer to the upload is a web page".into()))
+    fn make_folder<'a>(&'a self, path: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let response = self.exchange(&self.request("MKCOL", &format!("{path}/")), true).await?;
+            match response.status().as_u16() {
+                // The folder either exists or cannot be created; the upload will reveal which.
+                403 | 405 | 501 => Ok(()),
+                _ => self.accepted(response, path).await.map(drop),
             }
-            answer => answer.map(drop),
-        }
+        })
     }
 
-    async fn rename(&self, from: &str, to: &str, replaces: bool) -> Result<()> {
-        // Overwriting would also remove a folder of that name.
-        let overwrites = replaces
-            && match self.find(to).await {
-                Err(SiteError::Refused(_)) => false,
-                file => file?.is_some(),
+    fn write<'a>(&'a self, path: &'a str, mode: WriteMode, length: u64, pieces: Pieces) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let mut request = self.request("PUT", path).header("content-type", "application/octet-stream");
+            if mode == WriteMode::Create {
+                request = request.header("if-none-match", "*");
+            }
+            let response = self.site.http.upload(request, length, pieces).await?;
+            // The server returns 409 if the file's folder is missing.
+            let is_unwritten = is_turned_away(response.status()) || response.status() == StatusCode::CONFLICT;
+            match self.accepted(response, path).await {
+                Err(SiteError::Failed(why)) if is_unwritten => Err(SiteError::NotOpened(why)),
+                // Servers add a page to a 201 too, but gateways send their notices with 200.
+                Ok(answer) if answer.status() == StatusCode::OK && is_web_page(&answer) => {
+                    Err(SiteError::NotClosed("the answer to the upload is a web page".into()))
+                }
+                answer => answer.map(drop),
+            }
+        })
+    }
+
+    fn rename<'a>(&'a self, from: &'a str, to: &'a str, replaces: bool) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            // Overwriting would also remove a folder of that name.
+            let overwrites = replaces
+                && match self.find(to).await {
+                    Err(SiteError::Refused(_)) => false,
+                    file => file?.is_some(),
+                };
+            self.send_move(from, to, overwrites, "").await
+        })
+    }
+
+    fn move_current<'a>(&'a self, from: &'a str, to: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let file = match self.find(from).await {
+                Err(SiteError::Refused(_)) => None,
+                file => file?,
             };
-        self.send_move(from, to, overwrites, "").await
-    }
-
-    async fn move_current(&self, from: &str, to: &str) -> Result<()> {
-        let file = match self.find(from).await {
-            Err(SiteError::Refused(_)) => None,
-            file => file?,
-        };
-        let etag = file.as_ref().map_or("", etag_of);
-        match self.send_move(from, to, false, etag).await {
-            // As in `remove`, a newer file stays.
-            Err(error) if may_reject_condition(&error) && !etag.is_empty() => {
-                let is_same = self.find(from).await?.is_some_and(|now| etag_of(&now) == etag);
-                if is_same { self.send_move(from, to, false, "").await } else { Ok(()) }
+            let etag = file.as_ref().map_or("", etag_of);
+            match self.send_move(from, to, false, etag).await {
+                // As in `remove`, a newer file stays.
+                Err(error) if may_reject_condition(&error) && !etag.is_empty() => {
+                    let is_same = self.find(from).await?.is_some_and(|now| etag_of(&now) == etag);
+                    if is_same { self.send_move(from, to, false, "").await } else { Ok(()) }
+                }
+                moved => moved,
             }
-            moved => moved,
-        }
+        })
     }
 
     fn can_resume(&self) -> bool {

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use flotilla_sites::{Chunks, ConnectionPool, Site, SiteConfig, Source};
 use flotilla_test_servers::counting_relay::CountingRelay;
 use flotilla_test_servers::sshd::Sshd;
+use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt, TryStreamExt, stream};
 use tokio::sync::Notify;
 
@@ -53,15 +54,16 @@ async fn a_silently_dropped_connection_is_replaced_before_it_is_used() -> Result
 /// Provides one byte, and then stalls.
 struct StallingSource(std::sync::Arc<Notify>);
 
-#[async_trait::async_trait]
 impl Source for StallingSource {
-    async fn read_from(&self, _: u64) -> io::Result<Chunks> {
-        let stalled = self.0.clone();
-        let rest = stream::once(async move {
-            stalled.notify_one();
-            std::future::pending().await
-        });
-        Ok(stream::iter([Ok(Bytes::from_static(b"x"))]).chain(rest).boxed())
+    fn read_from(&self, _: u64) -> BoxFuture<'_, io::Result<Chunks>> {
+        Box::pin(async move {
+            let stalled = self.0.clone();
+            let rest = stream::once(async move {
+                stalled.notify_one();
+                std::future::pending().await
+            });
+            Ok(stream::iter([Ok(Bytes::from_static(b"x"))]).chain(rest).boxed())
+        })
     }
 
     fn advanced(&self) {}

@@ -12,6 +12,7 @@ use flotilla_sites::{
     BlobHash, Chunks, Delivery, FurtherSecrets, RemoteFile, Session, Site, SiteConfig, Source, TransferOptions,
 };
 use flotilla_test_servers::habits::HabitServer;
+use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt, stream};
 use ring::digest::{SHA256, digest};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -50,11 +51,12 @@ impl TestFile {
     }
 }
 
-#[async_trait::async_trait]
 impl Source for TestFile {
-    async fn read_from(&self, offset: u64) -> io::Result<Chunks> {
-        let chunks = self.bytes[offset as usize..].chunks(100_000).map(|chunk| Ok(self.bytes.slice_ref(chunk)));
-        Ok(stream::iter(chunks.collect::<Vec<_>>()).boxed())
+    fn read_from(&self, offset: u64) -> BoxFuture<'_, io::Result<Chunks>> {
+        Box::pin(async move {
+            let chunks = self.bytes[offset as usize..].chunks(100_000).map(|chunk| Ok(self.bytes.slice_ref(chunk)));
+            Ok(stream::iter(chunks.collect::<Vec<_>>()).boxed())
+        })
     }
 
     fn advanced(&self) {

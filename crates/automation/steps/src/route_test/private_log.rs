@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use flotilla_actors::ports::{Applied, Changes, ProposalError, ReplicatedLog, View};
 use flotilla_model::{AccountName, ChangeRun, Command, PublishFile, RunChange, State, WorkItem};
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 
 pub(super) struct PrivateLog {
@@ -47,14 +47,13 @@ impl PrivateLog {
     }
 }
 
-#[async_trait]
 impl ReplicatedLog for PrivateLog {
     fn view(&self) -> View {
         self.view.lock().clone()
     }
 
-    async fn latest(&self) -> Result<View, ProposalError> {
-        Ok(self.view())
+    fn latest(&self) -> BoxFuture<'_, Result<View, ProposalError>> {
+        Box::pin(async move { Ok(self.view()) })
     }
 
     /// Only the test changes the copy, so there is nothing to wait for.
@@ -62,16 +61,18 @@ impl ReplicatedLog for PrivateLog {
         Box::pin(futures::stream::empty())
     }
 
-    async fn propose_many(&self, commands: &[Command]) -> Result<Applied, ProposalError> {
-        self.targets.lock().extend(commands.iter().flat_map(targets_of).cloned());
-        let mut view = self.view.lock();
-        view.index += 1;
-        let state = Arc::make_mut(&mut view.state);
-        let answers = commands.iter().map(|command| state.apply(command)).collect();
-        Ok(Applied { index: view.index, answers })
+    fn propose_many<'a>(&'a self, commands: &'a [Command]) -> BoxFuture<'a, Result<Applied, ProposalError>> {
+        Box::pin(async move {
+            self.targets.lock().extend(commands.iter().flat_map(targets_of).cloned());
+            let mut view = self.view.lock();
+            view.index += 1;
+            let state = Arc::make_mut(&mut view.state);
+            let answers = commands.iter().map(|command| state.apply(command)).collect();
+            Ok(Applied { index: view.index, answers })
+        })
     }
 
-    async fn propose_as_primary(&self, commands: &[Command]) -> Result<Applied, ProposalError> {
-        self.propose_many(commands).await
+    fn propose_as_primary<'a>(&'a self, commands: &'a [Command]) -> BoxFuture<'a, Result<Applied, ProposalError>> {
+        Box::pin(async move { self.propose_many(commands).await })
     }
 }

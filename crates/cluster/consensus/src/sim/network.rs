@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_model::NodeId;
 use futures::FutureExt;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
@@ -188,57 +188,62 @@ fn unknown(reason: &str) -> TransportError {
     TransportError::Unknown { reason: reason.to_owned() }
 }
 
-#[async_trait]
 impl Transport for SimTransport {
-    async fn call(
+    fn call(
         &self,
         to: NodeId,
         class: TrafficClass,
         request: Vec<Bytes>,
         deadline: Duration,
-    ) -> Result<Bytes, TransportError> {
-        let deadline = Instant::now() + deadline;
-        let silence = async |reason| {
-            sleep_until(deadline).await;
-            Err(unknown(reason))
-        };
-        if !self.network.is_current(self.node, self.start) {
-            return Err(unreachable("this node is gone"));
-        }
-        if !self.network.passes(self.node, to) {
-            return silence("the request was lost").await;
-        }
-        let mut position = self.network.queue((self.node, to, class));
-        timeout_at(deadline, self.network.flowing(self.node, to)).await.map_err(|_| unknown("the request stalled"))?;
-        sleep(self.network.delay()).await;
-        position.turn().await;
-        let Some((start, peer)) = self.network.running(to) else {
-            return Err(unreachable("connection refused"));
-        };
-        let from = self.node;
-        // The peer keeps handling a request even if the caller has stopped waiting.
-        let mut handling = Box::pin(async move { peer.handle(from, class, request.concat().into()).await });
-        let first = handling.as_mut().now_or_never();
-        drop(position);
-        let mut handled = tokio::spawn(async move {
-            match first {
-                Some(answer) => answer,
-                None => handling.await,
+    ) -> BoxFuture<'_, Result<Bytes, TransportError>> {
+        Box::pin(async move {
+            let deadline = Instant::now() + deadline;
+            let silence = async |reason| {
+                sleep_until(deadline).await;
+                Err(unknown(reason))
+            };
+            if !self.network.is_current(self.node, self.start) {
+                return Err(unreachable("this node is gone"));
             }
-        });
-        let answer = tokio::select! {
-            biased;
-            answer = &mut handled => answer.map_err(|_| unknown("the peer failed"))?,
-            () = sleep_until(deadline) => return Err(unknown("no response in time")),
-        };
-        if !self.network.is_current(to, start) {
-            return Err(unknown("connection reset"));
-        }
-        if !self.network.passes(to, self.node) {
-            return silence("the response was lost").await;
-        }
-        timeout_at(deadline, self.network.flowing(to, self.node)).await.map_err(|_| unknown("the response stalled"))?;
-        sleep(self.network.delay()).await;
-        Ok(answer)
+            if !self.network.passes(self.node, to) {
+                return silence("the request was lost").await;
+            }
+            let mut position = self.network.queue((self.node, to, class));
+            timeout_at(deadline, self.network.flowing(self.node, to))
+                .await
+                .map_err(|_| unknown("the request stalled"))?;
+            sleep(self.network.delay()).await;
+            position.turn().await;
+            let Some((start, peer)) = self.network.running(to) else {
+                return Err(unreachable("connection refused"));
+            };
+            let from = self.node;
+            // The peer keeps handling a request even if the caller has stopped waiting.
+            let mut handling = Box::pin(async move { peer.handle(from, class, request.concat().into()).await });
+            let first = handling.as_mut().now_or_never();
+            drop(position);
+            let mut handled = tokio::spawn(async move {
+                match first {
+                    Some(answer) => answer,
+                    None => handling.await,
+                }
+            });
+            let answer = tokio::select! {
+                biased;
+                answer = &mut handled => answer.map_err(|_| unknown("the peer failed"))?,
+                () = sleep_until(deadline) => return Err(unknown("no response in time")),
+            };
+            if !self.network.is_current(to, start) {
+                return Err(unknown("connection reset"));
+            }
+            if !self.network.passes(to, self.node) {
+                return silence("the response was lost").await;
+            }
+            timeout_at(deadline, self.network.flowing(to, self.node))
+                .await
+                .map_err(|_| unknown("the response stalled"))?;
+            sleep(self.network.delay()).await;
+            Ok(answer)
+        })
     }
 }

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_consensus::sim::{LinkFaults, SimDisk, SimTransport};
 use flotilla_consensus::{ReadError, TrafficClass, Transport, TransportError};
 use flotilla_model::{NodeId, Release};
 use flotilla_replicated_log::ReplicatedLog;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
@@ -30,21 +30,22 @@ impl ForgedIndex {
     }
 }
 
-#[async_trait]
 impl Transport for ForgedIndex {
-    async fn call(
+    fn call(
         &self,
         to: NodeId,
         class: TrafficClass,
         request: Vec<Bytes>,
         time: Duration,
-    ) -> Result<Bytes, TransportError> {
-        if request.concat() == READ_INDEX_REQUEST
-            && let Some(index) = self.index.lock().take()
-        {
-            return Ok(read_index_answer(index));
-        }
-        self.network.call(to, class, request, time).await
+    ) -> BoxFuture<'_, Result<Bytes, TransportError>> {
+        Box::pin(async move {
+            if request.concat() == READ_INDEX_REQUEST
+                && let Some(index) = self.index.lock().take()
+            {
+                return Ok(read_index_answer(index));
+            }
+            self.network.call(to, class, request, time).await
+        })
     }
 }
 

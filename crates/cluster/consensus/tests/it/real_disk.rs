@@ -5,13 +5,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_consensus::disk::{DirectoryDisk, Disk};
 use flotilla_consensus::{
     BeginError, Config, Consensus, Role, StartError, TrafficClass, Transport, TransportError, begin_with_state,
 };
 use flotilla_model::{Command, CreateCluster, NodeId, State};
+use futures::future::BoxFuture;
 
 use flotilla_consensus::sim::SimNetwork;
 
@@ -19,16 +19,15 @@ use crate::harness::{NODES, address, set, value, wait_until};
 
 struct NoPeers;
 
-#[async_trait]
 impl Transport for NoPeers {
-    async fn call(
+    fn call(
         &self,
         _: NodeId,
         _: TrafficClass,
         _: Vec<Bytes>,
         _: std::time::Duration,
-    ) -> Result<Bytes, TransportError> {
-        Err(TransportError::Unreachable { reason: "there are no peers".to_owned() })
+    ) -> BoxFuture<'_, Result<Bytes, TransportError>> {
+        Box::pin(async move { Err(TransportError::Unreachable { reason: "there are no peers".to_owned() }) })
     }
 }
 

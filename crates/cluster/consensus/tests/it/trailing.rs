@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_consensus::sim::SimTransport;
 use flotilla_consensus::{TrafficClass, Transport, TransportError};
 use flotilla_model::{
     AdmitMember, Authority, Command, CreateJoinToken, MemberRole, NodeId, NodeStarted, SessionId, Sha256,
 };
+use futures::future::BoxFuture;
 
 use crate::harness::{Cluster, NODES, set, time, value};
 
@@ -23,21 +23,22 @@ struct SlowFollower {
     messages: AtomicU64,
 }
 
-#[async_trait]
 impl Transport for SlowFollower {
-    async fn call(
+    fn call(
         &self,
         to: NodeId,
         class: TrafficClass,
         request: Vec<Bytes>,
         deadline: Duration,
-    ) -> Result<Bytes, TransportError> {
-        let answer = self.network.call(to, class, request, deadline).await;
-        if to == self.slow {
-            self.messages.fetch_add(1, Ordering::Relaxed);
-            tokio::time::sleep(Duration::from_millis(1)).await;
-        }
-        answer
+    ) -> BoxFuture<'_, Result<Bytes, TransportError>> {
+        Box::pin(async move {
+            let answer = self.network.call(to, class, request, deadline).await;
+            if to == self.slow {
+                self.messages.fetch_add(1, Ordering::Relaxed);
+                tokio::time::sleep(Duration::from_millis(1)).await;
+            }
+            answer
+        })
     }
 }
 

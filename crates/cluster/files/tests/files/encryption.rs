@@ -10,6 +10,7 @@ use flotilla_cipher::{CHUNK_BYTES, HEADER_BYTES, TAG_BYTES, decrypt, stored_leng
 use flotilla_files::*;
 use flotilla_model::{ChangeEncryption, Command, CreateCluster, Release, State};
 use flotilla_pki::{ClusterSecret, SecretSet};
+use futures::future::BoxFuture;
 use futures::{StreamExt, stream};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
@@ -139,16 +140,18 @@ struct OneConnection {
     connection: Arc<Semaphore>,
 }
 
-#[async_trait::async_trait]
 impl ObjectSource for OneConnection {
     fn has(&self, _: BlobId) -> bool {
         true
     }
 
-    async fn get(&self, _: BlobId, range: Range<u64>) -> Result<ChunkStream, StreamError> {
-        let held = self.connection.clone().try_acquire_owned().map_err(|_| StreamError::Aborted("in use".into()))?;
-        let piece = self.object.slice(range.start as usize..range.end as usize);
-        Ok(stream::iter([Ok(piece)]).inspect(move |_| assert_eq!(held.num_permits(), 1)).boxed())
+    fn get(&self, _: BlobId, range: Range<u64>) -> BoxFuture<'_, Result<ChunkStream, StreamError>> {
+        Box::pin(async move {
+            let held =
+                self.connection.clone().try_acquire_owned().map_err(|_| StreamError::Aborted("in use".into()))?;
+            let piece = self.object.slice(range.start as usize..range.end as usize);
+            Ok(stream::iter([Ok(piece)]).inspect(move |_| assert_eq!(held.num_permits(), 1)).boxed())
+        })
     }
 }
 

@@ -13,9 +13,9 @@ use std::{
     time::Duration,
 };
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_files::*;
+use futures::future::BoxFuture;
 use futures::{Stream, StreamExt, stream};
 use parking_lot::Mutex;
 use tempfile::TempDir;
@@ -314,58 +314,69 @@ fn in_mood(mood: Mood, chunks: ChunkStream) -> ChunkStream {
     Box::pin(chunks)
 }
 
-#[async_trait]
 impl Replicator for InMemory {
     fn reaches(&self, node: NodeId) -> bool {
         *self.0.nodes[&node].mood.lock() != Mood::Unreachable
     }
 
-    async fn put(
+    fn put(
         &self,
         node: NodeId,
         blob: BlobId,
         length: Option<u64>,
         chunks: ChunkStream,
         seal: oneshot::Receiver<Seal>,
-    ) -> Result<BlobDigest, ReplicaError> {
-        let node = &self.0.nodes[&node];
-        node.asked.fetch_add(1, Ordering::SeqCst);
-        let mood = *node.mood.lock();
-        if mood == Mood::Unreachable {
-            return Err(ReplicaError::Unreachable("no link".into()));
-        }
-        let service = FileService::new(node.store.clone());
-        let receiver = Arc::clone(node);
-        let chunks: ChunkStream = Box::pin(chunks.inspect(move |chunk| {
-            let length = chunk.as_ref().map_or(0, |chunk| chunk.len() as u64);
-            receiver.received.fetch_add(length, Ordering::SeqCst);
-            receiver.empty_pieces.fetch_add((length == 0).into(), Ordering::SeqCst);
-        }));
-        service
-            .handle_put(blob, length, in_mood(mood, chunks), Some(seal))
-            .await
-            .map_err(|error| ReplicaError::Refused(error.to_string()))
+    ) -> BoxFuture<'_, Result<BlobDigest, ReplicaError>> {
+        Box::pin(async move {
+            let node = &self.0.nodes[&node];
+            node.asked.fetch_add(1, Ordering::SeqCst);
+            let mood = *node.mood.lock();
+            if mood == Mood::Unreachable {
+                return Err(ReplicaError::Unreachable("no link".into()));
+            }
+            let service = FileService::new(node.store.clone());
+            let receiver = Arc::clone(node);
+            let chunks: ChunkStream = Box::pin(chunks.inspect(move |chunk| {
+                let length = chunk.as_ref().map_or(0, |chunk| chunk.len() as u64);
+                receiver.received.fetch_add(length, Ordering::SeqCst);
+                receiver.empty_pieces.fetch_add((length == 0).into(), Ordering::SeqCst);
+            }));
+            service
+                .handle_put(blob, length, in_mood(mood, chunks), Some(seal))
+                .await
+                .map_err(|error| ReplicaError::Refused(error.to_string()))
+        })
     }
 
-    async fn get(&self, node: NodeId, blob: BlobId, range: ByteRange) -> Result<ChunkStream, ReplicaError> {
-        let node = &self.0.nodes[&node];
-        node.asked.fetch_add(1, Ordering::SeqCst);
-        let mood = *node.mood.lock();
-        if mood == Mood::Unreachable {
-            return Err(ReplicaError::Unreachable("no link".into()));
-        }
-        let answer = FileService::new(node.store.clone()).handle_get(blob, range).await;
-        Ok(in_mood(mood, answer.map_err(|_| ReplicaError::NotFound)?.1))
+    fn get(&self, node: NodeId, blob: BlobId, range: ByteRange) -> BoxFuture<'_, Result<ChunkStream, ReplicaError>> {
+        Box::pin(async move {
+            let node = &self.0.nodes[&node];
+            node.asked.fetch_add(1, Ordering::SeqCst);
+            let mood = *node.mood.lock();
+            if mood == Mood::Unreachable {
+                return Err(ReplicaError::Unreachable("no link".into()));
+            }
+            let answer = FileService::new(node.store.clone()).handle_get(blob, range).await;
+            Ok(in_mood(mood, answer.map_err(|_| ReplicaError::NotFound)?.1))
+        })
     }
 
-    async fn get_many(&self, node: NodeId, blobs: &[BlobId]) -> Result<ChunkStream, ReplicaError> {
-        let node = &self.0.nodes[&node];
-        node.asked.fetch_add(1, Ordering::SeqCst);
-        Ok(in_mood(*node.mood.lock(), node.store.read_batch(blobs.to_vec())))
+    fn get_many<'a>(&'a self, node: NodeId, blobs: &'a [BlobId]) -> BoxFuture<'a, Result<ChunkStream, ReplicaError>> {
+        Box::pin(async move {
+            let node = &self.0.nodes[&node];
+            node.asked.fetch_add(1, Ordering::SeqCst);
+            Ok(in_mood(*node.mood.lock(), node.store.read_batch(blobs.to_vec())))
+        })
     }
 
-    async fn remove(&self, node: NodeId, blob: BlobId) -> Result<(), ReplicaError> {
-        let node = &self.0.nodes[&node];
-        FileService::new(node.store.clone()).handle_remove(blob).await.map(|_| ()).map_err(|_| ReplicaError::NotFound)
+    fn remove(&self, node: NodeId, blob: BlobId) -> BoxFuture<'_, Result<(), ReplicaError>> {
+        Box::pin(async move {
+            let node = &self.0.nodes[&node];
+            FileService::new(node.store.clone())
+                .handle_remove(blob)
+                .await
+                .map(|_| ())
+                .map_err(|_| ReplicaError::NotFound)
+        })
     }
 }

@@ -4,9 +4,9 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_model::NodeId;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
@@ -25,22 +25,28 @@ use crate::wire::frame::{Frame, FrameKind};
 #[derive(Default)]
 struct Credulous(Mutex<Vec<Result<u64, StreamError>>>);
 
-#[async_trait]
 impl Handler for Credulous {
-    async fn request(&self, _from: NodeId, _class: TrafficClass, body: Bytes) -> Result<Bytes, Refusal> {
-        Ok(body)
+    fn request(&self, _from: NodeId, _class: TrafficClass, body: Bytes) -> BoxFuture<'_, Result<Bytes, Refusal>> {
+        Box::pin(async move { Ok(body) })
     }
 
-    async fn upload(&self, _from: NodeId, _header: Bytes, chunks: &mut ChunkReader) -> Result<Bytes, Refusal> {
-        let end = loop {
-            match chunks.next().await {
-                Ok(Some(_)) => {}
-                Ok(None) => break Ok(chunks.received_bytes()),
-                Err(error) => break Err(error),
-            }
-        };
-        self.0.lock().push(end);
-        Ok(Bytes::from_static(b"stored"))
+    fn upload<'a>(
+        &'a self,
+        _from: NodeId,
+        _header: Bytes,
+        chunks: &'a mut ChunkReader,
+    ) -> BoxFuture<'a, Result<Bytes, Refusal>> {
+        Box::pin(async move {
+            let end = loop {
+                match chunks.next().await {
+                    Ok(Some(_)) => {}
+                    Ok(None) => break Ok(chunks.received_bytes()),
+                    Err(error) => break Err(error),
+                }
+            };
+            self.0.lock().push(end);
+            Ok(Bytes::from_static(b"stored"))
+        })
     }
 }
 

@@ -3,8 +3,8 @@
 use std::io;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use flotilla_tcp::{BurstReader, Dialler, canonical, listen};
+use futures::future::BoxFuture;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -32,34 +32,38 @@ impl TcpNetwork {
     }
 }
 
-#[async_trait]
 impl Network for TcpNetwork {
-    async fn dial(&self, address: &str, limit: Duration) -> io::Result<BoxedStream> {
-        let (host, port) = address.rsplit_once(':').ok_or(io::ErrorKind::InvalidInput)?;
-        let port = port.parse().map_err(|_| io::ErrorKind::InvalidInput)?;
-        // An IPv6 address is enclosed in brackets.
-        prepared(self.dialler.dial(host.trim_matches(['[', ']']), port, limit).await?)
+    fn dial<'a>(&'a self, address: &'a str, limit: Duration) -> BoxFuture<'a, io::Result<BoxedStream>> {
+        Box::pin(async move {
+            let (host, port) = address.rsplit_once(':').ok_or(io::ErrorKind::InvalidInput)?;
+            let port = port.parse().map_err(|_| io::ErrorKind::InvalidInput)?;
+            // An IPv6 address is enclosed in brackets.
+            prepared(self.dialler.dial(host.trim_matches(['[', ']']), port, limit).await?)
+        })
     }
 
-    async fn bind(&self, address: &str) -> io::Result<Box<dyn Listener>> {
-        let mut failure = io::Error::from(io::ErrorKind::AddrNotAvailable);
-        for address in tokio::net::lookup_host(address).await? {
-            match listen(address, LISTEN_QUEUE_LENGTH) {
-                Ok(listener) => return Ok(Box::new(TcpAcceptor(TcpListener::from_std(listener)?))),
-                Err(error) => failure = error,
+    fn bind<'a>(&'a self, address: &'a str) -> BoxFuture<'a, io::Result<Box<dyn Listener>>> {
+        Box::pin(async move {
+            let mut failure = io::Error::from(io::ErrorKind::AddrNotAvailable);
+            for address in tokio::net::lookup_host(address).await? {
+                match listen(address, LISTEN_QUEUE_LENGTH) {
+                    Ok(listener) => return Ok(Box::new(TcpAcceptor(TcpListener::from_std(listener)?))),
+                    Err(error) => failure = error,
+                }
             }
-        }
-        Err(failure)
+            Err(failure)
+        })
     }
 }
 
 struct TcpAcceptor(TcpListener);
 
-#[async_trait]
 impl Listener for TcpAcceptor {
-    async fn accept(&self) -> io::Result<(BoxedStream, String)> {
-        let (stream, peer) = self.0.accept().await?;
-        Ok((prepared(stream)?, canonical(peer).to_string()))
+    fn accept(&self) -> BoxFuture<'_, io::Result<(BoxedStream, String)>> {
+        Box::pin(async move {
+            let (stream, peer) = self.0.accept().await?;
+            Ok((prepared(stream)?, canonical(peer).to_string()))
+        })
     }
 
     fn local_address(&self) -> String {

@@ -5,9 +5,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::{Bytes, BytesMut};
 use flotilla_model::NodeId;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::io::{AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::task::JoinHandle;
@@ -33,13 +33,14 @@ const HOUR: Duration = Duration::from_secs(3600);
 /// Responds with the requested number of bytes, and hangs if the request is not a number.
 struct Sized;
 
-#[async_trait]
 impl Handler for Sized {
-    async fn request(&self, _from: NodeId, _class: TrafficClass, body: Bytes) -> Result<Bytes, Refusal> {
-        match String::from_utf8_lossy(&body).parse::<usize>() {
-            Ok(length) => Ok(Bytes::from(vec![b'x'; length])),
-            Err(_) => std::future::pending().await,
-        }
+    fn request(&self, _from: NodeId, _class: TrafficClass, body: Bytes) -> BoxFuture<'_, Result<Bytes, Refusal>> {
+        Box::pin(async move {
+            match String::from_utf8_lossy(&body).parse::<usize>() {
+                Ok(length) => Ok(Bytes::from(vec![b'x'; length])),
+                Err(_) => std::future::pending().await,
+            }
+        })
     }
 }
 
@@ -86,12 +87,13 @@ impl Raw {
 #[derive(Default)]
 struct Noting(Mutex<Vec<Bytes>>);
 
-#[async_trait]
 impl Handler for Noting {
-    async fn request(&self, _from: NodeId, _class: TrafficClass, body: Bytes) -> Result<Bytes, Refusal> {
-        self.0.lock().push(body.clone());
-        tokio::task::yield_now().await;
-        Ok(body)
+    fn request(&self, _from: NodeId, _class: TrafficClass, body: Bytes) -> BoxFuture<'_, Result<Bytes, Refusal>> {
+        Box::pin(async move {
+            self.0.lock().push(body.clone());
+            tokio::task::yield_now().await;
+            Ok(body)
+        })
     }
 }
 

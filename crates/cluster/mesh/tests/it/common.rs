@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_mesh::{
     ChunkReader, ChunkWriter, Handler, Identity, Limits, MemoryNetwork, Mesh, MeshConfig, Network, PeerRole, Refusal,
@@ -18,6 +17,7 @@ use flotilla_pki::{
     KeyAlgorithm, RevokedSerials, SecretHandle, SecretSet, TrustStore,
 };
 use flotilla_supervised_tasks::Loops;
+use futures::future::BoxFuture;
 use tokio::sync::Semaphore;
 
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
@@ -197,86 +197,101 @@ impl Service {
     }
 }
 
-#[async_trait]
 impl Handler for Service {
-    async fn request(&self, from: NodeId, class: TrafficClass, body: Bytes) -> Result<Bytes, Refusal> {
-        let _running = Running::new(&self.running);
-        self.begun.fetch_add(1, Ordering::SeqCst);
-        match body.first() {
-            // Hang until the gate opens.
-            Some(b'h') => {
-                self.gate.acquire().await.map_err(|_| Refusal::new(1, "closed"))?.forget();
-                Ok(body)
+    fn request(&self, from: NodeId, class: TrafficClass, body: Bytes) -> BoxFuture<'_, Result<Bytes, Refusal>> {
+        Box::pin(async move {
+            let _running = Running::new(&self.running);
+            self.begun.fetch_add(1, Ordering::SeqCst);
+            match body.first() {
+                // Hang until the gate opens.
+                Some(b'h') => {
+                    self.gate.acquire().await.map_err(|_| Refusal::new(1, "closed"))?.forget();
+                    Ok(body)
+                }
+                Some(b'p') => panic!("as asked"),
+                Some(b'r') => Err(Refusal::new(409, "as asked")),
+                // A large response. The rest of the request gives its size in KiB.
+                Some(b'b') => {
+                    let kib: usize = String::from_utf8_lossy(&body[1..]).parse().unwrap_or(0);
+                    Ok(Bytes::from(vec![b'b'; kib * 1024]))
+                }
+                Some(b'w') => Ok(Bytes::from(format!("{} {class:?}", from.0))),
+                _ => Ok(body),
             }
-            Some(b'p') => panic!("as asked"),
-            Some(b'r') => Err(Refusal::new(409, "as asked")),
-            // A large response. The rest of the request gives its size in KiB.
-            Some(b'b') => {
-                let kib: usize = String::from_utf8_lossy(&body[1..]).parse().unwrap_or(0);
-                Ok(Bytes::from(vec![b'b'; kib * 1024]))
-            }
-            Some(b'w') => Ok(Bytes::from(format!("{} {class:?}", from.0))),
-            _ => Ok(body),
-        }
+        })
     }
 
-    async fn upload(&self, _from: NodeId, header: Bytes, chunks: &mut ChunkReader) -> Result<Bytes, Refusal> {
-        let _running = Running::new(&self.running);
-        match &header[..] {
-            b"refuse at once" => return Err(Refusal::new(507, "full")),
-            b"panic" => panic!("as asked"),
-            b"half" => {
-                let _ = chunks.next().await;
-                return Ok(Bytes::from_static(b"success that must not be believed"));
-            }
-            b"hang" => std::future::pending().await,
-            _ => {}
-        }
-        let mut digest = ring::digest::Context::new(&ring::digest::SHA256);
-        loop {
-            match chunks.next().await {
-                Ok(Some(chunk)) => {
-                    digest.update(&chunk);
-                    self.uploaded.fetch_add(chunk.len(), Ordering::SeqCst);
+    fn upload<'a>(
+        &'a self,
+        _from: NodeId,
+        header: Bytes,
+        chunks: &'a mut ChunkReader,
+    ) -> BoxFuture<'a, Result<Bytes, Refusal>> {
+        Box::pin(async move {
+            let _running = Running::new(&self.running);
+            match &header[..] {
+                b"refuse at once" => return Err(Refusal::new(507, "full")),
+                b"panic" => panic!("as asked"),
+                b"half" => {
+                    let _ = chunks.next().await;
+                    return Ok(Bytes::from_static(b"success that must not be believed"));
                 }
-                Ok(None) => break,
-                Err(error) => {
-                    self.ends.lock().push(error.to_string());
-                    return Err(Refusal::new(400, error.to_string()));
+                b"hang" => std::future::pending().await,
+                _ => {}
+            }
+            let mut digest = ring::digest::Context::new(&ring::digest::SHA256);
+            loop {
+                match chunks.next().await {
+                    Ok(Some(chunk)) => {
+                        digest.update(&chunk);
+                        self.uploaded.fetch_add(chunk.len(), Ordering::SeqCst);
+                    }
+                    Ok(None) => break,
+                    Err(error) => {
+                        self.ends.lock().push(error.to_string());
+                        return Err(Refusal::new(400, error.to_string()));
+                    }
                 }
             }
-        }
-        self.ends.lock().push("whole".to_owned());
-        if &header[..] == b"trailer" {
-            return Ok(Bytes::copy_from_slice(chunks.trailer()));
-        }
-        if &header[..] == b"refuse at the end" {
-            return Err(Refusal::new(422, "no"));
-        }
-        Ok(Bytes::copy_from_slice(digest.finish().as_ref()))
+            self.ends.lock().push("whole".to_owned());
+            if &header[..] == b"trailer" {
+                return Ok(Bytes::copy_from_slice(chunks.trailer()));
+            }
+            if &header[..] == b"refuse at the end" {
+                return Err(Refusal::new(422, "no"));
+            }
+            Ok(Bytes::copy_from_slice(digest.finish().as_ref()))
+        })
     }
 
-    async fn download(&self, _from: NodeId, header: Bytes, sink: &mut ChunkWriter) -> Result<(), Refusal> {
-        let _running = Running::new(&self.running);
-        let lost = |error: flotilla_mesh::StreamError| Refusal::new(499, error.to_string());
-        let text = String::from_utf8_lossy(&header).into_owned();
-        if text == "missing" {
-            return Err(Refusal::new(404, "no such blob"));
-        }
-        if text == "not started" {
-            return Ok(());
-        }
-        let mib: usize = text.split(' ').next().and_then(|number| number.parse().ok()).unwrap_or(1);
-        sink.start(Bytes::from(format!("{mib} MiB"))).await.map_err(lost)?;
-        for number in 0..mib {
-            if text.ends_with("abort") && number == mib / 2 {
-                return Err(Refusal::new(500, "disk read failed"));
+    fn download<'a>(
+        &'a self,
+        _from: NodeId,
+        header: Bytes,
+        sink: &'a mut ChunkWriter,
+    ) -> BoxFuture<'a, Result<(), Refusal>> {
+        Box::pin(async move {
+            let _running = Running::new(&self.running);
+            let lost = |error: flotilla_mesh::StreamError| Refusal::new(499, error.to_string());
+            let text = String::from_utf8_lossy(&header).into_owned();
+            if text == "missing" {
+                return Err(Refusal::new(404, "no such blob"));
             }
-            if text.ends_with("panic") && number == mib / 2 {
-                panic!("as asked");
+            if text == "not started" {
+                return Ok(());
             }
-            sink.send(Bytes::from(vec![number as u8; 1024 * 1024])).await.map_err(lost)?;
-        }
-        Ok(())
+            let mib: usize = text.split(' ').next().and_then(|number| number.parse().ok()).unwrap_or(1);
+            sink.start(Bytes::from(format!("{mib} MiB"))).await.map_err(lost)?;
+            for number in 0..mib {
+                if text.ends_with("abort") && number == mib / 2 {
+                    return Err(Refusal::new(500, "disk read failed"));
+                }
+                if text.ends_with("panic") && number == mib / 2 {
+                    panic!("as asked");
+                }
+                sink.send(Bytes::from(vec![number as u8; 1024 * 1024])).await.map_err(lost)?;
+            }
+            Ok(())
+        })
     }
 }

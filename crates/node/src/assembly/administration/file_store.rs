@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use flotilla_api::{EntryProblem, FileSaved, SourceFile, SourceListing, from_ms};
 use flotilla_file_space::storage::store_for_administrator;
 use flotilla_file_space::{Partners, Problem, new_id, now_ms};
@@ -12,6 +11,7 @@ use flotilla_rest::error::ApiError;
 use flotilla_rest::problems::Code;
 use flotilla_rest::{ContentStream, FileOrder, FileStore};
 use flotilla_sites::Session;
+use futures::future::BoxFuture;
 use futures::{StreamExt, stream};
 
 /// The files that are committed at the same time, while the site's own limit holds for the downloads.
@@ -48,89 +48,98 @@ impl AdministratorsFiles {
     }
 }
 
-#[async_trait]
 impl FileStore for AdministratorsFiles {
-    async fn store(&self, order: FileOrder, bytes: ContentStream) -> Result<FileSaved, ApiError> {
-        let (node, blob, started_ms) = (self.partners.node, BlobId(new_id()), now_ms());
-        if !self.partners.state().members.get(&node).is_some_and(Member::is_full) {
-            return Err(
-                ApiError::new(Code::Unavailable, "a witness or a reserve takes no files").remedy("use another node")
-            );
-        }
-        let command = |stored: &flotilla_files::StoredBlob| {
-            let FileOrder { account, account_created_ms, path, modified_ms, protocol, remote, condition, .. } =
-                order.clone();
-            let (length, sha256, holders) = (stored.length, stored.sha256, stored.nodes.clone());
-            let now_ms = now_ms();
-            let file = FileStored {
-                account,
-                path,
-                blob,
-                length,
-                sha256,
-                holders,
-                node,
-                protocol,
-                remote,
-                condition,
-                started_ms,
-                now_ms,
+    fn store(&self, order: FileOrder, bytes: ContentStream) -> BoxFuture<'_, Result<FileSaved, ApiError>> {
+        Box::pin(async move {
+            let (node, blob, started_ms) = (self.partners.node, BlobId(new_id()), now_ms());
+            if !self.partners.state().members.get(&node).is_some_and(Member::is_full) {
+                return Err(ApiError::new(Code::Unavailable, "a witness or a reserve takes no files")
+                    .remedy("use another node"));
+            }
+            let command = |stored: &flotilla_files::StoredBlob| {
+                let FileOrder { account, account_created_ms, path, modified_ms, protocol, remote, condition, .. } =
+                    order.clone();
+                let (length, sha256, holders) = (stored.length, stored.sha256, stored.nodes.clone());
+                let now_ms = now_ms();
+                let file = FileStored {
+                    account,
+                    path,
+                    blob,
+                    length,
+                    sha256,
+                    holders,
+                    node,
+                    protocol,
+                    remote,
+                    condition,
+                    started_ms,
+                    now_ms,
+                };
+                Command::Files(StoreFile(StoreFile {
+                    account_created_ms,
+                    client_modified_ms: modified_ms,
+                    file,
+                    login: None,
+                }))
             };
-            Command::Files(StoreFile(StoreFile {
-                account_created_ms,
-                client_modified_ms: modified_ms,
-                file,
-                login: None,
-            }))
-        };
-        let storing = store_for_administrator(&self.partners, blob, (order.length, order.sha256), bytes, command);
-        let (stored, committed) = storing.await.map_err(not_stored)?;
-        let transfer = if let Outcome::FileStored { transfer, .. } = committed.outcome { Some(transfer) } else { None };
-        Ok(FileSaved {
-            sha256: Some(stored.sha256.to_string()),
-            transfer: transfer.filter(|id| *id != TransferId::IMPORTED).map(|id| id.0),
+            let storing = store_for_administrator(&self.partners, blob, (order.length, order.sha256), bytes, command);
+            let (stored, committed) = storing.await.map_err(not_stored)?;
+            let transfer =
+                if let Outcome::FileStored { transfer, .. } = committed.outcome { Some(transfer) } else { None };
+            Ok(FileSaved {
+                sha256: Some(stored.sha256.to_string()),
+                transfer: transfer.filter(|id| *id != TransferId::IMPORTED).map(|id| id.0),
+            })
         })
     }
 
-    async fn list_site(&self, site: &IntegrationName, folder: &str) -> Result<SourceListing, ApiError> {
-        let listing = self.session(site).await?.one_level(folder).await.map_err(|error| at_site(site, error))?;
-        let left_out = listing
-            .left_out
-            .into_iter()
-            .map(|entry| EntryProblem { path: entry.path, problem: entry.cause.to_string() });
-        let (repeated, files): (Vec<_>, Vec<_>) =
-            listing.files.into_iter().partition(|file| listing.repeated.contains(&file.path));
-        let repeated = repeated
-            .into_iter()
-            .map(|file| EntryProblem { path: file.path, problem: "several files have this name".to_owned() });
-        let files = files.into_iter().map(|file| SourceFile {
-            path: file.path,
-            size_bytes: file.length,
-            modified_at: file.modified_ms.map(from_ms),
-        });
-        Ok(SourceListing {
-            files: files.collect(),
-            folders: listing.folders,
-            left_out: left_out.chain(repeated).collect(),
+    fn list_site<'a>(
+        &'a self,
+        site: &'a IntegrationName,
+        folder: &'a str,
+    ) -> BoxFuture<'a, Result<SourceListing, ApiError>> {
+        Box::pin(async move {
+            let listing = self.session(site).await?.one_level(folder).await.map_err(|error| at_site(site, error))?;
+            let left_out = listing
+                .left_out
+                .into_iter()
+                .map(|entry| EntryProblem { path: entry.path, problem: entry.cause.to_string() });
+            let (repeated, files): (Vec<_>, Vec<_>) =
+                listing.files.into_iter().partition(|file| listing.repeated.contains(&file.path));
+            let repeated = repeated
+                .into_iter()
+                .map(|file| EntryProblem { path: file.path, problem: "several files have this name".to_owned() });
+            let files = files.into_iter().map(|file| SourceFile {
+                path: file.path,
+                size_bytes: file.length,
+                modified_at: file.modified_ms.map(from_ms),
+            });
+            Ok(SourceListing {
+                files: files.collect(),
+                folders: listing.folders,
+                left_out: left_out.chain(repeated).collect(),
+            })
         })
     }
 
-    async fn copy_from_site(
-        &self,
-        site: &IntegrationName,
+    fn copy_from_site<'a>(
+        &'a self,
+        site: &'a IntegrationName,
         orders: Vec<(String, FileOrder)>,
-    ) -> Result<Vec<EntryProblem>, ApiError> {
-        let session = &self.session(site).await?;
-        session.reserve_connections(orders.len()).await;
-        let in_flight =
-            if session.files_in_flight() > 1 { session.files_in_flight() * COMMITS_PER_DOWNLOAD } else { 1 };
-        let copies = stream::iter(orders).map(|(from, order)| async move {
-            let path = order.path.to_string();
-            self.copy(session, &from, order)
-                .await
-                .err()
-                .map(|problem| EntryProblem { path, problem: problem.to_string() })
-        });
-        Ok(copies.buffer_unordered(in_flight).filter_map(std::future::ready).collect().await)
+    ) -> BoxFuture<'a, Result<Vec<EntryProblem>, ApiError>> {
+        Box::pin(async move {
+            let session = &self.session(site).await?;
+            session.reserve_connections(orders.len()).await;
+            let in_flight =
+                if session.files_in_flight() > 1 { session.files_in_flight() * COMMITS_PER_DOWNLOAD } else { 1 };
+            let copies = stream::iter(orders).map(|(from, order)| async move {
+                let path = order.path.to_string();
+                self.copy(session, &from, order)
+                    .await
+                    .err()
+                    .map(|problem| EntryProblem { path, problem: problem.to_string() })
+            });
+            Ok(copies.buffer_unordered(in_flight).filter_map(std::future::ready).collect().await)
+        })
     }
 }

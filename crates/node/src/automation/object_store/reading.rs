@@ -4,12 +4,12 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
-use async_trait::async_trait;
 use flotilla_actors::ports::ReplicatedLog;
 use flotilla_files::{ChunkStream, ObjectSource, StreamError};
 use flotilla_integrations::Services;
 use flotilla_model::{BlobId, State};
 use flotilla_sites::{SMALL_OBJECT_BYTES, SiteError};
+use futures::future::BoxFuture;
 use futures::{TryStreamExt, stream};
 
 use super::object_path;
@@ -43,17 +43,18 @@ impl ObjectReader {
     }
 }
 
-#[async_trait]
 impl ObjectSource for ObjectReader {
     fn has(&self, blob: BlobId) -> bool {
         self.log.view().state.contents.objects().contains(&blob)
     }
 
-    async fn get(&self, blob: BlobId, range: Range<u64>) -> Result<ChunkStream, StreamError> {
-        let state = self.log.view().state;
-        let site = state.contents.objects().get(&blob).map_or("", |object| object.site.as_str());
-        let opened = self.read(&state, site, blob, range).await;
-        self.services.note(site, &opened);
-        opened.map_err(|error| StreamError::Aborted(error.to_string()))
+    fn get(&self, blob: BlobId, range: Range<u64>) -> BoxFuture<'_, Result<ChunkStream, StreamError>> {
+        Box::pin(async move {
+            let state = self.log.view().state;
+            let site = state.contents.objects().get(&blob).map_or("", |object| object.site.as_str());
+            let opened = self.read(&state, site, blob, range).await;
+            self.services.note(site, &opened);
+            opened.map_err(|error| StreamError::Aborted(error.to_string()))
+        })
     }
 }

@@ -23,12 +23,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use async_trait::async_trait;
 use flotilla_api::RebalancingStatus;
 use flotilla_clock::now_ms;
 use flotilla_config::parameters::RebalanceMode;
 use flotilla_files::BlobDigest;
 use flotilla_model::{BlobId, Command, MemberFilled, NodeId, SessionId, State};
+use futures::future::BoxFuture;
 use tokio::time::{Instant, sleep};
 
 use self::planner::{BatchKind, PlanInputs, Planned, Planner, is_called_for};
@@ -43,12 +43,16 @@ const STRAYS_AT_ONCE: usize = 1024;
 const DISK_SIZE_LIFETIME: Duration = Duration::from_secs(60);
 
 /// The requests to other nodes that rebalancing needs.
-#[async_trait]
 pub(crate) trait CopyHolders: Send + Sync + 'static {
-    async fn disk_size_bytes(&self, node: NodeId) -> Result<u64>;
+    fn disk_size_bytes(&self, node: NodeId) -> BoxFuture<'_, Result<u64>>;
 
     /// Asks a node to read its copies in full, and returns those that have the given digest.
-    async fn verify(&self, node: NodeId, copies: &[(BlobId, BlobDigest)], deadline: Duration) -> Result<Vec<BlobId>>;
+    fn verify<'a>(
+        &'a self,
+        node: NodeId,
+        copies: &'a [(BlobId, BlobDigest)],
+        deadline: Duration,
+    ) -> BoxFuture<'a, Result<Vec<BlobId>>>;
 }
 
 /// The sizes of the running nodes' disks, and when and in which session each was reported.

@@ -1,9 +1,9 @@
 //! The gateway's port to the configured AS2 partners, and to the record of the messages that the cluster has sent.
 
-use async_trait::async_trait;
 use flotilla_as2::{As2Name, Headers, Identity, Keys, Policy, SignatureScheme};
 use flotilla_file_space::{BoxError, Problem};
 use flotilla_model::{AccountName, IntegrationName};
+use futures::future::BoxFuture;
 
 /// The settings for the messages of one partner.
 pub struct As2Relationship {
@@ -24,12 +24,19 @@ pub struct As2Relationship {
     pub allows_receipt_url: Box<dyn Fn(&str) -> bool + Send + Sync>,
 }
 
-#[async_trait]
 pub trait As2Link: Send + Sync {
     /// Returns `None` if no partner has these names. An error says why the partner's settings cannot be used.
-    async fn relationship(&self, theirs: &As2Name, ours: Option<&As2Name>)
-    -> Result<Option<As2Relationship>, BoxError>;
+    fn relationship<'a>(
+        &'a self,
+        theirs: &'a As2Name,
+        ours: Option<&'a As2Name>,
+    ) -> BoxFuture<'a, Result<Option<As2Relationship>, BoxError>>;
 
     /// Records the partner's receipt for a sent message. A receipt that can never be accepted has the code `as2-refused`.
-    async fn accept_receipt(&self, partner: &IntegrationName, headers: Headers, body: Vec<u8>) -> Result<(), Problem>;
+    fn accept_receipt<'a>(
+        &'a self,
+        partner: &'a IntegrationName,
+        headers: Headers,
+        body: Vec<u8>,
+    ) -> BoxFuture<'a, Result<(), Problem>>;
 }

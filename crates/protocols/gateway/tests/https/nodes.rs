@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use async_trait::async_trait;
 use flotilla_files::*;
 use flotilla_model::{BlobId, NodeId};
+use futures::future::BoxFuture;
 use tempfile::TempDir;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
@@ -87,29 +87,34 @@ impl InMemory {
     }
 }
 
-#[async_trait]
 impl Replicator for InMemory {
     fn reaches(&self, node: NodeId) -> bool {
         self.service(node).is_ok()
     }
 
-    async fn put(
+    fn put(
         &self,
         node: NodeId,
         blob: BlobId,
         length: Option<u64>,
         chunks: ChunkStream,
         seal: oneshot::Receiver<Seal>,
-    ) -> Result<BlobDigest, ReplicaError> {
-        let result = self.service(node)?.handle_put(blob, length, chunks, Some(seal)).await;
-        result.map_err(|error| ReplicaError::Refused(error.to_string()))
+    ) -> BoxFuture<'_, Result<BlobDigest, ReplicaError>> {
+        Box::pin(async move {
+            let result = self.service(node)?.handle_put(blob, length, chunks, Some(seal)).await;
+            result.map_err(|error| ReplicaError::Refused(error.to_string()))
+        })
     }
 
-    async fn get(&self, node: NodeId, blob: BlobId, range: ByteRange) -> Result<ChunkStream, ReplicaError> {
-        Ok(self.service(node)?.handle_get(blob, range).await.map_err(|_| ReplicaError::NotFound)?.1)
+    fn get(&self, node: NodeId, blob: BlobId, range: ByteRange) -> BoxFuture<'_, Result<ChunkStream, ReplicaError>> {
+        Box::pin(
+            async move { Ok(self.service(node)?.handle_get(blob, range).await.map_err(|_| ReplicaError::NotFound)?.1) },
+        )
     }
 
-    async fn remove(&self, node: NodeId, blob: BlobId) -> Result<(), ReplicaError> {
-        self.service(node)?.handle_remove(blob).await.map(|_| ()).map_err(|_| ReplicaError::NotFound)
+    fn remove(&self, node: NodeId, blob: BlobId) -> BoxFuture<'_, Result<(), ReplicaError>> {
+        Box::pin(async move {
+            self.service(node)?.handle_remove(blob).await.map(|_| ()).map_err(|_| ReplicaError::NotFound)
+        })
     }
 }

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::net::TcpListener;
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use base64::Engine;
 use flotilla_acme::{
     ChallengeKind, ChallengeResponse, ExternalAccount, HttpAnswers, Issued, OrderRequest, OrderStorage, StorageError,
     http_client, order,
 };
 use flotilla_pki::{CertificateInfo, LocalCertificate, answer_acme_challenges, read_certificates};
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use ring::digest::{SHA256, digest};
 use rustls::ServerConfig;
@@ -26,16 +26,19 @@ struct Kept {
     answers: Mutex<Vec<ChallengeResponse>>,
 }
 
-#[async_trait]
 impl OrderStorage for Kept {
-    async fn keep_account(&self, account: Zeroizing<String>) -> Result<(), StorageError> {
-        self.accounts.lock().push(account.to_string());
-        Ok(())
+    fn keep_account(&self, account: Zeroizing<String>) -> BoxFuture<'_, Result<(), StorageError>> {
+        Box::pin(async move {
+            self.accounts.lock().push(account.to_string());
+            Ok(())
+        })
     }
 
-    async fn publish(&self, answers: Vec<ChallengeResponse>) -> Result<(), StorageError> {
-        *self.answers.lock() = answers;
-        Ok(())
+    fn publish(&self, answers: Vec<ChallengeResponse>) -> BoxFuture<'_, Result<(), StorageError>> {
+        Box::pin(async move {
+            *self.answers.lock() = answers;
+            Ok(())
+        })
     }
 }
 

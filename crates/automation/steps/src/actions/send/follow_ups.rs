@@ -4,12 +4,12 @@
 
 use std::io;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_actors::ports::Progress;
 use flotilla_model::{DeliveryState, RunChange, SendFollowUp};
 use flotilla_routes::TriggerFile;
 use flotilla_sites::{Chunks, CommitError, Session, Source, TransferOptions};
+use futures::future::BoxFuture;
 use futures::{StreamExt, stream};
 use ring::digest::{SHA256, digest};
 
@@ -33,11 +33,12 @@ impl TriggerContents {
     }
 }
 
-#[async_trait]
 impl Source for TriggerContents {
-    async fn read_from(&self, offset: u64) -> io::Result<Chunks> {
-        let rest = self.bytes.slice((offset as usize).min(self.bytes.len())..);
-        Ok(stream::iter([Ok(rest)]).boxed())
+    fn read_from(&self, offset: u64) -> BoxFuture<'_, io::Result<Chunks>> {
+        Box::pin(async move {
+            let rest = self.bytes.slice((offset as usize).min(self.bytes.len())..);
+            Ok(stream::iter([Ok(rest)]).boxed())
+        })
     }
 
     fn advanced(&self) {

@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
-use async_trait::async_trait;
+use futures::future::BoxFuture;
 use tokio::io::DuplexStream;
 use tokio::sync::mpsc;
 
@@ -28,12 +28,13 @@ impl MemoryListener {
     }
 }
 
-#[async_trait]
 impl Listener for MemoryListener {
-    async fn accept(&self) -> io::Result<(BoxedStream, String)> {
-        let accepted = self.incoming.lock().await.recv().await;
-        let (stream, peer) = accepted.ok_or_else(|| io::Error::from(io::ErrorKind::NotConnected))?;
-        Ok((Box::new(stream), peer))
+    fn accept(&self) -> BoxFuture<'_, io::Result<(BoxedStream, String)>> {
+        Box::pin(async move {
+            let accepted = self.incoming.lock().await.recv().await;
+            let (stream, peer) = accepted.ok_or_else(|| io::Error::from(io::ErrorKind::NotConnected))?;
+            Ok((Box::new(stream), peer))
+        })
     }
 
     fn local_address(&self) -> String {

@@ -13,7 +13,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::io::DuplexStream;
 use tokio::sync::mpsc;
@@ -126,28 +126,31 @@ impl MemoryNetwork {
     }
 }
 
-#[async_trait]
 impl Network for MemoryNetwork {
-    async fn dial(&self, address: &str, limit: Duration) -> io::Result<BoxedStream> {
-        let connected = tokio::time::timeout(limit, self.connect(address)).await;
-        connected.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+    fn dial<'a>(&'a self, address: &'a str, limit: Duration) -> BoxFuture<'a, io::Result<BoxedStream>> {
+        Box::pin(async move {
+            let connected = tokio::time::timeout(limit, self.connect(address)).await;
+            connected.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+        })
     }
 
-    async fn bind(&self, address: &str) -> io::Result<Box<dyn Listener>> {
-        let (connections, incoming) = mpsc::channel(LISTEN_QUEUE_LENGTH);
-        let mut table = self.shared.table.lock();
-        table.binds += 1;
-        let number = table.binds;
-        let address = match address.strip_suffix(":0") {
-            Some(host) => format!("{host}:{number}"),
-            None => address.to_owned(),
-        };
-        if table.listeners.contains_key(&address) {
-            return Err(io::ErrorKind::AddrInUse.into());
-        }
-        table.hosts.insert(address.clone(), self.name.clone());
-        table.listeners.insert(address.clone(), Entry { number, connections });
-        Ok(Box::new(MemoryListener::new(address, number, incoming, self.shared.clone())))
+    fn bind<'a>(&'a self, address: &'a str) -> BoxFuture<'a, io::Result<Box<dyn Listener>>> {
+        Box::pin(async move {
+            let (connections, incoming) = mpsc::channel(LISTEN_QUEUE_LENGTH);
+            let mut table = self.shared.table.lock();
+            table.binds += 1;
+            let number = table.binds;
+            let address = match address.strip_suffix(":0") {
+                Some(host) => format!("{host}:{number}"),
+                None => address.to_owned(),
+            };
+            if table.listeners.contains_key(&address) {
+                return Err(io::ErrorKind::AddrInUse.into());
+            }
+            table.hosts.insert(address.clone(), self.name.clone());
+            table.listeners.insert(address.clone(), Entry { number, connections });
+            Ok(Box::new(MemoryListener::new(address, number, incoming, self.shared.clone())))
+        })
     }
 }
 
