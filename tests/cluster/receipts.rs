@@ -40,7 +40,8 @@ async fn receipts_verify_with_one_certificate_after_the_ca_and_the_secret_have_c
     assert_eq!(scene.get(0, "bob", "in/order.csv").await?.1, b"hello");
     let download = wait_until("the download is recorded", DEADLINE, async || {
         let listing: Value = serde_json::from_slice(&get(&scene, 1, "bob", "activity").await?)?;
-        Ok(listing["receipts"][0]["id"].as_u64())
+        let rows = listing["receipts"].as_array().context("no receipts")?;
+        Ok(rows.iter().find(|row| row["kind"] == "download").and_then(|row| row["id"].as_u64()))
     })
     .await?;
 
