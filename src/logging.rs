@@ -3,13 +3,12 @@
 use std::io::IsTerminal;
 
 use anyhow::{Context, Result};
+use flotilla_cli::journal::{self, Prioritised};
 use flotilla_config::LogFormat;
 use flotilla_node::ProcessLog;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Layer, fmt};
-
-use crate::journal::{self, Prioritised};
 
 /// Silences libraries that log every step; our own code logs what matters. openraft's API logs each call during a clean shutdown as an
 /// error. A user's filter that names these libraries takes precedence.

@@ -1,4 +1,4 @@
-//! `flotilla backup`, `flotilla restore`
+//! `flotilla backup`
 
 use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
@@ -6,11 +6,18 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use anyhow::{Context, Result, ensure};
-use clap::Args;
 use flotilla_api::{BackupPermission, from_ms};
 use flotilla_backup::{
     ArchiveWriter, Beginning, FORMAT_VERSION, FORMAT_VERSION_WITHOUT_BLAKE3, Meter, Password, Source,
 };
+use flotilla_cli::call;
+use flotilla_cli::connection::connect;
+use flotilla_cli::exit::{CHECK_FAILED, USAGE, code_of, coded};
+use flotilla_cli::output::{Format, answer, bytes, remark};
+use flotilla_cli::profiles::first_line_of_secret;
+use flotilla_cli::program::BackupArguments;
+use flotilla_cli::progress::metered;
+use flotilla_cli::whole_file::WholeFile;
 use flotilla_client::{Client, ClientError};
 use flotilla_clock::now_ms;
 use flotilla_files::MissingFiles;
@@ -19,63 +26,7 @@ use serde::Serialize;
 use tokio::runtime::Handle;
 use zeroize::Zeroizing;
 
-use super::call;
 use crate::backup::{BackupJob, Connection};
-use crate::cli::ConnectionArguments;
-use crate::commands::node::LocationArguments;
-use crate::connection::connect;
-use crate::exit::{CHECK_FAILED, USAGE, code_of, coded};
-use crate::output::{Format, answer, bytes, remark};
-use crate::profiles::first_line_of_secret;
-use crate::progress::metered;
-use crate::whole_file::WholeFile;
-
-#[derive(Debug, Args)]
-pub(crate) struct BackupArguments {
-    #[command(flatten)]
-    pub(crate) connection: ConnectionArguments,
-    /// Where to write the backup: a new file, a folder, or `-` for standard output. A path counts as a folder if it ends with / or names an
-    /// existing folder. Later backups to the same folder write only new files.
-    #[arg(long, short, value_name = "PLACE", required_unless_present = "verify")]
-    pub(crate) out: Option<PathBuf>,
-    /// Verify that this archive can be restored, instead of making a backup. `-` reads standard input.
-    #[arg(long, value_name = "ARCHIVE", conflicts_with_all = ["out", "config", "profile", "url"])]
-    pub(crate) verify: Option<PathBuf>,
-    /// File with the password that encrypts the archive, readable only by its owner (mode 0600).
-    #[arg(long, value_name = "FILE")]
-    pub(crate) archive_password_file: Option<PathBuf>,
-    /// Write the archive without a password although it then reveals the keys of an encrypted cluster. Required only if the node keeps
-    /// its root key outside its data folder.
-    #[arg(long, conflicts_with_all = ["archive_password_file", "verify"])]
-    pub(crate) no_archive_password: bool,
-    /// Do not read the archive back to verify that it can be restored.
-    #[arg(long)]
-    pub(crate) no_verify: bool,
-    /// Make the backup even if no running node has the contents of some files; the archive lists them. Also accepts lost data keys.
-    #[arg(long)]
-    pub(crate) allow_missing: bool,
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct RestoreArguments {
-    /// The backup: a file, a folder, or `-` for standard input.
-    pub(crate) archive: PathBuf,
-    #[command(flatten)]
-    pub(crate) place: LocationArguments,
-    /// File with the archive's password, readable only by its owner (mode 0600).
-    #[arg(long, value_name = "FILE")]
-    pub(crate) archive_password_file: Option<PathBuf>,
-    /// Run pending steps that are unsafe to repeat, without asking. Use only if the original cluster has done nothing since the backup.
-    #[arg(long)]
-    pub(crate) run_pending_steps: bool,
-    /// Process no events and contact no other system until `flotilla processing start`. Use this to inspect a backup while the original cluster is
-    /// running.
-    #[arg(long)]
-    pub(crate) stopped: bool,
-    /// Advance each counter used in file names by this amount, instead of by an estimate of how many numbers the original cluster has used.
-    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(..=1_000_000_000_000))]
-    pub(crate) counter_gap: Option<u64>,
-}
 
 const CLEAR_ARCHIVE: &str =
     "the archive is not encrypted: anyone who can read it gets the cluster secret, all password hashes and all files";

@@ -1,25 +1,16 @@
 //! `flotilla manual`: the manual without a running node.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Context, Result};
-use clap::Args;
+use flotilla_cli::exit::{USAGE, coded};
+use flotilla_cli::output::{Format, answer, print};
+use flotilla_cli::program::ManualArguments;
 use flotilla_manual::Site;
 use serde_json::json;
 
 use crate::embedded_manual::MANUAL;
-use crate::exit::{USAGE, coded};
-use crate::output::{Format, answer, print};
-
-#[derive(Debug, Args)]
-pub(crate) struct ManualArguments {
-    /// The page to print as Markdown, such as runbooks/no-primary, or the name of an alert. Without it, the pages are listed.
-    pub(crate) page: Option<String>,
-    /// Write the whole manual to this folder as a static site. The folder must be new or empty, or hold an earlier copy.
-    #[arg(long, value_name = "DIR", conflicts_with = "page")]
-    pub(crate) out: Option<PathBuf>,
-}
 
 pub(super) fn run(arguments: &ManualArguments, format: Format) -> Result<()> {
     match (&arguments.page, &arguments.out) {

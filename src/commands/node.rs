@@ -1,152 +1,43 @@
 //! `flotilla init`, `flotilla join`, `flotilla run`
 
-use std::net::{IpAddr, ToSocketAddrs};
+use std::net::ToSocketAddrs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use clap::Args;
 use flotilla_api::join_token::Peers;
+use flotilla_cli::exit::{CHECK_FAILED, FATAL, REMOVED, USAGE, coded, in_full};
+use flotilla_cli::node_files::{node_file, require_readable};
+use flotilla_cli::output::{Format, answer, list, print, remark};
+use flotilla_cli::profiles::first_line_of_secret;
+use flotilla_cli::program::{ClusterArguments, InitArguments, JoinArguments, LocationArguments, RunArguments};
+use flotilla_cli::standard_input::read_line;
 use flotilla_config::{NodeConfig, SFTP_PORT};
-use flotilla_model::{MemberRole, ZoneName};
 use flotilla_node::setup::{self, InitOptions, JoinOptions, NodeLocation, Permission};
 use flotilla_node::{NodeSignals, RunEnd};
 use flotilla_supervised_tasks::Loops;
 use serde::Serialize;
 use tokio::runtime::Runtime;
 
-use super::root_key::{self, RootKeyArguments};
+use super::root_key;
 use crate::embedded_manual::MANUAL;
-use crate::exit::{CHECK_FAILED, FATAL, REMOVED, USAGE, coded, in_full};
-use crate::node_files::{node_file, require_readable};
-use crate::output::{Format, answer, list, print, remark};
-use crate::profiles::first_line_of_secret;
-use crate::standard_input::read_line;
 use crate::{descriptors, logging, memory_copies, restart};
-
-/// The node's folder, name and ports.
-#[derive(Debug, Args)]
-pub(crate) struct LocationArguments {
-    /// Folder for the node; created if it is missing.
-    #[arg(long, default_value = "flotilla")]
-    pub(crate) dir: PathBuf,
-    /// Host name or address that partners and the other nodes use to reach this host.
-    #[arg(long)]
-    pub(crate) name: String,
-    /// Address to listen on. [default: all addresses; IPv4 only if the name has no IPv6 address]
-    #[arg(long)]
-    pub(crate) bind: Option<IpAddr>,
-    /// Port for traffic between the nodes.
-    #[arg(long, default_value_t = 44431)]
-    pub(crate) cluster_port: u16,
-    /// Port for administration.
-    #[arg(long, default_value_t = 8444)]
-    pub(crate) admin_port: u16,
-    /// Port for partners (HTTPS).
-    #[arg(long, default_value_t = 8443)]
-    pub(crate) transfer_port: u16,
-    /// Port for partners (SFTP). [default: 8022, if it is free]
-    #[arg(long)]
-    pub(crate) sftp_port: Option<u16>,
-    /// Port for partners (FTPS), such as 8021. [default: no FTPS]
-    #[arg(long)]
-    pub(crate) ftps_port: Option<u16>,
-    /// The data centre in which this host stands, such as frankfurt-1. With two or more zones, each file has copies in two of them.
-    #[arg(long, value_name = "NAME")]
-    pub(crate) zone: Option<ZoneName>,
-    #[command(flatten)]
-    pub(crate) root_key: Box<RootKeyArguments>,
-    /// Keep the cluster secret in clear text. Without this, a node in /var/lib/flotilla gets a key file if /etc/flotilla/keys exists.
-    #[arg(long)]
-    pub(crate) no_root_key: bool,
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct InitArguments {
-    #[command(flatten)]
-    pub(crate) place: LocationArguments,
-    #[command(flatten)]
-    pub(crate) cluster: ClusterArguments,
-}
-
-/// The settings of a new cluster.
-#[derive(Debug, Args)]
-pub(crate) struct ClusterArguments {
-    /// Display name of the cluster.
-    #[arg(long, default_value = "flotilla")]
-    pub(crate) cluster_name: String,
-    /// Name of the first administrator.
-    #[arg(long, default_value = "admin")]
-    pub(crate) admin: String,
-    /// File with that administrator's first password, which must be changed at the first login.
-    #[arg(long, value_name = "FILE")]
-    pub(crate) admin_password_file: Option<PathBuf>,
-    /// Store files and event data unencrypted, until `flotilla encryption enable`.
-    #[arg(long)]
-    pub(crate) no_encryption: bool,
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct JoinArguments {
-    #[command(flatten)]
-    pub(crate) place: LocationArguments,
-    /// Admin URL of the node that created the token.
-    #[arg(long)]
-    pub(crate) primary: String,
-    /// The token that `flotilla join-token add` printed; `-` reads it from standard input.
-    #[arg(long, required_unless_present = "by_hand", conflicts_with = "by_hand")]
-    pub(crate) token: Option<String>,
-    /// Join without a token. The folder must have the cluster secret and the other nodes' CAs, and this host must have been added with
-    /// `flotilla node add`.
-    #[arg(long)]
-    pub(crate) by_hand: bool,
-    #[command(flatten)]
-    pub(crate) role: RoleArguments,
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct RoleArguments {
-    /// `full`: serves partners, holds files, runs workers; `witness`: votes only, so that two full nodes survive the loss of one.
-    #[arg(long, default_value = "full", value_parser = ["full", "witness"])]
-    pub(crate) role: String,
-    /// Join as a reserve in another place: the node keeps a copy of everything, and never votes or serves partners until it is promoted.
-    #[arg(long, conflicts_with = "role")]
-    pub(crate) reserve: bool,
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct RunArguments {
-    /// The node file. [default: ./flotilla.toml, then ./flotilla/flotilla.toml, then /etc/flotilla/flotilla.toml, then /var/lib/flotilla/flotilla.toml]
-    #[arg(long, short)]
-    pub(crate) config: Option<PathBuf>,
-    /// Check the configuration, report errors, and exit.
-    #[arg(long)]
-    pub(crate) check: bool,
-}
 
 const BREATHE_EVERY: Duration = Duration::from_secs(5);
 
-impl RoleArguments {
-    pub(super) fn member_role(&self) -> MemberRole {
-        match self.role.as_str() {
-            _ if self.reserve => MemberRole::Reserve,
-            "witness" => MemberRole::Witness,
-            _ => MemberRole::Full,
-        }
-    }
-}
-
-impl ClusterArguments {
-    pub(super) fn options(&self, place: NodeLocation, reads_password: bool) -> Result<InitOptions> {
-        let read = |file| first_line_of_secret(file).context("--admin-password-file");
-        Ok(InitOptions {
-            place,
-            cluster_name: self.cluster_name.clone(),
-            administrator: self.admin.clone(),
-            password: self.admin_password_file.as_deref().filter(|_| reads_password).map(read).transpose()?,
-            encrypts: !self.no_encryption,
-        })
-    }
+pub(super) fn init_options(
+    arguments: &ClusterArguments,
+    place: NodeLocation,
+    reads_password: bool,
+) -> Result<InitOptions> {
+    let read = |file| first_line_of_secret(file).context("--admin-password-file");
+    Ok(InitOptions {
+        place,
+        cluster_name: arguments.cluster_name.clone(),
+        administrator: arguments.admin.clone(),
+        password: arguments.admin_password_file.as_deref().filter(|_| reads_password).map(read).transpose()?,
+        encrypts: !arguments.no_encryption,
+    })
 }
 
 pub(super) fn place(arguments: &LocationArguments) -> Result<NodeLocation> {
@@ -188,7 +79,7 @@ fn sftp_port_in_words(place: &NodeLocation) -> String {
 
 /// `flotilla init`
 pub(super) async fn init(arguments: &InitArguments, format: Format) -> Result<()> {
-    let options = arguments.cluster.options(place(&arguments.place)?, true)?;
+    let options = init_options(&arguments.cluster, place(&arguments.place)?, true)?;
     let report = setup::init(&options).await?;
     root_key::tell(&options.place);
     let made = SetupSummary {
@@ -318,7 +209,8 @@ pub(super) fn run_node(config: NodeConfig, file: PathBuf, (runtime, signals): (R
     descriptors::raise_limit();
     let loops = Loops::default();
     runtime.spawn(loops.keep("memory", breathe));
-    match flotilla_node::run(config, file, (runtime, signals), log, loops, &MANUAL)? {
+    let console = Box::new(flotilla_console::routes(&MANUAL));
+    match flotilla_node::run(config, file, (runtime, signals), log, loops, console)? {
         RunEnd::Stopped => Ok(()),
         RunEnd::Fatal(reason) => Err(coded(FATAL, reason)),
         RunEnd::Removed(reason) => Err(coded(REMOVED, reason)),

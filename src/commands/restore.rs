@@ -5,14 +5,14 @@ use std::sync::atomic::AtomicU64;
 
 use anyhow::Result;
 use flotilla_backup::Meter;
+use flotilla_cli::exit::{CHECK_FAILED, coded};
+use flotilla_cli::output::{Format, answer, remark, table};
+use flotilla_cli::program::RestoreArguments;
+use flotilla_cli::progress::metered;
 use flotilla_node::setup::{ContinuedCounter, FirstNode, RestoreOptions, lost_key_warning, restore};
 
 use super::backup::{password, source, told};
 use super::node::place;
-use crate::commands::backup::RestoreArguments;
-use crate::exit::{CHECK_FAILED, coded};
-use crate::output::{Format, answer, remark, table};
-use crate::progress::metered;
 
 pub(super) async fn run(arguments: &RestoreArguments, format: Format) -> Result<()> {
     let options = RestoreOptions {

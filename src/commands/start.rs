@@ -1,35 +1,15 @@
 //! `flotilla start`
 
-use std::path::PathBuf;
-
 use anyhow::{Context, Result};
-use clap::Args;
 use flotilla_api::join_token::Peers;
+use flotilla_cli::exit::{USAGE, coded};
+use flotilla_cli::output::remark;
+use flotilla_cli::program::StartArguments;
 use flotilla_config::{NodeConfig, PeerSettings, parse_peers};
 use flotilla_node::setup::{CreatedNode, EmptyNode, NodeLocation, StartOptions};
 use flotilla_node::{DataDir, NodeSignals};
 
-use super::node::{self, ClusterArguments, LocationArguments, RoleArguments};
-use super::root_key;
-use crate::exit::{USAGE, coded};
-use crate::output::remark;
-
-#[derive(Debug, Args)]
-pub(crate) struct StartArguments {
-    /// All nodes including this one, as NAME or NAME:ADMIN-PORT, separated by commas. Give each node the same list. Only the first may
-    /// create the cluster.
-    #[arg(long, value_name = "HOSTS")]
-    peers: String,
-    /// File with the secret that these nodes share: one line of at least 32 random characters.
-    #[arg(long, value_name = "FILE")]
-    join_secret_file: PathBuf,
-    #[command(flatten)]
-    place: LocationArguments,
-    #[command(flatten)]
-    role: RoleArguments,
-    #[command(flatten)]
-    cluster: ClusterArguments,
-}
+use super::{node, root_key};
 
 pub(super) fn run(arguments: &StartArguments) -> Result<()> {
     let (runtime, mut signals) = node::prepare_process()?;
@@ -47,7 +27,7 @@ pub(super) fn run(arguments: &StartArguments) -> Result<()> {
     let file = DataDir::new(&place.dir).config_file();
     let has_node = file.try_exists().with_context(|| format!("cannot read {}", file.display()))?;
     let may_create = !has_node && peers.addresses.first() == Some(&peers.own);
-    let init = arguments.cluster.options(place, may_create)?;
+    let init = node::init_options(&arguments.cluster, place, may_create)?;
     let options = StartOptions { init, role: arguments.role.member_role(), peers };
     options.check().map_err(|error| coded(USAGE, error))?;
     if !has_node && !runtime.block_on(create_node(&options, &mut signals))? {

@@ -1,31 +1,16 @@
 //! Stores the last known addresses of the other nodes on disk. A node can then find its peers when it starts during a DNS outage, and
 //! commands on this host can find them while the node is down.
 
-use std::collections::BTreeMap;
-use std::net::IpAddr;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_consensus::View;
+use flotilla_host::addresses::Addresses;
 use flotilla_model::NodeId;
 use flotilla_tcp::Dialler;
-use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-use crate::data_dir::{DataDir, Identity};
-
-/// The contents of `addresses.json`. The file can be removed at any time and is then rewritten.
-#[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct Addresses {
-    format_version: u32,
-    hosts: BTreeMap<String, IpAddr>,
-    /// The admin URLs of the other members, ordered by id.
-    #[serde(default)]
-    admin_urls: Vec<String>,
-}
-
-const FORMAT_VERSION: u32 = 1;
+use crate::data_dir::DataDir;
 
 /// A dialler preloaded with the addresses that an earlier process saved.
 pub(crate) fn dialler(dir: &DataDir) -> Dialler {
@@ -36,26 +21,6 @@ pub(crate) fn dialler(dir: &DataDir) -> Dialler {
         Err(error) => tracing::warn!(%error, "the saved addresses of the other nodes cannot be read"),
     }
     dialler
-}
-
-/// The addresses at which commands on this host reach the other members.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct OtherMembers {
-    /// The node that owns the folder.
-    pub own: NodeId,
-    pub admin_urls: Vec<String>,
-    /// The last known address of each host, for use when DNS is unavailable.
-    pub hosts: BTreeMap<String, IpAddr>,
-}
-
-impl OtherMembers {
-    /// Reads the other members' addresses from a node's folder; `None` if the node has never known another member.
-    pub fn of_folder(dir: &Path) -> Option<Self> {
-        let dir = DataDir::new(dir);
-        let own = dir.read_json::<Identity>(&dir.identity_file()).ok()??.node;
-        let Addresses { admin_urls, hosts, .. } = dir.read_json(&dir.addresses_file()).ok()??;
-        (!admin_urls.is_empty()).then_some(Self { own, admin_urls, hosts })
-    }
 }
 
 /// The polling interval. The view changes thousands of times a second, which is too often to react to each change.
@@ -73,7 +38,7 @@ pub(crate) async fn keep(dir: &DataDir, dialler: &Dialler, node: NodeId, mut vie
             let others = view.state.members.values().filter(|member| member.id != node);
             (others.map(|member| member.admin_url.clone()).collect(), view.state.members.digest())
         };
-        let known = Addresses { format_version: FORMAT_VERSION, hosts: dialler.remembered(), admin_urls };
+        let known = Addresses { format_version: Addresses::FORMAT_VERSION, hosts: dialler.remembered(), admin_urls };
         let is_written =
             matches!(dir.read_json::<Addresses>(&dir.addresses_file()), Ok(Some(written)) if written == known);
         if !is_written && let Err(error) = dir.write_json(&dir.addresses_file(), &known) {

@@ -4,8 +4,7 @@
 //! |---|---|
 //! | `setup`, `bootstrap` | `init`, `join`, `restore` and `recover` |
 //! | `run`, `assembly`, `shutdown`, `signals`, `service_manager` | a node's lifecycle |
-//! | `data_dir`, `addresses`, `damage` | its data folder |
-//! | `root_key` | the key that protects its cluster secret |
+//! | `addresses`, `damage` | its data folder |
 //! | `wiring`, `credentials`, `tls_ports` | ports between crates, and the certificates that they use |
 //! | `partner_ports` | HTTPS, SFTP and FTPS |
 //! | `automation` | schedules, the tracking feed and object stores |
@@ -26,7 +25,6 @@ mod background;
 mod bootstrap;
 mod credentials;
 mod damage;
-mod data_dir;
 mod dead_letters;
 mod directories;
 mod facts;
@@ -43,7 +41,6 @@ mod removal;
 mod replication;
 mod rescue;
 mod reserve;
-mod root_key;
 mod run;
 mod segment_store;
 mod service_manager;
@@ -59,17 +56,16 @@ mod upgrade;
 mod usage;
 mod wiring;
 
+pub use flotilla_host::data_dir::DataDir;
+use flotilla_host::root_key::root_key_facts;
+use flotilla_host::{data_dir, root_key};
 pub use flotilla_steps::GUARD_ARGUMENT;
 pub use flotilla_telemetry::ProcessLog;
 
-pub use addresses::OtherMembers;
-pub use data_dir::{DataDir, DataDirError, Identity, Seed};
+pub use assembly::administration::ConsoleRoutes;
 pub use reserve::ReserveProgress;
-pub use root_key::{
-    RootKeyChange, RootKeyError, RootKeyReport, change_root_key, open_configured_store, root_key_facts, show_root_key,
-};
 pub use run::{RunEnd, run};
-pub use signals::{Signals as NodeSignals, is_hang_up_ignored};
+pub use signals::Signals as NodeSignals;
 
 /// Runs the guard process for programs that `command` steps start. A node starts this process with [`GUARD_ARGUMENT`].
 pub fn guard_commands() -> std::process::ExitCode {

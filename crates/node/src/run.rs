@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use flotilla_config::NodeConfig;
-use flotilla_manual::Site;
 use flotilla_supervised_tasks::Loops;
 use flotilla_telemetry::ProcessLog;
 use futures::future::join;
 use tokio::runtime::Runtime;
 
+use crate::assembly::administration::ConsoleRoutes;
 use crate::assembly::{Diverged, Failed, Node, Removed};
 use crate::damage::is_damage;
 use crate::data_dir::DataDir;
@@ -38,18 +38,18 @@ pub enum RunEnd {
 }
 
 /// Runs a node on `runtime` until a stop signal or a fatal failure. A second signal ends it immediately. `loops` are the process-wide
-/// loops. The admin port serves `manual`. The caller installs `signals` on that runtime, so that none is lost while it creates the node.
+/// loops. The admin port serves `console`. The caller installs `signals` on that runtime, so that none is lost while it creates the node.
 pub fn run(
     config: NodeConfig,
     file: PathBuf,
     (runtime, signals): (Runtime, Signals),
     log: ProcessLog,
     loops: Loops,
-    manual: &'static Site,
+    console: Box<ConsoleRoutes>,
 ) -> Result<RunEnd> {
     // Raft, TLS and data transfer run on the shared runtime; the actors get their own threads.
     let system = actix_rt::System::with_tokio_rt(|| runtime);
-    system.block_on(live(config, file, signals, log, loops, manual))
+    system.block_on(live(config, file, signals, log, loops, console))
 }
 
 async fn live(
@@ -58,10 +58,10 @@ async fn live(
     signals: Signals,
     log: ProcessLog,
     loops: Loops,
-    manual: &'static Site,
+    console: Box<ConsoleRoutes>,
 ) -> Result<RunEnd> {
     let dir = DataDir::new(&config.node.data_dir);
-    let end = live_until(config, file, signals, log, loops, manual).await?;
+    let end = live_until(config, file, signals, log, loops, console).await?;
     if let RunEnd::Removed(reason) = &end {
         // The marker file makes a restarted node exit immediately.
         dir.write(&dir.removed_file(), reason.as_bytes())?;
@@ -83,13 +83,13 @@ async fn live_until(
     mut signals: Signals,
     log: ProcessLog,
     loops: Loops,
-    manual: &'static Site,
+    console: Box<ConsoleRoutes>,
 ) -> Result<RunEnd> {
     let dir = DataDir::new(&config.node.data_dir);
     let manager = ServiceManager::of_this_process();
     let more_time = manager.starting();
     let node = tokio::select! {
-        node = Node::start(config, file, log, loops, manual) => match node {
+        node = Node::start(config, file, log, loops, console) => match node {
             Ok(node) => node,
             Err(error) if error.is::<Removed>() => return Ok(RunEnd::Removed(error.to_string())),
             Err(error) if error.is::<Superseded>() => {

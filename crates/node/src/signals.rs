@@ -6,6 +6,7 @@ use std::io;
 use std::task::Poll;
 use std::time::{Duration, Instant};
 
+use flotilla_host::hang_up::is_hang_up_ignored;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 /// `timeout` and some container init processes send a signal twice, to the process and to its group. Signals within this time count as one.
@@ -104,34 +105,4 @@ impl Signals {
 /// With a terminal, SIGHUP means that the terminal was closed. Without one, it comes from log rotation or `systemctl kill`.
 fn on_hang_up() -> Reaction {
     if File::open("/dev/tty").is_ok() { Reaction::StopOnce } else { Reaction::GoOn }
-}
-
-/// Whether the process was started with SIGHUP ignored, as `nohup` does. Installing a handler would undo that. If this cannot be
-/// determined, the signal is left as it is.
-pub fn is_hang_up_ignored() -> bool {
-    let status = std::fs::read_to_string("/proc/self/status");
-    status.ok().and_then(|status| ignores(&status, SignalKind::hangup())).unwrap_or(true)
-}
-
-/// `SigIgn` is a hexadecimal mask with one bit per signal; the lowest bit is signal 1.
-fn ignores(status: &str, signal: SignalKind) -> Option<bool> {
-    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"))?;
-    let mask = u64::from_str_radix(mask.trim(), 16).ok()?;
-    Some(mask >> (signal.as_raw_value() - 1) & 1 == 1)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn ignored_signals_are_detected() {
-        // The status of a process under nohup: it ignores SIGHUP and, as Rust programs do by default, SIGPIPE.
-        let status =
-            "Name:\tflotilla\nSigBlk:\t0000000000000000\nSigIgn:\t0000000000001001\nSigCgt:\t0000000000004002\n";
-        assert_eq!(ignores(status, SignalKind::hangup()), Some(true));
-        assert_eq!(ignores(status, SignalKind::pipe()), Some(true));
-        assert_eq!(ignores(status, SignalKind::terminate()), Some(false));
-        assert_eq!(ignores("Name:\tflotilla\n", SignalKind::hangup()), None);
-    }
 }

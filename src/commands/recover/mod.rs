@@ -4,60 +4,23 @@ mod report;
 mod trial_replay;
 
 use std::io::{self, Write};
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use anyhow::Result;
-use clap::Args;
 use flotilla_backup::Meter;
+use flotilla_cli::exit::{CHECK_FAILED, USAGE, coded};
+use flotilla_cli::output::{Format, answer, print, printable};
+use flotilla_cli::program::RecoverArguments;
+use flotilla_cli::progress::metered;
+use flotilla_cli::standard_input::confirm;
 use flotilla_node::setup::{Findings, FirstNode, RecoverError, RecoverOptions, Recovery, RestoreOptions};
 use serde::Serialize;
 
 pub(super) use self::report::missing_row;
-use super::node::{LocationArguments, place};
+use super::node::place;
 use super::restore::next_steps;
 use crate::descriptors;
-use crate::exit::{CHECK_FAILED, USAGE, coded};
-use crate::output::{Format, answer, print, printable};
-use crate::progress::metered;
-use crate::standard_input::confirm;
-
-#[derive(Debug, Args)]
-pub(crate) struct RecoverArguments {
-    /// The data folder of the surviving node, which must be stopped.
-    pub(crate) survivor: PathBuf,
-    #[command(flatten)]
-    pub(crate) place: LocationArguments,
-    /// The data folder of another stopped node, for files that the survivor lacks; may be repeated.
-    #[arg(long, value_name = "FOLDER")]
-    pub(crate) files_from: Vec<PathBuf>,
-    /// Leave out this log entry and all later ones.
-    #[arg(long, value_name = "INDEX")]
-    pub(crate) stop_before: Option<u64>,
-    /// Do not download contents that exist only in an object store; their files are listed as missing.
-    #[arg(long)]
-    pub(crate) without_object_store: bool,
-    /// Run pending steps that are unsafe to repeat, without asking. Use only if the original cluster did nothing after the last recovered
-    /// entry.
-    #[arg(long)]
-    pub(crate) run_pending_steps: bool,
-    /// Process no events and contact no other system until `flotilla processing start`.
-    #[arg(long)]
-    pub(crate) stopped: bool,
-    /// Advance each counter used in file names by this amount, instead of by an estimate of how many numbers the original cluster has used.
-    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(..=1_000_000_000_000))]
-    pub(crate) counter_gap: Option<u64>,
-    /// Only report what would be missing. With --json the lists are complete.
-    #[arg(long)]
-    pub(crate) dry_run: bool,
-    /// Do not ask for confirmation.
-    #[arg(long)]
-    pub(crate) yes: bool,
-    /// Internal: `recover` passes this option to start its trial run.
-    #[arg(long, hide = true)]
-    pub(crate) rehearse: bool,
-}
 
 #[derive(Serialize)]
 struct Recovered<'a> {

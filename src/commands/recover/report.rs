@@ -2,9 +2,8 @@
 
 use std::path::Path;
 
+use flotilla_cli::output::{bytes, or_dash};
 use flotilla_node::setup::{Findings, ListedEntry, Loss, MissingFile};
-
-use crate::output::{bytes, or_dash};
 
 /// The number of rows shown per list. The JSON document has all of them.
 const ROWS_MAX: usize = 20;

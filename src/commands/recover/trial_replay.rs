@@ -8,13 +8,12 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
+use flotilla_cli::program::RecoverArguments;
+use flotilla_cli::progress::Progress;
 use flotilla_node::setup::rehearse_replay;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::Command;
 use tokio::time::{Instant, interval_at};
-
-use super::RecoverArguments;
-use crate::progress::Progress;
 
 /// An entry that hangs shows up as an index that does not change.
 const REPORT_EVERY: Duration = Duration::from_secs(10);
@@ -42,7 +41,8 @@ async fn follow(mut command: Command) -> Result<()> {
     command.stdin(Stdio::null()).stdout(Stdio::piped()).kill_on_drop(true);
     let mut child = command.spawn().context("cannot start a process that applies the log")?;
     let mut lines = BufReader::new(child.stdout.take().context("the process has no output")?).lines();
-    let (progress, mut reports) = (Progress::new(), interval_at(Instant::now() + REPORT_EVERY, REPORT_EVERY));
+    let progress = Progress::with_lines();
+    let mut reports = interval_at(Instant::now() + REPORT_EVERY, REPORT_EVERY);
     let mut entry: Option<String> = None;
     loop {
         tokio::select! {

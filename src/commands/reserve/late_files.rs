@@ -1,9 +1,13 @@
 //! `flotilla reserve late-files`
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::Result;
-use clap::Args;
+use flotilla_cli::connection::connect;
+use flotilla_cli::exit::{CHECK_FAILED, INCOMPLETE, USAGE, coded, in_full};
+use flotilla_cli::output::{Format, answer, bytes, or_dash, table};
+use flotilla_cli::program::LateFilesArguments;
+use flotilla_cli::{ConnectionArguments, call};
 use flotilla_model::{LateDelivery, LateDeliveryState};
 use flotilla_node::setup::{
     LateFile, LateFiles, LateFilesOptions, LateRestoreError, Lateness, RestoreResult, RestoredItem, RestoredLateFiles,
@@ -11,42 +15,9 @@ use flotilla_node::setup::{
 };
 
 use super::promote::refused;
-use crate::cli::ConnectionArguments;
-use crate::commands::call;
-use crate::connection::connect;
 use crate::descriptors;
-use crate::exit::{CHECK_FAILED, INCOMPLETE, USAGE, coded, in_full};
-use crate::output::{Format, answer, bytes, or_dash, table};
 
-#[derive(Debug, Args)]
-pub(crate) struct LateFilesArguments {
-    /// The data folders of stopped nodes of the old site. The newest log counts, and all folders supply contents.
-    #[arg(required = true, value_name = "FOLDER")]
-    folders: Vec<PathBuf>,
-    /// Bring the files back to the new site, with their names, transfers and runs. No delivery is repeated. Needs an administrator's
-    /// login there, and is safe to repeat.
-    #[arg(long, conflicts_with_all = ["export", "all", "files"])]
-    restore: bool,
-    /// With --restore: if the new site has another file under the same name, restore the late one under a numbered name.
-    #[arg(long, requires = "restore")]
-    keep_both: bool,
-    /// Write the files into this empty folder, unencrypted.
-    #[arg(long, value_name = "FOLDER")]
-    export: Option<PathBuf>,
-    /// A copy of the promoted node's promotion.json, if none of these nodes has received the notice. --restore does not need it.
-    #[arg(long, value_name = "FILE")]
-    promotion: Option<PathBuf>,
-    /// List all files that the old site stores, including those that the reserve had.
-    #[arg(long)]
-    all: bool,
-    /// List only this file, even if the reserve had it; may be repeated.
-    #[arg(long = "file", value_name = "ACCOUNT/PATH", conflicts_with = "all")]
-    files: Vec<String>,
-    #[command(flatten)]
-    connection: ConnectionArguments,
-}
-
-pub(super) async fn run(arguments: &LateFilesArguments, format: Format) -> Result<()> {
+pub(crate) async fn run(arguments: &LateFilesArguments, format: Format) -> Result<()> {
     descriptors::raise_limit();
     if arguments.restore {
         return restore(arguments, format).await;

@@ -1,58 +1,6 @@
-//! `flotilla reserve`
-//!
-//! | file | subject |
-//! |---|---|
-//! | `status`, `hand_over` | a running reserve, and the main site's part of a planned switch |
-//! | `promote`, `rehearse`, `promotion_report` | the promotion, on the reserve's host |
-//! | `old_site`, `late_files` | the old site after a promotion |
+//! The subcommands of `flotilla reserve` that read a node's log from its folder.
 
-mod hand_over;
-mod late_files;
-mod old_site;
-mod promote;
+pub(super) mod late_files;
+pub(super) mod promote;
 mod promotion_report;
-mod rehearse;
-mod status;
-
-use anyhow::Result;
-use clap::Subcommand;
-
-use self::hand_over::HandOverArguments;
-use self::late_files::LateFilesArguments;
-use self::old_site::OldSiteArguments;
-use self::promote::PromoteArguments;
-use self::rehearse::RehearseArguments;
-use self::status::ReserveStatusArguments;
-pub(super) use self::status::summary;
-use crate::cli::exit_codes;
-use crate::output::Format;
-
-#[derive(Debug, Subcommand)]
-pub(crate) enum ReserveCommand {
-    /// Show how much would be lost if a reserve had to take over now. Works on either site while the other is gone.
-    Status(ReserveStatusArguments),
-    /// Close the main site and wait until the reserve has everything, so that it can be promoted without loss.
-    #[command(alias = "handover", after_help = exit_codes::HAND_OVER)]
-    HandOver(HandOverArguments),
-    /// Make the stopped reserve on this host the first node of a new main site.
-    #[command(after_help = exit_codes::PROMOTE)]
-    Promote(PromoteArguments),
-    /// Report what a promotion would lose, and create an isolated copy of the reserve on this host. The reserve may keep running.
-    Rehearse(RehearseArguments),
-    /// After a promotion, show the nodes of the old site that have not confirmed that they have stopped.
-    OldSite(OldSiteArguments),
-    /// List, restore or export the files that an old site acknowledged and its promoted reserve lacks.
-    #[command(after_help = exit_codes::LATE_FILES)]
-    LateFiles(LateFilesArguments),
-}
-
-pub(super) async fn run(command: ReserveCommand, format: Format) -> Result<()> {
-    match command {
-        ReserveCommand::Status(arguments) => status::run(&arguments, format).await,
-        ReserveCommand::HandOver(arguments) => hand_over::run(&arguments, format).await,
-        ReserveCommand::Promote(arguments) => promote::run(&arguments, format).await,
-        ReserveCommand::Rehearse(arguments) => rehearse::run(&arguments, format).await,
-        ReserveCommand::OldSite(arguments) => old_site::run(&arguments, format).await,
-        ReserveCommand::LateFiles(arguments) => late_files::run(&arguments, format).await,
-    }
-}
+pub(super) mod rehearse;

@@ -1,52 +1,27 @@
 //! `flotilla reserve promote`
 
 use std::io::{self, Write};
-use std::path::PathBuf;
 
 use anyhow::Result;
-use clap::Args;
 use flotilla_api::from_ms;
+use flotilla_cli::exit::{CHECK_FAILED, USAGE, coded, in_full};
+use flotilla_cli::node_files::{node_file, require_readable};
+use flotilla_cli::output::{Format, answer, print, printable};
+use flotilla_cli::program::{PromoteArguments, ReserveNodeArguments};
+use flotilla_cli::standard_input::confirm;
+use flotilla_cli::system_user::system_user;
 use flotilla_config::NodeConfig;
 use flotilla_node::setup::{PreparedPromotion, PromoteError, PromoteOptions, PromotionFindings, prepare_promotion};
 use serde::Serialize;
 
 use super::promotion_report;
 use crate::descriptors;
-use crate::exit::{CHECK_FAILED, USAGE, coded};
-use crate::node_files::{node_file, require_readable};
-use crate::output::{Format, answer, print, printable};
-use crate::standard_input::confirm;
-use crate::system_user::system_user;
 
 const NO_FENCE: &str = "The new site gets a new cluster id, but that is NO FENCE. An old site that is only cut off keeps its majority, accepts\n\
                         files and delivers them, until the new site can reach it. Only you can make sure that it is stopped.";
 
 const STILL_CLOSED: &str = "If this reserve was removed after the hand-over, the main site has opened again, and --force is needed. Has \
                             the main site stayed closed?";
-
-/// The reserve on this host.
-#[derive(Debug, Args)]
-pub(crate) struct ReserveNodeArguments {
-    /// The reserve's node file. [default: as for `flotilla run`]
-    #[arg(long, short)]
-    config: Option<PathBuf>,
-    /// In a forced promotion, advance each counter used in file names by this amount, instead of by an estimate of how many numbers the old
-    /// site has used.
-    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(..=1_000_000_000_000))]
-    counter_gap: Option<u64>,
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct PromoteArguments {
-    #[command(flatten)]
-    reserve: ReserveNodeArguments,
-    /// Promote without a hand-over, because the main site is lost. Recent files may be lost, and pending steps wait for an operator.
-    #[arg(long)]
-    force: bool,
-    /// Confirm that all nodes of the old site are stopped, or that the site has stayed closed, without being asked.
-    #[arg(long)]
-    yes: bool,
-}
 
 #[derive(Serialize)]
 struct PromotionResult<'a> {
@@ -55,22 +30,20 @@ struct PromotionResult<'a> {
     findings: Option<&'a PromotionFindings>,
 }
 
-impl ReserveNodeArguments {
-    pub(super) fn options(&self) -> Result<PromoteOptions> {
-        let node_file = self.config.clone().map_or_else(node_file, Ok)?;
-        require_readable(&node_file)?;
-        let config = NodeConfig::load(&node_file).map_err(|error| coded(USAGE, error))?;
-        descriptors::raise_limit();
-        Ok(PromoteOptions { node_file, config, operator: system_user(), counter_gap: self.counter_gap })
-    }
+pub(super) fn options(arguments: &ReserveNodeArguments) -> Result<PromoteOptions> {
+    let node_file = arguments.config.clone().map_or_else(node_file, Ok)?;
+    require_readable(&node_file)?;
+    let config = NodeConfig::load(&node_file).map_err(|error| coded(USAGE, error))?;
+    descriptors::raise_limit();
+    Ok(PromoteOptions { node_file, config, operator: system_user(), counter_gap: arguments.counter_gap })
 }
 
 pub(super) fn refused(error: PromoteError) -> anyhow::Error {
-    coded(CHECK_FAILED, crate::exit::in_full(&error.into()))
+    coded(CHECK_FAILED, in_full(&error.into()))
 }
 
-pub(super) async fn run(arguments: &PromoteArguments, format: Format) -> Result<()> {
-    let options = arguments.reserve.options()?;
+pub(crate) async fn run(arguments: &PromoteArguments, format: Format) -> Result<()> {
+    let options = options(&arguments.reserve)?;
     let plan = match prepare_promotion(options.clone(), arguments.force).await.map_err(refused)? {
         PreparedPromotion::Prepared(plan) => plan,
         PreparedPromotion::Done(promotion) => {

@@ -1,10 +1,10 @@
 //! Human-readable output for the findings of a promotion or a rehearsal.
 
+use flotilla_cli::output::list;
 use flotilla_node::setup::{OldNodeState, OldNodeStatus, PromotionFindings};
 
 use crate::commands::recover::missing_row;
 use crate::commands::restore::counters;
-use crate::output::list;
 
 /// The number of missing files that are shown. The JSON document has all of them.
 const ROWS_MAX: usize = 20;

@@ -4,26 +4,18 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use anyhow::Result;
-use clap::Args;
 use flotilla_backup::Meter;
+use flotilla_cli::exit::{USAGE, coded};
+use flotilla_cli::output::{Format, answer};
+use flotilla_cli::program::RehearseArguments;
+use flotilla_cli::progress::metered;
 use flotilla_node::setup::{FirstNode, PromotionFindings, rehearse};
 use serde::Serialize;
 
-use super::promote::{ReserveNodeArguments, refused};
+use super::promote::{options, refused};
 use super::promotion_report;
-use crate::commands::node::{LocationArguments, place};
+use crate::commands::node::place;
 use crate::commands::root_key;
-use crate::exit::{USAGE, coded};
-use crate::output::{Format, answer};
-use crate::progress::metered;
-
-#[derive(Debug, Args)]
-pub(crate) struct RehearseArguments {
-    #[command(flatten)]
-    reserve: ReserveNodeArguments,
-    #[command(flatten)]
-    place: LocationArguments,
-}
 
 #[derive(Serialize)]
 struct RehearsalResult {
@@ -32,8 +24,9 @@ struct RehearsalResult {
     findings: PromotionFindings,
 }
 
-pub(super) async fn run(arguments: &RehearseArguments, format: Format) -> Result<()> {
-    let (options, place) = (arguments.reserve.options()?, place(&arguments.place)?);
+pub(crate) async fn run(arguments: &RehearseArguments, format: Format) -> Result<()> {
+    let options = options(&arguments.reserve)?;
+    let place = place(&arguments.place)?;
     if options.config.node.root_key.is_some() && place.root_key.is_none() && !arguments.place.no_root_key {
         let text = "the reserve has a root key: name one for the copy, such as --root-key-file, or add --no-root-key";
         return Err(coded(USAGE, text));

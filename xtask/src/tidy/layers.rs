@@ -9,6 +9,9 @@ const BASE: &str = "crates/base/";
 const SECURITY: &str = "crates/security/";
 const MODEL: &str = "crates/cluster/model";
 const REST: &str = "crates/admin/rest";
+const CONSOLE: &str = "crates/admin/console";
+const CLI: &str = "crates/admin/cli";
+const LOCAL_CLUSTER: &str = "crates/local-cluster";
 const NODE: &str = "crates/node";
 
 /// The groups of crates, from the bottom up. A crate may use its own group and those below it, also in its tests.
@@ -46,7 +49,7 @@ const NARROW: &[(&str, &[&str])] = &[
         ],
     ),
     ("crates/admin/manual", &[]),
-    ("crates/local-cluster", &["crates/base/http-client"]),
+    (LOCAL_CLUSTER, &["crates/base/http-client"]),
     ("loadtest/bank", &["config", MODEL]),
 ];
 
@@ -59,15 +62,17 @@ const RESERVED: &[(&str, &[&str])] = &[
     ("actors/adapters", &[]),
     ("actors", &["actors/adapters", "crates/automation/steps"]),
     ("crates/protocols/file-space", &["crates/protocols/", "crates/automation/steps"]),
-    ("crates/protocols/edge", &[REST]),
+    ("crates/protocols/edge", &[REST, CLI]),
     ("crates/protocols/", &[]),
-    (REST, &["crates/admin/console"]),
-    ("crates/admin/console", &[]),
+    ("crates/automation/steps", &[]),
+    (REST, &[CONSOLE]),
 ];
 
-/// The crates of the admin server, and the only folder of the node that may use them.
-const ADMINISTRATION: ([&str; 2], &str) =
-    (["flotilla_rest", "flotilla_console"], "crates/node/src/assembly/administration/");
+/// Crates that only the program may use, so that their edits recompile no other crate.
+const PROGRAM_ONLY: &[&str] = &[CONSOLE, CLI];
+
+/// The crate of the admin server, and the only folder of the node that may use it.
+const ADMINISTRATION: (&str, &str) = ("flotilla_rest", "crates/node/src/assembly/administration/");
 
 /// Checks the workspace in the current folder.
 pub(super) fn wrong_directions() -> Result<Vec<Finding>> {
@@ -105,7 +110,9 @@ fn breaches<'a>(
     let is_above = |other: &str| level(folder).is_some_and(|own| level(other) > Some(own));
     let is_allowed = |other: &str| {
         let reserved = RESERVED.iter().find(|(reserved, _)| is_in(other, reserved));
-        level(other).is_some()
+        let is_for_demo = folder == CLI && other == LOCAL_CLUSTER;
+        (level(other).is_some() || is_for_demo)
+            && !is_among(other, PROGRAM_ONLY)
             && !is_above(other)
             && narrow.is_none_or(|(_, allowed)| is_among(other, allowed))
             && reserved.is_none_or(|(_, users)| folder == NODE || is_among(folder, users))
@@ -117,10 +124,10 @@ fn breaches<'a>(
 
 /// Finds code in the node that uses the admin server outside its folder. Types that both need belong in `flotilla_api` or lower.
 pub(super) fn stray_administration(files: &[SourceFile<'_>]) -> Vec<Finding> {
-    let (crates, folder) = ADMINISTRATION;
+    let (name, folder) = ADMINISTRATION;
     let mut found = Vec::new();
     for file in files.iter().filter(|file| file.path.starts_with(NODE) && !file.path.starts_with(folder)) {
-        for token in file.tokens.iter().filter(|token| crates.iter().any(|name| token.is(name))) {
+        for token in file.tokens.iter().filter(|token| token.is(name)) {
             let text = format!("only {folder} may use `{}`; move shared types to `flotilla_api`", token.text);
             found.push(Finding { path: file.path.clone(), line: token.line, text });
         }
@@ -165,6 +172,13 @@ mod tests {
         assert_eq!(count("crates/protocols/file-space"), 0);
         assert_eq!(count("crates/protocols/edge"), 1);
         assert_eq!(count("crates/automation/integrations"), 1);
+    }
+
+    #[test]
+    fn only_the_program_combines_the_node_the_console_and_the_command_line() {
+        assert_eq!(breaches(NODE, [CONSOLE, CLI], []).len(), 2);
+        assert_eq!(breaches(CLI, [NODE, CONSOLE, REST, "crates/automation/steps"], []).len(), 4);
+        assert_eq!(breaches(CLI, ["crates/admin/client", LOCAL_CLUSTER], []).len(), 0);
     }
 
     #[test]

@@ -22,6 +22,7 @@
 //! | `status`, `doctor`, `zones`, `statistics`, `report`, `review`, `history` | monitoring |
 //! | `change_description`, `login_state`, `page`, `problem`, `schemas` | parts of many documents |
 //! | `wording`, `sentences` | the words for states that people read; steps and changes in sentences |
+//! | `spreadsheet`, `transfer_columns` | exports as CSV |
 //! | `nodes` | requests from one node to another |
 //! | `join_token`, `sealing` | formats that the admin server and the rest of a node share |
 //! | `account_settings` | the table of the settings of accounts and groups |
@@ -98,12 +99,14 @@ mod server_log;
 mod servers;
 mod session;
 mod shared_route;
+pub mod spreadsheet;
 mod ssh;
 mod statistics;
 mod status;
 mod sync;
 mod transaction_manager;
 mod transfer;
+pub mod transfer_columns;
 pub mod wording;
 mod zones;
 

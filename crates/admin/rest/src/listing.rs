@@ -1,6 +1,8 @@
 //! Lists for display: counting, sorting by a column, pagination and CSV export.
 
 use actix_web::HttpResponse;
+use flotilla_api::spreadsheet::BYTE_ORDER_MARK;
+pub use flotilla_api::spreadsheet::write_csv;
 
 use crate::error::ApiError;
 
@@ -71,42 +73,12 @@ fn sorted_places(mut keys: Vec<(SortKey<'_>, usize)>, part: &Part) -> Vec<usize>
     keys.into_iter().skip(part.skip).take(part.take).map(|(_, place)| place).collect()
 }
 
-/// Excel needs this to recognise a file as UTF-8.
-pub const BYTE_ORDER_MARK: &str = "\u{feff}";
-
 /// Writes CSV: a header line followed by one line per row.
 pub fn table<const N: usize>(names: [&str; N], rows: impl Iterator<Item = [String; N]>) -> Result<Vec<u8>, ApiError> {
     let mut table = BYTE_ORDER_MARK.as_bytes().to_vec();
     write_csv(&mut table, std::iter::once(names.map(str::to_owned)).chain(rows))
         .map_err(|error| ApiError::internal(error.to_string()))?;
     Ok(table)
-}
-
-/// Appends rows of equal length as lines of CSV that are safe in spreadsheets.
-pub fn write_csv(
-    out: &mut Vec<u8>,
-    rows: impl IntoIterator<Item = impl IntoIterator<Item = String>>,
-) -> Result<(), csv::Error> {
-    let mut lines = csv::Writer::from_writer(out);
-    for row in rows {
-        lines.write_record(row.into_iter().map(as_text))?;
-    }
-    Ok(lines.flush()?)
-}
-
-/// Prevents spreadsheets from interpreting partner-supplied names as formulas. A leading apostrophe marks a cell as text.
-///
-/// A spreadsheet that splits at `;` or at tabs ignores the quotes around a cell, so each part that it would see gets its own apostrophe.
-fn as_text(cell: String) -> String {
-    const FORMULA: [char; 4] = ['=', '+', '-', '@'];
-    let mut text = String::from(if cell.starts_with(['\t', '\r']) { "'" } else { "" });
-    for part in cell.split_inclusive([';', '\t', '\r', '\n']) {
-        if part.trim_start_matches([' ', '"']).starts_with(FORMULA) {
-            text.push('\'');
-        }
-        text.push_str(part);
-    }
-    text
 }
 
 pub(crate) fn csv_answer(table: Vec<u8>) -> HttpResponse {
@@ -139,8 +111,5 @@ mod tests {
         let text = String::from_utf8(table(["name", "size"], rows.into_iter()).unwrap()).unwrap();
         let lines: Vec<_> = text.trim_start_matches(BYTE_ORDER_MARK).lines().collect();
         assert_eq!(lines, ["name,size", "\"'=1+1,\"\"x\"\"\",7", "a;b,'-"]);
-        for (name, cell) in [("a;=2+2;b", "a;'=2+2;b"), ("a; \"@x", "a;' \"@x"), ("a\t+1\n-2", "a\t'+1\n'-2")] {
-            assert_eq!(as_text(name.to_owned()), cell);
-        }
     }
 }

@@ -123,6 +123,9 @@ fn announcement(ground: &Ground) -> Announcement {
 }
 
 fn steps(ground: &Ground, core: &Core, files: &Files, watch: &Watch) -> Result<Steps> {
+    let scratch_dir = ground.dir.scratch();
+    // A killed process may have left files behind.
+    flotilla_steps::remove_scratch(&scratch_dir);
     Ok(Steps {
         node: ground.identity.node,
         cluster_id: ground.cluster_id,
@@ -134,7 +137,7 @@ fn steps(ground: &Ground, core: &Core, files: &Files, watch: &Watch) -> Result<S
         cpu: CpuPool::for_this_machine().context("the compute threads cannot be started")?,
         commands_dir: ground.config.node.commands_dir.clone(),
         guard: Guard::default(),
-        scratch_dir: ground.dir.fresh_scratch(),
+        scratch_dir,
         services: Arc::clone(&core.services),
         test_store: None,
     })

@@ -26,7 +26,6 @@ use flotilla_clock::now_ms;
 use flotilla_config::NodeConfig;
 use flotilla_consensus::{Consensus, PeerAddress, Role};
 use flotilla_files::BlobStore;
-use flotilla_manual::Site;
 use flotilla_mesh::Mesh;
 use flotilla_model::{NodeId, SessionId, recovery};
 use flotilla_supervised_tasks::Loops;
@@ -35,7 +34,7 @@ use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
 pub(crate) use self::actors::Actors;
-use self::administration::AdminServer;
+use self::administration::{AdminServer, ConsoleRoutes};
 use self::ground::{Core, Ground};
 use self::parts::Parts;
 use crate::bootstrap::make_cluster;
@@ -90,7 +89,7 @@ impl Node {
         node_file: PathBuf,
         process_log: ProcessLog,
         loops: Loops,
-        manual: &'static Site,
+        console: Box<ConsoleRoutes>,
     ) -> Result<Self> {
         let (started, started_ms) = (Instant::now(), now_ms());
         let ground = Ground::read(config, node_file)?;
@@ -119,7 +118,7 @@ impl Node {
             take_part(&parts).await?;
         }
         let partners = parts.partners(&telemetry);
-        let admin = administration::start(admin_listener, &parts, Arc::clone(&partners), manual)?;
+        let admin = administration::start(admin_listener, &parts, Arc::clone(&partners), console)?;
 
         take_part(&parts).await?;
         let of_loop = consensus.clone();

@@ -91,8 +91,7 @@ async fn node(loops: &Loops, dir: &std::path::Path) -> Node {
     };
     let made = init(&options).await.unwrap();
     let config = NodeConfig::load(&made.config_file).unwrap();
-    let manual = Box::leak(Box::new(flotilla_manual::Site::new([])));
-    Node::start(config, made.config_file, ProcessLog::default(), loops.clone(), manual).await.unwrap()
+    Node::start(config, made.config_file, ProcessLog::default(), loops.clone(), Box::new(|_| ())).await.unwrap()
 }
 
 async fn survives_panics() {

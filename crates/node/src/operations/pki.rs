@@ -8,13 +8,13 @@ use flotilla_actors::certificates::alias_in_force;
 use flotilla_api::nodes::{NodeProblem, PkiAnswer, PkiRequest};
 use flotilla_clock::machine_ms;
 use flotilla_config::parameters::TlsPort;
+use flotilla_host::pki::{PkiContext, carry_out};
 use flotilla_model::{NodeId, State};
 use flotilla_pki::{Fingerprint, LocalCertificate, Store};
 use tokio::sync::watch;
 
 use super::Operations;
 use super::approval::PresentedCredentials;
-use crate::setup::pki::{PkiContext, carry_out};
 use crate::tls_ports::PortCredentials;
 
 /// How long to wait for the log to reflect a change, so that the caller sees it. This normally takes milliseconds, but takes longer if

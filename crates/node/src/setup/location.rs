@@ -4,6 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 
 use flotilla_config::{HostPort, Mismatch, NodeFile, RootKeySource, check_host};
+use flotilla_host::pki::certificate_names;
 
 /// The folder, name and ports of a new node.
 #[derive(Clone, Debug)]
@@ -86,13 +87,6 @@ impl NodeLocation {
     pub fn certificate_names(&self) -> Vec<String> {
         certificate_names(&self.name)
     }
-}
-
-/// The names that a host's certificate covers.
-pub(super) fn certificate_names(name: &str) -> Vec<String> {
-    let mut names = vec![name.to_owned()];
-    names.extend(["localhost", "127.0.0.1", "::1"].into_iter().filter(|local| *local != name).map(str::to_owned));
-    names
 }
 
 #[cfg(test)]

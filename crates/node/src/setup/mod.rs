@@ -6,17 +6,15 @@
 //! | `start` | chooses between `init` and `join` for an empty folder, by asking the peers |
 //! | `promote` | makes a reserve the first node of a new main site |
 //! | `location`, `preflight` | its folder and ports, and checks before anything is created |
-//! | `secret`, `trust`, `pki` | its cluster secret, CA and certificate |
+//! | `trust` | its CA and certificate |
 
 mod init;
 mod join;
 mod location;
-pub(crate) mod pki;
 mod preflight;
 mod promote;
 mod recover;
 pub(crate) mod restore;
-mod secret;
 mod start;
 mod trust;
 
@@ -24,7 +22,6 @@ pub(crate) use init::random_number;
 pub use init::{InitError, InitOptions, InitReport, init};
 pub use join::{JoinError, JoinOptions, JoinReport, Permission, join};
 pub use location::NodeLocation;
-pub use pki::{FolderPki, FolderPkiError};
 pub use preflight::{Obstacle, Obstacles};
 pub(crate) use promote::finish_promotion;
 pub use promote::{
@@ -40,6 +37,5 @@ pub use restore::{
     ContinuedCounter, FirstNode, FollowUp, RestoreError, RestoreOptions, RestoreReport, Room, Verified,
     lost_key_warning, restore, unopened_data_keys, verify,
 };
-pub use secret::{FolderSecretError, folder_secret, import_secret};
 pub use start::{CreatedNode, EmptyNode, StartError, StartOptions};
 pub(crate) use trust::CLUSTER_ALIAS;

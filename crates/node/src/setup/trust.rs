@@ -1,7 +1,6 @@
 //! A node's own CA and its certificate for cluster traffic.
 
-use std::time::Duration;
-
+use flotilla_host::pki::{AUTHORITY_LIFETIME, CERTIFICATE_LIFETIME, authority_name};
 use flotilla_pki::{
     Alias, Authority, AuthorityError, AuthorityParameters, ClusterSecret, Credentials, CredentialsHandle,
     CredentialsParts, IssueParameters, KeyAlgorithm, LocalCertificate, ReceiverTrust, RevokedSerials, Store,
@@ -10,18 +9,8 @@ use flotilla_pki::{
 
 use super::NodeLocation;
 
-const DAY: Duration = Duration::from_secs(86_400);
-pub(super) const AUTHORITY_LIFETIME: Duration = Duration::from_secs(10 * 365 * 86_400);
-/// The certificate is renewed automatically after two thirds of this lifetime.
-pub(super) const CERTIFICATE_LIFETIME: Duration = Duration::from_secs(397 * DAY.as_secs());
-
 /// The alias of the first node's cluster certificate: the default of `Cluster.Crypto.Alias`.
 pub(crate) const CLUSTER_ALIAS: &str = "flotilla-cluster";
-
-/// The common name of a host's internal CA.
-pub(super) fn authority_name(host: &str) -> String {
-    format!("Flotilla internal CA of {host}")
-}
 
 /// Creates the internal CA of a node.
 fn make_authority(place: &NodeLocation) -> Result<Authority, AuthorityError> {

@@ -49,5 +49,5 @@ pub(crate) use merge_patch::{MergePatch, Patch};
 pub(crate) use precondition::tag;
 pub use precondition::{IfFingerprint, IfMatch, Precondition, Tagged, Versioned};
 pub use reads::{PartnerData, REST_READS, RecordedReads, record_read};
-pub use start::{AdminServer, StartError};
+pub use start::{AdminServer, ConsoleRoutes, StartError};
 pub use waiting::{WaitingServer, WaitingStatus};

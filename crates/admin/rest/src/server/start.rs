@@ -1,6 +1,7 @@
 //! Starts and stops the admin server.
 
 use std::net::{SocketAddr, TcpListener};
+use std::sync::Arc;
 use std::time::Duration;
 
 use actix_http::HttpService;
@@ -45,6 +46,9 @@ pub enum StartError {
     Listen(#[from] std::io::Error),
 }
 
+/// Adds the routes of the web console and the manual to the admin server.
+pub type ConsoleRoutes = dyn Fn(&mut web::ServiceConfig) + Send + Sync;
+
 /// The running server; it runs until [`AdminServer::stop`].
 pub struct AdminServer {
     address: SocketAddr,
@@ -59,7 +63,17 @@ impl AdminServer {
         listener: TcpListener,
         connections_max: usize,
         admin: Admin,
-        console: impl Fn(&mut web::ServiceConfig) + Clone + Send + 'static,
+        console: impl Fn(&mut web::ServiceConfig) + Send + Sync + 'static,
+    ) -> Result<Self, StartError> {
+        Self::serve(listener, connections_max, admin, Arc::new(console))
+    }
+
+    /// Not generic, so that the HTTP server is compiled once, in this crate.
+    fn serve(
+        listener: TcpListener,
+        connections_max: usize,
+        admin: Admin,
+        console: Arc<ConsoleRoutes>,
     ) -> Result<Self, StartError> {
         let address = listener.local_addr()?;
         let asking = admin.clone();
@@ -92,7 +106,7 @@ impl AdminServer {
                     resources::add(&mut routes);
                     routes.register(config);
                 })
-                .configure(&console)
+                .configure(&*console)
                 .default_service(web::to(resources::not_found))
                 .into_factory()
                 .map_err(|error: actix_web::Error| error.error_response());

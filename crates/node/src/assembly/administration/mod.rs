@@ -1,4 +1,4 @@
-//! Starts the admin server and implements its ports. No other part of the node uses `flotilla_rest` or `flotilla_console`.
+//! Starts the admin server and implements its ports. No other part of the node uses `flotilla_rest`.
 
 mod contents;
 mod facts;
@@ -10,9 +10,9 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use flotilla_client::LocalToken;
-use flotilla_manual::Site;
 use flotilla_model::Protocol;
 pub(super) use flotilla_rest::AdminServer;
+pub use flotilla_rest::ConsoleRoutes;
 pub(super) use flotilla_rest::resources::approval_mail::due as due_approval_mails;
 use flotilla_rest::{Admin, AdminParts};
 pub(crate) use flotilla_rest::{WaitingServer, WaitingStatus};
@@ -30,7 +30,7 @@ pub(super) fn start(
     listener: TcpListener,
     parts: &Parts,
     partners: Arc<flotilla_file_space::Partners>,
-    manual: &'static Site,
+    console: Box<ConsoleRoutes>,
 ) -> Result<AdminServer> {
     let Parts { ground, core, logins, facts, .. } = parts;
     let port_of = |protocol| facts.partner_ports.address(protocol).map(|address| address.port());
@@ -56,10 +56,5 @@ pub(super) fn start(
         sftp_port: port_of(Protocol::Sftp),
         ftps_port: port_of(Protocol::Ftps),
     });
-    Ok(AdminServer::start(
-        listener,
-        ground.config.limits.admin_connections_max,
-        admin,
-        flotilla_console::routes(manual),
-    )?)
+    Ok(AdminServer::start(listener, ground.config.limits.admin_connections_max, admin, console)?)
 }

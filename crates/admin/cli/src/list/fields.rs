@@ -1,0 +1,78 @@
+//! The JSON fields of rows as columns. A table rounds and abbreviates, so CSV is made from these.
+
+use std::fmt;
+
+use anyhow::Result;
+use flotilla_api::spreadsheet::{BYTE_ORDER_MARK, write_csv};
+use serde::de::{MapAccess, Visitor};
+use serde::{Deserializer, Serialize};
+use serde_json::Value;
+
+use crate::output::{for_terminal, print, remark};
+
+/// Reads the fields of an object in their order, which [`Value`] would not keep.
+struct OrderedFields;
+
+impl<'de> Visitor<'de> for OrderedFields {
+    type Value = Vec<(String, Value)>;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("an object")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
+        std::iter::from_fn(|| map.next_entry().transpose()).collect()
+    }
+}
+
+/// A row that is no object has the single field `value`.
+pub(super) fn fields_of(row: &impl Serialize) -> serde_json::Result<Vec<(String, Value)>> {
+    let json = serde_json::to_string(row)?;
+    if !json.starts_with('{') {
+        return Ok(vec![("value".to_owned(), serde_json::from_str(&json)?)]);
+    }
+    let mut reader = serde_json::Deserializer::from_str(&json);
+    reader.deserialize_map(OrderedFields)
+}
+
+/// A list of words is separated by commas. Anything that this would make ambiguous stays JSON.
+pub(super) fn cell(value: &Value) -> String {
+    let is_word = |entry: &Value| entry.is_number() || entry.as_str().is_some_and(|text| !text.contains(','));
+    match value {
+        Value::Null => String::new(),
+        Value::String(text) => text.clone(),
+        Value::Array(entries) if entries.iter().all(is_word) => entries.iter().map(cell).collect::<Vec<_>>().join(", "),
+        other => other.to_string(),
+    }
+}
+
+/// The header has every field that any row has.
+pub(super) fn csv<T: Serialize>(rows: &[T]) -> Result<String> {
+    let mut columns: Vec<String> = Vec::new();
+    for row in rows {
+        let mut place = 0;
+        for (name, _) in fields_of(row)? {
+            match columns.iter().position(|known| *known == name) {
+                Some(found) => place = found,
+                None => columns.insert(place, name),
+            }
+            place += 1;
+        }
+    }
+    let mut text = BYTE_ORDER_MARK.as_bytes().to_vec();
+    write_csv(&mut text, [columns.clone()])?;
+    for row in rows {
+        let fields = fields_of(row)?;
+        let value = |column: &String| fields.iter().find(|(name, _)| name == column).map(|(_, value)| cell(value));
+        write_csv(&mut text, [columns.iter().map(|column| value(column).unwrap_or_default())])?;
+    }
+    Ok(String::from_utf8(text)?)
+}
+
+pub(super) fn print_csv<T: Serialize>(rows: &[T]) -> Result<()> {
+    if rows.is_empty() {
+        remark("the list has no rows, so the CSV is empty");
+        return Ok(());
+    }
+    print(&for_terminal(&csv(rows)?))
+}
