@@ -13,7 +13,7 @@ const FOLDER: &str = "target/upgrade-test";
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     /// The commit of the earlier release, which is built once; by default the previous release
-    #[arg(long, default_value = "2967a970", value_name = "COMMIT")]
+    #[arg(long, default_value = "3bb7983f", value_name = "COMMIT")]
     from: String,
     /// Use this binary of the earlier release instead of building one
     #[arg(long, value_name = "BINARY", conflicts_with = "from")]
