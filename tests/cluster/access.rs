@@ -4,13 +4,14 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 use anyhow::{Context, Result, ensure};
-use flotilla_api::{CurrentSession, SecondFactorEnrolment, SecretView};
+use flotilla_api::{CurrentSession, SecondFactorEnrolment};
 use flotilla_local_cluster::wait_until;
 use reqwest::{Method, Response, StatusCode};
 use serde_json::{Value, json};
 use totp_rs::Totp;
 
 use crate::common::{ADA, ADAS_PASSWORD, DEADLINE, PASSWORD, Scene, binary, flotilla};
+use crate::secret::{changed, secret_when};
 use crate::terminal::Terminal;
 
 fn url(scene: &Scene, index: usize, path: &str) -> String {
@@ -101,10 +102,6 @@ async fn a_session_is_valid_on_every_node_and_survives_a_failover() -> Result<()
     Ok(())
 }
 
-async fn secret_of(scene: &Scene, index: usize) -> Result<SecretView> {
-    Ok(serde_json::from_value(scene.cluster.command(index, &["taeh", "show-fingerprint"]).await?)?)
-}
-
 #[tokio::test]
 async fn a_session_survives_a_secret_rotation_and_can_be_ended_from_the_cli() -> Result<()> {
     let mut scene = Scene::with_administrator(3, "administrator").await?;
@@ -113,10 +110,8 @@ async fn a_session_survives_a_secret_rotation_and_can_be_ended_from_the_cli() ->
     scene.cluster.nodes[2].kill()?;
     scene.cluster.command(0, &["taeh", "rotate", "--no-wait"]).await?;
     for index in 0..2 {
-        wait_until("the node has the new secret beside the old one", DEADLINE, async || {
-            Ok(secret_of(&scene, index).await?.previous.is_some().then_some(()))
-        })
-        .await?;
+        secret_when(&scene, index, "the node has the new secret beside the old one", |view| view.previous.is_some())
+            .await?;
     }
     let request = scene.cluster.client().get(url(&scene, 1, "cluster")).header("cookie", &browser.cookie);
     let response = request.send().await?;
@@ -125,12 +120,7 @@ async fn a_session_survives_a_secret_rotation_and_can_be_ended_from_the_cli() ->
     let renewed = Browser { cookie: renewed, csrf: browser.csrf.clone() };
     scene.cluster.start_node(2)?;
     for index in 0..3 {
-        wait_until("the rotation has finished on this node", DEADLINE, async || {
-            let view = secret_of(&scene, index).await?;
-            let is_over = view.rotation.as_ref().is_some_and(|row| row.finished_at.is_some());
-            Ok((is_over && view.previous.is_none()).then_some(()))
-        })
-        .await?;
+        changed(&scene, index).await?;
         assert_eq!(renewed.status(&scene, index).await?, StatusCode::OK, "node {}", index + 1);
         assert_eq!(browser.status(&scene, index).await?, StatusCode::UNAUTHORIZED, "the old secret is of no use");
     }

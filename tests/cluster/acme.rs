@@ -49,13 +49,15 @@ impl Stage {
     /// Waits until all nodes have a certificate other than `former`.
     async fn issued(&self, alias: &str, former: Option<&str>) -> Result<String> {
         let nodes: Vec<NodeId> = (1..=self.scene.cluster.nodes.len() as u64).map(NodeId).collect();
-        wait_until("all nodes have the CA's certificate", DEADLINE, async || {
-            let view = self.view(alias).await?;
-            ensure!(view.failure.is_none(), "{view:?}");
-            let is_there = view.nodes == nodes && view.fingerprint.as_deref() != former;
-            Ok(view.fingerprint.filter(|_| is_there))
-        })
-        .await
+        let is_issued = |view: &AcmeCertificateView| {
+            let is_new = view.fingerprint.is_some() && view.fingerprint.as_deref() != former;
+            view.failure.is_none() && view.nodes == nodes && is_new
+        };
+        let view = self
+            .scene
+            .wait_for("all nodes have the CA's certificate", 0, &format!("acme show {alias}"), is_issued)
+            .await?;
+        view.fingerprint.context("no fingerprint")
     }
 
     /// Fingerprint of the certificate that a node presents to partners.

@@ -32,11 +32,9 @@ async fn receipt(scene: &Scene, node: usize, message: &Message) -> Result<Docume
 }
 
 async fn failed_upload(scene: &Scene, node: usize, cause: &str) -> Result<()> {
-    wait_until(&format!("the log has {cause:?}"), DEADLINE, async || {
-        let rows = scene.cluster.command(node, &["activity", "list", "--account", ACCOUNT, "--kind", "upload"]).await?;
-        Ok(rows.to_string().contains(cause).then_some(()))
-    })
-    .await
+    let line = format!("activity list --account {ACCOUNT} --kind upload");
+    let has_cause = |rows: &Value| rows.to_string().contains(cause);
+    scene.wait_for(&format!("the log has {cause:?}"), node, &line, has_cause).await.map(drop)
 }
 
 fn is_refused(outcome: &Outcome, word: &str) -> bool {

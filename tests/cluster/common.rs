@@ -156,12 +156,24 @@ impl Scene {
     /// Reads a REST resource over a persistent connection, because tests poll often and starting the program is much slower. Falls back to
     /// the equivalent command if this process cannot reach the node or its CA has changed.
     async fn look_up<T: DeserializeOwned>(&self, index: usize, resource: &str, command: &[&str]) -> Result<T> {
-        if !self.is_apart
-            && let Ok(answer) = self.ask_admin(index, &format!("/api/v2.0/{resource}")).await
-        {
-            return Ok(answer.json().await?);
+        if let Ok(answer) = self.resource(index, resource).await {
+            return Ok(answer);
         }
         Ok(serde_json::from_value(self.cluster.command(index, command).await?)?)
+    }
+
+    /// Reads a REST resource over a persistent connection.
+    pub(crate) async fn resource<T: DeserializeOwned>(&self, index: usize, resource: &str) -> Result<T> {
+        ensure!(!self.is_apart, "the nodes are on a private network");
+        Ok(self.ask_admin(index, &format!("/api/v2.0/{resource}")).await?.json().await?)
+    }
+
+    /// Bytes of uploads that a node has sent to other nodes. The metric leaves out the downloads that it serves.
+    pub(crate) async fn replicated_bytes(&self, index: usize) -> Result<usize> {
+        let metrics = self.metrics(index).await?;
+        let value =
+            metrics.lines().find_map(|line| line.strip_prefix("flotilla_mesh_sent_bytes_total{lane=\"bulk\"} "));
+        Ok(value.context("no such metric")?.parse()?)
     }
 
     /// The status that one node reports about itself.

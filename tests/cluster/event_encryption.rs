@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use flotilla_local_cluster::wait_until;
 use serde_json::{Value, json};
 
 use crate::common::{DEADLINE, PASSWORD, Scene};
@@ -35,10 +34,8 @@ async fn look_up(scene: &Scene, index: usize, id: u64) -> Result<Value> {
 /// Publishes an event of this kind, and returns what an administrator sees once it is a dead letter.
 async fn dead_letter(scene: &Scene, kind: &str) -> Result<Value> {
     let id = publish(scene, &json!({"kind": kind, "data": data()})).await?.to_string();
-    wait_until("the event is a dead letter", DEADLINE, async || {
-        Ok(Some(scene.cluster.command(0, &["queue", "show", &id]).await?).filter(|event| event["state"] == "dead"))
-    })
-    .await
+    let is_dead = |event: &Value| event["state"] == "dead";
+    scene.wait_for("the event is a dead letter", 0, &format!("queue show {id}"), is_dead).await
 }
 
 /// The files below `path` that contain the card number.

@@ -7,6 +7,7 @@ use flotilla_api::SecretView;
 use flotilla_local_cluster::wait_until;
 
 use crate::common::{ADA, ADAS_PASSWORD, DEADLINE, Scene, flotilla};
+use crate::secret::secret_when;
 
 fn text(output: &Output) -> String {
     format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
@@ -50,12 +51,8 @@ async fn the_command_line_waits_for_approvals_except_in_an_emergency() -> Result
     ends_with(4, "request 1", run(ADA, 0, &["taeh", "rotate"]));
     ends_with(0, "can now repeat", run("bob", 1, &["approvals", "approve", "1", "--yes"]));
     ends_with(0, "", run(ADA, 2, &["taeh", "rotate"]));
-    wait_until("the rotation is finished", DEADLINE, async || {
-        let secret: SecretView =
-            serde_json::from_value(scene.cluster.command(0, &["taeh", "show-fingerprint"]).await?)?;
-        Ok(secret.rotation.and_then(|rotation| rotation.finished_at))
-    })
-    .await?;
+    let is_finished = |view: &SecretView| view.rotation.as_ref().is_some_and(|row| row.finished_at.is_some());
+    secret_when(&scene, 0, "the rotation is finished", is_finished).await?;
 
     ends_with(
         4,

@@ -48,11 +48,8 @@ async fn an_old_transfer_keeps_its_story_and_its_receipts() -> Result<()> {
     scene.cluster.wait_ready(ASKED).await?;
     scene.cluster.nodes[0].kill()?;
 
-    let found = wait_until("a complete answer", DEADLINE, async || {
-        let page = scene.cluster.command(ASKED, &["transfer", "list", "--contains", "SALAR"]).await?;
-        Ok(Some(serde_json::from_value::<RecordPage<TransferView>>(page)?).filter(|page| page.gaps.is_empty()))
-    })
-    .await?;
+    let is_complete = |page: &RecordPage<TransferView>| page.gaps.is_empty();
+    let found = scene.wait_for("a complete answer", ASKED, "transfer list --contains SALAR", is_complete).await?;
     assert_eq!(found.items.iter().map(|row| row.id.0).collect::<Vec<_>>(), [id]);
     let story = scene.transfer(ASKED, id).await?;
     assert_eq!((story.steps.len(), story.deliveries.len(), story.gaps.len()), (1, 1, 0), "{story:?}");

@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `common`, `load`, `browser`, `terminal`, `receiver`, `collector`, `slow_client` | clusters, clients and receivers that scenarios share |
+//! | `common`, `waits`, `load`, `browser`, `terminal`, `receiver`, `collector`, `slow_client` | clusters, clients and receivers that scenarios share |
 //! | `setup`, `procedure`, `manual_join`, `start`, `demo`, `servers`, `witness`, `service`, `shutdown_log`, `upgrade`, `old_releases` | creating, changing and running a cluster |
 //! | `failover`, `primary`, `reads`, `cable`, `clocks`, `synchronisation`, `disks`, `repair`, `large_blobs`, `restore`, `backup`, `restored_copy`, `recover` | faults, and recovery from them |
 //! | `zones`, `reserve` | several data centres |
@@ -106,6 +106,7 @@ mod upgrade;
 mod uploads;
 mod values;
 mod verbs;
+mod waits;
 mod watch_option;
 mod webhooks;
 mod witness;

@@ -26,11 +26,8 @@ impl Scene {
     /// Waits until `count` events are in the given state.
     async fn events_in(&self, index: usize, state: &str, count: usize) -> Result<Vec<EventView>> {
         let what = format!("{count} events are {state}");
-        wait_until(&what, DEADLINE, async || {
-            let events = self.events(index, &["--state", state]).await?;
-            Ok((events.len() == count).then_some(events))
-        })
-        .await
+        let has_count = |page: &Page<EventView>| page.items.len() == count;
+        Ok(self.wait_for(&what, index, &format!("queue list --state {state}"), has_count).await?.items)
     }
 
     /// Waits until a transfer is in the given state.

@@ -27,9 +27,8 @@ async fn files_on_a_lost_node_are_replicated_again() -> Result<()> {
     }
     scene.cluster.nodes[0].kill()?;
     wait_until("all files have two copies again", DEADLINE, async || {
-        let status = scene.node_status(1).await?;
-        let complete = status.files.under_replicated == 0 && scene.node_status(2).await?.files.under_replicated == 0;
-        Ok((complete && status.files.blobs == 12).then_some(()))
+        let survivors = [scene.node_status(1).await?.files, scene.node_status(2).await?.files];
+        Ok(survivors.iter().all(|files| files.under_replicated == 0 && files.blobs == 12).then_some(()))
     })
     .await?;
     scene.cluster.start_node(0)?;

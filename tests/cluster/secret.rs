@@ -16,12 +16,20 @@ async fn secret_of(scene: &Scene, index: usize) -> Result<SecretView> {
     Ok(serde_json::from_value(scene.cluster.command(index, &["taeh", "show-fingerprint"]).await?)?)
 }
 
+/// Waits until a node's secret meets the condition.
+pub(crate) async fn secret_when(
+    scene: &Scene,
+    index: usize,
+    what: &str,
+    condition: impl Fn(&SecretView) -> bool,
+) -> Result<SecretView> {
+    scene.wait_for(what, index, "taeh show-fingerprint", condition).await
+}
+
 /// Waits until a node has discarded its previous secret.
-async fn changed(scene: &Scene, index: usize) -> Result<SecretView> {
-    wait_until("the secret rotation has finished", DEADLINE, async || {
-        let view = secret_of(scene, index).await?;
-        let is_over = view.rotation.as_ref().is_some_and(|row| row.finished_at.is_some());
-        Ok((is_over && view.previous.is_none()).then_some(view))
+pub(crate) async fn changed(scene: &Scene, index: usize) -> Result<SecretView> {
+    secret_when(scene, index, "the secret rotation has finished", |view| {
+        view.rotation.as_ref().is_some_and(|row| row.finished_at.is_some()) && view.previous.is_none()
     })
     .await
 }
@@ -54,12 +62,9 @@ async fn a_node_that_was_down_gets_the_new_secret_when_it_returns() -> Result<()
     let before = secret_of(&scene, 0).await?.fingerprint;
     scene.cluster.nodes[2].kill()?;
     scene.cluster.command(0, &["taeh", "rotate", "--no-wait"]).await?;
-    let waits = wait_until("two nodes have the new secret", DEADLINE, async || {
-        let view = secret_of(&scene, 0).await?;
-        let row = view.rotation.clone().context("no change is under way")?;
-        Ok((row.adopted.len() == 2).then_some((view, row)))
-    });
-    let (view, row) = waits.await?;
+    let is_adopted = |view: &SecretView| view.rotation.as_ref().is_some_and(|row| row.adopted.len() == 2);
+    let view = secret_when(&scene, 0, "two nodes have the new secret", is_adopted).await?;
+    let row = view.rotation.context("no change is under way")?;
     assert!(row.finished_at.is_none() && row.missing.len() == 1, "{row:?}");
     assert_eq!(view.previous.as_deref(), Some(before.as_str()), "the old one is accepted meanwhile");
     scene.cluster.start_node(2)?;
@@ -99,10 +104,7 @@ async fn a_node_that_missed_the_rotation_is_reported_and_can_be_repaired() -> Re
     let before = secret_of(&scene, 0).await?.fingerprint;
     scene.cluster.nodes[2].kill()?;
     scene.cluster.command(0, &["taeh", "rotate", "--no-wait"]).await?;
-    wait_until("this node has the new secret", DEADLINE, async || {
-        Ok((secret_of(&scene, 0).await?.fingerprint != before).then_some(()))
-    })
-    .await?;
+    secret_when(&scene, 0, "this node has the new secret", |view| view.fingerprint != before).await?;
     scene.cluster.command(0, &["taeh", "finish", "--force"]).await?;
     let new = changed(&scene, 0).await?.fingerprint;
     changed(&scene, 1).await?;

@@ -131,10 +131,8 @@ async fn files_lost_with_a_disk_can_be_listed_and_deleted() -> Result<()> {
         let files: FileList = serde_json::from_value(answer)?;
         Ok(files.items.into_iter().map(|file| file.path).collect())
     };
-    wait_until("the lost files are listed", DEADLINE, async || {
-        Ok((files(&["--unavailable"]).await? == ["lost/1", "lost/2"]).then_some(()))
-    })
-    .await?;
+    let are_lost = |list: &FileList| list.items.iter().map(|file| file.path.as_str()).eq(["lost/1", "lost/2"]);
+    scene.wait_for("the lost files are listed", 0, "files list --unavailable", are_lost).await?;
     let refused = scene.cluster.command(0, &["servers", "remove", "3"]).await.unwrap_err().to_string();
     assert!(refused.contains("file list --unavailable"), "{refused}");
     scene.cluster.command(0, &["files", "delete", "--account", "alice", "lost/1"]).await?;

@@ -16,13 +16,6 @@ use crate::common::{DEADLINE, PASSWORD, Scene};
 const PAUSE: Duration = Duration::from_millis(100);
 const PIECES: usize = 48;
 
-/// Bytes of file contents that a node has sent to other nodes.
-async fn sent(scene: &Scene, index: usize) -> Result<usize> {
-    let metrics = scene.metrics(index).await?;
-    let value = metrics.lines().find_map(|line| line.strip_prefix("flotilla_mesh_sent_bytes_total{lane=\"bulk\"} "));
-    Ok(value.context("no such metric")?.parse()?)
-}
-
 /// The other node receives the bytes as they arrive, so it does not mistake a slow client for a dead connection.
 #[tokio::test]
 async fn a_slow_upload_is_replicated_while_it_is_in_progress() -> Result<()> {
@@ -51,11 +44,11 @@ async fn upload_slowly(scene: Scene, piece_bytes: usize) -> Result<()> {
     let (go_on, goes_on) = oneshot::channel();
     let last = stream::once(async move { goes_on.await.map(|()| last).map_err(Error::other) });
 
-    let before = sent(&scene, secondary).await?;
+    let before = scene.replicated_bytes(secondary).await?;
     let request = scene.cluster.client().put(scene.file_url(secondary, "slow.bin")).basic_auth("alice", Some(PASSWORD));
     let sending = tokio::spawn(request.body(Body::wrap_stream(paced.chain(Box::pin(last)))).send());
     wait_until("half of the file is sent to the other node", DEADLINE, async || {
-        Ok((sent(&scene, secondary).await? > before + total_bytes / 2).then_some(()))
+        Ok((scene.replicated_bytes(secondary).await? > before + total_bytes / 2).then_some(()))
     })
     .await?;
     ensure!(go_on.send(()).is_ok(), "the upload has ended before its last piece");

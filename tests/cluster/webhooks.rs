@@ -20,12 +20,11 @@ const DAY: Duration = Duration::from_secs(86_400);
 impl Scene {
     /// Waits until a transfer's event is in this state.
     async fn event_is(&self, transfer: u64, state: &str) -> Result<EventView> {
-        wait_until(&format!("the event of transfer {transfer} is {state}"), DEADLINE, async || {
-            let answer = self.cluster.command(0, &["queue", "list", "--state", state]).await?;
-            let page: Page<EventView> = serde_json::from_value(answer)?;
-            Ok(page.items.into_iter().find(|event| event.transfer.is_some_and(|id| id.0 == transfer)))
-        })
-        .await
+        let what = format!("the event of transfer {transfer} is {state}");
+        let line = format!("queue list --state {state}");
+        let is_meant = |event: &EventView| event.transfer.is_some_and(|id| id.0 == transfer);
+        let page = self.wait_for(&what, 0, &line, |page: &Page<EventView>| page.items.iter().any(is_meant)).await?;
+        page.items.into_iter().find(is_meant).context("no such event")
     }
 
     async fn processed(&self, transfer: u64) -> Result<TransferView> {

@@ -141,8 +141,9 @@ async fn every_file_arrives_once_or_is_held_with_its_reason() -> Result<()> {
     )?;
     scene.crash(primary).await?;
 
-    let all_held = async || Ok(Some(items(&scene, "transfer list --state held").await?).filter(|held| held.len() >= 3));
-    let held = wait_until("three payments are held", DEADLINE, all_held).await?;
+    let all_held = |page: &Value| page["items"].get(2).is_some();
+    let page = scene.wait_for("three payments are held", 0, "transfer list --state held", all_held).await?;
+    let held = page["items"].as_array().context("no items")?;
     let held_for = |reason: &str| {
         let found = held.iter().find(|row| row.to_string().contains(reason));
         found.map(|row| row["id"].to_string()).with_context(|| format!("{reason}: {held:?}"))

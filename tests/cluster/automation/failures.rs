@@ -66,16 +66,20 @@ impl Places {
     /// Waits until every report lists exactly these paths as failed.
     async fn agree_on(&self, paths: &[&str]) -> Result<()> {
         let (scene, expected) = (&self.scene, paths.iter().map(ToString::to_string).collect::<BTreeSet<_>>());
+        let gauge = format!("flotilla_transfers_failed {}\n", paths.len());
         wait_until("all places agree on the failures", DEADLINE, async || {
+            // The first two checks start no program.
+            ensure!(scene.metrics(0).await?.contains(&gauge), "metrics");
+            let messages = self.syslog.messages();
+            let logged =
+                failed_in(messages.iter().filter_map(|line| serde_json::from_str(&line[line.find('{')?..]).ok()));
+            ensure!(logged == expected, "syslog: {logged:?}");
             let feed =
                 scene.run("tracking list --limit 1000").await?["events"].as_array().cloned().context("no events")?;
-            let messages = self.syslog.messages();
-            let logged = messages.iter().filter_map(|line| serde_json::from_str(&line[line.find('{')?..]).ok());
             let rows = self.postgres.sql("select path from flotilla_failed_transfers").await?;
             for (place, found) in [
                 ("list", self.listed("--state failed").await?),
                 ("feed", failed_in(feed.into_iter())),
-                ("syslog", failed_in(logged)),
                 ("database", rows.lines().filter(|line| !line.is_empty()).map(str::to_owned).collect()),
             ] {
                 ensure!(found == expected, "{place}: {found:?}");
@@ -84,7 +88,6 @@ impl Places {
             ensure!(statistics["transfers"]["failed"] == count, "{statistics}");
             let daily = self.postgres.sql("select sum(failed) from flotilla_daily_volume").await?;
             ensure!(daily.trim() == count.to_string(), "daily volume: {daily}");
-            ensure!(scene.metrics(0).await?.contains(&format!("flotilla_transfers_failed {count}\n")), "metrics");
             Ok(Some(()))
         })
         .await

@@ -1,6 +1,7 @@
 //! Fetching from and sending to difficult sites: wrong passwords, unreadable files, markers, and the probe.
 
 use anyhow::{Context, Result};
+use flotilla_api::{EventView, Page};
 use flotilla_local_cluster::wait_until;
 use flotilla_test_servers::sshd::Sshd;
 use serde_json::{Value, json};
@@ -35,21 +36,13 @@ async fn a_wrong_password_is_tried_only_once_and_a_new_one_resumes_the_run() -> 
         async move { scene.upload(number % 3, "alice", &format!("{number}.csv"), b"1".to_vec()).await }
     };
     futures::future::try_join_all((0..9).map(upload)).await?;
-    let settled = async || {
-        let counts = (events(&scene, "dead").await?.len(), events(&scene, "waiting").await?.len());
-        Ok((counts.0 + counts.1 == 9).then_some(counts.0))
-    };
-    assert_eq!(
-        wait_until("no delivery is running", DEADLINE, settled).await?,
-        1,
-        "each rejected login is a dead letter"
-    );
+    let count = |page: &Page<EventView>, state: &str| page.items.iter().filter(|event| event.state == state).count();
+    let is_settled = |page: &Page<EventView>| count(page, "dead") + count(page, "waiting") == 9;
+    let settled = scene.wait_for("no delivery is running", 0, "queue list", is_settled).await?;
+    assert_eq!(count(&settled, "dead"), 1, "each rejected login is a dead letter");
     for node in 0..3 {
-        let is_held = async || {
-            let site = scene.cluster.command_with_input(node, &["integration", "show", "bank"], "").await?;
-            Ok(site["failure"].to_string().contains("bank is held back until").then_some(()))
-        };
-        wait_until("every node shows the site's state", DEADLINE, is_held).await?;
+        let is_held = |site: &Value| site["failure"].to_string().contains("bank is held back until");
+        scene.wait_for("every node shows the site's state", node, "integration show bank", is_held).await?;
     }
     let diagnosis = scene.run("doctor").await?.to_string();
     assert_eq!(diagnosis.matches("bank is held back until").count(), 1, "{diagnosis}");
@@ -60,7 +53,10 @@ async fn a_wrong_password_is_tried_only_once_and_a_new_one_resumes_the_run() -> 
     scene.run("queue retry --all --state dead --yes").await?;
     let arrived = async || Ok((shell(&sshd.root, "ls | wc -l").await? == b"9\n").then_some(()));
     wait_until("all files are delivered", DEADLINE, arrived).await?;
-    assert_eq!(scene.run("integration show bank").await?["failure"], Value::Null);
+    // The files are on the site before the workers report their success.
+    scene
+        .wait_for("the failure is cleared", 0, "integration show bank", |site: &Value| site["failure"].is_null())
+        .await?;
     Ok(())
 }
 

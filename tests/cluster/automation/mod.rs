@@ -65,11 +65,10 @@ mod work_area;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_local_cluster::wait_until;
 use flotilla_test_servers::moto::Moto;
 use serde_json::Value;
 
-use crate::common::{DEADLINE, Scene};
+use crate::common::Scene;
 
 impl Scene {
     /// A cluster with the account `alice`, which retries without delay.
@@ -95,16 +94,6 @@ impl Scene {
     /// The error of a command that must fail.
     pub(crate) async fn refusal(&self, line: &str) -> Result<String> {
         Ok(format!("{:#}", self.run(line).await.err().with_context(|| format!("{line} has succeeded"))?))
-    }
-
-    /// Repeats a command until its JSON contains the text.
-    pub(crate) async fn shows(&self, line: &str, wanted: &str) -> Result<Value> {
-        wait_until(wanted, DEADLINE, async || {
-            let answer = self.run(line).await?;
-            ensure!(answer.to_string().contains(wanted), "{line}: {answer}");
-            Ok(Some(answer))
-        })
-        .await
     }
 
     /// Uploads a file as alice and returns the failure of its route, or an empty string.

@@ -1,6 +1,7 @@
 //! Routes and schedules for groups: the partner's values, versions, a new cluster secret, and a dying primary.
 
 use anyhow::{Context, Result, ensure};
+use flotilla_api::FileList;
 use flotilla_local_cluster::wait_until;
 
 use crate::common::{DEADLINE, Scene};
@@ -41,7 +42,9 @@ async fn a_shared_route_uses_the_partners_values_and_keeps_its_key_through_a_rot
 /// Waits for a number of runs, and returns their due times in seconds.
 async fn runs(scene: &Scene, account: &str, at_least: usize) -> Result<Vec<u64>> {
     wait_until("the runs", DEADLINE, async || {
-        let paths = scene.paths(account).await?;
+        let list: FileList = scene.resource(0, &format!("files?account={account}&limit=1000")).await?;
+        let mut paths: Vec<_> = list.items.into_iter().map(|file| file.path).collect();
+        paths.sort();
         let times = paths.iter().filter_map(|path| path.strip_prefix("runs/"));
         let times =
             times.map(|time| time.parse::<u64>().with_context(|| format!("{paths:?}"))).collect::<Result<Vec<_>>>()?;

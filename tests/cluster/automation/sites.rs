@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_api::ScheduleView;
+use flotilla_api::{Page, ScheduleView};
 use flotilla_local_cluster::wait_until;
 use flotilla_test_servers::{moto::Moto, nginx::Nginx, sshd::Sshd};
 
@@ -71,7 +71,8 @@ async fn each_of_200_firings_delivers_once_while_nodes_die() -> Result<()> {
     }
     for (round, wanted) in [60, 95, 130, 165, 200].into_iter().enumerate() {
         let reached = async || {
-            Ok((schedules(&scene).await?.iter().map(|row| row.runs_total).sum::<u64>() >= wanted).then_some(()))
+            let page: Page<ScheduleView> = scene.resource(0, "schedules?account=alice").await?;
+            Ok((page.items.iter().map(|row| row.runs_total).sum::<u64>() >= wanted).then_some(()))
         };
         wait_until("more runs have finished", DEADLINE * 2, reached).await?;
         scene.crash((scene.primary_as_seen_by(0).await? + round % 2) % 3).await?;

@@ -1,11 +1,11 @@
 //! Routes with an `afterwards` step, on real nodes.
 
 use anyhow::{Context, Result};
-use flotilla_local_cluster::wait_until;
+use flotilla_api::FileList;
 use reqwest::StatusCode;
 
 use super::{node_key, shell};
-use crate::common::{DEADLINE, PASSWORD, Scene};
+use crate::common::{PASSWORD, Scene};
 
 #[tokio::test]
 async fn unpacked_files_stay_hidden_through_a_failure_and_a_crash() -> Result<()> {
@@ -68,10 +68,12 @@ async fn kept_files_expire_and_no_step_loses_the_only_copy() -> Result<()> {
     scene.run(&format!("{set} {ending}")).await?;
     scene.run("schedule run alice pack").await?;
     scene.shows("schedule show alice pack", "moved the original in/a, in/b, in/c to /sent").await?;
-    wait_until("the kept files have expired", DEADLINE, async || {
-        Ok((scene.paths("alice").await? == ["large.gz", "out/all.zip"]).then_some(()))
-    })
-    .await?;
+    let have_expired = |list: &FileList| {
+        let mut paths: Vec<_> = list.items.iter().map(|file| file.path.as_str()).collect();
+        paths.sort_unstable();
+        paths == ["large.gz", "out/all.zip"]
+    };
+    scene.wait_for("the kept files have expired", 0, "files list --account alice", have_expired).await?;
     let steps = "--step 'select folder={partner.dir}' --step 'afterwards folder=out'";
     scene.run(&format!("schedule set alice again --every 1h --paused {steps}")).await?;
     scene.run("account set alice --variable dir=out").await?;

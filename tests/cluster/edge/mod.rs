@@ -153,12 +153,9 @@ async fn partners_connect_through_an_edge_while_nodes_die() -> Result<()> {
     assert_eq!(scene.run("edge list").await?.as_array().map(Vec::len), Some(1));
 
     // Logs and limits use the partner's own address.
-    wait_until("the partner's address is recorded", DEADLINE, async || {
-        let rows = scene.cluster.command(0, &["activity", "list", "--account", ACCOUNT, "--kind", "login"]).await?;
-        let rows: Page<ActivityView> = serde_json::from_value(rows)?;
-        Ok(rows.items.iter().any(|row| row.remote.starts_with("127.0.0.9")).then_some(()))
-    })
-    .await?;
+    let logins = format!("activity list --account {ACCOUNT} --kind login");
+    let has_address = |rows: &Page<ActivityView>| rows.items.iter().any(|row| row.remote.starts_with("127.0.0.9"));
+    scene.wait_for("the partner's address is recorded", 0, &logins, has_address).await?;
     let banner = std::net::TcpStream::connect(("127.0.0.1", edge.sftp))?;
     let mut first = [0; 7];
     std::io::Read::read_exact(&mut &banner, &mut first)?;

@@ -4,7 +4,7 @@ use std::io::Error;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_api::{Diagnosis, FindingLevel, NodeId};
+use flotilla_api::{Diagnosis, EncryptionView, FindingLevel, NodeId};
 use flotilla_local_cluster::wait_until;
 use futures::{StreamExt, stream};
 use reqwest::Body;
@@ -33,24 +33,19 @@ async fn a_conversion_survives_a_killed_node_and_leaves_no_clear_copy() -> Resul
     scene.run("param set Files.repairRate 100000").await?;
     let refusal = scene.refusal("encryption enable --wait --timeout 1").await?;
     assert!(refusal.contains("not finished after 1 s: left to convert: "), "{refusal}");
-    let left = wait_until("the conversion has begun", DEADLINE, async || {
-        let status = scene.encryption("status").await?;
-        Ok((status.keys[0].stored.contents > 0).then_some(status.left_to_convert.contents))
-    })
-    .await?;
+    let has_begun = |status: &EncryptionView| status.keys[0].stored.contents > 0;
+    let status = scene.wait_for("the conversion has begun", 0, "encryption status", has_begun).await?;
     scene.cluster.nodes[1].kill()?;
-    assert!(left > 0, "the conversion was over before the node was killed");
+    assert!(status.left_to_convert.contents > 0, "the conversion was over before the node was killed");
     let raise = async || scene.run("param set Files.repairRate 50000000").await.map(Some);
     wait_until("the rate is raised", DEADLINE, raise).await?;
 
     // The other nodes convert everything, but the dead node still has its old copies.
     let obstacle = "node 2 is down: it erases its old copies when it returns";
-    wait_until("only the erasure is left", DEADLINE, async || {
-        let status = scene.encryption("status").await?;
-        Ok((status.clear.is_empty() && status.obstacles.iter().any(|one| one == obstacle) && !status.is_finished)
-            .then_some(()))
-    })
-    .await?;
+    let awaits_erasure = |status: &EncryptionView| {
+        status.clear.is_empty() && status.obstacles.iter().any(|one| one == obstacle) && !status.is_finished
+    };
+    scene.wait_for("only the erasure is left", 0, "encryption status", awaits_erasure).await?;
     scene.cluster.start_node(1)?;
     // The kill may have left new blobs without a command. They are encrypted, but the erasure ends only after their grace period.
     wait_until("no node has a clear copy", DEADLINE * 2, async || {
@@ -119,10 +114,8 @@ async fn keys_rotate_and_retire_during_transfers_in_a_cluster_with_a_witness() -
 
     scene.encryption("rotate").await?;
     scene.encryption("retire 1").await?;
-    let status = wait_until("the stored data is converted", DEADLINE, async || {
-        Ok(Some(scene.encryption("status").await?).filter(|status| status.left_to_convert.is_empty()))
-    })
-    .await?;
+    let is_converted = |status: &EncryptionView| status.left_to_convert.is_empty();
+    let status = scene.wait_for("the stored data is converted", 0, "encryption status", is_converted).await?;
     assert!(status.keys[0].unreleased_by.contains(&NodeId(1)), "{status:?}");
     resume.send(()).ok().context("the upload has ended early")?;
     upload.await??.error_for_status()?;

@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use anyhow::{Context, Result, ensure};
-use flotilla_local_cluster::wait_until;
+use anyhow::Result;
 use reqwest::{Method, StatusCode};
 use serde_json::Value;
 
 use super::promotion::{column, contents, run_on, start_promoted};
 use super::{add_reserve, caught_up};
-use crate::common::{ADA, ADAS_PASSWORD, DEADLINE, PASSWORD, Scene, flotilla};
+use crate::common::{ADA, ADAS_PASSWORD, PASSWORD, Scene, flotilla};
 use crate::receiver::{Behaviour, Receiver};
 
 const OLD: usize = 0;
@@ -122,12 +121,8 @@ async fn one_command_brings_the_late_files_back_and_repeats_no_delivery() -> Res
 
     let held = run_on(&scene, NEW, "queue list --state outcome-unknown").await?;
     run_on(&scene, NEW, &format!("queue resolve {} --happened", held["items"][0]["id"])).await?;
-    wait_until("the queue is empty", DEADLINE, async || {
-        let events = run_on(&scene, NEW, "queue list").await?;
-        ensure!(events["items"].as_array().context("no list")?.is_empty(), "{events}");
-        Ok(Some(()))
-    })
-    .await?;
+    let is_empty = |page: &Value| page["items"].as_array().is_some_and(Vec::is_empty);
+    scene.wait_for("the queue is empty", NEW, "queue list", is_empty).await?;
     let at_bank: Vec<_> = std::fs::read_dir(bank.path())?.map(|entry| Ok(entry?.file_name())).collect::<Result<_>>()?;
     assert_eq!((at_bank, receiver.requests().len()), (vec!["renamed".into()], 3));
     assert!(run_on(&scene, NEW, "audit list").await?.to_string().contains("late-files.restore"));

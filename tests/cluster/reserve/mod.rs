@@ -28,9 +28,9 @@ mod two_sites;
 
 use anyhow::{Context, Result};
 use flotilla_api::{ReserveStatus, ReserveView};
-use flotilla_local_cluster::{Place, Role, wait_until};
+use flotilla_local_cluster::{Place, Role};
 
-use crate::common::{DEADLINE, Scene};
+use crate::common::Scene;
 
 /// The index of the reserve in [`with_reserve`]. The nodes before it are the main site.
 pub(crate) const RESERVE: usize = 2;
@@ -62,12 +62,8 @@ pub(crate) async fn reserve_where(
     what: &str,
     condition: impl Fn(&ReserveView) -> bool,
 ) -> Result<ReserveView> {
-    wait_until(what, DEADLINE, async || {
-        let reserve = reserve_status(scene, index).await?.reserves.pop().context("there is no reserve")?;
-        anyhow::ensure!(condition(&reserve), "{reserve:?}");
-        Ok(Some(reserve))
-    })
-    .await
+    let is_met = |status: &ReserveStatus| status.reserves.last().is_some_and(&condition);
+    scene.wait_for(what, index, "reserve status", is_met).await?.reserves.pop().context("there is no reserve")
 }
 
 /// Waits until the reserve has everything that the first node has acknowledged.

@@ -37,13 +37,11 @@ pub(super) async fn stops_for_good(scene: &mut Scene, index: usize) -> Result<()
 
 /// Waits until exactly these old nodes have not confirmed the notice.
 pub(super) async fn unconfirmed_are(scene: &Scene, index: usize, expected: &[u64]) -> Result<()> {
-    wait_until("the old nodes confirm", DEADLINE, async || {
-        let site = run_on(scene, index, "reserve old-site").await?;
+    let have_confirmed = |site: &Value| {
         let nodes: Vec<u64> = column(&site["unconfirmed"], "node").iter().filter_map(Value::as_u64).collect();
-        ensure!(nodes == expected, "{site}");
-        Ok(Some(()))
-    })
-    .await
+        nodes == expected
+    };
+    scene.wait_for("the old nodes confirm", index, "reserve old-site", have_confirmed).await.map(drop)
 }
 
 /// One field of each row of a JSON list.

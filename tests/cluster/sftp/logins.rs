@@ -5,13 +5,11 @@ use std::process::Stdio;
 use anyhow::{Context, Result};
 use flotilla_api::{ActivityView, Page};
 use flotilla_clock::machine_ms;
-use flotilla_local_cluster::wait_until;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use totp_rs::Totp;
 
 use super::partner_folder::{ACCOUNT, PartnerFolder};
-use crate::common::DEADLINE;
 
 /// A login's user name, failure reason and key. An empty string means none.
 type Row = [String; 3];
@@ -22,14 +20,10 @@ fn row(name: &str, failure: &str, key: &str) -> Row {
 
 /// Waits until the log has as many logins as expected, then compares them, ignoring order.
 async fn expect(workdir: &PartnerFolder, mut expected: Vec<Row>) -> Result<()> {
-    let mut rows = wait_until("the logins are recorded", DEADLINE, async || {
-        let listed = workdir.scene.cluster.command(0, &["activity", "list", "--kind", "login"]).await?;
-        let page: Page<ActivityView> = serde_json::from_value(listed)?;
-        let short = |row: ActivityView| [row.account, row.failure.unwrap_or_default(), row.target.unwrap_or_default()];
-        let rows: Vec<Row> = page.items.into_iter().map(short).collect();
-        Ok((rows.len() >= expected.len()).then_some(rows))
-    })
-    .await?;
+    let has_all = |page: &Page<ActivityView>| page.items.len() >= expected.len();
+    let page = workdir.scene.wait_for("the logins are recorded", 0, "activity list --kind login", has_all).await?;
+    let short = |row: ActivityView| [row.account, row.failure.unwrap_or_default(), row.target.unwrap_or_default()];
+    let mut rows: Vec<Row> = page.items.into_iter().map(short).collect();
     rows.sort();
     expected.sort();
     assert_eq!(rows, expected);
@@ -131,10 +125,7 @@ async fn sftp_and_ftps_tell_the_client_that_its_password_has_expired_and_keys_st
     let workdir = PartnerFolder::start(1).await?;
     let command = async |arguments: &[&str]| workdir.scene.cluster.command(0, arguments).await;
     command(&["param", "set", "Passwords.partnerMaxAge", "1s"]).await?;
-    wait_until("the password has expired", DEADLINE, async || {
-        Ok((command(&["account", "show", ACCOUNT]).await?["has_password_expired"] == true).then_some(()))
-    })
-    .await?;
+    workdir.scene.shows(&format!("account show {ACCOUNT}"), "\"has_password_expired\":true").await?;
     for method in ["-oPreferredAuthentications=password", "-oPreferredAuthentications=keyboard-interactive"] {
         let ended = workdir.sftp_with(0, &[method], "ls\n").await?;
         assert!(!ended.is_success && ended.text.contains(CAUSE), "{method}: {}", ended.text);
@@ -144,12 +135,14 @@ async fn sftp_and_ftps_tell_the_client_that_its_password_has_expired_and_keys_st
     let ended = workdir.run("curl", &["-v", "-k", "--ssl-reqd", "-u", &user, &url], "").await?;
     assert!(!ended.is_success && ended.text.contains(&format!("530 {CAUSE}")), "{}", ended.text);
     assert!(enters(&workdir, ACCOUNT, &["key"]).await?);
-    wait_until("both protocols have recorded the cause", DEADLINE, async || {
-        let page: Page<ActivityView> =
-            serde_json::from_value(command(&["activity", "list", "--kind", "login"]).await?)?;
+    let has_both = |page: &Page<ActivityView>| {
         let refused = page.items.iter().filter(|row| row.failure.as_ref().is_some_and(|text| text.starts_with(CAUSE)));
         let protocols: Vec<_> = refused.map(|row| row.protocol.as_str()).collect();
-        Ok((protocols.contains(&"sftp") && protocols.contains(&"ftps")).then_some(()))
-    })
-    .await
+        protocols.contains(&"sftp") && protocols.contains(&"ftps")
+    };
+    workdir
+        .scene
+        .wait_for("both protocols have recorded the cause", 0, "activity list --kind login", has_both)
+        .await
+        .map(drop)
 }

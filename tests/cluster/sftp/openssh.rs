@@ -2,12 +2,10 @@
 
 use anyhow::{Context, Result};
 use flotilla_clock::machine_ms;
-use flotilla_local_cluster::wait_until;
 use reqwest::StatusCode;
 use totp_rs::Totp;
 
 use super::partner_folder::{ACCOUNT, PartnerFolder};
-use crate::common::DEADLINE;
 
 const MIB: usize = 1 << 20;
 
@@ -164,11 +162,8 @@ async fn a_resumed_download_is_recorded_as_a_part_and_not_as_a_failure() -> Resu
     let content = workdir.file("data", 100_000)?;
     std::fs::write(workdir.path("back"), &content[..40_000])?;
     workdir.sftp(0, "put data\nreget data back\n").await?;
-    let row = wait_until("the download is recorded", DEADLINE, async || {
-        let rows = workdir.scene.cluster.command(0, &["activity", "list", "--kind", "download"]).await?;
-        Ok(rows["items"].get(0).cloned())
-    })
-    .await?;
+    let page = workdir.scene.shows("activity list --kind download", "\"items\":[{").await?;
+    let row = &page["items"][0];
     assert!(row["failure"].is_null() && row["size_bytes"] == 60_000, "{row}");
     Ok(())
 }

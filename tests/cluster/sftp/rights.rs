@@ -2,12 +2,11 @@
 
 use anyhow::Result;
 use flotilla_api::{ActivityView, Page};
-use flotilla_local_cluster::wait_until;
 use reqwest::{Method, StatusCode};
 
 use super::partner_folder::{ACCOUNT, PartnerFolder};
 use crate::browser::Browser;
-use crate::common::{DEADLINE, PASSWORD};
+use crate::common::PASSWORD;
 
 const LOCK: &str = r#"<D:lockinfo xmlns:D="DAV:"><D:lockscope><D:exclusive/></D:lockscope><D:locktype><D:write/></D:locktype></D:lockinfo>"#;
 
@@ -146,14 +145,12 @@ async fn logins_are_limited_by_expiry_and_source_network() -> Result<()> {
     assert!(refused.contains("the account bank is in it"), "{refused}");
 
     // Administrators see the reason, but the partner does not.
-    wait_until("the reason is recorded", DEADLINE, async || {
-        let rows = command(&["activity", "list", "--account", ACCOUNT, "--kind", "login"]).await?;
-        let rows: Page<ActivityView> = serde_json::from_value(rows)?;
-        let reasons: Vec<_> = rows.items.into_iter().filter_map(|row| row.failure).collect();
-        let is_there = |reason: &str| reasons.iter().any(|known| known == reason);
-        Ok((is_there("the account has expired") && is_there("the account may not use this protocol")).then_some(()))
-    })
-    .await
+    let logins = format!("activity list --account {ACCOUNT} --kind login");
+    let has_both = |rows: &Page<ActivityView>| {
+        let has = |reason: &str| rows.items.iter().any(|row| row.failure.as_deref() == Some(reason));
+        has("the account has expired") && has("the account may not use this protocol")
+    };
+    workdir.scene.wait_for("the reason is recorded", 0, &logins, has_both).await.map(drop)
 }
 
 #[tokio::test]

@@ -2,7 +2,8 @@
 
 use std::process::Stdio;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
+use flotilla_api::FileList;
 use flotilla_local_cluster::{Place, Role, wait_until};
 use reqwest::StatusCode;
 use tokio::io::AsyncWriteExt;
@@ -50,12 +51,14 @@ async fn is_west_up(scene: &Scene) -> Result<bool> {
 }
 
 async fn wait_for_holders(scene: &Scene, files: usize, expected: &[u64]) -> Result<()> {
-    wait_until(&format!("{files} files are on the nodes {expected:?}"), DEADLINE, async || {
-        let all = holders(scene).await?;
-        ensure!(all.values().filter(|nodes| *nodes == expected).count() == files, "{all:?}");
-        Ok(Some(()))
-    })
-    .await
+    let are_placed = |list: &FileList| {
+        let placed = list.items.iter().filter(|file| file.nodes.iter().map(|node| &node.0).eq(expected.iter()));
+        placed.count() == files
+    };
+    scene
+        .wait_for(&format!("{files} files are on the nodes {expected:?}"), 0, "files list --account alice", are_placed)
+        .await
+        .map(drop)
 }
 
 #[tokio::test]
@@ -71,7 +74,7 @@ async fn broken_uploads_resume_in_the_other_zone_and_are_copied_back() -> Result
     let local = local.path().display().to_string();
     let mut client = curl(&scene, 1, &["--limit-rate", "500k", "-T", &local]).spawn()?;
     wait_until("the east has a part of the upload, and knows its name", DEADLINE, async || {
-        Ok((reported_size(&scene).await?.is_some() && sent(&scene, &[1]).await? > 4 * MIB).then_some(()))
+        Ok((sent(&scene, &[1]).await? > 4 * MIB && reported_size(&scene).await?.is_some()).then_some(()))
     })
     .await?;
 

@@ -14,12 +14,7 @@ const FILE_BYTES: usize = 100_000;
 
 /// Waits until the view of node 0, which is in the east, fits the condition.
 async fn view_when(scene: &Scene, what: &str, fits: impl Fn(&ZonesView) -> bool) -> Result<ZonesView> {
-    wait_until(what, DEADLINE, async || {
-        let view: ZonesView = serde_json::from_value(scene.cluster.command(0, &["zones"]).await?)?;
-        ensure!(view.is_current && fits(&view), "{view:#?}");
-        Ok(Some(view))
-    })
-    .await
+    scene.wait_for(what, 0, "zones", |view: &ZonesView| view.is_current && fits(view)).await
 }
 
 fn if_lost<'a>(view: &'a ZonesView, zone: &str) -> &'a LossOutlook {
@@ -64,9 +59,9 @@ async fn doctor_and_metrics_agree(scene: &Scene, view: &ZonesView, further_lines
 
 /// A secondary without a majority still knows its last primary, and must not take that for a current state.
 async fn predicts_nothing(scene: &Scene, index: usize) -> Result<()> {
-    wait_until("a node without a majority predicts nothing", DEADLINE, async || {
-        let view: ZonesView = serde_json::from_value(scene.cluster.command(index, &["zones"]).await?)?;
-        ensure!(!view.is_current && if_lost(&view, WEST).survives == Prediction::Unknown, "{view:#?}");
+    let is_unknown = |view: &ZonesView| !view.is_current && if_lost(view, WEST).survives == Prediction::Unknown;
+    scene.wait_for("a node without a majority predicts nothing", index, "zones", is_unknown).await?;
+    wait_until("the metrics predict nothing", DEADLINE, async || {
         ensure!(!scene.metrics(index).await?.contains("flotilla_zone_"), "the node still exports the zones' metrics");
         Ok(Some(()))
     })

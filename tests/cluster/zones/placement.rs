@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io::Error;
 
 use anyhow::{Context, Result, ensure};
+use flotilla_api::FileList;
 use flotilla_local_cluster::wait_until;
 use futures::{StreamExt, stream};
 use reqwest::{Body, StatusCode};
@@ -30,14 +31,11 @@ fn spans_zones(holders: &[u64]) -> bool {
     holders.iter().any(|node| *node <= 2) && holders.iter().any(|node| *node >= 3)
 }
 
-/// Bytes of uploads that these nodes have sent to other nodes. The metric leaves out the downloads that they serve.
+/// Bytes of uploads that these nodes have sent to other nodes.
 pub(super) async fn sent(scene: &Scene, indexes: &[usize]) -> Result<usize> {
     let mut total = 0;
     for index in indexes {
-        let metrics = scene.metrics(*index).await?;
-        let value =
-            metrics.lines().find_map(|line| line.strip_prefix("flotilla_mesh_sent_bytes_total{lane=\"bulk\"} "));
-        total += value.context("no such metric")?.parse::<usize>()?;
+        total += scene.replicated_bytes(*index).await?;
     }
     Ok(total)
 }
@@ -64,10 +62,12 @@ async fn files_are_stored_in_both_zones_and_stay_there_when_a_node_is_removed() 
         assert!(spans_zones(&recorded), "file {number}: {recorded:?}");
     }
     // The route of an empty file waits for its contents.
-    let files = wait_until("eight files are compressed", DEADLINE, async || {
-        Ok(Some(holders(&scene).await?).filter(|files| files.len() >= 20))
-    })
-    .await?;
+    scene
+        .wait_for("eight files are compressed", 0, "files list --account alice", |list: &FileList| {
+            list.items.len() >= 20
+        })
+        .await?;
+    let files = holders(&scene).await?;
     assert!(files.values().all(|nodes| spans_zones(nodes)), "{files:?}");
 
     for (number, index) in [2, 5, 8, 11].into_iter().flat_map(|number| [(number, 2), (number, 3)]) {
@@ -120,10 +120,9 @@ async fn an_upload_outlives_a_silent_zone_and_later_ones_can_be_refused() -> Res
     scene.shows("queue list --account alice", "waiting for a second zone").await?;
     scene.cluster.nodes[3].kill()?;
     scene.crash(2).await?;
-    let packed = wait_until("the step continues", DEADLINE, async || {
-        Ok(holders(&scene).await?.into_iter().find(|(path, _)| path.ends_with("all.zip")))
-    })
-    .await?;
+    scene.shows("files list --account alice", "all.zip\"").await?;
+    let packed =
+        holders(&scene).await?.into_iter().find(|(path, _)| path.ends_with("all.zip")).context("no archive")?;
     assert!(spans_zones(&packed.1), "{packed:?}");
     scene.upload(0, "alice", "new", contents(9)).await.map(drop)
 }

@@ -26,8 +26,12 @@ fn printed_status(scene: &Scene, index: usize) -> Result<String> {
     Ok(String::from_utf8(flotilla(&["status", "--config", &config])?.stdout)?)
 }
 
-async fn wait_for_line(scene: &Scene, index: usize, text: &str) -> Result<()> {
-    wait_until(text, DEADLINE, async || Ok(printed_status(scene, index)?.contains(text).then_some(()))).await
+/// Waits until the first node's status meets the condition, and the command prints the text.
+async fn wait_for_line(scene: &Scene, text: &str, condition: fn(&RebalancingStatus) -> bool) -> Result<()> {
+    wait_until(text, DEADLINE, async || {
+        Ok((condition(&rebalancing(scene, 0).await?) && printed_status(scene, 0)?.contains(text)).then_some(()))
+    })
+    .await
 }
 
 async fn rebalancing(scene: &Scene, index: usize) -> Result<RebalancingStatus> {
@@ -45,8 +49,17 @@ async fn blobs(scene: &Scene, nodes: usize) -> Result<Vec<u64>> {
 
 /// The node numbers that the state lists for each file.
 async fn holders(scene: &Scene) -> Result<Vec<Vec<u64>>> {
-    let list: FileList = serde_json::from_value(scene.cluster.command(0, &["files", "list"]).await?)?;
-    Ok(list.items.iter().map(|file| file.nodes.iter().map(|node| node.0).collect()).collect())
+    Ok(holders_in(&serde_json::from_value(scene.run("files list").await?)?))
+}
+
+fn holders_in(list: &FileList) -> Vec<Vec<u64>> {
+    list.items.iter().map(|file| file.nodes.iter().map(|node| node.0).collect()).collect()
+}
+
+/// Waits until the holders of every file meet the condition.
+async fn wait_for_holders(scene: &Scene, what: &str, condition: fn(&[u64]) -> bool) -> Result<()> {
+    let are_placed = |list: &FileList| holders_in(list).iter().all(|nodes| condition(nodes));
+    scene.wait_for(what, 0, "files list", are_placed).await.map(drop)
 }
 
 #[tokio::test]
@@ -59,19 +72,17 @@ async fn a_lost_zone_is_rebuilt_only_later_and_the_surplus_goes_when_it_returns(
     }
     set(&scene, "Files.diskHeadroom", "100").await?;
     // A slow replica can leave a third copy.
-    wait_until("each file has two copies", DEADLINE, async || {
-        Ok(holders(&scene).await?.iter().all(|nodes| nodes.len() == 2).then_some(()))
-    })
-    .await?;
+    wait_for_holders(&scene, "each file has two copies", |nodes| nodes.len() == 2).await?;
     let before = holders(&scene).await?;
     for index in [2, 3] {
         scene.cluster.nodes[index].kill()?;
     }
-    wait_for_line(&scene, 0, "waiting: zone west is lost").await?;
+    wait_for_line(&scene, "waiting: zone west is lost", |status| !status.waits.is_empty()).await?;
     assert_eq!(holders(&scene).await?, before);
 
     set(&scene, "Files.zoneRepairDelay", "0").await?;
-    wait_for_line(&scene, 0, "REBALANCING STALLED on node 1: the disk has no room").await?;
+    wait_for_line(&scene, "REBALANCING STALLED on node 1: the disk has no room", |status| status.obstacle.is_some())
+        .await?;
     assert!(scene.metrics(0).await?.contains("flotilla_rebalancing_stalled 1"));
     let metrics = scene.metrics(0).await?;
     for pass in ["repair", "inventory", "scrub", "sweep", "zone-copies", "surplus", "moves"] {
@@ -80,10 +91,8 @@ async fn a_lost_zone_is_rebuilt_only_later_and_the_surplus_goes_when_it_returns(
     assert_eq!(holders(&scene).await?, before);
     set(&scene, "Files.diskHeadroom", "0").await?;
     scene.upload(0, "alice", "8", body(8, length(8))).await?;
-    wait_until("the remaining zone has two copies of each file", DEADLINE, async || {
-        Ok(holders(&scene).await?.iter().all(|nodes| nodes.starts_with(&[1, 2])).then_some(()))
-    })
-    .await?;
+    wait_for_holders(&scene, "the remaining zone has two copies of each file", |nodes| nodes.starts_with(&[1, 2]))
+        .await?;
 
     for index in [2, 3] {
         scene.cluster.start_node(index)?;
@@ -91,9 +100,9 @@ async fn a_lost_zone_is_rebuilt_only_later_and_the_surplus_goes_when_it_returns(
     for index in [2, 3] {
         scene.cluster.wait_ready(index).await?;
     }
-    wait_until("each zone has one copy of each file", DEADLINE, async || {
-        let is_listed = holders(&scene).await?.iter().all(|nodes| matches!(nodes[..], [1 | 2, 3 | 4]));
-        Ok((is_listed && blobs(&scene, 2).await?.iter().sum::<u64>() == 9).then_some(()))
+    wait_for_holders(&scene, "each zone has one copy of each file", |nodes| matches!(nodes, [1 | 2, 3 | 4])).await?;
+    wait_until("the surplus has left the disks", DEADLINE, async || {
+        Ok((blobs(&scene, 2).await?.iter().sum::<u64>() == 9).then_some(()))
     })
     .await?;
     for number in 0..9 {
@@ -116,7 +125,7 @@ async fn setting_zones_never_drops_the_last_intact_copy_in_a_zone() -> Result<()
         let zone = if pair.contains(&node) { EAST } else { WEST };
         scene.cluster.command(0, &["servers", "set-zone", &node.to_string(), zone]).await?;
     }
-    wait_for_line(&scene, 0, "waiting: Files.rebalance is off").await?;
+    wait_for_line(&scene, "waiting: Files.rebalance is off", |status| !status.waits.is_empty()).await?;
     assert_eq!(holders(&scene).await?, [[1, 2, 3]]);
 
     // The nodes are equally full, so the one with the higher number would drop its copy and leave this damaged one.
@@ -150,7 +159,7 @@ async fn a_new_node_takes_its_share_at_the_set_rate_while_files_are_read() -> Re
         scene.upload(0, "alice", &number.to_string(), body(number, LENGTH)).await?;
     }
     scene.cluster.add_node().await?;
-    wait_for_line(&scene, 0, "to move").await?;
+    wait_for_line(&scene, "to move", |status| status.bytes_to_move > 0).await?;
 
     let (begun, mut number) = (Instant::now(), 0);
     set(&scene, "Files.rebalance", "auto").await?;
@@ -165,7 +174,8 @@ async fn a_new_node_takes_its_share_at_the_set_rate_while_files_are_read() -> Re
     assert!(moved_bytes >= 11 * LENGTH as u64, "{moved_bytes}");
     assert!(begun.elapsed() >= Duration::from_secs(moved_bytes / RATE), "{:?}", begun.elapsed());
     wait_until("the status no longer shows rebalancing", DEADLINE, async || {
-        Ok((!printed_status(&scene, 0)?.contains("rebalancing")).then_some(()))
+        let is_balanced = rebalancing(&scene, 0).await?.bytes_to_move == 0;
+        Ok((is_balanced && !printed_status(&scene, 0)?.contains("rebalancing")).then_some(()))
     })
     .await
 }
