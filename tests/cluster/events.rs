@@ -1,7 +1,5 @@
 //! Events and GMP workers: steps, retries, dead letters, and resizing the pool at runtime.
 
-use std::time::Duration;
-
 use anyhow::{Context, Result};
 use flotilla_local_cluster::{free_port, wait_until};
 use reqwest::StatusCode;
@@ -113,7 +111,7 @@ async fn the_pool_is_resized_at_runtime_on_all_nodes() -> Result<()> {
     for size in [100u64, 7] {
         scene.cluster.command(1, &["param", "set", POOL, &size.to_string()]).await?;
         for (index, process) in processes.iter().enumerate() {
-            wait_until("the pool has its new size", Duration::from_secs(20), async || {
+            wait_until("the pool has its new size", DEADLINE, async || {
                 let status = scene.node_status(index).await?;
                 assert_eq!(status.process_id, *process, "no restart");
                 Ok((status.gmp.workers == size).then_some(()))

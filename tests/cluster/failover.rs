@@ -123,7 +123,7 @@ async fn the_cluster_survives_killing_any_node_under_load() -> Result<()> {
     }
     let told = load.finish().await?;
     // A generous bound: this test only detects hangs. The benchmark measures the time on a quiet machine.
-    assert!(told.longest_wait < Duration::from_secs(15), "a partner waited {:?}", told.longest_wait);
+    assert!(told.longest_wait < DEADLINE, "a partner waited {:?}", told.longest_wait);
     check(&scene, &told).await
 }
 

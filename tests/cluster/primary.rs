@@ -9,13 +9,16 @@ use flotilla_local_cluster::wait_until;
 use crate::common::{DEADLINE, Scene};
 use crate::load::SteadyLoad;
 
-/// The longest that a hand-over takes on an otherwise idle machine.
-const HAND_OVER_MS: u64 = 100;
-
 async fn primary(scene: &Scene, index: usize) -> Result<PrimaryView> {
     Ok(serde_json::from_value(scene.cluster.command(index, &["primary", "show"]).await?)?)
 }
 
+async fn becomes_primary(scene: &Scene, node: u64) -> Result<()> {
+    let is_primary = |view: &PrimaryView| view.node.is_some_and(|primary| primary.0 == node);
+    scene.wait_for(&format!("node {node} is the primary"), 0, "primary show", is_primary).await.map(drop)
+}
+
+/// The tests of consensus limit the duration of a hand-over in virtual time, and `cargo xtask bench figures` measures it.
 #[tokio::test]
 async fn no_request_fails_during_a_primary_hand_over() -> Result<()> {
     let scene = Scene::start(3).await?;
@@ -44,8 +47,6 @@ async fn no_request_fails_during_a_primary_hand_over() -> Result<()> {
         }
     }
     assert_eq!(from.0, 1, "the first of the list that did not lead");
-    // Use the best of three, because other tests run at the same time.
-    assert!(quickest_ms < HAND_OVER_MS, "{quickest_ms} ms");
     let mut longest = Duration::ZERO;
     for load in loads {
         longest = longest.max(load.finish().await?);
@@ -62,12 +63,10 @@ async fn an_impossible_hand_over_is_refused_with_the_reason() -> Result<()> {
     let asked = leader;
     let dead = (leader + 1) % 3;
     scene.cluster.nodes[dead].kill()?;
-    wait_until("the node's death is detected", DEADLINE, async || {
-        let view = primary(&scene, asked).await?;
-        let row = view.order.iter().find(|row| row.node.0 == dead as u64 + 1).context("no such row")?;
-        Ok((row.reason.as_deref() == Some("is down")).then_some(()))
-    })
-    .await?;
+    let is_down = |view: &PrimaryView| {
+        view.order.iter().any(|row| row.node.0 == dead as u64 + 1 && row.reason.as_deref() == Some("is down"))
+    };
+    scene.wait_for("the node's death is detected", asked, "primary show", is_down).await?;
     for (to, part) in [(id(leader), "is already the primary"), (id(dead), "is down"), ("9".to_owned(), "no node 9")] {
         let refused = scene.cluster.command(asked, &["primary", "handover", &to]).await.unwrap_err().to_string();
         assert!(refused.contains(part), "{part} is missing in {refused}");
@@ -83,10 +82,7 @@ async fn the_preferred_node_becomes_primary_again_only_with_failback() -> Result
     if primary(&scene, 0).await?.node.context("there is no primary")?.0 != 3 {
         scene.cluster.command(0, &["primary", "handover", "3"]).await?;
     }
-    wait_until("the first listed node is the primary", DEADLINE, async || {
-        Ok((primary(&scene, 0).await?.node.map(|node| node.0) == Some(3)).then_some(()))
-    })
-    .await?;
+    becomes_primary(&scene, 3).await?;
     scene.cluster.nodes[2].kill()?;
     wait_until("the second listed node is the primary", DEADLINE, async || {
         let node = primary(&scene, 0).await?.node.context("there is no primary")?;
@@ -110,8 +106,5 @@ async fn the_preferred_node_becomes_primary_again_only_with_failback() -> Result
     // The earlier spelling is still accepted.
     scene.cluster.command(0, &["param", "set", "Cluster.failback", "automatic"]).await?;
     assert_eq!(primary(&scene, 1).await?.failback, "auto");
-    wait_until("the first listed node is the primary again", DEADLINE, async || {
-        Ok((primary(&scene, 0).await?.node.map(|node| node.0) == Some(3)).then_some(()))
-    })
-    .await
+    becomes_primary(&scene, 3).await
 }

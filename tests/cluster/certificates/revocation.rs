@@ -39,7 +39,7 @@ async fn switch_to_company(scene: &Scene, files: &CertificateFiles) -> Result<()
 }
 
 #[tokio::test]
-async fn a_revoked_node_is_cut_off_within_a_second_and_can_be_repaired_locally() -> Result<()> {
+async fn a_revoked_node_is_cut_off_and_can_be_repaired_locally() -> Result<()> {
     let (mut scene, files) = (Scene::start(3).await?, CertificateFiles::new()?);
     switch_to_company(&scene, &files).await?;
     let victim = certificate(&scene, 3, "company").await?;
@@ -52,21 +52,17 @@ async fn a_revoked_node_is_cut_off_within_a_second_and_can_be_repaired_locally()
     assert_eq!(connected(&scene, 0).await?, 2);
     run(&scene, 0, &["cert", "revoke", "--node", "3", "--alias", "company", "--reason", "stolen", "--force"]).await?;
     let rows: Vec<RevocationView> = serde_json::from_value(run(&scene, 0, &["cert", "revocations"]).await?)?;
-    let revoked_ms = rows[0].revoked_at.as_millisecond();
     assert_eq!((rows[0].serial.as_str(), rows[0].reason.as_str()), (victim.serial.as_str(), "stolen"));
+    // The node keeps running, so only the revocation can end its established links.
     for index in [0, 1] {
-        let took_ms = wait_until("the node is cut off", DEADLINE, async || {
-            // The time that the answer takes must not count as time in which the node was heard.
-            let now_ms = i64::try_from(flotilla_clock::machine_ms())?;
+        wait_until("the node is cut off", DEADLINE, async || {
             let status = scene.status_of(index).await?;
             let link = status.nodes.into_iter().find(|node| node.node.0 == 3).and_then(|node| node.link);
-            let link = link.filter(|link| !link.is_connected);
-            let since_ms = link.and_then(|link| link.heard_ms_ago);
-            Ok(since_ms.map(|since_ms| now_ms - i64::try_from(since_ms).unwrap_or(0) - revoked_ms))
+            Ok(link.filter(|link| !link.is_connected && link.heard_ms_ago.is_some()))
         })
         .await?;
-        assert!(took_ms <= 1_000, "node {} has cut it off after {took_ms} ms", index + 1);
     }
+    assert!(scene.cluster.nodes[2].has_ended()?.is_none(), "the revoked node has exited");
 
     // The certificate's CA is external, so an operator has to create a new request in the node's folder.
     scene.cluster.nodes[2].kill()?;

@@ -50,7 +50,6 @@ async fn an_old_site_that_still_runs_loses_the_edge_and_stops_when_one_node_is_r
     start_promoted(&mut scene, RESERVE).await?;
     scene.upload(RESERVE, "alice", "of-new-site", contents(10)).await?;
     edge_lists(&network, "of-new-site").await?;
-    session.set_read_timeout(Some(Duration::from_secs(2)))?;
     session.read_to_end(&mut Vec::new())?;
     scene.shows("edge list", &format!("it serves the cluster {}", scene.status_of(RESERVE).await?.id)).await?;
     for _ in 0..5 {

@@ -2,7 +2,6 @@
 
 use std::os::unix::fs::FileExt;
 use std::process::{Command, Stdio};
-use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use flotilla_local_cluster::{Place, Role, https_client, wait_closely, wait_until};
@@ -32,7 +31,7 @@ async fn interrupt_promotion(scene: &Scene, index: usize) -> Result<()> {
 async fn switch(scene: &mut Scene, from: usize, to: usize) -> Result<()> {
     run_on(scene, from, "reserve hand-over --wait 60s").await?;
     is_refused(scene, to, "reserve promote", "is running: stop it").await?;
-    scene.cluster.nodes[to].stop(Duration::from_secs(30)).await?;
+    scene.cluster.nodes[to].stop(DEADLINE).await?;
     interrupt_promotion(scene, to).await?;
     let promoted = run_on(scene, to, "reserve promote").await?;
     start_promoted(scene, to).await?;

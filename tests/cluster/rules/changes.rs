@@ -19,8 +19,8 @@ use super::fixture::{FILE_BYTES, Fixture, LIBRARY, Server, contents};
 use super::table::{Change, Source};
 use super::{Findings, brief};
 
-/// The guarantee is two seconds; the rest allows for a busy machine. Slow transfers would last more than twice as long.
-const END_DEADLINE: Duration = Duration::from_secs(10);
+/// The guarantee is two seconds; the rest allows for a busy machine. Slow transfers last at least 25 s on any machine.
+const END_DEADLINE: Duration = Duration::from_secs(20);
 /// At this rate, downloading the library's large file takes 25 s.
 const BYTES_PER_SECOND: u64 = 250_000;
 const EXPIRES_IN: Duration = Duration::from_millis(1500);

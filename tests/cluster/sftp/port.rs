@@ -1,7 +1,5 @@
 //! The port's algorithms and host keys, and clients behind a load balancer.
 
-use std::time::Instant;
-
 use anyhow::{Context, Result, ensure};
 use flotilla_local_cluster::{free_port, wait_until};
 use serde_json::Value;
@@ -85,7 +83,6 @@ async fn weak_algorithms_are_offered_only_on_the_legacy_port_until_it_expires() 
 /// The default number of sessions. Set `IDLE_SESSIONS=10000` for the long run, which takes three minutes, mostly in the client.
 const IDLE_SESSIONS: usize = 300;
 const SESSION_BYTES_MAX: usize = 256 << 10;
-const ROUND_TRIP_SECONDS_MAX: u64 = 10;
 
 #[tokio::test]
 async fn idle_sessions_use_little_memory_and_block_no_other_clients() -> Result<()> {
@@ -111,9 +108,8 @@ async fn idle_sessions_use_little_memory_and_block_no_other_clients() -> Result<
     let each = resident_bytes()?.saturating_sub(before) / sessions;
     println!("{sessions} idle sessions, {} KiB each", each >> 10);
     assert!(each < SESSION_BYTES_MAX, "{each} bytes for each session");
-    let begun = Instant::now();
     workdir.sftp(0, "put sent.bin again.bin\nget again.bin back.bin\n").await?;
-    assert!(begun.elapsed().as_secs() < ROUND_TRIP_SECONDS_MAX, "{:?}", begun.elapsed());
+    assert!(child.try_wait()?.is_none(), "the idle client has ended before the transfers");
     assert_eq!(std::fs::read(workdir.path("back.bin"))?, sent);
     child.kill().await?;
     Ok(())

@@ -91,14 +91,12 @@ async fn connection_and_bandwidth_limits_are_enforced_per_account() -> Result<()
         }
         assert!(begun.elapsed() > Duration::from_millis(2500), "{program}: {:?}", begun.elapsed());
     }
-    set(&["--sessions", "0", "--bandwidth", "0"]).await?;
-    // A busy machine may slow one download down; the limit would slow all of them.
-    wait_until("a download is faster than the previous limit", DEADLINE, async || {
-        let begun = Instant::now();
-        workdir.sftp(0, "get large back\n").await?;
-        Ok((begun.elapsed() < Duration::from_millis(2500)).then_some(()))
-    })
-    .await
+    // If this limit stayed in force, the download would take five minutes and time out.
+    set(&["--sessions", "0", "--bandwidth", "10000"]).await?;
+    workdir.file("small", 10)?;
+    workdir.sftp(0, "put small\nget small back\n").await?;
+    set(&["--bandwidth", "0"]).await?;
+    workdir.sftp(0, "get large back\n").await.map(drop)
 }
 
 #[tokio::test]

@@ -22,7 +22,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "balancers::nginx_passes_the_client_address_in_a_header",
                 "certificates::switching::a_certificate_is_distributed_as_p12_and_activated_under_load",
                 "certificates::node_folder::a_node_folder_can_be_prepared_manually",
-                "certificates::revocation::a_revoked_node_is_cut_off_within_a_second_and_can_be_repaired_locally",
+                "certificates::revocation::a_revoked_node_is_cut_off_and_can_be_repaired_locally",
                 "certificates::switching::certificates_that_would_cut_a_node_off_are_refused",
                 "console::certificates::a_certificate_is_created_on_one_node_and_imported_on_another",
                 "console::certificates::a_request_is_signed_by_an_external_ca_and_the_reply_is_imported",
