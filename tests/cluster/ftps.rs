@@ -263,6 +263,8 @@ async fn an_upload_resumes_on_another_node_after_its_node_dies() -> Result<()> {
     let (url, user) = (format!("ftp://127.0.0.1:{port}/large"), format!("{ACCOUNT}:{PASSWORD}"));
     let arguments = ["-sS", "-k", "--ssl-reqd", "-u", &user, "--limit-rate", "1M", "-T", "large", &url];
     let mut sending = Command::new("curl").args(arguments).current_dir(fixture.folder.path()).spawn()?;
+    let is_replicated = async || Ok((fixture.scene.replicated_bytes(0).await? > 4_000_000).then_some(()));
+    wait_until("another node receives the upload", DEADLINE, is_replicated).await?;
     wait_until("the upload is under way, and other nodes know it", DEADLINE, async || {
         Ok((fixture.size_of(1, "large").await?.is_some() && fixture.size_of(0, "large").await? > Some(4_000_000))
             .then_some(()))

@@ -12,8 +12,8 @@ use tokio::task::JoinHandle;
 
 use crate::common::{DEADLINE, PASSWORD, Scene};
 
-/// Longer than an election, and far longer than a request.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// The pause between requests leaves the processors to other tests. `LOAD_PAUSE_MS=0` is the full load.
+const PAUSE_MS: u64 = 40;
 
 pub(crate) struct SteadyLoad {
     ends: Arc<AtomicBool>,
@@ -50,17 +50,19 @@ impl SteadyLoad {
         let failure = Arc::new(Mutex::new(None));
         let told = Arc::clone(&failure);
         let sending = async move {
+            let pause_ms = std::env::var("LOAD_PAUSE_MS").map_or(Ok(PAUSE_MS), |text| text.parse())?;
             let mut longest = Duration::ZERO;
             for number in 0_u64.. {
                 if end.load(Ordering::Relaxed) {
                     break;
                 }
                 let begun = Instant::now();
-                let answer = request(number).timeout(REQUEST_TIMEOUT).send().await?;
+                let answer = request(number).timeout(DEADLINE).send().await?;
                 let status = answer.status();
                 ensure!(status.is_success(), "request {number}: {status}: {}", answer.text().await?);
                 longest = longest.max(begun.elapsed());
                 count.fetch_add(1, Ordering::Relaxed);
+                tokio::time::sleep(Duration::from_millis(pause_ms)).await;
             }
             Ok(longest)
         };

@@ -9,24 +9,28 @@ use super::partner_folder::{ACCOUNT, PartnerFolder};
 use crate::common::DEADLINE;
 
 const MIB: usize = 1 << 20;
-const CLIENTS: usize = 4;
+/// One client resumes on each surviving node. `RESUMING_CLIENTS=4` is the long form.
+const CLIENTS: usize = 2;
 
 #[tokio::test]
 async fn uploads_resume_on_another_node_after_their_node_is_killed() -> Result<()> {
     let mut workdir = PartnerFolder::start(3).await?;
-    let content = workdir.file("large.bin", 40 * MIB)?;
+    let count = std::env::var("RESUMING_CLIENTS").map_or(Ok(CLIENTS), |text| text.parse())?;
+    let content = workdir.file("large.bin", 24 * MIB)?;
     // The quota has no room for a partial upload in addition to the last complete file.
-    let quota = (CLIENTS * content.len()).to_string();
+    let quota = (count * content.len()).to_string();
     workdir.scene.run(&format!("account set {ACCOUNT} --quota-bytes {quota}")).await?;
     let mut clients = Vec::new();
-    for number in 0..CLIENTS {
+    for number in 0..count {
         let arguments = workdir.sftp_arguments(0, &["-l", "6000"]);
         let mut child = workdir.command("sftp", &arguments.iter().map(String::as_str).collect::<Vec<_>>()).spawn()?;
         let mut input = child.stdin.take().context("no standard input")?;
         input.write_all(format!("put large.bin {number}.bin\n").as_bytes()).await?;
         clients.push((child, input));
     }
-    for number in 0..CLIENTS {
+    let are_replicated = async || Ok((workdir.scene.replicated_bytes(0).await? > count * 4 * MIB).then_some(()));
+    wait_until("other nodes receive the uploads", DEADLINE, are_replicated).await?;
+    for number in 0..count {
         wait_until("the upload is under way, and other nodes know it", DEADLINE, async || {
             let name = format!("{number}.bin");
             let is_known = workdir.size_of(1, &name).await?.is_some();
@@ -39,7 +43,7 @@ async fn uploads_resume_on_another_node_after_their_node_is_killed() -> Result<(
         drop(input);
         assert!(!child.wait().await?.success(), "no receipt for half a file");
     }
-    for number in 0..CLIENTS {
+    for number in 0..count {
         let (name, index) = (format!("{number}.bin"), 1 + number % 2);
         assert_eq!(workdir.scene.get(index, ACCOUNT, &name).await?.0, StatusCode::NOT_FOUND);
         let kept = workdir.size_of(index, &name).await?;

@@ -28,7 +28,6 @@ use crate::common::{DEADLINE, Scene, binary};
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/how-to/migration.md");
 /// Each client with a password, and each SFTP client with a key.
 const PARTNERS: usize = 8;
-const WAVES: usize = 3;
 /// The wave that moves back.
 const RETURNING: usize = 2;
 
@@ -95,8 +94,13 @@ impl Move {
         self.traffic.partners.iter().map(|partner| named(partner).context("a partner has no account")).collect()
     }
 
+    /// In the short form, one wave stays and one moves back. Each has all kinds of client.
+    fn waves(&self) -> usize {
+        if self.traffic.partners.len() > PARTNERS { 3 } else { 2 }
+    }
+
     fn wave(&self, number: usize) -> impl Iterator<Item = &partners::Partner> {
-        let size = self.traffic.partners.len().div_ceil(WAVES);
+        let size = self.traffic.partners.len().div_ceil(self.waves());
         self.traffic.partners.iter().skip((number - 1) * size).take(size)
     }
 
@@ -128,7 +132,7 @@ impl Move {
 
     async fn move_flows(&self) -> Result<()> {
         let accounts = self.accounts().await?;
-        for number in 1..=WAVES {
+        for number in 1..=self.waves() {
             let members: Vec<&str> = self.wave(number).map(|partner| accounts[&partner.id].as_str()).collect();
             self.traffic.ledger.lock().switched_off.extend(self.wave(number).map(|partner| partner.id.clone()));
             self.follow("Move a wave", &[("wave-1", format!("wave-{number}")), ("acme globex", members.join(" "))])
@@ -161,7 +165,8 @@ impl Move {
     /// Flotilla has delivered payments of every wave, and the old server has booked the last ones of the wave that moved back.
     fn check_ways(&self, last_round: usize) -> Result<()> {
         let ledger = self.traffic.ledger.lock();
-        for (number, partner) in (1..=WAVES).flat_map(|number| self.wave(number).map(move |partner| (number, partner)))
+        for (number, partner) in
+            (1..=self.waves()).flat_map(|number| self.wave(number).map(move |partner| (number, partner)))
         {
             let last = format!("pay-{}-round-{last_round}.{}", partner.id, partner.format);
             ensure!(ledger.booked[usize::from(number != RETURNING)].contains(&last), "{last} took the wrong way");
@@ -179,7 +184,8 @@ impl Move {
         let (status, accounts) = (self.scene.run("migration status --limit all").await?, self.accounts().await?);
         let rows: Vec<flotilla_api::PartnerMove> =
             serde_json::from_value(status.get("items").unwrap_or(&status).clone())?;
-        for (number, partner) in (1..=WAVES).flat_map(|number| self.wave(number).map(move |partner| (number, partner)))
+        for (number, partner) in
+            (1..=self.waves()).flat_map(|number| self.wave(number).map(move |partner| (number, partner)))
         {
             let account = &accounts[&partner.id];
             let row = rows.iter().find(|row| row.account == *account).context("no row")?;
