@@ -49,6 +49,11 @@ fn headless_shell() -> Result<PathBuf> {
     files.find(|file| file.exists()).context("chromium-headless-shell is not installed")
 }
 
+/// No test compares screenshots, so they are taken only on request.
+pub(crate) fn wants_pictures() -> bool {
+    std::env::var_os("ALL_PICTURES").is_some()
+}
+
 fn wishes(program: &Path, log: &str) -> Value {
     let mut arguments = vec!["--headless", "--disable-gpu", "--disable-dev-shm-usage", "--window-size=1440,900"];
     // Chromium refuses to use its sandbox as root.
@@ -212,13 +217,15 @@ impl Browser {
         Ok(self.client.execute(script, Vec::new()).await?)
     }
 
-    /// Saves a screenshot with the build artefacts.
-    pub(crate) async fn picture(&self, name: &str) -> Result<PathBuf> {
+    /// Saves a screenshot with the build artefacts, if pictures are wanted.
+    pub(crate) async fn picture(&self, name: &str) -> Result<()> {
+        if !wants_pictures() {
+            return Ok(());
+        }
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("console");
         std::fs::create_dir_all(&folder)?;
         let file = folder.join(format!("{name}.png"));
-        std::fs::write(&file, self.client.screenshot().await?)?;
-        Ok(file)
+        Ok(std::fs::write(file, self.client.screenshot().await?)?)
     }
 
     /// Emulates a phone or desktop width, and the user's preferred colour scheme: `light` or `dark`.
@@ -226,7 +233,11 @@ impl Browser {
         let (width, height) = if is_narrow { (390, 844) } else { (1440, 900) };
         let parameters = json!({"width": width, "height": height, "deviceScaleFactor": 1, "mobile": is_narrow});
         self.develop("Emulation.setDeviceMetricsOverride", parameters).await?;
-        let parameters = json!({"features": [{"name": "prefers-color-scheme", "value": scheme}]});
+        let parameters = json!({"features": [
+            {"name": "prefers-color-scheme", "value": scheme},
+            // Buttons would fade to their new colours while axe-core measures the contrast.
+            {"name": "prefers-reduced-motion", "value": "reduce"},
+        ]});
         self.develop("Emulation.setEmulatedMedia", parameters).await
     }
 
@@ -305,9 +316,11 @@ impl Browser {
     /// The WCAG 2.1 AA violations that axe-core finds on the page: rule, impact and location.
     pub(crate) async fn barriers(&self) -> Result<Vec<String>> {
         const AXE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/tools/axe/node_modules/axe-core/axe.min.js");
-        let axe =
-            std::fs::read_to_string(AXE).with_context(|| format!("{AXE} is missing: 'cargo xtask test' fetches it"))?;
-        self.run(&axe).await?;
+        // The console's script shows the answer to a form in the same document, which then still has axe-core.
+        if self.run("return 'axe' in window").await? == false {
+            let axe = std::fs::read_to_string(AXE);
+            self.run(&axe.with_context(|| format!("{AXE} is missing: 'cargo xtask test' fetches it"))?).await?;
+        }
         let script = "const done = arguments[0]; \
             axe.run(document, {runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa'], resultTypes: ['violations']})\
             .then((found) => done({violations: found.violations, passed: found.passes.length}), (error) => done(String(error)));";

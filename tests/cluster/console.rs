@@ -1,23 +1,22 @@
-//! The web console, tested as an operator uses it: in a browser, against three real nodes.
+//! The web console, tested as an operator uses it: in a browser, against real nodes.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `tasks`, `forms`, `keyboard_only` | daily tasks, refused forms, keyboard-only use |
-//! | `accounts`, `partner_set_up`, `administrators`, `routes`, `report`, `route_editor`, `automation`, `sites`, `expectations`, `queue_operations`, `statistics` | partners, administrators and their work |
+//! | `accounts`, `partner_set_up`, `routes`, `report`, `route_editor`, `automation`, `sites`, `expectations`, `queue_operations`, `statistics` | partners and their files |
+//! | `over_http` | forms that need no browser |
 //! | `session` | the end of a session |
 //! | `manual` | reading and searching the manual |
-//! | `setup`, `members`, `configuration`, `certificates`, `secret` | the cluster |
+//! | `setup`, `members`, `secret` | the cluster |
 
 mod accounts;
-mod administrators;
 mod automation;
-mod certificates;
-mod configuration;
 mod expectations;
 mod forms;
 mod keyboard_only;
 mod manual;
 mod members;
+mod over_http;
 mod partner_set_up;
 mod queue_operations;
 mod report;
@@ -35,7 +34,7 @@ use flotilla_api::NodeRole;
 use flotilla_local_cluster::wait_until;
 use reqwest::StatusCode;
 
-use crate::browser::Browser;
+use crate::browser::{Browser, wants_pictures};
 use crate::common::{ADA, ADAS_PASSWORD, DEADLINE, Scene};
 use crate::receiver::{Behaviour, Receiver};
 
@@ -60,60 +59,6 @@ pub(crate) async fn at(scene: &Scene, index: usize, page: &str) -> Result<Browse
 }
 
 #[tokio::test]
-async fn a_login_returns_to_the_requested_page_and_is_valid_on_every_node() -> Result<()> {
-    let mut scene = Scene::with_administrator(3, "administrator").await?;
-    let browser = Browser::start().await?;
-    browser.open(&console(&scene, 0, "audit?who=local")).await?;
-    browser.arrives_at("/console/login").await?;
-    log_in(&browser, "a wrong password").await?;
-    browser.reads("[role=alert]", "wrong").await?;
-    browser.picture("login-refused").await?;
-    log_in(&browser, ADAS_PASSWORD).await?;
-    browser.arrives_at("/console/audit").await?;
-    browser.reads("main", "added the administrator ada").await?;
-    browser.picture("audit").await?;
-    // The session belongs to the cluster: it stays valid on another node after the issuing node dies.
-    scene.cluster.nodes[0].kill()?;
-    browser.open(&console(&scene, 1, "parameters")).await?;
-    browser.reads("main h1", "Configuration").await?;
-    browser.click(".who button").await?;
-    browser.arrives_at("/console/login").await?;
-    browser.open(&console(&scene, 2, "cluster")).await?;
-    browser.arrives_at("/console/login").await?;
-    browser.close().await
-}
-
-#[tokio::test]
-async fn failed_logins_lock_a_name_until_an_administrator_unlocks_it() -> Result<()> {
-    let scene = Scene::with_administrator(3, "operator").await?;
-    scene.cluster.command(0, &["param", "set", "Access.maxLoginFailures", "3"]).await?;
-    let is_locked = async || {
-        let rows = scene.cluster.command(0, &["admin", "list"]).await?;
-        let row = rows.as_array().and_then(|rows| rows.iter().find(|row| row["name"] == ADA).cloned());
-        anyhow::Ok(row.is_some_and(|row| row["locked_until"].is_string()))
-    };
-    let browser = Browser::start().await?;
-    wait_until("the name is locked", DEADLINE, async || {
-        browser.open(&console(&scene, 0, "cluster")).await?;
-        log_in(&browser, "a wrong password").await?;
-        browser.reads("[role=alert]", "wrong").await?;
-        Ok(is_locked().await?.then_some(()))
-    })
-    .await?;
-    // The lock applies on every node, even with the right password.
-    browser.open(&console(&scene, 1, "cluster")).await?;
-    log_in(&browser, ADAS_PASSWORD).await?;
-    browser.reads("[role=alert]", "locked out for a few minutes").await?;
-    browser.picture("login-locked").await?;
-    scene.cluster.command(2, &["admin", "unlock", ADA]).await?;
-    wait_until("the name is unlocked", DEADLINE, async || Ok((!is_locked().await?).then_some(()))).await?;
-    browser.open(&console(&scene, 0, "cluster")).await?;
-    log_in(&browser, ADAS_PASSWORD).await?;
-    browser.arrives_at("/console/cluster").await?;
-    browser.close().await
-}
-
-#[tokio::test]
 async fn the_cluster_page_updates_after_a_node_failure_and_a_change_of_primary() -> Result<()> {
     let mut scene = Scene::with_administrator(3, "administrator").await?;
     let browser = at(&scene, 0, "cluster").await?;
@@ -128,26 +73,29 @@ async fn the_cluster_page_updates_after_a_node_failure_and_a_change_of_primary()
     browser.picture("cluster-node-down").await?;
     scene.cluster.start_node(2)?;
     scene.cluster.wait_ready(2).await?;
-    browser.reads("tbody tr:nth-child(3)", "connected").await?;
+    browser.reads("tbody tr:nth-child(3) .state:has(.dot.ok)", "connected").await?;
     scene.settled().await?;
     browser.reads("tbody tr:nth-child(2)", "Make primary").await?;
     browser.click("tbody tr:nth-child(2) form[action$=handover] button").await?;
     let question = browser.confirm().await?;
     ensure!(question.contains("the primary? Partners will not notice"), "{question}");
     browser.reads("[role=status]", "The primary is now node 2").await?;
-    browser.reads("tbody tr:nth-child(2)", "primary").await?;
-    let primary = scene.status_of(2).await?.nodes.into_iter().find(|node| node.role == NodeRole::Primary);
-    assert_eq!(primary.map(|node| node.node.0), Some(2));
+    browser.reads("tbody tr:has(a[href$='nodes/2']) .badge", "primary").await?;
+    wait_until("node 3 reports node 2 as the primary", DEADLINE, async || {
+        let primary = scene.status_of(2).await?.nodes.into_iter().find(|node| node.role == NodeRole::Primary);
+        Ok(primary.filter(|node| node.node.0 == 2))
+    })
+    .await?;
     browser.close().await
 }
 
 #[tokio::test]
 async fn a_dead_letter_can_be_found_and_retried() -> Result<()> {
-    let scene = Scene::with_administrator(3, "operator").await?;
+    let scene = Scene::with_administrator(1, "operator").await?;
     let receiver = Receiver::start(0, Behaviour::Answer("404 Not Found"))?;
     scene.partner("alice", &["checksum", &format!("webhook={}", receiver.url)]).await?;
-    let transfer = scene.upload(1, "alice", "invoices/march.pdf", b"%PDF-1.7".to_vec()).await?;
-    let browser = at(&scene, 2, "queue").await?;
+    let transfer = scene.upload(0, "alice", "invoices/march.pdf", b"%PDF-1.7".to_vec()).await?;
+    let browser = at(&scene, 0, "queue").await?;
     browser.reads(".tile.bad .label", "Failed").await?;
     browser.picture("queue").await?;
     browser.click(".tile.bad").await?;
@@ -170,30 +118,10 @@ async fn a_dead_letter_can_be_found_and_retried() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_certificate_can_be_renewed() -> Result<()> {
-    let scene = Scene::with_administrator(3, "administrator").await?;
-    let browser = at(&scene, 1, "certificates").await?;
-    let serial = ".panel tbody tr:nth-child(3) td:nth-child(3)";
-    let before = browser.find(serial).await?.text().await?;
-    browser.click(".panel tbody tr:nth-child(3) .actions button").await?;
-    let question = browser.confirm().await?;
-    ensure!(question.contains("of node 3"), "{question}");
-    browser.reads("[role=status]", "The certificate was renewed").await?;
-    wait_until("the page shows another certificate", DEADLINE, async || {
-        browser.open(&console(&scene, 1, "certificates")).await?;
-        Ok((browser.find(serial).await?.text().await? != before).then_some(()))
-    })
-    .await?;
-    browser.picture("certificates-renewed").await?;
-    scene.settled().await?;
-    browser.close().await
-}
-
-#[tokio::test]
 async fn only_one_of_two_concurrent_parameter_changes_succeeds() -> Result<()> {
-    let scene = Scene::with_administrator(3, "administrator").await?;
+    let scene = Scene::with_administrator(1, "administrator").await?;
     let page = "parameters/EventQueue.maxRetryCount";
-    let browser = at(&scene, 1, page).await?;
+    let browser = at(&scene, 0, page).await?;
     browser.fill("[name=value]", "many").await?;
     browser.click("main button.primary").await?;
     browser.reads("[name=value] ~ .error", "Enter 0 to 1000").await?;
@@ -201,12 +129,11 @@ async fn only_one_of_two_concurrent_parameter_changes_succeeds() -> Result<()> {
     let typed = browser.run("return document.querySelector('[name=value]').value").await?;
     assert_eq!(typed, "many", "what was typed is lost");
     // Another administrator changes the parameter first.
-    scene.cluster.command(2, &["param", "set", "EventQueue.maxRetryCount", "8"]).await?;
+    scene.cluster.command(0, &["param", "set", "EventQueue.maxRetryCount", "8"]).await?;
     browser.fill("[name=value]", "9").await?;
     browser.click("main button.primary").await?;
     browser.reads(".error", "omebody else has changed this").await?;
-    scene.converged().await?;
-    browser.open(&console(&scene, 1, page)).await?;
+    browser.open(&console(&scene, 0, page)).await?;
     browser.fill("[name=value]", "9").await?;
     browser.click("main button.primary").await?;
     browser.reads("[role=status]", "The setting was changed").await?;
@@ -219,9 +146,8 @@ async fn only_one_of_two_concurrent_parameter_changes_succeeds() -> Result<()> {
 
 #[tokio::test]
 async fn a_read_only_user_sees_no_buttons_and_cannot_submit_forms() -> Result<()> {
-    let scene = Scene::with_administrator(3, "auditor").await?;
+    let scene = Scene::with_administrator(1, "auditor").await?;
     scene.partner("alice", &[]).await?;
-    scene.converged().await?;
     let browser = at(&scene, 0, "control").await?;
     browser.reads("main table", "running").await?;
     for page in [
@@ -325,15 +251,13 @@ async fn every_page_is_accessible_in_light_and_dark_mode() -> Result<()> {
     let mut barriers = browser.barriers().await?;
     log_in(&browser, ADAS_PASSWORD).await?;
     browser.arrives_at("/console/overview").await?;
-    let is_long_form = std::env::var_os("ALL_PICTURES").is_some();
+    let is_long_form = wants_pictures();
     // On a phone, tables scroll within their panels and the page itself does not.
     for (is_narrow, scheme, look) in [(false, "light", "wide-light"), (true, "dark", "narrow-dark")] {
         browser.looks(is_narrow, scheme).await?;
         for (index, page) in PAGES.iter().enumerate() {
             browser.open(&console(&scene, 0, page)).await?;
-            if is_long_form {
-                browser.picture(&format!("{}-{look}", picture_name(page))).await?;
-            }
+            browser.picture(&format!("{}-{look}", picture_name(page))).await?;
             browser.unfold().await?;
             // axe-core takes most of the time, and all pages share one style sheet. So the short form runs it on each page in one look.
             if is_long_form || index.is_multiple_of(2) == is_narrow {

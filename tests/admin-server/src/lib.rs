@@ -5,3 +5,4 @@ pub mod browser;
 pub mod harness;
 pub mod queue;
 pub mod scenes;
+pub mod user;

@@ -1,13 +1,13 @@
-//! An expectation that is added, changed and removed in the console.
+//! The accessibility and layout of the pages that add and change an expectation.
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 
 use super::at;
 use super::automation::look;
 use crate::common::Scene;
 
 #[tokio::test]
-async fn an_expectation_is_added_changed_and_removed_in_forms() -> Result<()> {
+async fn the_forms_of_an_expectation_are_accessible() -> Result<()> {
     let scene = Scene::with_administrator(1, "administrator").await?;
     scene.partner("alice", &[]).await?;
     scene.run("group set banks").await?;
@@ -45,13 +45,5 @@ async fn an_expectation_is_added_changed_and_removed_in_forms() -> Result<()> {
     browser.click("#expectation .primary").await?;
     browser.reads("#review", "is paused").await?;
     look(&browser, "expectation-review-narrow").await?;
-    browser.click("#review .primary").await?;
-    browser.reads("tbody .badge", "paused").await?;
-    browser.click("tbody a").await?;
-    browser.click("main button.danger").await?;
-    let question = browser.confirm().await?;
-    ensure!(question.contains("Remove the expectation payments of alice?"), "{question}");
-    browser.reads("[role=status]", "The expectation was removed").await?;
-    browser.reads("main .empty", "No expectation matches").await?;
     browser.close().await
 }

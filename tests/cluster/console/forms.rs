@@ -1,4 +1,4 @@
-//! Rejected forms, with and without JavaScript, and list filters.
+//! Forms, with and without JavaScript, and list filters.
 
 use anyhow::{Result, ensure};
 use serde_json::json;
@@ -106,5 +106,26 @@ async fn list_filters_accept_local_times_and_partial_names() -> Result<()> {
     browser.reads("#found", "1 file").await?;
     let kept = "return ['since', 'sort'].map((name) => new URLSearchParams(location.search).get(name))";
     assert_eq!(browser.run(kept).await?, json!(["2020-01-01T00:00", "name"]));
+    browser.close().await
+}
+
+/// These pages have no address, so the test of all pages cannot open them.
+#[tokio::test]
+async fn the_script_sends_a_file_and_shows_pages_that_answer_a_form() -> Result<()> {
+    let scene = Scene::with_administrator(1, "administrator").await?;
+    let folder = tempfile::tempdir()?;
+    let file = folder.path().join("wanted.toml");
+    std::fs::write(&file, "[cluster]\n\"EventQueue.maxRetryCount\" = \"9\"\n")?;
+    let browser = at(&scene, 0, "parameters").await?;
+    browser.unfold().await?;
+    browser.choose_file("#import [type=file]", &file).await?;
+    browser.click("#import button").await?;
+    browser.reads("ins", "9").await?;
+    browser.picture("parameters-compare").await?;
+
+    browser.open(&console(&scene, 0, "password")).await?;
+    browser.click("form[action$=second-factor] button").await?;
+    browser.reads("[role=status]", "They will not be shown again").await?;
+    assert_eq!(browser.barriers().await?, [""; 0]);
     browser.close().await
 }

@@ -5,7 +5,7 @@ use flotilla_local_cluster::wait_until;
 use reqwest::StatusCode;
 
 use super::console;
-use crate::browser::Browser;
+use crate::browser::{Browser, wants_pictures};
 use crate::common::{ADA, ADAS_PASSWORD, DEADLINE, PASSWORD, Scene};
 use crate::partner::page;
 use crate::receiver::{Behaviour, Receiver};
@@ -155,7 +155,7 @@ async fn a_day(is_narrow: bool, scheme: &'static str) -> Result<()> {
 
 /// The colours change nothing but the pictures, so the other scheme runs only if all pictures are wanted.
 async fn days(is_narrow: bool, [usual, other]: [&'static str; 2]) -> Result<()> {
-    if std::env::var_os("ALL_PICTURES").is_some() {
+    if wants_pictures() {
         a_day(is_narrow, other).await?;
     }
     a_day(is_narrow, usual).await

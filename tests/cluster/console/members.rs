@@ -1,4 +1,4 @@
-//! Adding and removing servers in the browser, and comparing and repairing their states.
+//! Adding and removing servers in the browser.
 
 use std::path::Path;
 
@@ -67,22 +67,5 @@ async fn a_server_joins_with_the_displayed_command_and_leaves_gracefully() -> Re
     let left = &mut scene.cluster.nodes[1];
     let code = wait_until("the removed node exits", DEADLINE, async || Ok(left.has_ended()?)).await?;
     assert_eq!(code.code(), Some(71));
-    browser.close().await
-}
-
-#[tokio::test]
-async fn node_states_can_be_compared_and_repaired() -> Result<()> {
-    let scene = Scene::with_administrator(3, "administrator").await?;
-    let browser = at(&scene, 1, "cluster/sync").await?;
-    browser.click("form[action$=verify] button").await?;
-    browser.reads("#verification", "Equal").await?;
-    assert!(browser.text_of("[aria-labelledby=verification] tbody tr:nth-child(3)").await?.contains("equal"));
-    browser.picture("sync-verified").await?;
-    browser.click("[aria-labelledby=progress] tbody tr:nth-child(3) button").await?;
-    let question = browser.confirm().await?;
-    ensure!(question.contains("node 3"), "{question}");
-    browser.reads("[role=status]", "Node 3 was repaired").await?;
-    let rows = scene.cluster.command(0, &["audit", "list"]).await?;
-    assert!(rows.to_string().contains("sync.repair"), "{rows}");
     browser.close().await
 }

@@ -1,4 +1,4 @@
-//! Draining work, resubmitting files, and changing dead letters in bulk.
+//! Draining work and resubmitting files.
 
 use anyhow::{Result, ensure};
 
@@ -38,19 +38,18 @@ async fn a_drain_shows_a_countdown() -> Result<()> {
 
 #[tokio::test]
 async fn a_file_can_be_resubmitted() -> Result<()> {
-    let scene = Scene::with_administrator(3, "operator").await?;
+    let scene = Scene::with_administrator(1, "operator").await?;
     let receiver = Receiver::start(0, Behaviour::Answer("204 No Content"))?;
     scene.partner("alice", &[&format!("webhook={}", receiver.url)]).await?;
-    let transfer = scene.upload(1, "alice", "a.txt", b"hello".to_vec()).await?;
-    let first = scene.ended(1, transfer).await?;
-    scene.converged().await?;
+    let transfer = scene.upload(0, "alice", "a.txt", b"hello".to_vec()).await?;
+    let first = scene.ended(0, transfer).await?;
     let page = format!("files/{transfer}");
-    let browser = at(&scene, 2, &page).await?;
+    let browser = at(&scene, 0, &page).await?;
     browser.click("form[action$=resubmit] button").await?;
     browser.reads("main", "to the webhook of step 1").await?;
     browser.click("#confirm-resubmission").await?;
     receiver.called(2).await?;
-    let again = scene.ended(2, transfer).await?;
+    let again = scene.ended(0, transfer).await?;
     assert_eq!((again.state.as_str(), again.steps.len()), ("Processed", 2));
     assert_ne!(again.event, first.event);
     // The command line does the same.
@@ -58,50 +57,7 @@ async fn a_file_can_be_resubmitted() -> Result<()> {
     assert_eq!(done["transfer"], transfer);
     receiver.called(3).await?;
     scene.ended(0, transfer).await?;
-    browser.open(&console(&scene, 2, &page)).await?;
+    browser.open(&console(&scene, 0, &page)).await?;
     browser.picture("file-resubmitted").await?;
-    browser.close().await
-}
-
-#[tokio::test]
-async fn dead_letters_are_counted_before_a_bulk_change() -> Result<()> {
-    let scene = Scene::with_administrator(3, "operator").await?;
-    let receiver = Receiver::start(0, Behaviour::Answer("404 Not Found"))?;
-    for account in ["alice", "bob"] {
-        scene.partner(account, &[&format!("webhook={}", receiver.url)]).await?;
-    }
-    for number in 0..5 {
-        scene.upload(0, "alice", &format!("{number}.txt"), b"hello".to_vec()).await?;
-    }
-    scene.upload(0, "bob", "other.txt", b"hello".to_vec()).await?;
-    let dead = async |count: u64| {
-        flotilla_local_cluster::wait_until("the dead letters are there", crate::common::DEADLINE, async || {
-            Ok((scene.event_statistics(1).await?.queue.dead == count).then_some(()))
-        })
-        .await
-    };
-    dead(6).await?;
-    scene.converged().await?;
-    let browser = at(&scene, 1, "queue/events?state=dead&account=alice").await?;
-    browser.click("a[href*='deed=discard']").await?;
-    browser.reads(".count", "5 events").await?;
-    // Another event starts to match while the prompt is open, so the console asks again.
-    scene.upload(2, "alice", "late.txt", b"hello".to_vec()).await?;
-    dead(7).await?;
-    browser.click("button.danger").await?;
-    browser.reads("[role=status]", "the list has changed").await?;
-    browser.reads(".count", "6 events").await?;
-    browser.picture("bulk-question").await?;
-    browser.click("button.danger").await?;
-    browser.reads("h1", "6 events discarded").await?;
-    scene.converged().await?;
-    dead(1).await?;
-    receiver.behave(Behaviour::Answer("204 No Content"));
-    browser.open(&console(&scene, 1, "queue/bulk?deed=retry&state=dead&reason=404")).await?;
-    browser.reads(".count", "1 event").await?;
-    browser.click("main form button").await?;
-    browser.reads("h1", "1 event will be retried").await?;
-    scene.drained(0).await?;
-    dead(0).await?;
     browser.close().await
 }

@@ -35,8 +35,6 @@ impl Mouse<'_> {
 async fn look_everywhere(browser: &Browser, name: &str) -> Result<()> {
     for (is_narrow, scheme, width) in [(true, "dark", "narrow"), (false, "light", "wide")] {
         browser.looks(is_narrow, scheme).await?;
-        // Buttons fade to their new colours.
-        browser.run("document.getAnimations().forEach((animation) => animation.finish())").await?;
         look(browser, &format!("{name}-{width}-{scheme}")).await?;
     }
     Ok(())

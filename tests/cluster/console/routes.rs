@@ -22,13 +22,13 @@ pub(super) async fn save(browser: &Browser) -> Result<()> {
 
 #[tokio::test]
 async fn a_route_can_be_dry_run_before_it_is_saved() -> Result<()> {
-    let scene = Scene::with_administrator(3, "administrator").await?;
+    let scene = Scene::with_administrator(2, "administrator").await?;
     let receiver = Receiver::start(0, Behaviour::Answer("204 No Content"))?;
     scene.partner("alice", &[]).await?;
     scene.partner("bob", &[]).await?;
-    let transfer = scene.upload(1, "alice", "in/a.txt", b"hello".to_vec()).await?;
+    let transfer = scene.upload(0, "alice", "in/a.txt", b"hello".to_vec()).await?;
     scene.converged().await?;
-    let browser = at(&scene, 2, "routes").await?;
+    let browser = at(&scene, 1, "routes").await?;
     browser.fill("form[action$=edit] [name=account]", "alice").await?;
     browser.click("button[value=none]").await?;
     browser.click("[name=work_area]").await?;
@@ -76,7 +76,7 @@ async fn a_route_can_be_dry_run_before_it_is_saved() -> Result<()> {
     scene.converged().await?;
     browser.click("button[value=review]").await?;
     browser.reads("#errors", "Somebody else has changed this").await?;
-    browser.open(&console(&scene, 2, "routes/edit?account=alice")).await?;
+    browser.open(&console(&scene, 1, "routes/edit?account=alice")).await?;
     browser.click("button[value=remove]").await?;
     browser.confirm().await?;
     browser.reads(".empty", "There are no routes yet").await?;

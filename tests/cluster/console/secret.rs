@@ -20,7 +20,7 @@ async fn the_secret_is_rotated_while_the_cluster_keeps_working() -> Result<()> {
     let question = browser.confirm().await?;
     ensure!(question.contains("Replace the cluster secret?"), "{question}");
     wait_until("all nodes have only the new secret", DEADLINE, async || {
-        let now = scene.cluster.command(1, &["taeh", "show-fingerprint"]).await?;
+        let now: serde_json::Value = scene.resource(1, "cluster/secret").await?;
         Ok((!now["rotation"]["finished_at"].is_null()).then_some(()))
     })
     .await?;

@@ -70,12 +70,3 @@ async fn the_checklist_tracks_completed_steps() -> Result<()> {
     ensure!(browser.has(alias).await?, "the alias has no page");
     browser.close().await
 }
-
-#[tokio::test]
-async fn the_checklist_warns_about_a_single_server_cluster() -> Result<()> {
-    let scene = Scene::with_administrator(1, "auditor").await?;
-    let browser = at(&scene, 0, "setup").await?;
-    browser.reads(".checklist li.warn", "An operator can open Diagnostics").await?;
-    browser.reads("[data-live] .checklist li.warn", "There is only one node").await?;
-    browser.close().await
-}

@@ -1,7 +1,5 @@
 //! An operator's daily tasks, each done in as few steps as possible.
 
-use std::time::{Duration, Instant};
-
 use anyhow::{Result, ensure};
 use flotilla_local_cluster::wait_until;
 
@@ -17,17 +15,17 @@ async fn press(browser: &Browser, keys: &str) -> Result<()> {
 
 #[tokio::test]
 async fn a_failed_file_can_be_found_by_name_and_retried_with_similar_failures() -> Result<()> {
-    let scene = Scene::with_administrator(3, "operator").await?;
+    let scene = Scene::with_administrator(1, "operator").await?;
     let receiver = Receiver::start(0, Behaviour::Answer("404 Not Found"))?;
     scene.partner("alice", &["checksum", &format!("webhook={}", receiver.url)]).await?;
     for month in ["january", "february", "march"] {
-        scene.upload(1, "alice", &format!("invoices/{month}.pdf"), month.into()).await?;
+        scene.upload(0, "alice", &format!("invoices/{month}.pdf"), month.into()).await?;
     }
     wait_until("the files have failed", DEADLINE, async || {
-        Ok((scene.event_statistics(2).await?.queue.dead == 3).then_some(()))
+        Ok((scene.event_statistics(0).await?.queue.dead == 3).then_some(()))
     })
     .await?;
-    let browser = at(&scene, 2, "overview").await?;
+    let browser = at(&scene, 0, "overview").await?;
     browser.reads(".side nav .tally", "3").await?;
     browser.picture("overview").await?;
     // Search for part of the name, from any page, without the mouse.
@@ -142,20 +140,9 @@ async fn a_dead_node_is_reported_on_every_open_page() -> Result<()> {
     let mut scene = Scene::with_administrator(3, "operator").await?;
     let browser = at(&scene, 0, "accounts").await?;
     browser.reads("#health summary", "Healthy").await?;
-    // A busy machine may delay one attempt.
-    let mut times = Vec::new();
-    loop {
-        let begun = Instant::now();
-        scene.cluster.nodes[2].kill()?;
-        browser.reads("#health summary", "1 of 3 nodes down").await?;
-        times.push(begun.elapsed());
-        if begun.elapsed() < Duration::from_secs(2) {
-            break;
-        }
-        ensure!(times.len() < 4, "the page took {times:?}");
-        scene.cluster.start_node(2)?;
-        browser.reads("#health summary", "Healthy").await?;
-    }
+    ensure!(browser.has("#health[data-every='1000']").await?, "the page does not ask every second");
+    scene.cluster.nodes[2].kill()?;
+    browser.reads("#health summary", "1 of 3 nodes down").await?;
     browser.click("#health summary").await?;
     browser.picture("health").await?;
     scene.cluster.nodes[1].kill()?;
@@ -183,11 +170,14 @@ async fn settings_accept_units_and_charts_are_keyboard_accessible() -> Result<()
     browser.reads("label .error", "Enter 0 s to 1 d").await?;
     let row = scene.cluster.command(0, &["param", "get", "EventQueue.retryDelayInterval"]).await?;
     assert_eq!(row["value"], "180", "{row}");
+    // The first samples take a while, and polling is much cheaper without the browser.
+    let ada = super::over_http::logged_in(&scene, 0).await?;
     wait_until("the page shows charts", DEADLINE, async || {
-        browser.open(&console(&scene, 0, "statistics?period=1h")).await?;
-        Ok(browser.has(".chart .data tbody tr:nth-child(2)").await?.then_some(()))
+        let tables = ada.open("statistics?period=1h").await.parts(".chart .data tbody");
+        Ok(tables.iter().any(|table| table.parts("tr").len() > 1).then_some(()))
     })
     .await?;
+    browser.open(&console(&scene, 0, "statistics?period=1h")).await?;
     browser.run("document.querySelector('.chart svg').focus()").await?;
     let last = browser.text_of(".reading:not([hidden])").await?;
     press(&browser, &String::from(char::from(fantoccini::key::Key::Left))).await?;

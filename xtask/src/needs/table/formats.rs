@@ -24,8 +24,8 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "certificates::node_folder::a_node_folder_can_be_prepared_manually",
                 "certificates::revocation::a_revoked_node_is_cut_off_and_can_be_repaired_locally",
                 "certificates::switching::certificates_that_would_cut_a_node_off_are_refused",
-                "console::certificates::a_certificate_is_created_on_one_node_and_imported_on_another",
-                "console::certificates::a_request_is_signed_by_an_external_ca_and_the_reply_is_imported",
+                "console::over_http::certificates::a_certificate_is_created_on_one_node_and_imported_on_another",
+                "console::over_http::certificates::a_request_is_signed_by_an_external_ca_and_the_reply_is_imported",
             ])
             .except(&["port_certificates::a_shared_certificate_stays_shared_after_renewal"]),
             CLIENT_CERTIFICATES,

@@ -28,6 +28,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             "sftp::shared::a_password_alone_is_not_enough_for_https_when_a_code_is_required",
         ])
         .except(&[
+            "console::over_http::",
             "console::pages_reject_anonymous_users_and_cross_site_requests",
             "console::routes::the_command_line_can_dry_run_a_route_too",
         ])],
@@ -37,11 +38,18 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         source: npm("target/tools/axe", &["axe-core@4.14.1"]),
         tests: &[cluster(&[
             "edge::invitation::",
-            "console::accounts::a_partners_session_and_upload_can_be_viewed_and_ended",
+            "console::accounts::the_tables_of_sessions_and_uploads_are_accessible",
             "console::automation::a_scanner_and_a_schedule_are_set_up_in_forms",
             "console::every_page_is_accessible_in_light_and_dark_mode",
             "console::forms::without_scripts_a_refused_form_keeps_its_input",
-            "console::administrators::a_second_factor_is_enrolled",
+            "console::forms::the_script_sends_a_file_and_shows_pages_that_answer_a_form",
+            "console::expectations::",
+            "console::manual::",
+            "console::partner_set_up::",
+            "console::report::",
+            "console::route_editor::",
+            "console::session::",
+            "console::sites::",
             "edge::management::the_console_bans_an_address",
             "partner::a_phone_shows_what_became_of_a_file_and_the_pages_are_accessible",
         ])],

@@ -23,6 +23,9 @@ pub(super) const SSHD_CLUSTERS: Tests = cluster(&[
     "automation::outages::",
     "automation::sites::each_of_200_firings_delivers_once_while_nodes_die",
     "automation::sites::an_interrupted_delivery_continues_or_waits_for_an_operator",
+    "console::over_http::sites::",
+    "console::route_editor::a_route_for_30_partners_takes_at_most_15_clicks",
+    "console::sites::",
     "edge::outgoing::",
 ]);
 pub(super) const CABLES: Tests = cluster(&[

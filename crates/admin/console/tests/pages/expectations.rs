@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use crate::forms::{Console, quoted, value};
 use crate::harness::{Harness, NOW_MS};
 use crate::scenes::scene;
+use crate::user::{FilledForm, WebUser};
 
 const PATH: &str = "/console/expectations";
 const NEW: &str = "/console/expectations/edit?account=ann";
@@ -187,5 +188,37 @@ async fn opening_and_saving_changes_no_setting() {
         let after = client.expectation(&ann(), "daily").await.unwrap();
         assert_eq!((after.settings, after.version > before.version), (given, true));
     }
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn an_expectation_is_added_paused_and_removed_in_forms() {
+    let (harness, _) = start().await;
+    let page = WebUser::of(&harness, "root").await.open("expected-files").await;
+    let page = page.follow("Add an expectation").await.part("#owners").follow("ann").await;
+    let without_days = || {
+        let form = page.form("Review").fill("Name of the expectation", "payments").choose("Time zone", "Europe/Berlin");
+        ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"].into_iter().fold(form, FilledForm::toggle)
+    };
+    let refused = without_days().fill("File names, optional", "*.csv; *.xml").fill("Clock time", "6 am").submit().await;
+    refused.reads("[data-field=names]", "several patterns");
+    refused.reads("[data-field=by]", "is not a time");
+    refused.reads("[data-field=days]", "at least one day");
+
+    let form = without_days().fill("File names, optional", "*.csv\n*.xml").fill("Clock time", "06:00");
+    let review = form.toggle("Fri").submit().await;
+    assert_eq!(review.part("#deadlines").text().matches("06:00 CE").count(), 3, "{review}");
+    let list = review.form("Save").submit().await;
+    list.reads("tbody", "*.csv or *.xml must arrive by 06:00 fri (Europe/Berlin)");
+
+    let review = list.follow("payments").await.form("Review").toggle("Paused").submit().await;
+    review.reads("#review", "is paused");
+    let list = review.form("Save").submit().await;
+    list.reads("tbody .badge", "paused");
+
+    let form = list.follow("payments").await.form("Remove payments");
+    let list = form.confirm("Remove the expectation payments of ann?").await;
+    list.reads("[role=status]", "The expectation was removed");
+    list.reads("main .empty", "No expectation matches");
     harness.stop().await;
 }

@@ -9,6 +9,7 @@ use crate::browser::Browser;
 use crate::harness::{Harness, NOW_MS, PASSWORD, passwords};
 use crate::queue::{add_account, bury, event, publish};
 use crate::scenes::{scene, stored};
+use crate::user::WebUser;
 
 pub(crate) struct Console {
     http: reqwest::Client,
@@ -260,5 +261,27 @@ async fn saving_or_running_a_schedule_that_deletes_files_needs_confirmation() {
     }
     answer("/console/schedules", &form, &[("deletes", "2")]).await;
     assert_eq!(runs(), Some(1));
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn limits_are_saved_in_the_units_of_their_labels() {
+    let harness = crate::scenes::upgraded().await;
+    add_account(&harness.log, "ann");
+    let form = WebUser::of(&harness, "root").await.open("accounts/ann/limits").await.form("Save");
+    let form = form.fill("Maximum number of files, optional", "7").fill("Bandwidth (MB per second), optional", "2");
+    form.submit().await.reads("[role=status]", "The account was saved");
+    let ann = serde_json::json!(harness.local().account("ann").await.unwrap());
+    assert!(ann["quota_files"] == 7 && ann["bytes_per_second"] == 2_000_000, "{ann}");
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn the_first_steps_can_be_hidden_and_shown_again() {
+    let harness = crate::scenes::upgraded().await;
+    let page = WebUser::of(&harness, "root").await.open("overview").await;
+    let page = page.form("Hide first steps").submit().await;
+    assert!(!page.has("#first"), "{page}");
+    page.form("Show first steps").submit().await.reads("#first", "First steps");
     harness.stop().await;
 }

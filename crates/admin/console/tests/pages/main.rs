@@ -6,9 +6,10 @@
 //! | `frame` | the menu, the end of a session, and conflicts |
 //! | `manual` | the served manual |
 //! | `deadlines` | missing files in the health field, and last results |
-//! | `approvals`, `as2`, `audit`, `expectations`, `file_archive`, `holds`, `login_rules`, `member_zone`, `partner_login`, `partner_set_up`, `receipts`, `retention`, `route_context`, `route_editor`, `route_settings`, `sites`, `undelivered` | the pages of one subject |
+//! | `administrators`, `approvals`, `as2`, `audit`, `expectations`, `file_archive`, `holds`, `login_rules`, `member_zone`, `parameters`, `partner_login`, `partner_set_up`, `receipts`, `retention`, `route_context`, `route_editor`, `route_settings`, `sites`, `undelivered` | the pages of one subject |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
+mod administrators;
 mod approvals;
 mod as2;
 mod audit;
@@ -22,6 +23,7 @@ mod login_rules;
 mod long_lists;
 mod manual;
 mod member_zone;
+mod parameters;
 mod partner_login;
 mod partner_set_up;
 mod receipts;
@@ -32,4 +34,4 @@ mod route_settings;
 mod sites;
 mod undelivered;
 
-use flotilla_test_admin_server::{browser, harness, queue, scenes};
+use flotilla_test_admin_server::{browser, harness, queue, scenes, user};
