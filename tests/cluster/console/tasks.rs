@@ -170,14 +170,11 @@ async fn settings_accept_units_and_charts_are_keyboard_accessible() -> Result<()
     browser.reads("label .error", "Enter 0 s to 1 d").await?;
     let row = scene.cluster.command(0, &["param", "get", "EventQueue.retryDelayInterval"]).await?;
     assert_eq!(row["value"], "180", "{row}");
-    // The first samples take a while, and polling is much cheaper without the browser.
-    let ada = super::over_http::logged_in(&scene, 0).await?;
     wait_until("the page shows charts", DEADLINE, async || {
-        let tables = ada.open("statistics?period=1h").await.parts(".chart .data tbody");
-        Ok(tables.iter().any(|table| table.parts("tr").len() > 1).then_some(()))
+        browser.open(&console(&scene, 0, "statistics?period=1h")).await?;
+        Ok(browser.has(".chart .data tbody tr:nth-child(2)").await?.then_some(()))
     })
     .await?;
-    browser.open(&console(&scene, 0, "statistics?period=1h")).await?;
     browser.run("document.querySelector('.chart svg').focus()").await?;
     let last = browser.text_of(".reading:not([hidden])").await?;
     press(&browser, &String::from(char::from(fantoccini::key::Key::Left))).await?;

@@ -19,7 +19,7 @@ fn anonymous(scene: &Scene, index: usize) -> Result<WebUser> {
     Ok(WebUser::new(tls_client_config(&authorities)?, &console(scene, index, "")))
 }
 
-pub(super) async fn logged_in(scene: &Scene, index: usize) -> Result<WebUser> {
+async fn logged_in(scene: &Scene, index: usize) -> Result<WebUser> {
     let ada = anonymous(scene, index)?;
     ada.open("password").await.log_in(ADA, ADAS_PASSWORD).await.is_at("/console/password");
     Ok(ada)
