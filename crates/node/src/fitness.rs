@@ -12,7 +12,7 @@ use flotilla_clock::now_ms;
 use flotilla_config::parameters::{ClusterMode, Parameters};
 use flotilla_consensus::Consensus;
 use flotilla_files::{DiskProbe, StoreFault, StoreSample, StoreWatch};
-use flotilla_model::{Feature, Member, NodeId, contents};
+use flotilla_model::{Member, NodeId, contents};
 use parking_lot::Mutex;
 
 /// How often the disk is probed with a small synced write. The cost is negligible, even on an idle node.
@@ -159,8 +159,7 @@ impl Health {
     async fn record_store_fault(&self) {
         let command = {
             let state = self.consensus.view().state.clone();
-            let is_recorded =
-                state.formats().has(Feature::StoreFaults) && state.members.get(&self.node).is_some_and(Member::is_full);
+            let is_recorded = state.members.get(&self.node).is_some_and(Member::is_full);
             let fault = self.store_fault().map(|fault| fault.to_string());
             contents::record_store_fault(&state, self.node, fault, now_ms()).filter(|_| is_recorded)
         };
@@ -182,8 +181,6 @@ impl Health {
         let parameters =
             Parameters(|name: &str| view.state.parameters.effective(name, None).map(|row| row.value.clone()));
         matches!(self.store_fault(), Some(StoreFault::Failing(_)))
-            // Until then, the faults of the other nodes are unknown.
-            && view.state.formats().has(Feature::StoreFaults)
             && contents::has_sound_store_besides(&view.state, self.node)
             && parameters.cluster_mode() != ClusterMode::Passive
     }

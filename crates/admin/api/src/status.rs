@@ -37,7 +37,7 @@ pub struct NodeStatus {
     /// Absent if the kernel does not report these figures.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub process: Option<ProcessStatus>,
-    /// Absent on a witness, and until an upgrade from release 0.9 is finished.
+    /// Absent on a witness.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub history: Option<super::HistoryStatus>,
 }

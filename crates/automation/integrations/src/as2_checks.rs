@@ -9,7 +9,7 @@ use flotilla_as2::{
 };
 use flotilla_clock::{from_ms, now_ms};
 use flotilla_config::{As2IdentitySettings, As2PartnerSettings, ReceiptMode};
-use flotilla_model::{AccountName, Feature, FilePath, Integration, IntegrationName, State};
+use flotilla_model::{AccountName, FilePath, Integration, IntegrationName, State};
 use flotilla_pki::{Fingerprint, certificates_to_pem, read_certificates};
 use flotilla_settings::{Service, SettingError};
 use flotilla_sites::proxy_errors;
@@ -24,19 +24,6 @@ const WAIT_MAX: Duration = Duration::from_secs(30 * 86_400);
 
 fn ensure(holds: bool, field: &str, message: impl ToString) -> Result<(), SettingError> {
     if holds { Ok(()) } else { Err(SettingError::new(field, message)) }
-}
-
-/// A node of release 0.9 cannot use a partner that has one of these settings.
-fn check_newer_settings(state: &State, settings: &As2PartnerSettings) -> Result<(), SettingError> {
-    let newer = [
-        ("proxy", settings.proxy.is_some()),
-        ("proxy_user", settings.proxy_user.is_some()),
-        ("ask_before_repeating", settings.ask_before_repeating),
-        ("openas2_mic", settings.openas2_mic),
-    ];
-    let (is_upgraded, remedy) =
-        (state.formats().has(Feature::PartnerOptions), "finish the upgrade to 0.10 before you use this setting");
-    newer.into_iter().try_for_each(|(field, is_set)| ensure(is_upgraded || !is_set, field, remedy))
 }
 
 /// Describes a risk of settings that are valid. OpenAS2 and pyas2lib do not recognise AES-GCM, store the envelope as the file, and report
@@ -65,7 +52,6 @@ pub(crate) fn check_partner(
     secret: Option<&str>,
     former: Option<&Integration>,
 ) -> Result<(), SettingError> {
-    check_newer_settings(state, settings)?;
     let unused = "the password is for an HTTP login at the partner's server, so set user too";
     ensure(secret.is_none() || settings.user.is_some(), "password", unused)?;
     let known = match former.and_then(Service::of) {

@@ -2,9 +2,7 @@
 
 use flotilla_clock::from_ms;
 use flotilla_config::TimeSpan;
-use flotilla_model::{
-    EventRecord, Feature, Integration, IntegrationName, Release, SiteOutage, SitePause, SiteState, SiteWait, State,
-};
+use flotilla_model::{EventRecord, Integration, IntegrationName, SiteOutage, SitePause, SiteState, SiteWait, State};
 use flotilla_settings::{Service, SettingError};
 use flotilla_timetable::{Windows, Zone};
 
@@ -51,17 +49,8 @@ impl OutageSettings {
     }
 }
 
-pub(crate) fn check_outage_settings(service: &Service, formats: Release) -> Result<(), SettingError> {
+pub(crate) fn check_outage_settings(service: &Service) -> Result<(), SettingError> {
     let settings = OutageSettings::of_service(service.clone());
-    let used = [
-        ("retry_for", settings.retry_for.is_some()),
-        ("maintenance", !settings.maintenance.is_empty()),
-        ("time_zone", settings.time_zone.is_some()),
-    ];
-    let Some((field, _)) = used.into_iter().find(|(_, is_set)| *is_set) else { return Ok(()) };
-    if !formats.has(Feature::SiteOutages) {
-        return Err(SettingError::new(field, "this is new in 0.10; finish the upgrade first"));
-    }
     if settings.retry_for.as_ref().is_some_and(|time| time.milliseconds() < 1000) {
         return Err(SettingError::new("retry_for", "the minimum is 1s; without the setting, files do not wait"));
     }

@@ -2,10 +2,9 @@
 
 use flotilla_clock::{from_ms, now_ms};
 use flotilla_config::SiteSettings;
-use flotilla_model::{Feature, Integration, IntegrationName, Reference, State};
+use flotilla_model::{Integration, IntegrationName, Reference, State};
 use flotilla_openpgp::{PgpError, PrivateKey, PublicKey};
 use flotilla_settings::{Service, SettingError};
-use flotilla_sites::SiteKind;
 use flotilla_timetable::Holidays;
 
 use crate::as2_certificates::as2_certificates;
@@ -21,12 +20,10 @@ pub fn check_service(
     former: Option<&Integration>,
 ) -> Result<(), SettingError> {
     crate::edges::check_edges(state, service, urls)?;
-    crate::availability::check_outage_settings(service, state.formats())?;
+    crate::availability::check_outage_settings(service)?;
     let has_secret = secret.is_some() || former.is_some_and(|row| row.secret.is_some());
     let checked = match service {
-        Service::Site(settings) => {
-            flotilla_sites::check_site(urls, settings).and(check_site_release(state, urls, settings))
-        }
+        Service::Site(settings) => flotilla_sites::check_site(urls, settings),
         Service::Scanner(settings) => flotilla_scanner::check_scanner(urls, settings),
         Service::Mail(settings) => {
             let new_secret = secret.or((!has_secret).then_some(""));
@@ -62,22 +59,6 @@ pub fn check_service(
         }
     };
     checked.map_err(|(field, message)| SettingError::new(field, message))
-}
-
-/// A node of release 0.9 cannot use a site that has one of these settings.
-fn check_site_release(state: &State, urls: &[String], site: &SiteSettings) -> Result<(), (&'static str, String)> {
-    let mainframe = flotilla_sites::mainframe_settings(site).map(|field| (field, Feature::Mainframes));
-    let kinds = urls
-        .iter()
-        .filter_map(|url| SiteKind::of_url(url))
-        .filter(|kind| ["azure", "smb", "api"].contains(&kind.scheme()));
-    let mut newer = mainframe
-        .chain(kinds.map(|_| ("urls", Feature::PlatformSites)))
-        .chain(site.any_order.then_some(("any_order", Feature::PartnerOptions)));
-    match newer.find(|(_, feature)| !state.formats().has(*feature)) {
-        Some((field, _)) => Err((field, "this is new in 0.10; finish the upgrade first".to_owned())),
-        None => Ok(()),
-    }
 }
 
 fn public_key(row: &Integration) -> Option<PublicKey> {

@@ -4,9 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_clock::now_ms;
-use flotilla_model::{
-    Command, Feature, Integration, IntegrationName, NoteSite, OutageNews, Rejection, SiteNews, SiteState,
-};
+use flotilla_model::{Command, Integration, IntegrationName, NoteSite, OutageNews, Rejection, SiteNews, SiteState};
 use flotilla_replicated_log::ProposalError;
 use flotilla_sites::SiteError;
 
@@ -168,10 +166,7 @@ impl<'a> Login<'a> {
             self.turn_requested_ms = None;
         }
         let is_unanswered = error.is_some_and(SiteError::is_unanswered_login);
-        let is_excused = is_unanswered
-            && news.is_some()
-            && row.excuses_unanswered_login()
-            && self.services.log.view().state.formats().has(Feature::SiteOutages);
+        let is_excused = is_unanswered && news.is_some() && row.excuses_unanswered_login();
         // A concurrent login that broke off too is part of the same, possibly excused, failure.
         let may_pass = is_excused || (is_unanswered && news.is_none());
         let excuse = is_excused.then_some(SiteNews::Outage(OutageNews::LoginUnanswered));
@@ -199,7 +194,7 @@ impl<'a> Login<'a> {
         let is_news = !is_known || OutageSettings::of(state.integrations.get(&self.name)?).retry_for.is_some();
         let reason = reason.to_owned();
         let news = if is_refusal { OutageNews::Refused { reason } } else { OutageNews::Down { reason } };
-        (is_news && state.formats().has(Feature::SiteOutages)).then_some(SiteNews::Outage(news))
+        is_news.then_some(SiteNews::Outage(news))
     }
 
     async fn record(&self, news: Vec<SiteNews>) {

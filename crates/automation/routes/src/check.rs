@@ -1,8 +1,8 @@
 //! Validates the order and the references of steps when a route is set, so that mistakes surface before the first file arrives.
 
 use flotilla_model::{
-    AccountName, BlobId, Feature, FilePath, FileSubject, Integration, IntegrationName, KindPattern, Reference, Release,
-    Sha256, State, Step, TransferId, WorkFile, runs,
+    AccountName, BlobId, FilePath, FileSubject, Integration, IntegrationName, KindPattern, Reference, Release, Sha256,
+    State, Step, TransferId, WorkFile, runs,
 };
 use flotilla_settings::{Service, SettingError};
 
@@ -29,18 +29,7 @@ impl OrderError {
 
 /// Until the upgrade is finished, refuses settings that nodes of the previous release cannot read.
 pub fn check_release(change: &StepChange, formats: Release) -> Result<(), SettingError> {
-    change.declaration().check_release(formats)?;
-    crate::reading::check_release_of_placeholders(change, formats)?;
-    if let StepChange::Send(step) = change {
-        step.check_release_of_destinations(formats)?;
-    }
-    if change.is_basic() || formats.has(Feature::PartnerOptions) {
-        return Ok(());
-    }
-    match change.pairs().iter().find(|(_, text)| text.contains("{literal:")) {
-        Some((name, _)) => Err(SettingError::new(name, "this is new in 0.10; finish the upgrade first")),
-        None => Ok(()),
-    }
+    change.declaration().check_release(formats)
 }
 
 pub(crate) fn example(path: &str) -> Option<WorkFile> {
@@ -173,21 +162,6 @@ mod tests {
             (json!({"type": "decompress", "code_page": 851}), "code_page"),
         ] {
             assert_eq!(step(value.clone()).unwrap_err().field, field, "{value}");
-        }
-    }
-
-    #[test]
-    fn new_settings_are_refused_until_the_upgrade_is_finished() {
-        for (value, field) in [
-            (json!({"type": "notify", "audience": "partners"}), Some("audience")),
-            (json!({"type": "rename", "name": "{literal:%}"}), Some("name")),
-            (json!({"type": "log", "message": "{literal:%}"}), None),
-            (json!({"type": "decompress", "code_page": 850}), None),
-        ] {
-            let action = serde_json::from_value(value).unwrap();
-            let refused = check_release(&action, Release::parse("0.9").unwrap()).err();
-            assert_eq!(refused.map(|error| error.field).as_deref(), field, "{action:?}");
-            assert_eq!(check_release(&action, Release::newest()), Ok(()));
         }
     }
 

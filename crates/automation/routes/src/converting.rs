@@ -63,9 +63,8 @@ fn takes_away(step: &Step) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::{KindPattern, Release};
+    use flotilla_model::KindPattern;
 
-    use super::*;
     use crate::afterwards::tests::step;
     use crate::check_order;
 
@@ -92,20 +91,6 @@ mod tests {
             ("to=cp037 folder=../x", Some("folder")),
         ] {
             let refused = step(&format!("convert {settings}")).err();
-            assert_eq!(refused.map(|error| error.field).as_deref(), field, "{settings}");
-        }
-    }
-
-    #[test]
-    fn new_sets_and_settings_wait_for_the_upgrade() {
-        for (settings, field) in [
-            ("from=cp1252 to=1149", None),
-            ("from=latin2", Some("from")),
-            ("to=sjis", Some("to")),
-            ("from=latin1 skips_checks", Some("skips_checks")),
-        ] {
-            let action = StepChange::of(&step(&format!("convert {settings}")).unwrap()).unwrap();
-            let refused = crate::check_release(&action, Release::parse("0.9").unwrap()).err();
             assert_eq!(refused.map(|error| error.field).as_deref(), field, "{settings}");
         }
     }

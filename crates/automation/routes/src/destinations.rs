@@ -1,6 +1,6 @@
 //! A `send` step with several destinations. Each destination is checked and rehearsed as the single step that delivers to it.
 
-use flotilla_model::{ActionKind, DESTINATIONS_MAX, Destination, Feature, Release, State, Step};
+use flotilla_model::{ActionKind, DESTINATIONS_MAX, Destination, State, Step};
 use flotilla_settings::{SettingError, without_defaults};
 
 use crate::plan::{Planned, Rehearsal};
@@ -112,12 +112,6 @@ impl SendStep {
         Ok(())
     }
 
-    pub(crate) fn check_release_of_destinations(&self, formats: Release) -> Result<(), SettingError> {
-        let field = if self.sites.is_empty() { "accounts" } else { "sites" };
-        let is_early = self.has_several_destinations() && !formats.has(Feature::Destinations);
-        refuse_if(is_early, field, "this is new in 0.10; finish the upgrade first")
-    }
-
     pub(crate) fn check_references_of_destinations(&self, state: &State) -> Result<(), SettingError> {
         self.destinations().iter().try_for_each(|(destination, step)| {
             check_references(state, step).map_err(|error| self.error_of(destination, &error))
@@ -163,7 +157,7 @@ mod tests {
     use crate::afterwards::tests::steps;
     use crate::check::example;
     use crate::test_states::{account, with_accounts};
-    use crate::{Plan, check_order, check_release, replaces_across_partners, settings_of_kind};
+    use crate::{Plan, check_order, replaces_across_partners, settings_of_kind};
 
     fn send(line: &str) -> StepChange {
         let words: Vec<_> = line.split(' ').map(str::to_owned).collect();
@@ -201,7 +195,6 @@ mod tests {
             check_references(&with_accounts(1), &send("sites={partner.site} accounts=nobody")).unwrap_err().field,
             "accounts"
         );
-        assert_eq!(check_release(&send("sites=a,b"), Release::parse("0.9").unwrap()).unwrap_err().field, "sites");
         let kind = KindPattern::parse("file.received").unwrap();
         assert_eq!(check_order(&kind, &steps("delete; on-failure; send sites=a,b")).unwrap_err().position, 2);
     }

@@ -71,12 +71,6 @@ pub(crate) fn value_name(placeholder: &str) -> Option<&str> {
     placeholder.strip_prefix("value.")?.split('|').next()
 }
 
-pub(crate) fn is_new_in_0_10(placeholder: &str) -> bool {
-    value_name(placeholder).is_some()
-        || DayOffset::parse(placeholder).is_some()
-        || Filtered::parse(placeholder).is_ok_and(|parsed| parsed.has_filters())
-}
-
 impl<'a> Placeholders<'a> {
     pub fn of(event: &'a EventRecord, files: &'a [WorkFile], lookups: &'a Lookups) -> Self {
         let (account, at_ms) = (event.account.as_str(), event.occurred_ms());

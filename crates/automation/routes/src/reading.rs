@@ -2,32 +2,21 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_model::{Feature, Release, Step, runs};
-use flotilla_settings::SettingError;
+use flotilla_model::{Step, runs};
 
-use crate::placeholders::{is_new_in_0_10, placeholders_in, value_name};
+use crate::placeholders::{placeholders_in, value_name};
 use crate::{NextFiles, OrderError, StepChange, WhenStep, tests_values};
 
-/// The placeholders in a step's settings, each with its field. Lists are joined, which changes no placeholder.
-fn placeholders_of(change: &StepChange) -> Vec<(String, String)> {
+/// The placeholders in a step's settings. Lists are joined, which changes no placeholder.
+fn placeholders_of(change: &StepChange) -> Vec<String> {
     let pairs = if change.is_basic() { Vec::new() } else { change.pairs() };
     let texts = pairs.iter().filter(|(field, _)| field != "regex");
-    texts.flat_map(|(field, text)| placeholders_in(text).map(|one| (field.clone(), one.to_owned()))).collect()
-}
-
-/// Until the upgrade is finished, refuses placeholders that nodes of the previous release cannot expand.
-pub(crate) fn check_release_of_placeholders(change: &StepChange, formats: Release) -> Result<(), SettingError> {
-    match placeholders_of(change).iter().find(|(_, one)| !formats.has(Feature::FileValues) && is_new_in_0_10(one)) {
-        Some((field, one)) => {
-            Err(SettingError::new(field, format!("{{{one}}} is new in 0.10; finish the upgrade first")))
-        }
-        None => Ok(()),
-    }
+    texts.flat_map(|(_, text)| placeholders_in(text)).map(str::to_owned).collect()
 }
 
 fn names_used_by(change: &StepChange) -> Vec<String> {
     let mut names: Vec<_> =
-        placeholders_of(change).iter().filter_map(|(_, one)| value_name(one)).map(str::to_owned).collect();
+        placeholders_of(change).iter().filter_map(|one| value_name(one)).map(str::to_owned).collect();
     if let StepChange::When(step) = change {
         names.extend(step.tested_names().map(str::to_owned));
     }

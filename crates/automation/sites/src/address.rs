@@ -150,7 +150,7 @@ fn check_limits(settings: &SiteSettings) -> Vec<Result<(), InvalidField>> {
 }
 
 /// The names of the settings for commands and data sets that the site uses.
-pub fn mainframe_settings(settings: &SiteSettings) -> impl Iterator<Item = &'static str> {
+fn mainframe_settings(settings: &SiteSettings) -> impl Iterator<Item = &'static str> {
     let all = [
         ("data_sets", settings.data_sets),
         ("before_send", !settings.before_send.is_empty()),

@@ -92,7 +92,7 @@ mod whole_file;
 mod wording;
 mod xml;
 
-pub use address::{check_site, mainframe_settings, site_errors};
+pub use address::{check_site, site_errors};
 pub use azure::signature_expiry_ms;
 pub use delivery::{CommitOutcome, Delivery, Staged};
 pub use edges::{destination_of_url, destinations_of_site};

@@ -50,7 +50,7 @@ impl Session {
         if self.writes_in_place() || (settings.skip_checksum && own == 0) {
             return Ok(None);
         }
-        // Generation 0 is repeated until an upgrade is finished. Every later one is used once.
+        // Releases before 0.10 repeated generation 0. Every later one is used once.
         for generation in (own.saturating_sub(EARLIER_GENERATIONS_MAX)..own.max(1)).rev() {
             let path = temporary_of_generation(delivery, generation, tree.temporary_suffix());
             match self.glance(&path).await? {

@@ -83,9 +83,6 @@ static ALL: &[Charset] = &[
     Charset { name: "IBM939", number: 939, encoding: Encoding::Shifted(&japanese_ebcdic::IBM939) },
 ];
 
-/// The number of sets at the start of `ALL` that release 0.9 has.
-const SETS_OF_0_9: usize = 31;
-
 /// Other names, in the form that `simplified` returns.
 const ALIASES: &[(&str, &str)] = &[
     ("ascii", "US-ASCII"),
@@ -124,10 +121,6 @@ impl Charset {
     /// For tests, which compare each set with other programs.
     pub fn all() -> &'static [Self] {
         ALL
-    }
-
-    pub fn is_new_in_0_10(self) -> bool {
-        ALL[SETS_OF_0_9..].contains(&self)
     }
 
     pub(crate) fn name(self) -> &'static str {

@@ -10,7 +10,7 @@ use crate::ArchiveError;
 
 /// Increase this whenever an older program would misread an archive.
 pub const FORMAT_VERSION: u32 = 2;
-/// The version in which all contents are named by their SHA-256. A cluster's backups keep it until its upgrade to 0.10 is finished.
+/// The version in which all contents are named by their SHA-256. Backups of a cluster with formats before 0.10 have it.
 pub const FORMAT_VERSION_WITHOUT_BLAKE3: u32 = 1;
 
 /// Between a node and the backup command, contents up to this size arrive whole or not at all. Larger ones are resumed.

@@ -31,10 +31,10 @@ use crate::replace::ReplaceError;
 use crate::restored::{Divergence, Situation, VotingRight};
 use crate::state_machine::PublishedState;
 use crate::status::{self, RoleWatch, Status, StatusWatch};
+use crate::term_check;
 use crate::transport::{TrafficClass, Transport};
 use crate::types::{PeerAddress, Raft};
 use crate::wire::{self, Refusal, RequestKind};
-use crate::{older_primary, term_check};
 
 /// How long calls in progress may take during shutdown. Raft logs an error for each call that it leaves unanswered.
 const CALLS_BUDGET: Duration = Duration::from_millis(500);
@@ -111,9 +111,6 @@ impl Consensus {
     /// Like [`Self::linearizable_view`], for a node that may be far behind.
     pub async fn linearizable_view_within(&self, patience: Duration) -> Result<Arc<View>, ReadError> {
         let deadline = Instant::now() + patience;
-        if older_primary::is_possible(&self.view().state) {
-            return self.view_by_heartbeats(deadline).await;
-        }
         let mut by_terms = pin!(async {
             let view = term_check::linearizable_view(&self.inner, patience).await?;
             self.inner.reads.lock().by_terms += 1;

@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `consensus`, `replicated_log`, `status`, `config`, `start` | the handle and its construction |
-//! | `propose`, `batch`, `read`, `term_check`, `older_primary`, `commit_waiters` | writes and linearizable reads |
+//! | `propose`, `batch`, `read`, `term_check`, `commit_waiters` | writes and linearizable reads |
 //! | `log`, `disk`, `entry_codec` | the log on disk |
 //! | `machine`, `state_machine`, `payloads` | applying entries, and where their data is stored |
 //! | `snapshot`, `compaction`, `from_backup`, `replace` | snapshots, and states from a backup or from another node |
@@ -33,7 +33,6 @@ mod log;
 mod machine;
 mod membership;
 mod network;
-mod older_primary;
 mod outdated;
 mod payloads;
 mod pending_losses;

@@ -15,11 +15,10 @@ use openraft::ReadPolicy;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{LinearizableReadError, RaftError};
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, timeout_at};
 
 use crate::commit_waiters::CommitWaiters;
 use crate::election::succeeded;
-use crate::older_primary;
 use crate::pending_losses::PendingLosses;
 use crate::state_machine::PublishedState;
 use crate::transport::{TrafficClass, Transport};
@@ -90,48 +89,20 @@ pub(crate) async fn linearizable_view(
 ) -> Result<Arc<View>, ReadError> {
     loop {
         let term = published.view().term;
-        let ReadIndex { index, primary, primary_term } = read_index(raft, node, transport, deadline).await?;
+        let index = read_index(raft, node, transport, deadline).await?;
         let moved = published.view_where(|view| view.index >= index || view.term > term);
         let view = timeout_at(deadline, moved).await.map_err(|_| ReadError::NoPrimary)?;
-        if view.index < index {
-            continue;
-        }
-        if primary == node || !older_primary::is_possible(&view.state) {
+        if view.index >= index {
             return Ok(view);
         }
-        let time_left = deadline.saturating_duration_since(Instant::now());
-        let is_current = tokio::select! {
-            biased;
-            is_current = older_primary::is_term_current(raft, transport, primary_term, [node, primary], time_left) => is_current,
-            () = succeeded(raft, [primary]) => false,
-        };
-        if is_current {
-            return Ok(view);
-        }
-        timeout_at(deadline, sleep(RETRY_DELAY)).await.map_err(|_| ReadError::NoPrimary)?;
     }
 }
 
-struct ReadIndex {
-    index: u64,
-    /// The node that returned the index, and the term in which this node followed it when it asked.
-    primary: NodeId,
-    primary_term: u64,
-}
-
 /// The index that a read starting now must wait for.
-async fn read_index(
-    raft: &Raft,
-    node: NodeId,
-    transport: &dyn Transport,
-    deadline: Instant,
-) -> Result<ReadIndex, ReadError> {
+async fn read_index(raft: &Raft, node: NodeId, transport: &dyn Transport, deadline: Instant) -> Result<u64, ReadError> {
     let mut metrics = raft.server_metrics();
     loop {
-        let (leader, primary_term) = {
-            let metrics = metrics.borrow_and_update();
-            (metrics.current_leader.map(NodeId), metrics.vote.leader_id.term)
-        };
+        let leader = metrics.borrow_and_update().current_leader.map(NodeId);
         let confirmed = match leader {
             Some(leader) if leader == node => {
                 timeout_at(deadline, confirm(raft)).await.map_err(|_| ReadError::NoPrimary)??
@@ -143,8 +114,8 @@ async fn read_index(
             },
             None => None,
         };
-        if let Some((index, primary)) = confirmed.zip(leader) {
-            return Ok(ReadIndex { index, primary, primary_term });
+        if let Some(index) = confirmed {
+            return Ok(index);
         }
         if Instant::now() >= deadline {
             return Err(ReadError::NoPrimary);

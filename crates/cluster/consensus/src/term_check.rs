@@ -81,7 +81,7 @@ pub(crate) async fn linearizable_view(inner: &Inner, timeout: Duration) -> Optio
 
 /// Whether a majority of the voters is still in `term` or before it. `known` are the nodes that need not be asked. While the voters
 /// change, there are two sets, and each needs a majority.
-pub(crate) async fn is_term_current(
+async fn is_term_current(
     voter_sets: &[BTreeSet<u64>],
     transport: &dyn Transport,
     term: u64,

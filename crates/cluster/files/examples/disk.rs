@@ -155,7 +155,7 @@ async fn read(folder: &Path) {
     const PART_BYTES: u64 = 64 << 20;
     let (directory, store) = open(folder, |_| {});
     write_large(&store, 1, &random_bytes(64 << 20), BYTES as usize, 16 << 10).await;
-    let path = std::fs::read_dir(directory.path().join("large")).unwrap().next().unwrap().unwrap().path();
+    let path = std::fs::read_dir(directory.path().join("large/by-id/001")).unwrap().next().unwrap().unwrap().path();
     let file = File::options().read(true).write(true).open(path).unwrap();
     let mut checksums = vec![0; (file.metadata().unwrap().len() - BYTES) as usize];
     file.read_exact_at(&mut checksums, BYTES).unwrap();

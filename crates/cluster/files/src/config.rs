@@ -30,8 +30,6 @@ pub struct BlobStoreConfig {
     pub idle_buffer_bytes: usize,
     /// The bytes that uploads and copies may buffer together, beyond 64 KiB each. A fast upload takes about 5 MiB.
     pub upload_buffer_bytes: usize,
-    /// Whether new large blobs may go into subfolders, where the previous release would not find them after a rollback.
-    pub may_use_subfolders: Arc<dyn Fn() -> bool + Send + Sync>,
     /// Injects disk failures in tests.
     pub gate: Arc<dyn DiskGate>,
     /// The registry in which the store's threads report their restarts.
@@ -50,7 +48,6 @@ impl BlobStoreConfig {
             direct_io: true,
             idle_buffer_bytes: 32 << 20,
             upload_buffer_bytes: 384 << 20,
-            may_use_subfolders: Arc::new(|| false),
             gate: Arc::new(OpenGate),
             loops: Loops::default(),
         }

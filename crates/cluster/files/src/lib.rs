@@ -72,7 +72,7 @@ pub use repair::Repaired;
 pub use replicator::{FileService, ObjectSource, Replicator};
 pub use scrub::{ScrubReport, SweepReport};
 pub use store::{BlobReader, BlobStat, BlobStore, BlobWriter, CompactionReport, Draft, PartialCopy};
-pub use store::{FoundCopy, ReadOnlyStore, StoredCopy, VerifyingReader, remove_subfolders};
+pub use store::{FoundCopy, ReadOnlyStore, StoredCopy, VerifyingReader};
 pub use store_watch::{StoreFault, StoreSample, StoreWatch};
 pub use stored_blob::{Encryption, StoredBlob};
 pub use stream::{BlobDigest, ByteRange, ChunkStream, Seal, collect};

@@ -7,7 +7,7 @@ use std::mem;
 
 use bytes::Bytes;
 use flotilla_cipher::stored_length;
-use flotilla_model::{BlobHash, BlobId, Ciphertext, Feature, HashAlgorithm, NodeId, Sha256, contents};
+use flotilla_model::{BlobHash, BlobId, Ciphertext, HashAlgorithm, NodeId, Sha256, contents};
 use futures::{Stream, StreamExt};
 
 use crate::{
@@ -82,9 +82,7 @@ pub(crate) async fn upload(
         return Ok(StoredBlob { gathered, ..StoredBlob::plain(Sha256(digest.hash.0), digest.length, nodes) });
     };
     let mut sealer = Sealer::new(files, &request, &key)?;
-    let has_blake3 = files.config.keyring.latest_state().is_some_and(|state| state.formats().has(Feature::Blake3));
-    let form =
-        (Chunker::for_ciphertext(buffers), if has_blake3 { HashAlgorithm::Blake3 } else { HashAlgorithm::Sha256 });
+    let form = (Chunker::for_ciphertext(buffers), HashAlgorithm::Blake3);
     // Boxed, so that the future of an upload is not twice as large.
     let Written { digest, nodes, gathered } =
         Box::pin(store(files, &request.encrypted(), form, sealer.seal(source))).await?;

@@ -290,11 +290,7 @@ impl Parts {
 /// Opens the blob store, and lets other nodes store and fetch copies.
 fn open_files(ground: &Ground, core: &Core, loops: &Loops) -> Result<(BlobStore, Files, Rescues)> {
     let node = ground.identity.node;
-    let views = core.consensus.watch();
-    let may_use_subfolders =
-        Arc::new(move || views.borrow().state.formats().has(flotilla_model::Feature::BlobSubfolders));
-    let store_config =
-        BlobStoreConfig { loops: loops.clone(), may_use_subfolders, ..BlobStoreConfig::new(ground.dir.blobs()) };
+    let store_config = BlobStoreConfig { loops: loops.clone(), ..BlobStoreConfig::new(ground.dir.blobs()) };
     let store = BlobStore::open(store_config, Handle::current())?;
     let (consensus, log) = (core.consensus.clone(), Arc::clone(&core.log));
     let config = FilesConfig {

@@ -8,7 +8,7 @@ use flotilla_actors::certificates::{IssuedWarnings, MonitoredCertificate, Validi
 use flotilla_clock::now_ms;
 use flotilla_integrations::{Expiry, ExpiryHolder, reminder_commands};
 use flotilla_model::reviews::UnusedRule;
-use flotilla_model::{Command, ContinueUseRecords, DisableUnusedLogin, Feature, State};
+use flotilla_model::{Command, ContinueUseRecords, DisableUnusedLogin, State};
 use tokio::task::{JoinError, spawn_blocking};
 
 use super::{Automation, LOOK_EVERY};
@@ -51,11 +51,11 @@ impl Automation {
                 continue;
             }
             last = Some((occasion, Instant::now()));
-            let (services, acts) = (Arc::clone(&self.services), is_primary && state.formats().has(Feature::Reviews));
+            let services = Arc::clone(&self.services);
             let reviewing = spawn_blocking(move || {
                 let items = services.expiries(&state, now_ms());
                 services.keep_expiry_counts(&items, now_ms());
-                if acts { due_commands(&state, &items, now_ms()) } else { Vec::new() }
+                if is_primary { due_commands(&state, &items, now_ms()) } else { Vec::new() }
             });
             let commands = match reviewing.await.map_err(JoinError::try_into_panic) {
                 Ok(commands) => commands,

@@ -15,8 +15,8 @@ use flotilla_file_space::new_id;
 use flotilla_files::{StoredBlob, UploadRequest};
 use flotilla_history::segment::{self, Job, Upkeep};
 use flotilla_model::{
-    AdvanceErasures, BeginHistory, BlobId, Command, Feature, NoteHistoryFailure, Rejection, SegmentStep, Sha256, State,
-    Stream, TransferId, history,
+    AdvanceErasures, BeginHistory, BlobId, Command, NoteHistoryFailure, Rejection, SegmentStep, Sha256, State, Stream,
+    TransferId, history,
 };
 use futures::future::{join, join_all};
 use futures::stream;
@@ -45,9 +45,9 @@ impl Automation {
         join(streams, self.keep_records(&failures)).await;
     }
 
-    /// The state, if this node is the primary of a cluster that can have a history.
+    /// The state, if this node is the primary.
     fn state_as_primary(&self) -> Option<Arc<State>> {
-        Some(self.log.view().state).filter(|state| self.is_primary() && state.formats().has(Feature::History))
+        self.is_primary().then(|| self.log.view().state)
     }
 
     pub(super) fn segment_store(&self) -> BlobSegments {

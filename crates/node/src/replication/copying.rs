@@ -10,7 +10,7 @@ use std::time::Duration;
 use flotilla_config::parameters::RebalanceMode;
 use flotilla_consensus::Consensus;
 use flotilla_files::{BATCHED_BYTES_MAX, BlobDigest, FileService, RateLimiter, RepairError, StoreError};
-use flotilla_model::{BlobId, Command, Feature, NodeId, ReplicaAdded, State, contents};
+use flotilla_model::{BlobId, Command, NodeId, ReplicaAdded, State, contents};
 use futures::future::join_all;
 use futures::{StreamExt, stream};
 use parking_lot::Mutex;
@@ -174,7 +174,7 @@ impl Replication {
         blobs.iter().copied().filter_map(plan).collect()
     }
 
-    /// Asks each small blob's source of this rank, and returns the blobs that have arrived. A node of the previous release cannot send a batch.
+    /// Asks each small blob's source of this rank, and returns the blobs that have arrived.
     async fn fetch_in_batches(&self, copies: &[PlannedCopy], rank: usize, purpose: CopyPurpose) -> Vec<BlobId> {
         let state = Arc::clone(&self.consensus.view().state);
         let mut by_source: BTreeMap<NodeId, Vec<(BlobId, BlobDigest)>> = BTreeMap::new();
@@ -183,9 +183,6 @@ impl Replication {
             if let Some(source) = copy.sources.get(rank).filter(|_| is_batched) {
                 by_source.entry(*source).or_default().push((copy.blob, copy.digest));
             }
-        }
-        if !state.formats().has(Feature::BlobBatches) {
-            return Vec::new();
         }
         let mut fetches = Vec::new();
         for (source, copies) in by_source {

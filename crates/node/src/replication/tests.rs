@@ -78,7 +78,12 @@ impl Replicator for Peer {
     }
 
     fn get_many<'a>(&'a self, _: NodeId, blobs: &'a [BlobId]) -> BoxFuture<'a, Result<ChunkStream, ReplicaError>> {
-        Box::pin(async move { Ok(self.store.read_batch(blobs.to_vec())) })
+        Box::pin(async move {
+            if !self.is_up.load(Ordering::Relaxed) {
+                return Err(ReplicaError::Unreachable("it is down".to_owned()));
+            }
+            Ok(self.store.read_batch(blobs.to_vec()))
+        })
     }
 
     fn remove(&self, _: NodeId, _: BlobId) -> BoxFuture<'_, Result<(), ReplicaError>> {
@@ -225,9 +230,9 @@ impl Scene {
         self.propose(&[started(OTHER)]).await;
     }
 
-    /// Flips a bit in the only large blob on this node.
+    /// Flips a bit in this node's copy of the large blob 1.
     fn damage(&self) {
-        let mut files = std::fs::read_dir(self.dir.path().join("here/large")).unwrap();
+        let mut files = std::fs::read_dir(self.dir.path().join("here/large/by-id/001")).unwrap();
         let path = files.next().unwrap().unwrap().path();
         let first = std::fs::read(&path).unwrap()[0];
         File::options().write(true).open(path).unwrap().write_all_at(&[first ^ 1], 0).unwrap();

@@ -157,7 +157,7 @@ pub async fn join(options: &JoinOptions) -> Result<JoinReport, JoinError> {
     })
 }
 
-/// A member from before the previous release refuses the zone as an unknown field, before it admits the node.
+/// A member from before release 0.9 refuses the zone as an unknown field, before it admits the node.
 fn refusal(error: ClientError) -> JoinError {
     match error {
         ClientError::Refused { problem, .. } if problem.detail.contains("unknown field `zone`") => {

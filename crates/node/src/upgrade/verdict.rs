@@ -106,12 +106,12 @@ mod tests {
         assert_eq!(verdict(&[&[1, 2, 3]], &[(OWN, None)]), Verdict::TakePart);
         assert_eq!(verdict(&[&[2, 3, 4]], &[(OWN, None)]), Verdict::Wait, "a learner does not count");
         assert_eq!(verdict(&[&[1, 2, 3], &[1, 3, 4]], &[(OWN, None)]), Verdict::Wait);
-        assert_eq!(verdict(&[&[1, 2, 3]], &[(OWN, None), ("0.9.0", None)]), Verdict::Wait);
+        assert_eq!(verdict(&[&[1, 2, 3]], &[(OWN, None), ("0.10.0", None)]), Verdict::Wait);
     }
 
     #[test]
     fn a_node_that_was_left_behind_follows_the_cluster() {
-        for version in [OWN, "0.9.0"] {
+        for version in [OWN, "0.10.0"] {
             let peers = [("0.8.0", Some(true)), (version, Some(false))];
             assert_eq!(verdict(&[&[1, 2, 3, 4, 5]], &peers), Verdict::TakePart);
         }
@@ -120,8 +120,8 @@ mod tests {
     #[test]
     fn one_running_node_with_older_formats_stops_even_a_majority() {
         for (peer, remedy) in [
-            (("0.1.0", None), "through each release up to 0.9, run 'flotilla upgrade finish'"),
-            (("0.9.2", Some(true)), "start release 0.9 on this node, run 'flotilla upgrade finish'"),
+            (("0.1.0", None), "through each release up to 0.10, run 'flotilla upgrade finish'"),
+            (("0.10.2", Some(true)), "start release 0.10 on this node, run 'flotilla upgrade finish'"),
         ] {
             let Verdict::Refuse(older) = verdict(&[&[1, 2, 3]], &[(OWN, None), peer]) else { panic!("{peer:?}") };
             let text = older.to_string();

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use flotilla_model::{
-    Account, AccountName, Activity, ActivityKind, Added, BlobId, Command, DownloadedFile, Feature, FileRecord,
-    LoginClient, RecordActivity, State,
+    Account, AccountName, Activity, ActivityKind, Added, BlobId, Command, DownloadedFile, FileRecord, LoginClient,
+    RecordActivity, State,
 };
 use flotilla_replicated_log::{ProposalError, RefusalKind, RefusalLog, RefusedAttempt, ReplicatedLog};
 use parking_lot::Mutex;
@@ -113,7 +113,6 @@ impl Recorder {
         let state = Arc::clone(&self.log.view().state);
         let sent_name = program.sent_name.filter(|name| name != login.as_str());
         let program = LoginClient { sent_name, ..program }.shortened();
-        let program = if state.formats().has(Feature::LoginClients) { program } else { LoginClient::default() };
         let incarnation = state.partners.login_row(login).map_or(0, Account::incarnation);
         let mut logins = self.logins.lock();
         let target = key.map(str::to_owned);

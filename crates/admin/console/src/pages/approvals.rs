@@ -50,7 +50,7 @@ async fn list(visitor: Visitor) -> Answer {
         Ok(read) => Some(approvals::policy(visitor.admin.clone(), read).await.into_inner()),
         Err(_) => None,
     };
-    let usual = ChangeKind::usual(visitor.admin.view().state.formats());
+    let usual = ChangeKind::usual();
     let is_chosen =
         |kind| policy.as_ref().filter(|policy| policy.enabled).map_or(&usual, |policy| &policy.kinds).contains(&kind);
     let kinds = ChangeKind::ALL.into_iter().filter(|kind| *kind != ChangeKind::Access);

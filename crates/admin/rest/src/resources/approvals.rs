@@ -8,7 +8,7 @@ use flotilla_api::{
 };
 use flotilla_model::{
     AdministratorRole, ApprovalChange, ApprovalPolicy, ApprovalRefusal, ApprovalRequest, ApprovalStatus, ChangeKind,
-    Command, JoinToken, Origin, Rejection, Sha256, State, approvals, configuration, grants, members, visible,
+    Command, JoinToken, Rejection, Sha256, State, approvals, configuration, grants, members, visible,
 };
 
 use super::approval_mail::address_of;
@@ -107,10 +107,7 @@ pub async fn set_policy(
     }
     let state = admin.fresh_view().await?.state;
     let old = state.approvals.policy();
-    let kinds = change
-        .kinds
-        .or_else(|| old.map(ApprovalPolicy::held_kinds))
-        .unwrap_or_else(|| ChangeKind::usual(state.formats()));
+    let kinds = change.kinds.or_else(|| old.map(ApprovalPolicy::held_kinds)).unwrap_or_else(ChangeKind::usual);
     let lifetime_s = change.lifetime_s.or(old.map(|old| old.lifetime_s)).unwrap_or(ApprovalPolicy::LIFETIME_S_DEFAULT);
     let new = change.enabled.then(|| ApprovalPolicy { kinds: kinds.into_iter().collect(), lifetime_s });
     if new.as_ref() != old {
@@ -237,7 +234,7 @@ pub async fn explain(
         return Err(ApiError::new(Code::Forbidden, format!("only its requester can give the reason for request {id}")));
     }
     require_same_rights(&caller, row)?;
-    let reason = checked_reason(&state, "reason", &reason)?;
+    let reason = checked_reason("reason", &reason)?;
     admin.change(&caller, Command::ChangeApprovals(ApprovalChange::Explain { request: id, reason })).await?;
     let state = admin.latest_view().await.state;
     Ok(web::Json(describe(&state, id, find(&state, &caller, id)?)))
@@ -263,8 +260,6 @@ async fn decide(
     id: u64,
     change: ApprovalChange,
 ) -> Result<web::Json<ApprovalView>, ApiError> {
-    let origin = Origin { who: caller.name.clone(), remote: caller.remote.clone() };
-    approvals::check_decision(&admin.fresh_view().await?.state, &origin, &caller.credential.to_string(), &change)?;
     admin.change(caller, Command::ChangeApprovals(change)).await?;
     let state = admin.latest_view().await.state;
     let view = describe(&state, id, find(&state, caller, id)?);

@@ -5,7 +5,7 @@ use actix_web::{HttpResponse, web};
 use flotilla_api::{
     BackupContent, BackupContentsRequest, BackupPermission, BackupStateRequest, LOG_INDEX_HEADER, from_ms,
 };
-use flotilla_model::{Command, Feature, RecordOperation, Sha256};
+use flotilla_model::{Command, RecordOperation, Sha256};
 
 use crate::Admin;
 use crate::backup::{self, LIFETIME_MS, Permission};
@@ -61,7 +61,7 @@ async fn begin(
         version: env!("CARGO_PKG_VERSION").to_owned(),
         secrets: secrets.all().map(|secret| secret.to_text().to_string()).collect(),
         is_encryption_on: state.encryption.current_data_key().is_some(),
-        has_blake3: state.formats().has(Feature::Blake3),
+        has_blake3: true,
         has_outside_root_key: admin.parts().facts.has_outside_root_key(),
     }))
 }

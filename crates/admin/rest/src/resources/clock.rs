@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{ClockConfirmation, ClockView, from_ms, to_ms};
-use flotilla_model::{Command, Feature};
+use flotilla_model::Command;
 
 use crate::Admin;
 use crate::error::ApiError;
@@ -35,7 +35,7 @@ async fn confirm(
     Administer(caller): Administer,
     Body(request): Body<ClockConfirmation>,
 ) -> Result<web::Json<ClockView>, ApiError> {
-    let state = admin.fresh_view().await?.state;
+    admin.fresh_view().await?;
     let view = current(&admin)?;
     let clocks = view.time_of_clocks().ok_or_else(|| {
         ApiError::new(Code::WrongState, "no majority of the nodes' clocks agrees on the time")
@@ -49,19 +49,11 @@ async fn confirm(
     if view.correction().is_none() {
         return Ok(web::Json(view));
     }
-    // Moving forward is an ordinary tick, so it also works before an upgrade is finished.
     let change = match now_ms.checked_sub(clocks_ms) {
         Some(by_ms) => Command::SetClockBack { now_ms, by_ms },
         None => Command::Tick { now_ms: clocks_ms },
     };
-    state.check_formats(&change)?;
-    if state.formats().has(Feature::DescribedChanges) {
-        admin.change(&caller, change).await?;
-    } else if let Some(operation) = change.as_clock_confirmation(now_ms) {
-        // The previous release accepts no tick from a user, so the row needs an entry of its own.
-        admin.change(&caller, operation).await?;
-        admin.parts().log.propose(change).await?;
-    }
+    admin.change(&caller, change).await?;
     tracing::warn!(from = %view.time, to = %clocks, "an administrator has set the cluster's time to the nodes' clocks");
     Ok(web::Json(ClockView { time: from_ms(clocks_ms), clocks_ahead_ms: Some(0), is_ignoring_clocks: false }))
 }

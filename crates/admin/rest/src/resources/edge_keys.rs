@@ -5,7 +5,7 @@ use flotilla_api::{Done, IntegrationRequest, Password};
 use flotilla_config::{EdgeSettings, HostPort};
 use flotilla_edge::{EdgeError, IdentityError, PairingCode};
 use flotilla_integrations::NewSecrets;
-use flotilla_model::{ChangeKind, Command, Feature, Integration, IntegrationName, PutIntegration, Sealed, State};
+use flotilla_model::{Command, Integration, IntegrationName, PutIntegration, Sealed, State};
 
 use super::{done, integration_changes, typed_name};
 use crate::Admin;
@@ -92,12 +92,6 @@ async fn require_approval(
     (name, row): (&IntegrationName, Integration),
     expected_version: Option<u64>,
 ) -> Result<(), ApiError> {
-    let waits = state.approvals.policy().is_some_and(|policy| policy.holds(ChangeKind::Integrations));
-    if waits && !state.formats().has(Feature::TwoPeople) && !caller.is_in_emergency() {
-        let error =
-            ApiError::new(Code::WrongState, "during an upgrade, new keys for an Edge cannot wait for an approval");
-        return Err(error.remedy("finish the upgrade first: see 'flotilla upgrade show'"));
-    }
     let with_keys = |keys: &[u8]| {
         let integration = Integration { secret: Some(Sealed(keys.to_vec())), ..row.clone() };
         Command::Integrations(PutIntegration { name: name.clone(), integration, expected_version, now_ms: now_ms() })

@@ -7,7 +7,7 @@ use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
 use flotilla_api::{Done, EntryMove, EntryName, FileSaved, NewFileQuery};
 use flotilla_model::{
-    AccountName, AdministratorRole, Command, Feature, FilePath, MakeFolder, MoveEntry, NameTaken, NoSuchFile, Protocol,
+    AccountName, AdministratorRole, Command, FilePath, MakeFolder, MoveEntry, NameTaken, NoSuchFile, Protocol,
     PutCondition, RecordOperation, Rejection, Replaces, Sha256, State, files,
 };
 use futures::{SinkExt, StreamExt};
@@ -65,9 +65,6 @@ pub(super) fn handled_account(state: &State, guard: &OperateOf, account: &str) -
         return Err(
             error.remedy(format!("an administrator grants it: 'flotilla admin set {} --handle-files'", caller.name))
         );
-    }
-    if !state.formats().has(Feature::FileHandling) {
-        return Err(ApiError::new(Code::WrongState, "handling files is new in 0.10").remedy("finish the upgrade first"));
     }
     let account: AccountName = name_at("account", account)?;
     scope.require(&account)?;

@@ -119,7 +119,7 @@ pub(super) async fn checked(
         }
         (None, Some(mut sign_on), None, None) => {
             providers::check(state, &mut sign_on, &urls, &new)?;
-            (SIGN_ON, urls, Ok(providers::stored(state, &sign_on)))
+            (SIGN_ON, urls, Ok(providers::stored(&sign_on)))
         }
         (None, None, Some(edge), None) => {
             check_release_of_edge(admin, state, name, &edge)?;

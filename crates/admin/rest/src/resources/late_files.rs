@@ -76,7 +76,6 @@ async fn begin(
     let (cluster, state) = (cluster_of(&request.cluster_id)?, admin.fresh_view().await?.state);
     recovery::site_replaced_by_force(&state, cluster)
         .map_err(|rejection| ApiError::new(Code::WrongState, rejection.to_string()))?;
-    state.check_formats(&restore_command(&admin, cluster, LateChanges(Vec::new())))?;
     let permission =
         Permission::LateFiles.grant(&admin.parts().secrets.current(), &caller.name, now_ms() + LIFETIME_MS);
     let permission = permission.map_err(|error| ApiError::internal(error.to_string()))?;

@@ -5,7 +5,7 @@ use actix_web::web;
 use flotilla_api::join_token::{DiscoveryError, PeerState, Peers, TokenSecret};
 use flotilla_api::{DiscoveryMessage, JoinRequest};
 use flotilla_config::HostPort;
-use flotilla_model::{AdmitMember, Command, CreateJoinToken, Feature, Member, State};
+use flotilla_model::{AdmitMember, Command, CreateJoinToken, Member, State};
 
 use super::join::{check_row, checked_admission};
 use super::join_tokens::{LIFETIME_S_DEFAULT, authority, expiry_ms};
@@ -85,9 +85,7 @@ async fn prepare_join(
     secret: &TokenSecret,
 ) -> Result<(), ApiError> {
     let state = admin.fresh_view().await?.state;
-    if state.formats().has(Feature::RequestReasons) {
-        caller.give_reason(&state, "name", "this host has an empty folder, and asks to join with the join secret")?;
-    }
+    caller.give_reason(&state, "name", "this host has an empty folder, and asks to join with the join secret")?;
     let used_by = state.members.join_tokens().get(&secret.hash()).and_then(|row| row.used_by);
     if check_row(&state, secret).is_ok() && used_by.is_none_or(|node| state.members.contains(&node)) {
         return Ok(());

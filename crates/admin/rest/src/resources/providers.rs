@@ -3,13 +3,12 @@
 use flotilla_api::SecretPart;
 use flotilla_config::SignOnSettings;
 use flotilla_integrations::{NewSecrets, SecretParts};
-use flotilla_model::{Feature, Integration, IntegrationName, State};
+use flotilla_model::{Integration, IntegrationName, State};
 use flotilla_oidc::{IdentityProvider, settings_of};
 
 use super::mappings;
 use crate::Admin;
 use crate::error::ApiError;
-use crate::problems::Code;
 
 /// The address stays as it is, because an issuer is compared exactly.
 pub(super) fn check(
@@ -18,12 +17,6 @@ pub(super) fn check(
     urls: &[String],
     secrets: &NewSecrets,
 ) -> Result<(), ApiError> {
-    if (sign_on.saml || secrets.parts.contains_key(&SecretPart::ScimToken))
-        && !state.formats().has(Feature::SamlAndScim)
-    {
-        let error = ApiError::new(Code::WrongState, "SAML and SCIM wait for the end of the upgrade");
-        return Err(error.remedy("upgrade all nodes, and run 'flotilla upgrade finish'"));
-    }
     let refuse = |field: &str, reason: &str| Err(ApiError::invalid(field, reason));
     match (sign_on.saml, &mut sign_on.metadata, urls) {
         (_, None, [url]) if url.starts_with("https://") => {}
@@ -48,12 +41,10 @@ pub(super) fn check(
     mappings::check(state, &sign_on.partners, &sign_on.roles)
 }
 
-/// The stored settings. Once all nodes can read it, they state the protocol, which lets the state record changes by hand.
-pub(super) fn stored(state: &State, sign_on: &SignOnSettings) -> String {
+/// The stored settings always state the protocol, which lets the state record changes by hand.
+pub(super) fn stored(sign_on: &SignOnSettings) -> String {
     let mut settings = serde_json::json!(sign_on);
-    if state.formats().has(Feature::SamlAndScim) {
-        settings["saml"] = sign_on.saml.into();
-    }
+    settings["saml"] = sign_on.saml.into();
     settings.to_string()
 }
 

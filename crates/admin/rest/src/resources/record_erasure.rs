@@ -10,8 +10,8 @@ use flotilla_api::{
 use flotilla_history::segment::{SegmentError, SegmentReader};
 use flotilla_history::{Coverage, Hint, Query};
 use flotilla_model::{
-    AccountName, BlobId, CLOCK_TOLERANCE_MS, Command, DiscardSegment, EraseRecords, ErasureStage, Feature,
-    RecordErasure, State, Stream, history,
+    AccountName, BlobId, CLOCK_TOLERANCE_MS, Command, DiscardSegment, EraseRecords, ErasureStage, RecordErasure, State,
+    Stream, history,
 };
 
 use super::{done, page_size};
@@ -79,7 +79,7 @@ fn may_have_records(Records { state, history }: Records<'_>, account: &AccountNa
 pub(super) fn check_erasure(records: Records<'_>, account: &AccountName, until_ms: u64) -> Result<(), ApiError> {
     let state = records.state;
     let is_known = state.partners.accounts().contains(account) || state.history.erasures().contains(account);
-    if !is_known && state.formats().has(Feature::History) && !may_have_records(records, account, None) {
+    if !is_known && !may_have_records(records, account, None) {
         let error = ApiError::not_found(format!("there is no account {account}, and no record under that name"));
         return Err(
             error.remedy("check the name, including its capital letters; a login's records belong to its account")

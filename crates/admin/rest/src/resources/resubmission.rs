@@ -6,9 +6,7 @@ use std::sync::Arc;
 use actix_web::web;
 use flotilla_api::{EarlierDeliveryView, ResubmissionQuery, ResubmissionView, Resubmitted, from_ms};
 use flotilla_model::transfers::{EarlierDelivery, earlier_deliveries};
-use flotilla_model::{
-    Command, Feature, NodeId, Outcome, ResubmitTransfer, State, Stream, Transfer, TransferId, file_archive,
-};
+use flotilla_model::{Command, NodeId, Outcome, ResubmitTransfer, State, Stream, Transfer, TransferId, file_archive};
 
 use crate::Admin;
 use crate::error::ApiError;
@@ -102,8 +100,7 @@ fn plan(
     };
     check_starts_no_route(records, (transfer, row.as_ref()), &archived)?;
     let view = describe(state, (transfer, row.as_ref()), &archived);
-    let recorded =
-        row.filter(|_| state.transfer(transfer).is_none() && state.formats().has(Feature::History)).map(Box::new);
+    let recorded = row.filter(|_| state.transfer(transfer).is_none()).map(Box::new);
     Ok((Command::Queue(ResubmitTransfer { transfer, archived, recorded, node, now_ms: now_ms() }), view))
 }
 

@@ -1,6 +1,6 @@
 //! Applies the checker and the search for references to a command, before it is proposed or planned.
 //!
-//! The state machine refuses most of these removals too, but only after an upgrade is finished, and it cannot search the queue.
+//! The state machine refuses most of these removals too, but it cannot search the queue.
 
 use flotilla_config::parameters::{self, Kind};
 use flotilla_model::{

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use flotilla_model::reviews::AdministratorUse;
-use flotilla_model::{AccountName, Command, Feature, NoteAdministratorUse};
+use flotilla_model::{AccountName, Command, NoteAdministratorUse};
 use parking_lot::Mutex;
 
 use super::{Admin, Caller, Credential, now_ms};
@@ -21,9 +21,7 @@ impl Admin {
     pub(super) fn note_use(&self, caller: &Caller) {
         let Some(name) = AccountName::parse(&caller.name).ok().filter(|_| !caller.is_local()) else { return };
         let mut noted = self.noted_uses().0.lock();
-        if noted.get(&name).is_some_and(|at| at.elapsed() < NOTED_EVERY)
-            || !self.view().state.formats().has(Feature::Reviews)
-        {
+        if noted.get(&name).is_some_and(|at| at.elapsed() < NOTED_EVERY) {
             return;
         }
         noted.retain(|_, at| at.elapsed() < NOTED_EVERY);

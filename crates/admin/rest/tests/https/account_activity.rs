@@ -126,7 +126,8 @@ async fn resumable_uploads_are_listed_and_cancelled() {
     assert_eq!(client.account_uploads("bob").await.unwrap().len(), 1);
     assert_eq!(code(client.cancel_account_upload("ann", &id).await), "not-found");
 
-    let row = client.audit_log(&AuditQuery::default()).await.unwrap().items.remove(0);
+    let query = AuditQuery { operation: Some("upload".to_owned()), ..AuditQuery::default() };
+    let row = client.audit_log(&query).await.unwrap().items.remove(0);
     assert_eq!((row.operation, row.subject), ("upload.cancel".to_owned(), format!("{id} of ann")));
     assert_eq!(row.before.as_deref(), Some("in/large.bin: 10 of 30 bytes"));
     harness.stop().await;

@@ -3,11 +3,11 @@
 use flotilla_api::{ConfigurationRequest, FourEyesChange, IntegrationRequest, Service};
 use flotilla_client::{Client, ClientError};
 use flotilla_config::As2PartnerSettings;
-use flotilla_model::{ChangeKind, Release};
+use flotilla_model::ChangeKind;
 use serde_json::{Value, json};
 
 use crate::configuration::request;
-use crate::harness::{Harness, NOW_MS, PASSWORD, code};
+use crate::harness::{Harness, PASSWORD, code};
 use crate::partner_settings::document;
 use crate::scenes::upgraded;
 
@@ -161,11 +161,9 @@ async fn the_configuration_file_has_partners_but_no_identities() {
 }
 
 #[actix_web::test]
-async fn the_settings_of_release_0_10_wait_for_the_end_of_its_upgrade() {
+async fn optional_settings_are_accepted_and_omitted_while_unset() {
     let harness = Harness::start().await;
-    let (client, use_formats) =
-        (harness.local(), |release| harness.log.apply(harness.log.state().use_formats(release, "", NOW_MS)));
-    use_formats(Release::parse("0.9").unwrap());
+    let client = harness.local();
     client.put_integration("ours", &identity(BOB, BOBS_KEY)).await.unwrap();
     client.add_as2_partner("shop", &partner(json!({"identities": ["ours"]}))).await.unwrap();
     let newer =
@@ -175,11 +173,7 @@ async fn the_settings_of_release_0_10_wait_for_the_end_of_its_upgrade() {
         client.patch_integration("shop", &document(json!({"service": {"as2-partner": {name: value}}}))).await
     };
     for (name, value) in &newer {
-        assert_eq!(wrong_field(change(name, value).await), *name);
-        assert_eq!(shown.get(name), None, "a client of 0.9 refuses unknown fields");
-    }
-    use_formats(Release::newest());
-    for (name, value) in &newer {
+        assert_eq!(shown.get(name), None);
         change(name, value).await.unwrap();
     }
     harness.stop().await;

@@ -1,7 +1,7 @@
 //! The audit log, and the history of parameters.
 
 use flotilla_api::{AuditError, AuditQuery, AuditView, BASE_PATH, BulkParameterChange, NodeId};
-use flotilla_model::{AuditId, ChainCheck, ChainError};
+use flotilla_model::{AuditId, AuditRecord, ChainCheck, ChainError};
 
 use crate::harness::{Harness, PASSWORD, code};
 
@@ -139,8 +139,11 @@ async fn the_log_is_exported_oldest_first_with_an_intact_hash_chain() {
     assert_eq!(ids, [1, 2, 3, 4]);
     let mut check = ChainCheck::default();
     all.iter().for_each(|row| row.follow(&mut check).unwrap());
-    assert_eq!(rows(Some(2)).await, all[2..]);
-    assert!(rows(Some(4)).await.is_empty());
+    // The first export has added the row of its own read.
+    let rest = rows(Some(2)).await;
+    assert_eq!(rest[..2], all[2..]);
+    assert_eq!((rest.len(), rest[2].operation.as_str()), (3, AuditRecord::READ));
+    assert!(rows(Some(5)).await.is_empty());
 
     let broken = |change: fn(&mut Vec<AuditView>)| {
         let (mut rows, mut check) = (all.clone(), ChainCheck::default());

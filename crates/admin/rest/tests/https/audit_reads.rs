@@ -1,13 +1,13 @@
 //! Reads of partners' data are rows of the audit log.
 
 use flotilla_api::{ApiTokenRequest, BASE_PATH};
-use flotilla_model::{AdministratorRole, Release};
+use flotilla_model::AdministratorRole;
 use flotilla_rest::server::REST_READS;
 use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
 
 use crate::browser::Browser;
-use crate::harness::{Harness, NOW_MS, PASSWORD, wait_until};
+use crate::harness::{Harness, PASSWORD, wait_until};
 use crate::queue::{event, publish};
 use crate::scenes::scene;
 
@@ -61,12 +61,7 @@ const WITHOUT_PARTNER_DATA: [&str; 43] = [
 /// The accounts `ann` and `bob`, with the events 1 and 2 and the transfers 1 and 2.
 async fn with_data() -> Harness {
     let (harness, _) = scene().await;
-    finish_upgrade(&harness);
     harness
-}
-
-fn finish_upgrade(harness: &Harness) {
-    harness.log.apply(harness.log.state().use_formats(Release::newest(), "", NOW_MS));
 }
 
 fn get(harness: &Harness, path: &str) -> RequestBuilder {
@@ -140,10 +135,9 @@ async fn many_reads_share_rows_and_none_is_lost_when_the_node_stops() {
 }
 
 #[actix_web::test]
-async fn data_is_served_during_an_upgrade_or_without_a_majority_and_recorded_afterwards() {
+async fn data_is_served_without_a_majority_and_recorded_afterwards() {
     let (harness, _) = scene().await;
-    assert_eq!((read_locally(&harness, "events/1").await, reads(&harness).len()), (200, 0));
-    finish_upgrade(&harness);
+    assert_eq!(read_locally(&harness, "events/1").await, 200);
     wait_until("the read is recorded", || reads(&harness).len() == 1).await;
 
     harness.log.cut_off(true);

@@ -1,11 +1,11 @@
 //! Every way to save a setting uses the one checker, stored values block nothing, and a name in use is neither removed nor given again.
 
 use flotilla_api::{ConfigurationRequest, RouteVersionsQuery};
-use flotilla_model::{Command, KindPattern, PutKindRoute, RemoveAccount, Step};
+use flotilla_model::{Command, KindPattern, PutKindRoute, Release, RemoveAccount, Step};
 use serde_json::{Value, json};
 
 use crate::configuration::request;
-use crate::harness::{Harness, PASSWORD, code};
+use crate::harness::{Harness, NOW_MS, PASSWORD, code};
 use crate::partner_settings::document;
 use crate::scenes::{scene, upgraded};
 
@@ -126,8 +126,11 @@ async fn a_name_that_an_earlier_release_left_in_a_route_is_not_given_again() {
     let new = document(json!({"password": PASSWORD}));
     client.put_account("cy", &new, None).await.unwrap();
     store(&harness, vec![Step::Publish { account: "cy".parse().unwrap(), folder: String::new(), replaces: false }]);
-    assert_eq!(code(client.delete_account("cy").await), "account-in-use", "also before the upgrade is finished");
+    assert_eq!(code(client.delete_account("cy").await), "account-in-use");
+    // Release 0.9 removed an account that a route named.
+    harness.log.apply(harness.log.state().use_formats(Release::parse("0.9").unwrap(), "", NOW_MS));
     harness.log.apply(Command::Partners(RemoveAccount { name: "cy".parse().unwrap() }));
+    harness.log.apply(harness.log.state().use_formats(Release::PREVIOUS, "", NOW_MS));
     assert_eq!(
         findings(&harness, "references").await,
         ["the account cy was removed, but the route of ann puts files into it"]

@@ -4,7 +4,7 @@ use flotilla_api::{
     AccountChange, AdministratorChange, ApiTokenRequest, ChecksumStep, EventQuery, StatisticsQuery, StepChange,
     TransferQuery,
 };
-use flotilla_model::{AccountName, AdministratorRole, Command, PutAdministrator, TransferId};
+use flotilla_model::{AccountName, AdministratorRole, AuditRecord, Command, PutAdministrator, TransferId};
 
 use crate::harness::{NOW_MS, code};
 use crate::scenes::scene;
@@ -65,8 +65,9 @@ async fn delegates_control_only_the_events_of_their_accounts() {
         "forbidden",
         "a route of their own"
     );
-    let row = harness.log.state();
-    let row = row.audit.last().unwrap().1;
+    let state = harness.log.state();
+    let changes: Vec<_> = state.audit.values().filter(|row| row.operation != AuditRecord::READ).collect();
+    let row = changes.last().unwrap();
     assert_eq!((row.origin.who.as_str(), row.operation.as_str()), ("dora", "event.retry"));
     harness.stop().await;
 }

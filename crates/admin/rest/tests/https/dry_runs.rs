@@ -2,8 +2,8 @@
 
 use flotilla_api::{ChecksumStep, DryRunRequest, Password, PublishStep, StepChange, WebhookStep};
 use flotilla_model::{
-    AccountName, BlobId, Command, FilePath, FileStored, NodeId, Outcome, Protocol, PutCondition, Sha256, Step,
-    TransferId,
+    AccountName, AuditRecord, BlobId, Command, FilePath, FileStored, NodeId, Outcome, Protocol, PutCondition, Sha256,
+    Step, TransferId,
 };
 use flotilla_replicated_log::MemoryLog;
 
@@ -72,7 +72,12 @@ async fn a_dry_run_describes_each_step_and_predicts_failures() {
     assert!(found.steps[2].does.starts_with("reads 10 bytes"), "{found:?}");
     assert!(sends.contains(r#""path":"a.csv""#) && !format!("{found:?}").contains("hush"), "{found:?}");
     assert!(!found.steps[0].is_repeatable && found.steps[1].problem.is_some(), "{found:?}");
-    assert_eq!((harness.log.index(), harness.log.state().queue.events().len()), (index, events), "something was done");
+    assert_eq!(
+        (harness.log.index(), harness.log.state().queue.events().len()),
+        (index + 1, events),
+        "only the read is recorded"
+    );
+    assert_eq!(harness.log.state().audit.last().unwrap().1.operation, AuditRecord::READ);
 
     assert_eq!(code(client.dry_run_route("bob", &on(transfer)).await), "not-found");
     assert_eq!(code(client.dry_run_route("ann", &DryRunRequest::default()).await), "invalid-value");

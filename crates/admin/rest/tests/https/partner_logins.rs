@@ -2,11 +2,10 @@
 
 use flotilla_api::{ConfigurationRequest, LoginState};
 use flotilla_client::{Client, ClientError};
-use flotilla_model::Release;
 use serde_json::{Value, json};
 
 use crate::configuration::{request, with_secrets};
-use crate::harness::{NOW_MS, PASSWORD, code};
+use crate::harness::{PASSWORD, code};
 use crate::partner_settings::document;
 use crate::scenes::{scene, upgraded};
 
@@ -24,8 +23,6 @@ async fn states(client: &Client, account: &str) -> Vec<LoginState> {
 async fn a_login_is_changed_only_through_its_account_and_within_the_callers_scope() {
     let (harness, dora) = scene().await;
     let (root, program) = (harness.local(), json!({"kind": "program"}));
-    assert_eq!(code(put(&root, "ann", "erp@ann", program.clone()).await), "wrong-state", "the upgrade is unfinished");
-    harness.log.apply(harness.log.state().use_formats(Release::newest(), "", NOW_MS));
     put(&root, "ann", "erp@ann", program.clone()).await.unwrap();
     put(&root, "bob", "erp@bob", program.clone()).await.unwrap();
     let password = json!({"password": "violet tractor marmalade"});

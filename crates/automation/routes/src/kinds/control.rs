@@ -1,7 +1,7 @@
 //! The steps that decide when the others run: `when`, `schedule` and `on-failure`.
 
 use flotilla_config::{Size, TimeSpan};
-use flotilla_model::{Feature, FilePath, NameRegex, Release, Selector, TimeWindow};
+use flotilla_model::{FilePath, NameRegex, Selector, TimeWindow};
 use flotilla_settings::SettingError;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -11,7 +11,6 @@ use crate::schedule::zone;
 use crate::steps::{Declaration, refuse_if};
 use crate::{InTest, MenuGroup, NamingError, StepKind, Times};
 
-const NEW_IN_RELEASE: &str = "this is new in 0.10; finish the upgrade first";
 const DAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 
 /// As the first step: selects the files that take this route. After a `read` step: tests `values`, and governs the steps up to the next
@@ -68,13 +67,6 @@ impl Declaration for WhenStep {
         self.regex.as_deref().map(NameRegex::parse).transpose().map_err(|error| SettingError::new("regex", error))?;
         refuse_if(self.passes_on && !self.values.is_empty(), "passes_on", "this belongs to the first step of a route")?;
         self.check_values()
-    }
-
-    fn check_release(&self, formats: Release) -> Result<(), SettingError> {
-        refuse_if(self.passes_on && !formats.has(Feature::Migration), "passes_on", NEW_IN_RELEASE)?;
-        let field = if self.values.is_empty() { "regex" } else { "values" };
-        let is_new = self.regex.is_some() || !self.values.is_empty();
-        refuse_if(is_new && !formats.has(Feature::FileValues), field, NEW_IN_RELEASE)
     }
 
     fn dry_run(&self, run: &Rehearsal<'_>) -> Result<Planned, NamingError> {
@@ -192,10 +184,6 @@ impl Declaration for ScheduleStep {
         let why = "months differ in length; use cron, such as '0 6 1 * *' for the first day of each month";
         refuse_if(self.every.as_ref().is_some_and(|every| every.has_months()), "every", why)?;
         Times::new(self, Default::default()).map(drop)
-    }
-
-    fn check_release(&self, formats: Release) -> Result<(), SettingError> {
-        refuse_if(self.passes_on && !formats.has(Feature::Migration), "passes_on", NEW_IN_RELEASE)
     }
 
     fn dry_run(&self, run: &Rehearsal<'_>) -> Result<Planned, NamingError> {

@@ -1,6 +1,6 @@
 //! The `convert` step. The rules for its place in a route are in `converting`.
 
-use flotilla_model::{Feature, FilePath, Release};
+use flotilla_model::FilePath;
 use flotilla_settings::SettingError;
 use flotilla_text::{Charset, Conversion, LineEnding};
 use serde::{Deserialize, Serialize};
@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 
 use crate::names::SAME_FOLDER;
 use crate::plan::{Planned, Rehearsal};
-use crate::steps::{Declaration, StepTarget, refuse_if};
+use crate::steps::{Declaration, StepTarget};
 use crate::{InTest, MenuGroup, Naming, NamingError, NextFiles, StepEffects, StepKind};
 
 /// Converts the character set, line endings and fixed-length records of each text file. Without `folder` or `name`, the result replaces
@@ -116,15 +116,6 @@ impl Declaration for ConvertStep {
 
     fn check(&self) -> Result<(), SettingError> {
         conversion_of(self).map(drop)
-    }
-
-    fn check_release(&self, formats: Release) -> Result<(), SettingError> {
-        let Ok(Conversion { from, to, skips_checks, .. }) = conversion_of(self) else { return Ok(()) };
-        let settings = [("from", from.is_new_in_0_10()), ("to", to.is_new_in_0_10()), ("skips_checks", skips_checks)];
-        let why = "this value is new in 0.10; finish the upgrade first";
-        settings
-            .into_iter()
-            .try_for_each(|(name, is_new)| refuse_if(is_new && !formats.has(Feature::PartnerOptions), name, why))
     }
 
     fn naming(&self, _: usize) -> Option<Naming<'_>> {

@@ -1,7 +1,6 @@
 //! The steps that find files in the account: `select` and `wait-for`.
 
 use flotilla_config::TimeSpan;
-use flotilla_model::{Feature, Release};
 use flotilla_settings::SettingError;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -47,14 +46,6 @@ impl SelectStep {
 }
 
 impl Declaration for SelectStep {
-    fn check_release(&self, formats: Release) -> Result<(), SettingError> {
-        refuse_if(
-            self.imported && !formats.has(Feature::Migration),
-            "imported",
-            "this is new in 0.10; finish the upgrade first",
-        )
-    }
-
     fn dry_run(&self, run: &Rehearsal<'_>) -> Result<Planned, NamingError> {
         let Selection { files, remaining, left_out, .. } =
             selected(run.state, run.account, (self, run.steps), &run.values, run.values.at_ms)?;

@@ -1,6 +1,5 @@
 //! The steps that tell people of a run: `log` and `notify`.
 
-use flotilla_model::{Feature, Release};
 use flotilla_settings::SettingError;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -120,26 +119,6 @@ impl Declaration for NotifyStep {
         let has_text_for_partners = self.partner_subject.is_some() || self.partner_body.is_some();
         let why = "operators never get the text for partners: remove one of the two";
         refuse_if(self.audience == Some(Audience::Operators) && has_text_for_partners, "audience", why)
-    }
-
-    fn check_release(&self, formats: Release) -> Result<(), SettingError> {
-        refuse_if(
-            self.on.is_some() && !formats.has(Feature::Holds),
-            "on",
-            "this is new in 0.10; finish the upgrade first",
-        )?;
-        let settings = [
-            ("audience", self.audience.is_some()),
-            ("partner_body", self.partner_body.is_some()),
-            ("partner_subject", self.partner_subject.is_some()),
-        ];
-        settings.into_iter().try_for_each(|(name, is_set)| {
-            refuse_if(
-                is_set && !formats.has(Feature::PartnerOptions),
-                name,
-                "this is new in 0.10; finish the upgrade first",
-            )
-        })
     }
 
     fn dry_run(&self, _: &Rehearsal<'_>) -> Result<Planned, NamingError> {

@@ -2,7 +2,7 @@
 
 use std::ops::Not;
 
-use flotilla_model::{AccountName, Feature, GroupName, Release, State};
+use flotilla_model::{AccountName, GroupName, State};
 use flotilla_settings::{SettingError, is_variable_name};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -62,15 +62,6 @@ impl PublishStep {
         Self { account: account.to_owned(), folder: folder.to_owned(), ..Self::default() }
     }
 
-    /// The first setting that release 0.9 lacks. A step without one is stored in its earlier form, whose folder is no template.
-    fn new_setting(&self) -> Option<&'static str> {
-        let texts = [("group", &self.group), ("variable", &self.variable), ("name", &self.name)];
-        let text = texts.into_iter().find(|(_, text)| text.as_deref().is_some_and(|text| !text.is_empty()));
-        text.map(|(setting, _)| setting)
-            .or(self.starts_route.then_some("starts_route"))
-            .or(self.account.contains('{').then_some("account"))
-    }
-
     /// The account, if it is the same for all files.
     pub(crate) fn fixed_account(&self) -> Option<&str> {
         Some(self.account.as_str()).filter(|account| !account.is_empty() && !account.contains('{'))
@@ -120,8 +111,10 @@ impl PublishStep {
 }
 
 impl Declaration for PublishStep {
+    /// A step without these settings is stored in the form of release 0.9, whose folder is no template.
     fn outgrows_basic_form(&self) -> bool {
-        self.new_setting().is_some()
+        let has_text = [&self.group, &self.variable, &self.name].into_iter().flatten().any(|text| !text.is_empty());
+        has_text || self.starts_route || self.account.contains('{')
     }
 
     fn check(&self) -> Result<(), SettingError> {
@@ -142,12 +135,6 @@ impl Declaration for PublishStep {
         }
         check_receiver_values("folder", &self.folder)?;
         check_receiver_values("name", name)
-    }
-
-    fn check_release(&self, formats: Release) -> Result<(), SettingError> {
-        let setting = self.new_setting().filter(|_| !formats.has(Feature::FoundReceivers));
-        setting
-            .map_or(Ok(()), |setting| Err(SettingError::new(setting, "this is new in 0.10; finish the upgrade first")))
     }
 
     /// The state itself rejects a plain step whose receiver does not exist.

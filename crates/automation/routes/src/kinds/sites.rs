@@ -1,13 +1,13 @@
 //! The steps that use a site: `send` and `fetch`.
 
 use flotilla_config::TimeSpan;
-use flotilla_model::{Release, State};
+use flotilla_model::State;
 use flotilla_settings::SettingError;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::plan::{Planned, Rehearsal};
-use crate::site_transfers::{check_commands, check_extras_release};
+use crate::site_transfers::check_commands;
 use crate::steps::{Declaration, StepTarget, refuse_if};
 use crate::{
     LineEndings, MenuGroup, Naming, NamingError, NextFiles, SendPlan, StepEffects, StepKind, is_as2_partner,
@@ -99,10 +99,6 @@ impl SendStep {
 impl Declaration for SendStep {
     fn check(&self) -> Result<(), SettingError> {
         self.check_extras()
-    }
-
-    fn check_release(&self, formats: Release) -> Result<(), SettingError> {
-        check_extras_release(self.first_extra(), formats)
     }
 
     fn check_references(&self, state: &State) -> Option<Result<(), SettingError>> {
@@ -204,10 +200,6 @@ impl Declaration for FetchStep {
         refuse_if(is_too_long, "stable_for", "the maximum is 10m")?;
         check_commands("before", &self.before)?;
         crate::fetching::check_fetch(self)
-    }
-
-    fn check_release(&self, formats: Release) -> Result<(), SettingError> {
-        check_extras_release(self.first_extra(), formats)
     }
 
     fn check_references(&self, state: &State) -> Option<Result<(), SettingError>> {

@@ -96,10 +96,6 @@ impl<'a> Filtered<'a> {
         Ok(parsed)
     }
 
-    pub(crate) fn has_filters(&self) -> bool {
-        !self.filters.is_empty()
-    }
-
     /// Fails if nothing is left of the text, because a missing part would silently give another name or folder.
     pub(crate) fn apply(&self, text: &str) -> Result<String, NamingError> {
         let too_long = || NamingError::TooLong { pattern: self.whole.to_owned(), bytes_max: FilePath::MAX_LENGTH };

@@ -6,7 +6,7 @@ use super::*;
 use crate::afterwards::tests::{step, steps};
 use crate::check::example;
 use crate::test_states::{START_MS, account, with_accounts};
-use crate::{Plan, check_order, check_release, repeats_files};
+use crate::{Plan, check_order, repeats_files};
 
 const READ: &str = r"read regex=(?<kind>[a-z]+)_(?<sum>[\d.]+)";
 
@@ -76,20 +76,6 @@ fn a_value_is_read_before_it_is_used() {
     }
     let steps = route("select; READ; when values=sum>5; delete");
     assert!(repeats_files(&Route { steps, ..Route::default() }));
-}
-
-#[test]
-fn new_placeholders_and_conditions_wait_for_the_upgrade() {
-    for (line, field) in [
-        ("rename name={stem|upper}", Some("name")),
-        ("move folder={date-1d}", Some("folder")),
-        ("when regex=a", Some("regex")),
-        ("rename name={date:%H|%M}", None),
-    ] {
-        let change = StepChange::of(&step(line).unwrap()).unwrap();
-        let refused = check_release(&change, Release::parse("0.9").unwrap()).err();
-        assert_eq!(refused.map(|error| error.field).as_deref(), field, "{line}");
-    }
 }
 
 /// The last step's problem, or else its description.

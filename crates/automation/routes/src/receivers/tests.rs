@@ -1,7 +1,7 @@
 //! The settings of `publish`, and the places that it finds.
 
 use flotilla_model::{
-    ChangeSharedRoutes, Command, PutAccount, PutKindRoute, PutPartnerGroup, Release, SharedRouteChange, StoredSetting,
+    ChangeSharedRoutes, Command, PutAccount, PutKindRoute, PutPartnerGroup, SharedRouteChange, StoredSetting,
 };
 use flotilla_settings::without_defaults;
 use serde_json::json;
@@ -10,7 +10,7 @@ use super::*;
 use crate::afterwards::tests::{step, steps};
 use crate::check::example;
 use crate::test_states::{START_MS, account, apply, with_accounts};
-use crate::{Checker, Forecast, Plan, check_references, check_release};
+use crate::{Checker, Forecast, Plan, check_references};
 
 /// `partner0` is the sender. The next accounts are in the group `customers`, and have these numbers.
 pub(crate) fn customers(numbers: &[&str]) -> State {
@@ -83,8 +83,6 @@ fn wrong_settings_are_refused_by_name() {
     for (settings, field) in [("account={part:2} group=nobody", "group"), ("account=nobody starts_route", "account")] {
         assert_eq!(check_references(&state, &change(&format!("publish {settings}"))).unwrap_err().field, field);
     }
-    let refusal = check_release(&change("publish account=bob starts_route"), Release::PREVIOUS);
-    assert_eq!(refusal.unwrap_err().field, "starts_route");
 }
 
 #[test]

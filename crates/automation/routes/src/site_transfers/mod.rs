@@ -8,7 +8,7 @@ mod tests;
 mod triggers;
 
 use flotilla_config::SiteSettings;
-use flotilla_model::{Feature, FilePath, FileSubject, IntegrationName, Release, State, Step, WorkFile};
+use flotilla_model::{FilePath, FileSubject, IntegrationName, State, Step, WorkFile};
 use flotilla_settings::{Service, SettingError};
 
 use self::commands::expand_commands;
@@ -296,10 +296,4 @@ pub(crate) fn check_text_transfers(steps: &[Step]) -> Result<(), OrderError> {
         }
     }
     Ok(())
-}
-
-/// `field` is the first setting that nodes of the previous release cannot read.
-pub(crate) fn check_extras_release(field: Option<&str>, formats: Release) -> Result<(), SettingError> {
-    let is_early = field.is_some() && !formats.has(Feature::Mainframes);
-    refuse_if(is_early, field.unwrap_or_default(), "this is new in 0.10; finish the upgrade first")
 }

@@ -130,7 +130,6 @@ fn contradictory_settings_are_refused_by_name() {
         assert_eq!(change.declaration().check().err().map(|error| error.field).as_deref(), field, "{settings}");
         if field.is_none() {
             assert_eq!(Checker::default().settings("send", &settings, &[]), []);
-            assert!(crate::check_release(&change, Release::parse("0.9").unwrap()).is_err());
         }
     }
 }

@@ -4,7 +4,7 @@ use std::error::Error;
 use std::fmt;
 
 use flotilla_archives::ArchiveError;
-use flotilla_model::{Feature, FileFault, Protocol, RunChange, Step, WorkFile};
+use flotilla_model::{FileFault, Protocol, RunChange, Step, WorkFile};
 use flotilla_openpgp::PgpError;
 use flotilla_routes::StepEffects;
 use flotilla_text::{TextDoubt, TextError, TextProblem};
@@ -112,7 +112,7 @@ impl StepRun<'_> {
         let is_partners =
             !earlier.iter().any(|step| StepEffects::of(step).writes_own_contents || *step == Step::OnFailure)
                 && self.files.iter().all(|one| self.is_from_partner(one));
-        if let Some(fault) = fault.filter(|_| is_partners && self.state().formats().has(Feature::CheckedReferences))
+        if let Some(fault) = fault.filter(|_| is_partners)
             && let Err(failure) = self.change(RunChange::NoteFault { fault }).await
         {
             return failure;

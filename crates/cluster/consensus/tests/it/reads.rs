@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use flotilla_consensus::sim::{LinkFaults, SimDisk, SimTransport};
 use flotilla_consensus::{ReadError, TrafficClass, Transport, TransportError};
-use flotilla_model::{NodeId, Release};
+use flotilla_model::NodeId;
 use flotilla_replicated_log::ReplicatedLog;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -57,10 +57,10 @@ async fn a_read_completes_even_if_the_awaited_entry_is_replaced() {
     cluster.node(1).propose(set("before", 1)).await.unwrap();
     cluster.wait_converged().await;
 
-    // A new primary with a long uncommitted log returns the index of its own first entry.
+    // A new primary with a long uncommitted log returns the index of its own first entry. A probe always asks for that index.
     *transport.index.lock() = Some(101);
     let reader = cluster.node(3).clone();
-    let read = tokio::spawn(async move { reader.linearizable_view().await });
+    let read = tokio::spawn(async move { reader.probe_majority().await });
     wait_until("the read has its index", || transport.index.lock().is_none()).await;
     cluster.crash(NodeId(1)).await;
 
@@ -97,31 +97,7 @@ async fn late_responses_to_older_entries_do_not_confirm_a_read() {
     assert_eq!(read.await.unwrap().err(), Some(ReadError::NoPrimary));
 }
 
-#[tokio::test(start_paused = true)]
-async fn a_wrong_index_from_a_primary_of_the_previous_release_is_not_trusted() {
-    let (mut cluster, learner) = (Cluster::formed(|_| ()).await, NodeId(4));
-    cluster.disks.insert(learner, Arc::new(SimDisk::new()));
-    let transport = ForgedIndex::start(&mut cluster, learner).await;
-    cluster.node(1).add_learner(learner, address(learner)).await.unwrap();
-    cluster.wait_converged().await;
-    cluster.node(4).linearizable_view().await.unwrap();
-
-    // The learner can ask the other voters, but receives nothing from the successor.
-    cluster.network.isolate(NODES[0], NODES);
-    cluster.network.isolate(NODES[1], [learner]);
-    wait_until("node 2 leads", || cluster.primary() == Some(NodeId(2))).await;
-    cluster.node(2).propose(set("acknowledged", 1)).await.unwrap();
-    *transport.index.lock() = Some(cluster.node(4).view().index as u8);
-    assert_eq!(cluster.node(4).linearizable_view().await.err(), Some(ReadError::NoPrimary));
-    assert_eq!(*transport.index.lock(), None);
-
-    cluster.network.heal();
-    let view = cluster.node(4).linearizable_view().await.unwrap();
-    assert!(view.state.parameters.effective("acknowledged", None).is_some());
-}
-
-/// A cluster whose upgrade is finished, so that its followers confirm reads by the terms.
-async fn upgraded_cluster(voters: u64) -> Cluster {
+async fn cluster_of(voters: u64) -> Cluster {
     let mut cluster = Cluster::formed(|_| ()).await;
     for node in (4..=voters).map(NodeId) {
         cluster.disks.insert(node, Arc::new(SimDisk::new()));
@@ -131,8 +107,6 @@ async fn upgraded_cluster(voters: u64) -> Cluster {
     cluster.wait_converged().await;
     wait_until("all nodes may vote", || cluster.statuses().iter().all(|status| !status.is_restored)).await;
     cluster.node(1).change_voters(&(1..=voters).map(NodeId).collect()).await.unwrap();
-    let raise = cluster.node(1).view().state.use_formats(Release::newest(), "test", 1);
-    cluster.node(1).propose(raise).await.unwrap().outcome.unwrap();
     cluster.wait_converged().await;
     cluster
 }
@@ -142,7 +116,7 @@ async fn a_follower_reads_in_one_round_trip_and_commits_in_two() {
     let one_way = Duration::from_millis(20);
     let round_trips = |waited: Duration| waited.as_millis() / (2 * one_way).as_millis();
     for voters in [3, 5] {
-        let cluster = upgraded_cluster(voters).await;
+        let cluster = cluster_of(voters).await;
         cluster.network.set_faults(LinkFaults { delay_min: one_way, delay_max: one_way, losses_per_mille: 0 });
         let follower = cluster.node(2);
         for round in 1..=10 {
@@ -162,7 +136,7 @@ async fn a_follower_reads_in_one_round_trip_and_commits_in_two() {
 async fn a_follower_of_a_deposed_primary_does_not_read_its_old_state() {
     let [former, reader, successor, fourth, fifth] = [1, 2, 3, 4, 5].map(NodeId);
     for reaches_voters in [true, false] {
-        let cluster = upgraded_cluster(5).await;
+        let cluster = cluster_of(5).await;
         cluster.network.isolate(former, [successor, fourth, fifth]);
         cluster.network.isolate(reader, if reaches_voters { vec![successor] } else { vec![successor, fourth, fifth] });
         wait_until("node 3 leads", || cluster.primary() == Some(successor)).await;
@@ -178,7 +152,7 @@ async fn a_follower_of_a_deposed_primary_does_not_read_its_old_state() {
 
 #[tokio::test(start_paused = true)]
 async fn a_follower_whose_entries_stall_does_not_read_before_it_has_them() {
-    let cluster = upgraded_cluster(3).await;
+    let cluster = cluster_of(3).await;
     let [primary, reader, _] = NODES;
     cluster.network.stall(primary, reader);
     let written = cluster.node(1).propose(set("acknowledged", 1)).await.unwrap();
@@ -192,7 +166,7 @@ async fn a_follower_whose_entries_stall_does_not_read_before_it_has_them() {
 
 #[tokio::test(start_paused = true)]
 async fn a_follower_that_reaches_only_the_primary_still_reads() {
-    let cluster = upgraded_cluster(5).await;
+    let cluster = cluster_of(5).await;
     [3, 4, 5].into_iter().for_each(|other| cluster.network.stall(NodeId(other), NodeId(2)));
     let written = cluster.node(1).propose(set("acknowledged", 1)).await.unwrap();
     let (view, waited) = time(cluster.node(2).linearizable_view()).await;

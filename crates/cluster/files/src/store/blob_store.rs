@@ -273,7 +273,7 @@ impl BlobStore {
     pub(crate) fn folders(&self) -> Vec<PathBuf> {
         let layout = &self.parts.shared.layout;
         let always = [layout.incoming(), layout.large(), layout.segments()];
-        always.into_iter().chain(self.parts.shared.large_folders.parent(layout)).collect()
+        always.into_iter().chain(Some(layout.subfolders()).filter(|folder| folder.exists())).collect()
     }
 
     pub fn disk_size_bytes(&self) -> Result<u64, StoreError> {

@@ -7,8 +7,7 @@
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io;
-use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::path::Path;
 
 use flotilla_clock::now_ms;
 use flotilla_model::BlobId;
@@ -20,8 +19,6 @@ use super::shared::Shared;
 use crate::{BlobDigest, Counters, DiskLimit, DiskOperation, StoreError};
 
 pub(crate) struct LargeFolders {
-    /// A store that has subfolders keeps using them, even while a starting node still replays the log of the previous release.
-    has_subfolders: AtomicBool,
     /// The subfolders whose own names are synced.
     durable: Mutex<BTreeSet<u16>>,
     /// The subfolders from which blobs may have been removed since their last sync.
@@ -94,13 +91,7 @@ impl LargeFolders {
         for subfolder in [None].into_iter().chain(numbers.iter().copied().map(Some)) {
             load_folder(layout, index, subfolder)?;
         }
-        let has_subfolders = AtomicBool::new(!numbers.is_empty());
-        Ok(Self { has_subfolders, durable: Mutex::new(numbers.clone()), shrunk: Mutex::new(numbers) })
-    }
-
-    /// The folder that holds the subfolders, once it is in use.
-    pub(crate) fn parent(&self, layout: &Layout) -> Option<PathBuf> {
-        Some(layout.subfolders()).filter(|folder| self.has_subfolders.load(Ordering::Relaxed) && folder.exists())
+        Ok(Self { durable: Mutex::new(numbers.clone()), shrunk: Mutex::new(numbers) })
     }
 
     pub(crate) fn note_removal(&self, blob: BlobId, place: LargePlace) {
@@ -129,9 +120,6 @@ impl Shared {
     /// Chooses the folder of a new blob, and creates it if necessary.
     fn prepare_place(&self, blob: BlobId) -> Result<LargePlace, StoreError> {
         let (folders, number) = (&self.large_folders, subfolder_of(blob));
-        if !folders.has_subfolders.load(Ordering::Relaxed) && !(self.config.may_use_subfolders)() {
-            return Ok(LargePlace::OneFolder);
-        }
         let folder = self.layout.subfolder(number);
         if !folder.is_dir() {
             folders.durable.lock().remove(&number);
@@ -143,7 +131,6 @@ impl Shared {
                 }
                 created => created?,
             }
-            folders.has_subfolders.store(true, Ordering::Relaxed);
         }
         Ok(LargePlace::Subfolder)
     }
@@ -171,24 +158,4 @@ impl Shared {
         }
         Ok(())
     }
-}
-
-/// Moves the large blobs of a closed store into the one folder in which release 0.9 looks for them. This call blocks.
-pub fn remove_subfolders(directory: &Path) -> Result<(), StoreError> {
-    let layout = Layout { root: directory.to_owned() };
-    let gather = || -> io::Result<()> {
-        let numbers = subfolders(&layout)?;
-        for folder in numbers.iter().map(|number| layout.subfolder(*number)) {
-            for name in names_in(&folder)?.collect::<io::Result<Vec<String>>>()? {
-                fs::rename(folder.join(&name), layout.large().join(&name))?;
-            }
-        }
-        sync_folder(&layout.large())?;
-        numbers.iter().try_for_each(|number| fs::remove_dir(layout.subfolder(*number)))?;
-        if !numbers.is_empty() {
-            fs::remove_dir(layout.subfolders())?;
-        }
-        sync_folder(&layout.large())
-    };
-    gather().map_err(StoreError::io("move the large blobs into one folder"))
 }

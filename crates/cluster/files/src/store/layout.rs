@@ -4,7 +4,7 @@
 //! lock                        held while a process uses the directory
 //! incoming/<blob>.<n>.part    large blobs being written; anything found here at startup is a leftover
 //! large/by-id/<subfolder>/<blob>-<length>-<hash>   the contents, then the checksums of their pieces
-//! large/<blob>-<length>-<hash>   the same, written while the cluster used the formats of release 0.9
+//! large/<blob>-<length>-<hash>   the same, written before release 0.10, or when no subfolder could be created
 //! segments/<number>.segment   small blobs, appended
 //! segments/<number>.index     the records of a sealed segment; without it the segment is scanned
 //! segments/<number>.next      the next index of a segment, while it is written

@@ -47,7 +47,6 @@ pub use blob_store::{BlobStat, BlobStore};
 pub(crate) use blocking_worker::BlockingWorker;
 pub use compaction::CompactionReport;
 pub use draft::Draft;
-pub use large_folders::remove_subfolders;
 pub use partial_copy::PartialCopy;
 pub use read_only::{FoundCopy, ReadOnlyStore, StoredCopy, VerifyingReader};
 pub use reader::BlobReader;

@@ -42,7 +42,7 @@ async fn an_unfinished_writer_leaves_nothing_behind() {
         assert!(!store.contains(BlobId(1)));
     }
     wait_until("the unfinished file is gone", || files_in(&directory.path().join("incoming")).is_empty()).await;
-    assert!(files_in(&directory.path().join("large")).is_empty());
+    assert!(files_below(&directory.path().join("large")).is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

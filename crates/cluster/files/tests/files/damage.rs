@@ -9,7 +9,7 @@ use proptest::{prelude::*, sample::Index};
 const BLOB: BlobId = BlobId(1);
 
 fn only_large(store: &BlobStore) -> PathBuf {
-    files_in(&store.directory().join("large")).remove(0)
+    files_below(&store.directory().join("large")).remove(0)
 }
 
 fn is_corrupt<T>(result: &Result<T, StreamError>) -> bool {
@@ -57,7 +57,7 @@ async fn a_truncated_file_counts_as_damaged() {
     let store = open(directory.path());
     for (blob, missing_bytes) in [(BlobId(1), 1), (BlobId(2), 500_000)] {
         put(&store, blob, &bytes_of(1_200_000, 1)).await.unwrap();
-        let path = files_in(&directory.path().join("large")).pop().unwrap();
+        let path = files_below(&directory.path().join("large")).pop().unwrap();
         let file = File::options().write(true).open(path).unwrap();
         file.set_len(file.metadata().unwrap().len() - missing_bytes).unwrap();
         assert!(matches!(store.reader(blob).await.err(), Some(StoreError::Corrupt { .. })));

@@ -42,7 +42,7 @@ async fn a_large_write_waits_until_its_bytes_and_name_are_synced() {
     let directory = tempfile::tempdir().unwrap();
     let (store, disk) = open_faulty(directory.path());
     put(&store, BlobId(1), &bytes_of(1_000_000, 1)).await.unwrap();
-    assert_eq!(disk.syncs.load(Ordering::SeqCst), 2, "one for the bytes, one for the directory");
+    assert_eq!(disk.syncs.load(Ordering::SeqCst), 4, "the bytes, a new subfolder, and the two folders above it");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

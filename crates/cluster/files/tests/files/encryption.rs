@@ -109,16 +109,18 @@ async fn all_copies_are_the_same_ciphertext_and_every_range_reads_in_clear() {
 async fn ciphertext_under_either_hash_is_verified_and_repaired_without_a_key() {
     let scene = Scene::new();
     let mut uploads = Vec::new();
-    for (release, algorithm) in [(Release::PREVIOUS, HashAlgorithm::Sha256), (Release::newest(), HashAlgorithm::Blake3)]
-    {
-        let command = scene.state.lock().use_formats(release, "test", 1);
-        scene.state.lock().apply(&command).unwrap();
-        for length in [5_000, 700_000] {
-            let blob = uploads.len() as u128 + 1;
-            let ciphertext = scene.upload(blob, &bytes_of(length, 3)).await.encryption.unwrap().ciphertext;
-            assert_eq!(ciphertext.hash.algorithm(), algorithm);
-            uploads.push((BlobId(blob), BlobDigest { hash: ciphertext.hash, length: ciphertext.length }));
-        }
+    for length in [5_000, 700_000] {
+        let blob = uploads.len() as u128 + 1;
+        let ciphertext = scene.upload(blob, &bytes_of(length, 3)).await.encryption.unwrap().ciphertext;
+        assert_eq!(ciphertext.hash.algorithm(), HashAlgorithm::Blake3);
+        uploads.push((BlobId(blob), BlobDigest { hash: ciphertext.hash, length: ciphertext.length }));
+        // Releases before 0.10 stored ciphertext under its SHA-256.
+        let bytes = scene.stored(1, BlobId(blob)).await;
+        let older = BlobId(blob + 1);
+        put(&scene.fleet.node(1).store, older, &bytes).await.unwrap();
+        let digest = put(&scene.fleet.node(2).store, older, &bytes).await.unwrap();
+        assert_eq!(digest.hash.algorithm(), HashAlgorithm::Sha256);
+        uploads.push((older, digest));
     }
     let keyless = |node| scene.fleet.files_with(node, FilesConfig::default());
     for (blob, digest) in uploads.iter().copied() {

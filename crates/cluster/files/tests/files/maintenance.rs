@@ -43,7 +43,7 @@ async fn a_transient_error_does_not_count_as_damage() {
     let files = fleet.files(1);
     let (blob, bytes) = (BlobId(1), bytes_of(800_000, 1));
     files.upload(fleet.request(1, 2, &[2]), body(&bytes, 9_000)).await.unwrap();
-    let path = files_in(&fleet.node(1).store.directory().join("large")).remove(0);
+    let path = files_below(&fleet.node(1).store.directory().join("large")).remove(0);
     let aside = fleet.node(1).store.directory().join("aside");
     std::fs::rename(&path, &aside).unwrap();
     // A symlink loop simulates any temporary failure to open the file.
@@ -67,7 +67,7 @@ async fn a_search_for_damage_marks_corrupt_and_vanished_copies() {
         let bytes = bytes_of(size, blob as u64);
         files.upload(fleet.request(blob, 1, &[]), body(&bytes, 9_000)).await.unwrap();
         match blob {
-            1 => std::fs::remove_file(files_in(&store.directory().join("large")).remove(0)).unwrap(),
+            1 => std::fs::remove_file(files_below(&store.directory().join("large")).remove(0)).unwrap(),
             2 | 3 => damage(store.directory(), &bytes[1_000..1_032]),
             _ => {}
         }
@@ -111,7 +111,7 @@ async fn a_batch_brings_exactly_the_intact_blobs_in_one_stream() {
     copies[4].1 = copies[1].1;
     for mood in [Mood::FailsAfter(0), Mood::HangsAfter(0)] {
         holder.set(mood);
-        assert_eq!(files.repair_many(NodeId(2), &copies, &[]).await, []);
+        assert_eq!(fleet.impatient_files(1).repair_many(NodeId(2), &copies, &[]).await, []);
     }
     holder.set(Mood::Healthy);
     let mut arrived = files.repair_many(NodeId(2), &copies, &[]).await;

@@ -127,6 +127,6 @@ async fn the_probe_finds_each_fault() {
         assert!(found(store).await.contains(cause), "{cause}");
     }
 
-    std::fs::remove_dir(store.directory().join("large")).unwrap();
+    std::fs::remove_dir_all(store.directory().join("large")).unwrap();
     assert!(found(store).await.contains("cannot be written"));
 }

@@ -103,7 +103,7 @@ async fn deleted_blobs_are_gone_but_open_readers_continue() {
         assert!(matches!(store.reader(blob).await.err(), Some(StoreError::NotFound(_))));
         assert_eq!(collect(reader.stream(ByteRange::ALL).unwrap(), 1 << 30).await.unwrap(), bytes);
     }
-    assert!(files_in(&directory.path().join("large")).is_empty());
+    assert!(files_below(&directory.path().join("large")).is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

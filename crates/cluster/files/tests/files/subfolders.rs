@@ -1,8 +1,8 @@
-//! Large blobs in subfolders, and in the one folder of the previous release.
+//! Large blobs in subfolders, and in the one folder of releases before 0.10.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::sync::atomic::Ordering::SeqCst;
 
 use crate::support::*;
 use flotilla_files::*;
@@ -23,17 +23,24 @@ fn counts(directory: &Path) -> (usize, usize) {
     (old.len(), new.len())
 }
 
-/// Stores blobs 1 and 2 before the upgrade is finished, and 3 and 4099, which share a subfolder, afterwards.
+/// Has blobs 1 and 2 in the old folder, and 3 and 4099 in the same subfolder.
 async fn upgraded_store(directory: &Path) -> BlobStore {
-    let (disk, is_upgraded) = (Arc::new(FaultyDisk::default()), Arc::new(AtomicBool::new(false)));
-    let asked = Arc::clone(&is_upgraded);
-    let may_use_subfolders = Arc::new(move || asked.load(SeqCst));
-    let config = BlobStoreConfig { gate: disk.clone(), may_use_subfolders, ..config(directory) };
+    let earlier = open(directory);
+    for blob in [1, 2] {
+        put(&earlier, BlobId(blob), &bytes_of(LARGE, 1)).await.unwrap();
+    }
+    earlier.close().await;
+    drop(earlier);
+    for path in large_files(directory).1 {
+        std::fs::rename(&path, directory.join("large").join(path.file_name().unwrap())).unwrap();
+    }
+    std::fs::remove_dir_all(directory.join("large/by-id")).unwrap();
+
+    let disk = Arc::new(FaultyDisk::default());
+    let config = BlobStoreConfig { gate: disk.clone(), ..config(directory) };
     let store = BlobStore::open(config, Handle::current()).unwrap();
     // The bytes and the folder are synced, and for a new subfolder also the two folders above it.
-    for (blob, syncs) in [(1, 2), (2, 2), (3, 4), (4099, 2)] {
-        assert_eq!(directory.join("large/by-id").exists(), blob > 3);
-        is_upgraded.store(blob > 2, SeqCst);
+    for (blob, syncs) in [(3, 4), (4099, 2)] {
         put(&store, BlobId(blob), &bytes_of(LARGE, 1)).await.unwrap();
         assert_eq!(disk.syncs.swap(0, SeqCst), syncs, "blob {blob}");
     }
@@ -73,21 +80,10 @@ async fn a_blob_never_keeps_a_file_in_both_places() {
     let mut writer = store.replacing_writer(BlobId(2), digest_of(&bytes)).unwrap();
     writer.write(bytes.clone()).await.unwrap();
     writer.finish(None).await.unwrap();
-    assert_eq!(counts(directory.path()), (1, 3), "a store that has subfolders keeps using them");
+    assert_eq!(counts(directory.path()), (1, 3), "a replacement goes into a subfolder");
     // A crash has undone the removal of the damaged file.
     std::fs::write(replaced, b"damaged").unwrap();
     let store = reopen(store).await;
     assert_eq!(counts(directory.path()), (1, 3));
     assert_eq!(get(&store, BlobId(2), ByteRange::ALL).await.unwrap(), bytes);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_store_for_the_previous_release_has_one_folder() {
-    let directory = tempfile::tempdir().unwrap();
-    upgraded_store(directory.path()).await.close().await;
-    remove_subfolders(directory.path()).unwrap();
-    let store = open(directory.path());
-    put(&store, BlobId(5), &bytes_of(LARGE, 1)).await.unwrap();
-    assert_eq!((counts(directory.path()), store.len()), ((5, 0), 5));
-    assert!(!directory.path().join("large/by-id").exists());
 }

@@ -95,10 +95,18 @@ pub(crate) fn files_in(directory: &Path) -> Vec<std::path::PathBuf> {
     names
 }
 
+/// The files in a folder and in its subfolders, sorted by path.
+pub(crate) fn files_below(directory: &Path) -> Vec<std::path::PathBuf> {
+    files_in(directory)
+        .into_iter()
+        .flat_map(|path| if path.is_dir() { files_below(&path) } else { vec![path] })
+        .collect()
+}
+
 /// Flips one bit of the file that holds these bytes.
 pub(crate) fn damage(directory: &Path, needle: &[u8]) {
     for folder in ["segments", "large"] {
-        for path in files_in(&directory.join(folder)) {
+        for path in files_below(&directory.join(folder)) {
             let bytes = std::fs::read(&path).unwrap();
             if let Some(position) = bytes.windows(needle.len()).position(|window| window == needle) {
                 let file = File::options().write(true).open(path).unwrap();
@@ -269,8 +277,21 @@ impl Fleet {
         self.files_with(number, FilesConfig::default())
     }
 
+    /// Waits for replicas long enough that a busy machine does not make a healthy one look slow.
     pub(crate) fn files_with(self: &Arc<Self>, number: u64, config: FilesConfig) -> Files {
-        let config = FilesConfig { replica_stall_timeout: Duration::from_millis(300), ..config };
+        let minute = Duration::from_secs(60);
+        self.files_as_configured(
+            number,
+            FilesConfig { replica_stall_timeout: minute, replica_patience: minute, ..config },
+        )
+    }
+
+    /// Gives up on a hanging node.
+    pub(crate) fn impatient_files(self: &Arc<Self>, number: u64) -> Files {
+        self.files_as_configured(number, FilesConfig::default()).with_stall_timeout(Duration::from_secs(2))
+    }
+
+    pub(crate) fn files_as_configured(self: &Arc<Self>, number: u64, config: FilesConfig) -> Files {
         Files::new(NodeId(number), self.node(number).store.clone(), self.replicator(), config, Handle::current())
     }
 

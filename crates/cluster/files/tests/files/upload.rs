@@ -3,6 +3,7 @@
 use std::{
     io,
     sync::{Arc, atomic::Ordering},
+    time::Duration,
 };
 
 use crate::support::*;
@@ -157,7 +158,7 @@ async fn a_spare_node_takes_over_after_any_kind_of_replica_failure() {
     {
         let fleet = fleet(3);
         fleet.node(2).set(mood);
-        let stored = fleet.files(1).upload(fleet.request(1, 2, &[2, 3]), body(&bytes, 60_000)).await.unwrap();
+        let stored = fleet.impatient_files(1).upload(fleet.request(1, 2, &[2, 3]), body(&bytes, 60_000)).await.unwrap();
         assert_eq!(stored.nodes, ids(&[1, 3]), "{mood:?}");
         assert_eq!(get(&fleet.node(3).store, BlobId(1), ByteRange::ALL).await.unwrap(), bytes);
         wait_until("the failed node holds nothing", || !fleet.node(2).store.contains(BlobId(1))).await;
@@ -251,7 +252,7 @@ async fn a_hanging_replica_slows_the_source_and_uses_little_memory() {
     let fleet = fleet(3);
     fleet.node(2).set(Mood::HangsAfter(1_000_000));
     let bytes = bytes_of(48 << 20, 2);
-    let stored = fleet.files(1).upload(fleet.request(1, 2, &[2, 3]), body(&bytes, 16_384)).await.unwrap();
+    let stored = fleet.impatient_files(1).upload(fleet.request(1, 2, &[2, 3]), body(&bytes, 16_384)).await.unwrap();
     assert_eq!(stored.nodes, ids(&[1, 3]));
     let peak = fleet.node(1).store.buffers().used_peak_bytes();
     assert!(peak <= 9 << 20, "{peak} bytes of buffers for one upload");
@@ -262,10 +263,13 @@ async fn a_stalled_node_does_not_delay_uploads() {
     let fleet = fleet(3);
     fleet.node(2).set(Mood::HangsAfter(0));
     let bytes = bytes_of(20_000, 2);
-    let begin = std::time::Instant::now();
-    let stored = fleet.files(1).upload(fleet.request(1, 2, &[2, 3]), body(&bytes, 20_000)).await.unwrap();
+    let hour = Duration::from_secs(3600);
+    let config = FilesConfig { replica_stall_timeout: hour, replica_finish_timeout: hour, ..FilesConfig::default() };
+    assert!(config.replica_patience < Duration::from_secs(2));
+    let files = fleet.files_as_configured(1, config);
+    let uploading = files.upload(fleet.request(1, 2, &[2, 3]), body(&bytes, 20_000));
+    let stored = tokio::time::timeout(Duration::from_secs(60), uploading).await.unwrap().unwrap();
     assert_eq!(stored.nodes, ids(&[1, 3]));
-    assert!(begin.elapsed() < std::time::Duration::from_secs(2), "{:?}", begin.elapsed());
     let counters = fleet.node(1).store.counters().snapshot();
     assert_eq!((counters.replica_replays, counters.replica_failures), (1, 0));
     fleet.node(2).set(Mood::Healthy);
@@ -295,7 +299,7 @@ async fn a_removal_that_overtakes_its_copy_still_takes_effect() {
         gate.hold_syncs.store(false, Ordering::SeqCst);
         assert!(matches!(stored.await.unwrap(), Err(StreamError::Store(StoreError::Removed(BlobId(1))))), "{size}");
         assert!(store.is_empty());
-        assert!(files_in(&directory.path().join("large")).is_empty());
+        assert!(files_below(&directory.path().join("large")).is_empty());
     }
 }
 
@@ -313,7 +317,7 @@ async fn an_abandoned_large_copy_leaves_no_file() {
     finishing.abort();
     assert!(finishing.await.unwrap_err().is_cancelled());
     gate.hold_syncs.store(false, Ordering::SeqCst);
-    let folder = |name| files_in(&directory.path().join(name));
+    let folder = |name| files_below(&directory.path().join(name));
     wait_until("nothing is left", || folder("incoming").is_empty() && folder("large").is_empty()).await;
     assert!(store.is_empty());
 }

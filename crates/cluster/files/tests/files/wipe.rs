@@ -26,7 +26,7 @@ fn contents(blob: u128) -> Bytes {
 }
 
 fn holds(directory: &Path, needle: &[u8]) -> bool {
-    let files = ["segments", "large"].into_iter().flat_map(|folder| files_in(&directory.join(folder)));
+    let files = ["segments", "large"].into_iter().flat_map(|folder| files_below(&directory.join(folder)));
     files.map(|file| std::fs::read(file).unwrap()).any(|bytes| bytes.windows(needle.len()).any(|part| part == needle))
 }
 

@@ -12,7 +12,7 @@ use futures::future::join_all;
 use tokio::task::{JoinError, spawn_blocking};
 
 use super::requests::BATCH_BLOBS;
-use super::rules::{MovePlanner, ObjectTask, StoreRule, is_work_shared, store_rules};
+use super::rules::{MovePlanner, ObjectTask, StoreRule, store_rules};
 use crate::automation::workers::BlobWorkers;
 use crate::automation::{Automation, LOOK_EVERY};
 use crate::passes::{BatchLimit, BlobScan, PassKind, Pick, ids_after};
@@ -133,11 +133,7 @@ impl Automation {
     }
 
     fn moves_contents(&self, state: &State) -> bool {
-        let is_in_charge = match is_work_shared(state) {
-            true => BlobWorkers::of(state).contains(self.node) && !state.members.is_handed_over(),
-            false => self.is_primary(),
-        };
-        is_in_charge && !state.is_isolated()
+        BlobWorkers::of(state).contains(self.node) && !state.members.is_handed_over() && !state.is_isolated()
     }
 
     /// Works off one batch. Returns whether the pass continues without a pause.

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use super::object_path;
-use super::rules::{ObjectTask, is_work_shared};
+use super::rules::ObjectTask;
 use crate::automation::workers::BlobWorkers;
 use crate::automation::{Automation, LOOK_EVERY};
 
@@ -83,20 +83,17 @@ impl Automation {
             Ok(client) => client,
             Err(error) => return BatchOutcome { recorded: 0, failure: Some(error.into()), is_store_failing: true },
         };
-        let (is_shared, nodes) = {
-            let state = self.log.view().state;
-            (is_work_shared(&state), BlobWorkers::of(&state).count())
-        };
+        let nodes = BlobWorkers::of(&self.log.view().state).count();
         // Blobs that always fail must not end their batch at the same place in every pass.
         let first = now_ms().checked_rem(blobs.len() as u64).unwrap_or(0);
         blobs.rotate_left(first as usize);
-        let is_of_primary = task == ObjectTask::Delete || !is_shared;
+        let is_of_primary = task == ObjectTask::Delete;
         let at_a_time = client.background_connections(if is_of_primary { 1 } else { nodes }).min(TASKS_AT_A_TIME_MAX);
         // An erasure waits until the objects of deleted contents are recorded, so that the primary can find them.
         let _running: Vec<_> =
             blobs.iter().filter(|_| task == ObjectTask::Copy).map(|blob| self.running_copies.add(*blob)).collect();
         // An answer may be lost, or the node may stop, after the store has taken an object.
-        if task == ObjectTask::Copy && is_shared {
+        if task == ObjectTask::Copy {
             let begun = blobs.iter().map(|blob| (*blob, ObjectChange::Begun { site: site.clone() })).collect();
             if let (_, failure @ Some(_)) = self.record_changes(task, begun).await {
                 return BatchOutcome { failure, ..BatchOutcome::default() };

@@ -4,7 +4,7 @@ use std::cell::OnceCell;
 
 use flotilla_api::Service;
 use flotilla_model::contents::PassingReferences;
-use flotilla_model::{BlobId, BlobRecord, Feature, Integration, IntegrationName, NodeId, State, recovery};
+use flotilla_model::{BlobId, BlobRecord, Integration, IntegrationName, NodeId, State, recovery};
 
 use crate::automation::workers::BlobWorkers;
 use crate::reserve::RANDOM_BITS;
@@ -43,27 +43,20 @@ pub(super) fn store_rules(state: &State, now_ms: u64) -> Vec<StoreRule> {
     state.integrations.of_kind(Integration::STORE).filter_map(rule).collect()
 }
 
-/// Whether the nodes share the work. A primary of the previous release moves all contents itself, and so does every primary until the
-/// upgrade is finished.
-pub(super) fn is_work_shared(state: &State) -> bool {
-    state.formats().has(Feature::BlobBatches)
-}
-
 /// The work of one node in one state.
 pub(super) struct MovePlanner<'a> {
     state: &'a State,
     rules: &'a [StoreRule],
     node: NodeId,
     now_ms: u64,
-    /// `None` if this node does all the work.
-    workers: Option<BlobWorkers>,
+    workers: BlobWorkers,
     shared_until_ms: Option<u64>,
     passing: OnceCell<PassingReferences>,
 }
 
 impl<'a> MovePlanner<'a> {
     pub(super) fn new(state: &'a State, rules: &'a [StoreRule], node: NodeId, now_ms: u64) -> Self {
-        let workers = is_work_shared(state).then(|| BlobWorkers::of(state));
+        let workers = BlobWorkers::of(state);
         let shared_until_ms = recovery::objects_shared_until_ms(state);
         Self { state, rules, node, now_ms, workers, shared_until_ms, passing: OnceCell::new() }
     }
@@ -79,7 +72,7 @@ impl<'a> MovePlanner<'a> {
     }
 
     fn is_own(&self, blob: BlobId, holders: &[NodeId]) -> bool {
-        self.workers.as_ref().is_none_or(|workers| workers.choose(blob, holders) == Some(self.node))
+        self.workers.choose(blob, holders) == Some(self.node)
     }
 
     fn rule_to_copy(&self, blob: BlobId, row: &BlobRecord) -> Option<usize> {

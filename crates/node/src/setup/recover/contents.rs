@@ -200,7 +200,7 @@ impl Inventory {
             copied.map_err(|error| RecoverError::Copy { content: blob.to_string(), reason: error.to_string() })?;
             count(meter, row);
         }
-        Ok(writer.finish(state)?)
+        Ok(writer.finish()?)
     }
 }
 

@@ -2,12 +2,10 @@
 
 use std::collections::VecDeque;
 use std::io::{self, Read};
-use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use flotilla_backup::{ArchiveError, ContentName, ContentSink};
 use flotilla_files::{BlobDigest, BlobStore, BlobStoreConfig, StoreError};
-use flotilla_model::{Feature, State};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
@@ -28,9 +26,7 @@ pub(in crate::setup) struct ContentWriter {
 
 impl ContentWriter {
     pub(in crate::setup) fn open(dir: &DataDir, runtime: Handle) -> Result<Self, RestoreError> {
-        // The state comes last in an archive, so its formats are not known yet.
-        let config = BlobStoreConfig { may_use_subfolders: Arc::new(|| true), ..BlobStoreConfig::new(dir.blobs()) };
-        let store = BlobStore::open(config, runtime.clone())?;
+        let store = BlobStore::open(BlobStoreConfig::new(dir.blobs()), runtime.clone())?;
         Ok(Self { store, runtime, waiting: VecDeque::new() })
     }
 
@@ -43,13 +39,10 @@ impl ContentWriter {
         Ok(())
     }
 
-    /// Waits until everything is durable, and lies where the release of the state's formats finds it.
-    pub(in crate::setup) fn finish(mut self, state: &State) -> Result<(), RestoreError> {
+    /// Waits until everything is durable.
+    pub(in crate::setup) fn finish(mut self) -> Result<(), RestoreError> {
         self.settle(0)?;
         self.runtime.block_on(self.store.close());
-        if !state.formats().has(Feature::BlobSubfolders) {
-            flotilla_files::remove_subfolders(self.store.directory())?;
-        }
         Ok(())
     }
 }

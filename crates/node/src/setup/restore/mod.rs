@@ -161,7 +161,7 @@ fn fill(
     let store = protected_store(dir, place)?;
     let mut contents = ContentWriter::open(dir, runtime)?;
     let restorable = read(source, password, dir.root(), &mut contents, meter)?;
-    contents.finish(&restorable.state.state)?;
+    contents.finish()?;
     let archive = Verified::of(&restorable, meter)?;
     let secrets = restorable.secrets.iter().map(|text| ClusterSecret::from_text(text)).collect::<Result<_, _>>()?;
     let (state, log_index) = (restorable.state.state, restorable.end.log_index);

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use flotilla_model::{ActivityKind, Feature, FilePath, FileRecord, RenameBasis, Replaces, State, files};
+use flotilla_model::{ActivityKind, FilePath, FileRecord, RenameBasis, Replaces, State, files};
 
 use super::attempt::{drop_rows, row_ids};
 use super::visible_entry::not_found;
@@ -163,7 +163,6 @@ impl Partner {
         // judged again below.
         let state = self.partners.state();
         if is_own
-            && state.formats().has(Feature::ExpectedRenames)
             && let Ok(Some(judged)) = self.judge_rename(state, &rename)
             && let Some(expected) = files::plain_rename(judged.permit.state(), &self.account, &judged.from, &judged.to)
         {

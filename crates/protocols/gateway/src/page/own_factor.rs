@@ -13,7 +13,7 @@ use flotilla_credentials::{
 use flotilla_file_space::second_factor::{check_code, renew_recovery_codes, switch_off, switch_on};
 use flotilla_file_space::{Problem, check_password_of_any_age, codes};
 use flotilla_languages::{Language, Text};
-use flotilla_model::{AccountName, Feature, Protocol, State, partners};
+use flotilla_model::{AccountName, Protocol, State, partners};
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
@@ -98,10 +98,7 @@ pub(super) fn recovery_codes_page(frame: Frame, codes: Vec<String>, next: &str) 
 fn obstacle(state: &State, login: &AccountName, language: Language) -> Option<Text> {
     let person = state.partners.login_row(login).and_then(|row| row.password.directory_person());
     let source = person.and_then(|person| state.integrations.get(&person.directory));
-    if source.is_some_and(|row| row.kind == flotilla_oidc::KIND) {
-        return Some(language.text("factor.provider"));
-    }
-    (!state.formats().has(Feature::RecoveryCodes)).then(|| language.text("factor.not-yet"))
+    source.is_some_and(|row| row.kind == flotilla_oidc::KIND).then(|| language.text("factor.provider"))
 }
 
 fn may_switch_off(state: &State, login: &AccountName) -> bool {

@@ -8,7 +8,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use flotilla_file_space::second_factor::{check_code, enrol, renew_recovery_codes};
 use flotilla_file_space::{Problem, codes};
-use flotilla_model::{AccountName, Feature, State};
+use flotilla_model::{AccountName, State};
 use flotilla_pki::Purpose;
 use serde::{Deserialize, Serialize};
 
@@ -132,7 +132,7 @@ pub(super) async fn check(context: &Context, head: RequestHead<'_>, payload: Pay
     }
     let cookie = open_session(context, head, (half.account.clone(), None), &state).await?;
     let mut answer = see_other(local(&half.next));
-    if let Some(new) = factor.filter(|factor| !factor.is_confirmed() && state.formats().has(Feature::RecoveryCodes)) {
+    if let Some(new) = factor.filter(|factor| !factor.is_confirmed()) {
         answer = match renew_recovery_codes(context, (&half.account, head.client()), new).await {
             Ok(codes) => recovery_codes_page(Frame::of_anybody(context, head), codes, local(&half.next)),
             // That page shows that there are no recovery codes, and offers to make them.

@@ -4,12 +4,11 @@ use std::sync::{Arc, OnceLock};
 
 use actix_web::HttpRequest;
 use flotilla_api::REQUEST_REASON_HEADER;
-use flotilla_model::{Feature, State};
+use flotilla_model::State;
 use percent_encoding::percent_decode;
 
 use super::Caller;
 use crate::error::ApiError;
-use crate::problems::Code;
 
 const REASON_BYTES_MAX: usize = 500;
 
@@ -24,7 +23,7 @@ impl Caller {
     /// Sets the reason for a change that has to wait. A blank text is no reason.
     pub fn give_reason(&mut self, state: &State, field: &str, text: &str) -> Result<(), ApiError> {
         if !text.trim().is_empty() && state.approvals.policy().is_some() {
-            self.requester.reason = Some(checked_reason(state, field, text)?);
+            self.requester.reason = Some(checked_reason(field, text)?);
         }
         Ok(())
     }
@@ -35,17 +34,13 @@ impl Caller {
     }
 }
 
-pub(crate) fn checked_reason(state: &State, field: &str, text: &str) -> Result<String, ApiError> {
+pub(crate) fn checked_reason(field: &str, text: &str) -> Result<String, ApiError> {
     let text = text.trim();
     if !(1..=REASON_BYTES_MAX).contains(&text.len()) || text.chars().any(char::is_control) {
         return Err(ApiError::invalid(
             field,
             format!("the reason must be a single line of 1 to {REASON_BYTES_MAX} bytes"),
         ));
-    }
-    if !state.formats().has(Feature::RequestReasons) {
-        let error = ApiError::new(Code::WrongState, "a request can have a reason only once the upgrade is finished");
-        return Err(error.at(field).remedy("leave the reason out"));
     }
     Ok(text.to_owned())
 }

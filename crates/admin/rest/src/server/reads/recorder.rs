@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use flotilla_api::from_ms;
-use flotilla_model::{AuditRecord, Command, EncodedCommand, Feature, Origin, RecordOperation};
+use flotilla_model::{AuditRecord, Command, EncodedCommand, Origin, RecordOperation};
 use flotilla_replicated_log::{ProposalError, ReplicatedLog};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
@@ -52,9 +52,7 @@ impl ReadRecorder {
         }
         self.wake.notify_one();
         let mut written = self.written.subscribe();
-        let is_delayed = !self.can_write()
-            || (noted == Noted::Due && timeout(PATIENCE, written.wait_for(|last| *last >= round)).await.is_err());
-        if is_delayed {
+        if noted == Noted::Due && timeout(PATIENCE, written.wait_for(|last| *last >= round)).await.is_err() {
             let Login { who, remote, credential } = login;
             tracing::info!(
                 by = who,
@@ -66,19 +64,14 @@ impl ReadRecorder {
         }
     }
 
-    /// Nodes of release 0.9 would hold a read for approval, and let it displace the rows of changes.
-    fn can_write(&self) -> bool {
-        self.log.view().state.formats().has(Feature::DescribedChanges)
-    }
-
     /// Runs until [`Self::stop`] has been called and every row is written.
     pub(crate) async fn run(&self) {
         loop {
             let (rows, round, is_stopping) = {
-                let (can_write, mut progress) = (self.can_write(), self.progress.lock());
+                let mut progress = self.progress.lock();
                 let is_stopping = progress.is_stopping;
                 progress.round += 1;
-                let rows = if can_write { progress.journal.take_due(Instant::now(), is_stopping) } else { Vec::new() };
+                let rows = progress.journal.take_due(Instant::now(), is_stopping);
                 (rows, progress.round, is_stopping)
             };
             for row in &rows {

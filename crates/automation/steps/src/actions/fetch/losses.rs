@@ -2,7 +2,7 @@
 //!
 //! Another run may have fetched and deleted the file in the meantime. Reporting that as a loss would make the partner send it twice.
 
-use flotilla_model::{BlobId, Feature, FetchedFile, RemoteFate};
+use flotilla_model::{BlobId, FetchedFile, RemoteFate};
 use flotilla_sites::{Listing, RemoteFile};
 
 use super::super::StepFailure;
@@ -17,7 +17,7 @@ const NO_CONTENTS: BlobId = BlobId(0);
 #[derive(Clone)]
 pub(super) struct OpenDownload {
     pub path: String,
-    /// The contents that the cluster had fetched from this path before, or [`NO_CONTENTS`]. Release 0.9 does not record them.
+    /// The contents that the cluster had fetched from this path before, or [`NO_CONTENTS`]. Release 0.9 did not record them.
     pub earlier: Option<BlobId>,
 }
 
@@ -42,10 +42,8 @@ impl Fetching<'_> {
     }
 
     fn open_download(&self, file: &RemoteFile) -> OpenDownload {
-        // The previous release would take the whole line for a path.
-        let is_readable = self.run.state().formats().has(Feature::InterruptedTransfers);
         let earlier = self.latest_row(&file.path).map_or(NO_CONTENTS, |row| row.blob);
-        OpenDownload { path: file.path.clone(), earlier: is_readable.then_some(earlier) }
+        OpenDownload { path: file.path.clone(), earlier: Some(earlier) }
     }
 
     fn latest_row(&self, path: &str) -> Option<FetchedFile> {

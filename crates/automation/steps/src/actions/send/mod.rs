@@ -12,9 +12,7 @@ use std::sync::Arc;
 
 use flotilla_clock::now_ms;
 use flotilla_integrations::{ConnectError, LoginPurpose};
-use flotilla_model::{
-    DELIVERIES_MAX, Deliveries, DeliveryState, Feature, FilePath, RunChange, SendFollowUp, StepResult,
-};
+use flotilla_model::{DELIVERIES_MAX, Deliveries, DeliveryState, FilePath, RunChange, SendFollowUp, StepResult};
 use flotilla_routes::{SendPlan, SendStep, SendWait, is_new_generation, settings_of_site, wait_before_send};
 use flotilla_sites::{BlobHash, Delivery, Session, SiteError, Source, TransferOptions};
 
@@ -305,10 +303,8 @@ impl Sending<'_> {
 
     /// Gives the following uploads temporary names that no request of an earlier upload can have.
     async fn raise_generation(&mut self) -> Result<(), StepFailure> {
-        if self.run.state().formats().has(Feature::InterruptedTransfers) {
-            self.generation += 1;
-            self.run.change(RunChange::BeginUploads { generation: self.generation }).await?;
-        }
+        self.generation += 1;
+        self.run.change(RunChange::BeginUploads { generation: self.generation }).await?;
         Ok(())
     }
 

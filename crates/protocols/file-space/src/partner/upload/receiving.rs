@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use flotilla_files::ChunkStream;
-use flotilla_model::{BlobId, FileHeld, PartialUpload, PutCondition, Rejection, UploadId, files, partners, uploads};
+use flotilla_model::{BlobId, FileHeld, PartialUpload, PutCondition, Rejection, UploadId, partners, uploads};
 use futures::{Stream, StreamExt, TryStreamExt, stream};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -76,7 +76,7 @@ impl Upload {
 
     /// The condition under which the log accepts the file.
     fn condition(&self) -> PutCondition {
-        let is_block = self.mode.is_block && files::has_arrivals(self.permit.state());
+        let is_block = self.mode.is_block;
         match &self.start {
             _ if self.mode.is_exclusive => PutCondition::MustNotExist,
             Some(Start::Replace) if is_block => PutCondition::Block(None),

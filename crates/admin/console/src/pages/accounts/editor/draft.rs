@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use actix_web::web;
 use flotilla_api::{PartnerSetUp, SetUpQuery};
-use flotilla_model::{AccountName, AccountSettings, ChangeKind, Feature, GroupName, State};
+use flotilla_model::{AccountName, AccountSettings, ChangeKind, GroupName, State};
 use serde_json::{Map, Value, json};
 
 use super::{folders, general, keys, logins, mails};
@@ -231,10 +231,6 @@ impl PartnerDraft {
     /// Whether the visitor may change routes, deadlines, sites and keys.
     pub(super) fn may_route(&self) -> bool {
         self.may_edit && self.own_groups.is_none()
-    }
-
-    pub(super) fn has(&self, feature: Feature) -> bool {
-        self.state.formats().has(feature)
     }
 
     pub(super) fn can_invite(&self) -> bool {

@@ -1,7 +1,7 @@
 //! Shows the folders with their routes and deadlines, and as the partner sees them.
 
 use flotilla_api::DeclaredFolderView;
-use flotilla_model::{Feature, FolderDirection, Integration};
+use flotilla_model::{FolderDirection, Integration};
 
 use super::draft::PartnerDraft;
 use super::flows::{DueFiles, Flow, Tie};
@@ -200,8 +200,7 @@ pub(super) fn block(draft: &PartnerDraft, all: (&[Flow], &[DueFiles])) -> SetUpB
         rows.push(other);
     }
     let widget = if may_confine(draft) && !folders.is_empty() { Widget::Switch } else { Widget::Hidden };
-    let mut buttons = vec![("add folder", "Add a folder")];
-    buttons.retain(|_| draft.has(Feature::Folders));
+    let buttons = vec![("add folder", "Add a folder")];
     let is_ready = !folders.is_empty() || draft.saved.is_some() || !all.0.is_empty();
     SetUpBlock {
         id: "folders",

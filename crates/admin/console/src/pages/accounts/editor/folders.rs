@@ -1,7 +1,7 @@
 //! Reads the rows of folders, each with the route to add and its deadline.
 
 use flotilla_api::DeclaredFolderView;
-use flotilla_model::{Feature, FolderDirection, KindPattern};
+use flotilla_model::{FolderDirection, KindPattern};
 use serde_json::{Value, json};
 
 use super::draft::{FormTexts, Keys, PartnerDraft, free_name, list_of, put, text_of};
@@ -72,7 +72,7 @@ pub(super) fn show(draft: &PartnerDraft, texts: &mut FormTexts) {
 }
 
 pub(super) fn suggest(draft: &PartnerDraft, texts: &mut FormTexts) {
-    if draft.like.is_empty() && draft.has(Feature::Folders) {
+    if draft.like.is_empty() {
         add(texts, &blank("in", "Files to us", FolderDirection::Send));
         add(texts, &blank("out", "Files for you", FolderDirection::Collect));
         texts.set(ONLY_THESE, "on");

@@ -2,7 +2,7 @@
 
 use flotilla_api::{FolderRightsView, from_ms};
 use flotilla_credentials::random_password;
-use flotilla_model::{Feature, FolderDirection, Login, LoginKind};
+use flotilla_model::{FolderDirection, Login, LoginKind};
 use serde_json::json;
 
 use super::draft::{FormTexts, Keys, PartnerDraft, put};
@@ -105,9 +105,7 @@ pub(super) fn read(draft: &mut PartnerDraft) {
         draft.note_origin(format!("invite.{name}"), mail_field);
         if row == OWN {
             // This key lets an account begin without a password.
-            if draft.has(Feature::Grants) {
-                keys.insert("invite".to_owned(), json!(false));
-            }
+            keys.insert("invite".to_owned(), json!(false));
             draft.wanted.account.extend(keys);
             continue;
         }
@@ -262,9 +260,7 @@ fn new_row(draft: &PartnerDraft, row: &str) -> SetUpRow {
         ("key", "with an SSH key"),
         ("none", "not at all"),
     ];
-    ways.retain(|(way, _)| {
-        (*way != "invite" || draft.can_invite()) && (*way != "none" || (row == OWN && draft.has(Feature::Logins)))
-    });
+    ways.retain(|(way, _)| (*way != "invite" || draft.can_invite()) && (*way != "none" || row == OWN));
     shown.inputs.push(draft.choice(&field("way"), "Logs in", &ways));
     let help = if row == OWN {
         "Addresses and networks. They limit all logins of the partner."
@@ -301,8 +297,7 @@ pub(super) fn block(draft: &PartnerDraft) -> SetUpBlock {
     let is_ready =
         saved.iter().any(works) || new.iter().any(|row| is_complete(draft, row)) || !invited(draft).is_empty();
     let rows = saved.iter().enumerate().map(|(number, login)| saved_row(draft, number, *login));
-    let mut buttons = vec![("add person", "Add a person"), ("add program", "Add a program")];
-    buttons.retain(|_| draft.has(Feature::Logins));
+    let buttons = vec![("add person", "Add a person"), ("add program", "Add a program")];
     SetUpBlock {
         id: "who",
         title: "Who logs in",
