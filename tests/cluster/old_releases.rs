@@ -41,7 +41,7 @@ async fn download(cluster: &LocalCluster, index: usize, path: &str) -> Result<Ve
 
 /// Checks that each node serves the file from the sample's snapshot and the one from its log, in the formats of the previous release.
 async fn check_data(cluster: &LocalCluster) -> Result<()> {
-    assert_eq!(upgrade(cluster, "show").await?.formats, "0.9");
+    assert_eq!(upgrade(cluster, "show").await?.formats, "0.10");
     for index in 0..cluster.nodes.len() {
         assert_eq!(download(cluster, index, "in/snapshot.txt").await?, vec![b'x'; 20_000]);
         assert_eq!(download(cluster, index, "in/log.txt").await?, b"only in the log");
@@ -83,11 +83,11 @@ async fn a_node_of_the_first_release_raises_its_formats_before_it_serves() -> Re
 
     let cluster = start(dir.path(), 1, base_port).await?;
     let raised = upgrade(&cluster, "show").await?;
-    assert!(!raised.is_finished && raised.finishes_at.is_some() && raised.waiting_features.len() > 3, "{raised:?}");
-    assert_eq!((raised.formats.as_str(), raised.older_nodes), ("0.9", Vec::new()));
+    assert!(!raised.is_finished && raised.finishes_at.is_some(), "{raised:?}");
+    assert_eq!((raised.formats.as_str(), raised.older_nodes), ("0.10", Vec::new()));
     assert_eq!(download(&cluster, 0, "in/second.txt").await?, vec![b'x'; 300_000]);
-    let refused = cluster.command(0, &["account", "set", "alice", "--unrouted-files", "refuse"]).await.unwrap_err();
-    assert!(refused.to_string().contains("all nodes are upgraded, so finish it with"), "{refused}");
+    // This setting came with release 0.10.
+    cluster.command(0, &["account", "set", "alice", "--unrouted-files", "refuse"]).await?;
     // The old program refuses to start on a snapshot in a later format.
     let snapshot = async || {
         let files = std::fs::read_dir(node.join("raft"))?.collect::<std::io::Result<Vec<_>>>()?;
@@ -132,9 +132,17 @@ async fn outdated_data_stays_unchanged_until_a_majority_starts_and_the_last_node
 }
 
 #[tokio::test]
-async fn three_nodes_of_the_previous_release_keep_their_formats() -> Result<()> {
+async fn three_nodes_of_release_0_9_raise_their_formats() -> Result<()> {
     let dir = unpacked("cluster-0.9.0")?;
     let cluster = start(dir.path(), 3, 19_300).await?;
+    check_data(&cluster).await?;
+    finish(cluster).await
+}
+
+#[tokio::test]
+async fn three_nodes_of_the_previous_release_keep_their_formats() -> Result<()> {
+    let dir = unpacked("cluster-0.10.0")?;
+    let cluster = start(dir.path(), 3, 19_400).await?;
     check_data(&cluster).await?;
     finish(cluster).await
 }
