@@ -91,8 +91,8 @@ async fn connection_and_bandwidth_limits_are_enforced_per_account() -> Result<()
         }
         assert!(begun.elapsed() > Duration::from_millis(2500), "{program}: {:?}", begun.elapsed());
     }
-    // If this limit stayed in force, the download would take five minutes and time out.
-    set(&["--sessions", "0", "--bandwidth", "10000"]).await?;
+    // If this limit stayed in force, the download would take 150 s and time out.
+    set(&["--sessions", "0", "--bandwidth", "20000"]).await?;
     workdir.file("small", 10)?;
     workdir.sftp(0, "put small\nget small back\n").await?;
     set(&["--bandwidth", "0"]).await?;
