@@ -27,133 +27,22 @@ pub struct Release {
 
 /// A feature of this release, whose data nodes of the previous release cannot read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Feature {
-    /// Settings of sites and AS2 partners that release 0.9 cannot read.
-    PartnerOptions,
-    /// [`RunChange::BeginUploads`], the earlier contents in the list of a run's downloads, and the file's name in the reason of a run that
-    /// is given up.
-    InterruptedTransfers,
-    /// [`parameter_names::STORE_FAULT`], which changes the copies that new contents need, and the nodes that get events.
-    StoreFaults,
-    /// [`Command::SetClockBack`], and [`Account::first_created_ms`](crate::Account::first_created_ms).
-    ClockCorrection,
-    /// [`crate::RecoveryCommand::StageLateContents`], [`crate::RecoveryCommand::RestoreLateFiles`], and their tables.
-    LateFiles,
-    /// Records of a file's receiver, and of files that no route takes.
-    Arrivals,
-    /// Removals that are refused while something refers to the item, and [`RunChange::NoteFault`].
-    CheckedReferences,
-    /// Audit rows that list every changed field, and rows for reading data.
-    DescribedChanges,
-    /// Rules that keep one person from acting as both requester and approver.
-    TwoPeople,
-    /// Marks that tell changes by a configuration file from changes by hand.
-    GuardedApply,
-    /// Values that a route reads from a file, and the conditions and placeholders that use them.
-    FileValues,
-    /// A `publish` step that finds its receiver by a value, or starts the receiver's route.
-    FoundReceivers,
-    /// The `guard` step, and what it remembers of earlier files.
-    Guards,
-    /// Files that are held until a person decides, and the steps `hold` and `fail`.
-    Holds,
-    /// A step with several destinations, each with its own state.
-    Destinations,
-    /// The archive of received and sent files, and resubmissions that need approval.
-    Archive,
-    /// Sites that are paused or down, and the files that wait for them.
-    SiteOutages,
-    /// Commands, data set names, trigger files and character sets for mainframes.
-    Mainframes,
-    /// Folders that an account or a group declares, with their titles and accepted names.
-    Folders,
-    /// Several logins for one account, and records that name the login.
-    Logins,
-    /// Invitations and password resets.
-    Grants,
-    /// Links to files, file requests, and the `share` step.
-    Links,
-    /// Delegates who administer the members of a group.
-    BusinessUnits,
-    /// Times of last logins, reminders of what expires, and the rule for unused logins.
-    Reviews,
-    /// Second factors that partners switch on themselves, and their recovery codes.
-    RecoveryCodes,
-    /// The reason of a request for approval, and the mails about it.
-    RequestReasons,
-    /// Segments that keep finished records after they have left the state.
-    History,
-    /// Commands that record the copies or moves of many blobs at once.
-    BlobBatches,
-    /// Subfolders for large blobs. Release 0.9 looks for them in one folder.
-    BlobSubfolders,
-    /// Imported files, learned passwords, aliases of logins, and routes that pass files on to an old server.
-    Migration,
-    /// Administrators who put, get and move partners' files.
-    FileHandling,
-    /// Rows of logins that describe the partner's program.
-    LoginClients,
-    /// Ciphertext that is stored under its BLAKE3. Release 0.9 would take it for damaged.
-    Blake3,
-    /// [`MoveEntry::expected`](crate::MoveEntry::expected).
-    ExpectedRenames,
-    /// The settings and tables of SAML and SCIM.
-    SamlAndScim,
-    /// Sites on Azure Blob Storage, SMB shares and HTTP APIs.
-    PlatformSites,
-}
+pub enum Feature {}
 
 /// Each feature, the release that introduced it, and its user-facing name.
-const FEATURES: &[(Feature, Release, &str)] = &[
-    (Feature::PartnerOptions, Release::new(0, 10), "additional settings for sites and AS2 partners"),
-    (Feature::InterruptedTransfers, Release::new(0, 10), "new temporary names for repeated uploads to sites"),
-    (Feature::StoreFaults, Release::new(0, 10), "nodes that step aside while their disk is full or failing"),
-    (Feature::ClockCorrection, Release::new(0, 10), "corrections of the cluster's time"),
-    (Feature::LateFiles, Release::new(0, 10), "restores of late files"),
-    (Feature::Arrivals, Release::new(0, 10), "records of a file's receiver, and of files that no route takes"),
-    (Feature::CheckedReferences, Release::new(0, 10), "checks of references, and records of faults in files"),
-    (Feature::DescribedChanges, Release::new(0, 10), "audit rows with every changed field, and rows for reading data"),
-    (Feature::TwoPeople, Release::new(0, 10), "stricter rules for the second administrator"),
-    (Feature::GuardedApply, Release::new(0, 10), "configuration files that leave changes by hand alone"),
-    (Feature::FileValues, Release::new(0, 10), "values that routes read from files"),
-    (Feature::FoundReceivers, Release::new(0, 10), "receivers that a route finds by a value"),
-    (Feature::Guards, Release::new(0, 10), "guards against duplicate and unusual files"),
-    (Feature::Holds, Release::new(0, 10), "files that are held for a decision"),
-    (Feature::Destinations, Release::new(0, 10), "steps with several destinations"),
-    (Feature::Archive, Release::new(0, 10), "the archive, and approval of resubmissions"),
-    (Feature::SiteOutages, Release::new(0, 10), "pauses and maintenance windows of sites"),
-    (Feature::Mainframes, Release::new(0, 10), "settings for mainframes"),
-    (Feature::Folders, Release::new(0, 10), "declared folders"),
-    (Feature::Logins, Release::new(0, 10), "several logins for one partner"),
-    (Feature::Grants, Release::new(0, 10), "invitations and password resets"),
-    (Feature::Links, Release::new(0, 10), "links and file requests"),
-    (Feature::BusinessUnits, Release::new(0, 10), "delegates for a group"),
-    (Feature::Reviews, Release::new(0, 10), "reviews of access and of what expires"),
-    (Feature::RecoveryCodes, Release::new(0, 10), "recovery codes of partners"),
-    (Feature::RequestReasons, Release::new(0, 10), "reasons and mails for approvals"),
-    (Feature::History, Release::new(0, 10), "history that is kept by age"),
-    (Feature::BlobBatches, Release::new(0, 10), "repairs and moves of many files at once"),
-    (Feature::BlobSubfolders, Release::new(0, 10), "subfolders for stored files"),
-    (Feature::Migration, Release::new(0, 10), "the move from another server"),
-    (Feature::FileHandling, Release::new(0, 10), "administrators who put, get and move files"),
-    (Feature::LoginClients, Release::new(0, 10), "records of partners' programs and algorithms"),
-    (Feature::Blake3, Release::new(0, 10), "a faster hash for encrypted files"),
-    (Feature::ExpectedRenames, Release::new(0, 10), "faster renames of finished uploads"),
-    (Feature::SamlAndScim, Release::new(0, 10), "SAML and SCIM"),
-    (Feature::PlatformSites, Release::new(0, 10), "sites on Azure, SMB shares and HTTP APIs"),
-];
+const FEATURES: &[(Feature, Release, &str)] = &[];
 
 impl Release {
     /// The earliest release that can run in one cluster with this one, and whose formats this program writes.
-    pub const PREVIOUS: Self = Self::new(0, 9);
+    pub const PREVIOUS: Self = Self::new(0, 10);
 
     pub(crate) const fn new(major: u32, minor: u32) -> Self {
         Self { major, minor }
     }
 
-    /// The latest release whose formats this program supports. A later release without new formats has no entry of its own.
+    /// The latest release whose formats this program supports. An upgrade ends with the switch to it, even if it has no features.
     pub fn newest() -> Self {
-        FEATURES.iter().map(|(_, since, _)| *since).max().unwrap_or(Self::PREVIOUS)
+        Self::new(0, 11)
     }
 
     /// Parses a version such as `1.2.3`, or a release as it is displayed.
@@ -165,12 +54,7 @@ impl Release {
 
     /// Whether a cluster with this release's formats can use the feature.
     pub fn has(self, feature: Feature) -> bool {
-        feature.line().1 <= self
-    }
-
-    /// Whether this is the release that introduced the feature.
-    pub(crate) fn introduced(self, feature: Feature) -> bool {
-        feature.line().1 == self
+        feature.release() <= self
     }
 
     /// The features that this program supports but a cluster with these formats cannot use.
@@ -186,15 +70,18 @@ impl fmt::Display for Release {
 }
 
 impl Feature {
-    fn line(self) -> &'static (Self, Release, &'static str) {
-        // Every feature has a line; a test checks this.
-        FEATURES.iter().find(|(feature, ..)| *feature == self).unwrap_or(&FEATURES[0])
+    fn line(self) -> Option<&'static (Self, Release, &'static str)> {
+        FEATURES.iter().find(|(feature, ..)| *feature == self)
+    }
+
+    fn release(self) -> Release {
+        self.line().map_or(Release::newest(), |(_, release, _)| *release)
     }
 }
 
 impl fmt::Display for Feature {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(self.line().2)
+        formatter.write_str(self.line().map_or("these changes", |(.., name)| name))
     }
 }
 
@@ -258,8 +145,8 @@ impl State {
             None => Ok(()),
             Some(feature) => Err(Rejection::FeatureNotActive {
                 feature: feature.to_string(),
-                release: feature.line().1.to_string(),
-                older: self.members_before(feature.line().1).map(Member::name_and_version).collect(),
+                release: feature.release().to_string(),
+                older: self.members_before(feature.release()).map(Member::name_and_version).collect(),
             }),
         }
     }

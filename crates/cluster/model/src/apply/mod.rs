@@ -11,10 +11,7 @@ mod clock_correction;
 use crate::command::Command;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
-use crate::{
-    ChangeRun, CreateCluster, PutAccount, PutPartnerGroup, RecoveryCommand, RestoreLateFiles, StageBatch, audit,
-    backlog, contents, recovery,
-};
+use crate::{ChangeRun, CreateCluster, PutAccount, PutPartnerGroup, StageBatch, audit, backlog, contents, recovery};
 
 pub use clock::REST_MS;
 pub use clock_confirmation::rounded_duration;
@@ -47,13 +44,8 @@ impl State {
         // The previous release's snapshots cannot store what these commands may create.
         let may_need_feature = matches!(
             command,
-            C::SetClockBack { .. }
-                | C::Configuration(StageBatch { .. })
-                | C::Recovery(RecoveryCommand::StageLateContents(_) | RestoreLateFiles { .. })
+            C::Configuration(StageBatch { .. })
                 | C::Runs(ChangeRun(_))
-                | C::Grants(_)
-                | C::History(_)
-                | C::Migration(_)
                 | C::Partners(PutAccount(_) | PutPartnerGroup(_))
         );
         if may_need_feature {

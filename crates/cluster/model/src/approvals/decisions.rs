@@ -7,9 +7,9 @@ use super::keyholders::{CERTIFICATE, Keyholders, creation_of, keyholders, name_o
 use super::lock_outs::{administrators_locked_out, credentials_at_reset};
 use super::outline::explain;
 use super::{ApprovalChange, ApprovalRefusal, ApprovalRequest, ApprovalStatus, Approvals, approvers};
-use crate::audit::{self, Author, Origin};
+use crate::audit::{self, Author};
 use crate::configuration;
-use crate::formats::Feature;
+use crate::legacy;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
@@ -34,7 +34,7 @@ pub(crate) fn change_approvals(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     check_names(state, by, change)?;
-    if state.formats().has(Feature::TwoPeople) {
+    if legacy::compares_keyholders(state) {
         check_keyholders(state, by, change)?;
     }
     let (request, status, operation, note) = match change {
@@ -53,18 +53,6 @@ pub(crate) fn change_approvals(
     audit_request(state, by, operation, request, [None, Some(format!("{} by {note}", status.name()))]);
     state.approvals.end_request(request, status, Some(format!("by {note}")), state.header.clock_ms);
     Ok(Outcome::Done)
-}
-
-/// Checks that this caller may make a decision. Until an upgrade is finished, `apply` compares only names, as the previous release does,
-/// so the admin server calls this first.
-pub fn check_decision(
-    state: &State,
-    origin: &Origin,
-    credential: &str,
-    change: &ApprovalChange,
-) -> Result<(), Rejection> {
-    check_names(state, (origin, credential), change)?;
-    check_keyholders(state, (origin, credential), change)
 }
 
 fn check_names(state: &State, by: Author<'_>, change: &ApprovalChange) -> Result<(), ApprovalRefusal> {
@@ -125,9 +113,6 @@ fn check_second_person(state: &State, by: Author<'_>, request: u64) -> Result<()
         return Err(ApprovalRefusal::CertificateRemoved { request });
     }
     let requester = keyholders_of_request(state, row);
-    if requester.has_unknown && approvals_needed(state, row) == 1 {
-        return Err(ApprovalRefusal::UnknownRequester { request });
-    }
     let of_approvals = row.approved_by.iter().filter_map(|name| row.safeguards()?.approvers.get(name)).flatten();
     let of_request = requester.names.iter().filter(|_| !requester.has_unknown);
     match of_request.chain(&row.approved_by).chain(of_approvals).find(|name| approver.names.contains(*name)) {
@@ -148,7 +133,7 @@ pub fn approvals_needed(state: &State, row: &ApprovalRequest) -> usize {
     if matches!(row.status, ApprovalStatus::Granted | ApprovalStatus::Applied) {
         return row.approved_by.len();
     }
-    let is_unknown = || state.formats().has(Feature::TwoPeople) && keyholders_of_request(state, row).has_unknown;
+    let is_unknown = || legacy::compares_keyholders(state) && keyholders_of_request(state, row).has_unknown;
     if row.is_local() || is_unknown() { 2 } else { 1 }
 }
 
@@ -159,7 +144,7 @@ fn approve(state: &mut State, by: Author<'_>, request: u64, now_ms: u64) -> Resu
     let mut next = state.clone();
     next.advance_clock(now_ms);
     row.approved_by.push(by.0.who.clone());
-    if state.formats().has(Feature::TwoPeople) {
+    if legacy::compares_keyholders(state) {
         let holders = keyholders(state, by).names;
         row.notes.safeguards.change(|safeguards| safeguards.approvers.insert(by.0.who.clone(), holders));
     }
@@ -180,7 +165,7 @@ fn approve(state: &mut State, by: Author<'_>, request: u64, now_ms: u64) -> Resu
             audit::carried_out(&mut next, (&row.origin, &credential), &ending, now_ms)?;
         }
         replay(&mut next, (&row.origin, &credential), &change, now_ms)?;
-        let checks_references = state.formats().has(Feature::CheckedReferences) && !is_reduced;
+        let checks_references = legacy::checks_references(state) && !is_reduced;
         if checks_references && configuration::has_lost_references(state, request, row.requested_ms, &next) {
             return Err(ApprovalRefusal::Stale { request }.into());
         }
@@ -192,7 +177,7 @@ fn approve(state: &mut State, by: Author<'_>, request: u64, now_ms: u64) -> Resu
 
 /// Takes back an administrator's approvals of the requests that still wait. Under a new name, the same person could add the second one.
 pub(crate) fn forget_approvals_of(state: &mut State, name: &AccountName) {
-    if !state.formats().has(Feature::TwoPeople) {
+    if !legacy::compares_keyholders(state) {
         return;
     }
     let waiting = state.approvals.requests.iter().filter(|(_, row)| row.status == ApprovalStatus::Waiting);

@@ -15,7 +15,7 @@ use crate::audit::{self, AuditAction, Author, action_of};
 use crate::change::{ChangeDescriber, ChangeDescription, FieldChange, Subject, details_of};
 use crate::command::{Command, EncodedCommand};
 use crate::ids::Sha256;
-use crate::legacy::{OldValues, changed_values_in_words};
+use crate::legacy::{self, OldValues, changed_values_in_words};
 use crate::names::AccountName;
 use crate::outcome::Rejection;
 use crate::state::State;
@@ -163,7 +163,7 @@ pub(super) fn replay(state: &mut State, by: Author<'_>, change: &HeldChange, now
 }
 
 pub(super) fn compare(state: &State, next: &State, by: Author<'_>, change: &HeldChange) -> Comparison {
-    if !audit::describes_changes(state) {
+    if !legacy::describes_changes(state) {
         return old_comparison(state, next, by, change);
     }
     let commands = change.commands();

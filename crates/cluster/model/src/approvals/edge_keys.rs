@@ -4,8 +4,8 @@ use serde_json::{Map, Value};
 
 use crate::PutIntegration;
 use crate::command::Command;
-use crate::formats::Feature;
 use crate::integrations::Integration;
+use crate::legacy;
 use crate::sealed::Sealed;
 use crate::state::State;
 
@@ -17,7 +17,7 @@ pub(super) fn without_edge_keys(state: &State, command: &Command) -> Option<Comm
     };
     let old = state.integrations.get(name);
     let has_new_keys = integration.kind == Integration::EDGE && old.is_none_or(|old| old.secret != integration.secret);
-    if !has_new_keys || !state.formats().has(Feature::TwoPeople) {
+    if !has_new_keys || !legacy::compares_keyholders(state) {
         return None;
     }
     let fields = |row: &Integration| serde_json::from_str::<Map<String, Value>>(&row.settings).unwrap_or_default();

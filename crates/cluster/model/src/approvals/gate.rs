@@ -15,10 +15,9 @@ use super::{
 use crate::audit::{self, Author, Origin, SYSTEM, audit_action, shortened};
 use crate::change::ChangeDescriber;
 use crate::command::{Command, EncodedCommand};
-use crate::formats::Feature;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
-use crate::{ConfigurationChanged, members};
+use crate::{ConfigurationChanged, legacy, members};
 
 impl From<ApprovalRefusal> for Rejection {
     fn from(refusal: ApprovalRefusal) -> Self {
@@ -136,7 +135,7 @@ fn held_change(state: &State, by: Author<'_>, command: &Command) -> Option<(Chan
     Some((kind, change))
 }
 
-/// `old` is the comparison for requests that were made before the upgrade was finished.
+/// `old` is the comparison for requests that were made in the formats of release 0.9.
 fn open_request_for(
     state: &State,
     by: Author<'_>,
@@ -146,7 +145,7 @@ fn open_request_for(
     let (holders, old) = (keyholders(state, by), LazyCell::new(old));
     let is_open = |row: &ApprovalRequest| row.status.is_open() && row.expires_ms > state.header.clock_ms;
     let is_same = |row: &ApprovalRequest| match row.recorded_keyholders() {
-        None if audit::describes_changes(state) => row.intent == old.intent,
+        None if legacy::describes_changes(state) => row.intent == old.intent,
         _ => row.intent == comparison.intent,
     };
     let mut own = state.approvals.requests.iter().filter(|(_, row)| has_same_keyholders(state, row, by, &holders));
@@ -155,10 +154,8 @@ fn open_request_for(
 
 /// A token in somebody else's hands must not use its owner's grants, or use up the room for the owner's lock-outs.
 fn has_same_keyholders(state: &State, row: &ApprovalRequest, by: Author<'_>, holders: &Keyholders) -> bool {
-    let of_old_request = || {
-        !state.formats().has(Feature::TwoPeople)
-            || keyholders(state, (&row.origin, row.credential.as_str())) == *holders
-    };
+    let of_old_request =
+        || !legacy::compares_keyholders(state) || keyholders(state, (&row.origin, row.credential.as_str())) == *holders;
     is_requester(row, by) && row.recorded_keyholders().map_or_else(of_old_request, |recorded| recorded == holders)
 }
 
@@ -171,7 +168,7 @@ fn hold(
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
     let commands: Vec<_> = change.parts.iter().chain([&change.command]).map(EncodedCommand::new).collect();
-    let (target, safeguards) = if state.formats().has(Feature::TwoPeople) {
+    let (target, safeguards) = if legacy::compares_keyholders(state) {
         (guarded_target(state, by, change.commands()), safeguards_for(state, by, &change.commands()))
     } else {
         (comparison.target, Safeguards::default())
@@ -202,11 +199,7 @@ fn hold(
         notes,
         target,
         intent: comparison.intent,
-        outline: if state.formats().has(Feature::RequestReasons) {
-            comparison.outline()
-        } else {
-            RequestOutline::default()
-        },
+        outline: if legacy::has_request_outlines(state) { comparison.outline() } else { RequestOutline::default() },
     };
     state.approvals.requests.insert(request, row);
     for (position, command) in (0..).zip(commands) {
@@ -265,7 +258,7 @@ pub(super) fn set_approval_policy(
         return Err(ApprovalRefusal::TooFewApprovers.into());
     }
     state.advance_clock(now_ms);
-    if policy.is_some() && state.approvals.policy().is_none() && state.formats().has(Feature::TwoPeople) {
+    if policy.is_some() && state.approvals.policy().is_none() && legacy::compares_keyholders(state) {
         members::expire_join_tokens(state);
     }
     let former = state.clone();

@@ -9,12 +9,11 @@ use super::{EMERGENCY_CREDENTIAL, LOCAL_CREDENTIAL};
 use crate::administrators::{Administrator, AdministratorRole};
 use crate::audit::Origin;
 use crate::command::Command;
-use crate::formats::Feature;
 use crate::ids::Sha256;
 use crate::names::AccountName;
 use crate::password::Password;
 use crate::state::State;
-use crate::{AddAdministratorCertificate, CreateApiToken, PutAdministrator};
+use crate::{AddAdministratorCertificate, CreateApiToken, PutAdministrator, legacy};
 
 /// The creator of a credential that was made with a node's folder.
 const LOCAL_CREATOR: &str = "local";
@@ -157,7 +156,7 @@ pub(super) fn note_sharing(state: &mut State, by: (&Origin, &str), recorded: Opt
         }
         _ => return,
     };
-    let Some(row) = state.administrators.get(owner).filter(|_| state.formats().has(Feature::TwoPeople)) else {
+    let Some(row) = state.administrators.get(owner).filter(|_| legacy::compares_keyholders(state)) else {
         return;
     };
     let holders = name_of(by).map(|_| recorded.unwrap_or_else(|| keyholders(state, by))).unwrap_or_default();

@@ -7,7 +7,6 @@ use super::account_access::opens_accounts;
 use crate::administrators::AdministratorRole;
 use crate::command::Command;
 use crate::encryption::ErasureChange;
-use crate::formats::Feature;
 use crate::integrations::Integration;
 use crate::names::{AccountName, IntegrationName};
 use crate::partners::SshAccessChange;
@@ -29,7 +28,7 @@ use crate::{
     ReportCertificates, RequestSiteSlots, RestoreLateFiles, ResubmitTransfer, RevokeApiToken, RevokeCertificate,
     RotateSecret, SealIntegration, SealSecondFactor, SecretAdopted, SetAdministratorEnabled, SetLane, SetMemberLeaving,
     SetMemberZone, SetParameters, SetTransactionManager, SetUploadLength, SettleItems, StageAccounts, StageBatch,
-    StoreFile, TrustAuthority, Unlock, UnlockAdministrator,
+    StoreFile, TrustAuthority, Unlock, UnlockAdministrator, legacy,
 };
 
 /// Persisted: variants are only added, at the end.
@@ -68,18 +67,8 @@ impl ChangeKind {
     ];
 
     /// The kinds that wait if four eyes is switched on without a list. Resubmissions are left out, because scripts rely on them.
-    pub fn usual(formats: crate::Release) -> Vec<Self> {
-        let is_usual = |kind: &Self| *kind != Self::Resubmissions && kind.feature().is_none_or(|one| formats.has(one));
-        Self::ALL.into_iter().filter(is_usual).collect()
-    }
-
-    /// Set while nodes of the previous release cannot read a policy with this kind.
-    pub(crate) fn feature(self) -> Option<Feature> {
-        match self {
-            Self::HeldFiles => Some(Feature::Holds),
-            Self::Resubmissions => Some(Feature::Archive),
-            _ => None,
-        }
+    pub fn usual() -> Vec<Self> {
+        Self::ALL.into_iter().filter(|kind| *kind != Self::Resubmissions).collect()
     }
 
     pub fn name(self) -> &'static str {
@@ -185,7 +174,7 @@ impl Command {
 /// The kinds that a command belongs to; none if it never waits. `author` is `None` for a caller without a name.
 pub fn kinds_of_change(state: &State, command: &Command, author: Option<&str>) -> Vec<ChangeKind> {
     let mut kinds = kinds_of_subject(state, command, author);
-    if opens_accounts(state, command) && state.formats().has(Feature::TwoPeople) {
+    if opens_accounts(state, command) && legacy::compares_keyholders(state) {
         kinds.push(ChangeKind::Accounts);
     }
     kinds

@@ -7,13 +7,12 @@ use super::safeguards::{Safeguards, Untouched};
 use super::{ApprovalRequest, approvers};
 use crate::administrators::{Administrator, AdministratorRole};
 use crate::command::Command;
-use crate::formats::Feature;
 use crate::names::AccountName;
 use crate::partners::{SshAccessChange, StoredSetting};
 use crate::state::State;
 use crate::{
     ChangeSshAccess, PutAccount, PutAdministrator, RemoveAccount, RemoveAdministrator, RemoveAdministratorCertificate,
-    RemoveIntegration, RemoveLogin, RevokeApiToken, SetAdministratorEnabled,
+    RemoveIntegration, RemoveLogin, RevokeApiToken, SetAdministratorEnabled, legacy,
 };
 
 pub(crate) fn disabling(account: &AccountName) -> Command {
@@ -78,7 +77,7 @@ pub(super) fn administrators_locked_out(state: &State, command: &Command) -> Vec
     if loses && state.administrators.contains(name) { vec![name.clone()] } else { Vec::new() }
 }
 
-/// The target of a request from before the end of the upgrade includes the subject's password. If the request does nothing but
+/// The target of a request in the formats of release 0.9 includes the subject's password. If the request does nothing but
 /// disable, remove or demote, it is enough that its subject and its requester are still the same.
 pub(super) fn safeguards_of_old_lock_out(
     state: &State,
@@ -86,7 +85,7 @@ pub(super) fn safeguards_of_old_lock_out(
     command: &Command,
 ) -> Option<Safeguards> {
     use Command as C;
-    if row.recorded_keyholders().is_some() || !state.formats().has(Feature::TwoPeople) || !is_lock_out(state, command) {
+    if row.recorded_keyholders().is_some() || !legacy::compares_keyholders(state) || !is_lock_out(state, command) {
         return None;
     }
     let only_disables = |put: &PutAccount| {

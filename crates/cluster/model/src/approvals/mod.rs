@@ -36,7 +36,7 @@ use crate::names::AccountName;
 use crate::state::State;
 use crate::table::Table;
 
-pub use decisions::{approvals_needed, check_decision};
+pub use decisions::approvals_needed;
 pub(crate) use decisions::{change_approvals, forget_approvals_of};
 pub use difference::{difference_of, state_after_request};
 pub(crate) use gate::{approvers_in, expire_requests, gated};
@@ -238,6 +238,7 @@ pub enum ApprovalRefusal {
          chosen yourself, have the request made with such a password, or ask another administrator"
     )]
     CommonKeyholder { request: u64, holder: String },
+    /// Only release 0.10 gives this answer. The variant keeps the positions of the later ones.
     #[error(
         "request {request} was made with a token or certificate that anybody may hold, and needs two approvers: finish the upgrade first, \
          or have the change made with a password"

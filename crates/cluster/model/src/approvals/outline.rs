@@ -12,7 +12,7 @@ use crate::named::is_default;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 
-/// Empty in a request that was made before [`crate::Feature::RequestReasons`].
+/// Empty in a request that was made before release 0.10.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct RequestOutline {

@@ -8,7 +8,7 @@ use super::ApprovalRequest;
 use super::keyholders::Keyholders;
 use crate::added::{Added, OptionWith};
 
-/// Empty in a request that was made before [`crate::Feature::TwoPeople`].
+/// Empty in a request that was made before release 0.10.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Safeguards {
     /// The people who may have made the request.

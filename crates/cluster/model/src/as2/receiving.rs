@@ -14,7 +14,7 @@ use crate::queue::{self, EventKind, Subject};
 use crate::recovery::LateTransfer;
 use crate::routes::{ActionKind, Route, Step};
 use crate::state::State;
-use crate::{NoSuchAccount, PutCondition, parameter_names};
+use crate::{NoSuchAccount, PutCondition, legacy, parameter_names};
 
 /// The kind of the events that send receipts. Applications cannot publish kinds that begin with `file.`.
 const RECEIPT_KIND: &str = "file.as2-receipt";
@@ -82,7 +82,7 @@ pub(super) fn store_as2_message(state: &mut State, command: &StoreAs2Message) ->
         file.path = files::free_name(state, &file.account, &file.path)?;
     }
     // Release 0.9 chooses the route by the numbered name.
-    let sent_as = if files::has_arrivals(state) { &store.file.path } else { &file.path };
+    let sent_as = if legacy::has_arrivals(state) { &store.file.path } else { &file.path };
     let target = files::check_file(state, &file, (WayIn::As2, sent_as), 0, false)?;
     let (partner, message_id) = (arrival.partner.clone(), arrival.message_id.clone());
     let delivery = receipt_url.clone().zip(arrival.receipt.as_ref()).map(|(url, receipt)| As2ReceiptDelivery {

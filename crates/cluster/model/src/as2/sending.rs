@@ -10,7 +10,7 @@ use crate::runs::{self, DeliveryState};
 use crate::state::State;
 use crate::table::Table;
 use crate::transfers::{self, DeliveryId};
-use crate::{BlobTaken, parameter_names};
+use crate::{BlobTaken, legacy, parameter_names};
 
 /// The closed messages that one new message may remove. If the limit was lowered, the table then shrinks gradually.
 const REMOVED_PER_MESSAGE: usize = 8;
@@ -143,7 +143,7 @@ fn store_as2_answer(state: &mut State, id: As2DispatchId, answer: &As2Answer) ->
 
 /// Names the first file in doubt of the event's `send` step, and its AS2 message if it has one.
 pub(crate) fn name_delivery_in_doubt(state: &State, event: &EventRecord) -> String {
-    let is_named = state.formats().has(crate::Feature::InterruptedTransfers);
+    let is_named = legacy::names_abandoned_files(state);
     let position = state.runs.deliveries(event.id, event.next_step).in_doubt().next().filter(|_| is_named);
     let named = position.and_then(|position| {
         if let Some((_, row)) = state.as2.open_dispatch(event.id, event.next_step, position) {

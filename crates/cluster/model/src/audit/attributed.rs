@@ -6,7 +6,6 @@ use super::record::{AuditId, AuditRecord, Origin, shortened};
 use super::retention::add_audit_row;
 use crate::change::{ChangeDescriber, ChangeDescription};
 use crate::command::{Command, EncodedCommand, VersionedRow};
-use crate::formats::Feature;
 use crate::outcome::{Outcome, Rejection};
 use crate::partners::{self, SshAccessChange, SshKey, check_version};
 use crate::state::State;
@@ -55,21 +54,17 @@ pub(crate) fn attributed(
         }
         // A read needs no approval, and is also recorded while a hand-over has closed the site.
         Command::Audit(RecordOperation { operation, subject, after, .. })
-            if operation == AuditRecord::READ && describes_changes(state) =>
+            if operation == AuditRecord::READ && legacy::describes_changes(state) =>
         {
             state.advance_clock(now_ms);
             write_record(state, by, AuditAction { operation, subject }, [None, after]);
             Ok(Outcome::Done)
         }
-        command @ (Command::Tick { .. } | Command::SetClockBack { .. }) if describes_changes(state) => {
+        command @ (Command::Tick { .. } | Command::SetClockBack { .. }) if legacy::describes_changes(state) => {
             state.confirm_clock(by, &command, now_ms)
         }
         command => approvals::gated(state, by, &command, now_ms),
     }
-}
-
-pub(crate) fn describes_changes(state: &State) -> bool {
-    state.formats().has(Feature::DescribedChanges)
 }
 
 pub(crate) fn carried_out(
@@ -147,8 +142,8 @@ pub(crate) fn effect_since(
     command: &Command,
     describer: &mut ChangeDescriber,
 ) -> ([Option<String>; 2], Vec<ChangeDescription>) {
-    // The row of the command that finishes an upgrade still has the old form.
-    if !describes_changes(former) {
+    // The row of the command that switches to the formats of release 0.10 still has the old form.
+    if !legacy::describes_changes(former) {
         return ([former, state].map(|side| legacy::audit_text(side, command)), Vec::new());
     }
     let described = describer.with_summaries(former, state, command);
@@ -179,7 +174,7 @@ pub(crate) fn write_described(
         previous: None,
         changes,
     };
-    add_audit_row(state, if describes_changes(state) { row } else { legacy::cut_audit_row(row) });
+    add_audit_row(state, if legacy::describes_changes(state) { row } else { legacy::cut_audit_row(row) });
 }
 
 /// Whether the command adds an SSH key that the account already has, with the same settings and from the same author.

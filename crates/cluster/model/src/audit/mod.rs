@@ -26,8 +26,8 @@ use std::ops::Deref;
 use crate::table::Table;
 
 pub(crate) use attributed::{
-    AuditAction, Author, attributed, audit_action, carried_out, carried_out_with, describes_changes, effect_since,
-    repeats_key, write_described, write_record,
+    AuditAction, Author, attributed, audit_action, carried_out, carried_out_with, effect_since, repeats_key,
+    write_described, write_record,
 };
 pub use chain::{ChainCheck, ChainError};
 pub use command::AuditCommand;

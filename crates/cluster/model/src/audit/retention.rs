@@ -3,12 +3,10 @@
 //! Reads count as partners' rows here. These rows are removed in runs. Each run ends with a [`Link`], which keeps the hash chain intact once the run is gone.
 
 use super::Audit;
-use super::attributed::describes_changes;
 use super::chain::Link;
 use super::evidence_changes::count_removed_audit_row;
 use super::record::{AuditId, AuditRecord};
 use crate::command::Command;
-use crate::formats::Feature;
 use crate::outcome::Rejection;
 use crate::parameter_names::MAX_AUDIT_RECORDS;
 use crate::parameters::Parameters;
@@ -77,8 +75,7 @@ pub(super) fn add_audit_row(state: &mut State, row: AuditRecord) {
 /// Fails if the log has already dropped rows that were added since `earlier`, because the change has more rows than the log holds.
 pub(crate) fn check_keeps_rows_since(state: &State, earlier: &State) -> Result<(), Rejection> {
     let first = AuditId(earlier.audit.last().map_or(1, |(id, _)| id.0 + 1));
-    if !state.formats().has(Feature::DescribedChanges) || state.audit.first().is_none_or(|(oldest, _)| *oldest <= first)
-    {
+    if !legacy::describes_changes(state) || state.audit.first().is_none_or(|(oldest, _)| *oldest <= first) {
         return Ok(());
     }
     Err(state.parameters.too_many_audit_rows())
@@ -88,7 +85,7 @@ pub(crate) fn check_keeps_rows_since(state: &State, earlier: &State) -> Result<(
 pub fn check_holds(state: &State, commands: &[Command]) -> Result<(), Rejection> {
     let sets_limit = |command: &Command| matches!(command, Command::Parameters(SetParameters { changes: ParameterChanges::One(ParameterChange { name, .. }), .. }) if name == MAX_AUDIT_RECORDS);
     let rows = commands.iter().filter(|command| command.is_of_configuration()).count() as u64;
-    let fits = rows < state.parameters.audit_rows_max() || commands.iter().any(sets_limit) || !describes_changes(state);
+    let fits = rows < state.parameters.audit_rows_max() || commands.iter().any(sets_limit);
     if fits { Ok(()) } else { Err(state.parameters.too_many_audit_rows()) }
 }
 

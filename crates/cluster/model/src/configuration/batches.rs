@@ -4,7 +4,6 @@ use super::manual::{FileItem, digest_of_item, noting_manual_changes, settle_item
 use crate::audit::{self, Author, audit_action};
 use crate::backlog::{Job, PART_BYTES_MAX, Stageable, StagedPart, in_parts};
 use crate::command::{Command, EncodedCommand};
-use crate::formats::Feature;
 use crate::outcome::{Outcome, Rejection};
 use crate::partners::{Account, SshAccessChange, SshKey};
 use crate::routes::SharedRouteChange;
@@ -13,7 +12,7 @@ use crate::table::row_digest;
 use crate::{
     BatchIncomplete, BatchRefused, BatchTooLarge, ChangeSharedRoutes, ChangeSshAccess, CommitBatch,
     ConfigurationChanged, PutAccount, PutExpectation, PutIntegration, PutKindRoute, PutPartnerGroup, RemoveAccount,
-    RemoveExpectation, RemoveIntegration, RemovePartnerGroup, SetParameters, SettleItems, StageBatch,
+    RemoveExpectation, RemoveIntegration, RemovePartnerGroup, SetParameters, SettleItems, StageBatch, legacy,
 };
 
 /// These limits bound the work of the final command, and the rows that it adds to the audit log.
@@ -125,7 +124,7 @@ pub fn batch_of(
 }
 
 /// Covers the items that the commands change, the existence of those that they name, and the secret that seals their values. `None`
-/// during an upgrade, because the previous release compares the whole configuration.
+/// in the formats of release 0.9, which compares the whole configuration.
 fn digest_of_items(state: &State, commands: &[Command]) -> Option<u64> {
     let digests = commands.iter().flat_map(Command::configuration_items).map(|item| digest_of_item(state, &item));
     let named = commands.iter().flat_map(Command::references).map(|found| {
@@ -135,7 +134,7 @@ fn digest_of_items(state: &State, commands: &[Command]) -> Option<u64> {
         };
         row_digest(&found.name, &identity)
     });
-    let is_known = state.formats().has(Feature::GuardedApply);
+    let is_known = legacy::records_manual_changes(state);
     is_known.then(|| digests.chain(named).fold(state.trust.secret_rotations().digest(), u64::wrapping_add))
 }
 
@@ -144,7 +143,7 @@ fn read_batch(state: &State, staged: &[&EncodedCommand]) -> Option<(Vec<Command>
     let (mut commands, mut settled) = (Vec::new(), Vec::new());
     for command in staged {
         match command.decode()? {
-            Command::Configuration(SettleItems { items }) if state.formats().has(Feature::GuardedApply) => {
+            Command::Configuration(SettleItems { items }) if legacy::records_manual_changes(state) => {
                 settled.extend(items)
             }
             command if command.is_of_configuration() => commands.push(command),

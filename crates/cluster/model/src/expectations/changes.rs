@@ -13,7 +13,7 @@ use crate::queue::{self, MailKind};
 use crate::state::State;
 use crate::table::Table;
 use crate::tracking::{self, FeedFact};
-use crate::{ExpectationTooLarge, NoSuchAccount, NoSuchExpectation, NoSuchGroup, TooManyExpectations};
+use crate::{ExpectationTooLarge, NoSuchAccount, NoSuchExpectation, NoSuchGroup, TooManyExpectations, legacy};
 
 const MAIL: MailKind = MailKind { kind: "file.expected", lane: "expected-files" };
 
@@ -142,7 +142,7 @@ fn report_deadline(
     node: NodeId,
 ) {
     let due_ms = deadline.times.due_ms;
-    let has_partner_text = state.formats().has(crate::Feature::PartnerOptions);
+    let has_partner_text = legacy::has_partner_texts(state);
     let mail = expectation.mail_route(key, deadline, has_partner_text).map(|route| {
         let data = serde_json::json!({ "expectation": key.1.name, "state": deadline.state.name(), "due_ms": due_ms });
         queue::queue_mail(state, MAIL, (&key.0, due_ms), data.to_string(), route, node)

@@ -3,7 +3,6 @@
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::added::{Added, OptionWith};
-use crate::formats::Feature;
 use crate::ids::{Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::runs::FileFault;
@@ -66,7 +65,7 @@ ways_in! {
     Sample,
 }
 
-/// The transfer fields introduced with [`Feature::Arrivals`].
+/// The transfer fields introduced with release 0.10.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ArrivalNotes {
     /// The name that the sender used, if it was taken and the file got a number.
@@ -214,11 +213,6 @@ impl Transfer {
             });
         }
     }
-}
-
-/// Whether transfers record their receivers, and files that nothing delivers. Release 0.9 nodes do not record them.
-pub fn has_arrivals(state: &State) -> bool {
-    state.formats().has(Feature::Arrivals)
 }
 
 /// The name that a file of this transfer would have if neither its upload nor its placement had got a number. `None` if it has none.

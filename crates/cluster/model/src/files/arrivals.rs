@@ -2,7 +2,7 @@
 //!
 //! Each way in validates its command and describes an [`Arrival`]. No other code can put a file into a folder.
 
-use super::arrival::{Receiver, WayIn, has_arrivals, path_before_numbering};
+use super::arrival::{Receiver, WayIn, path_before_numbering};
 use super::entries::{dated_after_former, keeping, let_go_of};
 use super::file::FileRecord;
 use super::folder::Entry;
@@ -14,7 +14,7 @@ use crate::routes::{self, Routing};
 use crate::state::State;
 use crate::tracking::{self, Activity, ActivityKind, DownloadedFile};
 use crate::transfers::{self, Protocol, Transfer, Volume};
-use crate::{expectations, uploads};
+use crate::{expectations, legacy, uploads};
 
 /// A file at the moment at which it gets a name.
 pub(crate) struct Arrival<'a> {
@@ -75,7 +75,7 @@ pub(super) fn arrive_moved(state: &mut State, arrival: &Arrival<'_>, routing: Ro
     let is_new = matches!(routing, Routing::NewTransfer { .. });
     let event = routes::start_route(state, arrival, routing);
     // A log that is full of unfinished transfers drops the new row. Release 0.9 does so before expectations have read it.
-    let prunes_first = is_new && !has_arrivals(state);
+    let prunes_first = is_new && !legacy::has_arrivals(state);
     if prunes_first {
         transfers::prune(state);
     }
@@ -184,7 +184,7 @@ fn tell_receiver(state: &mut State, arrival: &Arrival<'_>) {
 fn receiver_of(state: &State, arrival: &Arrival<'_>) -> Option<Receiver> {
     let Arrival { way, sender, account, path, sent_as, file, at_ms, .. } = arrival;
     let at = state.place(account, path.as_str());
-    if at.owner == **sender || !has_arrivals(state) {
+    if at.owner == **sender || !legacy::has_arrivals(state) {
         return None;
     }
     let is_unnamed = arrival.run.is_none() && temporary_names(state).contain(path.file_name());

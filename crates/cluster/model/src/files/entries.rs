@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use super::Files;
-use super::arrival::{WayIn, has_arrivals};
+use super::arrival::WayIn;
 use super::arrivals::{Arrival, arrive_moved};
 use super::budget::{Footprint, check_budget, check_extent, check_growth, check_time};
 use super::command::RenameBasis;
@@ -226,7 +226,7 @@ pub(super) fn copy_entry(state: &mut State, command: &CopyEntry) -> Result<Outco
     check_room_of(state, &new, &entry)?;
     entry.folder().map_or(Ok(()), |folder| contents::check_backlog(state, folder))?;
     let routing = match entry.file() {
-        Some(file) if has_arrivals(state) => {
+        Some(file) if legacy::has_arrivals(state) => {
             routes::plan_new_name(state, (WayIn::Copy, account), (from, to), file, *now_ms)?
         }
         _ => Routing::None,
@@ -261,7 +261,7 @@ fn put_folder(
     }
     uploads::end_attempts(state, account, to);
     let is_small = |folder: &&Folder| folder.usage().files + folder.usage().folders <= ARRIVING_ENTRIES_MAX;
-    let Some(folder) = entry.folder().filter(is_small).filter(|_| has_arrivals(state)) else { return };
+    let Some(folder) = entry.folder().filter(is_small).filter(|_| legacy::has_arrivals(state)) else { return };
     let now_ms = state.header.clock_ms;
     for (rest, file) in Walk::of(folder).files() {
         let (Ok(from), Ok(to)) = (FilePath::parse(&format!("{from}/{rest}")), FilePath::parse(&format!("{to}/{rest}")))

@@ -12,7 +12,7 @@ use super::lock::is_within;
 use super::shared_folder::OwnedPath;
 use super::temporary_names::temporary_names;
 use crate::NameNotAccepted;
-use crate::formats::Feature;
+use crate::legacy;
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
 use crate::partners::DeclaredFolder;
@@ -55,7 +55,7 @@ pub(super) fn implied_entry(
         && (&at.owner, &*at.path) == (account, path)
         && named_paths(state, account).any(|named| is_within(named, path))
         && state.files.missing_folders(at).is_ok()
-        && state.formats().has(Feature::Folders);
+        && legacy::has_implied_folders(state);
     is_implied.then(|| &*EMPTY)
 }
 

@@ -42,7 +42,7 @@ use crate::ids::BlobId;
 use crate::indexed_table::IndexedTable;
 use crate::table::Table;
 
-pub use arrival::{ArrivalNotes, Receiver, WayIn, has_arrivals, name_before_numbering};
+pub use arrival::{ArrivalNotes, Receiver, WayIn, name_before_numbering};
 pub(crate) use arrival::{Provenance, path_before_numbering};
 pub(crate) use arrivals::{Arrival, arrive};
 pub(crate) use budget::{check_growth, check_time};

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use super::arrival::has_arrivals;
 use super::folder::Entry;
 use crate::ids::BlobId;
 use crate::names::{AccountName, FilePath};
@@ -44,7 +43,7 @@ pub fn free_name(state: &State, account: &AccountName, wanted: &FilePath) -> Res
     if is_free(wanted) {
         return Ok(wanted.clone());
     }
-    let numbered = if has_arrivals(state) { numbered_within } else { FilePath::numbered };
+    let numbered = if legacy::has_arrivals(state) { numbered_within } else { FilePath::numbered };
     // Some partners give every file the same name, so the numbers are not tried one by one.
     let number = free_number(1, |number| is_free(&numbered(wanted, number)));
     number.map(|number| numbered(wanted, number)).ok_or_else(|| Rejection::Files(NameTaken { path: wanted.clone() }))

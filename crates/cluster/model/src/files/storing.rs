@@ -1,6 +1,6 @@
 //! Records files together with their follow-up event, and renames and removes them.
 
-use super::arrival::{WayIn, has_arrivals};
+use super::arrival::WayIn;
 use super::arrivals::{Arrival, arrive};
 use super::budget::{Footprint, check_budget, check_extent, check_time};
 use super::entries::{arrive_renamed, check_place, check_room_of, replace, route_later};
@@ -99,7 +99,7 @@ fn meets_condition(state: &State, command: &FileStored, old: Option<&FileRecord>
     match (condition, old) {
         (PutCondition::Any, _) | (PutCondition::MustNotExist, None) | (PutCondition::MustExist, Some(_)) => true,
         (PutCondition::MustMatch(expected), Some(old)) => old.sha256 == *expected,
-        (PutCondition::Block(_), _) if !has_arrivals(state) => false,
+        (PutCondition::Block(_), _) if !legacy::has_arrivals(state) => false,
         (PutCondition::Block(None), _) => true,
         (PutCondition::Extends(base) | PutCondition::Block(base), _) => {
             old.map(|old| old.sha256) == *base
@@ -185,7 +185,7 @@ pub(crate) fn record_file(state: &mut State, command: &FileStored, target: FileT
         state.contents.hold(*blob, scanner);
     }
     let mut row = Box::new(new_transfer(command, transfer, copies));
-    if has_arrivals(state) {
+    if legacy::has_arrivals(state) {
         let kept_bytes = former.as_ref().filter(|_| way == WayIn::Append).map_or(0, |former| former.length);
         let numbered = (sent_as != *path).then(|| sent_as.clone());
         if kept_bytes > 0 || numbered.is_some() {
@@ -238,7 +238,7 @@ pub(crate) fn add_contents(state: &mut State, file: &FileStored, holders: Vec<No
 fn withdraw_beginning(state: &mut State, transfer: TransferId, next: TransferId) {
     let event = state.transfers.get(&transfer).and_then(|row| row.event).filter(|event| is_put_off(state, *event));
     if let Some(event) = event {
-        if has_arrivals(state) {
+        if legacy::has_arrivals(state) {
             state.transfers.mark_transfer(transfer, Some(Undelivered::ContinuedBy(next)));
         }
         queue::finish_event(state, event, EventEnd::Cancelled, None);

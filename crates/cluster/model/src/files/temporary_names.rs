@@ -52,7 +52,7 @@ pub fn temporary_names(state: &State) -> TemporaryNames<'_> {
     let default =
         if legacy::has_full_records(state) { TemporaryNames::DEFAULT } else { TemporaryNames::DEFAULT_BEFORE_ATTEMPTS };
     let patterns = state.parameters.effective(parameter_names::TEMPORARY_NAMES, None).map_or(default, |row| &row.value);
-    TemporaryNames { patterns, has_tests: state.formats().has(crate::Feature::Grants) }
+    TemporaryNames { patterns, has_tests: legacy::has_grants(state) }
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use super::mail::{MailTopic, check_mail, mail_server, public_url, queue_mail};
 use super::mail_limits::MailLimit;
 use super::purpose::let_go;
 use crate::{
-    AccountName, Feature, GrantsUnavailable, NoSuchAccount, NoSuchGrant, Outcome, Rejection, State, TooManyGrants,
+    AccountName, GrantsUnavailable, NoSuchAccount, NoSuchGrant, Outcome, Rejection, State, TooManyGrants,
     parameter_names,
 };
 
@@ -20,9 +20,7 @@ const LANGUAGE_BYTES_MAX: usize = 16;
 
 /// Fails unless links can be mailed. The guests' door exists only then.
 pub fn check_available(state: &State) -> Result<(), Rejection> {
-    let reason = if !state.formats().has(Feature::Grants) {
-        "finish the upgrade with 'flotilla upgrade finish'".to_owned()
-    } else if mail_server(state).is_none() {
+    let reason = if mail_server(state).is_none() {
         format!("set the parameter {} to the name of a mail integration", parameter_names::MAIL_SERVER)
     } else if public_url(state).is_none() {
         format!("set the parameter {} to the address that partners open", parameter_names::PUBLIC_URL)

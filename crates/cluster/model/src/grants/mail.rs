@@ -6,8 +6,8 @@ use super::grant::{GrantId, GrantStatus};
 use super::mail_limits::MailLimit;
 use crate::queue::{self, MailKind};
 use crate::{
-    AccountName, AccountNamed, ActionKind, EventId, Feature, GrantClosed, GrantsUnavailable, Integration,
-    IntegrationName, LaneName, NodeId, NotMailAddress, Outcome, Rejection, Route, Sha256, State, Step, parameter_names,
+    AccountName, AccountNamed, ActionKind, EventId, GrantClosed, GrantsUnavailable, Integration, IntegrationName,
+    LaneName, NodeId, NotMailAddress, Outcome, Rejection, Route, Sha256, State, Step, legacy, parameter_names,
 };
 
 const MAIL: MailKind = MailKind { kind: "file.mail", lane: "product-mail" };
@@ -63,7 +63,7 @@ fn parameter<'a>(state: &'a State, name: &str) -> Option<&'a str> {
 
 /// Whether the parameter names this integration, which need not exist.
 pub(crate) fn is_mail_server(state: &State, name: &IntegrationName) -> bool {
-    parameter(state, parameter_names::MAIL_SERVER) == Some(name.as_str()) && state.formats().has(Feature::Grants)
+    parameter(state, parameter_names::MAIL_SERVER) == Some(name.as_str()) && legacy::has_grants(state)
 }
 
 /// The mail integration for the cluster's own mail, if there is one.
@@ -85,7 +85,7 @@ pub(crate) fn is_sender(name: &AccountName) -> bool {
 
 /// Refuses a new account that could read the cluster's mail.
 pub(crate) fn check_account_name(state: &State, name: &AccountName) -> Result<(), Rejection> {
-    let is_reserved = is_sender(name) && state.formats().has(Feature::Grants);
+    let is_reserved = is_sender(name) && legacy::has_grants(state);
     if is_reserved {
         Err(AccountNamed { name: name.clone(), by: "the cluster's own mail has it".to_owned() }.into())
     } else {

@@ -14,7 +14,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::partners::check_version;
 use crate::sealed::Sealed;
 use crate::state::State;
-use crate::{IntegrationInUse, IntegrationTooLong, NoSuchIntegration, TooManyIntegrations, configuration};
+use crate::{IntegrationInUse, IntegrationTooLong, NoSuchIntegration, TooManyIntegrations, configuration, legacy};
 
 /// The maximum size of an integration's settings, including addresses and CAs.
 pub(crate) const INTEGRATION_MAX_BYTES: usize = 64 << 10;
@@ -146,7 +146,7 @@ pub(super) fn remove_integration(
     let no_such = || Rejection::Integrations(NoSuchIntegration { name: name.clone() });
     let version = state.integrations.rows.get(name).ok_or_else(no_such)?.version;
     check_version(expected_version, version)?;
-    if state.formats().has(crate::Feature::CheckedReferences) {
+    if legacy::checks_references(state) {
         let users = configuration::users_of_integration(state, name);
         if !users.is_empty() {
             return Err(IntegrationInUse { name: name.clone(), by: users.to_string() }.into());

@@ -1,5 +1,5 @@
 //! The texts of audit rows up to release 0.9: the whole subject in a few words, cut at 1,024 bytes. They are part of the state, so a node
-//! writes them when it replays an old log, and until an upgrade is finished.
+//! writes them when it replays an old log.
 
 use jiff::Timestamp;
 use serde_json::Value;

@@ -1,5 +1,5 @@
 //! The positional forms in which releases up to 0.8 store the rows that people edit, and their commands. Only the code that encodes
-//! commands and snapshots uses these forms. The last two files serve old logs and upgrades from release 0.9. See `docs/design/stored-rows.md`.
+//! commands and snapshots uses these forms. The last two files serve the logs and open requests of release 0.9. See `docs/design/stored-rows.md`.
 //!
 //! The types here are frozen: their fields, variants and order define both the bytes and the digests of earlier releases.
 //!
@@ -9,7 +9,7 @@
 //! | `routes` | routes, and the twin variants of their steps |
 //! | `integrations` | integrations |
 //! | `commands` | the commands that carry these rows, and the twins of commands |
-//! | `rules` | the questions that `apply` asks when it replays a log from before release 0.9 |
+//! | `rules` | the questions that `apply` asks when it replays a log from before release 0.10 |
 //! | `raising` | the commands that raise such formats |
 //! | `snapshots` | the rows that snapshots up to version 18 store in another form |
 //! | `audit_rows`, `request_values` | the texts of audit rows, and the values of requests for approval, up to release 0.9 |
@@ -40,7 +40,10 @@ pub use raising::SnapshotHead;
 pub(crate) use raising::unrecorded_formats;
 pub(crate) use request_values::{OldValues, changed_values_in_words};
 pub(crate) use rules::{
-    attempts_since_ms, has_automation, has_folders, has_full_records, has_limits, refuses_similar_accounts,
+    attempts_since_ms, checks_references, compares_keyholders, describes_changes, ends_sessions_with_factor,
+    has_arrivals, has_automation, has_folders, has_full_records, has_grants, has_implied_folders, has_limits,
+    has_partner_texts, has_request_outlines, has_send_follow_ups, marks_since_ms, names_abandoned_files,
+    records_login_uses, records_manual_changes, records_vacancies, refuses_similar_accounts,
 };
 
 /// A value that earlier releases store in a positional form.

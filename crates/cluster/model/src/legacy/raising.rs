@@ -6,13 +6,12 @@
 use crate::command::{Command, EncodedCommand};
 use crate::formats::Release;
 use crate::parameter_names::{FORMATS, QUOTED_KEYS_FROM};
+use crate::snapshot::OUTDATED_VERSION;
 use crate::state::State;
-use crate::{Origin, ParameterChange};
+use crate::{OpenUpload, Origin, ParameterChange, PutCondition, UploadId};
 
 /// The author of the commands. No administrator can have this name.
 const AUTHOR: &str = "first start";
-/// The snapshot version of the previous release. Earlier versions belong to earlier formats.
-const PREVIOUS_SNAPSHOT_VERSION: u32 = 24;
 
 /// The first bytes of an encoded state: eight that identify the format, and its version.
 pub type SnapshotHead = [u8; 12];
@@ -31,20 +30,62 @@ impl State {
     /// Whether a snapshot that begins with `head` has a version from before the previous release.
     pub fn is_outdated_snapshot(head: SnapshotHead) -> bool {
         let [.., first, second, third, fourth] = head;
-        u32::from_le_bytes([first, second, third, fourth]) < PREVIOUS_SNAPSHOT_VERSION
+        u32::from_le_bytes([first, second, third, fourth]) <= OUTDATED_VERSION
     }
 
     /// The commands that raise outdated formats; usually none. Propose them as one entry, from a state that has all earlier entries.
     pub fn raising_commands(&self, now_ms: u64) -> Vec<Command> {
-        let formats = self.is_outdated().then(|| Command::Attributed {
-            origin: Origin { who: AUTHOR.to_owned(), remote: String::new() },
-            credential: "folder".to_owned(),
-            command: EncodedCommand::new(&self.use_formats(Release::PREVIOUS, AUTHOR, now_ms)),
-            now_ms,
-        });
-        let is_unmarked = self.cluster().id != 0 && self.parameters.effective(QUOTED_KEYS_FROM, None).is_none();
-        formats.into_iter().chain(is_unmarked.then(|| begin_quoting(self, now_ms))).collect()
+        let mut commands = Vec::new();
+        if self.is_outdated() {
+            commands.push(switch_formats(self, now_ms));
+            commands.extend(mark_old_attempts(self));
+        }
+        if self.cluster().id != 0 && self.parameters.effective(QUOTED_KEYS_FROM, None).is_none() {
+            commands.push(begin_quoting(self, now_ms));
+        }
+        commands
     }
+}
+
+/// The command that sets the formats. The previous release applies it identically.
+fn switch_formats(state: &State, now_ms: u64) -> Command {
+    let switch = state.use_formats(Release::PREVIOUS, AUTHOR, now_ms);
+    // Four eyes would hold an attributed command, and no approver can log in before the formats are raised.
+    if state.approvals.policy().is_some() {
+        return switch;
+    }
+    Command::Attributed {
+        origin: Origin { who: AUTHOR.to_owned(), remote: String::new() },
+        credential: "folder".to_owned(),
+        command: EncodedCommand::new(&switch),
+        now_ms,
+    }
+}
+
+/// The commands that mark the files whose replacement was interrupted under release 0.8 or earlier. The raised formats do not recognise
+/// such an upload, so without a mark its client would resume by appending to the old file.
+fn mark_old_attempts(state: &State) -> Vec<Command> {
+    let old = state.uploads.iter().filter(|(_, row)| row.condition == PutCondition::Any);
+    let marks = old.filter_map(|((account, id), row)| {
+        let replaced = state.file(account, &row.path)?.blob;
+        state.shown_part(account, row.path.as_str()).filter(|shown| *shown == row)?;
+        Some(Command::Uploads(OpenUpload(OpenUpload {
+            account: account.clone(),
+            // The row keeps its own id, because it may belong to a tus client.
+            id: UploadId(!id.0),
+            path: row.path.clone(),
+            length: row.length,
+            sha256: None,
+            condition: PutCondition::Attempt(Some(replaced)),
+            expires_ms: row.expires_ms,
+            now_ms: row.created_ms,
+        })))
+    });
+    // A rejected command would fail a restore, so each mark is tried in the raised formats first.
+    let mut raised = state.clone();
+    let formats = Release::PREVIOUS.to_string();
+    crate::parameters::set_without_history(&mut raised, FORMATS, formats, AUTHOR, state.clock_ms());
+    marks.filter(|mark| raised.apply(mark).is_ok()).collect()
 }
 
 /// The formats of a cluster that has never recorded any.

@@ -1,5 +1,5 @@
 //! The values of a request for approval in release 0.9. Their hashes and the audit row of the request are part of the state, so a node needs
-//! them to replay an old log, until an upgrade is finished, and for the requests that are still open then.
+//! them to replay an old log, and for the requests that are still open when the formats are raised.
 
 use serde::Serialize;
 use serde_json::Value;

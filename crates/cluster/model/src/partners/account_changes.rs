@@ -7,7 +7,6 @@ use super::group::changed_settings;
 use super::login_changes::forget_login;
 use super::vacancies::note_vacancies;
 use crate::files::{self, OwnedPath};
-use crate::formats::Feature;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::password::Password;
@@ -56,7 +55,7 @@ pub(super) fn put_account(state: &mut State, command: &PutAccount) -> Result<Out
     // The admin server checks its own new accounts, all of a request together. A directory creates one at a login.
     if old.is_none()
         && matches!(password, Password::Directory(_))
-        && state.formats().has(Feature::CheckedReferences)
+        && legacy::checks_references(state)
         && let Some(users) = Some(configuration::senders_to(state, name)).filter(|users| !users.is_empty())
     {
         return Err(AccountNamed { name: name.clone(), by: users.to_string() }.into());
@@ -135,7 +134,7 @@ pub(super) fn remove_account(state: &mut State, name: &AccountName) -> Result<Ou
     if legacy::has_limits(state) && state.files.quarantine().values().any(|row| row.original.account == *name) {
         return Err(AccountHasQuarantine { name: name.clone() }.into());
     }
-    if state.formats().has(Feature::CheckedReferences) {
+    if legacy::checks_references(state) {
         let users = configuration::users_of_account(state, name);
         if !users.is_empty() {
             return Err(AccountNamed { name: name.clone(), by: users.to_string() }.into());

@@ -14,7 +14,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 use crate::{
     AccountSettingsTooLong, GroupInUse, GroupNamed, NoSuchAccount, NoSuchFolder, NoSuchGroup, NoSuchPartnerIntegration,
-    NoSuchScanner, ParentIsFile, PutPartnerGroup, configuration,
+    NoSuchScanner, ParentIsFile, PutPartnerGroup, configuration, legacy,
 };
 
 /// Settings and quotas that several accounts share.
@@ -141,7 +141,7 @@ pub(super) fn remove_partner_group(
         return Err(GroupInUse { name: name.clone(), account: account.clone() }.into());
     }
     state.routes.check_group_has_no_route(name)?;
-    if state.formats().has(crate::Feature::CheckedReferences) {
+    if legacy::checks_references(state) {
         let users = configuration::users_of_group(state, name);
         if !users.is_empty() {
             return Err(GroupNamed { name: name.clone(), by: users.to_string() }.into());

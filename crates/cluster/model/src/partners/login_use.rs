@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Partners;
-use crate::formats::Feature;
+use crate::legacy;
 use crate::names::AccountName;
 use crate::state::State;
 use crate::tracking::Activity;
@@ -64,7 +64,7 @@ pub(crate) fn note_login(state: &mut State, row: &Activity) {
         state.partners.note_key_use(name, key, row.at_ms);
     }
     let is_latest = state.partners.login_uses.get(name).is_none_or(|last| last.at_ms <= row.at_ms);
-    if is_latest && state.formats().has(Feature::Logins) {
+    if is_latest && legacy::records_login_uses(state) {
         let used = LoginUse { at_ms: row.at_ms, protocol: row.protocol, means, remote: row.remote.clone() };
         state.partners.login_uses.insert(name.clone(), used);
     }

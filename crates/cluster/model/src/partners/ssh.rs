@@ -11,7 +11,9 @@ use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::sealed::Sealed;
 use crate::state::State;
-use crate::{CodeUsed, NoSecondFactor, NoSuchAccount, NoSuchSshKey, SecondFactorExists, SshKeyTooLong, TooManySshKeys};
+use crate::{
+    CodeUsed, NoSecondFactor, NoSuchAccount, NoSuchSshKey, SecondFactorExists, SshKeyTooLong, TooManySshKeys, legacy,
+};
 
 /// The maximum number of public keys per account.
 pub(crate) const SSH_KEYS_MAX: usize = 100;
@@ -114,12 +116,6 @@ pub enum SshAccessChange {
     },
 }
 
-impl SshAccessChange {
-    pub(crate) fn has_recovery_codes(&self) -> bool {
-        matches!(self, Self::SwitchOnFactor { .. } | Self::SetRecoveryCodes { .. } | Self::SpendRecoveryCode { .. })
-    }
-}
-
 fn checked_codes(codes: &[Sha256]) -> Result<Vec<Sha256>, Rejection> {
     let limit = crate::administrators::RECOVERY_CODES_MAX;
     if codes.len() > limit {
@@ -217,7 +213,7 @@ pub(super) fn change_ssh_access(
             let was_in_use = state.partners.second_factor(account).is_some();
             state.partners.second_factors.remove(account).ok_or_else(no_factor)?;
             // A lost device may still be logged in.
-            if was_in_use && state.formats().has(crate::Feature::RecoveryCodes) {
+            if was_in_use && legacy::ends_sessions_with_factor(state) {
                 state.partners.end_sessions(account);
             }
         }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::Partners;
 use super::account::Account;
 use crate::apply::Correction;
-use crate::formats::Feature;
+use crate::legacy;
 use crate::names::AccountName;
 use crate::state::State;
 use crate::table::row_digest;
@@ -67,7 +67,7 @@ pub(super) fn note_vacancies(state: &mut State, name: &AccountName, next: Option
     let Some(former) = state.partners.accounts.get(name) else { return };
     let kept = next.map(Account::receiver_hashes).unwrap_or_default();
     let lost: Vec<u64> = former.receiver_hashes().difference(&kept).copied().collect();
-    if lost.is_empty() || !state.formats().has(Feature::FoundReceivers) {
+    if lost.is_empty() || !legacy::records_vacancies(state) {
         return;
     }
     let (identity, at_ms) = (former.identity(), state.header.clock_ms);

@@ -12,7 +12,7 @@ use crate::state::State;
 use crate::tracking::{self, TransferChange};
 use crate::transfers::{self, MarkChange, Transfer, TransferNote, TransferState};
 use crate::{
-    ContentsGone, NoRoute, NoSuchMember, NoSuchTransfer, NotRouted, WrongEventState, files, history, holds, partners,
+    ContentsGone, NoRoute, NoSuchMember, NoSuchTransfer, NotRouted, WrongEventState, history, holds, legacy, partners,
 };
 
 /// Creates a new event if the contents still exist, so that webhook receivers do not mistake it for a retry of the old one. An existing
@@ -29,7 +29,8 @@ pub(super) fn resubmit_transfer(
     holds::check_not_held(state, id)?;
     let properties = state.file(&row.account, &row.path).map_or(&None, |file| &file.properties);
     let arrival = RouteInput { properties, ..row.route_input() };
-    let no_route = || match routes::why_unrouted(state, &row.account, &arrival).filter(|_| files::has_arrivals(state)) {
+    let no_route = || match routes::why_unrouted(state, &row.account, &arrival).filter(|_| legacy::has_arrivals(state))
+    {
         Some(reason) => Rejection::Routes(NotRouted { path: row.path.clone(), reason }),
         None => Rejection::Routes(NoRoute { account: row.account.clone() }),
     };
@@ -55,7 +56,7 @@ pub(super) fn resubmit_transfer(
         let counted_as = if former.is_some() { TransferState::FailedSubtransmission } else { row.state };
         state.transfers.add(Transfer { state: counted_as, ..row.clone() });
     }
-    if files::has_arrivals(state) {
+    if legacy::has_arrivals(state) {
         let owed = former
             .and_then(|former| state.queue.events.get(&former))
             .map(|former| transfers::owed_steps(state, former));

@@ -5,11 +5,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{DAY_MS, Reviews};
 use crate::audit::{self, Origin, shortened};
-use crate::formats::Feature;
 use crate::parameter_names::{KEEP_UNUSED, UNUSED_ADMINISTRATOR_DAYS, UNUSED_PARTNER_DAYS};
 use crate::{
     AccountName, Administrator, AdministratorRole, Command, Login, NoSuchAdministrator, Outcome, PutAccount, Rejection,
-    SetAdministratorEnabled, State, approvals,
+    SetAdministratorEnabled, State, approvals, legacy,
 };
 
 /// How often the primary continues the records.
@@ -220,7 +219,7 @@ pub(super) fn note_administrator_use(
 
 /// Gives a login that was enabled again the full time to be used.
 pub(crate) fn restart_clock(state: &mut State, login: LoginName) {
-    if state.formats().has(Feature::Reviews) {
+    if legacy::records_login_uses(state) {
         state.reviews.enabled_ms.insert(login, state.header.clock_ms);
     }
 }

@@ -47,7 +47,7 @@ macro_rules! action_kinds {
                 }
             }
 
-            #[expect(clippy::needless_update, reason = "a row may state every fact")]
+            #[allow(clippy::needless_update, reason = "a row may state every fact")]
             pub(crate) fn facts(self) -> ActionFacts {
                 match self {
                     $(Self::$variant => ActionFacts { $($fact: $value,)* ..USUAL },)*
@@ -79,15 +79,15 @@ action_kinds! {
     Afterwards "afterwards";
     /// Sends our receipt for an AS2 message. Only the cluster creates this step.
     As2Receipt "as2-receipt";
-    Read "read", feature: Some(Feature::FileValues);
-    Hold "hold", feature: Some(Feature::Holds);
-    Fail "fail", feature: Some(Feature::Holds);
+    Read "read";
+    Hold "hold";
+    Fail "fail";
     /// A `publish` step that does not fit [`crate::Step::Publish`].
-    Publish "publish", feature: Some(Feature::FoundReceivers), names: &[("account", None)], is_delivery: true;
-    Guard "guard", feature: Some(Feature::Guards), names: &[("calendar", Some(Integration::CALENDAR))];
+    Publish "publish", names: &[("account", None)], is_delivery: true;
+    Guard "guard", names: &[("calendar", Some(Integration::CALENDAR))];
     /// Sends a [`crate::ProductMail`]. Only the cluster creates this step.
-    ProductMail "product-mail", feature: Some(Feature::Grants);
-    Share "share", feature: Some(Feature::Links), is_delivery: true;
+    ProductMail "product-mail";
+    Share "share", is_delivery: true;
 }
 
 /// Applications cannot publish kinds that begin with `file.`, so they cannot start these routes.

@@ -132,10 +132,7 @@ impl Step {
     /// The cluster feature that the step requires.
     pub(crate) fn feature(&self) -> Option<Feature> {
         match self {
-            _ if self.has_several_destinations() => Some(Feature::Destinations),
             Self::Action { kind, .. } => kind.facts().feature,
-            Self::When { selector, .. } if selector.passes_on => Some(Feature::Migration),
-            Self::When { selector, .. } => selector.regex.as_ref().map(|_| Feature::FileValues),
             _ => None,
         }
     }

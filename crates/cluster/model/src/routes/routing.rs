@@ -42,7 +42,7 @@ pub(crate) fn plan_route(
     let route = state.route_for(account, file, scanner);
     let is_taken = route.is_some() && (scanner.is_none() || matching_route(state, account, file).is_some());
     // A visitor's file is meant for the partner, so it needs no route.
-    let is_judged = !is_taken && files::has_arrivals(state) && !file.protocol.is_of_visitor();
+    let is_judged = !is_taken && legacy::has_arrivals(state) && !file.protocol.is_of_visitor();
     let undelivered = match is_judged.then(|| why_unrouted(state, account, file)).flatten() {
         None => is_judged.then(|| wait_for_run(state, account, file.path)).flatten(),
         Some(reason) => match state.settings_of(account).unrouted_files().unwrap_or(UnroutedFiles::Keep) {
@@ -61,7 +61,7 @@ pub(crate) fn plan_route(
 
 /// The plan for an upload whose route starts only once the file has its final name. Nobody waits for a helper file.
 pub(crate) fn plan_to_wait(state: &State, path: &FilePath) -> RoutePlan {
-    let is_awaited = files::has_arrivals(state) && !TemporaryNames::HELPERS.contain(path.file_name());
+    let is_awaited = legacy::has_arrivals(state) && !TemporaryNames::HELPERS.contain(path.file_name());
     RoutePlan { route: None, undelivered: is_awaited.then_some(Undelivered::TemporaryName) }
 }
 
@@ -96,11 +96,11 @@ pub(crate) fn plan_new_name(
     let is_named = is_named || row.marked_as() == Some(UndeliveredKind::TemporaryName);
     let awaits_run = row.awaited_run().is_some() && way == WayIn::Rename;
     let is_unrouted =
-        files::has_arrivals(state) && transfers::undelivered_kinds(state)(row) == Some(UndeliveredKind::NoRoute);
+        legacy::has_arrivals(state) && transfers::undelivered_kinds(state)(row) == Some(UndeliveredKind::NoRoute);
     if !legacy::has_folders(state)
         || names.contain(to.file_name())
         || !(is_named || is_unrouted || awaits_run)
-        || (!is_upload && files::has_arrivals(state))
+        || (!is_upload && legacy::has_arrivals(state))
     {
         return Ok(Routing::None);
     }

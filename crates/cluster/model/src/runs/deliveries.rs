@@ -14,7 +14,7 @@ use crate::outcome::Rejection;
 use crate::queue::EventRecord;
 use crate::routes::{ActionKind, Step};
 use crate::state::State;
-use crate::{Feature, TooManyFiles, transfers};
+use crate::{TooManyFiles, legacy, transfers};
 
 /// The maximum number of files in one report, and therefore of the files that a crash can leave in doubt.
 pub const DELIVERIES_MAX: usize = 64;
@@ -38,11 +38,7 @@ impl SendFollowUp {
 fn positions_of(state: &State, event: &EventRecord, step: u32) -> u32 {
     let files = state.runs.files().get(&event.id).map_or(usize::from(event.file().is_some()), Vec::len) as u32;
     let is_send = matches!(event.route.steps.get(step as usize), Some(Step::Action { kind: ActionKind::Send, .. }));
-    if is_send && state.formats().has(Feature::Mainframes) {
-        SendFollowUp::Commands.position(files, files)
-    } else {
-        files
-    }
+    if is_send && legacy::has_send_follow_ups(state) { SendFollowUp::Commands.position(files, files) } else { files }
 }
 
 /// The state of one file of a step. A report only moves a file down this list, so that a delayed duplicate of an earlier command cannot undo

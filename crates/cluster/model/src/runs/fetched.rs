@@ -10,7 +10,7 @@ use crate::outcome::Rejection;
 use crate::queue::{EventRecord, EventState};
 use crate::state::State;
 use crate::table::Table;
-use crate::{FileStored, encryption};
+use crate::{FileStored, encryption, legacy};
 
 /// The number of rows examined for each fetched file. Old rows are thus removed faster than new ones are added.
 const EXAMINED_ROWS: usize = 8;
@@ -85,7 +85,7 @@ pub(super) fn store_fetched(
     let is_collected = || state.file(&account, &wanted).is_some_and(|file| file.fetched_ms.is_some());
     *path = if way == WayIn::PassOn && is_collected() {
         wanted.clone()
-    } else if files::has_arrivals(state) {
+    } else if legacy::has_arrivals(state) {
         files::free_name(state, &account, &wanted)?
     } else {
         files::unused_name(state, &mut Numbering::default(), (&account, &wanted), *blob)?

@@ -1,6 +1,6 @@
 //! The snapshot encoding of the state: a version, the header, each table row by row, and the digest.
 //!
-//! This program writes its own version and that of the previous release, and reads all versions since 9. See `docs/design/stored-rows.md`.
+//! This program writes the version that belongs to the cluster's formats, and reads all versions since 9. See `docs/design/stored-rows.md`.
 //!
 //! | file | subject |
 //! |---|---|
@@ -16,6 +16,7 @@ mod part;
 mod rows;
 mod tables;
 
+use std::cmp::Ordering;
 use std::io::{self, Read, Write};
 
 use crate::formats::Release;
@@ -32,8 +33,10 @@ pub(crate) use tables::skip_past;
 
 /// Incremented when the format changes. All formats back to the oldest version stay readable.
 const VERSION: u32 = 32;
-/// The version of the previous release. It can also hold a state with older formats.
-const PREVIOUS_VERSION: u32 = 24;
+/// The version of the previous release.
+const PREVIOUS_VERSION: u32 = 32;
+/// The last version with outdated formats. A state keeps it until they are raised, because starting nodes judge by the version.
+pub(crate) const OUTDATED_VERSION: u32 = 24;
 const OLDEST_VERSION: u32 = 9;
 
 /// Why a snapshot could not be written or read.
@@ -73,7 +76,11 @@ impl State {
         writer: &mut dyn Write,
         place: &mut PlacePayload<'_>,
     ) -> Result<(), SnapshotError> {
-        let version = if self.formats() < Release::newest() { PREVIOUS_VERSION } else { VERSION };
+        let version = match self.formats().cmp(&Release::PREVIOUS) {
+            Ordering::Less => OUTDATED_VERSION,
+            Ordering::Equal => PREVIOUS_VERSION,
+            Ordering::Greater => VERSION,
+        };
         let mut writer = Writer::begin(writer, version, place)?;
         if version < NAMED_SINCE {
             writer.row(&self.header)?;
@@ -103,7 +110,7 @@ impl State {
     ) -> Result<Self, SnapshotError> {
         let mut reader = Reader::begin(reader, place)?;
         // Older versions may lack a part that would correct the earlier rows.
-        if reader.version >= PREVIOUS_VERSION {
+        if reader.version >= OUTDATED_VERSION {
             *reader.earlier = earlier.clone();
         }
         let mut state = read_parts(&mut reader, true)?;

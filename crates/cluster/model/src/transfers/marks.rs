@@ -10,9 +10,10 @@ use super::notes::{TransferNote, send_notes, track_if_changed};
 use super::run_states::other_transfers;
 use super::transfer::Transfer;
 use super::undelivered::{Undelivered, UndeliveredKind, undelivered_kinds, waiting_transfers};
-use crate::files::{self, TemporaryNames};
+use crate::files::TemporaryNames;
 use crate::history::{self, Amendment};
 use crate::ids::{BlobId, EventId, TransferId};
+use crate::legacy;
 use crate::queue::EventRecord;
 use crate::routes::{Step, passing_steps};
 use crate::runs::{FileFault, WorkFile};
@@ -139,7 +140,8 @@ pub(crate) fn clear_marks_of_selected(state: &mut State, event: &EventRecord, st
 
 /// Marks the run's own file, because the step has replaced it with no results.
 pub(crate) fn note_nothing_left(state: &mut State, event: &EventRecord, step: u32) {
-    if let Some(file) = event.file().filter(|_| files::has_arrivals(state) && event.route.delivers_after(step as usize))
+    if let Some(file) =
+        event.file().filter(|_| legacy::has_arrivals(state) && event.route.delivers_after(step as usize))
     {
         change_mark(state, file.transfer, MarkChange::Set(Undelivered::NothingLeft));
     }
@@ -161,7 +163,7 @@ pub(crate) fn note_unmet_conditions(state: &mut State, event: &EventRecord) {
 
 /// Records the deliveries that are lost because `steps` replace the rest of a run. Call this before the run changes.
 pub(crate) fn note_replaced_steps(state: &mut State, event: &EventRecord, steps: &[Step]) {
-    if !files::has_arrivals(state) {
+    if !legacy::has_arrivals(state) {
         return;
     }
     let owed = owed_steps(state, event);
@@ -187,14 +189,14 @@ pub(crate) fn keep_fault(state: &mut State, id: TransferId, fault: Option<FileFa
         return history::amend_later(state, id, || Amendment::Fault(fault));
     };
     let known = row.arrival.get().and_then(|notes| notes.fault);
-    if known != fault && files::has_arrivals(state) {
+    if known != fault && legacy::has_arrivals(state) {
         state.transfers.rows.update(&id, |row| row.arrival.change(|notes| notes.fault = fault));
     }
 }
 
 /// Keeps a row that has left the full log, if its file still waits. A rename then finds the sender, and starts the route.
 pub(super) fn keep_if_waiting(state: &mut State, row: Arc<Transfer>) {
-    let waits = files::has_arrivals(state)
+    let waits = legacy::has_arrivals(state)
         && undelivered_kinds(state)(&row).is_some_and(|kind| kind != UndeliveredKind::DeliverySkipped)
         && !TemporaryNames::HELPERS.contain(row.path.file_name());
     let waits = (waits && state.has_live_contents(row.blob)) || crate::holds::bars_delivery(state, &row);

@@ -115,7 +115,7 @@ pub struct MonthlyFigures {
 }
 
 impl MonthlyFigures {
-    /// Whether the figures introduced with [`Feature::Arrivals`] are in use.
+    /// Whether the figures introduced with release 0.10 are in use.
     pub(crate) fn has_later_figures(&self) -> bool {
         [self.undelivered, self.unnamed] != [Volume::default(); 2]
     }

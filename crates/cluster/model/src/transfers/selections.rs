@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::files;
 use crate::ids::TransferId;
+use crate::legacy;
 use crate::queue::{EventRecord, StepReport};
 use crate::routes::Step;
 use crate::runs::WorkFile;
@@ -30,7 +30,7 @@ fn concerns(steps: &[Step], selections: &[Selection], transfer: TransferId, inde
 /// Records the files that a step has selected, unless all steps of the route work on the same files.
 pub(crate) fn note_selecting_step(state: &mut State, event: &EventRecord, step: u32, files: &[WorkFile]) {
     let selecting = event.route.steps.iter().filter(|step| replaces_files(step) || step.kind() == "wait-for");
-    if files.is_empty() || (selecting.count() == 1 && event.file().is_none()) || !files::has_arrivals(state) {
+    if files.is_empty() || (selecting.count() == 1 && event.file().is_none()) || !legacy::has_arrivals(state) {
         return;
     }
     let transfers = files.iter().map(|one| one.file.transfer).collect();

@@ -4,14 +4,13 @@ use serde::{Deserialize, Serialize};
 
 use super::transfer::{Transfer, TransferState};
 use crate::files::{self, TemporaryNames};
-use crate::formats::Feature;
 use crate::ids::{BlobId, TransferId};
 use crate::names::AccountName;
 use crate::ordered_map::OrderedMap;
 use crate::recovery::RESTORE_KIND;
 use crate::state::State;
 use crate::table::Table;
-use crate::{parameter_names, routes};
+use crate::{legacy, routes};
 
 /// The number of rows that are kept beyond the transfer log. Accounts can hold millions of waiting files.
 const WAITING_ROWS_MAX: usize = 200_000;
@@ -241,7 +240,7 @@ pub fn accounts_with_too_many_waiting_files(state: &State) -> impl Iterator<Item
 /// Rows from before the upgrade to release 0.10 have no marks. If nothing has worked on such a file, today's settings decide.
 pub fn undelivered_kinds(state: &State) -> impl Fn(&Transfer) -> Option<UndeliveredKind> {
     let names = files::temporary_names(state);
-    let marked_since_ms = marked_since_ms(state);
+    let marked_since_ms = legacy::marks_since_ms(state);
     move |row: &Transfer| {
         let is_untouched = row.event.is_none()
             && row.state == TransferState::Processed
@@ -254,17 +253,6 @@ pub fn undelivered_kinds(state: &State) -> impl Fn(&Transfer) -> Option<Undelive
             let is_unrouted = row.stored_ms < marked_since_ms && routes::why_never_routed(state, row).is_some();
             is_unrouted.then_some(UndeliveredKind::NoRoute)
         }
-    }
-}
-
-/// The time from which rows have marks.
-fn marked_since_ms(state: &State) -> u64 {
-    let upgraded_ms = state.parameters.effective(parameter_names::FORMATS, None).map_or(0, |row| row.changed_ms);
-    match (files::has_arrivals(state), state.formats().introduced(Feature::Arrivals)) {
-        (false, _) => u64::MAX,
-        (true, true) => upgraded_ms,
-        // After a further upgrade, the parameter has the time of that one.
-        (true, false) => 0,
     }
 }
 
@@ -284,7 +272,7 @@ pub fn awaited_run(state: &State, row: &Transfer) -> Option<&'static str> {
 /// The helper files of Office and macOS are left out, because nobody is going to rename them. So are quarantined files.
 pub fn waiting_files(state: &State) -> impl Iterator<Item = (&Transfer, UndeliveredKind)> {
     let kind_of = undelivered_kinds(state);
-    let unmarked_until_ms = marked_since_ms(state).saturating_add(CLOCKS_DIFFER_MS);
+    let unmarked_until_ms = legacy::marks_since_ms(state).saturating_add(CLOCKS_DIFFER_MS);
     let early = state.transfers.values().take_while(|row| row.stored_ms < unmarked_until_ms);
     let first_marked = TransferId(early.last().map_or(0, |row| row.id.0 + 1));
     let marked = state.transfers.possibly_waiting().rev().take_while(move |row| row.id >= first_marked);

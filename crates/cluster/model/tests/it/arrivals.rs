@@ -1,7 +1,7 @@
-//! The stored forms of arrivals, and their absence during an upgrade. The REST crate crosses the ways in with the reactions.
+//! The stored forms of arrivals, and their absence in older formats. The REST crate crosses the ways in with the reactions.
 
+use flotilla_model::transfers;
 use flotilla_model::*;
-use flotilla_model::{files, transfers};
 
 use crate::account_settings::with;
 use crate::automation::{action, apply, change, cluster, failed, fire, operate, route};
@@ -37,14 +37,14 @@ fn bring_files(state: &mut State) {
     apply(state, [stored("a", "x.txt", 1, 1), stored("a", "x.tmp", 2, 1), as2("x.csv", 3)]);
     place_in_b(state);
     apply(state, [as2("x.csv", 4)]);
-    if files::has_arrivals(state) {
+    if state.formats() >= Release::parse("0.10").unwrap() {
         place_in_b(state);
     }
     let append = file("b", "log", 6, PutCondition::Extends(Some(Sha256([5; 32]))));
     apply(state, [stored("b", "log", 5, 1), Command::from(append)]);
 }
 
-/// A state with each form that [`Feature::Arrivals`] stores.
+/// A state with each form that release 0.10 has added for arrivals.
 fn filled() -> State {
     let mut state = cluster(vec![when("x.csv"), action(ActionKind::Send)]);
     let files = ExpectedFiles { names: vec!["x.csv".to_owned()], count: 9, ..ExpectedFiles::default() };
@@ -106,7 +106,7 @@ fn the_rows_of_arrivals_stay_readable() {
 }
 
 #[test]
-fn nothing_new_is_recorded_with_the_formats_of_the_previous_release() {
+fn nothing_new_is_recorded_with_the_formats_of_release_0_9() {
     let mut state = three_nodes();
     let upgrade = state.use_formats(Release::parse("0.9").unwrap(), "test", CREATED_MS);
     apply(&mut state, [upgrade, route("a", "file.received", vec![when("x.csv"), action(ActionKind::Send)])]);
@@ -114,8 +114,6 @@ fn nothing_new_is_recorded_with_the_formats_of_the_previous_release() {
     assert!(state.transfers.values().all(|row| row.arrival == Added::default()));
     assert!(state.queue.events().is_empty() && state.tracking.activity().is_empty());
     assert_eq!(crate::limits::reloaded(&state).digest(), state.digest());
-    let refuse = with("a", vec![StoredSetting::UnroutedFiles(Some(UnroutedFiles::Refuse))]);
-    assert!(matches!(state.apply(&refuse), Err(Rejection::FeatureNotActive { .. })));
 }
 
 #[test]
@@ -124,10 +122,12 @@ fn files_from_before_the_upgrade_are_recognised_and_take_their_route_after_a_ren
     let upgrade = state.use_formats(Release::parse("0.9").unwrap(), "test", CREATED_MS);
     apply(&mut state, [upgrade, route("a", "file.received", vec![when("x.csv"), action(ActionKind::Send)])]);
     bring_files(&mut state);
-    let upgrade = state.use_formats(Release::newest(), "test", CREATED_MS + 1);
-    apply(&mut state, [upgrade]);
+    let upgrade = state.raising_commands(CREATED_MS + 1);
+    apply(&mut state, upgrade);
     let waiting =
         |state: &State| transfers::waiting_files(state).map(|(row, _)| row.path.to_string()).collect::<Vec<_>>();
+    assert_eq!(waiting(&state), ["x (2).csv", "x.tmp", "x.txt"]);
+    state.apply(&state.use_formats(Release::newest(), "test", CREATED_MS + 2)).unwrap();
     assert_eq!(waiting(&state), ["x (2).csv", "x.tmp", "x.txt"]);
     let (account, from, to) = (name("a"), path("x.txt"), path("new/x.csv"));
     apply(

@@ -222,6 +222,21 @@ fn a_part_from_before_the_upgrade_still_hides_the_old_file() {
 }
 
 #[test]
+fn raising_the_formats_keeps_an_old_part_from_being_resumed_onto_the_old_file() {
+    let mut state = three_nodes();
+    let former = state.use_formats(Release::parse("0.8").unwrap(), "admin", CREATED_MS);
+    for command in [former, stored("b", "x", 1, 1), row(1, "x", PutCondition::Any, 5), append("b", 1, 0, 50, 9, 1)] {
+        apply(&mut state, command).unwrap();
+    }
+    assert_eq!(shown(&state), Some(9));
+    for command in state.raising_commands(CREATED_MS + 10) {
+        apply(&mut state, command).unwrap();
+    }
+    assert_eq!(shown(&state), Some(0));
+    assert_eq!(apply(&mut state, file(2, PutCondition::Extends(Some(OLD)))), REFUSED);
+}
+
+#[test]
 fn an_expired_attempt_frees_its_storage_but_still_prevents_appends() {
     let mut state = with_old_file();
     for command in [mark(1, 5), append("b", 1, 0, 50, 9, 1)] {

@@ -127,11 +127,3 @@ fn schedules_continue_and_commands_that_were_on_their_way_do_not_bring_the_error
     apply(&mut state, [next, Command::Tick { now_ms: RIGHT_MS + 61_000 }, Command::Tick { now_ms: WRONG_MS }]);
     assert_eq!(state.clock_ms(), WRONG_MS, "the former time is an ordinary one again");
 }
-
-#[test]
-fn the_time_is_not_set_back_while_the_previous_release_may_return() {
-    let mut state = three_nodes();
-    let former = state.use_formats(Release::parse("0.9").unwrap(), "test", CREATED_MS);
-    apply(&mut state, [former, Command::Tick { now_ms: WRONG_MS }]);
-    assert!(matches!(state.apply(&SET_BACK), Err(Rejection::FeatureNotActive { .. })));
-}

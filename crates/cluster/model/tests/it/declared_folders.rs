@@ -195,7 +195,6 @@ fn a_delegate_loses_a_removed_group() {
     if let Command::Administrators(PutAdministrator { groups, .. }) = &mut delegate {
         groups.push(corp.clone());
     }
-    assert_eq!(delegate.feature(), Some(Feature::BusinessUnits));
     assert_eq!(EncodedCommand::new(&delegate).decode().as_ref(), Some(&delegate));
     state.apply(&begin()).unwrap();
     assert!(matches!(state.apply(&delegate), Err(Rejection::Partners(NoSuchGroup { .. }))));

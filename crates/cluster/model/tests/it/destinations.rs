@@ -98,7 +98,6 @@ fn each_destination_gets_a_step_of_its_own() {
     let expected = [r#"{"name":"n","site":"a","trigger":"t","type":"send"}"#, r#"{"site":"b","type":"send"}"#];
     assert_eq!(limited.destinations().into_iter().map(settings).collect::<Vec<_>>(), expected);
     assert!(step.has_several_destinations() && !send(r#""site":"a","folder":"sites""#).has_several_destinations());
-    assert_eq!(route("a", "file.received", vec![step]).feature(), Some(Feature::Destinations));
 }
 
 #[test]

@@ -290,12 +290,7 @@ fn a_removal_is_spread_over_commands_and_spares_other_and_later_files() {
 }
 
 #[test]
-fn nothing_of_the_archive_is_stored_during_an_upgrade() {
-    let state = three_nodes();
-    for command in [keep("a", Some(1)), remove(ArchiveSelection::One(1)), again(1, &[1])] {
-        assert_eq!(command.feature(), Some(Feature::Archive));
-    }
-    assert_eq!(state.check_formats(&again(1, &[])), Ok(()));
+fn a_resubmission_from_the_archive_survives_the_log() {
     assert_eq!(Command::decode(&again(1, &[2]).encode(Vec::new()).unwrap()).unwrap().0, again(1, &[2]));
 }
 

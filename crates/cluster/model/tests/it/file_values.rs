@@ -39,7 +39,6 @@ fn reloaded(state: &State) -> State {
 #[test]
 fn a_regular_expression_selects_the_route_and_survives_the_log_and_a_snapshot() {
     let command = route("a", "file.received", vec![selecting(r"PAY_\d+"), action(ActionKind::Send)]);
-    assert_eq!(command.feature(), Some(Feature::FileValues));
     assert_eq!(Command::decode(&command.encode(Vec::new()).unwrap()).unwrap().0, command);
     let mut state = cluster(vec![Step::CHECKSUM]);
     apply(&mut state, [command]);

@@ -43,20 +43,17 @@ fn snapshot_head(state: &State) -> SnapshotHead {
 }
 
 #[test]
-fn new_features_require_a_finished_upgrade() {
+fn commands_of_the_previous_release_do_not_wait_for_the_end_of_an_upgrade() {
     let with_setting = |setting| {
         Command::Partners(PutAccount(PutAccount { settings: vec![setting], ..PutAccount::new(name("a"), CREATED_MS) }))
     };
-    let new = [SET_BACK, with_setting(StoredSetting::UnroutedFiles(None)), set(parameter_names::STORE_FAULT, 1)];
-    let old = [with_setting(StoredSetting::KeysOnly(true)), set("Files.replicas", 2), account("c")];
-    let during = with_formats(["0.9.0", "0.10.0", "0.10.0"], "0.9");
-    let after = with_formats(["0.10.0"; 3], "0.10");
-    for command in &new {
-        for command in [command, &attributed("password", command)] {
-            assert!(matches!(during.check_formats(command), Err(Rejection::FeatureNotActive { .. })), "{command:?}");
-            assert_eq!(after.check_formats(command), Ok(()));
-        }
-    }
+    let old = [
+        SET_BACK,
+        with_setting(StoredSetting::UnroutedFiles(None)),
+        set(parameter_names::STORE_FAULT, 1),
+        account("c"),
+    ];
+    let during = with_formats(["0.10.0", "0.11.0", "0.11.0"], "0.10");
     for command in &old {
         assert_eq!(during.check_formats(&attributed("password", command)), Ok(()), "{command:?}");
     }
@@ -64,30 +61,42 @@ fn new_features_require_a_finished_upgrade() {
 
 #[test]
 fn a_rejection_names_the_nodes_to_upgrade_or_the_command_to_run() {
-    let refusal = |versions| with_formats(versions, "0.9").check_formats(&SET_BACK).unwrap_err().to_string();
-    let mixed = refusal(["0.10.0", "0.9.0", ""]);
+    let refusal = |older: &[&str]| {
+        let older = older.iter().map(ToString::to_string).collect();
+        Rejection::FeatureNotActive { feature: "links".to_owned(), release: "0.10".to_owned(), older }.to_string()
+    };
+    let mixed = refusal(&["node2 runs 0.9.0", "node3 has not started yet"]);
     assert!(mixed.contains("node2 runs 0.9.0, node3 has not started yet; upgrade"), "{mixed}");
-    let upgraded = refusal(["0.10.0", "0.10.1", "1.0.0"]);
+    let upgraded = refusal(&[]);
     assert!(upgraded.contains("all nodes are upgraded, so finish it with 'flotilla upgrade finish'"), "{upgraded}");
 }
 
 #[test]
+fn a_member_is_older_until_it_has_started_with_the_release() {
+    let older = |versions| cluster(versions).members_before(Release::parse("0.10").unwrap()).count();
+    assert_eq!(older(["0.10.0", "0.9.0", ""]), 2);
+    assert_eq!(older(["0.10.0", "0.10.1", "1.0.0"]), 0);
+}
+
+#[test]
 fn snapshots_use_the_format_that_all_nodes_can_read() {
-    let heads = ["0.2", "0.8", "0.9", "0.10"].map(|release| snapshot_head(&with_formats(["0.10.0"; 3], release)));
-    assert_eq!(heads.map(|head| head[8]), [24, 24, 24, 32]);
-    assert!(!heads.into_iter().any(State::is_outdated_snapshot));
+    let heads =
+        ["0.2", "0.8", "0.9", "0.10", "0.11"].map(|release| snapshot_head(&with_formats(["0.11.0"; 3], release)));
+    assert_eq!(heads.map(|head| head[8]), [24, 24, 24, 32, 32]);
+    assert_eq!(heads.map(State::is_outdated_snapshot), [true, true, true, false, false]);
     assert!(State::is_outdated_snapshot(*include_bytes!("../golden/snapshot-v16.bin").first_chunk().unwrap()));
 }
 
 #[test]
 fn releases_are_compared_numerically() {
-    let release = |text| Release::parse(text).unwrap();
+    let release = |text: &str| Release::parse(text).unwrap();
     assert!(release("0.10.0") > release("0.9.7") && release("1.0.0") > release("0.10"));
     assert_eq!(release("0.2.1").to_string(), "0.2");
     assert_eq!([Release::parse(""), Release::parse("1"), Release::parse("next.1")], [None; 3]);
     assert_eq!(release(&Release::newest().to_string()), Release::newest());
     assert_eq!(Release::newest().missing_features().count(), 0);
-    assert!(Release::PREVIOUS.missing_features().count() > 3);
+    assert_eq!(release(env!("CARGO_PKG_VERSION")), Release::newest());
+    assert!(Release::PREVIOUS < Release::newest());
 }
 
 #[test]
@@ -98,8 +107,9 @@ fn outdated_formats_are_raised_to_those_of_the_previous_release() {
     let after_events = (first.queue.events().last().unwrap().id.0 + 1).to_string();
     let marked = with_parameter(first.clone(), parameter_names::QUOTED_KEYS_FROM, "0");
     let eighth = with_parameter(marked.clone(), parameter_names::FORMATS, "0.8");
+    let ninth = with_parameter(marked.clone(), parameter_names::FORMATS, "0.9");
     for (mut state, formats, quoted_from) in
-        [(first, "0.1", &*after_events), (marked, "0.2", "0"), (eighth, "0.8", "0")]
+        [(first, "0.1", &*after_events), (marked, "0.2", "0"), (eighth, "0.8", "0"), (ninth, "0.9", "0")]
     {
         assert_eq!((state.is_outdated(), state.formats().to_string().as_str()), (true, formats));
         let commands = state.raising_commands(CREATED_MS + 1);

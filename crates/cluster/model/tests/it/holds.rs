@@ -291,14 +291,12 @@ fn each_hold_queues_one_mail_if_the_route_asks_for_it() {
 }
 
 #[test]
-fn decisions_and_their_kind_of_change_wait_for_the_end_of_an_upgrade() {
+fn decisions_and_their_kind_of_change_survive_the_log() {
     let policy = ApprovalPolicy { kinds: [ChangeKind::HeldFiles].into(), lifetime_s: 3600 };
     for command in [release(EventId(1), 1), Command::ChangeApprovals(ApprovalChange::SetPolicy(Some(policy)))] {
-        assert_eq!(command.feature(), Some(Feature::Holds));
         assert_eq!(EncodedCommand::new(&command).decode(), Some(command));
     }
-    assert!(!ChangeKind::usual(Release::PREVIOUS).contains(&ChangeKind::HeldFiles));
-    assert!(ChangeKind::usual(Release::newest()).contains(&ChangeKind::HeldFiles));
+    assert!(ChangeKind::usual().contains(&ChangeKind::HeldFiles));
 }
 
 #[test]

@@ -110,7 +110,6 @@ fn rule_1_links_need_the_parameter_and_the_accounts_setting() {
         assert_eq!([state.apply(&command).err(), state.apply(&of_host).err()], expected);
     }
     assert!(!is_enabled(&three_nodes()));
-    assert!(matches!(three_nodes().check_formats(&command), Err(Rejection::FeatureNotActive { .. })));
 }
 
 #[test]

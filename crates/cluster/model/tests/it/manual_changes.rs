@@ -355,8 +355,9 @@ fn emergencies_from_before_the_upgrade_stop_a_file_too() {
         by_hand(&mut state, &command);
     }
     by_file(&mut state, &[no_key("L")]);
-    let upgraded = after(&state, &[state.use_formats(Release::newest(), "", NOW_MS)]);
-    for state in [restarted(&state), upgraded] {
+    let raised = after(&state, &[state.use_formats(Release::PREVIOUS, "", NOW_MS)]);
+    let upgraded = after(&raised, &[raised.use_formats(Release::newest(), "", NOW_MS)]);
+    for state in [restarted(&state), raised, upgraded] {
         assert!(stops(&state, &key("K", &[])) && !stops(&state, &key("L", &[])));
         let expected = OverwrittenChange { change: "it was disabled".to_owned(), author: None, is_emergency: true };
         assert_eq!(overwritten(&state, &enabled(true)), [expected]);

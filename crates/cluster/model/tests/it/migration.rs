@@ -302,11 +302,3 @@ fn only_a_schedule_that_passes_files_on_runs_before_the_move() {
     let found = [blob_of(&state, "out/statement"), blob_of(&state, "out/statement (2)")];
     assert_eq!(found, [Some(3), Some(2)], "only a collected file is replaced");
 }
-
-#[test]
-fn nothing_of_the_migration_is_written_during_an_upgrade() {
-    for command in [begin_import("a"), imported("a", "x", 1), aliases("a", &["x"]), flow(Flow::Old), passing_on()] {
-        assert_eq!(command.feature(), Some(Feature::Migration), "{command:?}");
-    }
-    assert_eq!(sent("a", "x", 1, Protocol::Admin, PutCondition::Any).feature(), Some(Feature::FileHandling));
-}

@@ -23,9 +23,9 @@ fn snapshot(state: &State) -> Vec<u8> {
     bytes
 }
 
-fn at_release(release: Release) -> State {
+fn upgraded() -> State {
     let mut state = three_nodes();
-    state.apply(&state.use_formats(release, "", CREATED_MS)).unwrap();
+    state.apply(&state.use_formats(Release::newest(), "", CREATED_MS)).unwrap();
     state
 }
 
@@ -48,8 +48,6 @@ fn a_rename_names_its_fields_only_if_it_expects_contents() {
     assert_eq!(rename(Some(basis)).encode(Vec::new()).unwrap(), named_command(json));
     assert_eq!(Command::decode(&named_command(json)).unwrap().0, rename(Some(basis)));
     assert_eq!(rename(None).encode(Vec::new()).unwrap(), b"\x49\x01a\x06x.part\x01x\x01\x01");
-    let previous = at_release(Release::PREVIOUS);
-    assert!(previous.check_formats(&rename(None)).is_ok() && previous.check_formats(&rename(Some(basis))).is_err());
 }
 
 #[test]
@@ -98,7 +96,7 @@ fn unknown_fields_and_versions_are_refused() {
 #[test]
 fn a_field_without_an_old_form_is_in_the_snapshot_and_the_digest() {
     let with_route = |idempotent| {
-        let mut state = at_release(Release::newest());
+        let mut state = upgraded();
         let steps = vec![command_step(idempotent, true)];
         state.apply(&Command::put_file_route(name("a"), steps)).unwrap();
         state.apply(&stored("a", "x", 1, 1)).unwrap();
@@ -135,7 +133,7 @@ fn both_forms_of_a_state_have_the_same_rows_and_digest() {
 
 #[test]
 fn a_snapshot_names_the_fields_of_an_account() {
-    let mut state = at_release(Release::newest());
+    let mut state = upgraded();
     for command in
         [group("banks", Vec::new()), with("b", vec![StoredSetting::Groups(vec![name("banks")]), contact("Bob")])]
     {

@@ -68,7 +68,7 @@ fn difference(history: &History) -> Option<String> {
 }
 
 #[test]
-fn histories_give_the_answers_of_the_previous_release() {
+fn histories_give_the_answers_of_release_0_9() {
     let histories = histories();
     assert!(histories.iter().map(|history| history.steps.len()).sum::<usize>() > 10_000);
     let differences: Vec<_> = histories

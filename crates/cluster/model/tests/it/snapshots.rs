@@ -271,7 +271,7 @@ fn filled_completely() -> State {
     state
 }
 
-/// During an upgrade, a node writes the bytes that the previous release writes. No other old version is written.
+/// In the formats of release 0.9 or 0.10, a node writes the bytes that those releases write. No other old version is written.
 fn check_rewriting(state: &State, sample: &[u8]) {
     let (version, written) = (version_of(sample), encoded(state));
     assert_eq!(version_of(&written), if version <= 24 { 24 } else { 32 });

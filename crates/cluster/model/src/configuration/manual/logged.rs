@@ -8,9 +8,8 @@ use super::ManualChange;
 use super::fields::{EXISTS, SSH_KEYS};
 use super::item::ConfigurationItem;
 use crate::audit::AuditRecord;
-use crate::formats::Feature;
+use crate::legacy;
 use crate::names::KindPattern;
-use crate::parameter_names;
 use crate::state::State;
 
 /// The item that a row has added, changed or removed, and the fingerprint if that was one of its SSH keys.
@@ -31,11 +30,7 @@ fn subject_of(row: &AuditRecord) -> Option<(ConfigurationItem, Option<&str>)> {
 
 /// The removals by hand that are older than the record, and that nothing has reversed since.
 pub(super) fn logged_removals(state: &State) -> BTreeMap<ConfigurationItem, Vec<ManualChange>> {
-    let upgrade = state
-        .parameters
-        .effective(parameter_names::FORMATS, None)
-        .filter(|_| state.formats().has(Feature::GuardedApply));
-    let recorded_since_ms = upgrade.map_or(u64::MAX, |row| row.changed_ms);
+    let recorded_since_ms = legacy::marks_since_ms(state);
     let mut removals: BTreeMap<_, Vec<_>> = BTreeMap::new();
     if state.audit.first().is_none_or(|(_, row)| row.at_ms >= recorded_since_ms) {
         return removals;

@@ -11,11 +11,10 @@ use super::{ManualChange, ManualChanges, is_partner};
 use crate::audit::shortened_to;
 use crate::command::Command;
 use crate::configuration::Configuration;
-use crate::formats::Feature;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 use crate::table::row_digest;
-use crate::{BatchRefused, PutAccount, SettleItems, StageBatch};
+use crate::{BatchRefused, PutAccount, SettleItems, StageBatch, legacy};
 
 /// The former values that are kept for one field: the first one, and the latest ones.
 const FORMER_VALUES_MAX: usize = 8;
@@ -171,7 +170,7 @@ pub(crate) fn noting_manual_changes(
     // A login replaces a weak hash with another one of the same password.
     let is_same_password = matches!(command, Command::Partners(PutAccount(put)) if put.is_same_password);
     let mut items = command.configuration_items();
-    if is_same_password || (!items.is_empty() && !state.formats().has(Feature::GuardedApply)) {
+    if is_same_password || (!items.is_empty() && !legacy::records_manual_changes(state)) {
         items.clear();
     }
     let before: Vec<Fields> = items.iter().map(|item| fields_of_item(state, item)).collect();
@@ -184,7 +183,7 @@ pub(crate) fn noting_manual_changes(
 
 /// Records that an import has created the account.
 pub(crate) fn note_manual_account(state: &mut State, name: &crate::AccountName, by: &str) {
-    if state.formats().has(Feature::GuardedApply) {
+    if legacy::records_manual_changes(state) {
         note_manual_change(state, ConfigurationItem::Account(name.clone()), &Fields::default(), by);
     }
 }
@@ -212,7 +211,7 @@ pub fn settlement(
     commands: &[Command],
     mut items: BTreeMap<ConfigurationItem, Stated>,
 ) -> Vec<Command> {
-    if !state.formats().has(Feature::GuardedApply) {
+    if !legacy::records_manual_changes(state) {
         return Vec::new();
     }
     let changed: BTreeSet<_> = commands.iter().flat_map(Command::configuration_items).collect();

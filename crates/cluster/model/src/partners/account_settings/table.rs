@@ -95,27 +95,27 @@ account_settings! {
     /// Entries `NAME=VALUE`, which steps name as `{partner.NAME}`.
     Variables(Vec<String>): find_own variables;
     /// The fate of a file that none of the account's routes takes.
-    UnroutedFiles(Option<UnroutedFiles>): find_inherited unrouted_files, Arrivals;
+    UnroutedFiles(Option<UnroutedFiles>): find_inherited unrouted_files;
     /// Received and sent files stay in the archive for this many days.
-    ArchiveDays(Option<u32>): find_inherited archive_days, Archive;
+    ArchiveDays(Option<u32>): find_inherited archive_days;
     /// The folders that this account or group declares. [`AccountSettings::folders`] adds those of an account's groups.
-    Folders(Vec<DeclaredFolder>): find_own own_folders, Folders;
+    Folders(Vec<DeclaredFolder>): find_own own_folders;
     /// Only the account's further logins may log in, and its own name may not.
-    LoginsOnly(bool): find_own is_logins_only, Logins;
+    LoginsOnly(bool): find_own is_logins_only;
     /// The people who may make links and file requests for the account.
-    Links(Option<crate::links::LinkPolicy>): find_inherited links, Links;
+    Links(Option<crate::links::LinkPolicy>): find_inherited links;
     /// Further names under which this login can log in. The first is its name at the old server.
-    Aliases(Vec<String>): find_own aliases, Migration;
+    Aliases(Vec<String>): find_own aliases;
     /// The site at which a password is tried while the login has none.
-    PasswordFrom(Option<IntegrationName>): find_own password_from, Migration;
+    PasswordFrom(Option<IntegrationName>): find_own password_from;
     /// No password is tried at the old server from this time on.
-    PasswordUntilMs(Option<u64>): find_inherited password_until_ms, Migration;
+    PasswordUntilMs(Option<u64>): find_inherited password_until_ms;
     /// The path under which SFTP and FTPS clients see the top folder. It may contain `{account}` and `{login}`.
-    HomePath(String): find_inherited home_path, Migration;
+    HomePath(String): find_inherited home_path;
     /// The folder in which SFTP and FTPS sessions begin.
-    StartFolder(String): find_inherited start_folder, Migration;
+    StartFolder(String): find_inherited start_folder;
     /// The server that processes the account's files.
-    Flow(Option<crate::Flow>): find_inherited flow, Migration;
+    Flow(Option<crate::Flow>): find_inherited flow;
 }
 
 impl StoredSetting {

@@ -171,7 +171,7 @@ fn switching_on_ends_the_unused_join_tokens() {
 }
 
 #[test]
-fn during_an_upgrade_only_the_admin_server_compares_keyholders() {
+fn keyholders_are_compared_once_the_formats_are_raised_without_an_approval() {
     let mut state = three_nodes();
     state.apply(&state.use_formats(Release::parse("0.9").unwrap(), "", CREATED_MS)).unwrap();
     for command in [administrator("ada", Admin), administrator("bob", Admin), token(1, "bob", "local")] {
@@ -180,10 +180,6 @@ fn during_an_upgrade_only_the_admin_server_compares_keyholders() {
     made(&mut state, "ada", &password("bob", "given"));
     made(&mut state, "ada", &policy(&ChangeKind::ALL, 3600));
     let request = held_with(&mut state, ("bob", "token token1"), &account("c"));
-    let (ada, approval) =
-        (Origin { who: "ada".to_owned(), remote: String::new() }, ApprovalChange::Approve { request });
-    let refusal = Rejection::Approval(ApprovalRefusal::UnknownRequester { request });
-    assert_eq!(approvals::check_decision(&state, &ada, "password", &approval), Err(refusal));
     assert_eq!(state.administrators.get(&name("bob")).unwrap().given_password(), None);
 
     let export = operation("secret.export", "");
@@ -193,7 +189,10 @@ fn during_an_upgrade_only_the_admin_server_compares_keyholders() {
     let mut finished = state.clone();
     approve(&mut state, "ada", request).unwrap();
     assert_eq!(status(&state, request), ApprovalStatus::Applied, "release 0.9 applies this entry so");
-    finished.apply(&finished.use_formats(Release::newest(), "", CREATED_MS)).unwrap();
+    for command in finished.raising_commands(CREATED_MS) {
+        finished.apply(&command).unwrap();
+    }
+    assert!(!finished.is_outdated() && finished.has_raised_formats());
     approve(&mut finished, "ada", request).unwrap();
     assert_eq!(status(&finished, request), ApprovalStatus::Waiting);
     approve(&mut finished, "bob", request).unwrap();

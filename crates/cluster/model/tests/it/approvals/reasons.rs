@@ -25,8 +25,3 @@ fn only_the_requester_gives_a_reason_and_only_while_the_request_waits() {
         RequestOutline { reason: "INC 8".to_owned(), main_change, changes: 1, decided_ms: Some(state.clock_ms()) };
     assert_eq!(restarted(&state).approvals.requests().get(&request).unwrap().outline, expected);
 }
-
-#[test]
-fn a_reason_waits_for_the_end_of_an_upgrade() {
-    assert_eq!(explanation(1, "INC 7").feature(), Some(Feature::RequestReasons));
-}
