@@ -1,13 +1,12 @@
 //! The folders and ports of a local cluster, and the settings needed to restart it.
 
 use std::fs::{self, Permissions};
-use std::net::{Ipv4Addr, TcpListener};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
+use flotilla_free_ports::{BLOCK_PORTS, free_blocks, is_port_busy};
 use serde::{Deserialize, Serialize};
-use tokio::net::TcpSocket;
 
 use crate::place::Place;
 
@@ -129,68 +128,39 @@ impl NodePorts {
 
     /// Returns the first port of the block that is in use, or `None` if all are free.
     pub fn first_busy(self) -> Option<u16> {
-        self.all().into_iter().find(|port| probe(*port).is_err())
+        self.all().into_iter().find(|port| is_port_busy(*port))
     }
 }
 
-/// Binds a loopback port without listening, which fails if a server listens on it.
-///
-/// A process that another thread is starting holds a copy of each open socket for a moment. A copy of a listener would keep the port busy.
-fn probe(port: u16) -> std::io::Result<TcpSocket> {
-    let socket = TcpSocket::new_v4()?;
-    socket.set_reuseaddr(true)?;
-    socket.bind((Ipv4Addr::LOCALHOST, port).into())?;
-    Ok(socket)
-}
-
-/// Returns a loopback port that is free at this moment.
+/// Reserves a loopback port until this process exits. The port refuses connections while no server listens on it.
 pub fn free_port() -> Result<u16> {
-    Ok(probe(0)?.local_addr()?.port())
+    Ok(flotilla_free_ports::free_port()?)
 }
 
-/// Finds a base port with free blocks for `nodes` nodes and reserves them until this process exits. Other callers get different blocks even
-/// if nothing listens on these yet. The ports lie below the ephemeral port range.
+/// Reserves the ports of `nodes` nodes until this process exits, in whole hundreds, and returns their base port.
 pub fn free_base_port(nodes: u16) -> Result<u16> {
-    // Each process starts its search at a different block.
-    let first = std::process::id();
-    let bases = (0..100).map(|step| 20_000 + (first.wrapping_add(step) % 100) as u16 * 100);
-    for base in bases {
-        if let Some(marks) = reserve(base, nodes)
-            && (1..=nodes).all(|number| NodePorts::of(base, number).first_busy().is_none())
-        {
-            // The reservation lasts until the process exits.
-            marks.leak();
-            return Ok(base);
-        }
-    }
-    bail!("no free block of ports between 20000 and 30000")
-}
-
-/// Reserves each block of a hundred ports that the nodes need, by listening on its tenth port, which no node uses. The operating system
-/// releases that port no matter how the process exits.
-fn reserve(base_port: u16, nodes: u16) -> Option<Vec<TcpListener>> {
-    let hundreds = (0..nodes).step_by(10).map(|node| base_port + node * 10);
-    hundreds.map(|hundred| TcpListener::bind((Ipv4Addr::LOCALHOST, hundred + 9)).ok()).collect()
+    let is_usable = |base| (1..=nodes).all(|number| NodePorts::of(base, number).first_busy().is_none());
+    Ok(free_blocks(nodes.div_ceil(BLOCK_PORTS / 10), is_usable)?)
 }
 
 #[cfg(test)]
 mod tests {
+    use std::net::{Ipv4Addr, TcpListener};
+
     use super::*;
 
     #[test]
     fn a_block_is_handed_out_once_even_if_nothing_listens_on_it() -> Result<()> {
         let base = free_base_port(11)?;
-        assert!(reserve(base, 1).is_none() && reserve(base + 100, 1).is_none());
+        assert!(free_blocks(1, |first| first == base || first == base + 100).is_err());
         assert_eq!(NodePorts::of(base, 1).first_busy(), None);
         assert_ne!(free_base_port(1)?, base);
         Ok(())
     }
 
     #[test]
-    fn a_port_is_busy_with_a_listener_but_not_with_a_probe() -> Result<()> {
+    fn a_port_with_a_listener_is_busy() -> Result<()> {
         let ports = NodePorts::of(free_base_port(1)?, 1);
-        let _inherited = probe(ports.admin)?;
-        assert_eq!(ports.first_busy(), None);
         let _server = TcpListener::bind((Ipv4Addr::LOCALHOST, ports.admin))?;
         assert_eq!(ports.first_busy(), Some(ports.admin));
         Ok(())

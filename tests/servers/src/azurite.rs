@@ -1,15 +1,15 @@
 //! Azurite, Microsoft's emulator of Blob Storage, with one container.
 
-use std::net::UdpSocket;
 use std::process::Command;
 
 use anyhow::{Result, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine};
+use flotilla_free_ports::free_port;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use ring::hmac;
 use tempfile::TempDir;
 
-use crate::process::{Daemon, reserve_port};
+use crate::process::Daemon;
 
 const PROGRAM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../target/tools/azurite/node_modules/.bin/azurite-blob");
 
@@ -17,7 +17,6 @@ pub struct Azurite {
     pub port: u16,
     _process: Daemon,
     _folder: TempDir,
-    _reservation: UdpSocket,
 }
 
 impl Azurite {
@@ -26,7 +25,8 @@ impl Azurite {
     pub const CONTAINER: &str = "files";
 
     pub async fn start() -> Result<Self> {
-        let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
+        let folder = tempfile::tempdir()?;
+        let port = free_port()?;
         let mut command = Command::new(PROGRAM);
         command.args(["--disableTelemetry", "--silent", "--blobHost", "127.0.0.1", "--blobPort", &port.to_string()]);
         command.env("AZURITE_ACCOUNTS", format!("{}:{}", Self::ACCOUNT, Self::KEY)).current_dir(folder.path());
@@ -35,7 +35,7 @@ impl Azurite {
         let created =
             Command::new("curl").args(["-sS", "--fail-with-body", "--noproxy", "*", "-X", "PUT", &url]).output()?;
         ensure!(created.status.success(), "{created:?}");
-        Ok(Self { port, _process, _folder: folder, _reservation })
+        Ok(Self { port, _process, _folder: folder })
     }
 
     pub fn endpoint(port: u16) -> String {

@@ -1,13 +1,14 @@
 //! ClamAV, and c-icap in front of it.
 
 use std::fs;
-use std::net::{TcpStream, UdpSocket};
+use std::net::TcpStream;
 use std::process::Command;
 
 use anyhow::Result;
+use flotilla_free_ports::free_port;
 use tempfile::TempDir;
 
-use crate::process::{Daemon, reserve_port, write_certificates};
+use crate::process::{Daemon, write_certificates};
 
 /// A string that is detected as the virus `Flotilla.Test.UNOFFICIAL` anywhere in a file.
 pub const VIRUS: &str = "FLOTILLA-TEST-VIRUS-7f3a";
@@ -17,7 +18,7 @@ pub struct ClamAv {
     clamd: Option<Daemon>,
     pub authority_pem: String,
     /// Ports of clamd, ICAP, and ICAP over TLS.
-    ports: [(u16, UdpSocket); 3],
+    ports: [u16; 3],
     folder: TempDir,
 }
 
@@ -25,8 +26,9 @@ impl ClamAv {
     /// `options` are lines of clamd.conf. Without any, ClamAV scans up to 100 MiB.
     pub async fn start(options: &str) -> Result<Self> {
         let folder = tempfile::tempdir()?;
-        let (path, ports) = (folder.path().display().to_string(), [reserve_port()?, reserve_port()?, reserve_port()?]);
-        let [clamd, icap, icaps] = ports.each_ref().map(|(port, _)| *port);
+        let path = folder.path().display().to_string();
+        let ports = [free_port()?, free_port()?, free_port()?];
+        let [clamd, icap, icaps] = ports;
         let pattern = VIRUS.bytes().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat();
         fs::write(format!("{path}/test.ndb"), format!("Flotilla.Test:0:*:{pattern}\n"))?;
         // The hash matches EICAR only as a whole file, as real signatures do.
@@ -58,16 +60,16 @@ impl ClamAv {
     }
 
     pub fn clamd_url(&self) -> String {
-        format!("clamd://127.0.0.1:{}", self.ports[0].0)
+        format!("clamd://127.0.0.1:{}", self.ports[0])
     }
 
     /// Services: `avscan` is reliable, `virus_scan` passes files above 5 MiB unscanned, `echo` scans nothing.
     pub fn icap_url(&self, service: &str) -> String {
-        format!("icap://127.0.0.1:{}/{service}", self.ports[1].0)
+        format!("icap://127.0.0.1:{}/{service}", self.ports[1])
     }
 
     pub fn icaps_url(&self, service: &str) -> String {
-        format!("icaps://127.0.0.1:{}/{service}", self.ports[2].0)
+        format!("icaps://127.0.0.1:{}/{service}", self.ports[2])
     }
 
     pub fn stop_clamd(&mut self) {

@@ -1,13 +1,13 @@
 //! moto as an S3 server with one bucket. botocore verifies signed requests. Unsigned requests are accepted, so that tests can make their
 //! own.
 
-use std::net::UdpSocket;
 use std::path::Path;
 
 use anyhow::{Result, ensure};
+use flotilla_free_ports::free_port;
 use tempfile::TempDir;
 
-use crate::process::{Daemon, python, reserve_port};
+use crate::process::{Daemon, python};
 
 const PROGRAM: &str = r#"
 import hashlib, io, sys, threading
@@ -61,7 +61,6 @@ pub struct Moto {
     pub port: u16,
     _process: Daemon,
     _folder: TempDir,
-    _reservation: UdpSocket,
 }
 
 impl Moto {
@@ -70,14 +69,15 @@ impl Moto {
     pub const SECRET: &str = "correct-horse";
 
     pub async fn start() -> Result<Self> {
-        let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
+        let folder = tempfile::tempdir()?;
+        let port = free_port()?;
         let mut command = python();
         command.args(["-c", PROGRAM, &port.to_string(), Self::BUCKET, Self::SECRET]);
         command.env_clear().env("AWS_EC2_METADATA_DISABLED", "true").env("HOME", folder.path());
         // Otherwise moto takes the first label of a host name for the bucket.
         command.env("S3_IGNORE_SUBDOMAIN_BUCKETNAME", "true");
         let _process = Daemon::on_port(&mut command, port, &folder.path().join("log")).await?;
-        Ok(Self { port, _process, _folder: folder, _reservation })
+        Ok(Self { port, _process, _folder: folder })
     }
 
     /// Writes each object to a numbered file in a new folder.

@@ -1,13 +1,13 @@
 //! nginx as a WebDAV server with TLS and a password.
 
-use std::net::UdpSocket;
 use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::Result;
+use flotilla_free_ports::free_port;
 use tempfile::TempDir;
 
-use crate::process::{Daemon, reserve_port};
+use crate::process::Daemon;
 
 pub struct Nginx {
     pub port: u16,
@@ -17,7 +17,6 @@ pub struct Nginx {
     pub certificate: rcgen::Certificate,
     _process: Daemon,
     _folder: TempDir,
-    _reservation: UdpSocket,
 }
 
 impl Nginx {
@@ -26,7 +25,8 @@ impl Nginx {
 
     /// Starts a server. `options` are extra directives for its `server` block. The log format `logins` has the user and the status.
     pub async fn start(options: &str) -> Result<Self> {
-        let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
+        let folder = tempfile::tempdir()?;
+        let port = free_port()?;
         let (path, root) = (folder.path(), folder.path().join("files"));
         let identity = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()])?;
         std::fs::create_dir(&root)?;
@@ -52,6 +52,6 @@ impl Nginx {
         let _process =
             Daemon::on_port(command.args(["-e", "stderr", "-c", "config", "-p"]).arg(path), port, &path.join("log"))
                 .await?;
-        Ok(Self { port, root, certificate: identity.cert, _process, _folder: folder, _reservation })
+        Ok(Self { port, root, certificate: identity.cert, _process, _folder: folder })
     }
 }

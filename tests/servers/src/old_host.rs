@@ -1,14 +1,14 @@
 //! A host on which OpenSSH and vsftpd serve the same users. They exist only in private mount namespaces. Needs root.
 
 use std::fs;
-use std::net::UdpSocket;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Result, ensure};
+use flotilla_free_ports::free_port;
 use tempfile::TempDir;
 
-use crate::process::{Daemon, reserve_port, write_certificates};
+use crate::process::{Daemon, write_certificates};
 
 const ENTER: &str = r#"set -e
 mkdir -p /run/sshd
@@ -51,7 +51,6 @@ pub struct OldHost {
     _processes: [Daemon; 2],
     /// Has `ca.pem`, `server.pem`, `server.key`, `sshd.log`, the homes in `home`, and the host's `etc`.
     pub folder: TempDir,
-    _reservations: [UdpSocket; 2],
 }
 
 fn output(command: &mut Command) -> Result<String> {
@@ -66,8 +65,9 @@ impl OldHost {
     pub const HOST_KEYS: [&str; 2] = ["ed25519", "ecdsa"];
 
     pub async fn start(users: &[OldUser]) -> Result<Self> {
-        let (folder, (sftp_port, for_sftp), (ftps_port, for_ftps)) =
-            (tempfile::tempdir()?, reserve_port()?, reserve_port()?);
+        let folder = tempfile::tempdir()?;
+        let sftp_port = free_port()?;
+        let ftps_port = free_port()?;
         let (path, at) = (folder.path(), folder.path().display());
         for name in ["etc/ssh", "pam.d", "empty", "home"] {
             fs::create_dir_all(path.join(name))?;
@@ -100,7 +100,7 @@ impl OldHost {
             Daemon::on_port(&mut sshd, sftp_port, &path.join("sshd.log")).await?,
             Daemon::on_port(&mut vsftpd, ftps_port, &path.join("vsftpd.log")).await?,
         ];
-        Ok(Self { sftp_port, ftps_port, _processes, folder, _reservations: [for_sftp, for_ftps] })
+        Ok(Self { sftp_port, ftps_port, _processes, folder })
     }
 
     pub fn path(&self, name: &str) -> PathBuf {

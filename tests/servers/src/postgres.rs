@@ -1,15 +1,15 @@
 //! PostgreSQL with TLS and SCRAM. The role `flotilla` owns the database `reports`.
 
 use std::fs;
-use std::net::UdpSocket;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
+use flotilla_free_ports::free_port;
 use tempfile::TempDir;
 
-use crate::process::{Daemon, reserve_port, write_certificates};
+use crate::process::{Daemon, write_certificates};
 
 pub const PASSWORD: &str = "database-password";
 /// PostgreSQL refuses to run as root.
@@ -19,13 +19,14 @@ pub struct Postgres {
     daemon: Option<Daemon>,
     pub url: String,
     pub authority_pem: String,
-    port: (u16, UdpSocket),
+    port: u16,
     folder: TempDir,
 }
 
 impl Postgres {
     pub async fn start() -> Result<Self> {
-        let (folder, port) = (tempfile::tempdir()?, reserve_port()?);
+        let folder = tempfile::tempdir()?;
+        let port = free_port()?;
         let (authority_pem, key) = (write_certificates(folder.path())?, folder.path().join("server.key"));
         fs::set_permissions(&key, fs::Permissions::from_mode(0o600))?;
         if key.metadata()?.uid() == 0 {
@@ -33,7 +34,7 @@ impl Postgres {
                 chown(path, Some(NOBODY), Some(NOBODY))?;
             }
         }
-        let url = format!("postgres://flotilla@127.0.0.1:{}/reports", port.0);
+        let url = format!("postgres://flotilla@127.0.0.1:{port}/reports");
         let mut server = Self { daemon: None, url, authority_pem, port, folder };
         let options = "-D data -U postgres -E UTF8 --no-locale --no-sync --auth-local=trust --auth-host=scram-sha-256";
         output(server.command("initdb")?.args(options.split(' '))).await?;
@@ -70,7 +71,7 @@ impl Postgres {
         let newest = versions.flatten().map(|entry| entry.path()).max().context("install postgresql")?;
         let (mut command, owner) = (Command::new(newest.join("bin").join(program)), self.folder.path().metadata()?);
         command.current_dir(&self.folder).uid(owner.uid()).gid(owner.gid()).env_clear();
-        command.env("PGHOST", self.folder.path()).env("PGPORT", self.port.0.to_string()).env("PGUSER", "postgres");
+        command.env("PGHOST", self.folder.path()).env("PGPORT", self.port.to_string()).env("PGUSER", "postgres");
         Ok(command)
     }
 }

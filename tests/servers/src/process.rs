@@ -1,25 +1,12 @@
-//! Ports, certificates and process startup for the test servers.
+//! Certificates and process startup for the test servers.
 
 use std::fs;
-use std::net::{TcpStream, UdpSocket};
+use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-
-/// A TCP port outside the ranges used by clusters and outgoing connections. The UDP socket keeps other tests from taking it.
-pub(crate) fn reserve_port() -> Result<(u16, UdpSocket)> {
-    let mut ports = (0..1000).map(|step| 17_000 + ((std::process::id() * 7 + step) % 1000) as u16);
-    let reserved = ports.find_map(|port| {
-        let reservation = UdpSocket::bind(("127.0.0.1", port)).ok()?;
-        // The probe must not listen. A process that another thread is starting holds it for a moment, and would pass for the server.
-        let probe = tokio::net::TcpSocket::new_v4().ok()?;
-        probe.set_reuseaddr(true).ok()?;
-        probe.bind(([127, 0, 0, 1], port).into()).ok().map(|()| (port, reservation))
-    });
-    reserved.context("no free port between 17000 and 18000")
-}
 
 /// A server process, stopped on drop.
 pub(crate) struct Daemon {

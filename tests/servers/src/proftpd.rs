@@ -2,15 +2,15 @@
 //! to.
 
 use std::fs;
-use std::net::UdpSocket;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::Result;
+use flotilla_free_ports::free_port;
 use tempfile::TempDir;
 
-use crate::process::{Daemon, reserve_port, write_certificates};
+use crate::process::{Daemon, write_certificates};
 use crate::sshd::{PASSWORD_HASH, Sshd};
 
 const SETTINGS: &str = "LoadModule mod_tls.c
@@ -42,7 +42,6 @@ pub struct Proftpd {
     pub authority: String,
     _process: Daemon,
     _folder: TempDir,
-    _reservation: UdpSocket,
 }
 
 impl Proftpd {
@@ -51,7 +50,8 @@ impl Proftpd {
 
     /// `options` are extra configuration lines.
     pub async fn start(options: &str) -> Result<Self> {
-        let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
+        let folder = tempfile::tempdir()?;
+        let port = free_port()?;
         let (path, at) = (folder.path(), folder.path().display());
         let (root, authority, owner) = (path.join("home"), write_certificates(path)?, fs::metadata(path)?);
         fs::create_dir(&root)?;
@@ -71,6 +71,6 @@ impl Proftpd {
         let mut command = Command::new(unpacked.join("sbin/proftpd"));
         command.args(["--nodaemon", "--config"]).arg(path.join("config"));
         let _process = Daemon::on_port(&mut command, port, &path.join("log")).await?;
-        Ok(Self { port, root, authority, _process, _folder: folder, _reservation })
+        Ok(Self { port, root, authority, _process, _folder: folder })
     }
 }

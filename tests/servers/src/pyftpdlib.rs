@@ -1,14 +1,14 @@
 //! pyftpdlib with explicit TLS. The script `ftp_habits.py` gives it the habits of difficult servers.
 
 use std::fs;
-use std::net::UdpSocket;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::Result;
+use flotilla_free_ports::free_port;
 use tempfile::TempDir;
 
-use crate::process::{Daemon, reserve_port, write_certificates};
+use crate::process::{Daemon, write_certificates};
 use crate::sshd::Sshd;
 
 /// The script knows the variants by their names.
@@ -59,7 +59,6 @@ pub struct Pyftpdlib {
     pub authority: String,
     _process: Daemon,
     folder: TempDir,
-    _reservation: UdpSocket,
 }
 
 impl Pyftpdlib {
@@ -68,7 +67,8 @@ impl Pyftpdlib {
 
     /// `unknown_commands` are separated by spaces.
     pub async fn start(unknown_commands: &str, habits: &[FtpHabit]) -> Result<Self> {
-        let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
+        let folder = tempfile::tempdir()?;
+        let port = free_port()?;
         let path = folder.path();
         let (root, authority) = (path.join("home"), write_certificates(path)?);
         fs::create_dir(&root)?;
@@ -78,7 +78,7 @@ impl Pyftpdlib {
         command.args(["-c", include_str!("ftp_habits.py"), &port.to_string(), Self::USER, Self::PASSWORD]);
         command.arg(unknown_commands).args(habits.iter().map(|habit| format!("{habit:?}"))).current_dir(path);
         let _process = Daemon::on_port(&mut command, port, &path.join("log")).await?;
-        Ok(Self { port, root, authority, _process, folder, _reservation })
+        Ok(Self { port, root, authority, _process, folder })
     }
 
     pub fn arm(&self, fault: FtpFault) -> Result<()> {

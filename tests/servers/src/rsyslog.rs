@@ -1,19 +1,19 @@
 //! rsyslog with TLS.
 
 use std::fs;
-use std::net::UdpSocket;
 use std::process::Command;
 
 use anyhow::Result;
+use flotilla_free_ports::free_port;
 use tempfile::TempDir;
 
-use crate::process::{Daemon, reserve_port, write_certificates};
+use crate::process::{Daemon, write_certificates};
 
 pub struct Rsyslog {
     daemon: Option<Daemon>,
     pub url: String,
     pub authority_pem: String,
-    port: (u16, UdpSocket),
+    port: u16,
     /// Contains `ca.pem`, `server.pem` and `server.key`.
     pub folder: TempDir,
 }
@@ -21,19 +21,20 @@ pub struct Rsyslog {
 impl Rsyslog {
     /// `authentication` is `anon`, or `x509/certvalid` to require client certificates.
     pub async fn start(authentication: &str) -> Result<Self> {
-        let (folder, port) = (tempfile::tempdir()?, reserve_port()?);
-        let (path, number) = (folder.path().display(), port.0);
+        let folder = tempfile::tempdir()?;
+        let port = free_port()?;
+        let path = folder.path().display();
         let configuration = format!(
             r#"global(maxMessageSize="64k" net.enableDNS="off" defaultNetstreamDriverCAFile="{path}/ca.pem"
                 defaultNetstreamDriverCertFile="{path}/server.pem" defaultNetstreamDriverKeyFile="{path}/server.key")
             module(load="imtcp" streamDriver.name="gtls" streamDriver.mode="1" streamDriver.authMode="{authentication}")
-            input(type="imtcp" address="127.0.0.1" port="{number}")
+            input(type="imtcp" address="127.0.0.1" port="{port}")
             template(name="fields" type="string" string="%pri-text% %hostname% %app-name% %msgid% %msg%\n")
             local0.* action(type="omfile" file="{path}/messages" template="fields")
             "#
         );
         fs::write(folder.path().join("rsyslog.conf"), configuration)?;
-        let (url, authority_pem) = (format!("syslog+tls://127.0.0.1:{number}"), write_certificates(folder.path())?);
+        let (url, authority_pem) = (format!("syslog+tls://127.0.0.1:{port}"), write_certificates(folder.path())?);
         let mut server = Self { daemon: None, url, authority_pem, port, folder };
         server.restart().await?;
         Ok(server)
@@ -47,7 +48,7 @@ impl Rsyslog {
         self.stop();
         let mut command = Command::new("/usr/sbin/rsyslogd");
         command.args(["-n", "-iNONE", "-f"]).arg(self.folder.path().join("rsyslog.conf"));
-        self.daemon = Some(Daemon::on_port(&mut command, self.port.0, &self.folder.path().join("log")).await?);
+        self.daemon = Some(Daemon::on_port(&mut command, self.port, &self.folder.path().join("log")).await?);
         Ok(())
     }
 

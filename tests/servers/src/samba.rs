@@ -1,22 +1,21 @@
 //! Samba with one share, `files`. It needs root.
 
 use std::fs;
-use std::net::UdpSocket;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::{Result, ensure};
+use flotilla_free_ports::free_port;
 use tempfile::TempDir;
 
-use crate::process::{Daemon, reserve_port};
+use crate::process::Daemon;
 
 pub struct Samba {
     pub port: u16,
     pub root: PathBuf,
     _process: Daemon,
     folder: TempDir,
-    _reservation: UdpSocket,
 }
 
 impl Samba {
@@ -25,7 +24,8 @@ impl Samba {
 
     /// `options` are further lines of the section `global`.
     pub async fn start(options: &str) -> Result<Self> {
-        let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
+        let folder = tempfile::tempdir()?;
+        let port = free_port()?;
         let (path, root) = (folder.path(), folder.path().join("files"));
         fs::create_dir(&root)?;
         let places =
@@ -53,7 +53,7 @@ impl Samba {
             .process_group(0);
         let mut process = Daemon::on_port(&mut command, port, &path.join("log")).await?;
         process.signal = "TERM";
-        Ok(Self { port, root, _process: process, folder, _reservation })
+        Ok(Self { port, root, _process: process, folder })
     }
 
     /// Samba's own client, with encryption.

@@ -1,15 +1,15 @@
 //! SimpleSAMLphp as an identity provider, behind nginx for TLS. Browsers reach it as `localhost`, which is another site than 127.0.0.1.
 
 use std::fs;
-use std::net::UdpSocket;
 use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::{Result, ensure};
+use flotilla_free_ports::free_port;
 use tempfile::TempDir;
 
 use crate::nginx::Nginx;
-use crate::process::{Daemon, reserve_port};
+use crate::process::Daemon;
 
 const PAGES: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/../../target/tools/simplesamlphp/usr/share/simplesamlphp/www");
@@ -24,12 +24,12 @@ pub struct SimpleSamlPhp {
     front: Nginx,
     _process: Daemon,
     folder: TempDir,
-    _reservation: UdpSocket,
 }
 
 impl SimpleSamlPhp {
     pub async fn start() -> Result<Self> {
-        let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
+        let folder = tempfile::tempdir()?;
+        let port = free_port()?;
         let front =
             Nginx::start(&format!("location / {{ auth_basic off; proxy_pass http://127.0.0.1:{port}; }}")).await?;
         let config = format!(
@@ -58,7 +58,7 @@ impl SimpleSamlPhp {
         let mut command = Command::new("php");
         command.args(["-S", &format!("127.0.0.1:{port}"), "-t", PAGES]).env("SIMPLESAMLPHP_CONFIG_DIR", path);
         let _process = Daemon::on_port(&mut command, port, &path.join("log")).await?;
-        Ok(Self { front, _process, folder, _reservation })
+        Ok(Self { front, _process, folder })
     }
 
     /// Registers the service provider with this metadata.

@@ -5,12 +5,12 @@
 //! immediately, and the client `down` gets 503. The user `modern` cannot log in with a password.
 
 use std::fs;
-use std::net::UdpSocket;
 
 use anyhow::Result;
+use flotilla_free_ports::free_port;
 use tempfile::TempDir;
 
-use crate::process::{Daemon, python, reserve_port, write_certificates};
+use crate::process::{Daemon, python, write_certificates};
 
 pub const USER: &str = "flotilla";
 pub const PASSWORD: &str = "mail-password";
@@ -84,27 +84,25 @@ pub struct SmtpServer {
     pub smtps_url: String,
     pub token_url: String,
     pub authority_pem: String,
-    _ports: [(u16, UdpSocket); 4],
     folder: TempDir,
 }
 
 impl SmtpServer {
     pub async fn start() -> Result<Self> {
-        let (folder, ports) =
-            (tempfile::tempdir()?, [reserve_port()?, reserve_port()?, reserve_port()?, reserve_port()?]);
-        let [plain, starttls, smtps, https] = ports.each_ref().map(|(port, _)| port.to_string());
+        let folder = tempfile::tempdir()?;
+        let ports = [free_port()?, free_port()?, free_port()?, free_port()?];
+        let [plain, starttls, smtps, https] = ports.map(|port| port.to_string());
         let authority_pem = write_certificates(folder.path())?;
         let mut command = python();
         command.current_dir(&folder).args(["-c", SCRIPT, USER, PASSWORD, CLIENT_SECRET, REFRESH_TOKEN]);
         command.args([&plain, &starttls, &smtps, &https]);
         Ok(Self {
-            _daemon: Daemon::on_port(&mut command, ports[0].0, &folder.path().join("log")).await?,
+            _daemon: Daemon::on_port(&mut command, ports[0], &folder.path().join("log")).await?,
             plain_url: format!("smtp://127.0.0.1:{plain}"),
             starttls_url: format!("smtp://127.0.0.1:{starttls}"),
             smtps_url: format!("smtps://127.0.0.1:{smtps}"),
             token_url: format!("https://127.0.0.1:{https}/token"),
             authority_pem,
-            _ports: ports,
             folder,
         })
     }

@@ -1,14 +1,14 @@
 //! The OpenSSH server. Its user exists only in a private mount namespace.
 
-use std::net::UdpSocket;
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::Result;
+use flotilla_free_ports::free_port;
 use tempfile::TempDir;
 
-use crate::process::{Daemon, reserve_port};
+use crate::process::Daemon;
 
 const PREPARE: &str = r#"set -e
 [ "$(id -u)" != 0 ] || mkdir -p /run/sshd
@@ -34,7 +34,6 @@ pub struct Sshd {
     _process: Daemon,
     /// Contains the keys `client`, `ca`, `host` and `second` (another host key), each also as `.pub`.
     pub folder: TempDir,
-    _reservation: UdpSocket,
 }
 
 impl Sshd {
@@ -43,7 +42,8 @@ impl Sshd {
 
     /// Starts a server. `options` are extra lines for `sshd_config`.
     pub async fn start(options: &str) -> Result<Self> {
-        let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
+        let folder = tempfile::tempdir()?;
+        let port = free_port()?;
         let (path, at) = (folder.path(), folder.path().display());
         let config = format!(
             "{options}\nListenAddress 127.0.0.1:{port}\nHostKey {at}/host\nHostKey {at}/second\n\
@@ -59,6 +59,6 @@ impl Sshd {
         command.args(["--mount", "sh", "-c", PREPARE, "sh", PASSWORD_HASH]).current_dir(path);
         let _process = Daemon::on_port(&mut command, port, &path.join("log")).await?;
         let fingerprint = std::fs::read_to_string(path.join("fingerprint"))?.trim().to_owned();
-        Ok(Self { port, root: path.join("home"), fingerprint, _process, folder, _reservation })
+        Ok(Self { port, root: path.join("home"), fingerprint, _process, folder })
     }
 }

@@ -1,18 +1,17 @@
 //! tinyproxy as an HTTP proxy.
 
-use std::net::UdpSocket;
 use std::process::Command;
 
 use anyhow::Result;
+use flotilla_free_ports::free_port;
 use tempfile::TempDir;
 
-use crate::process::{Daemon, reserve_port};
+use crate::process::Daemon;
 
 pub struct Tinyproxy {
     pub port: u16,
     _process: Daemon,
     _folder: TempDir,
-    _reservation: UdpSocket,
 }
 
 impl Tinyproxy {
@@ -32,12 +31,13 @@ impl Tinyproxy {
     }
 
     async fn start_configured(options: &str) -> Result<Self> {
-        let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
+        let folder = tempfile::tempdir()?;
+        let port = free_port()?;
         let config = folder.path().join("config");
         std::fs::write(&config, format!("Port {port}\nListen 127.0.0.1\nMaxClients 100\n{options}\n"))?;
         let _process =
             Daemon::on_port(Command::new("tinyproxy").args(["-d", "-c"]).arg(config), port, &folder.path().join("log"))
                 .await?;
-        Ok(Self { port, _process, _folder: folder, _reservation })
+        Ok(Self { port, _process, _folder: folder })
     }
 }

@@ -1,14 +1,14 @@
 //! Vault with TLS, storage in memory and a transit engine. It is set up with its own command line.
 
 use std::fs;
-use std::net::UdpSocket;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
+use flotilla_free_ports::free_port;
 use tempfile::TempDir;
 
-use crate::process::{Daemon, reserve_port, write_certificates};
+use crate::process::{Daemon, write_certificates};
 
 pub struct Vault {
     pub url: String,
@@ -16,7 +16,6 @@ pub struct Vault {
     unseal_key: String,
     process: Option<Daemon>,
     folder: TempDir,
-    _reservation: UdpSocket,
 }
 
 fn program(folder: &Path) -> Command {
@@ -31,7 +30,8 @@ impl Vault {
     pub const MOUNT: &str = "teams/transit";
 
     pub async fn start() -> Result<Self> {
-        let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
+        let folder = tempfile::tempdir()?;
+        let port = free_port()?;
         write_certificates(folder.path())?;
         let settings = format!(
             "disable_mlock = true\ndisable_clustering = true\napi_addr = \"https://127.0.0.1:{port}\"\nstorage \"inmem\" {{}}\n\
@@ -42,7 +42,7 @@ impl Vault {
         command.args(["server", "-config=vault.hcl"]);
         let process = Some(Daemon::on_port(&mut command, port, &folder.path().join("log")).await?);
         let (url, root_token, unseal_key) = (format!("https://127.0.0.1:{port}"), String::new(), String::new());
-        let mut vault = Self { url, root_token, unseal_key, process, folder, _reservation };
+        let mut vault = Self { url, root_token, unseal_key, process, folder };
         let printed = vault.run(&["operator", "init", "-key-shares=1", "-key-threshold=1"])?;
         let value = |label: &str| printed.lines().find_map(|line| line.strip_prefix(label)).map(str::to_owned);
         vault.unseal_key = value("Unseal Key 1: ").context("Vault printed no unseal key")?;

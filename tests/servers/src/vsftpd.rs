@@ -1,13 +1,14 @@
 //! vsftpd with TLS. Its user exists only in a private mount namespace and cannot leave the home folder. Needs root.
 
-use std::net::{TcpStream, UdpSocket};
+use std::net::TcpStream;
 use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::Result;
+use flotilla_free_ports::free_port;
 use tempfile::TempDir;
 
-use crate::process::{Daemon, reserve_port, write_certificates};
+use crate::process::{Daemon, write_certificates};
 use crate::sshd::{PASSWORD_HASH, Sshd};
 
 const PREPARE: &str = r#"set -e
@@ -46,7 +47,6 @@ pub struct Vsftpd {
     _process: Daemon,
     /// Holds `ca.pem` and `server.pem`.
     pub folder: TempDir,
-    _reservation: UdpSocket,
 }
 
 impl Vsftpd {
@@ -64,7 +64,8 @@ impl Vsftpd {
 
     /// Listens on another address of this machine. The certificate does not name that address.
     pub async fn start_at(address: &str, options: &str) -> Result<Self> {
-        let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
+        let folder = tempfile::tempdir()?;
+        let port = free_port()?;
         let (path, at) = (folder.path(), folder.path().display());
         let authority = write_certificates(path)?;
         let config = format!(
@@ -76,6 +77,6 @@ impl Vsftpd {
         command.args(["--mount", "sh", "-c", PREPARE, "sh", PASSWORD_HASH]).current_dir(path);
         let _process =
             Daemon::start(&mut command, &path.join("log"), || TcpStream::connect((address, port)).is_ok()).await?;
-        Ok(Self { port, root: path.join("home"), authority, _process, folder, _reservation })
+        Ok(Self { port, root: path.join("home"), authority, _process, folder })
     }
 }

@@ -4,12 +4,12 @@
 //! anything else, so it avoids those dependencies.
 
 use std::fs::File;
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
+use flotilla_free_ports::free_port;
 
 use crate::build::built;
 use crate::step::{run, works};
@@ -27,7 +27,7 @@ pub(super) struct Node {
 pub(super) fn start() -> Result<Node> {
     let program = built("flotilla")?;
     let folder = std::env::temp_dir().join(format!("flotilla-api-test-{}", std::process::id()));
-    let ports = free_ports()?;
+    let ports = [free_port()?, free_port()?, free_port()?];
     let mut init = Command::new(&program);
     init.arg("init").arg("--dir").arg(&folder).args(["--name", "127.0.0.1", "--bind", "127.0.0.1"]);
     for (flag, port) in ["--cluster-port", "--admin-port", "--transfer-port"].into_iter().zip(ports) {
@@ -44,17 +44,6 @@ pub(super) fn start() -> Result<Node> {
     let mut node = Node { folder, process, url: format!("https://127.0.0.1:{}", ports[1]) };
     node.wait_until_it_leads(&program)?;
     Ok(node)
-}
-
-/// Three ports that are currently free.
-fn free_ports() -> Result<[u16; 3]> {
-    let listeners = [0; 3].map(|_| TcpListener::bind("127.0.0.1:0"));
-    let mut ports = [0; 3];
-    for (port, listener) in ports.iter_mut().zip(&listeners) {
-        let listener = listener.as_ref().map_err(|error| anyhow::anyhow!("no port is free: {error}"))?;
-        *port = listener.local_addr()?.port();
-    }
-    Ok(ports)
 }
 
 impl Node {

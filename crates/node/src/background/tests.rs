@@ -1,6 +1,5 @@
 //! Runs a whole node in this process and makes each of its loops panic.
 
-use std::net::TcpListener;
 use std::time::Duration;
 
 use flotilla_config::NodeConfig;
@@ -66,9 +65,7 @@ const ENDS: &str = "upgrade";
 async fn node(loops: &Loops, dir: &std::path::Path) -> Node {
     // Another test in this process may have installed it already.
     let _ = rustls::crypto::ring::default_provider().install_default();
-    // Bind all three at the same time, so that the ports differ.
-    let ports = [0; 3].map(|port| TcpListener::bind(("127.0.0.1", port)).unwrap());
-    let [cluster_port, admin_port, transfer_port] = ports.map(|port| port.local_addr().unwrap().port());
+    let [cluster_port, admin_port, transfer_port] = [(); 3].map(|()| flotilla_free_ports::free_port().unwrap());
     let name = "127.0.0.1".to_owned();
     let place = NodeLocation {
         dir: dir.join("node"),

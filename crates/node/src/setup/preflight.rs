@@ -212,7 +212,7 @@ mod tests {
         let taken = TcpListener::bind(("127.0.0.1", 0)).unwrap();
         let mut place = place(taken.local_addr().unwrap().port());
         place.name = "no-such-name.invalid".to_owned();
-        let free = TcpListener::bind(("127.0.0.1", 0)).unwrap().local_addr().unwrap().port();
+        let free = flotilla_free_ports::free_port().unwrap();
         let refused = look(&place, false, &format!("https://127.0.0.1:{free}"), &tls()).await.unwrap_err();
         let text = refused.to_string();
         for part in ["--cluster-port", "no-such-name.invalid does not resolve", "cannot be reached", "fix:"] {

@@ -16,7 +16,7 @@ use futures::future::try_join_all;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
-use tokio::net::{TcpListener, TcpSocket};
+use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
 
 use crate::conformance;
@@ -192,11 +192,7 @@ async fn vsftpd_gets_later_files_beside_a_failed_one_only_with_any_order() -> Re
 
 #[tokio::test]
 async fn vsftpd_with_one_passive_port_gets_a_whole_wave_in_any_order() -> Result<()> {
-    // This socket keeps the port from outgoing connections, but not from the server.
-    let reservation = TcpSocket::new_v4()?;
-    reservation.set_reuseaddr(true)?;
-    reservation.bind(([127, 0, 0, 1], 0).into())?;
-    let port = reservation.local_addr()?.port();
+    let port = flotilla_free_ports::free_port()?;
     let server = Vsftpd::start_with(&format!("pasv_min_port={port}\npasv_max_port={port}\n")).await?;
     let mut config = explicit(server.port, &server.authority);
     config.settings.any_order = true;

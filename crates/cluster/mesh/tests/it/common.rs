@@ -118,7 +118,9 @@ impl Cluster {
     }
 
     pub(crate) async fn node(&self, node: u64) -> Node {
-        self.node_at(node, "127.0.0.1:0").await
+        // A real port must stay reserved after its node has ended, because peers redial it.
+        let port = if self.network.is_some() { 0 } else { flotilla_free_ports::free_port().unwrap() };
+        self.node_at(node, &format!("127.0.0.1:{port}")).await
     }
 
     /// Node 1 and node 2, with node 1 connected to node 2 on all links.

@@ -116,7 +116,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_failure_includes_its_cause() {
-        let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        let port = flotilla_free_ports::free_port().unwrap();
         let config = ExportConfig {
             endpoint: format!("http://127.0.0.1:{port}"),
             sample_ratio: 1.0,

@@ -7,9 +7,9 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use flotilla_free_ports::free_port;
 use parking_lot::Mutex;
 use tempfile::TempDir;
-use tokio::net::TcpSocket;
 
 pub(crate) const EXTERNAL_KEY_ID: &str = "kid-1";
 /// Encoded in base64url, as CAs display it.
@@ -38,13 +38,6 @@ pub(crate) struct Pebble {
     name_server: u16,
     folder: TempDir,
     processes: Mutex<Vec<Child>>,
-}
-
-fn free_port() -> Result<u16> {
-    let socket = TcpSocket::new_v4()?;
-    socket.set_reuseaddr(true)?;
-    socket.bind(([127, 0, 0, 1], 0).into())?;
-    Ok(socket.local_addr()?.port())
 }
 
 impl Pebble {
