@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use flotilla_actors::supervision::{ActorState, Liveness};
 
@@ -45,13 +45,16 @@ async fn ticks_and_changes_do_not_pile_up() {
     }
     // A hundred ticks become due while the actor is blocked. This test needs real time to pass.
     tokio::time::timeout(Duration::from_millis(100), std::future::pending::<()>()).await.unwrap_err();
+    let released = Instant::now();
     drop(blocked);
     within(handle.status().wait_for(|status| status.changes > before.changes)).await;
     // Any turns that had piled up would run now.
     tokio::time::timeout(Duration::from_millis(20), std::future::pending::<()>()).await.unwrap_err();
     let after = handle.status().get();
     assert!(after.changes <= before.changes + 3, "a thousand changes became {}", after.changes - before.changes);
-    assert!(after.ticks < before.ticks + 50, "{} of a hundred ticks were kept", after.ticks - before.ticks);
+    // A new tick has become due in each millisecond since the release.
+    let kept = u128::from(after.ticks - before.ticks).saturating_sub(released.elapsed().as_millis());
+    assert!(kept < 30, "{kept} of a hundred ticks were kept");
     end(supervisor, handle).await;
 }
 

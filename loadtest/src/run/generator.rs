@@ -93,8 +93,9 @@ mod tests {
             assert!(begun.elapsed() >= next.at, "{next:?} came too early");
         }
         stop.send(true).unwrap();
+        let stopped_at = begun.elapsed();
         while let Some(late) = due.recv().await {
-            assert!(late.at < Duration::from_secs(1), "the clock goes on");
+            assert!(late.at <= stopped_at, "the clock goes on");
         }
     }
 }

@@ -133,7 +133,7 @@ pub(crate) fn state_and_memory(process: u32) -> Result<(char, f64)> {
 mod tests {
     use super::*;
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn running_processes_count_as_up_and_missing_ones_as_down() {
         let processes: Processes = Arc::new(Mutex::new(vec![Some(std::process::id()), None]));
         let target = Arc::new(Target::new(&std::collections::BTreeSet::new()).unwrap());

@@ -193,6 +193,8 @@ mod tests {
         }
         let timeout = Duration::from_millis(500);
         let client = clients().for_call(timeout, None).unwrap();
+        // In real time, a stalled thread would find both timeouts expired.
+        tokio::time::pause();
         let error = client.post(format!("http://{address}/")).timeout(timeout).send().await.unwrap_err();
         assert!(error.is_connect(), "{error:?}");
     }

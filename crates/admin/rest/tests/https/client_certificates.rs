@@ -95,10 +95,15 @@ async fn the_audit_log_names_the_certificate() {
 #[actix_web::test]
 async fn a_certificate_stops_working_when_it_expires_or_its_owner_is_removed() {
     let harness = Harness::start().await;
-    let (first, second) = (certificate("first", HOUR), certificate("second", Duration::from_secs(2)));
+    let first = certificate("first", HOUR);
     let root = harness.local();
     root.add_administrator_certificate("auditor", &request(&first)).await.unwrap();
-    root.add_administrator_certificate("root", &request(&second)).await.unwrap();
+    let add_short_lived = async || {
+        let second = certificate("second", Duration::from_secs(2));
+        root.add_administrator_certificate("root", &request(&second)).await.ok()?;
+        Some(second)
+    };
+    let second = wait_for("a certificate is added before it expires", add_short_lived).await;
     let (of_auditor, short) = (client(&harness, &first), client(&harness, &second));
     of_auditor.cluster().await.unwrap();
     root.delete_administrator("auditor").await.unwrap();

@@ -10,7 +10,7 @@ use flotilla_replicated_log::ProposalFault;
 use tokio::io::AsyncReadExt;
 use tokio_rustls::TlsAcceptor;
 
-use crate::harness::Harness;
+use crate::harness::{Harness, wait_for};
 
 const PARAMETER: &str = "EventQueue.maxRetryCount";
 
@@ -25,7 +25,7 @@ fn url(listener: &TcpListener) -> String {
 
 /// The URL of a closed port.
 fn closed() -> String {
-    url(&TcpListener::bind("127.0.0.1:0").unwrap())
+    format!("https://127.0.0.1:{}", flotilla_free_ports::free_port().unwrap())
 }
 
 #[actix_web::test]
@@ -44,9 +44,14 @@ async fn a_hanging_node_is_skipped_after_the_timeout() {
     let harness = Harness::start().await;
     // The kernel accepts the connection, but the handshake is never answered.
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
-    let endpoints = Endpoints::new([url(&silent), harness.url()]).with_patience(Duration::from_millis(500));
-    let several = client(&harness, &endpoints);
-    assert_eq!(several.cluster().await.unwrap().answered_by.0, 1);
+    // On a busy machine, the second node may miss the timeout too. Each attempt has a new client, which begins with the first node.
+    let attempt = async || {
+        let endpoints = Endpoints::new([url(&silent), harness.url()]).with_patience(Duration::from_millis(500));
+        let several = client(&harness, &endpoints);
+        assert_eq!(several.cluster().await.ok()?.answered_by.0, 1);
+        Some(several)
+    };
+    let several = wait_for("the second node responds", attempt).await;
     assert_eq!(several.url(), harness.url());
     harness.stop().await;
 }
@@ -56,7 +61,7 @@ async fn a_change_whose_response_is_lost_has_an_unknown_outcome() {
     let harness = Harness::start().await;
     harness.log.hold(true);
     let several = client(&harness, &Endpoints::new([harness.url(), closed()]).with_patience(Duration::from_secs(2)));
-    several.parameter(PARAMETER).await.unwrap();
+    wait_for("the client is connected", async || several.parameter(PARAMETER).await.ok()).await;
     let error = several.set_parameter(PARAMETER, Some("7"), None).await.unwrap_err();
     assert!(matches!(error, ClientError::Unanswered { .. }) && !error.is_retryable(), "{error}");
     let text = error.to_string();

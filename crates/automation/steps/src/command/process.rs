@@ -235,10 +235,18 @@ mod tests {
 
     #[tokio::test]
     async fn a_timeout_kills_the_program_and_its_children() {
-        let begun = flotilla_clock::machine_time();
-        let run = run_script("echo $$; sleep 600 & sleep 600", "", Duration::from_millis(300)).await;
+        let dir = tempfile::tempdir().unwrap();
+        let started = dir.path().join("started");
+        let script = format!("echo $$; sleep 600 & : > {}; sleep 600", started.display());
+        let running = tokio::spawn(async move { run_script(&script, "", LONG).await });
+        while !started.exists() && !running.is_finished() {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+        tokio::time::pause();
+        tokio::time::advance(LONG).await;
+        tokio::time::resume();
+        let run = timeout(LONG, running).await.unwrap().unwrap();
         assert_eq!(run.end, End::TimedOut);
-        assert!(begun.elapsed().unwrap() < Duration::from_secs(20));
         assert_gone(run.output.parse().unwrap()).await;
     }
 

@@ -35,10 +35,10 @@ async fn an_interrupted_download_resumes_from_the_next_holder() {
     for mood in [Mood::Unreachable, Mood::FailsAfter(1_200_000), Mood::HangsAfter(700_000)] {
         let (fleet, request) = fleet_with(&bytes).await;
         fleet.node(2).set(mood);
-        assert_eq!(read(&fleet.files(1), request.clone()).await.unwrap(), bytes, "{mood:?}");
+        assert_eq!(read(&fleet.impatient_files(1), request.clone()).await.unwrap(), bytes, "{mood:?}");
         let range = ByteRange::new(500_000..2_900_000);
         assert_eq!(
-            read(&fleet.files(1), ReadRequest { range, ..request }).await.unwrap(),
+            read(&fleet.impatient_files(1), ReadRequest { range, ..request }).await.unwrap(),
             bytes[500_000..2_900_000],
             "{mood:?}"
         );

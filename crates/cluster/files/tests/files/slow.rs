@@ -37,7 +37,7 @@ async fn an_upload_that_rests_after_a_burst_holds_one_buffer_and_no_file_on_each
     let (resume, resumed) = oneshot::channel::<()>();
     let resumed = resumed.shared();
     let begin = |blob: usize| {
-        let files = fleet.files(1).with_stall_timeout(std::time::Duration::from_secs(10));
+        let files = fleet.files(1);
         let request = UploadRequest { length: Some(bytes.len() as u64), ..fleet.request(blob as u128, 2, &[2]) };
         let source = pausing(&bytes, burst_bytes, resumed.clone());
         tokio::spawn(async move { files.upload(request, source).await })

@@ -194,8 +194,7 @@ async fn a_stalled_receiver_blocks_the_sender_until_the_timeout() {
 
 #[tokio::test]
 async fn the_mesh_carries_as_many_concurrent_uploads_as_a_gateway_accepts() {
-    let mut cluster = Cluster::in_memory();
-    cluster.limits.bulk_stall_timeout = Duration::from_secs(2);
+    let cluster = Cluster::in_memory();
     let (first, _second) = cluster.pair().await;
     let mut streams = Vec::new();
     for number in 0..300 {
@@ -205,7 +204,7 @@ async fn the_mesh_carries_as_many_concurrent_uploads_as_a_gateway_accepts() {
     assert_eq!(first.mesh.bulk()[0].streams, 300);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn concurrent_streams_are_limited() {
     let mut cluster = Cluster::in_memory();
     cluster.limits.bulk_uploads_max = 2;

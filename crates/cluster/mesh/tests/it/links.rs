@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
 use flotilla_mesh::{ClassTraffic, LinkState, LinkStatus, PeerReachability, TrafficClass};
@@ -24,25 +24,36 @@ async fn wait_for_level(node: &Node, what: &str, matches: impl Fn(PeerReachabili
     within(what, waiting).await.unwrap();
 }
 
-#[tokio::test]
+/// Kills a peer and starts it again. Returns how long it took to see the peer as gone.
+async fn kill_and_restart(cluster: &Cluster) -> Duration {
+    let (first, second) = cluster.pair().await;
+    wait_for_level(&first, "connected", PeerReachability::is_connected).await;
+    let address = second.mesh.local_address().to_owned();
+    let killed = tokio::time::Instant::now();
+    second.mesh.abort().await;
+    wait_for_level(&first, "gone", PeerReachability::is_gone).await;
+    let seen_after = killed.elapsed();
+    assert!(matches!(level(&first), PeerReachability::Reset { refused_redial: true, .. }));
+    let _back = cluster.node_at(2, &address).await;
+    wait_for_level(&first, "back", PeerReachability::is_connected).await;
+    first.connected(2).await;
+    assert_eq!(first.mesh.call(PEER, TrafficClass::Raft, "echo", TIMEOUT).await.unwrap(), "echo");
+    seen_after
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_killed_process_is_seen_as_gone_within_milliseconds() {
-    for cluster in [Cluster::in_memory(), Cluster::over_tcp()] {
-        let (first, second) = cluster.pair().await;
-        wait_for_level(&first, "connected", PeerReachability::is_connected).await;
-        // The redial is immediate only if the connection lasted for a while; a flapping one is redialled with pauses.
-        let address = second.mesh.local_address().to_owned();
-        let killed = Instant::now();
-        second.mesh.abort().await;
-        wait_for_level(&first, "gone", PeerReachability::is_gone).await;
-        let seen_after = killed.elapsed();
-        assert!(seen_after < Duration::from_millis(500), "{seen_after:?}");
-        assert!(matches!(level(&first), PeerReachability::Reset { refused_redial: true, .. }));
-        let back = cluster.node_at(2, &address).await;
-        wait_for_level(&first, "back", PeerReachability::is_connected).await;
-        first.connected(2).await;
-        assert_eq!(first.mesh.call(PEER, TrafficClass::Raft, "echo", TIMEOUT).await.unwrap(), "echo");
-        drop(back);
-    }
+    // The redial is immediate only if the connection lasted for a while; a flapping one is redialled with pauses.
+    let seen_after = kill_and_restart(&Cluster::in_memory()).await;
+    assert!(seen_after < Duration::from_millis(500), "{seen_after:?}");
+}
+
+#[tokio::test]
+async fn a_killed_process_is_seen_as_gone_over_tcp_before_any_timeout() {
+    let mut cluster = Cluster::over_tcp();
+    cluster.limits.liveness.silence_timeout = Duration::from_secs(3600);
+    cluster.limits.connect_timeout = Duration::from_secs(3600);
+    kill_and_restart(&cluster).await;
 }
 
 #[tokio::test]

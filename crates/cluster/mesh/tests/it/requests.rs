@@ -71,7 +71,7 @@ async fn each_kind_of_handler_failure_has_a_distinct_error() {
     assert_eq!(call("still there").await.unwrap(), "still there");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_deadline_frees_the_slot_and_cancels_the_request_on_the_peer() {
     let mut cluster = Cluster::in_memory();
     cluster.limits.control.in_flight_max = 1;

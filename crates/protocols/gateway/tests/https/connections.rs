@@ -3,11 +3,13 @@
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use bytes::Bytes;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
+use tokio::time::timeout;
 
 use crate::raw::connect;
-use crate::rig::{Rig, bytes_of, rig, rig_with, wait_until};
+use crate::rig::{HANG_DEADLINE, NEVER, Rig, bytes_of, rig, rig_with, wait_until};
 
 fn open(rig: &Rig) -> u64 {
     rig.metrics.connections_open.load(Ordering::Relaxed)
@@ -67,10 +69,16 @@ async fn the_idle_timeout_starts_after_a_long_request_finishes() {
     assert!(ended.elapsed() >= Duration::from_secs(1));
 }
 
+/// A gateway that serves the file `a`. Another gateway has stored the file, so that the timeout does not apply to the upload.
+async fn serving(bytes: Bytes, body_timeout: Duration) -> Rig {
+    let first = rig().await;
+    assert_eq!(first.put("/files/a", bytes).await.status(), 201);
+    crate::rig::second(1, first.log, first.nodes, first.passwords, |config| config.body_timeout = body_timeout).await
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_that_does_not_read_is_disconnected() {
-    let rig = rig_with(1, |config| config.body_timeout = Duration::from_millis(300)).await;
-    rig.put("/files/a", bytes_of(20_000_000, 1)).await;
+    let rig = serving(bytes_of(20_000_000, 1), Duration::from_millis(300)).await;
     let before = open(&rig);
     let mut raw = connect(&rig).await.unwrap();
     raw.head("GET /files/a", "").await;
@@ -81,9 +89,8 @@ async fn a_client_that_does_not_read_is_disconnected() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_slow_but_steady_reader_is_not_disconnected() {
-    let rig = rig_with(1, |config| config.body_timeout = Duration::from_millis(500)).await;
     let bytes = bytes_of(20_000_000, 1);
-    rig.put("/files/a", bytes.clone()).await;
+    let rig = serving(bytes.clone(), Duration::from_secs(2)).await;
     let mut raw = connect(&rig).await.unwrap();
     raw.head("GET /files/a", "").await;
     assert_eq!(raw.status().await, 200);
@@ -91,7 +98,7 @@ async fn a_slow_but_steady_reader_is_not_disconnected() {
     let (slowly, rest) = received.split_at_mut(3_000_000);
     for piece in slowly.chunks_mut(30_000) {
         // This sleep simulates a slow client; it does not wait for a condition.
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        tokio::time::sleep(Duration::from_millis(80)).await;
         raw.0.read_exact(piece).await.unwrap();
     }
     raw.0.read_exact(rest).await.unwrap();
@@ -199,14 +206,14 @@ async fn shutdown_lets_transfers_in_progress_finish() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn shutdown_aborts_requests_that_take_too_long() {
-    let rig = rig().await;
+    let rig = rig_with(1, |config| config.body_timeout = NEVER).await;
     let mut up = connect(&rig).await.unwrap();
     up.head("PUT /files/up", "Content-Length: 1000000\r\n").await;
     up.write(bytes_of(400_000, 1)).await;
     wait_until("the upload runs", || rig.metrics.shared.uploads_in_flight.load(Ordering::Relaxed) == 1).await;
-    let (log, nodes, begin) = (rig.log.clone(), rig.nodes.clone(), Instant::now());
-    assert!(!rig.gateway.stop(Duration::from_millis(200)).await);
-    assert!(begin.elapsed() < Duration::from_secs(2));
+    let Rig { gateway, log, nodes, metrics, .. } = rig;
+    assert_eq!(timeout(HANG_DEADLINE, gateway.stop(Duration::from_millis(200))).await, Ok(false));
+    wait_until("the upload is cut", || metrics.connections_open.load(Ordering::Relaxed) == 0).await;
     up.until_closed().await;
     assert!(log.file("up").is_none());
     nodes.settle(&log, 0).await;

@@ -34,7 +34,9 @@ impl Nodes {
 
     pub(crate) fn files(self: &Arc<Self>, node: u64) -> Files {
         let store = self.node(node).store.clone();
-        Files::new(NodeId(node), store, Arc::new(InMemory(Arc::clone(self))), FilesConfig::default(), Handle::current())
+        // The tests count copies, so a slow disk must not cause a spare one.
+        let config = FilesConfig { replica_patience: crate::rig::NEVER, ..FilesConfig::default() };
+        Files::new(NodeId(node), store, Arc::new(InMemory(Arc::clone(self))), config, Handle::current())
     }
 
     pub(crate) fn node(&self, number: u64) -> &Node {

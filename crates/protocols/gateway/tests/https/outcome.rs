@@ -6,7 +6,7 @@ use flotilla_model::{Command, FilePath, OpenUpload, PutCondition, RemoveFile, Up
 use flotilla_replicated_log::ProposalFault;
 
 use crate::log::name;
-use crate::rig::{PASSWORD, header, problem, rig};
+use crate::rig::{PASSWORD, header, impatient_rig, problem, rig};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upload_retried_after_a_lost_response_is_recorded_once() {
@@ -59,7 +59,7 @@ async fn a_repeated_upload_reports_that_it_replaced_a_file() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn without_a_quorum_nothing_is_stored() {
-    let rig = rig().await;
+    let rig = impatient_rig().await;
     rig.log.trouble_always(Some(ProposalFault::Refused));
     problem(rig.put("/files/a", "hello").await, 503, "no-quorum").await;
     rig.nodes.settle(&rig.log, 0).await;
@@ -67,7 +67,7 @@ async fn without_a_quorum_nothing_is_stored() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bytes_are_kept_when_the_outcome_is_unknown() {
-    let rig = rig().await;
+    let rig = impatient_rig().await;
     rig.log.trouble_always(Some(ProposalFault::Lost));
     problem(rig.put("/files/a", "hello").await, 504, "outcome-unknown").await;
     assert_eq!(rig.nodes.total(), 2);
@@ -87,7 +87,7 @@ async fn a_removal_is_not_retried_blindly() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_partitioned_node_does_not_report_not_found() {
-    let rig = rig().await;
+    let rig = impatient_rig().await;
     assert_eq!(rig.put("/files/old", "hello").await.status(), 201);
     rig.log.lag();
     rig.log.cut_off(true);

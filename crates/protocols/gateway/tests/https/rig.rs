@@ -19,6 +19,10 @@ use crate::log::{TestLog, three_nodes};
 use crate::nodes::Nodes;
 
 pub(crate) const PASSWORD: &str = "correct horse";
+/// A timeout that no test waits for.
+pub(crate) const NEVER: Duration = Duration::from_secs(3600);
+/// Ends a test that would otherwise wait for [`NEVER`].
+pub(crate) const HANG_DEADLINE: Duration = Duration::from_secs(60);
 
 /// The cluster secret that all rigs in a process share.
 pub(crate) static SECRETS: LazyLock<SecretHandle> =
@@ -59,6 +63,11 @@ pub(crate) async fn rig() -> Rig {
     rig_with(1, |_| {}).await
 }
 
+/// A gateway that soon gives up on a log without a quorum.
+pub(crate) async fn impatient_rig() -> Rig {
+    rig_with(1, |config| config.partners.commit_timeout = Duration::from_millis(500)).await
+}
+
 /// A gateway on one of three nodes, for the account `ann`.
 pub(crate) async fn rig_with(node: u64, change: impl FnOnce(&mut Settings)) -> Rig {
     let log = Arc::new(three_nodes());
@@ -86,8 +95,7 @@ pub(crate) async fn second(
     let _ = rustls::crypto::ring::default_provider().install_default();
     let gateway = GatewayConfig::new("127.0.0.1:0".parse().unwrap());
     // These tests inspect the nodes' disks, so no file is carried in the log.
-    let commit_timeout = Duration::from_millis(500);
-    let partners = PartnersConfig { commit_timeout, carried_max_bytes: 0, ..PartnersConfig::default() };
+    let partners = PartnersConfig { carried_max_bytes: 0, ..PartnersConfig::default() };
     let mut settings = Settings { gateway, partners };
     change(&mut settings);
     let services = Services {

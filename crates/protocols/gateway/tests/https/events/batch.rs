@@ -3,7 +3,7 @@
 use flotilla_replicated_log::ProposalFault;
 use serde_json::{Value, json};
 
-use crate::rig::{Rig, problem, rig};
+use crate::rig::{Rig, impatient_rig, problem, rig};
 
 async fn post(rig: &Rig, events: &Value) -> Vec<Value> {
     let response = rig.ask("POST", "/events").json(events).send().await.unwrap();
@@ -65,7 +65,7 @@ async fn a_malformed_or_oversized_batch_is_refused_entirely() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_missing_outcome_is_reported_for_each_event() {
-    let rig = rig().await;
+    let rig = impatient_rig().await;
     rig.log.trouble_next(&[ProposalFault::AnswerLost]);
     let two = json!([{"kind": "a", "data": 1}, {"kind": "a", "data": 2}]);
     let results = post(&rig, &two).await;

@@ -7,7 +7,7 @@ use flotilla_replicated_log::ProposalFault;
 use serde_json::{Value, json};
 
 use crate::events::client::{Follower, Publisher, line};
-use crate::rig::{rig, rig_with, wait_until};
+use crate::rig::{impatient_rig, rig, rig_with, wait_until};
 
 const EVENTS: usize = 400;
 
@@ -31,7 +31,12 @@ async fn an_unapplied_proposal_is_retried() {
     publisher.send(bare()).await;
     assert_eq!(publisher.answer().await, Some(json!({"id": 1})));
     assert_eq!(rig.metrics.shared.commits_repeated.load(Ordering::Relaxed), 2);
+}
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_proposal_that_is_never_applied_ends_without_a_quorum() {
+    let rig = impatient_rig().await;
+    let mut publisher = Publisher::open(&rig).await;
     rig.log.trouble_always(Some(ProposalFault::Refused));
     publisher.send(bare()).await;
     let answer = publisher.answer().await.unwrap();

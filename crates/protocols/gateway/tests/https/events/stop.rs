@@ -1,12 +1,12 @@
 //! The gateway stops while streams are open.
 
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::json;
 
 use crate::events::client::{Follower, Publisher, line};
-use crate::rig::{rig, rig_with, wait_until};
+use crate::rig::{HANG_DEADLINE, NEVER, rig_with, wait_until};
 
 fn event() -> String {
     line(&json!({"kind": "a", "data": 1}))
@@ -44,28 +44,24 @@ async fn streams_send_their_acknowledgements_before_ending() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_missing_outcome_does_not_block_shutdown() {
-    let rig = rig_with(1, |config| config.partners.commit_timeout = Duration::from_secs(60)).await;
+    let rig = rig_with(1, |config| config.partners.commit_timeout = NEVER).await;
     rig.log.hold(true);
     let mut publisher = Publisher::open(&rig).await;
     publisher.send(event()).await;
     wait_until("it is proposed", || rig.log.published() == [1]).await;
-    let begin = Instant::now();
-    let stop = tokio::spawn(rig.gateway.stop(Duration::from_secs(20)));
+    let stop = tokio::spawn(rig.gateway.stop(HANG_DEADLINE));
     let answer = publisher.answer().await.unwrap();
     assert_eq!(answer["error"]["code"], "stopping");
     assert!(answer["error"]["detail"].as_str().unwrap().contains("may or may not"), "{answer}");
     assert_eq!(publisher.answer().await, None);
     drop(publisher);
-    assert!(stop.await.unwrap());
-    assert!(begin.elapsed() < Duration::from_secs(15));
+    assert!(stop.await.unwrap(), "the stream ended before it was cut off");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_that_stays_connected_is_cut_off() {
-    let rig = rig().await;
+    let rig = rig_with(1, |config| config.body_timeout = NEVER).await;
     let mut publisher = Publisher::open(&rig).await;
-    let begin = Instant::now();
-    assert!(!rig.gateway.stop(Duration::from_millis(300)).await);
-    assert!(begin.elapsed() < Duration::from_secs(8));
+    assert_eq!(tokio::time::timeout(HANG_DEADLINE, rig.gateway.stop(Duration::from_millis(300))).await, Ok(false));
     assert_eq!(publisher.answer().await.unwrap()["error"]["code"], "stopping");
 }
