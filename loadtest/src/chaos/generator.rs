@@ -14,6 +14,10 @@ const PLACES: [usize; 3] = [1, 2, 3];
 /// The longest that a client may wait for a response. Faults last a few seconds, so a longer wait means that the cluster is stuck on
 /// something else.
 const GAP_MAX_MS: u32 = 18_000;
+/// The time in which the queue must empty after a round.
+const DRAIN_S: u32 = 40;
+/// A round without time limits still fails if its queue is stuck.
+const UNTIMED_DRAIN_S: u32 = 300;
 
 /// The faults and the scenario of one round.
 pub(super) struct Plan {
@@ -66,6 +70,8 @@ pub(super) struct Workload {
     /// Multiplier for the rates of all loads.
     pub(super) rate: f64,
     pub(super) has_histories: bool,
+    /// Whether a slow cluster fails the round.
+    pub(super) is_timed: bool,
 }
 
 impl Workload {
@@ -83,7 +89,7 @@ impl Workload {
 
 /// A scenario that holds only the parameters shared by the clusters of all rounds.
 pub(super) fn settings() -> String {
-    let loads = Workload { rate: 1.0, has_histories: false }.loads("");
+    let loads = Workload { rate: 1.0, has_histories: false, is_timed: false }.loads("");
     format!("description = 'parameters'\nduration_s = 1\n{PARAMETERS}{loads}")
 }
 
@@ -106,15 +112,16 @@ pub(super) fn plan(seed: u64, number: u32, faults: &[Fault], workload: Workload)
         let s = 1.0 + index as f64 * random.random_range(0..=12_u32) as f64 / 10.0;
         moments.push_str(&fault.moments(places[index], s, &mut random));
     }
-    let gap = format!("expect = {{ gap_ms = {GAP_MAX_MS} }}");
     // No gap limit for the restore faults: clients have to wait while folders are copied and the cluster has no majority.
-    let gap = if faults.iter().any(|fault| fault.company() == FaultCompatibility::Alone) { String::new() } else { gap };
+    let limits_gap = workload.is_timed && faults.iter().all(|fault| fault.company() != FaultCompatibility::Alone);
+    let gap = if limits_gap { format!("expect = {{ gap_ms = {GAP_MAX_MS} }}") } else { String::new() };
+    let drain_s = if workload.is_timed { DRAIN_S } else { UNTIMED_DRAIN_S };
     let names = faults.iter().map(|fault| fault.name()).collect::<Vec<_>>().join(", ");
     let mut scenario = String::new();
     // Writing to a string does not fail.
     let _ = write!(
         scenario,
-        "description = \"Round {number} of seed {seed}: {names}\"\nseed = {}\nduration_s = 6\nuntil_done = true\ndrain_s = 40\n\
+        "description = \"Round {number} of seed {seed}: {names}\"\nseed = {}\nduration_s = 6\nuntil_done = true\ndrain_s = {drain_s}\n\
          {PARAMETERS}{}{moments}",
         // Runs with different seeds get different histories. TOML has no numbers above 2^63.
         (seed % (1 << 40)) * 1_000_000 + u64::from(number),
@@ -152,11 +159,21 @@ mod tests {
     use crate::scenario::Scenario;
 
     #[test]
+    fn only_a_timed_round_limits_the_time_without_an_acknowledgement() {
+        for is_timed in [true, false] {
+            let plan = plan(1, 1, &[Fault::Kill], Workload { rate: 1.0, has_histories: true, is_timed });
+            let scenario = Scenario::parse("round", &plan.scenario).unwrap();
+            assert_eq!(scenario.loads.iter().any(|load| load.expect.gap_ms.is_some()), is_timed);
+        }
+    }
+
+    #[test]
     fn every_round_is_a_valid_and_reproducible_scenario() {
         let faults = Fault::value_variants();
         let mut seen = BTreeSet::new();
         for number in 1..=500 {
-            let workload = Workload { rate: if number % 2 == 0 { 1.0 } else { 0.01 }, has_histories: true };
+            let workload =
+                Workload { rate: if number % 2 == 0 { 1.0 } else { 0.01 }, has_histories: true, is_timed: true };
             let plan = super::plan(7, number, faults, workload);
             let scenario = Scenario::parse("round", &plan.scenario).unwrap_or_else(|error| panic!("{error:#}"));
             assert!(scenario.timeline.len() >= plan.faults.len() && scenario.until_done);

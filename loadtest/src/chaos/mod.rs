@@ -65,6 +65,9 @@ pub(crate) struct ChaosArguments {
     /// small machine.
     #[arg(long, default_value_t = 1.0)]
     rate: f64,
+    /// Do not limit the time without an acknowledgement, and wait longer for the queue. Use it on a busy machine.
+    #[arg(long)]
+    untimed: bool,
     #[command(flatten)]
     binary: Binary,
     /// Folder for the evidence, with a subfolder for each breach. [default: chaos-SEED]
@@ -82,6 +85,9 @@ impl ChaosArguments {
         }
         if self.rate != 1.0 {
             command += &format!(" --rate {}", self.rate);
+        }
+        if self.untimed {
+            command += " --untimed";
         }
         if let Some(previous) = &self.previous {
             command += &format!(" --previous {}", previous.display());
@@ -105,7 +111,8 @@ struct SharedCluster {
 pub(crate) async fn run(arguments: &ChaosArguments) -> Result<()> {
     ensure!(arguments.rate > 0.0 && arguments.rate <= 1000.0, "--rate must be above 0 and at most 1000");
     // Older releases lack the guarantees for appending and resuming.
-    let workload = Workload { rate: arguments.rate, has_histories: arguments.previous.is_none() };
+    let workload =
+        Workload { rate: arguments.rate, has_histories: arguments.previous.is_none(), is_timed: !arguments.untimed };
     let binary = arguments.binary.path()?;
     let report = arguments.report.clone().unwrap_or_else(|| format!("chaos-{}", arguments.seed).into());
     let faults = faults::choose(&arguments.only, arguments.previous.is_some());

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use flotilla_api::{ClusterStatus, NodeRole, UploadOutlook};
@@ -100,11 +100,15 @@ impl DrillCluster {
         Zone::of(self.number_of(&primary.admin_url)?)
     }
 
-    /// Whether the log has declared both nodes of the zone lost, according to a node of the other zone.
-    pub(super) async fn is_declared_lost(&self, zone: Zone) -> Result<bool> {
-        let status = self.status(zone.other().nodes()[0]).await?;
-        let down = status.nodes.iter().filter(|row| !row.is_up).filter_map(|row| self.number_of(&row.admin_url));
-        Ok(down.filter(|node| zone.nodes().contains(node)).count() == zone.nodes().len())
+    /// Whether the log declares both nodes of the zone lost before the deadline, according to a node of the other zone.
+    pub(super) async fn is_declared_lost(&self, zone: Zone, deadline: Instant) -> Result<bool> {
+        wait_until(&format!("zone {} is declared lost", zone.name()), RECOVERY_DEADLINE, async || {
+            let status = self.ask(zone.other().nodes()[0], Client::cluster).await?;
+            let down = status.nodes.iter().filter(|row| !row.is_up).filter_map(|row| self.number_of(&row.admin_url));
+            let is_lost = down.filter(|node| zone.nodes().contains(node)).count() == zone.nodes().len();
+            Ok((is_lost || Instant::now() >= deadline).then_some(is_lost))
+        })
+        .await
     }
 
     /// Hands the primary role to the planned zone, unless it is there already.

@@ -14,7 +14,7 @@ use crate::report::drill::{FaultEffect, RoundRecord};
 
 /// A zone stays away at least this long, so that the cluster declares its nodes lost and has time for a second election.
 const AWAY_MIN: Duration = Duration::from_secs(4);
-/// A drill fails if uploads have not continued after this time.
+/// A drill fails if uploads have not continued, or the zone has not been declared lost, after this time.
 const CONTINUE_DEADLINE: Duration = Duration::from_secs(60);
 /// The number of files that a round reads again although they have already survived the loss of the same zone.
 const SAMPLE: usize = 100;
@@ -67,7 +67,7 @@ impl<'a> Rounds<'a> {
         let due = due(&uploads, self.verified_without.insert(lost, uploads.len()), plan.number);
         record.verified = verify::uploads(&self.cluster.target, &survivor.nodes(), &mut self.site.inbox, &due).await?;
         tokio::time::sleep_until((lost_at + AWAY_MIN).into()).await;
-        let is_declared_lost = self.cluster.is_declared_lost(lost).await?;
+        let is_declared_lost = self.cluster.is_declared_lost(lost, lost_at + CONTINUE_DEADLINE).await?;
 
         let returned_at = Instant::now();
         let acknowledged = |zone| within(&self.load.uploads(), zone, in_force_at..returned_at).len() as u64;

@@ -62,7 +62,8 @@ fn nothing_is_lost_when_the_primary_is_killed_and_frozen() {
     // connections would keep it from ever catching up.
     let text = r#"
         description = "faults close together"
-        duration_s = 26
+        duration_s = 12
+        until_done = true
 
         [[load]]
         name = "uploads"
@@ -83,10 +84,10 @@ fn nothing_is_lost_when_the_primary_is_killed_and_frozen() {
         s = 2
         do = "kill"
         node = "primary"
-        for_s = 1
+        for_s = 2
 
         [[at]]
-        s = 14
+        s = 7
         do = "pause"
         node = "primary"
         for_s = 2
