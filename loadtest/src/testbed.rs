@@ -105,12 +105,12 @@ impl Testbed {
     /// Waits until every node is a voter, one is the primary, and all running nodes agree. A node that was disconnected or frozen may still
     /// consider itself the primary for a while.
     pub(crate) async fn settled(&self) -> Result<ClusterStatus> {
-        let running: Vec<usize> =
-            (0..self.cluster.nodes.len()).filter(|index| self.cluster.nodes[*index].process_id().is_some()).collect();
+        let running = (0..self.cluster.nodes.len()).filter(|index| self.cluster.nodes[*index].process_id().is_some());
+        let clients = running.map(|index| self.administrator(index)).collect::<Result<Vec<_>>>()?;
         wait_until("all nodes are full members", DEADLINE, async || {
             let mut last: Option<ClusterStatus> = None;
-            for index in &running {
-                let status: ClusterStatus = serde_json::from_value(self.cluster.command(*index, &["status"]).await?)?;
+            for client in &clients {
+                let status = client.cluster().await?;
                 let whole = |role| matches!(role, NodeRole::Primary | NodeRole::Secondary);
                 let all = status.nodes.iter().all(|node| node.is_up && whole(node.role));
                 let agrees =

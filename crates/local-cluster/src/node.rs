@@ -1,9 +1,11 @@
 //! One process of the cluster.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
@@ -216,9 +218,18 @@ impl Drop for LocalNode {
     }
 }
 
-/// Earlier releases refuse to start if an unknown environment variable is set.
+/// Earlier releases refuse to start if an unknown environment variable is set. Each program is asked once.
 fn options_of_init(program: &Path) -> Result<String> {
+    static KNOWN: Mutex<BTreeMap<PathBuf, String>> = Mutex::new(BTreeMap::new());
+    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(options) = known.get(program) {
+        return Ok(options.clone());
+    }
     let help = Command::new(program).args(["init", "--help"]).output();
     let help = help.with_context(|| format!("cannot run {}", program.display()))?;
-    Ok(String::from_utf8_lossy(&help.stdout).into_owned())
+    let options = String::from_utf8_lossy(&help.stdout).into_owned();
+    if help.status.success() {
+        known.insert(program.to_owned(), options.clone());
+    }
+    Ok(options)
 }
