@@ -86,6 +86,7 @@ impl Binary {
         }
         let beside = std::env::current_exe()?.with_file_name("flotilla");
         ensure!(beside.exists(), "{} is missing: build it, or name it with --binary", beside.display());
+        crate::collector::progress(format!("the program under test is {}", beside.display()));
         Ok(beside)
     }
 }

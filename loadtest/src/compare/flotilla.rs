@@ -15,7 +15,7 @@ use crate::figures;
 use crate::statistics::percentile_ms;
 use crate::testbed::Testbed;
 
-/// Version and settings.
+/// Version, path and settings. The path tells the builds of one version apart.
 async fn about(binary: &Path, group: Group) -> Result<String> {
     let output = tokio::process::Command::new(binary).arg("--version").output().await?;
     let version = String::from_utf8_lossy(&output.stdout).trim().to_owned();
@@ -23,7 +23,7 @@ async fn about(binary: &Path, group: Group) -> Result<String> {
         Group::SftpOneNode => "one node, synced before acknowledging",
         _ => "three nodes, mutual TLS, synced on a majority before acknowledging",
     };
-    Ok(format!("{version}: {nodes}"))
+    Ok(format!("{version} ({}): {nodes}", binary.display()))
 }
 
 /// Stops the cluster afterwards, so that the rival has the machine to itself.

@@ -14,7 +14,7 @@ pub(crate) struct Run {
     /// RFC 3339, UTC.
     pub(crate) started_at: String,
     pub(crate) seed: u64,
-    /// Version of the program under test.
+    /// Version of the program under test, and its path if the harness started it.
     pub(crate) program: String,
     pub(crate) machine: Machine,
     /// Times are relative to the run's first operation. Operations that start during the warm-up are excluded from totals and percentiles.

@@ -60,6 +60,17 @@ impl RunCluster {
         }
     }
 
+    /// The version of the first member. If the harness started that node, the path of its program follows, which names the build.
+    pub(crate) async fn describe_program(&self) -> Result<String> {
+        let status = self.target.ask(Client::cluster).await?;
+        let member = status.nodes.first().context("the cluster has no members")?;
+        let with_path = |cluster: &mut LocalCluster| {
+            let node = cluster.nodes.iter().find(|node| node.admin_url() == member.admin_url)?;
+            Some(format!("{} ({})", member.version, node.program().display()))
+        };
+        Ok(self.cluster.as_ref().and_then(|own| own.with(with_path)).unwrap_or_else(|| member.version.clone()))
+    }
+
     pub(crate) async fn set_parameters(&self, scenario: &Scenario) -> Result<()> {
         for (name, value) in &scenario.cluster.parameters {
             let set = self.target.ask(|client| client.set_parameter(name, Some(value), None)).await;

@@ -169,8 +169,7 @@ async fn measure(
     let driven = drive(site, scenario, loads).await?;
     let (drain_s, mut checks) = verify_all(scenario, &target, loads, &before, driven.timeline).await?;
     checks.extend(loads.iter().flat_map(|load| verify::expectations(&load.client, &load.recorder)));
-    let program =
-        target.ask(Client::cluster).await?.nodes.first().map_or_else(String::new, |node| node.version.clone());
+    let program = site.describe_program().await?;
     let record = |load: &RunningLoad| load.recorder.finish(&load.client.load.name, kind(load.client.load.kind));
     Ok(Run {
         version: VERSION,
