@@ -2,7 +2,7 @@
 
 use actix_web::web;
 pub use flotilla_api::transfer_columns::{COLUMNS, cells};
-use flotilla_api::{RecordGapCause, RecordPage, TransferExport, TransferQuery, TransferView};
+use flotilla_api::{RecordGapCause, RecordPage, TransferExport, TransferQuery};
 use flotilla_history::Order;
 
 use super::checked_limit;
