@@ -161,7 +161,7 @@ fn copy_contents(
             store = ReadOnlyStore::open(&blobs)?;
         }
     }
-    writer.finish(&data.replayed.state)?;
+    writer.finish()?;
     Ok(deleted)
 }
 
