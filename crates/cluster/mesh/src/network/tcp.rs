@@ -47,7 +47,9 @@ impl Network for TcpNetwork {
             let mut failure = io::Error::from(io::ErrorKind::AddrNotAvailable);
             for address in tokio::net::lookup_host(address).await? {
                 match listen(address, LISTEN_QUEUE_LENGTH) {
-                    Ok(listener) => return Ok(Box::new(TcpAcceptor(TcpListener::from_std(listener)?))),
+                    Ok(listener) => {
+                        return Ok(Box::new(TcpAcceptor(TcpListener::from_std(listener)?)) as Box<dyn Listener>);
+                    }
                     Err(error) => failure = error,
                 }
             }

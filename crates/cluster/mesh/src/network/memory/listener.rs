@@ -33,7 +33,7 @@ impl Listener for MemoryListener {
         Box::pin(async move {
             let accepted = self.incoming.lock().await.recv().await;
             let (stream, peer) = accepted.ok_or_else(|| io::Error::from(io::ErrorKind::NotConnected))?;
-            Ok((Box::new(stream), peer))
+            Ok((Box::new(stream) as BoxedStream, peer))
         })
     }
 

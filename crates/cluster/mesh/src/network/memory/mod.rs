@@ -149,7 +149,7 @@ impl Network for MemoryNetwork {
             }
             table.hosts.insert(address.clone(), self.name.clone());
             table.listeners.insert(address.clone(), Entry { number, connections });
-            Ok(Box::new(MemoryListener::new(address, number, incoming, self.shared.clone())))
+            Ok(Box::new(MemoryListener::new(address, number, incoming, self.shared.clone())) as Box<dyn Listener>)
         })
     }
 }
