@@ -17,7 +17,7 @@ use crate::data_dir::DataDir;
 use crate::service_manager::ServiceManager;
 use crate::signals::Signals;
 use crate::succession::Superseded;
-use crate::upgrade::OlderPeers;
+use crate::upgrade::{ClosedSite, OlderPeers};
 use crate::{addresses, shutdown};
 
 /// Why a node stopped running.
@@ -96,7 +96,7 @@ async fn live_until(
                 spread_notice(&dir, error.downcast_ref()).await;
                 return Ok(RunEnd::Removed(error.to_string()));
             }
-            Err(error) if error.is::<OlderPeers>() => return Ok(RunEnd::Incompatible(error.to_string())),
+            Err(error) if error.is::<OlderPeers>() || error.is::<ClosedSite>() => return Ok(RunEnd::Incompatible(error.to_string())),
             Err(error) if error.is::<Failed>() => return Ok(RunEnd::Fatal(error.to_string())),
             Err(error) if error.is::<Diverged>() => return Ok(RunEnd::Diverged(error.to_string())),
             Err(error) if is_damage(&error) => return Ok(RunEnd::Damaged(error)),

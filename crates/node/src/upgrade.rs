@@ -15,7 +15,7 @@ use flotilla_mesh::{LinkStatus, Mesh};
 use flotilla_model::{Command, Release, State};
 
 pub(crate) use survey::survey;
-pub(crate) use verdict::OlderPeers;
+pub(crate) use verdict::{ClosedSite, OlderPeers};
 
 /// An upgrade takes minutes, so polling at this interval is enough.
 const LOOK_EVERY: Duration = Duration::from_secs(1);

@@ -11,7 +11,7 @@ use flotilla_model::{NodeId, SnapshotHead, State};
 use futures::future::join_all;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::verdict::{RunningPeer, Verdict, judge};
+use super::verdict::{RunningPeer, Verdict, judge, judge_closed_site};
 use crate::wiring::{StateHeader, state_request};
 
 const LOOK_EVERY: Duration = Duration::from_millis(20);
@@ -20,8 +20,8 @@ const ASK_EVERY: Duration = Duration::from_millis(250);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 const REMIND_EVERY: Duration = Duration::from_secs(30);
 
-/// Waits until this node may take part, or fails with [`super::OlderPeers`]. `mesh` must answer no request. `peers` are the addresses that
-/// the node was given when it joined.
+/// Waits until this node may take part, or fails with [`super::OlderPeers`] or [`super::ClosedSite`]. `mesh` must answer no request.
+/// `peers` are the addresses that the node was given when it joined.
 pub(crate) async fn survey(
     mesh: &Mesh,
     node: NodeId,
@@ -38,12 +38,14 @@ pub(crate) async fn survey(
     };
     // The survey continues without the silent peers.
     let _ = timeout(ANSWER_TIMEOUT, all_tried).await;
+    if stored.state.members.is_handed_over() {
+        return Ok(judge_closed_site(&ask_peers(mesh).await)?);
+    }
     let mut reminder = Instant::now();
     loop {
         let mut verdict = judge(node, &stored.voter_sets, running_peers(mesh).collect());
         if verdict != Verdict::TakePart {
-            let asked = join_all(running_peers(mesh).map(|peer| with_formats(mesh, peer))).await;
-            verdict = judge(node, &stored.voter_sets, asked);
+            verdict = judge(node, &stored.voter_sets, ask_peers(mesh).await);
         }
         match verdict {
             Verdict::TakePart => return Ok(()),
@@ -71,6 +73,10 @@ fn running_peers(mesh: &Mesh) -> impl Iterator<Item = RunningPeer> + use<> {
     control_links(mesh).filter_map(|link| {
         Some(RunningPeer { node: link.peer, address: link.address, version: link.software_version?, is_outdated: None })
     })
+}
+
+async fn ask_peers(mesh: &Mesh) -> Vec<RunningPeer> {
+    join_all(running_peers(mesh).map(|peer| with_formats(mesh, peer))).await
 }
 
 async fn with_formats(mesh: &Mesh, peer: RunningPeer) -> RunningPeer {

@@ -15,6 +15,11 @@ pub(super) struct RunningPeer {
 }
 
 impl RunningPeer {
+    /// Whether the peer has current formats, or has started its log with this release and is about to raise them.
+    fn has_decided(&self) -> bool {
+        self.is_outdated.is_some_and(|is_outdated| !is_outdated || !self.runs_before(Release::newest()))
+    }
+
     fn runs_before(&self, release: Release) -> bool {
         Release::parse(&self.version).is_some_and(|own| own < release)
     }
@@ -59,10 +64,23 @@ impl OlderPeers {
     }
 }
 
+/// A closed site accepts no change of its formats, so its nodes would never open their ports.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "a hand-over has closed this site, so its data cannot be upgraded. Nothing was changed. Start the cluster's earlier release on all \
+     nodes, and complete or cancel the hand-over. If it is already cancelled, start this node after the others"
+)]
+pub(crate) struct ClosedSite;
+
+/// For a node whose outdated data shows a hand-over. Only a peer can prove that the site has opened again.
+pub(super) fn judge_closed_site(running: &[RunningPeer]) -> Result<(), ClosedSite> {
+    if running.iter().any(RunningPeer::has_decided) { Ok(()) } else { Err(ClosedSite) }
+}
+
 /// `voter_sets` is empty for a node without data.
 pub(super) fn judge(node: NodeId, voter_sets: &[BTreeSet<NodeId>], running: Vec<RunningPeer>) -> Verdict {
-    // The cluster has left this node behind, or another node has already decided. Any older peer is left behind too.
-    if running.iter().any(|peer| peer.is_outdated == Some(false)) {
+    // Any older peer is left behind too.
+    if running.iter().any(RunningPeer::has_decided) {
         return Verdict::TakePart;
     }
     let is_older = |peer: &RunningPeer| peer.runs_before(Release::PREVIOUS) || peer.is_outdated == Some(true);
@@ -115,6 +133,20 @@ mod tests {
             let peers = [("0.8.0", Some(true)), (version, Some(false))];
             assert_eq!(verdict(&[&[1, 2, 3, 4, 5]], &peers), Verdict::TakePart);
         }
+    }
+
+    #[test]
+    fn a_peer_of_this_release_that_has_yet_to_raise_its_formats_is_followed() {
+        assert_eq!(verdict(&[&[1, 2, 3, 4, 5]], &[(OWN, Some(true))]), Verdict::TakePart);
+    }
+
+    #[test]
+    fn a_node_of_a_closed_site_starts_only_if_the_cluster_has_continued() {
+        let peer =
+            |is_outdated| RunningPeer { node: NodeId(2), address: String::new(), version: OWN.to_owned(), is_outdated };
+        assert_eq!(judge_closed_site(&[]), Err(ClosedSite));
+        assert_eq!(judge_closed_site(&[peer(None)]), Err(ClosedSite));
+        assert_eq!(judge_closed_site(&[peer(Some(false))]), Ok(()));
     }
 
     #[test]

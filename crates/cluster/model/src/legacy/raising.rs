@@ -51,6 +51,7 @@ impl State {
 fn switch_formats(state: &State, now_ms: u64) -> Command {
     let switch = state.use_formats(Release::PREVIOUS, AUTHOR, now_ms);
     // Four eyes would hold an attributed command, and no approver can log in before the formats are raised.
+    // An exception in `apply` would make the previous release build another state from this entry.
     if state.approvals.policy().is_some() {
         return switch;
     }
