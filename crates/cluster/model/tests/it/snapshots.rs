@@ -274,7 +274,7 @@ fn filled_completely() -> State {
 /// In the formats of release 0.9 or 0.10, a node writes the bytes that those releases write. No other old version is written.
 fn check_rewriting(state: &State, sample: &[u8]) {
     let (version, written) = (version_of(sample), encoded(state));
-    assert_eq!(version_of(&written), if version <= 24 { 24 } else { 32 });
+    assert_eq!(version_of(&written), if version <= 24 { 24 } else { version.max(32) });
     assert!(version != version_of(&written) || written == sample, "version {version} is written in another form");
     assert_eq!(State::check_snapshot(&mut written.as_slice()).ok(), Some(state.digest()), "version {version}");
     let read = State::decode_snapshot(&mut written.as_slice()).unwrap();
