@@ -17,6 +17,7 @@ const PAUSE_MS: u64 = 40;
 
 pub(crate) struct SteadyLoad {
     ends: Arc<AtomicBool>,
+    pauses: Arc<AtomicBool>,
     done: Arc<AtomicU64>,
     /// The error that stopped the load.
     failure: Arc<Mutex<Option<String>>>,
@@ -49,6 +50,8 @@ impl SteadyLoad {
         let (end, count) = (Arc::clone(&ends), Arc::clone(&done));
         let failure = Arc::new(Mutex::new(None));
         let told = Arc::clone(&failure);
+        let pauses = Arc::new(AtomicBool::new(true));
+        let is_pausing = Arc::clone(&pauses);
         let sending = async move {
             let pause_ms = std::env::var("LOAD_PAUSE_MS").map_or(Ok(PAUSE_MS), |text| text.parse())?;
             let mut longest = Duration::ZERO;
@@ -62,14 +65,21 @@ impl SteadyLoad {
                 ensure!(status.is_success(), "request {number}: {status}: {}", answer.text().await?);
                 longest = longest.max(begun.elapsed());
                 count.fetch_add(1, Ordering::Relaxed);
-                tokio::time::sleep(Duration::from_millis(pause_ms)).await;
+                if is_pausing.load(Ordering::Relaxed) {
+                    tokio::time::sleep(Duration::from_millis(pause_ms)).await;
+                }
             }
             Ok(longest)
         };
         let task = tokio::spawn(async move {
             sending.await.inspect_err(|error: &anyhow::Error| *told.lock() = Some(format!("{error:#}")))
         });
-        Self { ends, done, failure, task }
+        Self { ends, pauses, done, failure, task }
+    }
+
+    /// For a change that is so short that it could fall into a pause.
+    pub(crate) fn stop_pausing(&self) {
+        self.pauses.store(false, Ordering::Relaxed);
     }
 
     /// Waits until this many more requests have completed.

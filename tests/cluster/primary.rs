@@ -28,6 +28,7 @@ async fn no_request_fails_during_a_primary_hand_over() -> Result<()> {
         loads.push(SteadyLoad::of_parameters(&scene, index)?);
     }
     for load in &loads {
+        load.stop_pausing();
         load.more(3).await?;
     }
     let mut from = primary(&scene, 0).await?.node.context("there is no primary")?;

@@ -293,14 +293,16 @@ async fn connections_survive_if_the_peer_refuses_a_new_certificate() {
     assert!(first.mesh.links().iter().all(|link| link.connections == 1));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_revocation_cuts_established_links() {
     let (first, second) = Cluster::in_memory().pair().await;
     let mut parts = second.credentials.current().parts().clone();
     parts.revoked = RevokedSerials::from_iter([first.credentials.current().info().serial.clone()]);
+    let revoked = tokio::time::Instant::now();
     second.credentials.publish(Credentials::new(parts).unwrap());
-    wait_for_level(&first, "rejected", |level| matches!(level, PeerReachability::Rejected { .. })).await;
     wait_until("all links are down", || first.mesh.links().iter().all(|link| link.state != LinkState::Connected)).await;
+    assert!(revoked.elapsed() < Duration::from_secs(1), "{:?}", revoked.elapsed());
+    wait_for_level(&first, "rejected", |level| matches!(level, PeerReachability::Rejected { .. })).await;
     assert!(first.mesh.call(PEER, TrafficClass::Control, "echo", TIMEOUT).await.is_err());
 }
 
