@@ -2,18 +2,24 @@
 //!
 //! Cargo builds a library with the features that the selected packages request. `crates/base/features` makes the program request every
 //! feature that any test needs, so every package selection that includes the program shares the compiled libraries.
+//!
+//! Our own crates are shared with plain `cargo run` too. Each is compiled twice anyway: as a library, and with its unit tests.
+//! `xtask/wrappers/compiler.sh` gives only the second compilation to clippy, which would switch off the first optimisations of rustc.
+//! Cargo keeps separate results for each `RUSTC_WORKSPACE_WRAPPER` and each value of `incremental`, but not for each `RUSTC_WRAPPER`.
 
 use std::io::{BufRead, BufReader};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::{env, fs};
 
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::Value;
 
-use crate::step::{add_component, cargo, describe, run};
+use crate::step::{add_component, cargo, describe, output_of, run};
 
 /// The package of the program.
 pub(crate) const PROGRAM: &str = "flotilla";
+const WRAPPER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/wrappers/compiler.sh");
 
 /// A cargo command that compiles our crates with clippy, so that building also lints.
 pub(crate) fn checked_cargo(arguments: &[&str]) -> Command {
@@ -22,13 +28,22 @@ pub(crate) fn checked_cargo(arguments: &[&str]) -> Command {
 
 /// Configures a command that calls cargo to compile the same way as [`checked_cargo`].
 pub(crate) fn with_clippy(mut command: Command) -> Command {
-    // The variables that `cargo clippy -- -D warnings` sets.
+    command.env("RUSTC_WRAPPER", WRAPPER);
+    // A contributor's own wrapper, such as sccache.
+    if let Some(wrapper) = env::var_os("RUSTC_WRAPPER").filter(|wrapper| wrapper != WRAPPER) {
+        command.env("LIBRARY_WRAPPER", wrapper);
+    }
+    // Contributors build again and again.
+    if env::var_os("CARGO_INCREMENTAL").is_none()
+        && let Ok(folder) = built("incremental")
+    {
+        command.env("INCREMENTAL_FOLDER", folder);
+    }
     command
-        .env("RUSTC_WORKSPACE_WRAPPER", "clippy-driver")
-        .env("CLIPPY_ARGS", "-D__CLIPPY_HACKERY__warnings__CLIPPY_HACKERY__");
-    // Contributors build again and again. `CARGO_INCREMENTAL=0` still overrides this.
-    command.env("CARGO_PROFILE_DEV_INCREMENTAL", "true");
-    command
+}
+
+pub(crate) fn add_clippy() -> Result<()> {
+    add_component("clippy", "clippy")
 }
 
 /// Builds the programs and examples with the same settings as the tests.
@@ -36,31 +51,58 @@ pub(crate) fn build() -> Result<()> {
     build_only(&["--workspace", "--bins", "--examples"])
 }
 
-/// Like [`build`], plus all tests and the benchmark. A single command keeps all processors busy until the end.
-pub(crate) fn build_with_tests() -> Result<()> {
-    build_only(&["--workspace", "--bins", "--examples", "--tests", "--bench", "parts"])
+/// The command of [`build`], plus all tests and the benchmark. A single command keeps all processors busy until the end.
+pub(crate) fn with_tests() -> Result<Command> {
+    add_clippy()?;
+    Ok(checked_cargo(&["build", "--locked", "--workspace", "--bins", "--examples", "--tests", "--bench", "parts"]))
 }
 
 /// Builds the packages and targets selected by these cargo arguments.
 pub(crate) fn build_only(selection: &[&str]) -> Result<()> {
-    add_component("clippy", "clippy")?;
+    add_clippy()?;
     run("build", checked_cargo(&[&["build", "--locked"], selection].concat()))
 }
 
 /// The path of a program built by [`build`], such as `flotilla` or `examples/reference`.
 pub(crate) fn built(name: &str) -> Result<PathBuf> {
-    Ok(std::env::current_exe()?.with_file_name(name))
+    Ok(env::current_exe()?.with_file_name(name))
 }
 
-/// A program that `cargo build --release` has built.
-pub(crate) fn built_for_release(name: &str) -> Result<PathBuf> {
-    Ok(built("../release")?.join(name))
+/// A program that was built with another profile than `dev`.
+pub(crate) fn built_with(profile: &str, name: &str) -> Result<PathBuf> {
+    Ok(built("..")?.join(profile).join(name))
 }
 
-/// After [`build_with_tests`], fails if `cargo run` or `cargo xtask` would not share the tests' library builds.
+/// After [`with_tests`], checks what Cargo has reused from builds without the wrapper: their warnings fail, and their tests are linted.
+pub(crate) fn lint_reused() -> Result<()> {
+    let output = output_of(with_tests()?.args(["--quiet", "--message-format=json"]))?;
+    let mut has_removed_tests = false;
+    for message in serde_json::Deserializer::from_slice(&output).into_iter::<Value>() {
+        let message = message?;
+        let diagnostic = &message["message"];
+        ensure!(diagnostic["level"] != "warning", "{}", diagnostic["rendered"].as_str().unwrap_or("a warning"));
+        if let Some(program) = message["executable"].as_str()
+            && message["profile"]["test"] == true
+            && !is_linted(Path::new(program))?
+        {
+            fs::remove_file(program).with_context(|| format!("cannot remove {program}"))?;
+            has_removed_tests = true;
+        }
+    }
+    if has_removed_tests { run("lint", with_tests()?) } else { Ok(()) }
+}
+
+/// Clippy adds its variable to the inputs of everything that it compiles.
+fn is_linted(program: &Path) -> Result<bool> {
+    let inputs = program.with_extension("d");
+    let inputs = fs::read_to_string(&inputs).with_context(|| format!("cannot read {}", inputs.display()))?;
+    Ok(inputs.contains("env-dep:CLIPPY_ARGS"))
+}
+
+/// After [`with_tests`], fails if plain `cargo run` or `cargo xtask` would compile anything again.
 pub(crate) fn check_shared_libraries() -> Result<()> {
     for package in [PROGRAM, "xtask"] {
-        let mut command = checked_cargo(&["build", "--locked", "--quiet", "--message-format=json", "-p", package]);
+        let mut command = cargo(&["build", "--locked", "--quiet", "--message-format=json", "-p", package]);
         let mut cargo = command.stdout(Stdio::piped()).spawn().with_context(|| describe(&command))?;
         let messages = BufReader::new(cargo.stdout.take().context("standard output was not captured")?);
         if let Some(library) = first_compiled(messages.lines().map_while(Result::ok)) {
@@ -87,6 +129,33 @@ fn first_compiled(messages: impl Iterator<Item = String>) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_wrapper_lints_our_code_in_every_compilation_but_the_shared_one() {
+        let clean = "pub fn is_empty(text: &str) -> bool { text.is_empty() }";
+        let lint = "pub fn is_empty(text: &str) -> bool { text.len() == 0 }";
+        let warning = "fn unused() {}";
+        // The last column says whether clippy has run, or is `None` if the code is refused.
+        let cases = [
+            ("flotilla-mail", "src/lib.rs", "--test", clean, Some(true)),
+            ("flotilla-mail", "src/lib.rs", "--test", lint, None),
+            ("flotilla-mail", "example.rs", "--crate-type=lib", lint, None),
+            ("flotilla-mail", "src/lib.rs", "--crate-type=lib", clean, Some(false)),
+            ("flotilla-mail", "src/lib.rs", "--crate-type=lib", warning, None),
+            ("serde", "src/lib.rs", "--crate-type=lib", warning, Some(false)),
+        ];
+        for (package, file, kind, source, expected) in cases {
+            let folder = tempfile::tempdir().unwrap();
+            fs::create_dir(folder.path().join("src")).unwrap();
+            fs::write(folder.path().join(file), source).unwrap();
+            let mut compiler = Command::new(WRAPPER);
+            compiler.args(["rustc", "--crate-name=sample", file, kind, "--emit=metadata,dep-info"]);
+            compiler.current_dir(&folder).env("CARGO_PKG_NAME", package).env_remove("INCREMENTAL_FOLDER");
+            let output = compiler.output().unwrap();
+            let found = output.status.success().then(|| is_linted(&folder.path().join("sample")).unwrap());
+            assert_eq!(found, expected, "{package} {file} {kind} {source}: {output:?}");
+        }
+    }
 
     #[test]
     fn a_recompiled_library_is_reported() {

@@ -103,11 +103,8 @@ enum XtaskCommand {
         #[arg(long, requires = "short")]
         record: bool,
     },
-    /// Run the load harness on the release build; arguments go to the harness: figures, events, compare, run SCENARIO
-    Bench {
-        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
-        arguments: Vec<String>,
-    },
+    /// Run the load harness on an optimised build; arguments go to the harness: figures, events, compare, run SCENARIO
+    Bench(bench::Options),
 }
 
 fn main() -> ExitCode {
@@ -128,10 +125,10 @@ fn main() -> ExitCode {
         XtaskCommand::Sim(options) => simulation::run(&options),
         XtaskCommand::Fuzz(options) => fuzz::run(&options),
         XtaskCommand::Sizing => bench::sizing(),
-        XtaskCommand::Parts { short: false, .. } => parts::measure(parts::Run::Release),
+        XtaskCommand::Parts { short: false, .. } => parts::measure(parts::Run::Optimised),
         XtaskCommand::Parts { record: false, .. } => parts::measure(parts::Run::Short),
         XtaskCommand::Parts { .. } => parts::measure(parts::Run::ShortToRecord),
-        XtaskCommand::Bench { arguments } => bench::bench(&arguments),
+        XtaskCommand::Bench(options) => bench::bench(&options),
     });
     match result {
         Ok(()) => ExitCode::SUCCESS,

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
 
+use crate::bench::MEASURING;
 use crate::build::checked_cargo;
 use crate::step::{cargo, run};
 
@@ -38,15 +39,15 @@ type Ratios = BTreeMap<String, f64>;
 /// The kind of benchmark run. A short run uses the test build.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Run {
-    Release,
+    Optimised,
     Short,
     /// A short run whose ratios replace the recorded ones.
     ShortToRecord,
 }
 
 pub(crate) fn measure(kind: Run) -> Result<()> {
-    let short = kind != Run::Release;
-    let profile = if short { "dev" } else { "release" };
+    let short = kind != Run::Optimised;
+    let profile = if short { "dev" } else { MEASURING };
     let cargo = if short { checked_cargo } else { cargo };
     let mut command = cargo(&["bench", "--locked", "--workspace", "--bench", "parts", "--profile", profile, "--"]);
     if short {
@@ -62,7 +63,7 @@ pub(crate) fn measure(kind: Run) -> Result<()> {
 
     let measured = measured()?;
     match kind {
-        Run::Release => {
+        Run::Optimised => {
             for (part, ratio) in &measured {
                 println!("{part:<24} {ratio:>10.2} times its reference");
             }

@@ -2,7 +2,7 @@
 
 use std::ffi::OsStr;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::Instant;
 
 use anyhow::{Context, Result, bail, ensure};
@@ -41,14 +41,30 @@ pub(crate) fn run(name: &str, command: Command) -> Result<()> {
 }
 
 /// Like [`run`], but prints nothing after the command's own output.
-pub(crate) fn run_last(name: &str, mut command: Command) -> Result<()> {
+pub(crate) fn run_last(name: &str, command: Command) -> Result<()> {
+    start(name, command)?.wait()
+}
+
+/// Starts a step, so that other work can run beside it.
+pub(crate) fn start(name: &str, mut command: Command) -> Result<RunningStep> {
     let line = describe(&command);
     println!("\n==> {name}: {line}");
-    let status = command.status().with_context(|| format!("{name}: cannot start {line}"))?;
-    if !status.success() {
-        bail!("{name} exited with {status}\nrepeat it with: {line}");
+    let child = command.spawn().with_context(|| format!("{name}: cannot start {line}"))?;
+    Ok(RunningStep { name: name.to_owned(), line, child })
+}
+
+pub(crate) struct RunningStep {
+    name: String,
+    line: String,
+    child: Child,
+}
+
+impl RunningStep {
+    pub(crate) fn wait(mut self) -> Result<()> {
+        let status = self.child.wait()?;
+        ensure!(status.success(), "{} exited with {status}\nrepeat it with: {}", self.name, self.line);
+        Ok(())
     }
-    Ok(())
 }
 
 /// Like [`run`], for a step that runs concurrently with others. Its output is shown only if it fails.

@@ -25,7 +25,7 @@ use std::process::Command;
 use anyhow::{Context, Result};
 use clap::Args;
 
-use crate::build::{built, built_for_release};
+use crate::build::{built, built_with};
 use crate::needs;
 use crate::step::{cargo, run};
 use contents::InstallPaths;
@@ -58,7 +58,7 @@ pub(crate) fn package(options: &Options) -> Result<()> {
         Some(binary) => stripped(binary)?,
         None => {
             run("build", cargo(&["build", "--locked", "--release", "--bin", "flotilla"]))?;
-            stripped(&built_for_release("flotilla")?)?
+            stripped(&built_with("release", "flotilla")?)?
         }
     };
     make_all(&program, options.fast)?;

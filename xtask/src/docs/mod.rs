@@ -41,12 +41,12 @@ pub(crate) fn docs(check: bool) -> Result<()> {
         ("docs/reference/openapi.json", rest::openapi()?),
     ];
     for (path, text) in &pages {
-        if check {
-            let found = std::fs::read_to_string(path).unwrap_or_default();
-            ensure!(found == *text, "{path} is out of date\nregenerate it with: cargo xtask docs");
-        } else {
-            std::fs::write(path, text).with_context(|| format!("cannot write {path}"))?;
+        // A rewritten page would rebuild the program, which embeds the manual.
+        if std::fs::read_to_string(path).is_ok_and(|found| found == *text) {
+            continue;
         }
+        ensure!(!check, "{path} is out of date\nregenerate it with: cargo xtask docs");
+        std::fs::write(path, text).with_context(|| format!("cannot write {path}"))?;
     }
     let mut problems = links::broken()?;
     problems.extend(commands::problems()?);

@@ -25,11 +25,6 @@ const SETTINGS: &str = "xtask/linters";
 /// The folder for samples, generated settings and caches.
 const SCRATCH: &str = "target/scripts";
 
-/// Installs the tools ahead of [`check`], which reports any that cannot be installed on this machine.
-pub(crate) fn install() -> Result<()> {
-    installation::provide().map(drop)
-}
-
 /// Runs every tool that is available. A finding takes precedence over a [`LeftOut`] error.
 pub(crate) fn check() -> Result<()> {
     println!("\n==> scripts");

@@ -3,15 +3,14 @@
 mod one_package;
 mod record;
 mod runner;
+mod stopwatch;
+mod test_times;
 
-use std::thread;
-use std::time::{Duration, Instant};
-
-use anyhow::{Result, anyhow};
+use anyhow::Result;
 use clap::Args;
 
-use crate::cargo_tools::{DENY, NEXTEST};
-use crate::needs::{self, Scope, UnmetNeed};
+use crate::cargo_tools::NEXTEST;
+use crate::needs::{self, Scope};
 use crate::{build, demo, deny, distribution, docs, format, parts, scripts, tidy};
 use record::Record;
 use runner::Runner;
@@ -37,7 +36,7 @@ pub(crate) struct Options {
 }
 
 pub(crate) fn test(options: &Options) -> Result<()> {
-    let mut record = Record::new();
+    let mut record = Record::new()?;
     let result = match &options.package {
         Some(package) => one_package::test(&mut record, package, options.filter.as_deref()),
         None => workspace(&mut record, options),
@@ -51,50 +50,37 @@ fn is_ci() -> bool {
 
 /// The tests come last, so that their summary is at the end of the output.
 fn workspace(record: &mut Record, options: &Options) -> Result<()> {
-    let is_quick = options.quick;
-    // Installing mostly waits for the network and the disk. The scope waits for it to finish, even if the build fails.
-    let (unmet, install_time) = thread::scope(|scope| {
-        let installing = scope.spawn(|| install(is_quick));
-        record.step("format", || format::format(true))?;
-        record.step("tidy", tidy::check)?;
-        record.step("build and lint", build::build_with_tests)?;
-        installing.join().map_err(|_| anyhow!("the installation panicked"))
-    })?;
-    record.add_time("(installations, beside these)", install_time);
-    record.add_unmet(&unmet);
-    let runner = Runner::new(["--workspace"])?;
-    if !is_quick {
-        record.step("shared libraries", build::check_shared_libraries)?;
-        record.step("documentation", || docs::docs(true))?;
-        // Each of these steps uses about one processor, and the packages are tested in networks of their own.
-        thread::scope(|scope| {
-            let packages = scope.spawn(distribution::check_quickly);
-            record.step("demo", demo::check)?;
+    record.step("format", || format::format(true))?;
+    record.step("tidy", tidy::check)?;
+    let scope = if options.quick { Scope::Quick } else { Scope::All };
+    let unmet = record.overlap("build and lint", build::with_tests()?, |record| {
+        let unmet = record.timed("installations", || NEXTEST.program().map(|_| needs::supply(scope)))?;
+        record.add_unmet(&unmet);
+        if !options.quick {
             record.step("dependencies", deny::check)?;
             record.step("scripts", scripts::check)?;
-            record
-                .step("the rest of the packages", || packages.join().map_err(|_| anyhow!("the packaging panicked"))?)
-        })?;
-        record.step("parts", || parts::measure(parts::Run::Short))?;
-        record.step("test filters", || needs::check_filters(runner.command("list")))?;
-    }
-    record.print_times();
-    let wanted = if is_quick { QUICK } else { "all()" };
-    if options.long {
-        return runner.run(wanted, None, &unmet);
-    }
-    needs::long::print();
-    runner.run(&format!("{wanted} & not ({})", needs::long::filterset()), None, &unmet)
-}
+        }
+        Ok(unmet)
+    })?;
+    record.step("lint what plain cargo has built", build::lint_reused)?;
 
-/// Returns the test needs that remain unmet, and the time taken.
-fn install(is_quick: bool) -> (Vec<UnmetNeed>, Duration) {
-    let started = Instant::now();
-    let unmet = needs::supply(if is_quick { Scope::Quick } else { Scope::All });
-    // The step that needs a tool asks for it again, and reports a failure.
-    let _ = NEXTEST.program();
-    if !is_quick {
-        let _ = (DENY.program(), scripts::install());
+    let runner = Runner::new(["--workspace"])?;
+    let mut wanted = if options.quick { QUICK } else { "all()" }.to_owned();
+    if !options.long {
+        needs::long::print();
+        wanted += &format!(" & not ({})", needs::long::filterset());
     }
-    (unmet, started.elapsed())
+    if options.quick {
+        return runner.run(record, &wanted, None, &unmet, |_| Ok(()));
+    }
+
+    record.step("shared libraries", build::check_shared_libraries)?;
+    record.step("documentation", || docs::docs(true))?;
+    record.step("test filters", || needs::check_filters(runner.command("list")))?;
+    // This step compares times, so nothing runs beside it.
+    record.step("parts", || parts::measure(parts::Run::Short))?;
+    runner.run(record, &wanted, None, &unmet, |record| {
+        record.step("demo", demo::check)?;
+        record.step("packages", distribution::check_quickly)
+    })
 }

@@ -5,12 +5,10 @@ use serde::Deserialize;
 
 use super::record::Record;
 use super::runner::Runner;
-use crate::build::{PROGRAM, build_only};
+use crate::bench::LOAD_HARNESS;
+use crate::build::{PROGRAM, add_clippy, build_only};
 use crate::needs::{self, Scope};
 use crate::step::cargo;
-
-/// This crate's tests start the program, which is not one of its own targets.
-const LOAD_HARNESS: &str = "flotilla-loadtest";
 
 #[derive(Deserialize)]
 struct Workspace {
@@ -35,7 +33,9 @@ pub(super) fn test(record: &mut Record, package: &str, filter: Option<&str>) -> 
     let metadata = cargo(&["metadata", "--no-deps", "--format-version", "1"]).output().context("cannot start cargo")?;
     ensure!(metadata.status.success(), "{}", String::from_utf8_lossy(&metadata.stderr));
     let runner = Runner::new(selection(&serde_json::from_slice(&metadata.stdout)?, package)?)?;
-    let mut names = needs::list_tests(runner.command("list"))?.remove(package).unwrap_or_default();
+    add_clippy()?;
+    let mut listed = record.timed("build and lint", || needs::list_tests(runner.command("list")))?;
+    let mut names = listed.remove(package).unwrap_or_default();
     ensure!(!names.is_empty(), "the crate '{package}' has no tests");
     if let Some(filter) = filter {
         names.retain(|name| name.contains(filter));
@@ -45,10 +45,11 @@ pub(super) fn test(record: &mut Record, package: &str, filter: Option<&str>) -> 
     record.add_unmet(&unmet);
     let can_run = |name: &String| !unmet.iter().any(|need| need.leaves_out(package, name));
     ensure!(names.iter().any(can_run), "no tests ran: all matching tests were skipped");
+    // This crate's tests start the program, which is not one of its own targets.
     if package == LOAD_HARNESS {
-        build_only(&["-p", PROGRAM])?;
+        record.step("build the program", || build_only(&["-p", PROGRAM]))?;
     }
-    runner.run(&format!("package(={package})"), filter, &unmet)
+    runner.run(record, &format!("package(={package})"), filter, &unmet, |_| Ok(()))
 }
 
 /// The program is selected too, so that the libraries get their usual features. Naming the crate's targets avoids building the program.

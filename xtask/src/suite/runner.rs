@@ -5,10 +5,12 @@ use std::process::Command;
 
 use anyhow::Result;
 
+use super::record::Record;
+use super::test_times::TestTimes;
 use crate::build::with_clippy;
 use crate::cargo_tools::NEXTEST;
 use crate::needs::UnmetNeed;
-use crate::step::{like_cargo, run_last};
+use crate::step::like_cargo;
 
 pub(super) struct Runner {
     nextest: PathBuf,
@@ -27,14 +29,25 @@ impl Runner {
         command
     }
 
-    /// Runs the tests that match the filterset and contain `name`, except those with an unmet requirement.
-    pub(super) fn run(&self, wanted: &str, name: Option<&str>, unmet: &[UnmetNeed]) -> Result<()> {
+    /// Runs the tests that match the filterset and contain `name`, except those with an unmet requirement. The steps of
+    /// `meanwhile` run beside them.
+    pub(super) fn run(
+        &self,
+        record: &mut Record,
+        wanted: &str,
+        name: Option<&str>,
+        unmet: &[UnmetNeed],
+        meanwhile: impl FnOnce(&mut Record) -> Result<()>,
+    ) -> Result<()> {
         let mut command = self.command("run");
         // Tests with real nodes spend much of their time waiting.
         let threads = std::thread::available_parallelism()?.get() + 2;
         command.args(["--test-threads", &threads.to_string()]);
         command.args(["-E", &filterset(wanted, unmet.iter().filter_map(|need| need.tests.as_deref()))]).args(name);
-        run_last("tests", command)
+        let times = TestTimes::create()?;
+        times.collect_from(&mut command);
+        let result = record.overlap("tests", command, meanwhile);
+        result.and(times.print_slowest())
     }
 }
 

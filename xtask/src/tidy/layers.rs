@@ -49,7 +49,7 @@ const NARROW: &[(&str, &[&str])] = &[
         ],
     ),
     ("crates/admin/manual", &[]),
-    (LOCAL_CLUSTER, &["crates/base/http-client"]),
+    (LOCAL_CLUSTER, &["crates/base/free-ports", "crates/base/http-client"]),
     ("loadtest/bank", &["config", MODEL]),
 ];
 

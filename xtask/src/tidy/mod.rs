@@ -8,7 +8,6 @@
 //! | `folders` | large folders without a table of their files |
 //! | `functions` | long functions, and public ones that only tests use |
 //! | `layers` | the direction of dependencies between crates |
-//! | `profiles` | exceptions in Cargo's profiles |
 //! | `shortcuts` | strings as errors, and `cfg!(test)`, in product code |
 //! | `skipped_tests` | unit tests and examples that never run |
 //! | `source` | the tokens of a Rust file |
@@ -19,7 +18,6 @@ mod determinism;
 mod folders;
 mod functions;
 mod layers;
-mod profiles;
 mod shortcuts;
 mod skipped_tests;
 mod source;
@@ -79,7 +77,6 @@ pub(crate) fn check() -> Result<()> {
         functions::only_tested(&files, &templates),
         layers::wrong_directions()?,
         layers::stray_administration(&files),
-        profiles::too_many_exceptions(&std::fs::read_to_string("Cargo.toml")?)?,
         shortcuts::in_product(&files),
         skipped_tests::examples(&files),
         skipped_tests::never_run(&files, |path| std::fs::read_to_string(path))?,

@@ -1,4 +1,6 @@
 //! Finds tests that would never run: unit tests in a crate whose manifest says `test = false`, and Rust examples in doc comments.
+//!
+//! A crate without unit tests may not say `test = false` either, because clippy reads a library only in its test program.
 
 use anyhow::{Context, Result};
 use toml::{Table, Value};
@@ -10,12 +12,12 @@ pub(super) fn never_run(
     read: impl Fn(&str) -> std::io::Result<String>,
 ) -> Result<Vec<Finding>> {
     let mut findings = Vec::new();
-    for file in files.iter().filter(|file| !file.tests.is_empty()) {
-        let Some((folder, _)) = file.path.split_once("/src/") else { continue };
+    for file in files {
+        let Some(folder) = file.path.strip_suffix("/src/lib.rs") else { continue };
         let path = format!("{folder}/Cargo.toml");
         let manifest: Table = read(&path).with_context(|| format!("cannot read {path}"))?.parse()?;
         if manifest.get("lib").and_then(|lib| lib.get("test")).and_then(Value::as_bool) == Some(false) {
-            let text = format!("these tests never run: remove `test = false` from {path}");
+            let text = format!("this library is neither linted nor tested: remove `test = false` from {path}");
             findings.push(Finding { path: file.path.clone(), line: 1, text });
         }
     }
@@ -43,12 +45,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tests_in_a_library_without_a_test_program_are_reported() {
-        let tested = "#[cfg(test)]\nmod tests {}\n";
-        let sources = [("off/src/a.rs", tested), ("off/src/b.rs", "fn b() {}\n"), ("on/src/c.rs", tested)];
-        let files = sources.map(|(path, source)| SourceFile::new(path, source));
+    fn a_library_without_a_test_program_is_reported() {
+        let files = ["off/src/lib.rs", "off/src/b.rs", "on/src/lib.rs"].map(|path| SourceFile::new(path, ""));
         let findings = never_run(&files, |path| Ok(format!("[lib]\ntest = {}\n", path.starts_with("on/")))).unwrap();
-        assert_eq!(findings.iter().map(|finding| finding.path.as_str()).collect::<Vec<_>>(), ["off/src/a.rs"]);
+        assert_eq!(findings.iter().map(|finding| finding.path.as_str()).collect::<Vec<_>>(), ["off/src/lib.rs"]);
     }
 
     #[test]
