@@ -24,6 +24,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 pub(crate) async fn follow(consensus: Consensus, mesh: Mesh) {
     let mut looked = tokio::time::interval(LOOK_EVERY);
     let (mut known, mut has_warned) = (None, false);
+    let mut switch_index = None;
     let started_ms = now_ms();
     loop {
         looked.tick().await;
@@ -36,10 +37,15 @@ pub(crate) async fn follow(consensus: Consensus, mesh: Mesh) {
         mesh.set_oldest_release(if state.is_isolated() { Release::newest() } else { formats.max(Release::PREVIOUS) });
         if let Some(former) = known.replace(formats).filter(|former| *former != formats) {
             tracing::info!(%former, %formats, "the cluster has switched its formats; earlier releases can no longer run");
-            // Take a new snapshot, so that an earlier release fails early with a clear error instead of reaching unreadable log entries.
-            if let Err(error) = consensus.trigger_snapshot().await {
-                tracing::warn!(%error, "cannot take a snapshot in the new formats yet");
-            }
+            switch_index = Some(consensus.view().index);
+        }
+        // With a new snapshot, an earlier release fails early with a clear error instead of reaching unreadable log entries. The request
+        // is repeated, because Raft ignores it while it is building another snapshot.
+        if consensus.status().snapshot_index < switch_index
+            && consensus.snapshot_failure().is_none()
+            && let Err(error) = consensus.trigger_snapshot().await
+        {
+            tracing::warn!(%error, "cannot take a snapshot in the new formats yet");
         }
         let is_held_back = state.is_outdated() && mesh.links().iter().any(is_to_earlier_release);
         if is_held_back && !std::mem::replace(&mut has_warned, true) {

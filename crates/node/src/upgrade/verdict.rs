@@ -68,13 +68,15 @@ impl OlderPeers {
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "a hand-over has closed this site, so its data cannot be upgraded. Nothing was changed. Start the cluster's earlier release on all \
-     nodes, and complete or cancel the hand-over. If it is already cancelled, start this node after the others"
+     nodes, and complete or cancel the hand-over. If it is already cancelled, start this node when the others are serving, or let it \
+     catch up with the earlier release first"
 )]
 pub(crate) struct ClosedSite;
 
-/// For a node whose outdated data shows a hand-over. Only a peer can prove that the site has opened again.
+/// For a node whose outdated data shows a hand-over. Only a peer with current formats proves that the site has opened again:
+/// any other may have missed the hand-over.
 pub(super) fn judge_closed_site(running: &[RunningPeer]) -> Result<(), ClosedSite> {
-    if running.iter().any(RunningPeer::has_decided) { Ok(()) } else { Err(ClosedSite) }
+    if running.iter().any(|peer| peer.is_outdated == Some(false)) { Ok(()) } else { Err(ClosedSite) }
 }
 
 /// `voter_sets` is empty for a node without data.
@@ -146,6 +148,7 @@ mod tests {
             |is_outdated| RunningPeer { node: NodeId(2), address: String::new(), version: OWN.to_owned(), is_outdated };
         assert_eq!(judge_closed_site(&[]), Err(ClosedSite));
         assert_eq!(judge_closed_site(&[peer(None)]), Err(ClosedSite));
+        assert_eq!(judge_closed_site(&[peer(Some(true))]), Err(ClosedSite));
         assert_eq!(judge_closed_site(&[peer(Some(false))]), Ok(()));
     }
 
