@@ -132,8 +132,8 @@ mod tests {
 
     #[test]
     fn the_wrapper_lints_our_code_in_every_compilation_but_the_shared_one() {
-        let clean = "pub fn is_empty(text: &str) -> bool { text.is_empty() }";
-        let lint = "pub fn is_empty(text: &str) -> bool { text.len() == 0 }";
+        let clean = "pub fn is_blank(text: &str) -> bool { text.is_empty() }";
+        let lint = "pub fn is_blank(text: &str) -> bool { text.len() == 0 }";
         let warning = "fn unused() {}";
         // The last column says whether clippy has run, or is `None` if the code is refused.
         let cases = [
