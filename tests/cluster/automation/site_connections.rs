@@ -59,10 +59,17 @@ impl Bank {
 #[tokio::test]
 async fn a_route_needs_few_logins_and_idle_connections_are_closed() -> Result<()> {
     let bank = Bank::start(3, "").await?;
-    bank.send_from_all("a", 20).await?;
-    let logins = bank.relay.counts().total;
-    // Each node has four connections. On a loaded machine, a few checks may time out and cause another login.
-    assert!(bank.delivered()? == 60 && logins <= 12 + 6, "{logins} logins");
+    let mut batches = 0;
+    // The first batches open the connections. A stalled machine may cost further logins, because the check before a reuse times out.
+    let logins = wait_until("twelve files in a row need no login", DEADLINE, async || {
+        let before = bank.relay.counts().total;
+        batches += 1;
+        bank.send_from_all(&format!("a{batches}"), 4).await?;
+        Ok((bank.relay.counts().total == before).then_some(before))
+    })
+    .await?;
+    assert_eq!(bank.delivered()?, 12 * batches);
+    assert!(bank.relay.counts().open <= 12, "each node has four connections");
     let counted = try_join_all((0..3).map(|index| bank.metric(index, "logins_total"))).await?;
     assert_eq!(counted.iter().sum::<usize>(), logins);
 
