@@ -7,11 +7,11 @@ use tempfile::TempDir;
 
 use crate::common::{DEADLINE, PASSWORD, Scene};
 
-/// The kernel releases the lock when the last process of a run exits, however it exits.
-const SCRIPT: &str = "exec 9>lock\n\
-    flock --nonblock 9 || echo $FLOTILLA_EVENT >> overlaps\n\
+/// Each run writes its process id to `turns` for as long as it can act. A lock would not do: a killed process keeps it until the kernel
+/// schedules its exit, which is late for a program with a low priority.
+const SCRIPT: &str = "echo $$ >> turns\n\
     echo $FLOTILLA_EVENT >> runs\n\
-    while [ -e hold ]; do sleep 0.05; done\n\
+    while [ -e hold ]; do sleep 0.05; echo $$ >> turns; done\n\
     echo $FLOTILLA_EVENT >> ends";
 
 /// Three nodes on this machine, and a folder shared by the programs that they run.
@@ -85,7 +85,9 @@ impl Stage {
         self.scene.settled().await?;
         self.scene.drained(0).await?;
         let runs = self.lines("runs");
-        assert_eq!(self.lines("overlaps"), Vec::<String>::new(), "two ran at the same time; in order: {runs:?}");
+        let mut turns = self.lines("turns");
+        turns.dedup();
+        assert_eq!(turns.len(), runs.len(), "two ran at the same time; processes: {turns:?}, events: {runs:?}");
         assert!(runs.is_sorted() && runs.len() == 4, "{runs:?}");
         Ok(())
     }
