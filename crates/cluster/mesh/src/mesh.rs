@@ -160,9 +160,9 @@ impl Mesh {
         self.shared.admission.barred.send_replace(barred);
     }
 
-    /// From now on, refuses nodes that run a release older than `oldest`.
+    /// From now on, refuses nodes that run a release older than `oldest`. Their existing connections are closed.
     pub fn set_oldest_release(&self, oldest: Release) {
-        *self.shared.admission.oldest.lock() = Some(oldest);
+        self.shared.admission.oldest.send_if_modified(|known| known.replace(oldest) != Some(oldest));
     }
 
     /// Sends a request to a peer and waits for the response. [`CallError`] shows whether a failed request may have been processed. Dropping

@@ -29,7 +29,7 @@ pub(crate) async fn serve(
     tokio::select! {
         // A peer that is no longer trusted or no longer a member receives no further chunks.
         biased;
-        () = admission.unwelcome(admitted.peer.node_id, &admitted.chain) => {
+        () = admission.unwelcome(&admitted.peer, &admitted.chain) => {
             tracing::warn!(peer = admitted.peer.node_id.0, "bulk connection cut: {}", CutReason::Distrusted);
         }
         () = streams(connection, admitted.peer.node_id, handler, stop) => {}

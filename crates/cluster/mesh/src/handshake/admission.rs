@@ -32,7 +32,7 @@ pub(crate) struct Admission {
     pub(crate) limits: Limits,
     pub(crate) barred: watch::Sender<HashSet<NodeId>>,
     /// Nodes that run an earlier release are refused, because they cannot read the cluster's data formats.
-    pub(crate) oldest: Mutex<Option<Release>>,
+    pub(crate) oldest: watch::Sender<Option<Release>>,
     /// A single permit, so that this node replaces only one connection at a time.
     pub(crate) succession: Semaphore,
     /// Disconnect reasons that could not be sent over the affected connection. There is at most one for each node and traffic class.
@@ -87,7 +87,8 @@ impl Admission {
         let connector = TlsConnector::from(Arc::new(flotilla_pki::mesh_client_config(&credentials)?));
         let acceptor = TlsAcceptor::from(Arc::new(flotilla_pki::mesh_server_config(&credentials)?));
         let barred = watch::Sender::default();
-        let (oldest, untold_cuts) = (Mutex::default(), Mutex::default());
+        let oldest = watch::Sender::default();
+        let untold_cuts = Mutex::default();
         let succession = Semaphore::new(1);
         Ok(Self {
             identity,
@@ -161,10 +162,9 @@ impl Admission {
             dialled,
         };
         judge(&evidence, &self.identity, &self.secrets.current(), &self.barred.borrow())?;
-        let oldest = *self.oldest.lock();
-        // Tests and tools may send a version that is not a release.
+        let oldest = *self.oldest.borrow();
         if let Some(oldest) = oldest
-            && Release::parse(&hello.software_version).is_some_and(|release| release < oldest)
+            && is_before(&hello.software_version, oldest)
         {
             let (claimed, version) = (hello.node_id, hello.software_version);
             return Err(HandshakeError::OldRelease { claimed, version, oldest });
@@ -200,6 +200,11 @@ impl Admission {
     }
 }
 
+/// Tests and tools may send a version that is not a release.
+fn is_before(version: &str, oldest: Release) -> bool {
+    Release::parse(version).is_some_and(|release| release < oldest)
+}
+
 /// The channel binding and the peer's certificates, as established by TLS.
 pub(super) struct Channel {
     pub(super) binding: ChannelBinding,
@@ -223,14 +228,23 @@ impl Admission {
         }
     }
 
-    /// Waits until an admitted peer would be refused, because its certificate is no longer trusted or it is no longer a member. The future
-    /// is dropped with the connection that it guards.
-    pub(crate) async fn unwelcome(&self, peer: NodeId, chain: &PeerChain) {
+    /// Waits until an admitted peer would be refused: its certificate is no longer trusted, it is no longer a member, or its release has
+    /// become too old. The future is dropped with the connection that it guards.
+    pub(crate) async fn unwelcome(&self, peer: &PeerIdentity, chain: &PeerChain) {
         tokio::select! {
             biased;
             () = self.distrusted(chain) => {}
-            () = self.barred(peer) => {}
+            () = self.barred(peer.node_id) => {}
+            () = self.outdated(peer) => {}
         }
+    }
+
+    /// Waits until the cluster needs a later release than the peer runs.
+    pub(crate) async fn outdated(&self, peer: &PeerIdentity) {
+        let is_too_old =
+            |oldest: &Option<Release>| oldest.is_some_and(|oldest| is_before(&peer.software_version, oldest));
+        // `self` owns the sender, so this never fails.
+        let _ = self.oldest.subscribe().wait_for(is_too_old).await;
     }
 
     async fn barred(&self, peer: NodeId) {

@@ -65,7 +65,7 @@ async fn an_earlier_release_is_refused_once_the_cluster_uses_newer_formats() {
     let (mut old, new) = (cluster.member(1), cluster.member(2));
     old.identity.software_version = "0.1.0".to_owned();
     assert!(meet(&old, &new, 2).await.1.is_ok(), "an upgrade goes on");
-    *new.oldest.lock() = Release::parse("0.2");
+    new.oldest.send_replace(Release::parse("0.2"));
     let (told, refused) = meet(&old, &new, 2).await;
     let (told, refused) = (refusal(told), refusal(refused));
     assert!(refused.to_string().contains("runs 0.1.0, but the cluster needs 0.2 or later"), "{refused}");

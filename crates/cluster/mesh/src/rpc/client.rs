@@ -164,6 +164,7 @@ impl RequestClient {
                 biased;
                 () = stop.cancelled() => ConnectionEnd::Stopped,
                 () = outstayed(admission, &admitted.chain) => ConnectionEnd::Cut(CutReason::Distrusted),
+                () = admission.outdated(&admitted.peer) => ConnectionEnd::Cut(CutReason::Distrusted),
                 end = keep_alive(&shared.outbox, &shared.class_limits, stats) => end,
                 end = traffic => end,
             };

@@ -63,7 +63,7 @@ pub(crate) async fn serve(admitted: Admitted, admission: &Admission, serving: Se
             biased;
             () = serving.stop.cancelled() => ConnectionEnd::Stopped,
             () = serving.over(admission.limits.drain_timeout) => ConnectionEnd::Cut(CutReason::Superseded),
-            () = admission.unwelcome(peer.node_id, &admitted.chain) => ConnectionEnd::Cut(CutReason::Distrusted),
+            () = admission.unwelcome(&peer, &admitted.chain) => ConnectionEnd::Cut(CutReason::Distrusted),
             never = tell_of_another_certificate(admission, admitted.chain.own(), &outbox) => match never {},
             end = watch_silence(&class_limits, &stats) => end,
             end = traffic => end,

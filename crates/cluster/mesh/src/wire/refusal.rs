@@ -29,8 +29,8 @@ pub enum CutReason {
     /// The peer kept sending requests beyond all limits.
     #[error("it kept sending requests beyond its limits")]
     Flood,
-    /// The peer's certificate is no longer trusted, or the peer was removed from the cluster.
-    #[error("its certificate is no longer trusted, or the node was removed")]
+    /// The peer's certificate is no longer trusted, its release has become too old, or it was removed from the cluster.
+    #[error("its certificate is no longer trusted, its release is too old, or the node was removed")]
     Distrusted,
     /// The peer opened a newer connection for the same traffic class.
     #[error("replaced by a newer connection")]

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use flotilla_mesh::{ClassTraffic, LinkState, LinkStatus, PeerReachability, TrafficClass};
-use flotilla_model::NodeId;
+use flotilla_model::{NodeId, Release};
 use flotilla_pki::{ClusterSecret, Credentials, RevokedSerials, SecretSet};
 
 use crate::common::*;
@@ -317,6 +317,17 @@ async fn a_removed_member_is_disconnected_and_receives_the_reason() {
     wait_until("the upload is cut off", || second.service.running() == 0).await;
     wait_for_level(&first, "barred", |level| matches!(level, PeerReachability::Barred { .. })).await;
     wait_until("all links are down", || first.mesh.links().iter().all(|link| link.state != LinkState::Connected)).await;
+    assert!(first.mesh.call(PEER, TrafficClass::Control, "echo", TIMEOUT).await.is_err());
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_end_of_an_upgrade_cuts_the_links_of_an_earlier_release_in_both_directions() {
+    let (first, second) = Cluster::in_memory().pair().await;
+    second.mesh.set_oldest_release(Release::newest());
+    for node in [&first, &second] {
+        wait_until("all links are down", || node.mesh.links().iter().all(|link| link.state != LinkState::Connected))
+            .await;
+    }
     assert!(first.mesh.call(PEER, TrafficClass::Control, "echo", TIMEOUT).await.is_err());
 }
 
