@@ -41,15 +41,15 @@ pub(super) async fn run(command: UpgradeCommand, format: Format) -> Result<()> {
 
 fn shown(view: &UpgradeView) -> String {
     let formats = &view.formats;
-    if view.is_finished {
-        return format!("no upgrade is under way: all features of {formats} can be used");
-    }
-    let mut lines = vec![format!("the cluster uses the formats of {formats}, so nodes can go back to that release")];
+    let mut lines = vec![match view.is_finished {
+        true => format!("no upgrade is under way: all features of {formats} can be used"),
+        false => format!("the cluster uses the formats of {formats}, so nodes can go back to that release"),
+    }];
     lines.extend(view.older_nodes.iter().map(|OlderNode { node, name, version }| match version.as_str() {
         "" => format!("node {node} ({name}) has not started yet"),
         version => format!("node {node} ({name}) runs {version}: upgrade it"),
     }));
-    if view.older_nodes.is_empty() {
+    if !view.is_finished && view.older_nodes.is_empty() {
         lines.push("all nodes are upgraded: run 'flotilla upgrade finish' to complete the upgrade".to_owned());
     }
     if let Some(time) = view.finishes_at {

@@ -112,6 +112,7 @@ impl Client {
         let nodes = Nodes::of(endpoints)?;
         let http = flotilla_http_client::builder(HttpPeer::Node, tls)
             .https_only(true)
+            .user_agent(concat!("flotilla/", env!("CARGO_PKG_VERSION")))
             .dns_resolver(nodes.finder.clone())
             .connect_timeout(endpoints.connect_timeout)
             .timeout(endpoints.request_timeout)

@@ -13,6 +13,7 @@ use flotilla_model::{
 
 use super::approval_mail::address_of;
 use super::held_changes::change_view;
+use super::upgrade;
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
@@ -197,6 +198,7 @@ pub async fn approve(
     Administer(caller): Administer,
     id: web::Path<u64>,
 ) -> Result<web::Json<ApprovalView>, ApiError> {
+    upgrade::check_approval(&admin.fresh_view().await?.state, *id)?;
     decide(&admin, &caller, *id, ApprovalChange::Approve { request: *id }).await
 }
 

@@ -5,13 +5,14 @@
 
 use std::time::Instant;
 
+use actix_web::http::header::USER_AGENT;
 use actix_web::{HttpRequest, web};
 use flotilla_api::{JoinAnswer, JoinMember, JoinRequest};
 use flotilla_config::parameters::Parameters;
 use flotilla_config::{HostPort, check_host, check_https_url};
 use flotilla_model::{
-    AdmitMember, Authority, Command, Member, MemberRole, NodeId, Outcome, Rejection, State, TokenExpired, TokenUnknown,
-    TokenUsed, ZoneName,
+    AdmitMember, Authority, Command, Member, MemberRole, NodeId, Outcome, Rejection, Release, State, TokenExpired,
+    TokenUnknown, TokenUsed, ZoneName,
 };
 use flotilla_pki::TrustStore;
 
@@ -23,6 +24,8 @@ use crate::interface::{Access, Routes, Tag};
 use crate::problems::Code;
 use crate::server::{Body, Caller, now_ms, remote_address};
 use flotilla_api::join_token::{TokenSecret, seal_secret};
+
+const LAST_WITHOUT_USER_AGENT: Release = Release { major: 0, minor: 10 };
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Servers);
@@ -46,10 +49,10 @@ pub(super) fn add(routes: &mut Routes) {
 
 async fn join(
     admin: web::Data<Admin>,
-    request: HttpRequest,
-    Body(body): Body<JoinRequest>,
+    http: HttpRequest,
+    Body(request): Body<JoinRequest>,
 ) -> Result<web::Json<JoinAnswer>, ApiError> {
-    let (remote, request) = (remote_address(&request), body);
+    let remote = remote_address(&http);
     if !admin.admits_join(Instant::now()) {
         return Err(ApiError::new(Code::TooManyRequests, "too many join requests").remedy("try again in a moment"));
     }
@@ -60,6 +63,7 @@ async fn join(
     }
     let told =
         |error: ApiError| if request.secret_fingerprint.is_some() { by_hand(error, &request.name) } else { error };
+    check_release(&http, admin.view().state.formats())?;
     peers::invite(&admin, &request, &secret, &remote).await?;
     let state = check_token(&admin, &secret).await.map_err(told)?;
     let command = Command::Members(AdmitMember(checked_admission(&state, &request, &secret)?));
@@ -69,6 +73,21 @@ async fn join(
     };
     tracing::info!(%node, name = %request.name, token = %secret.id(), again, "node admitted");
     answer(&admin, &secret, node, again).map(web::Json)
+}
+
+/// The mesh would refuse a node that cannot read the cluster's formats, so it must not become a member. The version is in a header,
+/// because the previous release refuses unknown fields.
+fn check_release(request: &HttpRequest, formats: Release) -> Result<(), ApiError> {
+    let release = match request.headers().get(USER_AGENT) {
+        Some(agent) => agent.to_str().ok().and_then(|agent| Release::parse(agent.strip_prefix("flotilla/")?)),
+        None => Some(LAST_WITHOUT_USER_AGENT),
+    };
+    if release.is_some_and(|release| release < formats) {
+        let detail = "the joining node runs an earlier release than the cluster needs";
+        return Err(ApiError::new(Code::WrongState, detail)
+            .remedy("install the release of the other nodes on it, and join again"));
+    }
+    Ok(())
 }
 
 /// Returns a clear error if a node joins manually with the wrong cluster secret, because it could not derive a valid permission from that

@@ -4,7 +4,7 @@ use actix_web::web;
 use flotilla_api::{OlderNode, UpgradeView, from_ms, to_ms};
 use flotilla_clock::now_ms;
 use flotilla_config::parameters::Parameters;
-use flotilla_model::{Member, Release, State};
+use flotilla_model::{Member, Release, State, approvals};
 
 use crate::Admin;
 use crate::error::ApiError;
@@ -49,14 +49,31 @@ async fn finish(admin: web::Data<Admin>, Administer(caller): Administer) -> Resu
     // Use a fresh view, so that a node that has just started with the previous release is noticed.
     let state = admin.fresh_view().await?.state;
     let newest = Release::newest();
-    let older: Vec<String> =
-        state.members_before(newest).map(|member| format!("{} ({})", member.name, member.version)).collect();
-    if !older.is_empty() {
-        let detail = format!("some nodes run an earlier release: {}", older.join(", "));
-        return Err(ApiError::new(Code::WrongState, detail).remedy("upgrade or remove them first"));
-    }
+    check_members(&state, newest)?;
     if state.formats() < newest {
         admin.change(&caller, state.use_formats(newest, &caller.name, now_ms())).await?;
     }
     Ok(web::Json(view(&admin, &admin.view().state)))
+}
+
+/// A node may have gone back to the previous release, or joined with it, while the request to finish the upgrade was waiting.
+pub(super) fn check_approval(state: &State, request: u64) -> Result<(), ApiError> {
+    if state.formats() >= Release::newest() {
+        return Ok(());
+    }
+    match approvals::state_after_request(state, request) {
+        Ok(after) if after.formats() > state.formats() => check_members(state, after.formats()),
+        // The state machine explains why a request cannot be applied.
+        _ => Ok(()),
+    }
+}
+
+fn check_members(state: &State, formats: Release) -> Result<(), ApiError> {
+    let older: Vec<String> =
+        state.members_before(formats).map(|member| format!("{} ({})", member.name, member.version)).collect();
+    if older.is_empty() {
+        return Ok(());
+    }
+    let detail = format!("some nodes run an earlier release: {}", older.join(", "));
+    Err(ApiError::new(Code::WrongState, detail).remedy("upgrade or remove them first"))
 }

@@ -8,7 +8,8 @@ use flotilla_api::{
 };
 use flotilla_client::{Client, ClientError, Login};
 use flotilla_model::{
-    AdministratorRole, ApprovalStatus, ChangeKind, Command, GrantCommand, NodeId, ParameterChange, approvals,
+    AdministratorRole, ApprovalStatus, ChangeKind, Command, GrantCommand, NodeId, NodeStarted, ParameterChange,
+    SessionId, approvals,
 };
 use flotilla_openpgp::PublicKey;
 use flotilla_rest::resources::{approval_mail, pgp_keys};
@@ -16,13 +17,16 @@ use serde_json::json;
 
 use crate::client_certificates::{certificate, client};
 use crate::configuration::{GOLDEN, with_secrets};
-use crate::harness::{Harness, PASSWORD, code};
+use crate::harness::{Harness, PASSWORD, code, started};
 use crate::partner_settings::document;
 use crate::scenes::upgraded;
 
 /// Adds the administrator bob, and returns the clients of root and bob.
 async fn two_administrators() -> (Harness, Client, Client) {
-    let harness = upgraded().await;
+    with_two_administrators(upgraded().await).await
+}
+
+async fn with_two_administrators(harness: Harness) -> (Harness, Client, Client) {
     let bob = document(json!({"password": PASSWORD, "role": "administrator"}));
     harness.local().put_administrator("bob", &bob).await.unwrap();
     let (root, bob) = (harness.with_password("root", PASSWORD), harness.with_password("bob", PASSWORD));
@@ -300,5 +304,28 @@ async fn approvers_and_then_the_requester_get_one_mail_each() {
     assert_eq!(code(root.explain_request(1, &document(json!({"reason": "a\nb"}))).await), "invalid-value");
     bob.reject(1, &document(json!({"reason": "no such ticket"}))).await.unwrap();
     assert_mail(&["root@bank.example\n", "Request 1 is rejected", "(by bob: no such ticket). Nothing was changed."]);
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn the_end_of_an_upgrade_cannot_be_approved_after_a_node_has_gone_back() {
+    let (harness, root, bob) = with_two_administrators(Harness::start().await).await;
+    let start = |node: u64, session: u64, version: &str| {
+        let Command::Members(NodeStarted(usual)) = started(node, SessionId(session)) else { unreachable!() };
+        harness.log.apply(Command::Members(NodeStarted(NodeStarted { version: version.to_owned(), ..usual })));
+    };
+    start(1, 11, env!("CARGO_PKG_VERSION"));
+    start(2, 12, env!("CARGO_PKG_VERSION"));
+    switch_on(&root).await;
+    let request = held(root.finish_upgrade().await);
+
+    start(2, 13, "0.10.0");
+    let refusal = bob.approve(request).await.unwrap_err().to_string();
+    assert!(refusal.contains("node-2 (0.10.0)"), "{refusal}");
+    assert!(!bob.upgrade().await.unwrap().is_finished);
+
+    start(2, 14, env!("CARGO_PKG_VERSION"));
+    bob.approve(request).await.unwrap();
+    assert!(bob.upgrade().await.unwrap().is_finished);
     harness.stop().await;
 }

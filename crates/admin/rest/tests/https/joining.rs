@@ -1,7 +1,7 @@
 //! Joining the cluster with a token.
 
 use flotilla_api::join_token::{JoinToken, TokenSecret, open_secret};
-use flotilla_api::{JoinRequest, JoinTokenRequest};
+use flotilla_api::{BASE_PATH, JoinRequest, JoinTokenRequest};
 use flotilla_client::{Client, ClientError, Login};
 use flotilla_model::{AdmitMember, Command, CreateJoinToken, MemberRole, NodeId, RotateSecret, Sealed, SessionId};
 
@@ -55,6 +55,19 @@ async fn a_token_admits_one_node_and_delivers_the_secret() {
     assert_eq!(code(client.join(&request(&token, "node-3", &authority("node-3"))).await), "join-token-refused");
     assert_eq!(harness.log.state().members.len(), 3);
     harness.stop().await;
+}
+
+#[actix_web::test]
+async fn an_earlier_release_can_join_only_until_the_upgrade_is_finished() {
+    for (harness, status, members) in [(Harness::start().await, 200, 3), (crate::scenes::upgraded().await, 409, 2)] {
+        let body = request(&token(&harness).await, "node-3", &authority("node-3"));
+        let post = || harness.raw().post(format!("{}{BASE_PATH}/cluster/join", harness.url())).json(&body);
+        for request in [post(), post().header("user-agent", "flotilla/0.10.1")] {
+            assert_eq!(request.send().await.unwrap().status().as_u16(), status);
+        }
+        assert_eq!(harness.log.state().members.len(), members);
+        harness.stop().await;
+    }
 }
 
 #[actix_web::test]
