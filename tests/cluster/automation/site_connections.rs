@@ -61,13 +61,15 @@ async fn a_route_needs_few_logins_and_idle_connections_are_closed() -> Result<()
     let bank = Bank::start(3, "").await?;
     let mut batches = 0;
     // The first batches open the connections. A stalled machine may cost further logins, because the check before a reuse times out.
-    let logins = wait_until("twelve files in a row need no login", DEADLINE, async || {
+    let logins = loop {
         let before = bank.relay.counts().total;
         batches += 1;
         bank.send_from_all(&format!("a{batches}"), 4).await?;
-        Ok((bank.relay.counts().total == before).then_some(before))
-    })
-    .await?;
+        if bank.relay.counts().total == before {
+            break before;
+        }
+        assert!(batches < 25, "no twelve files in a row were sent without a login");
+    };
     assert_eq!(bank.delivered()?, 12 * batches);
     assert!(bank.relay.counts().open <= 12, "each node has four connections");
     let counted = try_join_all((0..3).map(|index| bank.metric(index, "logins_total"))).await?;

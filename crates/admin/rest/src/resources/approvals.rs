@@ -198,7 +198,7 @@ pub async fn approve(
     Administer(caller): Administer,
     id: web::Path<u64>,
 ) -> Result<web::Json<ApprovalView>, ApiError> {
-    upgrade::check_approval(&admin.fresh_view().await?.state, *id)?;
+    upgrade::check_approval(&admin, *id).await?;
     decide(&admin, &caller, *id, ApprovalChange::Approve { request: *id }).await
 }
 

@@ -18,6 +18,7 @@ use flotilla_pki::TrustStore;
 
 use super::member_zone::zone_name;
 use super::peers;
+use super::upgrade::oldest_release;
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Access, Routes, Tag};
@@ -63,7 +64,7 @@ async fn join(
     }
     let told =
         |error: ApiError| if request.secret_fingerprint.is_some() { by_hand(error, &request.name) } else { error };
-    check_release(&http, admin.view().state.formats())?;
+    check_release(&http, oldest_release(&admin.latest_view().await.state))?;
     peers::invite(&admin, &request, &secret, &remote).await?;
     let state = check_token(&admin, &secret).await.map_err(told)?;
     let command = Command::Members(AdmitMember(checked_admission(&state, &request, &secret)?));
@@ -77,12 +78,12 @@ async fn join(
 
 /// The mesh would refuse a node that cannot read the cluster's formats, so it must not become a member. The version is in a header,
 /// because the previous release refuses unknown fields.
-fn check_release(request: &HttpRequest, formats: Release) -> Result<(), ApiError> {
+fn check_release(request: &HttpRequest, oldest: Release) -> Result<(), ApiError> {
     let release = match request.headers().get(USER_AGENT) {
         Some(agent) => agent.to_str().ok().and_then(|agent| Release::parse(agent.strip_prefix("flotilla/")?)),
         None => Some(LAST_WITHOUT_USER_AGENT),
     };
-    if release.is_some_and(|release| release < formats) {
+    if release.is_some_and(|release| release < oldest) {
         let detail = "the joining node runs an earlier release than the cluster needs";
         return Err(ApiError::new(Code::WrongState, detail)
             .remedy("install the release of the other nodes on it, and join again"));

@@ -21,6 +21,12 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::WrongState]);
 }
 
+/// The earliest release that may join. Each node gives its mesh the same limit.
+pub(super) fn oldest_release(state: &State) -> Release {
+    // A node with an earlier release would not respect the isolation.
+    if state.is_isolated() { Release::newest() } else { state.formats().max(Release::PREVIOUS) }
+}
+
 async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<UpgradeView> {
     web::Json(view(&admin, &admin.view().state))
 }
@@ -57,12 +63,15 @@ async fn finish(admin: web::Data<Admin>, Administer(caller): Administer) -> Resu
 }
 
 /// A node may have gone back to the previous release, or joined with it, while the request to finish the upgrade was waiting.
-pub(super) fn check_approval(state: &State, request: u64) -> Result<(), ApiError> {
-    if state.formats() >= Release::newest() {
+pub(super) async fn check_approval(admin: &Admin, request: u64) -> Result<(), ApiError> {
+    if admin.view().state.formats() >= Release::newest() {
         return Ok(());
     }
-    match approvals::state_after_request(state, request) {
-        Ok(after) if after.formats() > state.formats() => check_members(state, after.formats()),
+    let state = admin.fresh_view().await?.state;
+    let before = state.clone();
+    let after = web::block(move || approvals::state_after_request(&before, request)).await;
+    match after.map_err(|error| ApiError::internal(error.to_string()))? {
+        Ok(after) if after.formats() > state.formats() => check_members(&state, after.formats()),
         // The state machine explains why a request cannot be applied.
         _ => Ok(()),
     }
