@@ -79,15 +79,25 @@ impl Zones {
     }
 
     /// Replaces a host's firewall with one that drops new connections from these hosts.
+    ///
+    /// The rules are stateless. Connection tracking pauses while no rule uses it, and misses the end of connections. `ct state new` would
+    /// then admit a connection that reuses one of their ports.
     async fn shut_out(&self, host: u16, from: &[u16]) -> Result<()> {
         let mut rules =
             "add table inet firewall; add chain inet firewall input { type filter hook input priority 0; }; \
             flush chain inet firewall input"
                 .to_owned();
         for source in from {
-            rules += &format!("; add rule inet firewall input ip saddr {} ct state new drop", self.address(*source));
+            let source = self.address(*source);
+            rules += &format!("; add rule inet firewall input ip saddr {source} tcp flags & (syn | ack) == syn drop");
         }
         output(self.on(host, "nft").arg(rules)).await.map(drop)
+    }
+
+    /// The hosts of the nodes that have a connection to `host`.
+    async fn nodes_connected_to(&self, host: u16) -> Result<Vec<u16>> {
+        let sockets = output(&mut self.on(host, "ss --tcp --numeric state established")).await?;
+        Ok(INSIDE.into_iter().filter(|node| sockets.contains(&format!(" {}:", self.address(*node)))).collect())
     }
 
     pub(super) async fn public_address(&self, verb: &str, host: u16) -> Result<()> {
@@ -236,6 +246,7 @@ async fn uploads_survive_edge_and_node_failures_without_an_inbound_cable() -> Re
         edges[0].restart()?;
         wait_until("the Edge serves", DEADLINE, async || zones.list().await.map(Some)).await?;
         let uploads = zones.begin(&browser, format!("node{index}")).await?;
+        assert_eq!(zones.nodes_connected_to(DMZ[0]).await?, [host]);
         zones.shut_out(DMZ[0], &[]).await?;
         all_connected(&scene, 0).await?;
         scene.cluster.nodes[index].kill()?;
