@@ -33,8 +33,7 @@ pub(crate) async fn follow(consensus: Consensus, mesh: Mesh) {
             continue;
         }
         let formats = state.formats();
-        // A node with an earlier release would not respect the isolation.
-        mesh.set_oldest_release(if state.is_isolated() { Release::newest() } else { formats.max(Release::PREVIOUS) });
+        mesh.set_oldest_release(state.oldest_release());
         if let Some(former) = known.replace(formats).filter(|former| *former != formats) {
             tracing::info!(%former, %formats, "the cluster has switched its formats; earlier releases can no longer run");
             switch_index = Some(consensus.view().index);

@@ -106,6 +106,12 @@ impl State {
         set.unwrap_or_else(|| legacy::unrecorded_formats(self))
     }
 
+    /// The earliest release whose nodes may join and connect.
+    pub fn oldest_release(&self) -> Release {
+        // A node with an earlier release would not respect the isolation.
+        if self.is_isolated() { Release::newest() } else { self.formats().max(Release::PREVIOUS) }
+    }
+
     /// Members that are not known to support a release's formats.
     pub fn members_before(&self, release: Release) -> impl Iterator<Item = &Member> {
         self.members.values().filter(move |member| !member.knows(release))

@@ -18,7 +18,6 @@ use flotilla_pki::TrustStore;
 
 use super::member_zone::zone_name;
 use super::peers;
-use super::upgrade::oldest_release;
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Access, Routes, Tag};
@@ -64,7 +63,7 @@ async fn join(
     }
     let told =
         |error: ApiError| if request.secret_fingerprint.is_some() { by_hand(error, &request.name) } else { error };
-    check_release(&http, oldest_release(&admin.latest_view().await.state))?;
+    check_release(&http, admin.latest_view().await.state.oldest_release())?;
     peers::invite(&admin, &request, &secret, &remote).await?;
     let state = check_token(&admin, &secret).await.map_err(told)?;
     let command = Command::Members(AdmitMember(checked_admission(&state, &request, &secret)?));

@@ -21,12 +21,6 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::WrongState]);
 }
 
-/// The earliest release that may join. Each node gives its mesh the same limit.
-pub(super) fn oldest_release(state: &State) -> Release {
-    // A node with an earlier release would not respect the isolation.
-    if state.is_isolated() { Release::newest() } else { state.formats().max(Release::PREVIOUS) }
-}
-
 async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<UpgradeView> {
     web::Json(view(&admin, &admin.view().state))
 }
