@@ -9,7 +9,7 @@
 //! | `members` | nodes that join and leave |
 //! | `administration` | administrative changes under load |
 //! | `processes` | stopping, starting, upgrading and waiting for nodes |
-//! | `upgrades` | downgrading, finishing an upgrade, and features that must wait until then |
+//! | `upgrades` | downgrading, and finishing an upgrade |
 
 mod administration;
 mod copies;

@@ -54,9 +54,6 @@ impl ActionRunner {
             self.target.take_out(number, !gives_notice);
             self.restart_node(number, &format!("node {number}{role}")).await?;
             self.target.take_out(number, false);
-            if binary.is_some() && self.knows_upgrades(number).await? {
-                self.try_new_feature(number).await?;
-            }
         }
         if let Some(binary) = binary {
             self.own()?.with(|cluster| cluster.use_program(binary));
