@@ -189,7 +189,7 @@ impl Scene {
         let node = &self.cluster.nodes[index];
         let token = std::fs::read_to_string(node.dir.join("admin.token"))?;
         let url = format!("{}{path}", node.admin_url());
-        let request = self.cluster.client().get(url).bearer_auth(token.trim()).timeout(Duration::from_secs(5));
+        let request = self.cluster.client().get(url).bearer_auth(token.trim()).timeout(DEADLINE);
         Ok(request.send().await?.error_for_status()?)
     }
 
@@ -222,14 +222,14 @@ impl Scene {
     }
 
     pub(crate) async fn put(&self, index: usize, account: &str, path: &str, body: Vec<u8>) -> Result<Response> {
-        let request = self.cluster.client().put(self.file_url(index, path)).timeout(Duration::from_secs(20));
+        let request = self.cluster.client().put(self.file_url(index, path)).timeout(DEADLINE);
         // The client would omit this header for an empty body.
         let request = request.header("content-length", body.len()).body(body);
         Ok(request.basic_auth(account, Some(PASSWORD)).send().await?)
     }
 
     pub(crate) async fn get(&self, index: usize, account: &str, path: &str) -> Result<(StatusCode, Vec<u8>)> {
-        let request = self.cluster.client().get(self.file_url(index, path)).timeout(Duration::from_secs(20));
+        let request = self.cluster.client().get(self.file_url(index, path)).timeout(DEADLINE);
         let answer = request.basic_auth(account, Some(PASSWORD)).send().await?;
         Ok((answer.status(), answer.bytes().await?.to_vec()))
     }

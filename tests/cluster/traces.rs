@@ -1,7 +1,6 @@
 //! Traces: one trace id per file across all nodes, and the effect of an unavailable collector.
 
 use std::net::{Ipv4Addr, TcpListener};
-use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use flotilla_api::{EventView, Page, TransferView};
@@ -46,7 +45,7 @@ fn named<'a>(spans: &'a [Received], name: &str) -> Result<&'a Received> {
 /// Uploads through node `index`, as a client that has its own trace.
 async fn upload_traced(scene: &Scene, index: usize) -> Result<u64> {
     let request = scene.cluster.client().put(scene.file_url(index, "in/a.txt")).body("hello");
-    let request = request.basic_auth("alice", Some(PASSWORD)).timeout(Duration::from_secs(20));
+    let request = request.basic_auth("alice", Some(PASSWORD)).timeout(DEADLINE);
     let request = request.header("traceparent", format!("00-{CLIENTS_TRACE}-b7ad6b7169203331-01"));
     let answer = request.send().await?;
     ensure!(answer.status() == HttpStatus::CREATED, "{answer:?}");

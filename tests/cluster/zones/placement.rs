@@ -44,7 +44,9 @@ pub(super) async fn sent(scene: &Scene, indexes: &[usize]) -> Result<usize> {
 async fn refused_upload(url: &str) -> Result<String> {
     let (user, file) = (format!("alice:{PASSWORD}"), concat!(env!("CARGO_MANIFEST_DIR"), "/Cargo.toml"));
     let mut curl = Command::new("curl");
-    let output = curl.args(["-vsk", "--ssl-reqd", "--max-time", "30", "-u", &user, "-T", file, url]).output().await?;
+    let seconds = DEADLINE.as_secs().to_string();
+    let output =
+        curl.args(["-vsk", "--ssl-reqd", "--max-time", &seconds, "-u", &user, "-T", file, url]).output().await?;
     ensure!(!output.status.success(), "{url} was stored");
     Ok(String::from_utf8_lossy(&output.stderr).into_owned())
 }

@@ -11,7 +11,7 @@ use reqwest::{Method, Response};
 use crate::log::name;
 use crate::page::{Visit, cookie_of, log_in};
 use crate::refused_logins::status;
-use crate::rig::{PASSWORD, Rig, problem, rig_with};
+use crate::rig::{HANG_DEADLINE, PASSWORD, Rig, problem, rig_with};
 
 const CLERK: &str = "clerk@ann";
 const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+rvN+ot98qgEN796jTiQfZfG1KaT0PtFDJ/XFSqti";
@@ -66,7 +66,7 @@ async fn wrong_passwords_count_for_one_login_and_are_recorded_under_its_account(
         assert_eq!(status(&rig, CLERK, "wrong").await, expected);
     }
     assert_eq!(status(&rig, "ann", PASSWORD).await, 200);
-    rig.gateway.stop(Duration::from_secs(5)).await;
+    rig.gateway.stop(HANG_DEADLINE).await;
     let state = rig.log.state();
     assert!(state.tracking.activity().len() > 1);
     for row in state.tracking.activity().values() {

@@ -5,11 +5,11 @@ use std::time::Duration;
 use flotilla_model::{Command, Protocol, PutAccount, StoredSetting};
 
 use crate::log::name;
-use crate::rig::{PASSWORD, Rig, rig, rig_with};
+use crate::rig::{HANG_DEADLINE, PASSWORD, Rig, rig, rig_with};
 
 /// Stops the gateway, which writes all rows. Returns the name and the failure of each.
 pub(crate) async fn recorded(rig: Rig) -> Vec<(String, String)> {
-    rig.gateway.stop(Duration::from_secs(5)).await;
+    rig.gateway.stop(HANG_DEADLINE).await;
     let state = rig.log.state();
     assert!(state.tracking.activity().values().all(|row| row.remote == "127.0.0.1" && row.kind.name() == "login"));
     state
