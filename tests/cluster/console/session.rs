@@ -28,6 +28,10 @@ async fn a_form_outlasts_its_session_but_only_for_the_same_administrator() -> Re
     let browser = at(&scene, 0, "services/mail").await?;
     // The page warns two minutes before the end. It asks the node at that time, which this test does not wait for.
     scene.run("param set Access.sessionIdleTimeout 100").await?;
+    // An answer that breaks off must cause no script error.
+    let with_broken_answer = "const real = fetch; fetch = async () => new Response('{'); \
+                              const checked = checkSession(); fetch = real; return checked";
+    browser.run(with_broken_answer).await?;
     browser.run("return checkSession()").await?;
     browser.reads("#session-ends", "Your session ends at").await?;
     browser.picture("session-ends").await?;

@@ -196,7 +196,8 @@ async function checkSession() {
   // The answer to a form says more.
   if (answer && isLogin(answer) && !document.querySelector("form[aria-busy]")) return leaveForLogin(false);
   if (!answer?.ok || answer.redirected) return;
-  const session = await answer.json();
+  const session = await answer.json().catch(() => null);
+  if (!session) return;
   if (session.owner !== sessionOwner) return window.location.assign("/console/");
   for (const token of document.querySelectorAll("[name=csrf]")) token.setAttribute("value", session.csrf);
   warnOfEnd(session);
