@@ -17,6 +17,8 @@ pub(crate) const PASSWORD: &str = "a-partner-password";
 pub(crate) const ADA: &str = "ada";
 pub(crate) const ADAS_PASSWORD: &str = "a long password";
 pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
+/// Leaves a wait the time to repeat a request that hangs.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(DEADLINE.as_secs() / 2);
 
 /// A cluster in a temporary folder, which is removed on drop.
 pub(crate) struct Scene {
@@ -189,7 +191,7 @@ impl Scene {
         let node = &self.cluster.nodes[index];
         let token = std::fs::read_to_string(node.dir.join("admin.token"))?;
         let url = format!("{}{path}", node.admin_url());
-        let request = self.cluster.client().get(url).bearer_auth(token.trim()).timeout(DEADLINE);
+        let request = self.cluster.client().get(url).bearer_auth(token.trim()).timeout(REQUEST_TIMEOUT);
         Ok(request.send().await?.error_for_status()?)
     }
 
@@ -222,14 +224,14 @@ impl Scene {
     }
 
     pub(crate) async fn put(&self, index: usize, account: &str, path: &str, body: Vec<u8>) -> Result<Response> {
-        let request = self.cluster.client().put(self.file_url(index, path)).timeout(DEADLINE);
+        let request = self.cluster.client().put(self.file_url(index, path)).timeout(REQUEST_TIMEOUT);
         // The client would omit this header for an empty body.
         let request = request.header("content-length", body.len()).body(body);
         Ok(request.basic_auth(account, Some(PASSWORD)).send().await?)
     }
 
     pub(crate) async fn get(&self, index: usize, account: &str, path: &str) -> Result<(StatusCode, Vec<u8>)> {
-        let request = self.cluster.client().get(self.file_url(index, path)).timeout(DEADLINE);
+        let request = self.cluster.client().get(self.file_url(index, path)).timeout(REQUEST_TIMEOUT);
         let answer = request.basic_auth(account, Some(PASSWORD)).send().await?;
         Ok((answer.status(), answer.bytes().await?.to_vec()))
     }

@@ -14,8 +14,7 @@ const FILE_BYTES: usize = 700_000;
 const ROUNDS: usize = 6;
 
 fn curl(zones: &Zones, options: &str) -> Command {
-    let seconds = DEADLINE.as_secs();
-    zones.on(OUTSIDE, &format!("curl -sSk --max-time {seconds} -u {ACCOUNT}:{PASSWORD} {options}"))
+    zones.on(OUTSIDE, &format!("curl -sSk --max-time 20 -u {ACCOUNT}:{PASSWORD} {options}"))
 }
 
 async fn failure(command: &mut Command) -> Result<String> {

@@ -127,8 +127,7 @@ impl Edge {
         let url = format!("https://127.0.0.1:{}/files/", self.https);
         let user = format!("{ACCOUNT}:{PASSWORD}");
         let mut curl = Command::new("curl");
-        let seconds = DEADLINE.as_secs().to_string();
-        curl.args(["-sSfk", "--max-time", &seconds, "--interface", "127.0.0.9", "-u", &user]).args(arguments).arg(url);
+        curl.args(["-sSfk", "--max-time", "20", "--interface", "127.0.0.9", "-u", &user]).args(arguments).arg(url);
         let output = curl.output()?;
         ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())

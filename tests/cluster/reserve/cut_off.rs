@@ -20,9 +20,8 @@ const DMZ: u16 = 4;
 /// Alice's files, as the site behind the Edge lists them.
 fn list_through_edge(network: &Namespaces) -> Result<String> {
     let (url, user) = (format!("https://{}/files/", network.address(DMZ.into())), format!("alice:{PASSWORD}"));
-    let seconds = DEADLINE.as_secs().to_string();
     let output =
-        Command::new("curl").args(["-sSfk", "--noproxy", "*", "--max-time", &seconds, "-u", &user, &url]).output()?;
+        Command::new("curl").args(["-sSfk", "--noproxy", "*", "--max-time", "20", "-u", &user, &url]).output()?;
     ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     Ok(String::from_utf8(output.stdout)?)
 }
@@ -46,13 +45,11 @@ async fn an_old_site_that_still_runs_loses_the_edge_and_stops_when_one_node_is_r
 
     run_on(&scene, RESERVE, "reserve promote --force --yes").await?;
     let (mut session, mut banner) = (TcpStream::connect((network.address(DMZ.into()), 22))?, [0; 7]);
-    session.set_read_timeout(Some(DEADLINE))?;
+    session.set_read_timeout(Some(Duration::from_secs(20)))?;
     session.read_exact(&mut banner)?;
     start_promoted(&mut scene, RESERVE).await?;
     scene.upload(RESERVE, "alice", "of-new-site", contents(10)).await?;
     edge_lists(&network, "of-new-site").await?;
-    // This limit stays well below the login timeout of 60 s, which would also end the session.
-    session.set_read_timeout(Some(Duration::from_secs(20)))?;
     session.read_to_end(&mut Vec::new())?;
     scene.shows("edge list", &format!("it serves the cluster {}", scene.status_of(RESERVE).await?.id)).await?;
     for _ in 0..5 {

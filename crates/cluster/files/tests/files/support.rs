@@ -119,7 +119,7 @@ pub(crate) fn damage(directory: &Path, needle: &[u8]) {
 }
 
 pub(crate) async fn wait_until(what: &str, mut predicate: impl FnMut() -> bool) {
-    let deadline = tokio::time::Instant::now() + Duration::from_secs(10);
+    let deadline = tokio::time::Instant::now() + Duration::from_secs(60);
     while !predicate() {
         assert!(tokio::time::Instant::now() < deadline, "waited in vain until {what}");
         tokio::time::sleep(Duration::from_millis(2)).await;

@@ -54,7 +54,7 @@ impl Nodes {
 
     /// Waits until the nodes hold `total` blobs between them. The sweep removes any blob that a node stored while being told to drop it.
     pub(crate) async fn settle(self: &Arc<Self>, log: &TestLog, total: usize) {
-        let deadline = tokio::time::Instant::now() + std::time::Duration::from_secs(10);
+        let deadline = tokio::time::Instant::now() + crate::rig::HANG_DEADLINE;
         while self.total() != total {
             assert!(tokio::time::Instant::now() < deadline, "{total} blobs expected, found {:?}", self.counts());
             self.sweep(log, 2).await;

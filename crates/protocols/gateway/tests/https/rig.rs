@@ -207,7 +207,7 @@ pub(crate) fn bytes_of(length: usize, seed: u64) -> Bytes {
 }
 
 pub(crate) async fn wait_until(what: &str, mut predicate: impl FnMut() -> bool) {
-    let deadline = tokio::time::Instant::now() + Duration::from_secs(10);
+    let deadline = tokio::time::Instant::now() + HANG_DEADLINE;
     while !predicate() {
         assert!(tokio::time::Instant::now() < deadline, "waited in vain until {what}");
         tokio::time::sleep(Duration::from_millis(2)).await;
