@@ -141,6 +141,16 @@ fn a_step_awaiting_a_retry_is_listed_immediately_and_only_once() {
 }
 
 #[test]
+fn a_stopped_copy_admits_no_node_of_an_earlier_release() {
+    let mut state = at_work();
+    state.apply(&state.use_formats(Release::PREVIOUS, "ada", CREATED_MS)).unwrap();
+    state.settle(&NewHome { is_stopped: true, ..home(false) }).unwrap();
+    assert_eq!(state.oldest_release(), Release::newest());
+    state.apply(&recovery::end_of_isolation(&state, "ada", state.clock_ms()).unwrap()).unwrap();
+    assert_eq!(state.oldest_release(), Release::PREVIOUS);
+}
+
+#[test]
 fn a_stopped_copy_stays_isolated_until_a_command_or_another_restore() {
     let mut state = at_work();
     assert_eq!((recovery::check_contact(&state), recovery::end_of_isolation(&state, "ada", 1)), (Ok(()), None));
