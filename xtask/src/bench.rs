@@ -37,7 +37,8 @@ pub(crate) fn sizing() -> Result<()> {
 pub(crate) fn bench(Options { profile, arguments }: &Options) -> Result<()> {
     // One command gives the libraries the same features for both. The harness measures the program in its own folder.
     run("build", cargo(&["build", "--locked", "--profile", profile, "-p", PROGRAM, "-p", LOAD_HARNESS]))?;
-    if arguments.first().is_some_and(|command| command == "compare") {
+    let compares = arguments.first().is_some_and(|command| command == "compare");
+    if compares && !arguments.iter().any(|argument| argument == "--without-rivals") {
         needs::protoc()?;
         // Build the rivals' clients next to the harness, which looks for them there.
         let peers = ["build", "--locked", "--profile", profile, "--manifest-path", PEERS, "--target-dir", "target"];
