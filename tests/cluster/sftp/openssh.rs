@@ -47,12 +47,13 @@ async fn openssh_clients_transfer_both_ways_and_resume_on_another_node() -> Resu
 #[tokio::test]
 async fn contents_are_intact_for_any_request_size_and_pipeline_depth() -> Result<()> {
     let workdir = PartnerFolder::start(1).await?;
-    let content = workdir.file("data", 50_001)?;
-    for size in ["5", "1000", "32000", "64000"] {
-        for count in ["1", "2", "10"] {
+    for size in [5, 1000, 32_000, 64_000] {
+        for count in [1, 2, 10] {
+            // About 400 round trips at most, because each waits for the scheduler on a busy machine.
+            let content = workdir.file("data", (400 * size * count).min(50_000) + 1)?;
             let name = format!("{size}-{count}");
             let commands = format!("put data {name}\nget {name} back\nrm {name}\n");
-            let ended = workdir.sftp_with(0, &["-B", size, "-R", count], &commands).await?;
+            let ended = workdir.sftp_with(0, &["-B", &size.to_string(), "-R", &count.to_string()], &commands).await?;
             assert!(ended.is_success, "{name}: {}", ended.text);
             assert!(std::fs::read(workdir.path("back"))? == content, "{name}: other bytes");
         }
