@@ -1,0 +1,117 @@
+//! The lines of a history. They name files and not events, so that a line keeps its meaning when others are removed.
+
+use crate::flows::{Receiver, Sender};
+
+/// The number of an upload, and the id of its blob.
+pub(crate) type FileNumber = u8;
+
+/// An action does nothing if its file or its event does not exist.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Action {
+    Partner(PartnerAction),
+    Operator(OperatorAction),
+    /// Two seconds pass, and the workers do everything that is due.
+    Work,
+    /// One worker makes some moves and then pauses, for example between a delivery and its report.
+    WorkPartly {
+        on: Target,
+        moves: u8,
+    },
+    HoursPass(u64),
+    Site(Receiver, Condition),
+    AllSites(Condition),
+    NodeDies,
+    /// The node has missed the answer to this upload's command, and proposes it again.
+    AnswerLost(FileNumber),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum PartnerAction {
+    Upload(Upload),
+    Append {
+        file: FileNumber,
+        to: FileNumber,
+    },
+    Move {
+        file: FileNumber,
+        to: &'static str,
+    },
+    Copy {
+        file: FileNumber,
+        to: &'static str,
+    },
+    Delete(FileNumber),
+    DeleteFolder(Sender),
+    /// One of the customer's logins downloads the statements, and leaves them for the others.
+    Look,
+    Collect,
+}
+
+/// Uploads with equal `contents` are twins. An upload with other contents under the same path is a correction, or the next day's file.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Upload {
+    pub(crate) file: FileNumber,
+    pub(crate) sender: Sender,
+    pub(crate) path: &'static str,
+    pub(crate) contents: u8,
+    pub(crate) way: Way,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Way {
+    Direct,
+    /// Under a temporary name, followed by a rename that replaces nothing.
+    Renamed,
+    Resumable,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum OperatorAction {
+    One(Verb, Target),
+    All(Verb),
+    Resubmit(FileNumber),
+    Resend(FileNumber, Receiver),
+    RunSchedule(Sender),
+    SaveRoutes(Sender),
+    PauseLane(Sender),
+    ResumeLane(Sender),
+    EmptyArchive(Sender),
+    Disable(Sender),
+    Enable(Sender),
+    /// Removes the account with its files, and gives its name to another partner.
+    ReplaceSender(Sender),
+    RemoveCustomer,
+    /// Gives the number of the removed customer to a new one.
+    AddCustomer,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Verb {
+    Release,
+    Reject,
+    Retry,
+    RetryWithCurrentRoute,
+    RetryFromStart,
+    Discard,
+    Cancel,
+    ItHappened,
+    DoItAgain,
+}
+
+/// The newest such event of a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Target {
+    Run(FileNumber),
+    Delivery(FileNumber, Receiver),
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Condition {
+    #[default]
+    Up,
+    Down,
+    Refusing,
+    RefusingTriggers,
+    /// The site takes files, but confirms nothing.
+    Silent,
+}

@@ -1,0 +1,191 @@
+//! Chooses the next action. Most choices fit the state, because a refused command leads nowhere.
+
+use flotilla_model::EventState;
+use rand::seq::IndexedRandom;
+use rand::{Rng, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+
+use crate::action::{Action, Condition, FileNumber, OperatorAction, PartnerAction, Upload, Verb, Way};
+use crate::flows::{Flow, Receiver, Sender};
+use crate::setup::Setup;
+use crate::world::World;
+
+/// The second part of each name is the customer number.
+const PATHS: [&str; 5] = ["in/a_7_x", "in/a_7_x", "in/a_7_x", "in/b_7_x", "check/a_7_x"];
+/// Like the paths, the usual verbs are listed more than once.
+const VERBS: [Verb; 12] = [
+    Verb::Release,
+    Verb::Release,
+    Verb::Reject,
+    Verb::Retry,
+    Verb::Retry,
+    Verb::RetryWithCurrentRoute,
+    Verb::RetryFromStart,
+    Verb::Discard,
+    Verb::Discard,
+    Verb::Cancel,
+    Verb::ItHappened,
+    Verb::DoItAgain,
+];
+
+type Kind = fn(&mut Draw, &World) -> Option<Action>;
+
+/// The kinds of action in every history, with their weights.
+const USUAL: [(u32, Kind); 5] =
+    [(3, Draw::upload), (5, |_, _| Some(Action::Work)), (8, Draw::decision), (3, Draw::receiver), (2, Draw::schedule)];
+
+/// A history has only some of these. With all of them, one disturbance would usually undo the other.
+const OPTIONAL: [(u32, Kind); 7] = [
+    (3, Draw::partial_work),
+    (2, |draw, _| Some(Action::HoursPass(draw.one_of(&[8, 24])))),
+    (1, |_, _| Some(Action::NodeDies)),
+    (2, |draw, _| Some(Action::AnswerLost(draw.file()?))),
+    (3, Draw::change_of_file),
+    (2, Draw::repetition),
+    (2, Draw::administration),
+];
+
+/// Most faults need a file that is stuck, so half of the histories begin with one.
+const OPENING: &[Kind] = &[Draw::receiver, Draw::upload, Draw::schedule, |_, _| Some(Action::Work)];
+
+pub(crate) struct Draw {
+    random: ChaCha8Rng,
+    kinds: Vec<(u32, Kind)>,
+    /// The rest of [`OPENING`].
+    opening: &'static [Kind],
+    last_file: FileNumber,
+}
+
+impl Draw {
+    pub(crate) fn new(seed: u64) -> Self {
+        let mut random = ChaCha8Rng::seed_from_u64(seed);
+        let kinds = USUAL.into_iter().chain(OPTIONAL.into_iter().filter(|_| random.random_ratio(2, 5))).collect();
+        let opening = if random.random() { OPENING } else { &[] };
+        Self { random, kinds, opening, last_file: 0 }
+    }
+
+    pub(crate) fn setup(&mut self, flow: Flow) -> Setup {
+        Setup {
+            flow,
+            has_archive: self.random.random(),
+            has_lowest_limits: self.random.random_ratio(1, 3),
+            repeats_proposals: self.random.random_ratio(1, 4),
+        }
+    }
+
+    pub(crate) fn action(&mut self, world: &World) -> Action {
+        loop {
+            let kind = match self.opening.split_off_first() {
+                Some(kind) => *kind,
+                None => self.kinds.choose_weighted(&mut self.random, |(weight, _)| *weight).unwrap().1,
+            };
+            if let Some(action) = kind(self, world) {
+                return action;
+            }
+        }
+    }
+
+    fn one_of<T: Copy>(&mut self, choices: &[T]) -> T {
+        *choices.choose(&mut self.random).unwrap()
+    }
+
+    fn sender(&mut self) -> Sender {
+        self.one_of(&[Sender::North, Sender::North, Sender::North, Sender::South])
+    }
+
+    fn file(&mut self) -> Option<FileNumber> {
+        (self.last_file > 0).then(|| self.random.random_range(1..=self.last_file))
+    }
+
+    fn new_file(&mut self) -> FileNumber {
+        self.last_file += 1;
+        self.last_file
+    }
+
+    fn upload(&mut self, _: &World) -> Option<Action> {
+        let file = self.new_file();
+        Some(Action::Partner(PartnerAction::Upload(Upload {
+            file,
+            sender: self.sender(),
+            path: self.one_of(&PATHS),
+            contents: self.one_of(&[1, 1, file]),
+            way: self.one_of(&[Way::Direct, Way::Direct, Way::Renamed, Way::Resumable]),
+        })))
+    }
+
+    fn change_of_file(&mut self, _: &World) -> Option<Action> {
+        let file = self.file()?;
+        Some(Action::Partner(match self.random.random_range(0..8) {
+            0 | 1 => PartnerAction::Append { file: self.new_file(), to: file },
+            2..=4 => PartnerAction::Move { file, to: self.one_of(&PATHS) },
+            5 => PartnerAction::Copy { file, to: self.one_of(&PATHS) },
+            6 => PartnerAction::Delete(file),
+            _ => PartnerAction::DeleteFolder(self.sender()),
+        }))
+    }
+
+    fn receiver(&mut self, world: &World) -> Option<Action> {
+        let receiver = self.one_of(world.setup.flow.receivers());
+        if receiver == Receiver::Customer {
+            return Some(self.one_of(&[
+                Action::Partner(PartnerAction::Look),
+                Action::Partner(PartnerAction::Collect),
+                Action::Operator(OperatorAction::RemoveCustomer),
+                Action::Operator(OperatorAction::AddCustomer),
+            ]));
+        }
+        let condition = match world.sites.condition(receiver) {
+            Condition::Up if world.setup.flow == Flow::Triggers && self.random.random() => Condition::RefusingTriggers,
+            Condition::Up => self.one_of(&[
+                Condition::Down,
+                Condition::Down,
+                Condition::Refusing,
+                Condition::Refusing,
+                Condition::Silent,
+            ]),
+            _ => Condition::Up,
+        };
+        Some(self.one_of(&[Action::Site(receiver, condition), Action::AllSites(condition)]))
+    }
+
+    fn partial_work(&mut self, world: &World) -> Option<Action> {
+        let mut targets = world.targets();
+        targets.retain(|(_, event)| matches!(event.state, EventState::Ready { .. } | EventState::Leased(_)));
+        Some(Action::WorkPartly { on: targets.choose(&mut self.random)?.0, moves: self.random.random_range(1..=6) })
+    }
+
+    fn decision(&mut self, world: &World) -> Option<Action> {
+        let (target, event) = *world.targets().choose(&mut self.random)?;
+        let mut verbs = VERBS.to_vec();
+        if self.random.random_ratio(9, 10) {
+            verbs.retain(|verb| verb.is_meant_for(&event.state));
+        }
+        let verb = *verbs.choose(&mut self.random)?;
+        let is_bulk =
+            !matches!(verb, Verb::ItHappened | Verb::DoItAgain | Verb::RetryFromStart) && self.random.random();
+        Some(Action::Operator(if is_bulk { OperatorAction::All(verb) } else { OperatorAction::One(verb, target) }))
+    }
+
+    fn schedule(&mut self, world: &World) -> Option<Action> {
+        (world.setup.flow == Flow::Batch).then(|| Action::Operator(OperatorAction::RunSchedule(self.sender())))
+    }
+
+    fn repetition(&mut self, world: &World) -> Option<Action> {
+        let file = self.file()?;
+        let receiver = self.one_of(world.setup.flow.receivers());
+        Some(Action::Operator(self.one_of(&[OperatorAction::Resubmit(file), OperatorAction::Resend(file, receiver)])))
+    }
+
+    fn administration(&mut self, _: &World) -> Option<Action> {
+        let sender = self.sender();
+        Some(Action::Operator(self.one_of(&[
+            OperatorAction::SaveRoutes(sender),
+            OperatorAction::PauseLane(sender),
+            OperatorAction::ResumeLane(sender),
+            OperatorAction::EmptyArchive(sender),
+            OperatorAction::Disable(sender),
+            OperatorAction::Enable(sender),
+            OperatorAction::ReplaceSender(sender),
+        ])))
+    }
+}

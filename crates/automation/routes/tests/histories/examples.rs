@@ -1,0 +1,52 @@
+//! Written histories with known arrivals. A product that delivers nothing would break no rule, but fails these.
+
+use flotilla_model::FilePath;
+
+use crate::action::{Action, FileNumber, OperatorAction, PartnerAction, Target, Upload, Verb, Way};
+use crate::flows::{Flow, Receiver, Sender};
+use crate::rules::Rule;
+use crate::setup::Setup;
+use crate::world::World;
+
+const PATH: &str = "in/a_7_x";
+
+fn world_of(flow: Flow) -> World {
+    World::new(Setup { flow, has_archive: true, has_lowest_limits: false, repeats_proposals: true })
+}
+
+fn send(world: &mut World, file: FileNumber, contents: u8) {
+    let upload = Upload { file, sender: Sender::North, path: PATH, contents, way: Way::Renamed };
+    world.act(Action::Partner(PartnerAction::Upload(upload)));
+    world.finish();
+}
+
+#[test]
+fn the_files_of_two_ordinary_days_arrive_once() {
+    for flow in Flow::ALL {
+        let mut world = world_of(flow);
+        let mut expected = Vec::new();
+        for file in [1, 2] {
+            send(&mut world, file, file);
+            world.act(Action::HoursPass(24));
+            expected.extend(flow.receivers().iter().map(|receiver| (*receiver, file)));
+        }
+        assert_eq!(world.ledger.arrivals, expected, "{flow:?}");
+        assert_eq!(world.ledger.violations, [], "{flow:?}");
+    }
+}
+
+#[test]
+fn the_release_of_a_twin_is_a_consent_to_one_arrival() {
+    let mut world = world_of(Flow::OneSite);
+    send(&mut world, 1, 1);
+    send(&mut world, 2, 1);
+    assert_eq!(world.ledger.arrivals, [(Receiver::Host, 1)]);
+
+    world.act(Action::Operator(OperatorAction::One(Verb::Release, Target::Run(2))));
+    world.finish();
+    assert_eq!(world.ledger.arrivals, [(Receiver::Host, 1), (Receiver::Host, 2)]);
+    assert_eq!(world.ledger.violations, []);
+
+    world.ledger.note_arrival(2, Receiver::Host, &FilePath::parse(PATH).unwrap(), &[]);
+    assert_eq!(world.ledger.violations[0].rule, Rule::NoRepetition);
+}

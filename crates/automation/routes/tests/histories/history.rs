@@ -1,0 +1,74 @@
+//! Draws, replays and shrinks one history.
+
+use crate::action::Action;
+use crate::draw::Draw;
+use crate::flows::Flow;
+use crate::rules::Violation;
+use crate::setup::Setup;
+use crate::world::World;
+
+const ACTIONS: usize = 30;
+
+#[derive(Clone)]
+pub(crate) struct History {
+    setup: Setup,
+    pub(crate) actions: Vec<Action>,
+}
+
+impl History {
+    /// Also returns the world at the history's end.
+    pub(crate) fn draw(flow: Flow, seed: u64) -> (Self, World) {
+        let mut draw = Draw::new(seed);
+        let mut history = Self { setup: draw.setup(flow), actions: Vec::new() };
+        let mut world = World::new(history.setup);
+        for _ in 0..ACTIONS {
+            let action = draw.action(&world);
+            history.actions.push(action);
+            world.act(action);
+        }
+        world.finish();
+        (history, world)
+    }
+
+    fn violations(&self) -> Vec<Violation> {
+        let mut world = World::new(self.setup);
+        self.actions.iter().for_each(|action| world.act(*action));
+        world.finish();
+        world.ledger.violations
+    }
+
+    /// Removes actions and unusual settings for as long as such a violation remains.
+    pub(crate) fn shrunk(mut self, is_wanted: impl Fn(&Violation) -> bool) -> Self {
+        loop {
+            let former = (self.setup, self.actions.len());
+            for length in [8, 2, 1] {
+                for first in (0..self.actions.len()).step_by(length).rev() {
+                    let end = self.actions.len().min(first + length);
+                    self.simplify(&is_wanted, |simpler| drop(simpler.actions.drain(first..end)));
+                }
+            }
+            self.simplify(&is_wanted, |simpler| simpler.setup.has_archive = false);
+            self.simplify(&is_wanted, |simpler| simpler.setup.has_lowest_limits = false);
+            self.simplify(&is_wanted, |simpler| simpler.setup.repeats_proposals = false);
+            if (self.setup, self.actions.len()) == former {
+                return self;
+            }
+        }
+    }
+
+    fn simplify(&mut self, is_wanted: impl Fn(&Violation) -> bool, change: impl FnOnce(&mut Self)) {
+        let mut simpler = self.clone();
+        change(&mut simpler);
+        if simpler.violations().iter().any(is_wanted) {
+            *self = simpler;
+        }
+    }
+
+    pub(crate) fn report(&self) -> String {
+        let mut lines = vec![format!("{:?}", self.setup)];
+        lines.extend(self.actions.iter().map(|action| format!("    {action:?}")));
+        lines.push("    (the sites recover, and all work is done)".to_owned());
+        lines.extend(self.violations().iter().map(|violation| format!("  {violation:?}")));
+        lines.join("\n")
+    }
+}

@@ -1,0 +1,245 @@
+//! Judges arrivals by what people have asked for and what receivers have got. The ledger never reads the cluster's state.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use flotilla_model::{FilePath, TransferId};
+
+use crate::action::{FileNumber, Verb};
+use crate::flows::{CUT_OFF_HOUR, Flow, HOUR_MS, Receiver, Sender};
+use crate::rules::{Cause, Rule, Violation};
+
+pub(crate) struct KnownFile {
+    pub(crate) sender: Sender,
+    pub(crate) transfer: TransferId,
+    pub(crate) causes: Vec<Cause>,
+    /// The receivers at which the sender expects the file, unless a person has decided otherwise.
+    pub(crate) owed_to: Vec<Receiver>,
+    /// A person has asked for the file again since its rejection.
+    pub(crate) is_reopened: bool,
+    /// A worker has tried to send the file.
+    pub(crate) has_run: bool,
+    /// The files to which this one was appended.
+    pub(crate) beginnings: Vec<FileNumber>,
+    /// The rules that a delivery would break now.
+    pub(crate) bars: BTreeSet<Rule>,
+    contents: u8,
+    sender_generation: u32,
+    triggers: usize,
+    /// When the file came into the folder for deliveries.
+    submitted_ms: u64,
+    /// The customer of that moment.
+    customer_generation: u32,
+    cut_off_ms: Option<u64>,
+    /// For each receiver, the number of earlier copies that a person knew of. A further arrival makes the consent void.
+    consents: BTreeMap<Receiver, usize>,
+    /// The repetitions that people have ordered for a file without a guard.
+    orders: BTreeMap<Receiver, usize>,
+}
+
+pub(crate) struct Ledger {
+    flow: Flow,
+    files: BTreeMap<FileNumber, KnownFile>,
+    pub(crate) arrivals: Vec<(Receiver, FileNumber)>,
+    /// For each path at the host, when its newest file was submitted.
+    versions: BTreeMap<FilePath, u64>,
+    sender_generations: BTreeMap<Sender, u32>,
+    pub(crate) customer_generation: u32,
+    pub(crate) violations: Vec<Violation>,
+}
+
+impl Ledger {
+    pub(crate) fn new(flow: Flow) -> Self {
+        Self {
+            flow,
+            files: BTreeMap::new(),
+            arrivals: Vec::new(),
+            versions: BTreeMap::new(),
+            sender_generations: BTreeMap::new(),
+            customer_generation: 0,
+            violations: Vec::new(),
+        }
+    }
+
+    pub(crate) fn add_sender(&mut self, sender: Sender) {
+        *self.sender_generations.entry(sender).or_default() += 1;
+    }
+
+    pub(crate) fn add_file(&mut self, number: FileNumber, sender: Sender, contents: u8, transfer: TransferId) {
+        let file = KnownFile {
+            sender,
+            transfer,
+            causes: Vec::new(),
+            owed_to: Vec::new(),
+            is_reopened: false,
+            submitted_ms: 0,
+            triggers: 0,
+            has_run: false,
+            beginnings: Vec::new(),
+            bars: BTreeSet::new(),
+            contents,
+            sender_generation: self.sender_generations[&sender],
+            customer_generation: self.customer_generation,
+            cut_off_ms: None,
+            consents: BTreeMap::new(),
+            orders: BTreeMap::new(),
+        };
+        self.files.insert(number, file);
+    }
+
+    pub(crate) fn find(&self, number: FileNumber) -> Option<&KnownFile> {
+        self.files.get(&number)
+    }
+
+    pub(crate) fn file(&self, number: FileNumber) -> &KnownFile {
+        &self.files[&number]
+    }
+
+    pub(crate) fn file_mut(&mut self, number: FileNumber) -> &mut KnownFile {
+        self.files.get_mut(&number).unwrap()
+    }
+
+    /// The files of the partner that has this name now.
+    pub(crate) fn files_of(&mut self, sender: Sender) -> impl Iterator<Item = &mut KnownFile> {
+        let generation = self.sender_generations[&sender];
+        self.files.values_mut().filter(move |file| file.sender == sender && file.sender_generation == generation)
+    }
+
+    pub(crate) fn violate(&mut self, rule: Rule, file: FileNumber) {
+        let twins = self.files.keys().filter(|other| **other != file && self.are_twins(**other, file));
+        let violation = Violation {
+            rule,
+            subject: format!("file {file}"),
+            causes: self.file(file).causes.clone(),
+            causes_of_twins: twins.flat_map(|twin| self.file(*twin).causes.clone()).collect(),
+        };
+        if !self.violations.contains(&violation) {
+            self.violations.push(violation);
+        }
+    }
+
+    pub(crate) fn violate_invariant(&mut self, subject: String) {
+        let causes = self.files.values().flat_map(|file| file.causes.clone()).collect();
+        self.violations.push(Violation { rule: Rule::StateIsConsistent, subject, causes, causes_of_twins: Vec::new() });
+    }
+
+    /// The file has come into the folder for deliveries.
+    pub(crate) fn note_submission(&mut self, file: FileNumber, now_ms: u64) {
+        let file = self.files.get_mut(&file).unwrap();
+        file.owed_to = self.flow.receivers().to_vec();
+        file.submitted_ms = now_ms;
+        file.customer_generation = self.customer_generation;
+    }
+
+    /// The file must leave before the cut-off of the day on which its guard runs.
+    pub(crate) fn note_guard(&mut self, file: FileNumber, now_ms: u64) {
+        self.file_mut(file).cut_off_ms = Some(now_ms - now_ms % (24 * HOUR_MS) + CUT_OFF_HOUR * HOUR_MS);
+    }
+
+    /// A release does not lift a cut-off that is still ahead, or the rejection of a file that nobody has reopened.
+    pub(crate) fn note_release(&mut self, file: FileNumber, now_ms: u64) {
+        let file = self.files.get_mut(&file).unwrap();
+        file.bars.retain(|rule| *rule == Rule::NoRejectedFile && !file.is_reopened);
+        file.customer_generation = self.customer_generation;
+        file.cut_off_ms.take_if(|cut_off_ms| *cut_off_ms <= now_ms);
+    }
+
+    /// A person has seen the earlier copies, and wants this one delivered too.
+    pub(crate) fn note_consent(&mut self, file: FileNumber, receivers: &[Receiver]) {
+        for receiver in receivers {
+            let copies = self.earlier_copies(file, *receiver).len();
+            self.file_mut(file).consents.insert(*receiver, copies);
+        }
+    }
+
+    /// A person asks for a file to be sent again. That is enough unless the file is guarded.
+    pub(crate) fn note_order(&mut self, file: FileNumber, receivers: &[Receiver]) {
+        if !self.flow.is_guarded() {
+            receivers.iter().for_each(|receiver| *self.file_mut(file).orders.entry(*receiver).or_default() += 1);
+        }
+    }
+
+    /// The rules that forbid a delivery to begin now. One that is already in flight may still arrive.
+    pub(crate) fn bars(&self, file: FileNumber, now_ms: u64) -> Vec<Rule> {
+        let file = self.file(file);
+        let is_late = file.cut_off_ms.is_some_and(|cut_off_ms| cut_off_ms <= now_ms);
+        file.bars.iter().copied().chain(is_late.then_some(Rule::CutOffHolds)).collect()
+    }
+
+    /// `bars` are those of the moment at which the delivery began.
+    pub(crate) fn note_arrival(&mut self, file: FileNumber, receiver: Receiver, path: &FilePath, bars: &[Rule]) {
+        bars.iter().for_each(|rule| self.violate(*rule, file));
+        if let Some(rule) = self.earlier_copies(file, receiver).into_iter().min()
+            && !self.take_permission(file, receiver)
+        {
+            self.violate(rule, file);
+        }
+        if self.flow == Flow::Versions {
+            if self.versions.get(path).is_some_and(|newest| *newest > self.file(file).submitted_ms) {
+                self.violate(Rule::LatestVersionWins, file);
+            } else {
+                self.versions.insert(path.clone(), self.file(file).submitted_ms);
+            }
+        }
+        if receiver == Receiver::Customer && self.file(file).customer_generation != self.customer_generation {
+            self.violate(Rule::OnlyTheMeantCustomer, file);
+        }
+        self.arrivals.push((receiver, file));
+    }
+
+    pub(crate) fn note_trigger(&mut self, file: FileNumber, receiver: Receiver) {
+        let newest = self.arrivals.iter().rfind(|(at, _)| *at == receiver);
+        // The file is missing if an operator has wrongly confirmed its delivery.
+        if self.arrivals.contains(&(receiver, file)) && newest != Some(&(receiver, file)) {
+            self.violate(Rule::TriggerFollowsItsFile, file);
+        }
+        let arrivals = self.arrivals.iter().filter(|arrival| **arrival == (receiver, file)).count();
+        let known = self.file_mut(file);
+        let answers =
+            known.causes.iter().filter(|cause| matches!(cause, Cause::One(Verb::ItHappened | Verb::DoItAgain)));
+        known.triggers += 1;
+        if known.triggers > arrivals + answers.count() {
+            self.violate(Rule::NoSecondTrigger, file);
+        }
+    }
+
+    pub(crate) fn missing_deliveries(&self) -> Vec<(Receiver, FileNumber)> {
+        let owed =
+            self.files.iter().flat_map(|(number, file)| file.owed_to.iter().map(|receiver| (*receiver, *number)));
+        owed.filter(|delivery| !self.arrivals.contains(delivery)).collect()
+    }
+
+    fn continues(&self, file: FileNumber, other: FileNumber) -> bool {
+        self.file(file).beginnings.iter().any(|beginning| self.are_twins(*beginning, other))
+    }
+
+    fn are_twins(&self, one: FileNumber, other: FileNumber) -> bool {
+        let identity = |file: &KnownFile| (file.sender, file.sender_generation, file.contents);
+        self.flow.is_guarded() && identity(self.file(one)) == identity(self.file(other))
+    }
+
+    /// For each arrival that has brought this file's payments, the rule that another one would break.
+    fn earlier_copies(&self, number: FileNumber, receiver: Receiver) -> Vec<Rule> {
+        let mut copies = Vec::new();
+        for (_, earlier) in self.arrivals.iter().filter(|(at, _)| *at == receiver) {
+            if *earlier == number {
+                copies.push(Rule::NoRepetition);
+            } else if self.are_twins(*earlier, number) {
+                copies.push(if *earlier > number { Rule::NoReplacedFile } else { Rule::NoTwin });
+            } else if self.continues(number, *earlier) || self.continues(*earlier, number) {
+                copies.push(Rule::NoContinuation);
+            }
+        }
+        copies
+    }
+
+    fn take_permission(&mut self, file: FileNumber, receiver: Receiver) -> bool {
+        let copies = self.earlier_copies(file, receiver).len();
+        let file = self.file_mut(file);
+        if file.consents.remove(&receiver) == Some(copies) {
+            return true;
+        }
+        let Some(orders) = file.orders.get_mut(&receiver).filter(|orders| **orders > 0) else { return false };
+        *orders -= 1;
+        true
+    }
+}

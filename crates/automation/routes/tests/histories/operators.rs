@@ -1,0 +1,226 @@
+//! The commands that REST proposes for operators, and what each of them means to the person who gives it.
+
+use flotilla_model::*;
+
+use crate::action::{FileNumber, OperatorAction, Verb};
+use crate::flows::{CUSTOMER_NUMBER, Receiver, SCHEDULE, Sender};
+use crate::rules::{Cause, Rule};
+use crate::world::{NODE, World, receiver_of};
+
+/// The facts that an operator reads before a decision about an event.
+struct Question {
+    files: Vec<FileNumber>,
+    receivers: Vec<Receiver>,
+    names_earlier_copy: bool,
+}
+
+impl Verb {
+    /// Whether the bulk form of the verb selects such an event.
+    pub(crate) fn is_meant_for(self, state: &EventState) -> bool {
+        match self {
+            Self::Release | Self::Reject => matches!(state, EventState::Held { .. }),
+            Self::ItHappened | Self::DoItAgain => matches!(state, EventState::OutcomeUnknown { .. }),
+            Self::Retry | Self::RetryWithCurrentRoute | Self::RetryFromStart | Self::Discard | Self::Cancel => {
+                matches!(state, EventState::Dead { .. })
+            }
+        }
+    }
+}
+
+impl World {
+    pub(crate) fn operate(&mut self, action: OperatorAction) {
+        let now_ms = self.now_ms;
+        match action {
+            OperatorAction::One(verb, target) => {
+                self.decide(verb, self.event_of(target).cloned().as_slice(), Cause::One(verb))
+            }
+            OperatorAction::All(verb) => {
+                let events = self.events().filter(|event| verb.is_meant_for(&event.state)).cloned();
+                self.decide(verb, &events.collect::<Vec<_>>(), Cause::All(verb));
+            }
+            OperatorAction::Resubmit(file) => self.send_again(file, None),
+            OperatorAction::Resend(file, receiver) => self.send_again(file, Some(receiver)),
+            OperatorAction::RunSchedule(sender) => drop(self.run_schedule(sender)),
+            OperatorAction::SaveRoutes(sender) => self.save_routes(sender),
+            OperatorAction::PauseLane(sender) | OperatorAction::ResumeLane(sender) => {
+                let is_paused = Some(matches!(action, OperatorAction::PauseLane(_)));
+                self.propose(SetLane { lane: LaneName::of(&sender.account()), weight: None, is_paused, now_ms })
+                    .unwrap();
+            }
+            OperatorAction::EmptyArchive(sender) => {
+                let files = ArchiveSelection::OfAccount { account: sender.account(), before_ms: now_ms };
+                self.propose(RemoveArchivedFiles { files }).unwrap();
+            }
+            OperatorAction::Disable(sender) => {
+                self.put_account(PutAccount { enabled: Some(false), ..PutAccount::new(sender.account(), now_ms) });
+                self.stop_files_of(sender);
+            }
+            OperatorAction::Enable(sender) => {
+                self.put_account(PutAccount { enabled: Some(true), ..PutAccount::new(sender.account(), now_ms) });
+                for file in self.ledger.files_of(sender) {
+                    file.bars.remove(&Rule::NoFileOfStoppedSender);
+                }
+            }
+            OperatorAction::ReplaceSender(sender) => {
+                self.remove_account(sender.account());
+                self.stop_files_of(sender);
+                self.add_sender(sender);
+            }
+            OperatorAction::RemoveCustomer if self.has_customer() => self.remove_account(self.customer()),
+            OperatorAction::AddCustomer if !self.has_customer() => {
+                self.ledger.customer_generation += 1;
+                self.add_account(self.customer(), StoredSetting::Variables(vec![CUSTOMER_NUMBER.to_owned()]));
+            }
+            OperatorAction::RemoveCustomer | OperatorAction::AddCustomer => {}
+        }
+    }
+
+    pub(crate) fn add_sender(&mut self, sender: Sender) {
+        self.add_account(sender.account(), StoredSetting::ArchiveDays(self.setup.has_archive.then_some(90)));
+        self.ledger.add_sender(sender);
+        self.save_routes(sender);
+    }
+
+    pub(crate) fn run_schedule(&mut self, sender: Sender) -> Result<Outcome, Rejection> {
+        let kind = KindPattern::parse(SCHEDULE).unwrap();
+        self.propose(FireSchedule {
+            account: sender.account(),
+            kind,
+            firing: Firing::Now,
+            node: NODE,
+            now_ms: self.now_ms,
+        })
+    }
+
+    fn has_customer(&self) -> bool {
+        self.state.partners.accounts().contains(&self.customer())
+    }
+
+    fn put_account(&mut self, change: PutAccount) {
+        self.propose(PartnerCommand::PutAccount(change)).unwrap();
+    }
+
+    fn add_account(&mut self, name: AccountName, setting: StoredSetting) {
+        let password = Some(Password::Hash("$argon2id$".to_owned()));
+        self.put_account(PutAccount { password, settings: vec![setting], ..PutAccount::new(name, self.now_ms) });
+    }
+
+    fn remove_account(&mut self, name: AccountName) {
+        self.remove_files(&name);
+        self.propose(RemoveAccount { name }).unwrap();
+    }
+
+    fn stop_files_of(&mut self, sender: Sender) {
+        for file in self.ledger.files_of(sender) {
+            file.owed_to.clear();
+            file.bars.insert(Rule::NoFileOfStoppedSender);
+        }
+    }
+
+    fn save_routes(&mut self, sender: Sender) {
+        for (kind, steps) in self.setup.flow.routes().iter().cloned() {
+            let account = sender.account();
+            self.propose(PutKindRoute { account, kind, steps, lane: None, priority: None, expected_version: None })
+                .unwrap();
+        }
+    }
+
+    fn decide(&mut self, verb: Verb, events: &[EventRecord], cause: Cause) {
+        if events.is_empty() {
+            return;
+        }
+        let questions: Vec<_> = events.iter().map(|event| self.question_of(verb, event)).collect();
+        let ids = events.iter().map(|event| event.id).collect();
+        let outcome =
+            self.propose(ChangeEvents { events: ids, action: self.action_of(verb, events), now_ms: self.now_ms });
+        let Ok(Outcome::EventsChanged { refused, .. }) = outcome else { return };
+        for (event, question) in events.iter().zip(questions) {
+            if refused.iter().all(|(id, _)| *id != event.id) {
+                self.reported.remove(&event.id);
+                question.files.iter().for_each(|file| self.note_decision(*file, verb, cause, &question));
+            }
+        }
+    }
+
+    fn question_of(&self, verb: Verb, event: &EventRecord) -> Question {
+        let mut question = Question {
+            files: self.files_of(event),
+            receivers: receiver_of(event).map_or_else(|| self.setup.flow.receivers().to_vec(), |one| vec![one]),
+            names_earlier_copy: self.state.runs.hold(event.id).is_some_and(|hold| hold.earlier.is_some()),
+        };
+        // An answer concerns only the first delivery in doubt, which may be a trigger.
+        if matches!(verb, Verb::ItHappened | Verb::DoItAgain)
+            && let Some(position) = self.state.runs.deliveries(event.id, event.next_step).in_doubt().next()
+        {
+            match question.files.get(position as usize) {
+                Some(file) => question.files = vec![*file],
+                None => question.receivers.clear(),
+            }
+        }
+        question
+    }
+
+    /// Only a decision about one event can consent to a repetition, and only if the person was told of the earlier copy.
+    fn note_decision(&mut self, file: FileNumber, verb: Verb, cause: Cause, question: &Question) {
+        let known = self.ledger.file_mut(file);
+        known.causes.push(cause);
+        match verb {
+            Verb::Release => {
+                self.ledger.note_release(file, self.now_ms);
+                if cause == Cause::One(verb) && question.names_earlier_copy {
+                    self.ledger.note_consent(file, &question.receivers);
+                }
+            }
+            Verb::Reject => {
+                known.owed_to.clear();
+                known.is_reopened = false;
+                known.bars.insert(Rule::NoRejectedFile);
+            }
+            Verb::Discard | Verb::Cancel | Verb::ItHappened => {
+                known.owed_to.retain(|one| !question.receivers.contains(one))
+            }
+            Verb::DoItAgain => self.ledger.note_consent(file, &question.receivers),
+            Verb::RetryFromStart => self.ledger.note_order(file, &question.receivers),
+            Verb::Retry | Verb::RetryWithCurrentRoute => {}
+        }
+    }
+
+    fn action_of(&self, verb: Verb, events: &[EventRecord]) -> EventAction {
+        let attempts = events.iter().map(|event| self.state.runs.hold(event.id).map_or(0, |hold| hold.attempt));
+        let request = DecisionRequest { attempts: attempts.collect(), comment: String::new() };
+        match verb {
+            Verb::Release => EventAction::Release(request),
+            Verb::Reject => EventAction::Reject(request),
+            Verb::Retry => EventAction::Retry { steps: None },
+            Verb::RetryWithCurrentRoute => EventAction::RetryWithCurrentRoute,
+            Verb::RetryFromStart => EventAction::Retry { steps: Some(events[0].route.steps.clone()) },
+            Verb::Discard => EventAction::Discard,
+            Verb::Cancel => EventAction::Cancel,
+            Verb::ItHappened => EventAction::Resolve(ResolveAnswer::Happened),
+            Verb::DoItAgain => EventAction::Resolve(ResolveAnswer::DoItAgain),
+        }
+    }
+
+    /// Runs the route again, or sends the archived copy to one receiver.
+    fn send_again(&mut self, file: FileNumber, only_to: Option<Receiver>) {
+        let Some(transfer) = self.ledger.find(file).map(|known| known.transfer) else { return };
+        let archived = match only_to {
+            None => Vec::new(),
+            Some(Receiver::Customer) => file_archive::last_sent_to(&self.state, transfer, self.customer().as_str()),
+            Some(site) => file_archive::last_sent_to(&self.state, transfer, site.name()),
+        };
+        if only_to.is_some() && archived.is_empty() {
+            return;
+        }
+        if self
+            .propose(ResubmitTransfer { transfer, archived, recorded: None, node: NODE, now_ms: self.now_ms })
+            .is_err()
+        {
+            return;
+        }
+        let known = self.ledger.file_mut(file);
+        known.is_reopened = true;
+        known.causes.push(if only_to.is_some() { Cause::Resend } else { Cause::Resubmit });
+        self.ledger.note_order(file, if only_to.is_some() { only_to.as_slice() } else { self.setup.flow.receivers() });
+    }
+}

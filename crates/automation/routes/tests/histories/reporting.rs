@@ -1,0 +1,91 @@
+//! Checks that operators learn of every file that has not arrived.
+
+use flotilla_model::*;
+use flotilla_routes::wait_before_send;
+
+use crate::action::{Action, Condition, FileNumber, OperatorAction};
+use crate::flows::{Flow, Receiver, Sender};
+use crate::rules::Rule;
+use crate::world::{World, receiver_of};
+
+const ROUNDS_MAX: usize = 50;
+/// Longer than any retry delay, and shorter than a lease.
+const ROUND_MS: u64 = 150_000;
+
+fn needs_person(event: &EventRecord) -> bool {
+    matches!(event.state, EventState::Held { .. } | EventState::Dead { .. } | EventState::OutcomeUnknown { .. })
+}
+
+impl World {
+    /// Ends all disturbances, lets the work finish, and accounts for every file.
+    pub(crate) fn finish(&mut self) {
+        self.act(Action::AllSites(Condition::Up));
+        Sender::ALL.into_iter().for_each(|sender| self.operate(OperatorAction::ResumeLane(sender)));
+        self.work_until_idle();
+        if self.setup.flow == Flow::Batch {
+            for sender in Sender::ALL {
+                if matches!(self.run_schedule(sender), Err(Rejection::Queue(QueueFull { .. }))) {
+                    self.ledger.files_of(sender).for_each(|file| file.owed_to.clear());
+                }
+            }
+            self.work_until_idle();
+        }
+
+        for (receiver, file) in self.ledger.missing_deliveries() {
+            if !self.is_listed(file, receiver) {
+                self.ledger.violate(Rule::DeliveredOrListed, file);
+            }
+        }
+        if let Err(broken) = self.state.check_invariants() {
+            self.ledger.violate_invariant(format!("{broken:?}"));
+        }
+    }
+
+    fn work_until_idle(&mut self) {
+        let progress = |world: &Self| -> Vec<_> {
+            world.events().map(|event| (event.id, event.next_step, event.failures, event.state.name())).collect()
+        };
+        for _ in 0..ROUNDS_MAX {
+            let before = progress(self);
+            self.pass_time(ROUND_MS);
+            self.act(Action::Work);
+            if progress(self) == before {
+                return;
+            }
+        }
+        panic!("the work does not end");
+    }
+
+    fn is_listed(&self, file: FileNumber, receiver: Receiver) -> bool {
+        let mut events = self.events().filter(|event| self.files_of(event).contains(&file)).peekable();
+        if events.peek().is_none() {
+            let row = self.state.transfer(self.ledger.file(file).transfer);
+            return row.is_some_and(|row| row.standing().state.is_failure() || self.state.undelivered(row).is_some());
+        }
+        events.any(|event| {
+            receiver_of(event).is_none_or(|own| own == receiver) && (needs_person(event) || self.waits_in_order(event))
+        })
+    }
+
+    fn waits_in_order(&self, event: &EventRecord) -> bool {
+        self.setup.flow == Flow::Triggers
+            && wait_before_send(&self.state, event, Receiver::Host.name(), self.now_ms).is_some()
+            && self.events().any(needs_person)
+    }
+
+    /// A paused lane rightly delays a mail, and a resend has no failure steps. Steps whose node keeps dying are given up, even a mail.
+    pub(crate) fn check_mails(&mut self) {
+        let mut silent = Vec::new();
+        for event in self
+            .events()
+            .filter(|event| matches!(&event.state, EventState::Dead { reason, .. } if !reason.contains("given up")))
+        {
+            let run = self.state.queue.events().get(&event.run_id()).unwrap();
+            let is_paused = matches!(run.state, EventState::Ready { .. });
+            if run.route.steps.contains(&Step::OnFailure) && !is_paused && !self.reported.contains(&event.id) {
+                silent.extend(self.files_of(event));
+            }
+        }
+        silent.into_iter().for_each(|file| self.ledger.violate(Rule::FailureIsMailed, file));
+    }
+}

@@ -1,0 +1,57 @@
+//! The rules of a history, and their violations.
+
+use crate::action::Verb;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Rule {
+    /// A file reaches a receiver again only with a consent.
+    NoRepetition,
+    /// A guarded file needs a consent if a later twin has arrived.
+    NoReplacedFile,
+    /// A guarded file needs a consent if an earlier twin has arrived.
+    NoTwin,
+    /// A guarded file needs a consent if its beginning or its continuation has arrived.
+    NoContinuation,
+    NoRejectedFile,
+    /// A guarded file that its sender has deleted needs a release.
+    NoWithdrawnFile,
+    /// A file of a disabled or removed sender needs a release.
+    NoFileOfStoppedSender,
+    CutOffHolds,
+    LatestVersionWins,
+    TriggerFollowsItsFile,
+    NoSecondTrigger,
+    UncollectedFileIsKept,
+    OnlyTheMeantCustomer,
+    /// A file that a worker has tried to send does not block the name for the next one.
+    NameIsFree,
+    FailureIsMailed,
+    /// In the end, each receiver has the file, unless a person has decided against that or is asked to decide.
+    DeliveredOrListed,
+    /// `State::check_invariants` passes.
+    StateIsConsistent,
+}
+
+/// Something that has happened to a file, apart from the usual work.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Cause {
+    Move,
+    Copy,
+    LostAnswer,
+    /// A delivery has stalled for hours, or its attempt has ended while it was in flight.
+    Interruption,
+    One(Verb),
+    All(Verb),
+    Resubmit,
+    Resend,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Violation {
+    pub(crate) rule: Rule,
+    /// The file, or the broken invariant.
+    pub(crate) subject: String,
+    /// In the order in which they happened.
+    pub(crate) causes: Vec<Cause>,
+    pub(crate) causes_of_twins: Vec<Cause>,
+}

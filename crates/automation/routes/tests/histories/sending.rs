@@ -1,0 +1,157 @@
+//! The sites, and the three moves of a delivery: the worker marks it as in flight, the site takes it, and the worker records that.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use flotilla_model::*;
+use flotilla_routes::{Placeholders, SendStep, settings_of_site, wait_before_send};
+
+use crate::action::Condition;
+use crate::flows::Receiver;
+use crate::rules::{Cause, Rule};
+use crate::worker::{Advance, Advanced, Worker, failure, wait};
+use crate::world::{World, number_of};
+
+#[derive(Default)]
+pub(crate) struct Sites {
+    conditions: BTreeMap<Receiver, Condition>,
+    /// The deliveries that a later attempt would find at their site, by event and position.
+    traces: BTreeSet<(EventId, u32)>,
+}
+
+impl Sites {
+    pub(crate) fn condition(&self, site: Receiver) -> Condition {
+        self.conditions.get(&site).copied().unwrap_or_default()
+    }
+
+    pub(crate) fn set_condition(&mut self, site: Receiver, condition: Condition) {
+        self.conditions.insert(site, condition);
+    }
+}
+
+/// The progress of a worker that has a connection.
+pub(crate) enum InFlight {
+    Nothing,
+    Marked { position: u32, bars: Vec<Rule> },
+    Taken { position: u32 },
+}
+
+impl World {
+    pub(crate) fn send_to_each(&mut self, worker: &Worker) -> Advanced {
+        match self.state.runs.branch_progress(worker.event.id, worker.step) {
+            BranchProgress::Starting { .. } => {
+                self.change(worker, RunChange::StartDeliveries).map(|()| Advance::WithinStep)
+            }
+            BranchProgress::Waiting => Err(wait("waiting for its deliveries")),
+            BranchProgress::Delivered(_) => Ok(Advance::EndsStep),
+        }
+    }
+
+    pub(crate) fn send(
+        &mut self,
+        worker: &mut Worker,
+        step: &SendStep,
+        values: &Placeholders<'_>,
+        paths: Vec<FilePath>,
+    ) -> Advanced {
+        let site = Receiver::site(&step.site);
+        let file_at = |position: u32| number_of(values.files[position as usize % paths.len()].file.blob);
+        worker.in_flight = Some(match worker.in_flight.take() {
+            None => {
+                values.files.iter().for_each(|one| self.ledger.file_mut(number_of(one.file.blob)).has_run = true);
+                self.connect(worker, site, &paths)?;
+                InFlight::Nothing
+            }
+            Some(InFlight::Nothing) => {
+                let known = self.state.runs.deliveries(worker.event.id, worker.step);
+                // The positions of the triggers follow those of the files.
+                let positions = paths.len() as u32 * if step.trigger.is_some() { 2 } else { 1 };
+                let next = (0..positions).find(|position| known.state_of(*position) != DeliveryState::Delivered);
+                let Some(position) = next else { return Ok(Advance::EndsStep) };
+                if known.state_of(position) != DeliveryState::NotDelivered {
+                    self.ledger.file_mut(file_at(position)).causes.push(Cause::Interruption);
+                }
+                let bars = self.ledger.bars(file_at(position), self.now_ms);
+                self.begin_delivery(worker, site, position, bars)?
+            }
+            Some(InFlight::Marked { position, bars }) => {
+                let path = paths.get(position as usize);
+                if let Some(refusal) = self.refusal_of(site, path) {
+                    self.record(worker, position, DeliveryState::NotDelivered)?;
+                    return Err(refusal);
+                }
+                match path {
+                    Some(path) => self.ledger.note_arrival(file_at(position), site, path, &bars),
+                    None => self.ledger.note_trigger(file_at(position), site),
+                }
+                self.sites.traces.insert((worker.event.id, position));
+                InFlight::Taken { position }
+            }
+            Some(InFlight::Taken { .. }) if self.sites.condition(site) == Condition::Silent => {
+                return Err(WorkEnd::Failed { reason: "the file may have been delivered".to_owned(), retryable: true });
+            }
+            Some(InFlight::Taken { position }) => {
+                self.record(worker, position, DeliveryState::Delivered)?;
+                InFlight::Nothing
+            }
+        });
+        Ok(Advance::WithinStep)
+    }
+
+    fn connect(&mut self, worker: &Worker, site: Receiver, paths: &[FilePath]) -> Result<(), WorkEnd> {
+        if self.sites.condition(site) == Condition::Down {
+            return Err(wait("the site is down"));
+        }
+        let settings = settings_of_site(&self.state, site.name()).unwrap();
+        if settings.in_order && wait_before_send(&self.state, &worker.event, site.name(), self.now_ms).is_some() {
+            return Err(wait("an earlier event sends first"));
+        }
+        let first = self.state.runs.step_progress(worker.event.id, worker.step).done;
+        if let Some(paths) = paths.get(first as usize..).filter(|paths| !paths.is_empty()) {
+            self.change(worker, RunChange::NameAtSite { site: site.name().to_owned(), first, paths: paths.to_vec() })?;
+        }
+        if settings.data_sets && self.workers.values().any(|other| other.in_flight.is_some()) {
+            return Err(wait("the site's only connection is busy"));
+        }
+        Ok(())
+    }
+
+    /// A delivery in doubt is looked for at the site, unless that is a mainframe. If it is not there, it is repeated under its old mark.
+    fn begin_delivery(
+        &mut self,
+        worker: &Worker,
+        site: Receiver,
+        position: u32,
+        bars: Vec<Rule>,
+    ) -> Result<InFlight, WorkEnd> {
+        let trace = (worker.event.id, position);
+        if self.state.runs.deliveries(worker.event.id, worker.step).state_of(position) == DeliveryState::NotDelivered {
+            self.sites.traces.remove(&trace);
+            self.record(worker, position, DeliveryState::InDoubt)?;
+        } else if self.sites.condition(site) != Condition::Up
+            || settings_of_site(&self.state, site.name()).unwrap().data_sets
+        {
+            return Err(WorkEnd::OutcomeUnknown { step: worker.step, reason: "the site cannot tell".to_owned() });
+        }
+        Ok(if self.sites.traces.contains(&trace) {
+            InFlight::Taken { position }
+        } else {
+            InFlight::Marked { position, bars }
+        })
+    }
+
+    /// A trigger has no `path`.
+    fn refusal_of(&self, site: Receiver, path: Option<&FilePath>) -> Option<WorkEnd> {
+        match self.sites.condition(site) {
+            Condition::Down => Some(wait("the site is down")),
+            Condition::Refusing => Some(failure("550 not authorised")),
+            Condition::RefusingTriggers if path.is_none() => {
+                Some(WorkEnd::Failed { reason: "450 in use".to_owned(), retryable: true })
+            }
+            Condition::Up | Condition::RefusingTriggers | Condition::Silent => None,
+        }
+    }
+
+    fn record(&mut self, worker: &Worker, position: u32, state: DeliveryState) -> Result<(), WorkEnd> {
+        self.change(worker, RunChange::Deliveries { files: vec![(position, state)] })
+    }
+}

@@ -1,0 +1,89 @@
+//! The settings of a history, and the cluster in which it begins.
+
+use flotilla_model::parameter_names as names;
+use flotilla_model::*;
+use serde_json::{Value, json};
+
+use crate::flows::{Flow, HOUR_MS};
+
+/// Nine o'clock, UTC.
+pub(crate) const START_MS: u64 = (20_000 * 24 + 9) * HOUR_MS;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Setup {
+    pub(crate) flow: Flow,
+    pub(crate) has_archive: bool,
+    /// The limits are lower than the catalogue allows, so that a few files fill the tables.
+    pub(crate) has_lowest_limits: bool,
+    /// The workers miss the first answer to each command.
+    pub(crate) repeats_proposals: bool,
+}
+
+impl Setup {
+    /// A cluster with one member and the sites, but without accounts.
+    pub(crate) fn cluster(self) -> State {
+        let mut state = State::default();
+        if self.has_lowest_limits {
+            state.set_limits(Limits {
+                ended_run_files: 1,
+                counted_at_once: 1,
+                backlog_per_command: 1,
+                ..Limits::default()
+            });
+        }
+        let create = CreateCluster { id: 1, name: "bank".to_owned(), parameters: self.parameters(), now_ms: START_MS };
+        let is_mainframe = self.flow == Flow::Triggers;
+        let commands = [
+            create.into(),
+            admission(),
+            integration(
+                "host",
+                Integration::SITE,
+                json!({"site": {"in_order": is_mainframe, "data_sets": is_mainframe}}),
+            ),
+            integration("warehouse", Integration::SITE, json!({"site": {}})),
+            integration("relay", Integration::MAIL, json!({"mail": {}})),
+        ];
+        for command in commands {
+            state.apply(&command).unwrap();
+        }
+        state
+    }
+
+    fn parameters(self) -> Vec<(String, String)> {
+        let formats = Release::newest().to_string();
+        let mut parameters =
+            vec![(names::FORMATS, formats.as_str()), (names::RETRY_DELAY, "1"), (names::MAX_RETRY_COUNT, "1")];
+        if self.has_lowest_limits {
+            parameters.extend([
+                (names::MAX_TRANSFERS, "1"),
+                (names::MAX_ACTIVITY, "1"),
+                (names::POISON_LIMIT, "1"),
+                (names::MAX_EVENTS, "8"),
+                (names::MAX_GUARD_ENTRIES_PER_ACCOUNT, "3"),
+            ]);
+        }
+        parameters.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+    }
+}
+
+fn admission() -> Command {
+    let authority =
+        Authority { fingerprint: "ca".to_owned(), certificate_pem: "PEM".to_owned(), node: None, added_ms: START_MS };
+    Command::Members(AdmitMember(AdmitMember {
+        token: None,
+        name: "node".to_owned(),
+        role: MemberRole::Full,
+        mesh_address: "node:1".to_owned(),
+        admin_url: "https://node:2".to_owned(),
+        transfer_url: "https://node:3".to_owned(),
+        authority,
+        zone: None,
+        now_ms: START_MS,
+    }))
+}
+
+fn integration(name: &str, kind: &str, settings: Value) -> Command {
+    let integration = Integration { kind: kind.to_owned(), settings: settings.to_string(), ..Integration::default() };
+    PutIntegration { name: name.parse().unwrap(), integration, expected_version: None, now_ms: START_MS }.into()
+}

@@ -1,0 +1,164 @@
+//! The state machine of a cluster, with its time, its faults and everything around it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use flotilla_model::*;
+
+use crate::action::{Action, FileNumber, OperatorAction, Target};
+use crate::commands;
+use crate::flows::{HOUR_MS, Receiver, Sender};
+use crate::ledger::Ledger;
+use crate::rules::Cause;
+use crate::sending::Sites;
+use crate::setup::{START_MS, Setup};
+use crate::worker::Worker;
+
+pub(crate) const NODE: NodeId = NodeId(1);
+/// A node repeats a proposal for this long.
+const COMMIT_TIMEOUT_MS: u64 = 10_000;
+
+pub(crate) struct World {
+    pub(crate) setup: Setup,
+    pub(crate) state: State,
+    pub(crate) now_ms: u64,
+    pub(crate) session: SessionId,
+    pub(crate) sites: Sites,
+    pub(crate) ledger: Ledger,
+    pub(crate) workers: BTreeMap<EventId, Worker>,
+    /// The commands of recent uploads, which the node may propose again, and their times.
+    pub(crate) proposals: BTreeMap<FileNumber, (Command, u64)>,
+    /// The events whose last failure was mailed.
+    pub(crate) reported: BTreeSet<EventId>,
+    /// The entries of [`commands::DRAWN`] that have taken effect since the setup.
+    pub(crate) accepted: BTreeSet<&'static str>,
+}
+
+pub(crate) fn number_of(blob: BlobId) -> FileNumber {
+    blob.0.try_into().unwrap()
+}
+
+/// Set for an event that delivers to one receiver only.
+pub(crate) fn receiver_of(event: &EventRecord) -> Option<Receiver> {
+    let destination = &event.delivery()?.destination;
+    Some(if destination.is_account { Receiver::Customer } else { Receiver::site(&destination.name) })
+}
+
+impl World {
+    pub(crate) fn new(setup: Setup) -> Self {
+        let mut world = Self {
+            setup,
+            state: setup.cluster(),
+            now_ms: START_MS,
+            session: SessionId(0),
+            sites: Sites::default(),
+            ledger: Ledger::new(setup.flow),
+            workers: BTreeMap::new(),
+            proposals: BTreeMap::new(),
+            reported: BTreeSet::new(),
+            accepted: BTreeSet::new(),
+        };
+        world.start_node();
+        world.operate(OperatorAction::AddCustomer);
+        Sender::ALL.into_iter().for_each(|sender| world.add_sender(sender));
+        world.accepted.clear();
+        world
+    }
+
+    pub(crate) fn propose(&mut self, command: impl Into<Command>) -> Result<Outcome, Rejection> {
+        let command = command.into();
+        let outcome = self.state.apply(&command)?;
+        if !matches!(outcome, Outcome::EventsChanged { changed: 0, .. }) {
+            self.accepted.insert(commands::place_of(&command).unwrap_or_else(|| panic!("list {command:?} as drawn")));
+        }
+        Ok(outcome)
+    }
+
+    pub(crate) fn act(&mut self, action: Action) {
+        self.pass_time(100);
+        match action {
+            Action::Partner(action) => self.act_as_partner(action),
+            Action::Operator(action) => self.operate(action),
+            Action::Work => {
+                self.pass_time(2000);
+                self.work();
+                self.check_mails();
+            }
+            Action::WorkPartly { on, moves } => self.work_partly(on, moves),
+            Action::HoursPass(hours) => {
+                let sending = self.workers.values().filter(|worker| worker.in_flight.is_some());
+                for file in sending.flat_map(|worker| self.files_of(&worker.event)).collect::<Vec<_>>() {
+                    self.ledger.file_mut(file).causes.push(Cause::Interruption);
+                }
+                self.pass_time(hours * HOUR_MS);
+            }
+            Action::Site(site, condition) => self.sites.set_condition(site, condition),
+            Action::AllSites(condition) => {
+                self.sites.set_condition(Receiver::Host, condition);
+                self.sites.set_condition(Receiver::Warehouse, condition);
+            }
+            Action::NodeDies => {
+                self.proposals.clear();
+                self.start_node();
+            }
+            Action::AnswerLost(file) => self.propose_again(file),
+        }
+    }
+
+    /// The repetition is also a cause for any file that it replaces.
+    fn propose_again(&mut self, file: FileNumber) {
+        let Some((command, _)) = self.proposals.remove(&file) else { return };
+        let account = self.ledger.file(file).sender.account();
+        let before = self.listing(&account);
+        if self.propose(command).is_ok() {
+            let after = self.listing(&account);
+            let replaced = before.iter().filter(|name| !after.contains(name)).map(|(_, replaced)| *replaced);
+            replaced.chain([file]).for_each(|one| self.ledger.file_mut(one).causes.push(Cause::LostAnswer));
+        }
+    }
+
+    pub(crate) fn events(&self) -> impl Iterator<Item = &EventRecord> {
+        self.state.queue.events().values()
+    }
+
+    pub(crate) fn files_of(&self, event: &EventRecord) -> Vec<FileNumber> {
+        self.state.runs.work_files(event).iter().map(|one| number_of(one.file.blob)).collect()
+    }
+
+    /// Each event once for each of its files, oldest first.
+    pub(crate) fn targets(&self) -> Vec<(Target, &EventRecord)> {
+        let mut targets = Vec::new();
+        for event in self.events() {
+            for file in self.files_of(event) {
+                let target = receiver_of(event).map_or(Target::Run(file), |to| Target::Delivery(file, to));
+                targets.push((target, event));
+            }
+        }
+        targets
+    }
+
+    pub(crate) fn event_of(&self, target: Target) -> Option<&EventRecord> {
+        self.targets().into_iter().rfind(|(found, _)| *found == target).map(|(_, event)| event)
+    }
+
+    pub(crate) fn pass_time(&mut self, duration_ms: u64) {
+        self.now_ms += duration_ms;
+        self.proposals.retain(|_, (_, at_ms)| *at_ms + COMMIT_TIMEOUT_MS > self.now_ms);
+        self.propose(Command::Tick { now_ms: self.now_ms }).unwrap();
+    }
+
+    /// The state releases the leases of the former process.
+    fn start_node(&mut self) {
+        self.session.0 += 1;
+        self.workers.clear();
+        let started = NodeStarted {
+            node: NODE,
+            session: self.session,
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            mesh_address: "node:1".to_owned(),
+            admin_url: "https://node:2".to_owned(),
+            transfer_url: "https://node:3".to_owned(),
+            now_ms: self.now_ms,
+        };
+        self.propose(MemberCommand::NodeStarted(started)).unwrap();
+    }
+}
