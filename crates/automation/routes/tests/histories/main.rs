@@ -39,16 +39,20 @@ use flows::Flow;
 use history::History;
 use rules::Violation;
 
-/// The short form. It is also the minimum, because fewer histories may not use every command.
-const HISTORIES_MIN: u64 = 300;
+/// The short form. Further histories follow until each command has been used.
+const HISTORIES: u64 = 300;
 const SEARCHED_MAX: u64 = 20_000;
 const SHRUNK_LINES_MAX: usize = 12;
 
 #[test]
 fn histories_break_no_rule_except_by_an_open_fault() {
-    let count = std::env::var("HISTORIES").map_or(0, |count| count.parse().expect("HISTORIES must be a number"));
+    let count =
+        std::env::var("HISTORIES").map_or(HISTORIES, |count| count.parse().expect("HISTORIES must be a number"));
     let mut unused: BTreeSet<_> = commands::DRAWN.iter().copied().collect();
-    for (seed, flow) in (0..count.max(HISTORIES_MIN)).zip(Flow::ALL.into_iter().cycle()) {
+    for (seed, flow) in (0..count.max(SEARCHED_MAX)).zip(Flow::ALL.into_iter().cycle()) {
+        if seed >= count && unused.is_empty() {
+            break;
+        }
         let (history, world) = History::draw(flow, seed);
         unused.retain(|command| !world.accepted.contains(command));
         let is_new = |violation: &Violation| !open_faults::ALL.iter().any(|fault| fault.may_explain(flow, violation));

@@ -25,7 +25,7 @@ pub(crate) const ALL: &[OpenFault] = &[
         rules: &[NoRejectedFile],
         flows: &[TwoSites],
         causes: &[All(Release), One(Release), One(Reject), All(Reject)],
-        seed: 12871,
+        seed: 13495,
     },
     OpenFault {
         title: "a bulk release repeats a payment",
@@ -39,14 +39,14 @@ pub(crate) const ALL: &[OpenFault] = &[
         rules: &[NoReplacedFile],
         flows: GUARDED,
         causes: &[All(Release)],
-        seed: 1392,
+        seed: 1412,
     },
     OpenFault {
         title: "a retry pays a replaced file",
         rules: &[NoReplacedFile, NoTwin],
         flows: GUARDED,
         causes: &[All(Retry), One(Release)],
-        seed: 12216,
+        seed: 12566,
     },
     OpenFault {
         title: "a resend passes no guard",
@@ -60,7 +60,7 @@ pub(crate) const ALL: &[OpenFault] = &[
         rules: &[NoRepetition],
         flows: &[Batch],
         causes: &[One(Discard), All(Discard), One(Cancel), All(Cancel)],
-        seed: 1334,
+        seed: 1373,
     },
     OpenFault {
         title: "a repeated proposal is a second upload",
@@ -76,7 +76,7 @@ pub(crate) const ALL: &[OpenFault] = &[
         causes: &[],
         seed: 114,
     },
-    OpenFault { title: "a deleted payment is made", rules: &[NoWithdrawnFile], flows: GUARDED, causes: &[], seed: 150 },
+    OpenFault { title: "a deleted payment is made", rules: &[NoWithdrawnFile], flows: GUARDED, causes: &[], seed: 154 },
     OpenFault {
         title: "a disabled or removed sender's file is sent",
         rules: &[NoFileOfStoppedSender],
@@ -103,7 +103,7 @@ pub(crate) const ALL: &[OpenFault] = &[
         rules: &[TriggerFollowsItsFile],
         flows: &[Triggers],
         causes: &[],
-        seed: 105,
+        seed: 119,
     },
     OpenFault {
         title: "one login's download frees a statement's name",
@@ -117,7 +117,7 @@ pub(crate) const ALL: &[OpenFault] = &[
         rules: &[OnlyTheMeantCustomer],
         flows: &[Statements],
         causes: &[],
-        seed: 17,
+        seed: 29,
     },
     OpenFault {
         title: "a waiting file blocks its name",
@@ -131,7 +131,7 @@ pub(crate) const ALL: &[OpenFault] = &[
         rules: &[FailureIsMailed],
         flows: &[TwoSites, Batch],
         causes: &[],
-        seed: 199,
+        seed: 200,
     },
     OpenFault {
         title: "a moved or copied file is never sent",
@@ -145,14 +145,14 @@ pub(crate) const ALL: &[OpenFault] = &[
         rules: &[NoRepetition, NoTwin, NoReplacedFile],
         flows: &[TwoSites, OneSite, Batch],
         causes: &[One(RetryFromStart)],
-        seed: 1873,
+        seed: 1905,
     },
     OpenFault {
         title: "a consent outlasts the arrival of another copy",
         rules: &[NoRepetition, NoTwin, NoReplacedFile],
         flows: GUARDED,
         causes: &[One(DoItAgain), Resubmit],
-        seed: 17196,
+        seed: 19317,
     },
     OpenFault {
         title: "a schedule sends a file whose resubmission was rejected",
@@ -173,7 +173,7 @@ pub(crate) const ALL: &[OpenFault] = &[
         rules: &[CutOffHolds],
         flows: GUARDED,
         causes: &[Interruption],
-        seed: 14532,
+        seed: 14851,
     },
     OpenFault {
         title: "a repeated proposal replaces a newer file",

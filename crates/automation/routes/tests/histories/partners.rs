@@ -114,16 +114,17 @@ impl World {
 
     fn store(&mut self, sender: Sender, stored: FileStored, way: Way) -> Result<(), Rejection> {
         let replaced = self.file_at(sender, &stored.path);
-        let mut command = Command::Files(StoreFile(StoreFile {
-            account_created_ms: self.state.partners.accounts().get(&stored.account).map(Account::incarnation),
-            client_modified_ms: None,
-            file: stored.clone(),
-            login: None,
-        }));
-        if way == Way::Resumable {
+        let command = if way == Way::Resumable {
             let id = self.send_only_part(&stored)?;
-            command = FinishUpload { account: sender.account(), id, file: EncodedCommand::new(&command) }.into();
-        }
+            FinishUpload { account: sender.account(), id, file: EncodedCommand::new(&stored.clone().into()) }.into()
+        } else {
+            Command::Files(StoreFile(StoreFile {
+                account_created_ms: self.state.partners.accounts().get(&stored.account).map(Account::incarnation),
+                client_modified_ms: None,
+                file: stored.clone(),
+                login: None,
+            }))
+        };
         let Outcome::FileStored { transfer, .. } = self.propose(command.clone())? else { panic!("{command:?}") };
 
         let file = number_of(stored.blob);
