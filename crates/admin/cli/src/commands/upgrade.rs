@@ -43,7 +43,9 @@ fn shown(view: &UpgradeView) -> String {
     let formats = &view.formats;
     let mut lines = vec![match view.is_finished {
         true => format!("no upgrade is under way: all features of {formats} can be used"),
-        false => format!("the cluster uses the formats of {formats}, so nodes can go back to that release"),
+        false => format!(
+            "the cluster uses the formats of {formats}, so nodes can go back to that release unless they are isolated"
+        ),
     }];
     lines.extend(view.older_nodes.iter().map(|OlderNode { node, name, version }| match version.as_str() {
         "" => format!("node {node} ({name}) has not started yet"),
