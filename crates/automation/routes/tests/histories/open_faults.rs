@@ -189,6 +189,13 @@ pub(crate) const ALL: &[OpenFault] = &[
         causes: &[Resend],
         seed: 1711,
     },
+    OpenFault {
+        title: "a resubmission from the archive miscounts failures",
+        rules: &[StateIsConsistent],
+        flows: &[TwoSites, OneSite, Batch, Triggers, Versions, Statements],
+        causes: &[Resubmit],
+        seed: 14943,
+    },
 ];
 
 impl OpenFault {
