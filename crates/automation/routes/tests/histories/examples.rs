@@ -1,4 +1,4 @@
-//! Written histories with known arrivals. A product that delivers nothing would break no rule, but fails these.
+//! Written histories with known arrivals. A product that holds every file would break no rule, but fails these.
 
 use flotilla_model::FilePath;
 

@@ -119,7 +119,8 @@ impl Ledger {
 
     pub(crate) fn violate_invariant(&mut self, subject: String) {
         let causes = self.files.values().flat_map(|file| file.causes.clone()).collect();
-        self.violations.push(Violation { rule: Rule::StateIsConsistent, subject, causes, causes_of_twins: Vec::new() });
+        let rule = if subject.contains(" failures in ") { Rule::FailuresAreCounted } else { Rule::StateIsConsistent };
+        self.violations.push(Violation { rule, subject, causes, causes_of_twins: Vec::new() });
     }
 
     /// The file has come into the folder for deliveries.

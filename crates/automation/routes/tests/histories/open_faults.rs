@@ -191,7 +191,7 @@ pub(crate) const ALL: &[OpenFault] = &[
     },
     OpenFault {
         title: "a resubmission from the archive miscounts failures",
-        rules: &[StateIsConsistent],
+        rules: &[FailuresAreCounted],
         flows: &[TwoSites, OneSite, Batch, Triggers, Versions, Statements],
         causes: &[Resubmit],
         seed: 14943,

@@ -28,7 +28,9 @@ pub(crate) enum Rule {
     FailureIsMailed,
     /// In the end, each receiver has the file, unless a person has decided against that or is asked to decide.
     DeliveredOrListed,
-    /// `State::check_invariants` passes.
+    /// The monthly figures agree with the transfer log.
+    FailuresAreCounted,
+    /// The state's other invariants hold.
     StateIsConsistent,
 }
 
