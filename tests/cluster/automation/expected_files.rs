@@ -24,7 +24,8 @@ fn is_ahead(due: Timestamp) -> bool {
 /// Starts three nodes that expect a file soon and report it by mail. Also returns the primary's index.
 async fn expecting_with_mail() -> Result<(Scene, SmtpServer, usize)> {
     for factor in TIME_FACTORS {
-        let (scene, smtp) = (Scene::automated(3, &[]).await?, SmtpServer::start().await?);
+        let scene = Scene::automated(3, &[]).await?;
+        let smtp = SmtpServer::start().await?;
         let set = "expect set daily --account alice --folder in --pattern *.csv --warn-before 3s";
         let set = format!("{set} --mail relay --to ops@example.org");
         assert!(scene.refusal(&format!("{set} --by 06:00")).await?.contains("--mail: there is no mail server relay"));

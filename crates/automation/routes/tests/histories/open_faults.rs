@@ -1,4 +1,4 @@
-//! The violations that the product still allows. A repair has to remove its row, because the draw must find each of them.
+//! The violations that the product still allows. The draw must find one example of each row, so the test notices a repair.
 
 use crate::action::Verb::*;
 use crate::flows::Flow::{self, *};
