@@ -151,7 +151,10 @@ impl Replication {
         let request = ReadRequest { blob, digest, range: ByteRange::ALL, holders };
         let download = self.files.read(request).await?;
         let bytes = collect(download.chunks, digest.length as usize).await?;
-        Ok(store.put(blob, digest, bytes).await?)
+        store.put(blob, digest, bytes).await?;
+        // If the file was deleted during the write, no later state lists it, and an erasure would mistake the copy for an upload.
+        store.confirm_blob(blob);
+        Ok(())
     }
 }
 

@@ -607,3 +607,16 @@ async fn a_repair_from_another_zone_keeps_to_the_rate_between_zones() {
     assert!(begun.elapsed() >= Duration::from_secs(2), "{:?}", begun.elapsed());
     replication.consensus.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_carried_file_is_confirmed_as_soon_as_it_is_written() {
+    let scene = Scene::start().await;
+    let replication = &scene.replication;
+    let formats = replication.consensus.view().state.use_formats(Release::newest(), "ada", LONG_AGO_MS);
+    scene.propose(&[formats]).await;
+    scene.propose(&[carried(BlobId(1), vec![HERE, OTHER])]).await;
+    assert!(replication.write_carried().await);
+    // The file and its transfer may be gone before the next search for committed blobs.
+    assert!(replication.files.store().is_confirmed(BlobId(1)));
+    replication.consensus.shutdown().await;
+}

@@ -254,6 +254,11 @@ impl BlobStore {
         self.parts.shared.index.confirm(is_committed);
     }
 
+    /// Records that one stored blob has been committed.
+    pub fn confirm_blob(&self, blob: BlobId) {
+        self.parts.shared.index.confirm_blob(blob);
+    }
+
     /// Free bytes on the disk, including the reserve.
     pub fn free_bytes(&self) -> Result<u64, StoreError> {
         self.parts.shared.space.measure()

@@ -189,8 +189,12 @@ impl Index {
         self.tables.write().confirmed_up_to = blobs.get(CONFIRMED_AT_ONCE - 1).copied();
         blobs.retain(|blob| is_committed(*blob));
         for blob in blobs {
-            self.tables.write().unconfirmed.remove(&blob);
+            self.confirm_blob(blob);
         }
+    }
+
+    pub(crate) fn confirm_blob(&self, blob: BlobId) {
+        self.tables.write().unconfirmed.remove(&blob);
     }
 
     pub(crate) fn set_remains(&self, number: u32, has_remains: bool) {
