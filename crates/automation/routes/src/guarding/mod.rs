@@ -2,6 +2,7 @@
 
 mod cut_off;
 mod order;
+mod position;
 #[cfg(test)]
 mod tests;
 
@@ -10,6 +11,7 @@ use flotilla_model::{GuardCheck, GuardedFile, NumberRange, State};
 use crate::{Decimal, GuardStep, Placeholders};
 pub(crate) use cut_off::CutOff;
 pub use order::wait_before_guard;
+pub(crate) use position::check_guard_positions;
 
 /// Further objections are only counted, so that a run with many files fits into one command.
 const OBJECTIONS_MAX: usize = 20;
