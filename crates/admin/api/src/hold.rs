@@ -19,9 +19,25 @@ pub struct HoldView {
     /// The file that this one seems to repeat, or should have followed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier: Option<EarlierFileView>,
+    /// The number of earlier deliveries that a release would repeat. Absent once the hold has ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub copies: Option<u32>,
+    /// The present state of the earlier copies, such as "transfer 4 was delivered to host". Absent once the hold has ended.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earlier_deliveries: Vec<String>,
+    /// The earlier transfer, if it could still be delivered and a release can withdraw it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub withdrawable: Option<u64>,
     /// Absent while the file is held.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub decision: Option<HoldDecisionView>,
+}
+
+impl HoldView {
+    /// Whether a release would repeat a delivery.
+    pub fn is_repetition(&self) -> bool {
+        self.copies.is_some_and(|count| count > 0)
+    }
 }
 
 /// The earlier file of a hold.
@@ -36,12 +52,17 @@ pub struct EarlierFileView {
     /// The transfer's present state. Set together with `path`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<String>,
+    /// Whether a person has rejected the file.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_rejected: bool,
 }
 
 impl EarlierFileView {
     /// Such as `transfer 17 (in/pay.xml), now Processed`.
     pub fn in_words(&self) -> String {
-        let now = self.state.as_deref().map(|state| format!(", now {}", crate::wording::transfer_state(state)));
+        let state = self.state.as_deref().map(crate::wording::transfer_state);
+        let now =
+            state.map(|state| format!(", now {}", if self.is_rejected { crate::wording::REJECTED } else { state }));
         match &self.path {
             Some(path) => format!("transfer {} ({path}){}", self.transfer, now.unwrap_or_default()),
             None if self.is_in_log => format!("transfer {} (of another account)", self.transfer),
@@ -100,6 +121,13 @@ pub struct DecideRequest {
     /// present hold.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub attempt: Option<u32>,
+    /// The `copies` of the hold that you have reviewed. A release that would repeat a different number of deliveries is refused. Default:
+    /// the present number. A rejection ignores this field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub copies: Option<u32>,
+    /// End the hold's `withdrawable` transfer as replaced. The release is refused if there is none. Not allowed in a rejection.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub withdraw_earlier: bool,
 }
 
 /// Body of `POST events/operations/release` and `…/reject`.

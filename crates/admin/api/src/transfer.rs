@@ -29,6 +29,12 @@ pub struct TransferView {
     /// `In progress`, `Processed`, `Held`, `Failed`, `Failed subtransmission` or `Paused`. This is the worst state of the file's own route and of
     /// any other run that has selected the file.
     pub state: String,
+    /// Whether a person has rejected the file. `state` then shows a failure.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_rejected: bool,
+    /// The sites that have got the file although it has failed, was rejected or is held.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub delivered_to: Vec<String>,
     /// Set if nothing is going to deliver the file, whatever its `state`: `no-route`, `temporary-name` or `delivery-skipped`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undelivered: Option<String>,
@@ -164,6 +170,11 @@ impl TransferView {
     pub fn shown_state(&self) -> &str {
         let kind = UndeliveredKind::ALL.into_iter().find(|kind| self.undelivered.as_deref() == Some(kind.name()));
         match kind {
+            _ if self.is_rejected && !self.delivered_to.is_empty() => "Rejected after a delivery",
+            _ if self.state == TransferState::FailedSubtransmission.name() && !self.delivered_to.is_empty() => {
+                "Failed after a delivery"
+            }
+            _ if self.is_rejected => crate::wording::REJECTED,
             _ if self.state != TransferState::Processed.name() => crate::wording::transfer_state(&self.state),
             Some(kind) => kind.title(),
             None if self.awaits_run.is_some() => "Awaits run",

@@ -6,6 +6,7 @@ use flotilla_model::TransferState;
 const EVENT_STATES: [(&str, &str); 3] =
     [("dead", "failed"), ("leased", "in progress"), ("outcome-unknown", "outcome unknown")];
 const OUTCOME_UNKNOWN: &str = "Outcome unknown";
+pub(crate) const REJECTED: &str = "Rejected";
 
 /// Ignores case, and lets `-` and `_` stand for a space.
 fn is_spelling_of(word: &str, typed: &str) -> bool {

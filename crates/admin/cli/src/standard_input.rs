@@ -56,6 +56,12 @@ fn next_line(input: &mut impl BufRead) -> io::Result<Vec<u8>> {
     Ok(line)
 }
 
+/// Whether a person would see a question. A script that was started from a terminal still has it as its input, and would hide the
+/// question in its redirected output.
+pub(crate) fn is_interactive() -> bool {
+    io::stdin().is_terminal() && io::stdout().is_terminal() && io::stderr().is_terminal()
+}
+
 /// Succeeds only if the user confirms at a terminal.
 #[expect(clippy::print_stderr, reason = "a question to a person at a terminal")]
 pub fn confirm(question: &str) -> Result<()> {

@@ -263,6 +263,8 @@ impl From<Rejection> for ApiError {
                 Self { detail: format!("a change of the cluster secret has been in progress since {since:.0}"), ..error }
                     .remedy("wait until it has finished: see 'flotilla secret show'")
             }
+            // The gate's refusals are whole sentences.
+            R::Queue(WrongEventState { state, .. }) if state.starts_with("held, ") || state.starts_with("held: ") => error,
             // The state machine also stores its own text, which therefore cannot change.
             R::Queue(WrongEventState { event, state }) => {
                 let detail = format!("event {event} has the state '{}'", flotilla_api::wording::event_state(&state));

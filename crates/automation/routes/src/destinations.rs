@@ -29,7 +29,8 @@ impl SendStep {
     /// The first setting that needs several destinations.
     pub(crate) fn first_setting_by_destination(&self) -> Option<&'static str> {
         let lists = [("folders", &self.folders), ("names", &self.names), ("extras_for", &self.extras_for)];
-        lists.into_iter().find(|(_, entries)| !entries.is_empty()).map(|(field, _)| field)
+        let list = lists.into_iter().find(|(_, entries)| !entries.is_empty()).map(|(field, _)| field);
+        list.or(self.main.as_ref().map(|_| "main"))
     }
 
     /// Moves the error of a destination's step to the setting that its author has written.
@@ -103,6 +104,10 @@ impl SendStep {
         self.check_entries("folders", &self.folders, &all)?;
         self.check_entries("names", &self.names, &all)?;
         self.check_extras_for()?;
+        if let Some(main) = &self.main {
+            let is_known = all.iter().any(|(destination, _)| *destination == Destination::site(main));
+            refuse_if(!is_known, "main", &format!("{main:?} is not a site of this step"))?;
+        }
         for (position, (destination, step)) in all.iter().enumerate() {
             let field = if destination.is_account { "accounts" } else { "sites" };
             let is_repeated = all[..position].iter().any(|(earlier, _)| earlier == destination);

@@ -152,7 +152,9 @@ pub fn selected(
                 || event.file().is_some_and(|file| state.owner_of(&event.account, file.path.as_str()) == owner)
         })
     };
-    let (takes_imported, mut imported) = (step.imported || !steps.iter().any(Step::passes_file_on), 0_u64);
+    let takes_imported = step.imported || !steps.iter().any(Step::passes_file_on);
+    let mut imported = 0_u64;
+    let mut withheld = 0_u64;
     let mut collector = Collector::default();
     collector.walk((state, account), (&folder, step.recursive), &runs::reserved_files(state, account), |name, row| {
         let sent_as = || files::name_before_numbering(state, row.transfer, name);
@@ -160,18 +162,22 @@ pub fn selected(
             && (!temporary.contain(name) || takes_temporary(name))
             && arrived_until_ms.is_none_or(|until| row.arrived_ms <= until)
             && fetched_until_ms.is_none_or(|until| row.fetched_ms.is_some_and(|fetched| fetched <= until))
-            && !is_unfinished(row.blob)
-            && !flotilla_model::holds::is_withheld(state, row.transfer, route);
+            && !is_unfinished(row.blob);
+        if matches && flotilla_model::holds::is_withheld(state, row.transfer, route) {
+            withheld += 1;
+            return false;
+        }
         let is_old = matches && row.is_imported() && !takes_imported;
         imported += u64::from(is_old);
         matches && !is_old
     });
     let mut selection = collector.into_selection(account);
-    if imported > 0 {
-        let remark = format!("imported files left out: {imported}; `imported=true` takes them");
-        selection.left_out =
-            Some(selection.left_out.map_or_else(|| remark.clone(), |other| format!("{other}; {remark}")));
-    }
+    let remarks = [
+        selection.left_out.take(),
+        (imported > 0).then(|| format!("imported files left out: {imported}; `imported=true` takes them")),
+        (withheld > 0).then(|| format!("held, rejected or unchecked files left out: {withheld}")),
+    ];
+    selection.left_out = remarks.into_iter().flatten().reduce(|all, next| format!("{all}; {next}"));
     Ok(selection)
 }
 

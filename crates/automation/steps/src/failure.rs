@@ -3,8 +3,12 @@
 use std::time::Duration;
 
 use flotilla_actors::ports::{ProposalError, WorkOutcome};
-use flotilla_model::{QuotaBytes, QuotaFiles, Rejection, StaleLease, StaleSession, TooFewZones, WorkEnd, WorkItem};
+use flotilla_model::{
+    Outcome, QuotaBytes, QuotaFiles, Rejection, StaleLease, StaleSession, TooFewZones, WorkEnd, WorkItem,
+};
 
+/// The longest interval between the checks of a waiting step.
+pub(super) const WAITING_MS_MAX: u64 = 60_000;
 pub(super) const WAITING_FOR_ZONE: &str = "waiting for a second zone to store the step's files (Files.zoneLoss)";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,6 +25,8 @@ pub(super) enum StepFailure {
     Waiting { message: String, delay_ms: u64 },
     /// The lease is no longer valid, so any result is discarded.
     LeaseLost,
+    /// The gate has held or ended the run, or has left files out. The state of the event decides what follows.
+    Stopped,
 }
 
 impl StepFailure {
@@ -31,7 +37,7 @@ impl StepFailure {
             | Self::Postponed { message, .. }
             | Self::Internal { message }
             | Self::OutcomeUnknown { message } => Some(message),
-            Self::Waiting { .. } | Self::LeaseLost => None,
+            Self::Waiting { .. } | Self::LeaseLost | Self::Stopped => None,
         }
     }
 
@@ -51,6 +57,12 @@ impl StepFailure {
     /// A zone was lost, or has returned, while the step stored contents.
     pub(super) fn waiting_for_zone() -> Self {
         Self::Waiting { message: WAITING_FOR_ZONE.to_owned(), delay_ms: 1000 }
+    }
+
+    /// The interval between checks grows with the time that the run has waited, because each check costs two log entries.
+    pub(super) fn waiting(work: &WorkItem, message: String, delay_ms_max: u64) -> Self {
+        let age_ms = flotilla_clock::now_ms().saturating_sub(work.event.created_ms);
+        Self::Waiting { message, delay_ms: (age_ms / 10).min(delay_ms_max).max(1000) }
     }
 
     /// The step started but did not finish.
@@ -77,6 +89,15 @@ impl From<ProposalError> for StepFailure {
             Rejection::Files(QuotaBytes { .. } | QuotaFiles { .. }) => Self::retryable(rejection),
             rejection => Self::permanent(rejection),
         }
+    }
+}
+
+/// Turns a closed gate into an error, so that no step can overlook it.
+pub(super) fn past_gate(work: &WorkItem, outcome: Outcome) -> Result<Outcome, StepFailure> {
+    match outcome {
+        Outcome::Stopped { wait: Some(reason) } => Err(StepFailure::waiting(work, reason, WAITING_MS_MAX)),
+        Outcome::Stopped { wait: None } => Err(StepFailure::Stopped),
+        outcome => Ok(outcome),
     }
 }
 

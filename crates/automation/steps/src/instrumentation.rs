@@ -115,7 +115,7 @@ impl StepWatch<'_> {
                 | StepFailure::Internal { message },
             ) => StepEnd::Failed { reason: message },
             Err(StepFailure::OutcomeUnknown { message }) => StepEnd::OutcomeUnknown { reason: message },
-            Err(StepFailure::Waiting { .. }) => StepEnd::Waiting,
+            Err(StepFailure::Waiting { .. } | StepFailure::Stopped) => StepEnd::Waiting,
             Err(StepFailure::LeaseLost) => StepEnd::LeaseLost,
         };
         if let Some(span) = self.span.take() {

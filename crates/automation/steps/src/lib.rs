@@ -91,6 +91,9 @@ impl StepRunner for Steps {
             let outcome = self.run_steps(Arc::clone(&work), worker, progress, &watch).await;
             watch.end(&outcome.end);
             failure::log(&work, &outcome);
+            if outcome.end == WorkEnd::Returned {
+                self.log_hold(&work.event);
+            }
             outcome
         })
     }
@@ -127,8 +130,8 @@ impl Steps {
                 return WorkOutcome { steps: progress.ended(), end };
             }
             let (started_ms, start) = (now_ms(), Instant::now());
-            if let Err(end) = self.prepare(&work, (index, step), &progress, is_basic).await {
-                return WorkOutcome { steps: progress.ended(), end };
+            if let Err(failure) = self.prepare(&work, index, step, &progress).await {
+                return WorkOutcome { steps: progress.ended(), end: end_of(failure, index, step) };
             }
             if progress.begin(index, step.is_idempotent(), timeout_of(step)).is_err() {
                 return WorkOutcome { steps: progress.ended(), end: WorkEnd::Returned };
@@ -162,7 +165,8 @@ impl Steps {
                     return WorkOutcome { steps: progress.ended(), end: end_of(failure, index, step) };
                 }
             }
-            if !is_basic && self.is_now_held(&work) {
+            // The event becomes held when the worker returns it.
+            if !is_basic && self.log.view().state.runs.hold(work.event.id).is_some() {
                 return WorkOutcome { steps: progress.ended(), end: WorkEnd::Returned };
             }
         }
@@ -170,25 +174,19 @@ impl Steps {
     }
 
     /// Writes what the log must know before the step runs. An error ends the attempt.
-    async fn prepare(
-        &self,
-        work: &WorkItem,
-        (index, step): (u32, &Step),
-        progress: &Progress,
-        is_basic: bool,
-    ) -> Result<(), WorkEnd> {
-        if !is_basic {
-            Box::pin(self.keep_cut_off(work, index, progress)).await.map_err(|failure| end_of(failure, index, step))?;
+    async fn prepare(&self, work: &WorkItem, index: u32, step: &Step, progress: &Progress) -> Result<(), StepFailure> {
+        let mut is_recorded = !step.is_idempotent();
+        if step.passes_file_on() {
+            self.ask_gate(work, index, progress).await?;
+            is_recorded |= flotilla_model::gate::must_record_call(&self.log.view().state, &work.event, index);
         }
-        if step.is_idempotent() { Ok(()) } else { Box::pin(self.begin(work, index)).await }
+        if is_recorded { Box::pin(self.begin(work, index)).await } else { Ok(()) }
     }
 
-    /// Whether a step has stopped the run for a person's decision. The event becomes held when the worker returns it.
-    fn is_now_held(&self, work: &WorkItem) -> bool {
-        let (state, event) = (self.log.view().state, &work.event);
-        let Some(hold) = state.runs.hold(event.id) else { return false };
-        tracing::warn!(event = %event.id, account = %event.account, step = hold.step, reason = hold.reason.as_str(), "a file is held until a person decides");
-        true
+    fn log_hold(&self, event: &flotilla_model::EventRecord) {
+        if let Some(hold) = self.log.view().state.runs.hold(event.id) {
+            tracing::warn!(event = %event.id, account = %event.account, step = hold.step, reason = hold.reason.as_str(), "a file is held until a person decides");
+        }
     }
 
     /// If a step finds no files, the following steps are skipped up to the next step that looks for files.
@@ -207,7 +205,7 @@ impl Steps {
 fn end_of(failure: StepFailure, index: u32, step: &Step) -> WorkEnd {
     let reason = |message: String| format!("{}: {message}", step.kind());
     match failure {
-        StepFailure::LeaseLost => WorkEnd::Returned,
+        StepFailure::LeaseLost | StepFailure::Stopped => WorkEnd::Returned,
         StepFailure::Failed { message, retryable } => WorkEnd::Failed { reason: reason(message), retryable },
         StepFailure::Postponed { message, delay } => WorkEnd::Postponed {
             reason: reason(message),
@@ -254,7 +252,7 @@ impl Steps {
     }
 
     /// Records in the log that a non-repeatable step is about to run.
-    async fn begin(&self, work: &WorkItem, step: u32) -> Result<(), WorkEnd> {
+    async fn begin(&self, work: &WorkItem, step: u32) -> Result<(), StepFailure> {
         let command = Command::Queue(BeginStep {
             event: work.event.id,
             attempt: work.lease.attempt,
@@ -263,18 +261,15 @@ impl Steps {
             step,
             now_ms: now_ms(),
         });
-        match self.propose(command).await {
-            Ok(_) => Ok(()),
-            Err(StepFailure::LeaseLost) => Err(WorkEnd::Returned),
+        match self.propose(work, command).await {
             // Whether or not the command was recorded, the step has not run.
-            Err(failure) => {
-                Err(WorkEnd::FailedInternally { reason: failure.reported().unwrap_or_default().to_owned() })
-            }
+            Err(StepFailure::Failed { message, .. }) => Err(StepFailure::Internal { message }),
+            answer => answer.map(drop),
         }
     }
 
     /// Proposes one command for a leased event.
-    async fn propose(&self, command: Command) -> Result<Outcome, StepFailure> {
-        Ok(self.log.propose(command).await?.outcome)
+    async fn propose(&self, work: &WorkItem, command: Command) -> Result<Outcome, StepFailure> {
+        failure::past_gate(work, self.log.propose(command).await?.outcome)
     }
 }

@@ -22,7 +22,7 @@ impl Steps {
             target_path: target_path.clone(),
             now_ms: now_ms(),
         }));
-        let path = match self.propose(command).await? {
+        let path = match self.propose(work, command).await? {
             Outcome::PublishedAs { path } => path,
             _ => target_path,
         };

@@ -27,10 +27,13 @@ pub struct Release {
 
 /// A feature of this release, whose data nodes of the previous release cannot read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Feature {}
+pub enum Feature {
+    DeliveryGate,
+}
 
 /// Each feature, the release that introduced it, and its user-facing name.
-const FEATURES: &[(Feature, Release, &str)] = &[];
+const FEATURES: &[(Feature, Release, &str)] =
+    &[(Feature::DeliveryGate, Release::new(0, 11), "the checks before each delivery")];
 
 impl Release {
     /// The earliest release that can run in one cluster with this one, and whose formats this program writes.

@@ -12,6 +12,7 @@
 //! | `integrations`, `configuration` | other systems and sites; batches, references and changes by hand |
 //! | `files`, `uploads`, `contents`, `encryption` | the namespace; unfinished uploads; stored bytes and their copies; data keys and erasure |
 //! | `queue`, `routes`, `runs` | events and leases; routes and schedules; the state of a run |
+//! | `gate` | the standings of files, and the gate before every delivery |
 //! | `holds` | files that wait for a person to release or reject them |
 //! | `transfers`, `tracking`, `audit` | the transfer log and monthly figures; activity and the feed; the audit log |
 //! | `history` | records that have left their tables, and the segments that hold them |
@@ -51,6 +52,7 @@ mod failure_text;
 pub mod file_archive;
 pub mod files;
 mod formats;
+pub mod gate;
 pub mod grants;
 pub mod guards;
 pub mod history;

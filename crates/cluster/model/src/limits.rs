@@ -44,6 +44,8 @@ pub struct Limits {
     pub name_probes: usize,
     /// Results of past deadlines, in the whole cluster.
     pub deadline_results: usize,
+    /// Paths at sites whose latest version is remembered.
+    pub replaced_paths: usize,
 }
 
 impl Default for Limits {
@@ -68,6 +70,7 @@ impl Default for Limits {
             uncounted_references: 2_000_000,
             name_probes: 10_000,
             deadline_results: 1_000_000,
+            replaced_paths: 200_000,
         }
     }
 }

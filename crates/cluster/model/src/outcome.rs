@@ -71,6 +71,11 @@ pub enum Outcome {
     CodeRefused {
         tries_left: u32,
     },
+    /// The [gate](crate::gate) is closed, so the worker must not deliver. Its attempt ends.
+    Stopped {
+        /// Why the step must try again later. `None` if the state of the event has changed instead.
+        wait: Option<String>,
+    },
 }
 
 /// The result of publishing one of an application's events.

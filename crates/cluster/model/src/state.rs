@@ -112,6 +112,7 @@ pub struct State {
     pub expectations: Expectations,
     pub as2: As2,
     pub guards: Guards,
+    pub(crate) gate: crate::gate::Gate,
     pub reviews: crate::Reviews,
     pub grants: crate::Grants,
     pub migration: crate::Migration,

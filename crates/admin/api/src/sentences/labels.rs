@@ -15,6 +15,7 @@ pub fn label(kind: &str, name: &str) -> String {
         ("publish", "starts_route") => "Start the account’s route",
         ("send" | "fetch", "folder") => "Folder at the site",
         ("send", "names") => "Names at single destinations",
+        ("send", "main") => "Main destination",
         ("send", "extras_for") => "Commands and trigger only for",
         ("send", "sites") => "More sites",
         ("send", "folders") => "Folders of single destinations",

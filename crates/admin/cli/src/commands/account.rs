@@ -74,6 +74,8 @@ pub(crate) enum AccountCommand {
         name: String,
     },
     /// Block an account from logging in. Its files and settings stay.
+    ///
+    /// Its files that wait for a delivery are held when the delivery is next due.
     Disable {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -183,6 +185,9 @@ async fn set_enabled(connection: &ConnectionArguments, name: &str, is_enabled: b
     let change = AccountChange { is_enabled: Some(is_enabled), ..AccountChange::default() };
     let client = connect(connection)?;
     let done = change_existing(&client, name, &change).await?;
+    if !is_enabled {
+        super::queue::remark_on_events_of_account(&client, name).await;
+    }
     if is_enabled
         && let Ok(logins) = client.partner_logins(name).await
         && logins.iter().all(|login| login.state == flotilla_api::LoginState::Disabled)
@@ -258,6 +263,9 @@ pub(super) async fn run(command: AccountCommand, format: Format) -> Result<()> {
             );
             let done = changed.show_if_held("account", format, change_existing(&client, &name, &change).await)?;
             remark_on_folders(&client, &name, &change).await;
+            if disable {
+                super::queue::remark_on_events_of_account(&client, &name).await;
+            }
             if new_password {
                 return answer(format, &changed, |changed| changed.text("account"));
             }
@@ -276,6 +284,7 @@ pub(super) async fn run(command: AccountCommand, format: Format) -> Result<()> {
             let client = connect(&connection)?;
             let done = call(client.delete_account(&name).await)?;
             super::file_archive::remark_on_files_of(&client, &name).await;
+            super::queue::remark_on_events_of_account(&client, &name).await;
             answer(format, &done, |_| format!("account {name} removed"))
         }
     }

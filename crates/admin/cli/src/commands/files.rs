@@ -142,6 +142,9 @@ pub(super) async fn run(command: FilesCommand, format: Format) -> Result<()> {
                 _ => found(&client, &filter, yes).await?,
             };
             delete(&client, &files).await?;
+            if let Some(account) = &filter.account {
+                super::queue::remark_on_events_of_files(&client, account, &files).await;
+            }
             let text = |deleted: &Deleted| format!("{} files deleted", deleted.deleted);
             answer(format, &Deleted { deleted: files.len() as u64 }, text)
         }

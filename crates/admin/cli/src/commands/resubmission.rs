@@ -1,7 +1,5 @@
 //! `flotilla transfer resubmit`
 
-use std::io::{IsTerminal, stderr, stdin, stdout};
-
 use anyhow::Result;
 use clap::Args;
 use flotilla_api::{ResubmissionQuery, ResubmissionView};
@@ -10,7 +8,7 @@ use super::call;
 use crate::cli::ConnectionArguments;
 use crate::connection::connect;
 use crate::output::{Format, answer, printable, remark};
-use crate::standard_input::confirm;
+use crate::standard_input::{confirm, is_interactive};
 
 /// The number of files that a message names.
 const NAMED_MAX: usize = 5;
@@ -34,10 +32,8 @@ pub(crate) struct ResubmitArguments {
 pub(super) async fn run(arguments: ResubmitArguments, format: Format) -> Result<()> {
     let ResubmitArguments { connection, id, to, archived, yes } = arguments;
     let (client, query) = (connect(&connection)?, ResubmissionQuery { to, archived });
-    // A script that was started from a terminal still has it as its input, and would hide the question in its redirected output.
-    let is_by_hand = stdin().is_terminal() && stdout().is_terminal() && stderr().is_terminal();
-    let (asks, is_resend) =
-        (!yes && is_by_hand && !matches!(format, Format::Json), query != ResubmissionQuery::default());
+    let asks = !yes && is_interactive() && format != Format::Json;
+    let is_resend = query != ResubmissionQuery::default();
     let mut shown = None;
     if asks || is_resend {
         match client.resubmission(id, &query).await {

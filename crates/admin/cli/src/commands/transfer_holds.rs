@@ -2,13 +2,13 @@
 
 use anyhow::{Result, bail};
 use clap::Args;
-use flotilla_api::{DecideRequest, EarlierFileView, HoldView, TransferView};
+use flotilla_api::{DecideRequest, HoldView, TransferView};
 
 use super::call;
 use crate::cli::ConnectionArguments;
 use crate::connection::connect;
-use crate::output::{Format, answer};
-use crate::standard_input::confirm;
+use crate::output::{Format, answer, printable, remark};
+use crate::standard_input::{confirm, is_interactive};
 
 #[derive(Debug, Args)]
 pub(crate) struct DecisionArguments {
@@ -19,14 +19,41 @@ pub(crate) struct DecisionArguments {
     /// Your reason, for the audit log and the transfer. Partners do not see it.
     #[arg(long, value_name = "TEXT")]
     comment: Option<String>,
-    /// Do not ask if the decision also covers the other files of the same run.
+    /// Do not ask if the decision also covers the other files of the same run, or repeats a delivery.
     #[arg(long, short)]
     yes: bool,
 }
 
-pub(super) async fn decide(arguments: DecisionArguments, is_release: bool, format: Format) -> Result<()> {
+#[derive(Debug, Args)]
+pub(crate) struct ReleaseArguments {
+    #[command(flatten)]
+    decision: DecisionArguments,
+    /// Withdraw the earlier copy that is still waiting for its delivery, so that this file replaces it.
+    #[arg(long)]
+    withdraw_earlier: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum HoldAnswer {
+    Release,
+    ReplaceEarlier,
+    Reject,
+}
+
+pub(super) async fn release(arguments: ReleaseArguments, format: Format) -> Result<()> {
+    let choice = if arguments.withdraw_earlier { HoldAnswer::ReplaceEarlier } else { HoldAnswer::Release };
+    decide(arguments.decision, choice, format).await
+}
+
+pub(super) async fn reject(arguments: DecisionArguments, format: Format) -> Result<()> {
+    decide(arguments, HoldAnswer::Reject, format).await
+}
+
+async fn decide(arguments: DecisionArguments, choice: HoldAnswer, format: Format) -> Result<()> {
+    let is_release = choice != HoldAnswer::Reject;
     let DecisionArguments { connection, id, comment, yes } = arguments;
-    let (client, done_word) = (connect(&connection)?, if is_release { "released" } else { "rejected" });
+    let client = connect(&connection)?;
+    let done_word = if is_release { "released" } else { "rejected" };
     let transfer = call(client.transfer(id).await)?;
     let Some(hold) = transfer.open_hold() else {
         bail!("transfer {id} is not held: its state is '{}'", transfer.shown_state());
@@ -35,23 +62,54 @@ pub(super) async fn decide(arguments: DecisionArguments, is_release: bool, forma
     if others > 0 && !yes {
         confirm(&format!("Event {} holds {others} more files, which would be {done_word} too. Continue?", hold.event))?;
     }
-    let request = DecideRequest { comment: comment.unwrap_or_default(), attempt: Some(hold.attempt) };
+    if is_release && hold.is_repetition() && !yes && format != Format::Json && is_interactive() {
+        let earlier = printable(&hold.earlier_deliveries.join("\n"));
+        confirm(&format!("{earlier}\nReleasing transfer {id} may repeat a delivery. Continue?"))?;
+    }
+    let request = DecideRequest {
+        comment: comment.unwrap_or_default(),
+        attempt: Some(hold.attempt),
+        // A node of an earlier release reports no count, and would refuse the field.
+        copies: hold.copies,
+        withdraw_earlier: choice == HoldAnswer::ReplaceEarlier,
+    };
     let done = call(client.decide_event(hold.event, is_release, &request).await)?;
     let rest = if others > 0 { format!(", with {others} more files of event {}", hold.event) } else { String::new() };
-    answer(format, &done, |_| format!("transfer {id} {done_word}{rest}"))
+    let notes = notes_on_copies(hold, choice);
+    if format == Format::Json {
+        notes.iter().for_each(|note| remark(note));
+    }
+    answer(format, &done, |_| format!("transfer {id} {done_word}{rest}\n{}", notes.join("\n")))
 }
 
-/// The reason of a hold, with its earlier file.
+/// The lines about the earlier copies that follow the result of a decision.
+fn notes_on_copies(hold: &HoldView, choice: HoldAnswer) -> Vec<String> {
+    let last = match choice {
+        HoldAnswer::Reject => return Vec::new(),
+        HoldAnswer::ReplaceEarlier => hold.withdrawable.map(|id| format!("transfer {id} is now withdrawn")),
+        HoldAnswer::Release => hold.withdrawable.map(|id| {
+            format!("the earlier copy, transfer {id}, is still open: whichever file comes second will be held")
+        }),
+    };
+    hold.earlier_deliveries.iter().cloned().chain(last).collect()
+}
+
+/// The reason of a hold, with its earlier file and the earlier deliveries.
 pub(super) fn reason_in_full(hold: &HoldView) -> String {
-    let earlier = hold.earlier.as_ref().map(EarlierFileView::in_words);
-    format!("{}{}", hold.reason, earlier.map(|file| format!("; earlier file: {file}")).unwrap_or_default())
+    let mut parts = vec![hold.reason.clone()];
+    parts.extend(hold.earlier.as_ref().map(|file| format!("earlier file: {}", file.in_words())));
+    parts.extend_from_slice(&hold.earlier_deliveries);
+    parts.join("; ")
 }
 
-/// The text below a list of transfers. Empty if none of them is held.
+/// The text below a list of transfers. Empty if none of them is held or partly delivered.
 pub(super) fn footnotes(rows: &[TransferView]) -> String {
     let lines: String =
         rows.iter().filter_map(|row| Some(format!("\n{}: {}", row.id, reason_in_full(row.open_hold()?)))).collect();
-    if lines.is_empty() { lines } else { format!("\n\nHeld:{lines}") }
+    let delivered = rows.iter().filter(|row| !row.delivered_to.is_empty());
+    let sites: String = delivered.map(|row| format!("\n{}: to {}", row.id, row.delivered_to.join(", "))).collect();
+    let parts = [("Held", lines), ("Already delivered", sites)].into_iter().filter(|(_, lines)| !lines.is_empty());
+    parts.map(|(title, lines)| format!("\n\n{title}:{lines}")).collect()
 }
 
 /// The lines of `transfer show` about one hold.
@@ -64,4 +122,24 @@ pub(super) fn lines(hold: &HoldView) -> String {
         reason_in_full(hold),
         decision.unwrap_or_default()
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_release_reports_the_state_of_the_earlier_copy() {
+        let line = "transfer 4 has not been delivered";
+        let hold = serde_json::json!({
+            "event": 5, "attempt": 1, "step": 0, "reason": "same contents", "since": "2026-01-01T00:00:00Z",
+            "copies": 0, "earlier_deliveries": [line], "withdrawable": 4,
+        });
+        let hold: HoldView = serde_json::from_value(hold).unwrap();
+        assert!(!hold.is_repetition());
+        assert_eq!(reason_in_full(&hold), format!("same contents; {line}"));
+        assert!(notes_on_copies(&hold, HoldAnswer::Release)[1].contains("transfer 4, is still open"));
+        assert_eq!(notes_on_copies(&hold, HoldAnswer::ReplaceEarlier), [line, "transfer 4 is now withdrawn"]);
+        assert!(notes_on_copies(&hold, HoldAnswer::Reject).is_empty());
+    }
 }

@@ -84,9 +84,9 @@ pub(crate) enum TransfersCommand {
         #[arg(long)]
         out: Option<PathBuf>,
     },
-    /// Release a held file: its route continues after the step that has held it.
-    Release(super::transfer_holds::DecisionArguments),
-    /// Reject a held file: its route ends as failed, and the file stays.
+    /// Release a held file: its route and its held deliveries continue.
+    Release(super::transfer_holds::ReleaseArguments),
+    /// Reject a held file: its route and its held deliveries end, and the file stays.
     Reject(super::transfer_holds::DecisionArguments),
     /// Show one transfer with all its steps.
     Show {
@@ -97,6 +97,8 @@ pub(crate) enum TransfersCommand {
         id: u64,
     },
     /// Run the account's route again on a transfer's file, or send its archived files to one destination again.
+    ///
+    /// A file of a route with a guard is then held until you release it.
     Resubmit(super::resubmission::ResubmitArguments),
 }
 
@@ -112,8 +114,8 @@ pub(super) async fn run(command: TransfersCommand, format: Format) -> Result<()>
         TransfersCommand::Export { connection, search, after, out } => {
             transfer_export::run(&connect(&connection)?, search.query(after), out.as_deref(), format).await
         }
-        TransfersCommand::Release(arguments) => super::transfer_holds::decide(arguments, true, format).await,
-        TransfersCommand::Reject(arguments) => super::transfer_holds::decide(arguments, false, format).await,
+        TransfersCommand::Release(arguments) => super::transfer_holds::release(arguments, format).await,
+        TransfersCommand::Reject(arguments) => super::transfer_holds::reject(arguments, format).await,
         TransfersCommand::Show { connection, watch, id } => {
             let client = connect(&connection)?;
             watch::show(&watch, format, &client, async || call(client.transfer(id).await), one).await

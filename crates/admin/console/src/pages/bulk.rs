@@ -75,8 +75,7 @@ impl BulkAction {
                 "Each unconfirmed delivery is repeated. If it did arrive the first time, the receiver gets it twice."
             }
             Self::Discard => {
-                "The remaining steps will never run. This cannot be undone, but you can run all steps again for a file that still exists. \
-                 If a discarded run leaves files in the schedule's folder, the next run sends them again."
+                "The remaining steps will never run. This cannot be undone, but you can run all steps again for a file that still exists."
             }
             Self::Cancel => "Steps that have not run yet will never run. This cannot be undone.",
         }

@@ -84,8 +84,12 @@ enum EventButton {
 #[derive(Deserialize)]
 struct EventForm {
     deed: EventButton,
-    /// This field and the next belong to a decision about a hold.
+    /// This field and the following ones belong to a decision about a hold.
     attempt: Option<u32>,
+    /// A form without the count gives no consent to a repetition.
+    #[serde(default)]
+    copies: u32,
+    withdraw_earlier: Option<String>,
     #[serde(default)]
     comment: String,
 }
@@ -97,7 +101,12 @@ async fn act(Form { visitor, fields }: Form<EventForm>, id: web::Path<u64>) -> A
     let first_held = found.held_files.as_ref().and_then(|files| files.items.first());
     let transfer = found.transfer.map(|transfer| transfer.0).or(first_held.map(|file| file.transfer));
     let resolve = |answer| Body(ResolveRequest { answer });
-    let decision = Body(DecideRequest { comment: fields.comment, attempt: fields.attempt });
+    let decision = Body(DecideRequest {
+        comment: fields.comment,
+        attempt: fields.attempt,
+        copies: Some(fields.copies),
+        withdraw_earlier: fields.withdraw_earlier.is_some(),
+    });
     match fields.deed {
         EventButton::Retry => event_operations::retry(admin, operate, id).await?,
         EventButton::Discard => event_operations::discard(admin, operate, id).await?,

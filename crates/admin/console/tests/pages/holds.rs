@@ -65,7 +65,7 @@ async fn a_held_file_is_shown_with_its_reason_and_its_earlier_file() {
 #[actix_web::test]
 async fn a_delegate_decides_about_the_files_of_their_own_accounts_only() {
     let (harness, dora) = held_scene().await;
-    let two_lines = DecideRequest { comment: "one\ntwo".to_owned(), attempt: None };
+    let two_lines = DecideRequest { comment: "one\ntwo".to_owned(), ..DecideRequest::default() };
     assert_eq!(dora.decide_event(3, true, &two_lines).await.unwrap_err().problem().unwrap().code, "invalid-value");
     let mut outcome = dora.decide_events(&[4], true, "").await.unwrap();
     assert_eq!((outcome.changed, outcome.refused.remove(0).code.as_str()), (0, "not-found"));
@@ -76,6 +76,27 @@ async fn a_delegate_decides_about_the_files_of_their_own_accounts_only() {
     assert!(stale.contains("held again"), "{stale}");
     let page = console.send("/console/queue/events/3", &form("1")).await.text().await.unwrap();
     assert!(page.contains("was rejected</strong> by dora: sent by mistake"), "{page}");
+    assert!(page.contains("</span> Rejected ·"), "{page}");
+    let rejected = dora.transfer(3).await.unwrap();
+    assert!(rejected.is_rejected && rejected.state.starts_with("Failed"), "{rejected:?}");
+    assert_eq!(rejected.holds[0].copies, None);
     assert_eq!(harness.local().decide_events(&[3, 4], true, "").await.unwrap().changed, 1);
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_release_carries_the_count_and_cannot_withdraw_a_file_of_another_account() {
+    let (harness, _) = held_scene().await;
+    let client = harness.local();
+    let root = Console::of(&harness, "root").await;
+    let page = root.read("/console/queue/events/4").await;
+    assert!(page.contains("name=\"copies\" value=\"0\"") && !page.contains("withdraw_earlier"), "{page}");
+
+    let withdrawal = DecideRequest { withdraw_earlier: true, ..DecideRequest::default() };
+    for (is_release, code) in [(true, "wrong-state"), (false, "invalid-value")] {
+        assert_eq!(client.decide_event(4, is_release, &withdrawal).await.unwrap_err().problem().unwrap().code, code);
+    }
+    root.send("/console/queue/events/4", &[("deed", "release"), ("attempt", "1"), ("copies", "0")]).await;
+    assert_eq!(client.event(4).await.unwrap().hold, None);
     harness.stop().await;
 }

@@ -65,7 +65,7 @@ const ROUTES: &str = r#"{
     "before_trigger": ["SITE LRECL=8"]},
   {"type": "send", "site": "{partner.site}", "sites": ["{partner.other}"], "accounts": ["ann"], "folders": ["ann=out"],
     "names": ["ann=a{name}"], "extras_for": ["{partner.site}"], "trigger": "READY", "trigger_lines": ["GO"], "trigger_charset": "IBM1141",
-    "trigger_record_length": 80},
+    "trigger_record_length": 80, "main": "{partner.site}"},
   {"type": "share", "to": ["a@example.org", "{partner.contact}"], "expires_in": "12h", "uses": 2, "note": "{name}", "language": "de"},
   {"type": "fail", "reason": "{name} is not wanted"},
   {"type": "on-failure"},

@@ -7,7 +7,7 @@ use flotilla_api::{
     DecideManyRequest, DecideRequest, EarlierFileView, HeldFileView, HeldFilesView, HoldDecisionView, HoldView, from_ms,
 };
 use flotilla_model::{
-    AccountName, DecisionRequest, EventAction, EventId, EventRecord, Hold, State, Transfer, TransferId, holds,
+    AccountName, DecisionRequest, EventAction, EventId, EventRecord, Hold, State, Transfer, TransferId, gate, holds,
 };
 
 use super::event_operations::{ManyDone, OneDone, change_many, change_one};
@@ -15,15 +15,17 @@ use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::Routes;
 use crate::problems::Code;
-use crate::server::{Body, OperateOf};
+use crate::server::{Body, OperateOf, Scope};
 
 /// The number of files that a held event lists.
 const LISTED_MAX: usize = 100;
 
 /// Adds the operations to the chapter of events.
 pub(super) fn add(routes: &mut Routes) {
-    let release = "The run continues after the step that has held it, with all its files.";
-    let reject = "The run ends as failed, without its `on-failure` steps. Its files stay where they are.";
+    let release = "The run continues with all its files and held deliveries. A release that repeats a delivery needs the \
+        operation for a single event.";
+    let reject =
+        "The run and its held deliveries end as failed, without its `on-failure` steps. Its files stay where they are.";
     routes
         .post("/events/operations/release", release_many)
         .named("releaseEvents", "Releases held events")
@@ -59,6 +61,10 @@ pub async fn reject_one(
     id: web::Path<u64>,
     Body(request): Body<DecideRequest>,
 ) -> OneDone {
+    if request.withdraw_earlier {
+        return Err(ApiError::invalid("withdraw_earlier", "only a release can withdraw the earlier file"));
+    }
+    let request = DecideRequest { copies: Some(0), ..request };
     decide_one(&admin, who, EventId(*id), request, EventAction::Reject).await
 }
 
@@ -79,7 +85,14 @@ async fn decide_one(
     request: DecideRequest,
     verdict: Verdict,
 ) -> OneDone {
-    let decision = decision(admin, &[id], request.attempt.map(|attempt| vec![attempt]), request.comment).await?;
+    let state = admin.fresh_view().await?.state;
+    let id = decided_event(&state, &scope, id);
+    let present = || state.queue.events().get(&id).map_or(0, |event| gate::earlier_copies(&state, event).count);
+    let decision = DecisionRequest {
+        copies: request.copies.unwrap_or_else(present),
+        withdraws_earlier: request.withdraw_earlier,
+        ..decision(&state, &[id], request.attempt.map(|attempt| vec![attempt]), request.comment)?
+    };
     change_one(admin, (&caller, &scope), id, verdict(decision)).await
 }
 
@@ -89,13 +102,21 @@ async fn decide_many(
     request: DecideManyRequest,
     verdict: Verdict,
 ) -> ManyDone {
-    let decision = decision(admin, &request.ids, request.attempts, request.comment).await?;
-    change_many(admin, (&caller, &scope), request.ids, verdict(decision)).await
+    let state = admin.fresh_view().await?.state;
+    let ids: Vec<_> = request.ids.iter().map(|id| decided_event(&state, &scope, *id)).collect();
+    let decision = decision(&state, &ids, request.attempts, request.comment)?;
+    change_many(admin, (&caller, &scope), ids, verdict(decision)).await
 }
 
-/// Without `attempts`, the decision answers the holds that exist now, and no later ones.
-async fn decision(
-    admin: &Admin,
+/// A run's number also names its held deliveries. Outside the caller's scope the number stays, so that the refusal reveals nothing.
+fn decided_event(state: &State, scope: &Scope, id: EventId) -> EventId {
+    let is_covered = state.queue.events().get(&id).is_some_and(|event| scope.covers(&event.account));
+    if is_covered { holds::held_event(state, id) } else { id }
+}
+
+/// A decision without consent to a repetition. Without `attempts`, the decision answers the holds that exist now, and no later ones.
+fn decision(
+    state: &State,
     ids: &[EventId],
     attempts: Option<Vec<u32>>,
     comment: String,
@@ -107,12 +128,9 @@ async fn decision(
     let attempts = match attempts {
         Some(attempts) if attempts.len() == ids.len() => attempts,
         Some(_) => return Err(ApiError::invalid("attempts", "the list needs one attempt for each id")),
-        None => {
-            let state = admin.fresh_view().await?.state;
-            ids.iter().map(|id| state.runs.hold(*id).map_or(0, |hold| hold.attempt)).collect()
-        }
+        None => ids.iter().map(|id| state.runs.hold(*id).map_or(0, |hold| hold.attempt)).collect(),
     };
-    Ok(DecisionRequest { attempts, comment })
+    Ok(DecisionRequest { attempts, comment, ..DecisionRequest::default() })
 }
 
 /// Keeps the attempts of a decision in line with its events, after some of those that were `asked` for have been left out.
@@ -131,12 +149,16 @@ pub(super) fn describe_earlier(id: TransferId, row: Option<&Transfer>, account: 
         is_in_log: row.is_some(),
         path: own.map(|row| row.path.to_string()),
         state: own.map(|row| row.standing().state.name().to_owned()),
+        is_rejected: own.is_some_and(Transfer::is_rejected),
     }
 }
 
 /// `account` owns the held file. Its readers may lack the right to see the files of other accounts.
 pub(super) fn describe(state: &State, account: &AccountName, hold: &Hold) -> HoldView {
     let earlier = |id: TransferId| describe_earlier(id, state.transfer(id), account);
+    let is_open = state.runs.hold(hold.event).is_some_and(|open| open.attempt == hold.attempt);
+    let event = state.queue.events().get(&hold.event).filter(|_| is_open);
+    let copies = event.map(|event| gate::earlier_copies(state, event));
     HoldView {
         event: hold.event.0,
         attempt: hold.attempt,
@@ -144,6 +166,9 @@ pub(super) fn describe(state: &State, account: &AccountName, hold: &Hold) -> Hol
         reason: hold.reason.clone(),
         since: from_ms(hold.since_ms),
         earlier: hold.earlier.map(earlier),
+        copies: copies.as_ref().map(|copies| copies.count),
+        withdrawable: copies.as_ref().and_then(|copies| copies.withdrawable).map(|id| id.0),
+        earlier_deliveries: copies.map(|copies| copies.lines).unwrap_or_default(),
         decision: hold.decision.as_ref().map(|decision| HoldDecisionView {
             outcome: decision.name().to_owned(),
             by: decision.by.clone(),

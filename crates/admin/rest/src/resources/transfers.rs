@@ -282,6 +282,7 @@ fn describe(state: &State, visible: &VisibleTransfer<'_>, scope: &Scope) -> Tran
                 awaits_run,
                 published_from,
                 receivers,
+                delivered_to: transfers::sites_despite_problem(state, row),
                 ..describe_row(row)
             }
         }
@@ -309,6 +310,8 @@ fn describe_row(row: &Transfer) -> TransferView {
         blob: of_contents(row.blob.to_string()),
         trace: of_contents(format!("{:032x}", row.blob.0)),
         state: standing.state.name().to_owned(),
+        is_rejected: row.is_rejected(),
+        delivered_to: Vec::new(),
         undelivered: None,
         undelivered_reason: None,
         awaits_run: None,

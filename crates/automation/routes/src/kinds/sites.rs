@@ -40,6 +40,9 @@ pub struct SendStep {
     /// With several destinations: the sites that get the commands, `as_text` and the trigger. Default: all.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub extras_for: Vec<String>,
+    /// The site that decides the file's state, its cut-off and its deadline. By default, all destinations do.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub main: Option<String>,
     /// Supports placeholders. Default: the site's own folder.
     #[schema(format = "site-folder-template")]
     pub folder: Option<String>,
@@ -99,6 +102,11 @@ impl SendStep {
 impl Declaration for SendStep {
     fn check(&self) -> Result<(), SettingError> {
         self.check_extras()
+    }
+
+    fn check_release(&self, formats: flotilla_model::Release) -> Result<(), SettingError> {
+        let is_early = self.main.is_some() && !formats.has(flotilla_model::Feature::DeliveryGate);
+        crate::steps::refuse_if(is_early, "main", "this setting is new in 0.11: finish the upgrade first")
     }
 
     fn check_references(&self, state: &State) -> Option<Result<(), SettingError>> {

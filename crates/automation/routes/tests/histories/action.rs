@@ -88,6 +88,8 @@ pub(crate) enum OperatorAction {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verb {
     Release,
+    /// A release that withdraws the earlier copy.
+    Replace,
     Reject,
     Retry,
     RetryWithCurrentRoute,

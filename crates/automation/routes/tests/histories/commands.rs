@@ -40,7 +40,7 @@ places! {
         Routes(PutKindRoute { .. }),
         Routes(FireSchedule { .. }),
         Runs(ChangeRun(ChangeRun { change: Guard { .. }, .. })),
-        Runs(ChangeRun(ChangeRun { change: HoldAfterCutOff { .. }, .. })),
+        Runs(ChangeRun(ChangeRun { change: AskGate { .. }, .. })),
         Runs(ChangeRun(ChangeRun { change: Select { .. }, .. })),
         Runs(ChangeRun(ChangeRun { change: StartDeliveries, .. })),
         Runs(ChangeRun(ChangeRun { change: NameAtSite { .. }, .. })),

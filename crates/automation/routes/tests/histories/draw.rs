@@ -1,6 +1,6 @@
 //! Chooses the next action. Most choices fit the state, because a refused command leads nowhere.
 
-use flotilla_model::EventState;
+use flotilla_model::{EventState, Release};
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -13,7 +13,8 @@ use crate::world::World;
 /// The second part of each name is the customer number.
 const PATHS: [&str; 5] = ["in/a_7_x", "in/a_7_x", "in/a_7_x", "in/b_7_x", "check/a_7_x"];
 /// Like the paths, the usual verbs are listed more than once.
-const VERBS: [Verb; 12] = [
+const VERBS: [Verb; 13] = [
+    Verb::Replace,
     Verb::Release,
     Verb::Release,
     Verb::Reject,
@@ -64,9 +65,10 @@ impl Draw {
         Self { random, kinds, opening, last_file: 0 }
     }
 
-    pub(crate) fn setup(&mut self, flow: Flow) -> Setup {
+    pub(crate) fn setup(&mut self, flow: Flow, formats: Release) -> Setup {
         Setup {
             flow,
+            formats,
             has_archive: self.random.random(),
             has_lowest_limits: self.random.random_ratio(1, 3),
             repeats_proposals: self.random.random_ratio(1, 4),
@@ -161,8 +163,8 @@ impl Draw {
             verbs.retain(|verb| verb.is_meant_for(&event.state));
         }
         let verb = *verbs.choose(&mut self.random)?;
-        let is_bulk =
-            !matches!(verb, Verb::ItHappened | Verb::DoItAgain | Verb::RetryFromStart) && self.random.random();
+        let is_bulk = !matches!(verb, Verb::Replace | Verb::ItHappened | Verb::DoItAgain | Verb::RetryFromStart)
+            && self.random.random();
         Some(Action::Operator(if is_bulk { OperatorAction::All(verb) } else { OperatorAction::One(verb, target) }))
     }
 

@@ -1,6 +1,6 @@
 //! Written histories with known arrivals. A product that holds every file would break no rule, but fails these.
 
-use flotilla_model::FilePath;
+use flotilla_model::{FilePath, Release};
 
 use crate::action::{Action, FileNumber, OperatorAction, PartnerAction, Target, Upload, Verb, Way};
 use crate::flows::{Flow, Receiver, Sender};
@@ -11,7 +11,13 @@ use crate::world::World;
 const PATH: &str = "in/a_7_x";
 
 fn world_of(flow: Flow) -> World {
-    World::new(Setup { flow, has_archive: true, has_lowest_limits: false, repeats_proposals: true })
+    World::new(Setup {
+        flow,
+        formats: Release::newest(),
+        has_archive: true,
+        has_lowest_limits: false,
+        repeats_proposals: true,
+    })
 }
 
 fn send(world: &mut World, file: FileNumber, contents: u8) {

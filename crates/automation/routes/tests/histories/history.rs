@@ -17,9 +17,9 @@ pub(crate) struct History {
 
 impl History {
     /// Also returns the world at the history's end.
-    pub(crate) fn draw(flow: Flow, seed: u64) -> (Self, World) {
+    pub(crate) fn draw(flow: Flow, seed: u64, formats: flotilla_model::Release) -> (Self, World) {
         let mut draw = Draw::new(seed);
-        let mut history = Self { setup: draw.setup(flow), actions: Vec::new() };
+        let mut history = Self { setup: draw.setup(flow, formats), actions: Vec::new() };
         let mut world = World::new(history.setup);
         for _ in 0..ACTIONS {
             let action = draw.action(&world);

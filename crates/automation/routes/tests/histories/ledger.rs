@@ -16,22 +16,25 @@ pub(crate) struct KnownFile {
     pub(crate) owed_to: Vec<Receiver>,
     /// A person has asked for the file again since its rejection.
     pub(crate) is_reopened: bool,
-    /// A worker has tried to send the file.
-    pub(crate) has_run: bool,
+    /// Set once a worker has tried to send the file.
+    pub(crate) path_at_site: Option<FilePath>,
     /// The files to which this one was appended.
     pub(crate) beginnings: Vec<FileNumber>,
     /// The rules that a delivery would break now.
     pub(crate) bars: BTreeSet<Rule>,
     contents: u8,
     sender_generation: u32,
+    /// A person has seen that the file would replace a later version.
+    may_replace: bool,
+    is_judged: bool,
     triggers: usize,
     /// When the file came into the folder for deliveries.
     submitted_ms: u64,
     /// The customer of that moment.
     customer_generation: u32,
     cut_off_ms: Option<u64>,
-    /// For each receiver, the number of earlier copies that a person knew of. A further arrival makes the consent void.
-    consents: BTreeMap<Receiver, usize>,
+    /// For each receiver, the numbers of earlier copies with which a person wants the file delivered. Each works once.
+    consents: BTreeSet<(Receiver, usize)>,
     /// The repetitions that people have ordered for a file without a guard.
     orders: BTreeMap<Receiver, usize>,
 }
@@ -40,8 +43,10 @@ pub(crate) struct Ledger {
     flow: Flow,
     files: BTreeMap<FileNumber, KnownFile>,
     pub(crate) arrivals: Vec<(Receiver, FileNumber)>,
-    /// For each path at the host, when its newest file was submitted.
-    versions: BTreeMap<FilePath, u64>,
+    /// The arrivals of which an operator has said that they did not happen.
+    denied: BTreeSet<usize>,
+    /// The file at each path of the host.
+    versions: BTreeMap<FilePath, FileNumber>,
     sender_generations: BTreeMap<Sender, u32>,
     pub(crate) customer_generation: u32,
     pub(crate) violations: Vec<Violation>,
@@ -53,6 +58,7 @@ impl Ledger {
             flow,
             files: BTreeMap::new(),
             arrivals: Vec::new(),
+            denied: BTreeSet::new(),
             versions: BTreeMap::new(),
             sender_generations: BTreeMap::new(),
             customer_generation: 0,
@@ -73,14 +79,16 @@ impl Ledger {
             is_reopened: false,
             submitted_ms: 0,
             triggers: 0,
-            has_run: false,
+            may_replace: false,
+            is_judged: false,
+            path_at_site: None,
             beginnings: Vec::new(),
             bars: BTreeSet::new(),
             contents,
             sender_generation: self.sender_generations[&sender],
             customer_generation: self.customer_generation,
             cut_off_ms: None,
-            consents: BTreeMap::new(),
+            consents: BTreeSet::new(),
             orders: BTreeMap::new(),
         };
         self.files.insert(number, file);
@@ -133,6 +141,7 @@ impl Ledger {
 
     /// The file must leave before the cut-off of the day on which its guard runs.
     pub(crate) fn note_guard(&mut self, file: FileNumber, now_ms: u64) {
+        self.file_mut(file).is_judged = true;
         self.file_mut(file).cut_off_ms = Some(now_ms - now_ms % (24 * HOUR_MS) + CUT_OFF_HOUR * HOUR_MS);
     }
 
@@ -144,12 +153,33 @@ impl Ledger {
         file.cut_off_ms.take_if(|cut_off_ms| *cut_off_ms <= now_ms);
     }
 
-    /// A person has seen the earlier copies, and wants this one delivered too.
-    pub(crate) fn note_consent(&mut self, file: FileNumber, receivers: &[Receiver]) {
+    pub(crate) fn file_of(&self, transfer: TransferId) -> FileNumber {
+        *self.files.iter().find(|(_, file)| file.transfer == transfer).unwrap().0
+    }
+
+    pub(crate) fn note_rejection(&mut self, file: FileNumber) {
+        let file = self.file_mut(file);
+        file.owed_to.clear();
+        file.is_reopened = false;
+        file.bars.insert(Rule::NoRejectedFile);
+    }
+
+    /// A person has seen the earlier copies, including those among the files of the same `run`, and wants this one delivered too.
+    pub(crate) fn note_consent(&mut self, file: FileNumber, receivers: &[Receiver], run: &[FileNumber]) {
+        let others = run.iter().filter(|other| self.relation(file, **other).is_some()).count().saturating_sub(1);
         for receiver in receivers {
             let copies = self.earlier_copies(file, *receiver).len();
-            self.file_mut(file).consents.insert(*receiver, copies);
+            self.file_mut(file).consents.extend((copies..=copies + others).map(|copies| (*receiver, copies)));
         }
+        self.file_mut(file).may_replace = true;
+    }
+
+    /// A person says that a delivery has not arrived, and so wants one more of the file or of a twin.
+    pub(crate) fn note_denial(&mut self, file: FileNumber, receiver: Receiver) {
+        let mut latest_first = (0..self.arrivals.len()).rev();
+        let denied = latest_first.find(|at| self.arrivals[*at] == (receiver, file) && !self.denied.contains(at));
+        self.denied.extend(denied);
+        self.note_consent(file, &[receiver], &[]);
     }
 
     /// A person asks for a file to be sent again. That is enough unless the file is guarded.
@@ -175,10 +205,11 @@ impl Ledger {
             self.violate(rule, file);
         }
         if self.flow == Flow::Versions {
-            if self.versions.get(path).is_some_and(|newest| *newest > self.file(file).submitted_ms) {
+            let replaced = self.versions.insert(path.clone(), file).filter(|replaced| *replaced > file);
+            let is_later =
+                replaced.is_some_and(|replaced| self.file(replaced).submitted_ms > self.file(file).submitted_ms);
+            if is_later && !std::mem::take(&mut self.file_mut(file).may_replace) {
                 self.violate(Rule::LatestVersionWins, file);
-            } else {
-                self.versions.insert(path.clone(), self.file(file).submitted_ms);
             }
         }
         if receiver == Receiver::Customer && self.file(file).customer_generation != self.customer_generation {
@@ -206,11 +237,20 @@ impl Ledger {
     pub(crate) fn missing_deliveries(&self) -> Vec<(Receiver, FileNumber)> {
         let owed =
             self.files.iter().flat_map(|(number, file)| file.owed_to.iter().map(|receiver| (*receiver, *number)));
-        owed.filter(|delivery| !self.arrivals.contains(delivery)).collect()
+        owed.filter(|delivery| !self.arrivals.contains(delivery) && !self.is_outdated(delivery.1)).collect()
     }
 
+    fn is_outdated(&self, file: FileNumber) -> bool {
+        let replaces =
+            |later: FileNumber| later > file && self.file(later).path_at_site == self.file(file).path_at_site;
+        self.flow == Flow::Versions && self.arrivals.iter().any(|(_, later)| replaces(*later))
+    }
+
+    /// The twins of a beginning are known only if a guard has seen it.
     fn continues(&self, file: FileNumber, other: FileNumber) -> bool {
-        self.file(file).beginnings.iter().any(|beginning| self.are_twins(*beginning, other))
+        self.file(file).beginnings.iter().any(|beginning| {
+            self.are_twins(*beginning, other) && (*beginning == other || self.file(*beginning).is_judged)
+        })
     }
 
     fn are_twins(&self, one: FileNumber, other: FileNumber) -> bool {
@@ -220,23 +260,25 @@ impl Ledger {
 
     /// For each arrival that has brought this file's payments, the rule that another one would break.
     fn earlier_copies(&self, number: FileNumber, receiver: Receiver) -> Vec<Rule> {
-        let mut copies = Vec::new();
-        for (_, earlier) in self.arrivals.iter().filter(|(at, _)| *at == receiver) {
-            if *earlier == number {
-                copies.push(Rule::NoRepetition);
-            } else if self.are_twins(*earlier, number) {
-                copies.push(if *earlier > number { Rule::NoReplacedFile } else { Rule::NoTwin });
-            } else if self.continues(number, *earlier) || self.continues(*earlier, number) {
-                copies.push(Rule::NoContinuation);
-            }
+        let there =
+            self.arrivals.iter().enumerate().filter(|(index, (at, _))| *at == receiver && !self.denied.contains(index));
+        there.filter_map(|(_, (_, earlier))| self.relation(number, *earlier)).collect()
+    }
+
+    fn relation(&self, file: FileNumber, earlier: FileNumber) -> Option<Rule> {
+        if earlier == file {
+            Some(Rule::NoRepetition)
+        } else if self.are_twins(earlier, file) {
+            Some(if earlier > file { Rule::NoReplacedFile } else { Rule::NoTwin })
+        } else {
+            (self.continues(file, earlier) || self.continues(earlier, file)).then_some(Rule::NoContinuation)
         }
-        copies
     }
 
     fn take_permission(&mut self, file: FileNumber, receiver: Receiver) -> bool {
         let copies = self.earlier_copies(file, receiver).len();
         let file = self.file_mut(file);
-        if file.consents.remove(&receiver) == Some(copies) {
+        if file.consents.remove(&(receiver, copies)) {
             return true;
         }
         let Some(orders) = file.orders.get_mut(&receiver).filter(|orders| **orders > 0) else { return false };

@@ -12,7 +12,6 @@
 //! | `rules`, `ledger`, `reporting` | the rules, and their checks of arrivals and of missing files |
 //! | `examples` | written histories with known arrivals |
 //! | `commands` | the place of each command in the draw |
-//! | `open_faults` | the violations that the product still allows |
 
 #![cfg(test)]
 
@@ -23,7 +22,6 @@ mod examples;
 mod flows;
 mod history;
 mod ledger;
-mod open_faults;
 mod operators;
 mod partners;
 mod reporting;
@@ -33,46 +31,71 @@ mod setup;
 mod worker;
 mod world;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use flotilla_model::Release;
 use flows::Flow;
 use history::History;
-use rules::Violation;
+use rules::{Cause, Rule, Violation};
 
 /// The short form. Further histories follow until each command has been used.
 const HISTORIES: u64 = 300;
 const SEARCHED_MAX: u64 = 20_000;
 const SHRUNK_LINES_MAX: usize = 12;
 
-#[test]
-fn histories_break_no_rule_except_by_an_open_fault() {
-    let count =
-        std::env::var("HISTORIES").map_or(HISTORIES, |count| count.parse().expect("HISTORIES must be a number"));
-    let mut unused: BTreeSet<_> = commands::DRAWN.iter().copied().collect();
-    for (seed, flow) in (0..count.max(SEARCHED_MAX)).zip(Flow::ALL.into_iter().cycle()) {
-        if seed >= count && unused.is_empty() {
-            break;
-        }
-        let (history, world) = History::draw(flow, seed);
-        unused.retain(|command| !world.accepted.contains(command));
-        let is_new = |violation: &Violation| !open_faults::ALL.iter().any(|fault| fault.may_explain(flow, violation));
-        if world.ledger.violations.iter().any(is_new) {
-            panic!("seed {seed}: {}", history.shrunk(is_new).report());
-        }
-    }
-    assert!(unused.is_empty(), "no history has used {unused:#?}");
+fn number_from(variable: &str) -> Option<u64> {
+    std::env::var(variable).ok().map(|text| text.parse().expect(variable))
+}
+
+/// A resubmission that finds its transfer only in the archive can miscount the month's failures. No delivery depends on that figure.
+fn is_open_fault(violation: &Violation) -> bool {
+    violation.rule == Rule::FailuresAreCounted && violation.causes.contains(&Cause::Resubmit)
 }
 
 #[test]
-fn the_draw_finds_each_open_fault_and_shrinks_it() {
-    for fault in open_faults::ALL {
-        let draw = |seed| History::draw(fault.flows[0], seed);
-        let is_example = |violation: &Violation| fault.has_example(violation);
-        let found =
-            (fault.seed..fault.seed + SEARCHED_MAX).find(|seed| draw(*seed).1.ledger.violations.iter().any(is_example));
-        let seed = found.unwrap_or_else(|| panic!("if this fault is repaired, remove it: {}", fault.title));
-        let shrunk = draw(seed).0.shrunk(is_example);
-        println!("{}, seed {seed}: {}", fault.title, shrunk.report());
-        assert!(shrunk.actions.len() <= SHRUNK_LINES_MAX, "{}", fault.title);
+fn histories_break_no_rule() {
+    let count = number_from("HISTORIES").unwrap_or(HISTORIES);
+    let first = number_from("FIRST_SEED").unwrap_or(0);
+    let mut unused: BTreeSet<_> = commands::DRAWN.iter().copied().collect();
+    let mut reports = BTreeMap::new();
+    for seed in first..first + count.max(SEARCHED_MAX) {
+        if seed >= first + count && unused.is_empty() {
+            break;
+        }
+        let flow = Flow::ALL[seed as usize % Flow::ALL.len()];
+        let (history, world) = History::draw(flow, seed, Release::newest());
+        unused.retain(|command| !world.accepted.contains(command));
+        if let Some(rule) = world.ledger.violations.iter().find(|one| !is_open_fault(one)).map(|one| one.rule) {
+            let report = || format!("seed {seed}: {}\n", history.shrunk(|other| other.rule == rule).report());
+            reports.entry((rule, flow as usize)).or_insert_with(report);
+        }
+    }
+    assert!(reports.is_empty(), "{}", reports.into_values().collect::<String>());
+    assert!(unused.is_empty(), "no history has used {unused:#?}");
+}
+
+/// A cluster has no gate until its upgrade is finished, so it shows that the draw finds faults.
+#[test]
+fn without_the_gate_the_draw_breaks_the_rules_and_shrinks_each_failure() {
+    for (rule, flow) in [
+        (Rule::NoRepetition, Flow::Batch),
+        (Rule::NoTwin, Flow::OneSite),
+        (Rule::NoReplacedFile, Flow::OneSite),
+        (Rule::NoContinuation, Flow::OneSite),
+        (Rule::NoWithdrawnFile, Flow::OneSite),
+        (Rule::NoFileOfStoppedSender, Flow::OneSite),
+        (Rule::CutOffHolds, Flow::Batch),
+        (Rule::LatestVersionWins, Flow::Versions),
+        (Rule::TriggerFollowsItsFile, Flow::Triggers),
+        (Rule::UncollectedFileIsKept, Flow::Statements),
+        (Rule::NameIsFree, Flow::OneSite),
+        (Rule::FailureIsMailed, Flow::TwoSites),
+        (Rule::DeliveredOrListed, Flow::OneSite),
+    ] {
+        let is_example = |violation: &Violation| violation.rule == rule;
+        let mut drawn = (0..SEARCHED_MAX).map(|seed| History::draw(flow, seed, Release::PREVIOUS));
+        let found = drawn.find(|(_, world)| world.ledger.violations.iter().any(is_example));
+        let shrunk = found.unwrap_or_else(|| panic!("no history breaks {rule:?}")).0.shrunk(is_example);
+        assert!(shrunk.actions.len() <= SHRUNK_LINES_MAX, "{}", shrunk.report());
     }
 }

@@ -11,14 +11,18 @@ use crate::world::{NODE, World, receiver_of};
 struct Question {
     files: Vec<FileNumber>,
     receivers: Vec<Receiver>,
-    names_earlier_copy: bool,
+    earlier_copy: Option<TransferId>,
+    /// The event repeats deliveries that a person has ordered again.
+    is_repetition: bool,
+    /// The delivery in doubt has reached its site, which the operator cannot see.
+    has_arrived: bool,
 }
 
 impl Verb {
     /// Whether the bulk form of the verb selects such an event.
     pub(crate) fn is_meant_for(self, state: &EventState) -> bool {
         match self {
-            Self::Release | Self::Reject => matches!(state, EventState::Held { .. }),
+            Self::Release | Self::Replace | Self::Reject => matches!(state, EventState::Held { .. }),
             Self::ItHappened | Self::DoItAgain => matches!(state, EventState::OutcomeUnknown { .. }),
             Self::Retry | Self::RetryWithCurrentRoute | Self::RetryFromStart | Self::Discard | Self::Cancel => {
                 matches!(state, EventState::Dead { .. })
@@ -70,6 +74,7 @@ impl World {
             OperatorAction::AddCustomer if !self.has_customer() => {
                 self.ledger.customer_generation += 1;
                 self.add_account(self.customer(), StoredSetting::Variables(vec![CUSTOMER_NUMBER.to_owned()]));
+                self.add_clerk();
             }
             OperatorAction::RemoveCustomer | OperatorAction::AddCustomer => {}
         }
@@ -105,6 +110,12 @@ impl World {
         self.put_account(PutAccount { password, settings: vec![setting], ..PutAccount::new(name, self.now_ms) });
     }
 
+    fn add_clerk(&mut self) {
+        let login = Some(LoginOf { account: self.customer(), kind: LoginKind::Person });
+        let name = format!("{}-clerk", self.customer()).parse().unwrap();
+        self.put_account(PutAccount { login, ..PutAccount::new(name, self.now_ms) });
+    }
+
     fn remove_account(&mut self, name: AccountName) {
         self.remove_files(&name);
         self.propose(RemoveAccount { name }).unwrap();
@@ -131,8 +142,11 @@ impl World {
         }
         let questions: Vec<_> = events.iter().map(|event| self.question_of(verb, event)).collect();
         let ids = events.iter().map(|event| event.id).collect();
-        let outcome =
-            self.propose(ChangeEvents { events: ids, action: self.action_of(verb, events), now_ms: self.now_ms });
+        let outcome = self.propose(ChangeEvents {
+            events: ids,
+            action: self.action_of(verb, events, cause),
+            now_ms: self.now_ms,
+        });
         let Ok(Outcome::EventsChanged { refused, .. }) = outcome else { return };
         for (event, question) in events.iter().zip(questions) {
             if refused.iter().all(|(id, _)| *id != event.id) {
@@ -143,15 +157,30 @@ impl World {
     }
 
     fn question_of(&self, verb: Verb, event: &EventRecord) -> Question {
+        let earlier_copy = |event: &EventRecord| self.state.runs.hold(event.id)?.earlier;
         let mut question = Question {
             files: self.files_of(event),
             receivers: receiver_of(event).map_or_else(|| self.setup.flow.receivers().to_vec(), |one| vec![one]),
-            names_earlier_copy: self.state.runs.hold(event.id).is_some_and(|hold| hold.earlier.is_some()),
+            earlier_copy: earlier_copy(event),
+            has_arrived: false,
+            is_repetition: event.delivery().is_some_and(|origin| origin.run.is_none()),
         };
+        // The gate may hold a schedule's run for only some of its files.
+        if verb == Verb::Reject {
+            let held = holds::transfers_held_by(&self.state, event);
+            question.files.retain(|file| held.contains(&self.ledger.file(*file).transfer));
+        }
+        // A release covers the other deliveries of the run that are held for the same reason.
+        if matches!(verb, Verb::Release | Verb::Replace) {
+            let others =
+                self.events().filter(|other| other.run_id() == event.run_id() && earlier_copy(other).is_some());
+            question.receivers.extend(others.filter_map(receiver_of));
+        }
         // An answer concerns only the first delivery in doubt, which may be a trigger.
         if matches!(verb, Verb::ItHappened | Verb::DoItAgain)
             && let Some(position) = self.state.runs.deliveries(event.id, event.next_step).in_doubt().next()
         {
+            question.has_arrived = self.sites.traces.contains(&(event.id, position));
             match question.files.get(position as usize) {
                 Some(file) => question.files = vec![*file],
                 None => question.receivers.clear(),
@@ -165,31 +194,41 @@ impl World {
         let known = self.ledger.file_mut(file);
         known.causes.push(cause);
         match verb {
-            Verb::Release => {
+            Verb::Release | Verb::Replace => {
+                known.is_reopened |= question.is_repetition && question.earlier_copy.is_some();
                 self.ledger.note_release(file, self.now_ms);
-                if cause == Cause::One(verb) && question.names_earlier_copy {
-                    self.ledger.note_consent(file, &question.receivers);
+                if cause == Cause::One(verb) && question.earlier_copy.is_some() {
+                    self.ledger.note_consent(file, &question.receivers, &question.files);
+                }
+                if verb == Verb::Replace {
+                    self.ledger.note_rejection(self.ledger.file_of(question.earlier_copy.unwrap()));
                 }
             }
-            Verb::Reject => {
-                known.owed_to.clear();
-                known.is_reopened = false;
-                known.bars.insert(Rule::NoRejectedFile);
-            }
+            Verb::Reject if question.is_repetition => {}
+            Verb::Reject => self.ledger.note_rejection(file),
             Verb::Discard | Verb::Cancel | Verb::ItHappened => {
                 known.owed_to.retain(|one| !question.receivers.contains(one))
             }
-            Verb::DoItAgain => self.ledger.note_consent(file, &question.receivers),
+            Verb::DoItAgain if question.has_arrived => {
+                question.receivers.iter().for_each(|to| self.ledger.note_denial(file, *to))
+            }
+            Verb::DoItAgain => self.ledger.note_consent(file, &question.receivers, &[]),
             Verb::RetryFromStart => self.ledger.note_order(file, &question.receivers),
             Verb::Retry | Verb::RetryWithCurrentRoute => {}
         }
     }
 
-    fn action_of(&self, verb: Verb, events: &[EventRecord]) -> EventAction {
+    fn action_of(&self, verb: Verb, events: &[EventRecord], cause: Cause) -> EventAction {
         let attempts = events.iter().map(|event| self.state.runs.hold(event.id).map_or(0, |hold| hold.attempt));
-        let request = DecisionRequest { attempts: attempts.collect(), comment: String::new() };
+        let is_single_release = matches!(cause, Cause::One(Verb::Release | Verb::Replace));
+        let request = DecisionRequest {
+            attempts: attempts.collect(),
+            comment: String::new(),
+            copies: if is_single_release { gate::earlier_copies(&self.state, &events[0]).count } else { 0 },
+            withdraws_earlier: verb == Verb::Replace,
+        };
         match verb {
-            Verb::Release => EventAction::Release(request),
+            Verb::Release | Verb::Replace => EventAction::Release(request),
             Verb::Reject => EventAction::Reject(request),
             Verb::Retry => EventAction::Retry { steps: None },
             Verb::RetryWithCurrentRoute => EventAction::RetryWithCurrentRoute,
@@ -220,6 +259,9 @@ impl World {
         }
         let known = self.ledger.file_mut(file);
         known.is_reopened = true;
+        if only_to.is_none() && !self.setup.flow.is_guarded() {
+            known.bars.remove(&Rule::NoRejectedFile);
+        }
         known.causes.push(if only_to.is_some() { Cause::Resend } else { Cause::Resubmit });
         self.ledger.note_order(file, if only_to.is_some() { only_to.as_slice() } else { self.setup.flow.receivers() });
     }

@@ -93,7 +93,11 @@ impl World {
         // A batch has to leave its files in the folder until the schedule runs.
         let should_be_free = is_for_delivery(&path_of(path)) && self.setup.flow != Flow::Batch;
         let occupant = self.file_at(sender, &path_of(path)).filter(|occupant| *occupant != file);
-        if should_be_free && occupant.is_some_and(|occupant| self.ledger.file(occupant).has_run) {
+        let is_queue_full = self.setup.has_lowest_limits && self.events().count() >= crate::setup::LOWEST_EVENTS_MAX;
+        if should_be_free
+            && !is_queue_full
+            && occupant.is_some_and(|occupant| self.ledger.file(occupant).path_at_site.is_some())
+        {
             self.ledger.violate(Rule::NameIsFree, file);
         }
     }

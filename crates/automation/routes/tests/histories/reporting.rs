@@ -68,8 +68,9 @@ impl World {
     }
 
     fn waits_in_order(&self, event: &EventRecord) -> bool {
-        self.setup.flow == Flow::Triggers
-            && wait_before_send(&self.state, event, Receiver::Host.name(), self.now_ms).is_some()
+        let is_in_line = self.setup.flow == Flow::Triggers
+            && wait_before_send(&self.state, event, Receiver::Host.name(), self.now_ms).is_some();
+        (is_in_line || gate::is_closed(&self.state, event, event.next_step, self.now_ms))
             && self.events().any(needs_person)
     }
 

@@ -15,7 +15,7 @@ use crate::world::{World, number_of};
 pub(crate) struct Sites {
     conditions: BTreeMap<Receiver, Condition>,
     /// The deliveries that a later attempt would find at their site, by event and position.
-    traces: BTreeSet<(EventId, u32)>,
+    pub(crate) traces: BTreeSet<(EventId, u32)>,
 }
 
 impl Sites {
@@ -57,7 +57,9 @@ impl World {
         let file_at = |position: u32| number_of(values.files[position as usize % paths.len()].file.blob);
         worker.in_flight = Some(match worker.in_flight.take() {
             None => {
-                values.files.iter().for_each(|one| self.ledger.file_mut(number_of(one.file.blob)).has_run = true);
+                for (position, path) in (0..).zip(&paths) {
+                    self.ledger.file_mut(file_at(position)).path_at_site = Some(path.clone());
+                }
                 self.connect(worker, site, &paths)?;
                 InFlight::Nothing
             }
@@ -115,7 +117,7 @@ impl World {
         Ok(())
     }
 
-    /// A delivery in doubt is looked for at the site, unless that is a mainframe. If it is not there, it is repeated under its old mark.
+    /// A delivery in doubt is looked for at the site, unless that is a mainframe. If it is not there, it is marked and sent again.
     fn begin_delivery(
         &mut self,
         worker: &Worker,
@@ -126,17 +128,16 @@ impl World {
         let trace = (worker.event.id, position);
         if self.state.runs.deliveries(worker.event.id, worker.step).state_of(position) == DeliveryState::NotDelivered {
             self.sites.traces.remove(&trace);
-            self.record(worker, position, DeliveryState::InDoubt)?;
         } else if self.sites.condition(site) != Condition::Up
             || settings_of_site(&self.state, site.name()).unwrap().data_sets
         {
             return Err(WorkEnd::OutcomeUnknown { step: worker.step, reason: "the site cannot tell".to_owned() });
         }
-        Ok(if self.sites.traces.contains(&trace) {
-            InFlight::Taken { position }
-        } else {
-            InFlight::Marked { position, bars }
-        })
+        if self.sites.traces.contains(&trace) {
+            return Ok(InFlight::Taken { position });
+        }
+        self.record(worker, position, DeliveryState::InDoubt)?;
+        Ok(InFlight::Marked { position, bars })
     }
 
     /// A trigger has no `path`.

@@ -8,10 +8,12 @@ use crate::flows::{Flow, HOUR_MS};
 
 /// Nine o'clock, UTC.
 pub(crate) const START_MS: u64 = (20_000 * 24 + 9) * HOUR_MS;
+pub(crate) const LOWEST_EVENTS_MAX: usize = 8;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Setup {
     pub(crate) flow: Flow,
+    pub(crate) formats: Release,
     pub(crate) has_archive: bool,
     /// The limits are lower than the catalogue allows, so that a few files fill the tables.
     pub(crate) has_lowest_limits: bool,
@@ -51,7 +53,8 @@ impl Setup {
     }
 
     fn parameters(self) -> Vec<(String, String)> {
-        let formats = Release::newest().to_string();
+        let formats = self.formats.to_string();
+        let events_max = LOWEST_EVENTS_MAX.to_string();
         let mut parameters =
             vec![(names::FORMATS, formats.as_str()), (names::RETRY_DELAY, "1"), (names::MAX_RETRY_COUNT, "1")];
         if self.has_lowest_limits {
@@ -59,7 +62,7 @@ impl Setup {
                 (names::MAX_TRANSFERS, "1"),
                 (names::MAX_ACTIVITY, "1"),
                 (names::POISON_LIMIT, "1"),
-                (names::MAX_EVENTS, "8"),
+                (names::MAX_EVENTS, events_max.as_str()),
                 (names::MAX_GUARD_ENTRIES_PER_ACCOUNT, "3"),
             ]);
         }

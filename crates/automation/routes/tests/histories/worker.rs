@@ -107,9 +107,9 @@ impl World {
             return Err(WorkEnd::Done);
         }
         if !std::mem::replace(&mut worker.has_begun_step, true)
-            && guards::missed_cut_off(&self.state, &event, worker.step, self.now_ms).is_some()
+            && gate::is_closed(&self.state, &event, worker.step, self.now_ms)
         {
-            self.change(worker, RunChange::HoldAfterCutOff { now_ms: self.now_ms })?;
+            self.change(worker, RunChange::AskGate { now_ms: self.now_ms })?;
             return Err(WorkEnd::Returned);
         }
         if step.has_several_destinations() {
@@ -187,6 +187,7 @@ impl World {
             now_ms: self.now_ms,
         };
         match self.propose_as_worker(RunCommand::ChangeRun(command).into()) {
+            Ok(Outcome::Stopped { wait: reason }) => Err(reason.as_deref().map_or(WorkEnd::Returned, wait)),
             Ok(_) => Ok(()),
             Err(Rejection::Queue(StaleLease { .. })) => Err(WorkEnd::Returned),
             Err(rejection) if rejection.is_temporary() => {

@@ -30,6 +30,9 @@ impl StepRun<'_> {
                 BranchProgress::Waiting => return Err(self.waiting("waiting for its deliveries".to_owned())),
                 BranchProgress::Delivered(all) => {
                     let names: Vec<_> = all.iter().map(Destination::to_string).collect();
+                    if names.len() < step.destinations().len() {
+                        return Ok(format!("delivered to {}; the other deliveries were given up", names.join(", ")));
+                    }
                     return Ok(format!("delivered to all destinations: {}", names.join(", ")));
                 }
             }

@@ -72,8 +72,8 @@ impl StepRun<'_> {
 
     pub(super) async fn place(&self, step: &PlaceStep, paths: Vec<FilePath>, moves: bool) -> Report {
         let account = step.account.as_deref().map(AccountName::parse).transpose().map_err(StepFailure::permanent)?;
-        let (wanted, owner) =
-            (listed(paths.iter()), account.as_ref().map(|name| format!(" of {name}")).unwrap_or_default());
+        let wanted = self.delivered_paths(&paths);
+        let owner = account.as_ref().map(|name| format!(" of {name}")).unwrap_or_default();
         let targets: Vec<_> =
             self.files.iter().zip(&paths).map(|(one, path)| at(one, account.as_ref(), path)).collect();
         self.change(RunChange::Place { account, paths, moves, replaces: step.replaces }).await?;

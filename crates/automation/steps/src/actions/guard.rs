@@ -1,14 +1,12 @@
-//! The `guard` step, and the check of its cut-off before later deliveries.
+//! The `guard` step.
 
 use std::sync::Arc;
 
-use flotilla_actors::ports::Progress;
 use flotilla_clock::now_ms;
-use flotilla_model::{EventRecord, GuardCheck, RunChange, State, WorkItem, guards};
+use flotilla_model::{EventRecord, GuardCheck, RunChange, State, guards};
 use flotilla_routes::{GuardStep, Placeholders, SendWait, guard_check, wait_before_guard};
 
 use super::{Report, StepFailure, StepRun, listed};
-use crate::Steps;
 
 /// The question to the log, a reason to ask it later, and the remarks for the report.
 fn prepared(
@@ -42,24 +40,5 @@ impl StepRun<'_> {
             None => format!("passed {}", listed(self.files.iter().map(|one| &one.file.path))),
         };
         Ok([verdict].into_iter().chain(blind_spots).collect::<Vec<_>>().join("; "))
-    }
-}
-
-impl Steps {
-    /// Holds the run if this step would deliver after a guard's cut-off. The error ends the attempt.
-    pub(crate) async fn keep_cut_off(
-        &self,
-        work: &WorkItem,
-        index: u32,
-        progress: &Progress,
-    ) -> Result<(), StepFailure> {
-        let now_ms = now_ms();
-        if guards::missed_cut_off(&self.log.view().state, &work.event, index, now_ms).is_none() {
-            return Ok(());
-        }
-        let run = StepRun::new(self, work, index, progress);
-        run.change(RunChange::HoldAfterCutOff { now_ms }).await?;
-        // The step has not run, so it gets no report. The hold decides the event's next state.
-        Err(StepFailure::LeaseLost)
     }
 }

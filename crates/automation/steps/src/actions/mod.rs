@@ -18,7 +18,8 @@
 //! | `faults` | the failures that are faults of the partner's file |
 //! | `scan`, `notify` | virus scanners and mail |
 //! | `product_mail` | the cluster's own mail, and the secrets of grants |
-//! | `guard` | `guard`, and its cut-off before later deliveries |
+//! | `guard` | `guard` |
+//! | `gate` | the question to the gate before a step, and the files that the gate leaves out |
 //! | `share` | links to the files |
 //! | `stopping` | `hold` and `fail` |
 //! | `tested` | a step in a test on a copy |
@@ -31,6 +32,7 @@ mod destinations;
 mod faults;
 mod fetch;
 mod file_space;
+mod gate;
 mod guard;
 mod notify;
 mod outage;
@@ -51,7 +53,6 @@ mod transform;
 use std::sync::Arc;
 
 use flotilla_actors::ports::Progress;
-use flotilla_clock::now_ms;
 use flotilla_model::{
     ActionKind, EventRecord, FilePath, RunChange, State, Step, StepProgress, Subject, WorkFile, WorkItem, runs,
 };
@@ -60,11 +61,10 @@ use flotilla_routes::{
 };
 
 pub(crate) use self::tested::{Tested, reads_contents};
+use super::failure::WAITING_MS_MAX;
 use super::instrumentation::StepWatch;
 use super::{StepFailure, Steps};
 
-/// The longest interval between the checks of a waiting step.
-const WAITING_MS_MAX: u64 = 60_000;
 /// The number of files that a report lists by name.
 const NAMED_MAX: usize = 5;
 /// The number of site paths that one command records. This many fit into a log entry even at the maximum path length.
@@ -122,7 +122,7 @@ impl<'a> StepRun<'a> {
             mail @ StepChange::Notify(_) => mail,
             change => self.with_partner_values(step, change)?,
         };
-        self.act(step, &change, seen).await
+        self.act(step, &change, seen).await.map(|report| self.with_left_out(report))
     }
 
     /// Runs a step that handles one file at a time.
@@ -306,13 +306,11 @@ impl<'a> StepRun<'a> {
         listed(self.state().runs.work_files(&self.work.event).iter().map(|one| &one.file.path))
     }
 
-    /// The interval between checks grows with the time that the run has waited, because each check costs two log entries.
     fn waiting(&self, message: String) -> StepFailure {
         self.waiting_at_most(message, WAITING_MS_MAX)
     }
 
     fn waiting_at_most(&self, message: String, delay_ms_max: u64) -> StepFailure {
-        let age_ms = now_ms().saturating_sub(self.work.event.created_ms);
-        StepFailure::Waiting { message, delay_ms: (age_ms / 10).min(delay_ms_max).max(1000) }
+        StepFailure::waiting(self.work, message, delay_ms_max)
     }
 }

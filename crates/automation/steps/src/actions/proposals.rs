@@ -7,6 +7,7 @@ use flotilla_clock::now_ms;
 use flotilla_model::{ChangeRun, Command, Rejection, RunChange};
 
 use super::StepRun;
+use crate::failure::past_gate;
 use crate::{SPARE_TIMEOUT, StepFailure};
 
 /// The pause between two proposals of a change during an election.
@@ -59,7 +60,13 @@ impl StepRun<'_> {
                 {
                     tokio::time::sleep(PROPOSAL_PAUSE).await;
                 }
-                applied => return Ok(applied?.answers.into_iter().map(|answer| answer.map(drop)).collect()),
+                applied => {
+                    let checked = |answer| match answer {
+                        Ok(outcome) => past_gate(self.work, outcome).map(|_| Ok(())),
+                        Err(rejection) => Ok(Err(rejection)),
+                    };
+                    return applied?.answers.into_iter().map(checked).collect();
+                }
             }
         }
     }

@@ -200,7 +200,7 @@ impl<'a> TestRun<'a> {
             }
             StepFailure::Waiting { message, .. } => stopped(format!("a real run would wait here: {message}")),
             StepFailure::Internal { message } => stopped(format!("the cluster could not run the step: {message}")),
-            StepFailure::LeaseLost => stopped("the test has lost its run".to_owned()),
+            StepFailure::LeaseLost | StepFailure::Stopped => stopped("the test has lost its run".to_owned()),
         }
     }
 }

@@ -58,6 +58,9 @@ impl State {
         tracking::trim_feed(self);
         crate::history::expire(self);
         self.guards.expire(self.header.clock_ms, crate::guards::EXPIRED_PER_TICK);
+        crate::gate::continue_adoption(self);
+        crate::gate::expire(self, crate::gate::EXAMINED_PER_TICK);
+        self.transfers.forget_uploads(self.header.clock_ms, FORGOTTEN_MAX);
         as2::trim_inbox(self, crate::as2::REMOVED_PER_TICK);
         as2::trim_outbox(self, crate::as2::REMOVED_PER_TICK);
         self.transfers.drop_surplus_figures(crate::transfers::DROPPED_PER_TICK, &self.parameters);

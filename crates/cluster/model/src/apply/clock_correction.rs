@@ -184,6 +184,7 @@ impl State {
         self.queue.redate(by);
         self.routes.redate(by);
         self.runs.redate(by);
+        self.gate.redate(by);
         self.integrations.redate(by);
         self.transfers.redate(by);
         self.tracking.redate(by);

@@ -108,7 +108,10 @@ impl ChangeKind {
                 "removing and reordering nodes, and their zones; hand-overs to a reserve; certificates and CAs",
             ),
             Self::Backups => ("backups", "backups, and exports of certificates with their keys"),
-            Self::HeldFiles => ("held-files", "releasing or rejecting a held file, and resubmitting a rejected one"),
+            Self::HeldFiles => (
+                "held-files",
+                "releasing or rejecting a held file, resubmitting a rejected one, and repeating the delivery of a guarded one",
+            ),
             Self::Resubmissions => ("resubmissions", "resubmitting a file, or sending it again from the archive"),
             Self::Files => (
                 "files",
@@ -284,9 +287,15 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
         C::Queue(ResubmitTransfer { transfer, recorded, .. }) => {
             let is_rejected =
                 state.transfer(*transfer).or(recorded.as_deref()).is_some_and(crate::Transfer::is_rejected);
+            let is_rejected = is_rejected || state.gate.is_refused(*transfer);
             return is_rejected.then_some(K::HeldFiles).into_iter().chain([K::Resubmissions]).collect();
         }
 
+        // The first attempt may have arrived, so this answer is a consent to a repetition.
+        C::Queue(ChangeEvents { events, action: EventAction::Resolve(crate::ResolveAnswer::DoItAgain), .. }) => {
+            let mut events = events.iter().filter_map(|id| state.queue.events().get(id));
+            events.any(|event| crate::gate::has_guarded_file(state, event)).then_some(K::HeldFiles)
+        }
         // Daily operation, which runs only what has been approved.
         C::Queue(ChangeEvents { .. } | SetLane { .. })
         | C::Members(SetTransactionManager { .. } | SetMemberLeaving { .. })

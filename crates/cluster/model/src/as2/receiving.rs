@@ -66,7 +66,7 @@ impl As2 {
 pub(super) fn store_as2_message(state: &mut State, command: &StoreAs2Message) -> Result<Outcome, Rejection> {
     let StoreAs2Message { file: store, arrival, receipt_url } = command;
     let file = &store.file;
-    if state.transfers.by_blob().contains(&file.blob) {
+    if state.transfers.committed_as(file.blob).is_some() {
         return files::store_file(state, store);
     }
     if state.as2.message(&arrival.partner, &arrival.message_id).is_some() {

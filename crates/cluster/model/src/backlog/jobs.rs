@@ -49,7 +49,7 @@ pub(crate) enum Job {
 impl State {
     /// Whether there is work left for later commands. Ticks are sent four times a second until it is done.
     pub fn has_backlog(&self) -> bool {
-        !self.contents.recounts().is_empty() || next_job(self).is_some()
+        !self.contents.recounts().is_empty() || next_job(self).is_some() || self.gate.is_adopting()
     }
 }
 

@@ -27,7 +27,8 @@ pub(crate) fn details_of(command: &Command) -> Fields {
             if *answer == ResolveAnswer::Happened { "the step took effect" } else { "repeat the step" },
         ),
         C::Queue(ChangeEvents { action: EventAction::Release(request) | EventAction::Reject(request), .. }) => {
-            row.with("comment", &request.comment)
+            let row = row.with("comment", &request.comment);
+            if request.withdraws_earlier { row.with("earlier file", "is withdrawn") } else { row }
         }
         C::Queue(crate::ResubmitTransfer { archived, .. }) => {
             row.with("archived files", super::in_ranges(archived.iter().copied()))

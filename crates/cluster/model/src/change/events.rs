@@ -79,6 +79,9 @@ fn hold_in_words(state: &State, event: &EventRecord) -> Option<String> {
         let path = own.map(|row| format!(" ({})", row.path)).unwrap_or_default();
         words = format!("{words}; earlier file: transfer {id}{path}");
     }
+    for line in crate::gate::earlier_copies(state, event).lines {
+        words = format!("{words}; {line}");
+    }
     let files = state.runs.work_files(event);
     let named =
         files.iter().take(NAMED_FILES_MAX).map(|one| format!("{} (transfer {})", one.file.path, one.file.transfer));

@@ -104,7 +104,7 @@ pub fn is_known_as_deleted(state: &State, blob: BlobId) -> bool {
 
 /// Whether the transfer log proves that the upload of these contents was committed. No command can introduce them again.
 pub fn was_committed(state: &State, blob: BlobId) -> bool {
-    state.transfers.by_blob().contains(&blob)
+    state.transfers.committed_as(blob).is_some()
 }
 
 pub(super) fn change_erasure(state: &mut State, change: &ErasureChange, now_ms: u64) -> Result<Outcome, Rejection> {

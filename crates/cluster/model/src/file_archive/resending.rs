@@ -68,7 +68,10 @@ pub fn last_sent_to(state: &State, transfer: TransferId, name: &str) -> Vec<u64>
         return Vec::new();
     };
     let is_with_last = |one: &ArchivedDelivery| (one.run, &one.destination) == (last.run, &last.destination);
-    sent.iter().filter(|(_, delivery)| is_with_last(delivery)).map(|(number, _)| *number).collect()
+    // A run that was started again has sent its files twice.
+    let mut seen = HashSet::new();
+    let numbers = sent.iter().filter(|(_, delivery)| is_with_last(delivery)).map(|(number, _)| *number);
+    numbers.filter(|number| seen.insert(state.archive.get(number).map(work_file))).collect()
 }
 
 /// Starts a delivery of sent files. They must belong to one transfer, and have gone to one destination in the same way.
@@ -178,6 +181,9 @@ fn check_not_under_way(
             && state.runs.work_files(event).iter().any(|one| wanted.contains(one))
     };
     let open = state.transfers.get(&transfer).into_iter().flat_map(|row| row.open_runs());
+    // The transfer may have left the log.
+    let account = files.first().map(|one| &one.account).filter(|_| crate::gate::is_active(state));
+    let open = open.chain(account.into_iter().flat_map(|account| state.runs.with_files_of(account)));
     match open.filter_map(|event| state.queue.events().get(&event)).find(is_same) {
         Some(event) => Err(ResendUnderWay { event: event.id }.into()),
         None => Ok(()),

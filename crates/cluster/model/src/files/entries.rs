@@ -11,6 +11,7 @@ use super::command::RenameBasis;
 use super::file::{FileRecord, Properties, property_bytes};
 use super::folder::{Entry, Folder, FolderMode, Walk};
 use super::implied_folders::{check_new_name, occupant};
+use super::leftovers::Leftover;
 use super::shared_folder::{OwnedPath, check_unshared};
 use crate::contents::{self, Change};
 use crate::history::{self, Amendment};
@@ -119,6 +120,8 @@ pub(crate) fn remove_folder(
     }
     let at = state.place(account, path.as_str());
     check_unshared(state, &at)?;
+    let folder = folder.clone();
+    crate::gate::withdraw_folder(state, account, path, &folder)?;
     state.advance_clock(now_ms);
     if let Some(entry) = replace(state, &at, None) {
         let_go_of(state, &entry);
@@ -179,7 +182,8 @@ pub(super) fn move_entry(state: &mut State, command: &MoveEntry) -> Result<Outco
     if old == new {
         return Ok(Outcome::Placed { replaced: false });
     }
-    let replaced = check_new_place(state, account, to, (&old, &new), &entry, *replaces)?;
+    let leftover = Leftover::in_way_of(state, command);
+    let replaced = leftover.is_none() && check_new_place(state, account, to, (&old, &new), &entry, *replaces)?;
     check_unshared(state, &old)?;
     check_new_name(state, account, (from, to), &entry)?;
     check_extent(state, account, to, entry.folder(), Some(&old))?;
@@ -191,11 +195,15 @@ pub(super) fn move_entry(state: &mut State, command: &MoveEntry) -> Result<Outco
         .map(|file| routes::plan_new_name(state, (WayIn::Rename, account), (from, to), file, *now_ms))
         .transpose()?;
     state.advance_clock(*now_ms);
+    if let Some(leftover) = leftover {
+        leftover.move_aside(state, account, to);
+    }
     replace(state, &old, None);
     state.files.drop_locks_within(&old);
     match entry.file().cloned().zip(routing) {
         Some((file, routing)) => {
             route_later(state, file.transfer, account, (from, to));
+            routes::note_new_name(state, account, (from, to), &file, &routing);
             arrive_renamed(state, WayIn::Rename, (account, &old.owner, to), file, routing, *now_ms)
         }
         None => put_folder(state, (WayIn::Rename, account), (from, to), (&old, &new), entry),
@@ -235,6 +243,7 @@ pub(super) fn copy_entry(state: &mut State, command: &CopyEntry) -> Result<Outco
     // The contents must not lose their last reference between the two updates.
     match &entry {
         Entry::File(file) => {
+            routes::note_new_name(state, account, (from, to), file, &routing);
             state.contents.refer_to(file.blob);
             arrive_renamed(state, WayIn::Copy, (account, &old.owner, to), FileRecord::clone(file), routing, *now_ms);
         }
@@ -273,6 +282,7 @@ fn put_folder(
         }
         // If the queue is full, the file keeps waiting.
         let routing = routes::plan_new_name(state, (way, account), (&from, &to), file, now_ms).unwrap_or(Routing::None);
+        routes::note_new_name(state, account, (&from, &to), file, &routing);
         if old.owner != new.owner || !matches!(routing, Routing::None) {
             state.contents.refer_to(file.blob);
             arrive_renamed(state, way, (account, &old.owner, &to), file.clone(), routing, now_ms);

@@ -12,6 +12,7 @@
 //! | `lock` | WebDAV locks |
 //! | `expiries` | files that are kept for a limited time |
 //! | `quarantine` | files that await a scan, and rejected files |
+//! | `leftovers` | earlier files that would block the name of an upload |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod arrival;
@@ -23,6 +24,7 @@ mod expiries;
 mod file;
 mod folder;
 mod implied_folders;
+mod leftovers;
 mod lock;
 mod numbering;
 mod quarantine;

@@ -78,9 +78,9 @@ pub(crate) fn store_file(state: &mut State, command: &StoreFile) -> Result<Outco
     if account_created_ms.is_some_and(is_another) {
         return Err(NoSuchAccount { name: account.clone() }.into());
     }
-    if let Some(transfer) = state.transfers.by_blob().get(&file.blob) {
-        let event = state.transfers.get(transfer).and_then(|row| row.event);
-        return Ok(Outcome::FileStored { transfer: *transfer, event, replaced: false });
+    if let Some(transfer) = state.transfers.committed_as(file.blob) {
+        let event = state.transfers.get(&transfer).and_then(|row| row.event);
+        return Ok(Outcome::FileStored { transfer, event, replaced: false });
     }
     if let PutCondition::Requested(request) = file.condition {
         return crate::links::store_requested(state, request, file);
@@ -204,6 +204,9 @@ pub(crate) fn record_file(state: &mut State, command: &FileStored, target: FileT
     }
     if let Some(former) = former.as_ref().filter(|former| former.length == 0 || way == WayIn::Append) {
         routes::hand_over_mark(state, former, transfer);
+    }
+    if let Some(beginning) = former.as_ref().filter(|_| way == WayIn::Append) {
+        crate::gate::note_continuation(state, account, beginning, transfer, *blob);
     }
     let (replaced, properties) = (former.is_some(), former.and_then(|former| former.properties));
     let (blob, length, sha256, arrived_ms) = (*blob, *length, *sha256, *now_ms);
@@ -345,10 +348,11 @@ pub(super) fn remove_file(
     path: &FilePath,
     expected: Option<Sha256>,
 ) -> Result<Outcome, Rejection> {
-    let file = state.file(account, path).ok_or_else(|| NoSuchFile { path: path.clone() })?;
+    let file = state.file(account, path).cloned().ok_or_else(|| NoSuchFile { path: path.clone() })?;
     if expected.is_some_and(|expected| expected != file.sha256) {
         return Err(Rejection::ConditionFailed);
     }
+    crate::gate::withdraw_file(state, account, path, &file);
     drop_file(state, account, path);
     Ok(Outcome::Done)
 }

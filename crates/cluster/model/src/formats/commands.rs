@@ -19,6 +19,7 @@ impl Command {
             | Self::Queue(ChangeEvents { action: EventAction::Retry { steps: Some(steps) }, .. }) => {
                 steps.iter().find_map(Step::feature)
             }
+            Self::Queue(ChangeEvents { action, .. }) if action.names_copies() => Some(Feature::DeliveryGate),
             Self::Routes(ChangeSharedRoutes { change: SharedRouteChange::Put { route, .. }, .. }) => {
                 route.steps.iter().find_map(Step::feature)
             }

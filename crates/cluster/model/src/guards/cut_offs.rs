@@ -1,5 +1,4 @@
-//! The cut-offs that a run has yet to meet. A retry continues at its failed step and does not run the guard again, so the later deliveries
-//! check the time themselves.
+//! The check of a cut-off while the cluster has the formats of release 0.10. Afterwards, the [gate](crate::gate) makes it.
 
 use super::in_utc;
 use crate::holds::{self, HoldRequest};
@@ -10,7 +9,7 @@ use crate::state::State;
 /// The cut-off of an earlier guard that this step would miss, if the step has files to deliver.
 ///
 /// A delivery with an unknown outcome is settled first, because nobody could decide about its file.
-pub fn missed_cut_off(state: &State, event: &EventRecord, step: u32, now_ms: u64) -> Option<u64> {
+pub(crate) fn missed_cut_off(state: &State, event: &EventRecord, step: u32, now_ms: u64) -> Option<u64> {
     let runs = &state.runs;
     let cut_offs = &runs.run_notes(event.id)?.additions.get()?.cut_offs_ms;
     let missed_ms = cut_offs.iter().copied().filter(|at_ms| *at_ms <= now_ms).max()?;
@@ -19,7 +18,7 @@ pub fn missed_cut_off(state: &State, event: &EventRecord, step: u32, now_ms: u64
     let is_open = known.delivered().count() < runs.work_files(event).len() && known.in_doubt().next().is_none();
     // The events of several destinations check the time themselves.
     let is_own = !runs.has_started_deliveries(event.id, step) && runs.run_failure(event.id).is_none();
-    (delivers && is_open && is_own).then_some(missed_ms)
+    (delivers && is_open && is_own && !crate::gate::is_active(state)).then_some(missed_ms)
 }
 
 /// Holds the run before this step. After a release, the missed cut-offs no longer apply.

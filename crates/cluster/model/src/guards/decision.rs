@@ -1,7 +1,7 @@
 //! The decision of a `guard` step. One command compares the files, remembers them and holds the run, so the order of the log decides which of
 //! two equal files passes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::remembered::{Fingerprint, Likeness, RememberedFile};
 use super::sequence::{Order, Sequence};
@@ -10,9 +10,9 @@ use crate::holds::{self, HoldRequest};
 use crate::ids::TransferId;
 use crate::outcome::Rejection;
 use crate::queue::EventRecord;
-use crate::recovery;
 use crate::runs::WorkFile;
 use crate::state::State;
+use crate::{gate, recovery};
 
 /// The reasons beyond this length are counted instead of listed.
 const REASONS_BYTES_MAX: usize = 1900;
@@ -27,6 +27,8 @@ pub(super) struct Judgement<'a> {
     /// The fingerprints to remember, each with the index of its file.
     pub(super) claimed: BTreeMap<Fingerprint, usize>,
     pub(super) earlier_transfer: Option<TransferId>,
+    /// Each file with each earlier one that it resembles.
+    pub(super) twins: BTreeSet<(TransferId, TransferId)>,
     reasons: Vec<String>,
     /// The series of the files, by name, with the numbers of this run.
     series: BTreeMap<&'a str, GuardSeries>,
@@ -51,9 +53,19 @@ impl<'a> Judgement<'a> {
                     .unwrap_or_else(|| GuardSeries { account: Some(event.account.clone()), ..Default::default() })
             });
         }
-        let (claimed, reasons) = (BTreeMap::new(), check.objections.clone());
-        let (earlier_transfer, lacks_predecessor) = (None, false);
-        Some(Self { state, event, check, files, memory, claimed, earlier_transfer, reasons, series, lacks_predecessor })
+        Some(Self {
+            state,
+            event,
+            check,
+            files,
+            memory,
+            claimed: BTreeMap::new(),
+            earlier_transfer: None,
+            twins: BTreeSet::new(),
+            reasons: check.objections.clone(),
+            series,
+            lacks_predecessor: false,
+        })
     }
 
     pub(super) fn object(&mut self, index: usize, finding: &str) {
@@ -111,7 +123,7 @@ impl<'a> Judgement<'a> {
                 Some(format!("has the number {number}, but {first} is missing"))
             }
             Order::Gap(first, last) => Some(format!("has the number {number}, but {first} to {last} are missing")),
-            Order::Behind => Some(match self.earlier_files(fingerprint, 0) {
+            Order::Behind => Some(match self.earlier_files(index, fingerprint, 0) {
                 Some(earlier) => format!("repeats the number {number} of {earlier}"),
                 None => format!("steps back to the number {number}, but the next one is {}", sequence.next_number()),
             }),
@@ -136,7 +148,7 @@ impl<'a> Judgement<'a> {
             self.judge_size(index);
         }
         self.judge_numbers();
-        let Self { memory, claimed, earlier_transfer, mut reasons, mut series, .. } = self;
+        let Self { memory, claimed, earlier_transfer, twins, mut reasons, mut series, .. } = self;
         let was_held = !reasons.is_empty();
         // Held files do not change the usual size, or a row of damaged files would become the norm.
         for (file, one) in check.files.iter().zip(files).filter(|_| !was_held && check.size_factor.is_some()) {
@@ -164,25 +176,34 @@ impl<'a> Judgement<'a> {
         let added = files.len() + series.iter().filter(|(key, _)| !state.guards.series.contains(key)).count();
         let budget = GuardBudget::of(&state.parameters);
         if let Some(parameter) = state.guards.exceeded_limit(budget, &event.account, added as u64) {
+            if gate::is_active(state) {
+                let reason =
+                    format!("the memory of guards is full: raise {parameter}, and release the file to have it checked");
+                return Verdict { reasons: vec![reason], is_postponed: true, ..Verdict::default() };
+            }
             let reason = format!(
                 "the memory of guards is full, so this run's files are not remembered, and a repetition could pass: raise {parameter}"
             );
             reasons.insert(0, reason);
             (files, series) = (Vec::new(), Vec::new());
         }
-        Verdict { reasons, earlier_transfer, files, series }
+        Verdict { reasons, earlier_transfer, twins, files, series, is_postponed: false }
     }
 }
 
 /// The reasons for a hold, and the rows to store.
+#[derive(Default)]
 struct Verdict {
+    /// The files could not be remembered, so they have not been judged.
+    is_postponed: bool,
+    twins: BTreeSet<(TransferId, TransferId)>,
     reasons: Vec<String>,
     earlier_transfer: Option<TransferId>,
     files: Vec<RememberedFile>,
     series: Vec<(SeriesKey, GuardSeries)>,
 }
 
-fn joined(reasons: &[String]) -> String {
+pub(crate) fn joined(reasons: &[String]) -> String {
     let mut bytes = 0;
     let fitting = reasons.iter().take_while(|reason| {
         bytes += reason.len() + 2;
@@ -200,6 +221,15 @@ pub(crate) fn decide(state: &mut State, event: &EventRecord, step: u32, check: &
     let (files, now_ms) = (state.runs.work_files(event), state.clock_ms());
     state.guards.expire(now_ms, 2 * files.len());
     let verdict = Judgement::new(state, event, check, &files).ok_or(Rejection::ConditionFailed)?.into_verdict();
+    let request = HoldRequest {
+        reason: joined(&verdict.reasons),
+        earlier: verdict.earlier_transfer,
+        repeats_step: verdict.is_postponed,
+    };
+    if verdict.is_postponed {
+        holds::hold_run(state, event, step, &request);
+        return Ok(());
+    }
     let period_ms = check.period_ms.min(GuardCheck::PERIOD_MS_MAX);
     for file in &verdict.files {
         state.guards.remember(file, now_ms.saturating_add(period_ms));
@@ -211,9 +241,10 @@ pub(crate) fn decide(state: &mut State, event: &EventRecord, step: u32, check: &
     if let Some(at_ms) = check.cut_off_ms {
         state.runs.change_notes(event.id, |notes| notes.additions.change(|added| added.cut_offs_ms.push(at_ms)));
     }
+    let kept_until_ms = if verdict.files.is_empty() { 0 } else { now_ms.saturating_add(period_ms) };
+    gate::note_guard(state, event, &verdict.twins, kept_until_ms);
     if !verdict.reasons.is_empty() {
-        let (reason, earlier) = (joined(&verdict.reasons), verdict.earlier_transfer);
-        holds::hold_run(state, event, step, &HoldRequest { reason, earlier, repeats_step: false });
+        holds::hold_run(state, event, step, &request);
     }
     Ok(())
 }

@@ -35,7 +35,7 @@ impl Judgement<'_> {
         for (likeness, value) in values {
             let Some(value) = value else { continue };
             let fingerprint = Fingerprint::of(&self.memory, likeness, value);
-            let earlier = self.earlier_files(fingerprint, since_ms);
+            let earlier = self.earlier_files(index, fingerprint, since_ms);
             self.claim(fingerprint, index);
             let Some(earlier) = earlier else { continue };
             likenesses.entry(earlier).or_default().push(match likeness {
@@ -50,11 +50,14 @@ impl Judgement<'_> {
     }
 
     /// Names the files of other runs that were judged after `since_ms`, or else an earlier file of this run.
-    pub(super) fn earlier_files(&mut self, fingerprint: Fingerprint, since_ms: u64) -> Option<String> {
+    pub(super) fn earlier_files(&mut self, index: usize, fingerprint: Fingerprint, since_ms: u64) -> Option<String> {
         let mut rows = self.state.guards.files_with(&self.memory, fingerprint);
         rows.retain(|row| row.event != self.event.id && row.judged_ms > since_ms);
         // A file that has passed, or was released, matters most.
         rows.sort_by_key(|row| (!row.fate(self.state).0, row.was_held));
+        let own = self.files[index].file.transfer;
+        let in_run = self.claimed.get(&fingerprint).map(|earlier| self.files[*earlier].file.transfer);
+        self.twins.extend(rows.iter().map(|row| row.transfer).chain(in_run).map(|earlier| (own, earlier)));
         let Some(first) = rows.first() else {
             return self.claimed.get(&fingerprint).map(|index| format!("{} in this run", self.files[*index].file.path));
         };

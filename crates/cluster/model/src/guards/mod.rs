@@ -7,7 +7,7 @@
 //! | `remembered` | the files, and the index of their fingerprints |
 //! | `series`, `sequence` | usual sizes and sequence numbers |
 //! | `budget` | the counts, their limits, and expiry |
-//! | `cut_offs` | the time by which a run must deliver |
+//! | `cut_offs` | the cut-off before the gate is in use |
 //! | `late` | the memory that an old site has gained after its reserve's last entry |
 //! | `command`, `snapshot` | the operator's command; the tables in a snapshot |
 
@@ -31,11 +31,12 @@ pub(crate) use budget::{EXPIRED_PER_TICK, guard_violation};
 pub use budget::{GuardBudget, MemoryUsage};
 pub use check::{GuardCheck, GuardMemory, GuardedFile, NumberRange};
 pub use command::GuardCommand;
-pub(crate) use cut_offs::hold_after_cut_off;
-pub use cut_offs::missed_cut_off;
-pub(crate) use decision::decide;
+pub(crate) use cut_offs::{hold_after_cut_off, missed_cut_off};
+
 pub use decision::{blind_spots, may_be_early};
+pub(crate) use decision::{decide, joined};
 pub(crate) use late::LateMemory;
+pub(crate) use remembered::JudgedFile;
 pub use series::{GuardSeries, SeriesKey};
 
 /// The memory of all guards.
@@ -52,7 +53,7 @@ pub struct Guards {
 }
 
 /// A time for the reason of a hold.
-fn in_utc(at_ms: u64) -> String {
+pub(crate) fn in_utc(at_ms: u64) -> String {
     let at = i64::try_from(at_ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
     at.unwrap_or(jiff::Timestamp::MAX).strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
 }

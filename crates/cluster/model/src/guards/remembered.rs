@@ -102,7 +102,30 @@ impl RememberedFile {
     }
 }
 
+/// A remembered file, for the gate's adoption of earlier files.
+pub(crate) struct JudgedFile {
+    pub(crate) slot: u64,
+    pub(crate) account: AccountName,
+    pub(crate) transfer: TransferId,
+    pub(crate) event: EventId,
+    pub(crate) at_ms: u64,
+    pub(crate) until_ms: u64,
+    /// The earlier files that it resembles.
+    pub(crate) twins: Vec<TransferId>,
+}
+
 impl Guards {
+    /// The first file at or after this position of the memory.
+    pub(crate) fn judged_from(&self, slot: u64) -> Option<JudgedFile> {
+        let mut rows = self.files.range(Slot(slot)..);
+        let (slot, file) = rows.find_map(|(slot, row)| Some((*slot, RememberedFile::unpack(row)?)))?;
+        let fingerprints = file.fingerprints.iter().filter(|_| file.was_held);
+        let alike = fingerprints.flat_map(|fingerprint| self.files_with(&file.memory(), *fingerprint));
+        let twins = alike.filter(|other| other.judged_ms <= file.judged_ms).map(|other| other.transfer).collect();
+        let RememberedFile { account, transfer, event, judged_ms, .. } = file;
+        Some(JudgedFile { slot: slot.0, account, transfer, event, at_ms: judged_ms, until_ms: slot.until_ms(), twins })
+    }
+
     fn slots_of(&self, fingerprint: Fingerprint) -> impl DoubleEndedIterator<Item = Slot> {
         self.by_fingerprint.range((fingerprint, Slot(0))..=(fingerprint, Slot(u64::MAX))).map(|((_, slot), ())| *slot)
     }

@@ -5,9 +5,11 @@ use serde::{Deserialize, Serialize};
 use super::hold::{Hold, HoldDecision};
 use super::holding::one_line;
 use crate::audit::{Author, SYSTEM};
-use crate::ids::EventId;
+use crate::gate::{self, Bar};
+use crate::ids::{EventId, TransferId};
 use crate::outcome::Rejection;
 use crate::queue::{self, EventEnd, EventRecord, EventState};
+use crate::routes::passing_steps;
 use crate::runs::FileFault;
 use crate::state::State;
 use crate::{WrongEventState, approvals, expectations, transfers};
@@ -20,6 +22,12 @@ pub struct DecisionRequest {
     /// late therefore cannot answer a later hold of the same run.
     pub attempts: Vec<u32>,
     pub comment: String,
+    /// The number of [earlier copies](gate::earlier_copies) that the person has seen. It counts only in a decision about one event.
+    #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
+    pub copies: u32,
+    /// The released file takes the place of the hold's earlier file, which is then never delivered.
+    #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
+    pub withdraws_earlier: bool,
 }
 
 impl DecisionRequest {
@@ -35,43 +43,151 @@ impl DecisionRequest {
     }
 }
 
-/// Decides about the event at `position` in its command. A rejected run ends without its failure steps: they would leave a failed event,
-/// which an operator could retry alone.
-pub(crate) fn decide(
-    state: &mut State,
+fn refusal(event: &EventRecord, state: &str) -> Rejection {
+    WrongEventState { event: event.id, state: state.to_owned() }.into()
+}
+
+/// Checks that the request answers the present hold of the event at `position` in its command. Returns the decision as a rejection.
+fn decision_about(
+    state: &State,
     event: &EventRecord,
-    (request, position): (&DecisionRequest, usize),
-    is_release: bool,
+    request: &DecisionRequest,
+    position: usize,
     by: Option<Author<'_>>,
-) -> Result<(), Rejection> {
-    let refusal = |state: &str| Rejection::from(WrongEventState { event: event.id, state: state.to_owned() });
+) -> Result<HoldDecision, Rejection> {
     let (EventState::Held { .. }, Some(hold)) = (&event.state, state.runs.hold(event.id)) else {
-        return Err(refusal(event.state.name()));
+        return Err(refusal(event, event.state.name()));
     };
     if request.attempts.get(position) != Some(&hold.attempt) {
-        return Err(refusal(EventState::HELD_AGAIN));
+        return Err(refusal(event, EventState::HELD_AGAIN));
     }
-    let decision = HoldDecision {
-        is_release,
+    Ok(HoldDecision {
+        is_release: false,
         by: by.map_or(SYSTEM.0, |(origin, _)| origin.who.as_str()).to_owned(),
         approved_by: by.and_then(|(_, credential)| approvals::approvers_in(credential)).map(str::to_owned),
         comment: one_line(&request.comment, Hold::COMMENT_BYTES_MAX),
         at_ms: state.header.clock_ms,
-    };
-    let failure = match decision.comment.as_str() {
-        "" => format!("rejected by {}; it was held because: {}", decision.by, hold.reason),
-        comment => format!("rejected by {} ({comment}); it was held because: {}", decision.by, hold.reason),
-    };
-    let decided = Hold { decision: Some(decision), ..hold.clone() };
+    })
+}
+
+/// The unfinished deliveries of a run. Before the gate, each had a decision of its own.
+fn deliveries_of_run(state: &State, run: EventId) -> Vec<EventRecord> {
+    let run = state.queue.events().get(&run).filter(|_| gate::is_active(state));
+    let ids = run.map(|run| state.runs.awaited_deliveries(run)).unwrap_or_default();
+    ids.iter().filter_map(|id| state.queue.events().get(id)).cloned().collect()
+}
+
+/// Ends the event's hold, and returns it.
+fn record(state: &mut State, event: &EventRecord, decision: &HoldDecision) -> Option<Hold> {
+    let decided = Hold { decision: Some(decision.clone()), ..state.runs.hold(event.id)?.clone() };
     state.runs.set_hold(event.id, None);
     transfers::spread_decision(state, event, &decided);
-    if is_release {
-        queue::revive_event(state, event, decided.continues_at, None);
-        return Ok(());
+    Some(decided)
+}
+
+/// Releases the event, and the other held deliveries of its run.
+pub(crate) fn release(
+    state: &mut State,
+    event: &EventRecord,
+    request: &DecisionRequest,
+    position: usize,
+    by: Option<Author<'_>>,
+) -> Result<(), Rejection> {
+    let rejection = decision_about(state, event, request, position, by)?;
+    let copies = gate::earlier_copies(state, event);
+    let seen = if request.attempts.len() == 1 { request.copies } else { 0 };
+    if copies.count > 0 && seen != copies.count {
+        let words = if seen == 0 {
+            "held, and its release would repeat or replace a delivery: read its hold, and release it alone"
+        } else {
+            "held, and the deliveries of its earlier file have changed since you read its hold: read it again"
+        };
+        return Err(refusal(event, words));
     }
-    // Reporting a delivered payment as failed would make its sender pay again.
+    if request.withdraws_earlier {
+        let earlier = copies
+            .withdrawable
+            .ok_or_else(|| refusal(event, "held, but has no earlier file that could be withdrawn"))?;
+        withdraw(state, earlier, event, &rejection);
+    }
+    let mut events = deliveries_of_run(state, event.run_id());
+    events.retain(|other| {
+        let is_held = other.id != event.id && matches!(other.state, EventState::Held { .. });
+        is_held && gate::has_no_further_objection(state, other, event)
+    });
+    let decision = HoldDecision { is_release: true, ..rejection };
+    for event in [event].into_iter().chain(&events) {
+        if let Some(hold) = record(state, event, &decision) {
+            gate::note_release(state, event, &hold);
+            queue::revive_event(state, event, hold.continues_at, None);
+        }
+    }
+    Ok(())
+}
+
+/// Ends the work on an earlier twin of the event's file.
+fn withdraw(state: &mut State, earlier: TransferId, event: &EventRecord, decision: &HoldDecision) {
+    let Some(by) = super::transfers_held_by(state, event).first().copied() else { return };
+    let failure = format!("withdrawn by {} in favour of transfer {by}", decision.by);
+    let runs = gate::replace_file(state, earlier, by);
+    if state.gate.is_unsent(earlier) {
+        transfers::change_mark(state, earlier, transfers::MarkChange::Set(transfers::Undelivered::Replaced));
+    }
+    for run in runs {
+        let mut events = deliveries_of_run(state, run);
+        if events.is_empty() {
+            events.extend(state.queue.events().get(&run).cloned());
+        }
+        end_idle(state, &events, decision, &failure);
+    }
+}
+
+/// The gate ends the events that a worker has. Those that may have delivered stay until that is known.
+fn end_idle(state: &mut State, events: &[EventRecord], decision: &HoldDecision, failure: &str) {
+    for event in events {
+        let is_idle = match event.state {
+            EventState::Held { .. } => true,
+            EventState::Ready { .. } | EventState::Waiting { .. } | EventState::Dead { .. } => {
+                !state.runs.is_delivery_in_doubt(event)
+            }
+            EventState::Leased(_) | EventState::Blocked { .. } | EventState::OutcomeUnknown { .. } => false,
+        };
+        if is_idle {
+            record(state, event, decision);
+            gate::note_rejection(state, event, None);
+            queue::finish_event(state, event.id, EventEnd::Discarded, Some(failure));
+        }
+    }
+}
+
+/// Rejects the event's files, and ends the other deliveries of its run. No failure steps run: they would leave a failed event, which an
+/// operator could retry alone.
+pub(crate) fn reject(
+    state: &mut State,
+    event: &EventRecord,
+    request: &DecisionRequest,
+    position: usize,
+    by: Option<Author<'_>>,
+) -> Result<(), Rejection> {
+    let decision = decision_about(state, event, request, position, by)?;
     let added = state.runs.run_notes(event.id).and_then(|notes| notes.additions.get());
-    if added.is_some_and(|added| added.repeats_processed) {
+    let repeats_processed = added.is_some_and(|added| added.repeats_processed);
+    // A processed file whose route only checks it may still wait for its schedule.
+    let is_repetition = event.is_resend() || (repeats_processed && passing_steps(&event.route.steps).next().is_some());
+    let reason = record(state, event, &decision).map(|hold| hold.reason).unwrap_or_default();
+    let failure = match decision.comment.as_str() {
+        "" => format!("rejected by {}; it was held because: {reason}", decision.by),
+        comment => format!("rejected by {} ({comment}); it was held because: {reason}", decision.by),
+    };
+    let is_partial = super::transfers_held_by(state, event).len() < super::transfers_of_run(state, event).len();
+    let failure = if is_partial { format!("the run has ended, because a part of it was {failure}") } else { failure };
+    gate::note_rejection(state, event, (!is_repetition).then_some(Bar::Rejected));
+    let mut others = deliveries_of_run(state, event.run_id());
+    others.retain(|other| other.id != event.id);
+    end_idle(state, &others, &decision, &failure);
+    // Reporting a delivered payment as failed would make its sender pay again.
+    let is_unsent = event.file().is_some_and(|file| !is_repetition && state.gate.is_unsent(file.transfer));
+    if repeats_processed && !is_unsent {
         queue::finish_event(state, event.id, EventEnd::Cancelled, None);
         return Ok(());
     }

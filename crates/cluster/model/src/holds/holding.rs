@@ -39,6 +39,7 @@ pub(crate) fn hold_run(state: &mut State, event: &EventRecord, step: u32, reques
         decision: None,
     };
     state.runs.set_hold(event.id, Some(hold));
+    crate::gate::note_hold(state, event);
 }
 
 /// Makes the event wait for a decision if its run has a hold. Call this wherever an attempt ends or an event is revived.
@@ -57,7 +58,18 @@ pub(crate) fn await_decision(state: &mut State, id: EventId) -> bool {
 
 /// The transfers that a decision about this event concerns. The event's own comes first.
 pub fn transfers_held_by(state: &State, event: &EventRecord) -> Vec<TransferId> {
+    let all = transfers_of_run(state, event);
+    crate::gate::objected_files(state, event, &all).unwrap_or(all)
+}
+
+pub(crate) fn transfers_of_run(state: &State, event: &EventRecord) -> Vec<TransferId> {
     event.file().map(|file| file.transfer).into_iter().chain(transfers::other_transfers(state, event)).collect()
+}
+
+/// The event that takes a decision about this one: for a run that waits for held deliveries, the first of them.
+pub fn held_event(state: &State, id: EventId) -> EventId {
+    let deliveries = state.queue.events().get(&id).map(|run| state.runs.awaited_deliveries(run)).unwrap_or_default();
+    [id].into_iter().chain(deliveries).find(|event| state.runs.hold(*event).is_some()).unwrap_or(id)
 }
 
 /// Refuses new work on a file that any run holds.

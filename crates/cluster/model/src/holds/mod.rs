@@ -19,10 +19,10 @@ mod mail;
 mod withheld;
 
 pub use decisions::DecisionRequest;
-pub(crate) use decisions::decide;
+pub(crate) use decisions::{reject, release};
 pub use hold::{Hold, HoldDecision, HoldRequest};
-pub(crate) use holding::{await_decision, hold_run};
-pub use holding::{check_not_held, transfers_held_by};
+pub(crate) use holding::{await_decision, hold_run, transfers_of_run};
+pub use holding::{check_not_held, held_event, transfers_held_by};
 pub use mail::announced_hold;
-pub(crate) use withheld::bars_delivery;
 pub use withheld::is_withheld;
+pub(crate) use withheld::{bars_delivery, inferred_bar};

@@ -17,9 +17,13 @@ pub enum ParameterCommand {
 
 impl ParameterCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
-        match self {
-            Self::SetParameters { changes, changed_by, now_ms } => set_parameters(state, changes, changed_by, *now_ms),
+        let Self::SetParameters { changes, changed_by, now_ms } = self;
+        let had_gate = crate::gate::is_active(state);
+        let outcome = set_parameters(state, changes, changed_by, *now_ms)?;
+        if !had_gate && crate::gate::is_active(state) {
+            crate::gate::begin_adoption(state);
         }
+        Ok(outcome)
     }
 }
 

@@ -1,6 +1,6 @@
 //! Remembers when accounts gave up their names and variables, so that a waiting file does not reach the next account that has them.
 //!
-//! The age of the receiver cannot decide this: a new partner may get its account after its first file, and an old account may get the
+//! The age of the receiver alone cannot decide this: a new partner may get its account after its first file, and an old account may get the
 //! number of a partner that has left.
 
 use serde::{Deserialize, Serialize};
@@ -13,7 +13,8 @@ use crate::names::AccountName;
 use crate::state::State;
 use crate::table::row_digest;
 
-/// The last time at which a name or a variable lost an account of a group, or of the cluster. The row holds no name, so nothing has to be erased.
+/// The last time at which a name or a variable lost an account of a group, or of the cluster, or passed to an existing one.
+/// The row holds no name, so nothing has to be erased.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Vacancy {
@@ -55,22 +56,42 @@ impl Partners {
     /// Whether the key with this hash may have passed from another account to `receiver` since `since_ms`.
     pub(super) fn was_taken_over(&self, hash: u64, receiver: &Account, since_ms: u64) -> bool {
         let Some(row) = self.vacancies.get(&hash) else { return false };
-        // A successor is often created before its predecessor is removed.
-        let is_newer = receiver.created_ms > since_ms;
-        let at_ms = if is_newer { Some(row.at_ms) } else { row.time_against(receiver.identity()) };
-        at_ms.is_some_and(|at_ms| at_ms >= since_ms)
+        // For a newer account, the time of the vacancy does not matter: a closing statement can arrive after its customer has left.
+        receiver.created_ms > since_ms || row.time_against(receiver.identity()).is_some_and(|at_ms| at_ms >= since_ms)
     }
+}
+
+/// Records the time at which an existing account gets a key that another account has or had. For a new account, its creation is that time.
+fn note_successor(state: &mut State, hash: u64, successor: u64) {
+    let row = state.partners.vacancies.get(&hash);
+    let holders: Vec<u64> = state.partners.accounts.with_receiver_hash(hash).take(2).map(Account::identity).collect();
+    let exempt = match (holders.as_slice(), row) {
+        ([holder], _) => *holder,
+        ([], Some(row)) if row.exempt != successor => row.exempt,
+        // The key is new, returns to its last account, or is already ambiguous.
+        _ => return,
+    };
+    let earlier_ms = row.and_then(|row| row.time_against(exempt));
+    let at_ms = state.header.clock_ms;
+    state.partners.vacancies.insert(hash, Vacancy { at_ms, exempt, earlier_ms });
 }
 
 /// Call this before the account changes. `next` is `None` for a removal.
 pub(super) fn note_vacancies(state: &mut State, name: &AccountName, next: Option<&Account>) {
     let Some(former) = state.partners.accounts.get(name) else { return };
     let kept = next.map(Account::receiver_hashes).unwrap_or_default();
-    let lost: Vec<u64> = former.receiver_hashes().difference(&kept).copied().collect();
+    let held = former.receiver_hashes();
+    let identity = former.identity();
+    if crate::gate::is_active(state) {
+        for hash in kept.difference(&held) {
+            note_successor(state, *hash, identity);
+        }
+    }
+    let lost: Vec<u64> = held.difference(&kept).copied().collect();
     if lost.is_empty() || !legacy::records_vacancies(state) {
         return;
     }
-    let (identity, at_ms) = (former.identity(), state.header.clock_ms);
+    let at_ms = state.header.clock_ms;
     for hash in lost {
         let others = state.partners.accounts.with_receiver_hash(hash).filter(|row| row.name != *name);
         let others: Vec<u64> = others.take(2).map(Account::identity).collect();

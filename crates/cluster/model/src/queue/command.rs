@@ -109,3 +109,10 @@ pub enum EventAction {
     /// Ends a held event as failed. Its files stay.
     Reject(crate::DecisionRequest),
 }
+
+impl EventAction {
+    /// Whether the action has fields that came with the gate.
+    pub(crate) fn names_copies(&self) -> bool {
+        matches!(self, Self::Release(request) | Self::Reject(request) if request.copies > 0 || request.withdraws_earlier)
+    }
+}

@@ -8,7 +8,7 @@ use crate::ids::{EventId, LaneId, NodeId};
 use crate::state::State;
 use crate::tracking::TransferChange;
 use crate::transfers::{self, OwnRunChange, TransferState, both_reasons};
-use crate::{as2, contents, encryption, files, legacy, parameter_names, runs};
+use crate::{as2, contents, encryption, files, gate, legacy, parameter_names, runs};
 
 /// How a lease ended without a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,12 +66,13 @@ pub(super) fn lose_lease(state: &mut State, id: EventId, loss: LeaseLoss) {
         return;
     }
     if let Some(step) = event.doubtful_step() {
-        mark_outcome_unknown(
-            state,
-            id,
-            step,
-            &format!("the step was begun on node {} and {}", lease.node, loss.in_words()),
-        );
+        let cause = match loss {
+            LeaseLoss::ProcessDied if gate::is_active(state) => {
+                "that node has stopped or does not answer; if it is only silent, the step may still take effect"
+            }
+            _ => loss.in_words(),
+        };
+        mark_outcome_unknown(state, id, step, &format!("the step was begun on node {} and {cause}", lease.node));
         return;
     }
     if loss == LeaseLoss::NotRenewed {
@@ -108,6 +109,12 @@ pub(crate) fn finish_event(state: &mut State, id: EventId, end: EventEnd, failur
     if let Some(file) = event.file().filter(|_| !is_resubmitted) {
         transfers::keep_fault(state, file.transfer, fault);
     }
+    if end == EventEnd::Completed {
+        gate::note_checks(state, &event, u32::MAX);
+    } else if failure.is_some() {
+        gate::note_checks(state, &event, state.runs.open_step(&event));
+    }
+    gate::end_run(state, &event, end);
     runs::note_end_of_delivery(state, &event, end);
     runs::forget_run(state, id);
     state.routes.note_scheduled_run(&event, |run| run.end = Some(end));
@@ -239,6 +246,9 @@ fn give_up(state: &mut State, id: EventId, reason: &str) {
         let file = as2::name_delivery_in_doubt(state, event);
         let reason = format!("{file} may have been delivered, and the site cannot be asked: {reason}");
         return mark_outcome_unknown(state, id, event.next_step, &reason);
+    }
+    if let Some(event) = state.queue.events.get(&id).cloned() {
+        gate::note_checks(state, &event, state.runs.open_step(&event));
     }
     match runs::end_failure_branch(state, id) {
         Some(first) => bury_event(state, id, &both_reasons(&first, reason)),

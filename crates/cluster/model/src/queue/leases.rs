@@ -15,7 +15,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::routes::{Routing, Step};
 use crate::state::State;
 use crate::transfers::{self, NameBound, TransferState};
-use crate::{NameTaken, NoFile, PublishFile, StaleLease, legacy, parameter_names, partners, runs};
+use crate::{NameTaken, NoFile, PublishFile, StaleLease, gate, legacy, parameter_names, partners, runs};
 
 /// The maximum number of leases per claim. This bounds the work of one command and the size of its result.
 const MAX_CLAIM: u32 = 1024;
@@ -96,8 +96,16 @@ pub(super) fn begin_step(
     step: u32,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
-    state.queue.check_lease(event, attempt, node, session)?;
+    let run = state.queue.check_lease(event, attempt, node, session)?.0.clone();
     state.advance_clock(now_ms);
+    match gate::admit_call(state, &run, step, now_ms) {
+        Ok(permit) => permit.begin(state, &run),
+        Err(stopped) => return Ok(stopped),
+    }
+    // The mark of an earlier step that must not be repeated has to stay.
+    if run.route.steps.get(step as usize).is_some_and(Step::is_idempotent) && gate::is_active(state) {
+        return Ok(Outcome::Done);
+    }
     state.queue.set_event_state(event, |row| {
         if let EventState::Leased(lease) = &mut row.state {
             lease.begun_step = Some(step);
@@ -136,9 +144,9 @@ pub(super) fn renew_leases(
 
 pub(crate) fn publish_file(state: &mut State, command: &PublishFile) -> Result<Outcome, Rejection> {
     let PublishFile { event, attempt, node, session, target_account, target_path, now_ms } = command;
-    let (row, _) = state.queue.check_lease(*event, *attempt, *node, *session)?;
+    let row = &state.queue.check_lease(*event, *attempt, *node, *session)?.0.clone();
     let file = row.file().ok_or(NoFile { event: *event })?;
-    let (blob, length, sha256, transfer) = (file.blob, file.length, file.sha256, file.transfer);
+    let FileSubject { blob, length, transfer, .. } = *file;
     let is_this = |step: &Step| match step {
         Step::Publish { account, folder, .. } => {
             account == target_account && file.path.inside(folder).is_ok_and(|path| path == *target_path)
@@ -164,28 +172,15 @@ pub(crate) fn publish_file(state: &mut State, command: &PublishFile) -> Result<O
             partners::check_same_account(state, target_account, row.created_ms)?;
         }
         state.check_target(target_account, &place, length)?;
-        let run = row.clone();
-        let sent = state.file(&row.account, &file.path).filter(|sent| sent.blob == blob);
-        let client_modified_ms = sent.and_then(|sent| sent.client_modified_ms);
         state.advance_clock(*now_ms);
-        let arrived_ms = *now_ms;
-        let record = FileRecord {
-            blob,
-            length,
-            sha256,
-            arrived_ms,
-            transfer,
-            client_modified_ms,
-            fetched_ms: None,
-            properties: None,
-        };
-        let arrival = Arrival::new(WayIn::Publish, target_account, &place, record, arrived_ms);
-        files::arrive(
-            state,
-            &Arrival { sender: &run.account, run: Some(&run), sent_as: target_path, ..arrival },
-            Routing::None,
-        );
-        transfers::note_name(state, transfer, target_account, &place, NameBound::OF_STEPS);
+        match next_step.map(|next| gate::admit_publication(state, row, next - 1, *now_ms)) {
+            Some(Ok(permit)) => permit.deliver(state, row),
+            Some(Err(stopped)) => return Ok(stopped),
+            // A repeated proposal must not bring back a file that the receiver has removed.
+            None if gate::is_active(state) => return Ok(Outcome::Done),
+            None => {}
+        }
+        place_published(state, row, file, command, &place);
         placed = Some(place);
     }
     // Publishing implies that the earlier steps are done. Record that progress, so that if this attempt ends early, the file is not
@@ -200,6 +195,27 @@ pub(crate) fn publish_file(state: &mut State, command: &PublishFile) -> Result<O
     Ok(placed.filter(|_| keeps_both).map_or(Outcome::Done, |path| Outcome::PublishedAs { path }))
 }
 
+fn place_published(state: &mut State, run: &EventRecord, file: &FileSubject, command: &PublishFile, place: &FilePath) {
+    let FileSubject { blob, length, sha256, transfer, .. } = *file;
+    let sent = state.file(&run.account, &file.path).filter(|sent| sent.blob == blob);
+    let client_modified_ms = sent.and_then(|sent| sent.client_modified_ms);
+    let arrived_ms = command.now_ms;
+    let record = FileRecord {
+        blob,
+        length,
+        sha256,
+        arrived_ms,
+        transfer,
+        client_modified_ms,
+        fetched_ms: None,
+        properties: None,
+    };
+    let arrival = Arrival::new(WayIn::Publish, &command.target_account, place, record, arrived_ms);
+    let arrival = Arrival { sender: &run.account, run: Some(run), sent_as: &command.target_path, ..arrival };
+    files::arrive(state, &arrival, Routing::None);
+    transfers::note_name(state, transfer, &command.target_account, place, NameBound::OF_STEPS);
+}
+
 /// Finds a name for a published file without replacing a file that the receiver has yet to fetch. Returns `None` if the file is already
 /// there.
 fn name_to_publish(
@@ -212,7 +228,7 @@ fn name_to_publish(
         let path = if number == 1 { wanted.clone() } else { wanted.numbered(number) };
         match crate::files::occupant(state, account, path.as_str()) {
             Some(Entry::File(there)) if there.transfer == transfer => return Ok(None),
-            Some(Entry::File(there)) if there.fetched_ms.is_none() => {}
+            Some(Entry::File(there)) if !runs::is_collected(state, account, there) => {}
             Some(Entry::Folder(_)) if number > 1 => {}
             _ => return Ok(Some(path)),
         }
@@ -331,6 +347,9 @@ pub(crate) fn take_result(state: &mut State, node: NodeId, result: &WorkResult) 
     }
     let succeeded = |step: &&StepReport| matches!(step.result, StepResult::Succeeded { .. });
     let reached = result.steps.iter().filter(succeeded).map(|step| step.step + 1).max();
+    if state.runs.run_failure(event.id).is_none() {
+        gate::end_calls(state, &event, event.next_step.max(reached.unwrap_or(0)), &result.end);
+    }
     state.queue.set_event_state(result.event, |row| {
         row.next_step = row.next_step.max(reached.unwrap_or(0));
         if row.data().is_some() && !reports.is_empty() {

@@ -15,7 +15,9 @@ use crate::routes::{self, Route, Step};
 use crate::state::State;
 use crate::tracking::TransferChange;
 use crate::transfers::{self, OwnRunChange, TransferState};
-use crate::{EventAction, LaneWeight, NoSuchEvent, ResolveAnswer, TooManyEvents, WrongEventState, files, legacy, runs};
+use crate::{
+    EventAction, LaneWeight, NoSuchEvent, ResolveAnswer, TooManyEvents, WrongEventState, files, gate, legacy, runs,
+};
 
 /// The maximum number of events that one command changes.
 pub(crate) const MAX_CHANGED: usize = 1024;
@@ -44,9 +46,12 @@ pub(crate) fn change_events(
     let mut ended_files = 0;
     let is_delivery = |id: &EventId| state.queue.events.get(id).is_some_and(|event| event.delivery().is_some());
     let deliveries: Vec<bool> = events.iter().map(is_delivery).collect();
+    let is_release = matches!(action, EventAction::Release(_)) && gate::is_active(state);
+    let held: Vec<bool> = events.iter().map(|id| is_release && state.runs.hold(*id).is_some()).collect();
     for (position, id) in events.iter().enumerate() {
-        // The delivery has ended with its run, which came earlier in the list.
-        if deliveries[position] && !state.queue.events.contains(id) {
+        // The delivery has ended or was released with an event that came earlier in the list.
+        let is_released = held[position] && state.runs.hold(*id).is_none();
+        if deliveries[position] && (is_released || !state.queue.events.contains(id)) {
             changed += 1;
             continue;
         }
@@ -55,6 +60,9 @@ pub(crate) fn change_events(
         if files > 0 && ended_files >= state.limits.ended_run_files && legacy::has_limits(state) {
             refused.push((*id, Rejection::BacklogFull));
             continue;
+        }
+        if events.len() > 1 && *action == EventAction::Resolve(ResolveAnswer::DoItAgain) {
+            doubt_guarded_files(state, *id);
         }
         match change_event(state, (position, *id), action, route.as_ref(), by) {
             Ok(()) => {
@@ -69,6 +77,14 @@ pub(crate) fn change_events(
     Ok(Outcome::EventsChanged { changed, refused })
 }
 
+/// One answer for several events is no consent to a repetition, so the gate holds their guarded files.
+fn doubt_guarded_files(state: &mut State, id: EventId) {
+    let event = state.queue.events.get(&id).filter(|event| matches!(event.state, EventState::OutcomeUnknown { .. }));
+    if let Some(event) = event.filter(|event| gate::has_guarded_file(state, event)).cloned() {
+        gate::doubt_flights(state, &event);
+    }
+}
+
 fn change_event(
     state: &mut State,
     (position, id): (usize, EventId),
@@ -79,7 +95,7 @@ fn change_event(
     use EventState as S;
     let event = state.queue.events.get(&id).cloned().ok_or(NoSuchEvent { event: id })?;
     match action {
-        EventAction::Release(request) => return holds::decide(state, &event, (request, position), true, by),
+        EventAction::Release(request) => return holds::release(state, &event, request, position, by),
         EventAction::Reject(_) => {}
         // No other action may end a hold, not even in the moment before the worker reports it.
         _ if state.runs.hold(id).is_some() => {
@@ -124,7 +140,7 @@ fn change_event(
             let next_step = runs::resolve_deliveries(state, &event, *step, *answer == ResolveAnswer::Happened);
             revive_event(state, &event, next_step, None);
         }
-        (EventAction::Reject(request), _) => holds::decide(state, &event, (request, position), false, by)?,
+        (EventAction::Reject(request), _) => holds::reject(state, &event, request, position, by)?,
         (_, event_state) => return Err(WrongEventState { event: id, state: event_state.name().to_owned() }.into()),
     }
     Ok(())
@@ -141,11 +157,14 @@ pub(crate) fn revive_event(state: &mut State, event: &EventRecord, next_step: u3
         transfers::return_to_log(state, id);
     }
     state.runs.set_file_fault(event.id, None);
+    gate::forget_places(state, event.id);
     if let Some(route) = route {
         transfers::note_replaced_steps(state, event, &route.steps);
         if state.runs.files().contains(&event.id) {
             files::quarantine_unscanned(state, event);
         }
+        gate::note_checks(state, event, state.runs.open_step(event));
+        gate::end_run(state, event, EventEnd::Discarded);
         transfers::restart_run(state, event);
     }
     let since_ms = state.header.clock_ms;

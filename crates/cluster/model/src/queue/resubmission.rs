@@ -12,7 +12,8 @@ use crate::state::State;
 use crate::tracking::{self, TransferChange};
 use crate::transfers::{self, MarkChange, Transfer, TransferNote, TransferState};
 use crate::{
-    ContentsGone, NoRoute, NoSuchMember, NoSuchTransfer, NotRouted, WrongEventState, history, holds, legacy, partners,
+    ContentsGone, NoRoute, NoSuchMember, NoSuchTransfer, NotRouted, WrongEventState, gate, history, holds, legacy,
+    partners,
 };
 
 /// Creates a new event if the contents still exist, so that webhook receivers do not mistake it for a retry of the old one. An existing
@@ -49,13 +50,7 @@ pub(super) fn resubmit_transfer(
     state.queue.check_lane(&lane)?;
 
     state.advance_clock(now_ms);
-    state.history.forget_renames(id);
-    history::recall(state, id, recorded);
-    if !state.transfers.contains(&id) {
-        // The monthly figures still count the failure of a dead letter, until the change below ends it.
-        let counted_as = if former.is_some() { TransferState::FailedSubtransmission } else { row.state };
-        state.transfers.add(Transfer { state: counted_as, ..row.clone() });
-    }
+    return_row(state, &row, recorded, former);
     if legacy::has_arrivals(state) {
         let owed = former
             .and_then(|former| state.queue.events.get(&former))
@@ -63,8 +58,9 @@ pub(super) fn resubmit_transfer(
         transfers::change_mark(state, id, MarkChange::new_steps(owed.unwrap_or_default(), &route.steps));
     }
     let was_processed = row.state == TransferState::Processed && row.mark().is_none() && former.is_none();
-    let may_be_held = route.steps.iter().any(|step| matches!(step.kind(), "guard" | "hold"));
+    let may_be_held = gate::is_active(state) || route.steps.iter().any(|step| matches!(step.kind(), "guard" | "hold"));
     let file = FileSubject { path: row.path, blob: row.blob, length: row.length, sha256: row.sha256, transfer: id };
+    gate::note_resubmission(state, id, &route);
     let event = announce_file(state, &row.account, file, (node, None), route, &lane);
     if was_processed && may_be_held {
         state.runs.change_notes(event, |notes| notes.additions.change(|added| added.repeats_processed = true));
@@ -86,6 +82,17 @@ pub(super) fn resubmit_transfer(
     state.files.hand_quarantine_to(row.blob, event);
     tracking::track(state, id, TransferChange::Resumed);
     Ok(Outcome::Resubmitted { event })
+}
+
+/// Puts the transfer back into the log. `former` is its dead letter.
+fn return_row(state: &mut State, row: &Transfer, recorded: Option<&Transfer>, former: Option<EventId>) {
+    state.history.forget_renames(row.id);
+    history::recall(state, row.id, recorded);
+    if !state.transfers.contains(&row.id) {
+        // The monthly figures still count the failure of a dead letter, until the resubmission ends it.
+        let counted_as = if former.is_some() { TransferState::FailedSubtransmission } else { row.state };
+        state.transfers.add(Transfer { state: counted_as, ..row.clone() });
+    }
 }
 
 /// The transfer's event, which must have failed for good if it still exists.

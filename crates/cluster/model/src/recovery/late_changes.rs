@@ -258,6 +258,7 @@ fn settle_late_transfer(state: &mut State, id: TransferId) -> Result<(), Rejecti
     let has_event = event.is_some();
     state.transfers.change(id, |row| row.ended_ms = if is_open { None } else { row.ended_ms.or(Some(now_ms)) });
     state.transfers.index_transfer(id);
+    crate::gate::adopt_transfer(state, id);
     expectations::count_expected_arrival(state, id, None, now_ms);
     if let Some((shown, _)) = state.transfers.shown_state(id).filter(|_| !has_event) {
         tracking::track(state, id, TransferChange::leading_to(shown));

@@ -81,6 +81,13 @@ impl Step {
             && serde_json::from_str(settings).is_ok_and(has_list)
     }
 
+    /// The site of a `send` step that decides for all its destinations.
+    pub(crate) fn main_destination(&self) -> Option<Destination> {
+        let Self::Action { kind: ActionKind::Send, settings } = self else { return None };
+        let settings: Settings = settings.contains("\"main\"").then(|| serde_json::from_str(settings).ok())??;
+        settings.get("main")?.as_str().map(Destination::site)
+    }
+
     /// The destinations of a `send` step or of a plain `publish` step, each with a step that delivers only to it.
     pub fn destinations(&self) -> Vec<(Destination, Self)> {
         let mut settings: Settings = match self {
@@ -91,6 +98,7 @@ impl Step {
         let [site, sites, accounts, folders, names, extras_for] =
             ["site", "sites", "accounts", "folders", "names", "extras_for"]
                 .map(|field| take_texts(&mut settings, field));
+        settings.remove("main");
         let sites = site.iter().chain(&sites).map(|name| Destination::site(name));
         let with_step = |destination: Destination| {
             let mut own = settings.clone();

@@ -11,12 +11,14 @@
 //! | `version` | saved versions |
 //! | `routing`, `unrouted` | the route of an arriving file, or why it has none |
 //! | `schedules` | firing schedules |
+//! | `handing_in` | files that are moved to a place which another route serves |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod action;
 mod changes;
 mod command;
 mod destinations;
+mod handing_in;
 mod name_regex;
 mod rejection;
 mod route;
@@ -37,6 +39,7 @@ pub(crate) use action::NamingFields;
 pub(crate) use changes::check_steps;
 pub use command::RouteCommand;
 pub use destinations::{DESTINATIONS_MAX, Destination};
+pub(crate) use handing_in::note_new_name;
 pub use name_regex::{NameRegex, NameRegexError};
 pub use rejection::RouteRejection;
 pub use route::{Route, Step, Webhook};
@@ -51,7 +54,7 @@ pub use shared_route::{
 };
 pub use unrouted::{UnroutedFiles, check_routable};
 pub use unrouted::{all_routes_of, with_wildcards};
-pub(crate) use unrouted::{passing_steps, why_never_routed, why_unrouted};
+pub(crate) use unrouted::{passing_steps, wait_for_run, why_never_routed, why_unrouted};
 pub(crate) use version::changed_route;
 pub use version::{REMOVED_ROUTES_MAX, ROUTE_VERSIONS_MAX, RouteVersion, RouteVersionKey};
 

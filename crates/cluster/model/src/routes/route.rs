@@ -25,6 +25,12 @@ pub struct Route {
     pub priority: Option<Priority>,
 }
 
+impl Route {
+    pub(crate) fn has_guard(&self) -> bool {
+        self.steps.iter().any(|step| matches!(step, Step::Action { kind: ActionKind::Guard, .. }))
+    }
+}
+
 /// One step of a route.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
@@ -135,6 +141,11 @@ impl Step {
             Self::Action { kind, .. } => kind.facts().feature,
             _ => None,
         }
+    }
+
+    /// Whether the step can stop a file because of what it contains.
+    pub(crate) fn is_check(&self) -> bool {
+        matches!(self, Self::Action { kind: ActionKind::Guard | ActionKind::Hold | ActionKind::Fail, .. })
     }
 
     /// Whether the step works on the files of a run.

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::handing_in::{check_not_stranded, is_handed_in};
 use super::route::Route;
 use super::selector::{RouteInput, matching_route};
 use super::unrouted::{UnroutedFiles, wait_for_run, why_unrouted};
@@ -29,6 +30,13 @@ pub(crate) enum Routing {
     FinalName { from: FilePath, plan: RoutePlan },
     /// No route starts: only uploads and fetched files start one, and each does so once.
     None,
+}
+
+impl Routing {
+    pub(crate) fn route(&self) -> Option<&Route> {
+        let (Self::NewTransfer { plan, .. } | Self::FinalName { plan, .. }) = self else { return None };
+        plan.route.as_ref().map(|(route, _)| &**route)
+    }
 }
 
 /// Chooses the route of a file that has its final name. If `can_refuse`, the sender is there to get a refusal.
@@ -75,6 +83,20 @@ pub(crate) fn check_plan(state: &State, plan: &RoutePlan) -> Result<(), Rejectio
 /// Decides whether a partner's rename or copy gives a waiting upload its final name.
 pub(crate) fn plan_new_name(
     state: &State,
+    by: (WayIn, &AccountName),
+    names: (&FilePath, &FilePath),
+    file: &FileRecord,
+    now_ms: u64,
+) -> Result<Routing, Rejection> {
+    let routing = routing_of_new_name(state, by, names, file, now_ms)?;
+    if matches!(routing, Routing::None) {
+        check_not_stranded(state, by, names, file)?;
+    }
+    Ok(routing)
+}
+
+fn routing_of_new_name(
+    state: &State,
     (way, account): (WayIn, &AccountName),
     (from, to): (&FilePath, &FilePath),
     file: &FileRecord,
@@ -99,7 +121,7 @@ pub(crate) fn plan_new_name(
         legacy::has_arrivals(state) && transfers::undelivered_kinds(state)(row) == Some(UndeliveredKind::NoRoute);
     if !legacy::has_folders(state)
         || names.contain(to.file_name())
-        || !(is_named || is_unrouted || awaits_run)
+        || !(is_named || is_unrouted || awaits_run || is_handed_in(state, account, row, (from, to), file))
         || (!is_upload && legacy::has_arrivals(state))
     {
         return Ok(Routing::None);

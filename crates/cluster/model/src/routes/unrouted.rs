@@ -181,7 +181,7 @@ fn reach(state: &State, account: &AccountName, path: &FilePath) -> Option<Reache
 }
 
 /// The mark of a file that starts no route, if a run of its account is set up to select it.
-pub(super) fn wait_for_run(state: &State, account: &AccountName, path: &FilePath) -> Option<Undelivered> {
+pub(crate) fn wait_for_run(state: &State, account: &AccountName, path: &FilePath) -> Option<Undelivered> {
     let reached = reach(state, account, path)?;
     let waits = reached != Reached::AsTrigger && state.owner_of(account, path.as_str()) == *account;
     waits.then_some(Undelivered::AwaitsRun { needs_trigger: reached == Reached::AfterTrigger })
@@ -219,6 +219,13 @@ pub fn check_routable(
     }
 }
 
+/// Whether a route would have passed the file on to the old server before the flow moved. Such a file still needs processing.
+fn has_resting_route(state: &State, account: &AccountName, takes: impl Fn(&Selector) -> bool) -> bool {
+    let routes = all_routes_of(state, account).filter(|route| !route.is_for_visitors());
+    crate::gate::is_active(state)
+        && routes.filter_map(Route::selector).any(|selector| selector.passes_on && takes(selector))
+}
+
 /// A file needs no route in a mailbox, in a folder that another account shares, or where another run collects it.
 fn explain_unrouted(
     state: &State,
@@ -233,13 +240,14 @@ fn explain_unrouted(
     for (_, route) in file_routes(state, account).filter(|(_, route)| !route.is_for_visitors()) {
         others.push(route.selector().filter(|selector| !takes(selector))?);
     }
-    if others.is_empty() || state.owner_of(account, path.as_str()) != *account || reach(state, account, path).is_some()
-    {
+    let is_mailbox = others.is_empty() && !has_resting_route(state, account, takes);
+    if is_mailbox || state.owner_of(account, path.as_str()) != *account || reach(state, account, path).is_some() {
         return None;
     }
     let described: Vec<_> = others.iter().take(ROUTES_DESCRIBED_MAX).map(|selector| selector.in_words()).collect();
     let taken = described.join(", or ");
     let reason = match others.len() {
+        0 => "the flow has moved, but only the route to the old server takes the file".to_owned(),
         1 => format!("the route takes only {taken}"),
         count if count == described.len() => format!("the routes take only {taken}"),
         count => format!("none of the {count} routes takes the file; the first ones take {taken}"),

@@ -72,7 +72,7 @@ impl Runs {
 
     /// The deliveries of the step at which the event stands, or at which it has failed.
     pub(super) fn current_branches(&self, event: &EventRecord) -> Option<&Branches> {
-        let step = self.run_failure(event.id).map_or(event.next_step, |failure| failure.progress.step);
+        let step = self.open_step(event);
         self.branches(event.id).filter(|branches| branches.step == step)
     }
 
@@ -111,6 +111,19 @@ impl Runs {
         let open: Vec<_> = branches.open().map(|one| format!("{} (event {})", one.destination, one.event)).collect();
         Some(format!("send: waiting for the delivery to {}", open.join(", ")))
     }
+}
+
+/// Whether the event delivers to a destination other than its step's main one. If the main one was replaced, all count again.
+pub(crate) fn is_side_delivery(state: &State, event: &EventRecord) -> bool {
+    let is_beside_main = |origin: &DeliveryOrigin| {
+        let run = state.queue.events().get(&origin.run?)?;
+        let step = run.route.steps.get(event.route.steps.len().checked_sub(1)?)?;
+        let main = step.main_destination()?.for_partner(state, &run.account);
+        let branches = state.runs.current_branches(run).filter(|branches| branches.are_started());
+        let has_main = branches.is_none_or(|all| all.started.iter().any(|branch| branch.destination == main));
+        Some(has_main && main != origin.destination)
+    };
+    event.delivery().and_then(is_beside_main).unwrap_or(false)
 }
 
 /// Starts the deliveries that the step has not started yet. A run with very many files needs several commands for that.
@@ -199,7 +212,17 @@ pub(crate) fn note_end_of_delivery(state: &mut State, event: &EventRecord, end: 
         all.names.extend(placed.names);
         state.runs.placements.insert(run, all);
     }
-    change_branch(state, run, event.id, Some(end));
+    let branches = state.runs.branches(run).filter(|branches| branches.are_started()).cloned();
+    match branches.filter(|_| end != EventEnd::Completed && is_side_delivery(state, event)) {
+        // The run succeeds without this destination.
+        Some(mut branches) => {
+            branches.started.retain(|branch| branch.event != event.id);
+            branches.count = branches.started.len() as u32;
+            state.runs.set_branches(run, Some(branches));
+            settle(state, run);
+        }
+        None => change_branch(state, run, event.id, Some(end)),
+    }
 }
 
 /// An `end` of `None` records a failure.
@@ -212,7 +235,7 @@ fn change_branch(state: &mut State, run: EventId, delivery: EventId, end: Option
     settle(state, run);
 }
 
-/// Continues, fails or ends a blocked run, once none of its deliveries is in progress.
+/// Runs the failure steps of a blocked run for each new failure. Continues or ends the run once none of its deliveries is in progress.
 fn settle(state: &mut State, id: EventId) {
     let is_blocked = state.queue.events().get(&id).is_some_and(|event| state.runs.is_blocked_by_deliveries(event));
     let Some(branches) = state.runs.branches(id).filter(|_| is_blocked).cloned() else { return };
@@ -223,7 +246,10 @@ fn settle(state: &mut State, id: EventId) {
         }
         _ => None,
     };
-    let Some(failures) = branches.open().map(failure_of).collect::<Option<Vec<_>>>() else { return };
+    let failures: Vec<_> = branches.open().filter_map(failure_of).collect();
+    if failures.len() < branches.open().count() && (failures.is_empty() || !crate::gate::is_active(state)) {
+        return;
+    }
     let given_up: Vec<_> = branches.given_up().map(|branch| branch.destination.to_string()).collect();
     if failures.is_empty() && given_up.is_empty() {
         let since_ms = state.header.clock_ms;

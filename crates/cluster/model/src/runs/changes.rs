@@ -24,7 +24,7 @@ use crate::queue::{self, EventRecord, EventState, FileSubject};
 use crate::recovery::LateRun;
 use crate::routes::Step;
 use crate::state::State;
-use crate::{ChangeRun, as2, partners, transfers};
+use crate::{ChangeRun, as2, gate, partners, transfers};
 
 impl Runs {
     fn begin_uploads(&mut self, event: EventId, step: u32, generation: u32) -> Result<(), Rejection> {
@@ -81,7 +81,10 @@ pub(super) fn change_run(state: &mut State, command: &ChangeRun) -> Result<Outco
     let ChangeRun { event, attempt, node, session, step, change, now_ms } = command;
     let event = state.queue.check_lease(*event, *attempt, *node, *session)?.0.clone();
     let held_at = state.runs.hold(event.id).map(|hold| hold.step);
-    if event.next_step > *step || held_at == Some(*step) {
+    if held_at == Some(*step) {
+        return change_held_run(state, &event, command);
+    }
+    if event.next_step > *step {
         return Ok(Outcome::Done);
     }
     if held_at.is_some() {
@@ -93,6 +96,15 @@ pub(super) fn change_run(state: &mut State, command: &ChangeRun) -> Result<Outco
     // Whether a file fits depends on the files before it, so not all checks can be done up front.
     let before = state.clone();
     state.advance_clock(*now_ms);
+    if let RunChange::Progress { done, is_in_doubt: true } = change {
+        // The earlier files are finished even if the gate stops this one.
+        note_progress(state, &event, *step, (*done, false));
+    }
+    let permit = match gate::admit_change(state, &event, *step, change, *now_ms) {
+        Ok(permit) => permit,
+        Err(stopped) => return Ok(stopped),
+    };
+    use_permit(state, &event, change, permit);
     let mut naming = Naming::default();
     let changed = apply_run_change(state, &event, *step, change, &mut naming);
     let fits = |owner| files::check_growth(state, owner, before.files.footprint(owner), state.files.footprint(owner));
@@ -113,12 +125,49 @@ pub(super) fn change_run(state: &mut State, command: &ChangeRun) -> Result<Outco
     if ends_step {
         keep_spare_report(state, &event, command);
     }
+    // A guard that could not remember its files runs again after the release.
+    let ends_step = ends_step && state.runs.hold(event.id).is_none_or(|hold| hold.continues_at > *step);
     let next_step = match change {
         RunChange::SkipSteps => super::governed_steps(&event.route.steps, *step as usize).end as u32,
         _ => step.saturating_add(u32::from(ends_step)),
     };
     state.queue.continue_at_step(event.id, next_step);
     Ok(Outcome::Done)
+}
+
+/// The command repeats the one that has held the run, or reports an upload that the partner has taken before the gate stopped it.
+fn change_held_run(state: &mut State, event: &EventRecord, command: &ChangeRun) -> Result<Outcome, Rejection> {
+    if let Err(stopped) = gate::admit_change(state, event, command.step, &command.change, command.now_ms) {
+        return Ok(stopped);
+    }
+    if let RunChange::Deliveries { files } = &command.change
+        && gate::is_active(state)
+    {
+        let mut next = state.clone();
+        report_deliveries(&mut next, event, command.step, files)?;
+        *state = next;
+    }
+    Ok(Outcome::Done)
+}
+
+/// A `send` step records its files with their states.
+fn use_permit(state: &mut State, event: &EventRecord, change: &RunChange, permit: gate::DeliveryPermit) {
+    match change {
+        RunChange::Publish { .. } | RunChange::Place { .. } | RunChange::Share { .. } => permit.deliver(state, event),
+        RunChange::Progress { .. } => permit.begin(state, event),
+        _ => {}
+    }
+}
+
+/// `reached` is the number of finished files, and whether the next one is in doubt.
+fn note_progress(state: &mut State, event: &EventRecord, step: u32, reached: (u32, bool)) -> StepProgress {
+    let mut progress = state.runs.step_progress(event.id, step);
+    if reached > (progress.done, progress.is_in_doubt) {
+        transfers::note_sent(state, event, step, progress.done..reached.0);
+        (progress.done, progress.is_in_doubt) = reached;
+        state.runs.set_progress(event.id, progress);
+    }
+    progress
 }
 
 fn apply_run_change(
@@ -136,8 +185,7 @@ fn apply_run_change(
             rename_in_work_area(state, event, paths)?
         }
         RunChange::Place { account, paths, moves, replaces } => {
-            let way = way_of_placing(event, step, account.as_ref());
-            place_files(state, (way, event), account.as_ref(), paths, (*moves, *replaces), naming)?;
+            place_files(state, (event, step), account.as_ref(), paths, (*moves, *replaces), naming)?;
         }
         RunChange::Delete => {
             state.runs.work_files(event).iter().for_each(|one| remove_unless_copy(state, event.id, one))
@@ -156,17 +204,16 @@ fn apply_run_change(
         RunChange::Hold(request) => crate::holds::hold_run(state, event, step, request),
         RunChange::StartDeliveries => super::branches::start_deliveries(state, event, step)?,
         RunChange::Guard(check) => crate::guards::decide(state, event, step, check)?,
-        RunChange::HoldAfterCutOff { now_ms } => crate::guards::hold_after_cut_off(state, event, step, *now_ms),
+        RunChange::AskGate { now_ms } => crate::guards::hold_after_cut_off(state, event, step, *now_ms),
         RunChange::Share { recipients, terms } => crate::links::share_files(state, event, recipients, terms)?,
         RunChange::NoteFault { fault } => state.runs.set_file_fault(event.id, Some(*fault)),
-        RunChange::Progress { done, is_in_doubt } if (*done, *is_in_doubt) > (progress.done, progress.is_in_doubt) => {
-            transfers::note_sent(state, event, step, progress.done..*done);
-            (progress.done, progress.is_in_doubt) = (*done, *is_in_doubt);
+        RunChange::Progress { done, is_in_doubt } => {
+            progress = note_progress(state, event, step, (*done, *is_in_doubt))
         }
         RunChange::TakeNumbers { pattern, count } if progress.first_number.is_none() => {
             progress.first_number = Some(state.runs.take_numbers((event.account.clone(), pattern.clone()), *count));
         }
-        RunChange::Progress { .. } | RunChange::TakeNumbers { .. } => {}
+        RunChange::TakeNumbers { .. } => {}
         RunChange::Scanned { refused } => files::scanned(state, event, refused, naming)?,
         RunChange::Fetched { source, name, version, modified_ms, file } => {
             store_fetched(state, event, (*source, *name), *version, *modified_ms, file)?;
@@ -180,6 +227,7 @@ fn apply_run_change(
             note_downloads(state, event.id, files.iter().map(|(path, blob)| (path, *blob)));
         }
         RunChange::NameAtSite { site, first, paths } => {
+            gate::note_places(state, event, step, site, *first, paths);
             transfers::name_at_site(state, event, step, (site, *first, paths))?
         }
         RunChange::Legacy(LegacyRunChange::NotDelivered) => progress.is_in_doubt = false,
@@ -207,7 +255,7 @@ fn way_of_placing(event: &EventRecord, step: u32, account: Option<&AccountName>)
 
 fn place_files(
     state: &mut State,
-    (way, event): (WayIn, &EventRecord),
+    (event, step): (&EventRecord, u32),
     account: Option<&AccountName>,
     paths: &[FilePath],
     (moves, replaces): (bool, bool),
@@ -225,7 +273,10 @@ fn place_files(
         files.iter().for_each(|one| remove_name(state, one));
     }
     let (mut placed, mut taken) = (Vec::new(), BTreeSet::new());
-    for ((mut one, path), original) in files.into_iter().zip(paths).zip(originals) {
+    let way = way_of_placing(event, step, account);
+    let left_out = gate::left_out(state, event.id, step);
+    let all = (0..).zip(files.into_iter().zip(paths).zip(originals));
+    for (_, ((mut one, path), original)) in all.filter(|(position, _)| !left_out.contains_key(position)) {
         one.account = account.cloned().unwrap_or(one.account);
         one.file.path = path.clone();
         // Files from the same step never replace each other, and a run that was overtaken does not replace a newer file.
@@ -270,6 +321,7 @@ fn select_files(
     let is_found = |one: &&WorkFile| one.account == event.account && record_of(state, one).is_some();
     let found: Vec<_> = files.iter().filter(|one| !event.route.has_work_area() || is_found(one)).cloned().collect();
     reserve(state, event.id, &found)?;
+    gate::note_selection(state, &files);
     transfers::note_selection(state, event.id, &files, adds);
     transfers::note_selecting_step(state, event, step, &files);
     transfers::clear_marks_of_selected(state, event, step, &found);
@@ -277,7 +329,7 @@ fn select_files(
 }
 
 /// Adds the files to those that the run has selected.
-fn reserve(state: &mut State, event: EventId, files: &[WorkFile]) -> Result<(), Rejection> {
+pub(crate) fn reserve(state: &mut State, event: EventId, files: &[WorkFile]) -> Result<(), Rejection> {
     let mut selected = state.runs.rows.get(&event).map(|run| Vec::clone(&run.selected)).unwrap_or_default();
     selected.extend(files.iter().map(|one| (one.file.path.clone(), one.file.blob)));
     if legacy::has_limits(state) {

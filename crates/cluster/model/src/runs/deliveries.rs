@@ -14,7 +14,7 @@ use crate::outcome::Rejection;
 use crate::queue::EventRecord;
 use crate::routes::{ActionKind, Step};
 use crate::state::State;
-use crate::{TooManyFiles, legacy, transfers};
+use crate::{TooManyFiles, gate, legacy, transfers};
 
 /// The maximum number of files in one report, and therefore of the files that a crash can leave in doubt.
 pub const DELIVERIES_MAX: usize = 64;
@@ -116,6 +116,12 @@ impl Runs {
         }
     }
 
+    pub(crate) fn finish_without_delivery(&mut self, event: EventId, step: u32, positions: impl Iterator<Item = u32>) {
+        let mut deliveries = self.deliveries(event, step);
+        positions.for_each(|position| deliveries.set(position, DeliveryState::Delivered));
+        self.store_deliveries(event, step, deliveries);
+    }
+
     /// Whether a file of the event's `send` step may have reached its site.
     pub(crate) fn is_delivery_in_doubt(&self, event: &EventRecord) -> bool {
         let step = event.route.steps.get(event.next_step as usize);
@@ -166,6 +172,7 @@ pub(crate) fn report_deliveries(
         if delivery_state > former || (former, delivery_state) == (DeliveryState::InDoubt, DeliveryState::NotDelivered)
         {
             deliveries.set(position, delivery_state);
+            gate::note_send_state(state, event, step, position, delivery_state);
             if delivery_state == DeliveryState::Delivered {
                 transfers::note_sent(state, event, step, position..position + 1);
             }
@@ -187,7 +194,10 @@ pub(crate) fn resolve_deliveries(state: &mut State, event: &EventRecord, step: u
             transfers::note_sent(state, event, step, position..position + 1);
             deliveries.set(position, DeliveryState::Delivered);
         }
-        Some(position) => deliveries.set(position, DeliveryState::NotDelivered),
+        Some(position) => {
+            deliveries.set(position, DeliveryState::NotDelivered);
+            gate::note_send_state(state, event, step, position, DeliveryState::NotDelivered);
+        }
         None if has_happened => {
             let mut first = deliveries.done;
             for delivered in deliveries.rest.into_keys() {

@@ -82,7 +82,7 @@ pub(super) fn store_fetched(
     let (account, wanted) = (account.clone(), path.clone());
     let way = if event.route.passes_on() { WayIn::PassOn } else { WayIn::Fetch };
     // The old server may write the same name every day. A file that the partner has not collected must not be lost by that.
-    let is_collected = || state.file(&account, &wanted).is_some_and(|file| file.fetched_ms.is_some());
+    let is_collected = || state.file(&account, &wanted).is_some_and(|file| super::is_collected(state, &account, file));
     *path = if way == WayIn::PassOn && is_collected() {
         wanted.clone()
     } else if legacy::has_arrivals(state) {

@@ -50,8 +50,10 @@ use crate::table::Table;
 
 pub(crate) use branch_operations::act_on_deliveries;
 pub use branches::BranchProgress;
-pub(crate) use branches::{await_deliveries, await_failed_deliveries, note_dead_letter, note_end_of_delivery};
-pub(crate) use changes::{begin_failure_branch, end_failure_branch};
+pub(crate) use branches::{
+    await_deliveries, await_failed_deliveries, is_side_delivery, note_dead_letter, note_end_of_delivery,
+};
+pub(crate) use changes::{begin_failure_branch, end_failure_branch, reserve};
 pub use command::{ChangeRun, PublishFile, RunCommand};
 pub use conditions::{condition_of, governed_steps, is_condition, skips_every_delivery};
 pub use current_route::is_current_route_of;
@@ -62,10 +64,11 @@ pub use delivery_events::DeliveryOrigin;
 pub(crate) use delivery_events::start_resend;
 pub use file_fault::{FileFault, file_fault};
 pub(crate) use lost_reports::record_spare_reports;
+pub(crate) use publishing::is_collected;
 pub use publishing::{PublishedFile, waiting_since_ms};
 pub use rejection::RunRejection;
 pub use reservations::reserved_files;
-pub(crate) use reservations::{are_selections_indexed, note_selection};
+pub(crate) use reservations::{are_selections_indexed, note_selection, reserved_by_others};
 pub(crate) use results::drop_results;
 pub(crate) use run::RouteRun;
 pub use run::{
@@ -103,6 +106,11 @@ impl Runs {
     /// The files of runs that work on something other than the received file.
     pub fn files(&self) -> &Table<EventId, Vec<WorkFile>> {
         &self.files
+    }
+
+    /// The events that have files of this account in [`Runs::files`].
+    pub(crate) fn with_files_of(&self, account: &AccountName) -> impl Iterator<Item = EventId> {
+        self.files.with(account.clone()).map(|(event, _)| *event)
     }
 
     pub(crate) fn results(&self) -> &Table<(EventId, u32), WorkFile> {

@@ -105,9 +105,9 @@ fn publish_one(
     if state.partners.accounts().get(account).is_some_and(|row| row.incarnation() != *incarnation) {
         return Err(FormerAccount { name: account.clone() }.into());
     }
-    let may_replace = state
-        .file(account, path)
-        .is_some_and(|there| there.fetched_ms.is_some() || (*replaces && !is_newer(state, event, &source.file, there)));
+    let may_replace = state.file(account, path).is_some_and(|there| {
+        is_collected(state, account, there) || (*replaces && !is_newer(state, event, &source.file, there))
+    });
     let mut one = WorkFile { account: account.clone(), file: FileSubject { path: path.clone(), ..source.file } };
     // The properties are the sender's own notes, and could choose the receiver's route.
     let original = record_of(state, source).map(|row| FileRecord { properties: None, ..row.clone() });
@@ -137,6 +137,11 @@ fn publish_one(
         routing,
     );
     Ok(one)
+}
+
+/// Whether the receiver is known to have the file. If the account has several logins, one download does not show that.
+pub(crate) fn is_collected(state: &State, account: &AccountName, file: &FileRecord) -> bool {
+    file.fetched_ms.is_some() && (state.logins_of(account).nth(1).is_none() || !crate::gate::is_active(state))
 }
 
 /// Whether the sender got the file at the target after this one. A run that was overtaken does not replace it.

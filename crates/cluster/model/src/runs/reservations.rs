@@ -70,3 +70,16 @@ pub(super) fn reservations<'a>(
     let selected = runs.flat_map(|run| run.selected.iter().map(|(path, blob)| (path, *blob)));
     files.map(|one| (&one.file.path, one.file.blob)).chain(selected)
 }
+
+/// Whether a run that the file has not started has selected it under this name.
+pub(crate) fn reserved_by_others(
+    state: &State,
+    account: &AccountName,
+    path: &FilePath,
+    file: &crate::FileRecord,
+) -> bool {
+    let is_own = |id: &EventId| state.queue.events_of_contents(file.blob).any(|event| event.id == *id);
+    let others = state.runs.selecting.with(account.clone()).filter(|(id, _)| !is_own(id));
+    let mut selected = others.filter_map(|(id, _)| state.runs.rows.get(id)).flat_map(|run| run.selected.iter());
+    selected.any(|(other, blob)| other == path && *blob == file.blob)
+}

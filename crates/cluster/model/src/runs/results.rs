@@ -68,6 +68,7 @@ pub(super) fn release_results(
         transfers::note_nothing_left(state, event, step);
     }
     transfers::note_results(state, event, &files[kept..], inputs != Inputs::Included);
+    crate::gate::note_results(state, event, &files);
     set_work_files(state, event.id, files)?;
     drop_results(state, event.id);
     Ok(())

@@ -92,7 +92,7 @@ pub(crate) struct RunAdditions {
     pub(crate) branches: Option<super::branches::Branches>,
     /// The cut-offs that were still ahead when their guards ran.
     pub(crate) cut_offs_ms: Vec<u64>,
-    /// The run repeats a transfer that had been processed. Noted only if its route can hold it.
+    /// The run repeats a transfer that had been processed.
     pub(crate) repeats_processed: bool,
 }
 
@@ -199,8 +199,8 @@ pub enum RunChange {
     StartDeliveries,
     /// Compares the run's files with earlier ones, remembers them, and holds the run if there is a reason. Ends the step.
     Guard(Box<crate::GuardCheck>),
-    /// Holds the run before this step, if the step has [missed a cut-off](crate::guards::missed_cut_off) at the worker's time.
-    HoldAfterCutOff { now_ms: u64 },
+    /// Lets a [closed gate](crate::gate::is_closed) stop the run before this step, by the worker's time.
+    AskGate { now_ms: u64 },
     /// Mails each recipient a link to the run's files. Ends the step.
     Share { recipients: Vec<String>, terms: Box<crate::links::LinkTerms> },
     #[serde(skip)]
@@ -216,7 +216,7 @@ numbered! {
         Hold = 22,
         Publish = 23,
         StartDeliveries = 24,
-        Guard = 25, HoldAfterCutOff = 26,
+        Guard = 25, AskGate = 26,
         Share = 27,
     }
     Legacy(LegacyRunChange) { NotDelivered = 6, DownloadingOne = 11, }
@@ -270,6 +270,19 @@ impl Runs {
 
     pub fn run_failure(&self, event: EventId) -> Option<&RunFailure> {
         self.rows.get(&event)?.failure.as_ref()
+    }
+
+    /// The step at which the event stands, or at which it has failed while its failure steps run.
+    pub(crate) fn open_step(&self, event: &EventRecord) -> u32 {
+        self.run_failure(event.id).map_or(event.next_step, |failure| failure.progress.step)
+    }
+
+    pub(crate) fn cut_offs_ms(&self, event: EventId) -> &[u64] {
+        self.run_notes(event).and_then(|notes| notes.additions.get()).map_or(&[], |added| &added.cut_offs_ms)
+    }
+
+    pub(crate) fn selected_count(&self, event: EventId) -> usize {
+        self.rows.get(&event).map_or(0, |run| run.selected.len())
     }
 
     /// The files whose downloads a run has begun, but not stored, as its `fetch` step has described them.

@@ -139,8 +139,15 @@ pub(super) const PARTS: &[(RangeInclusive<u32>, usize, Part)] = &[
     (32..=VERSION, 97, integrations::snapshot::PROVISIONED),
     (32..=VERSION, 98, integrations::snapshot::GROUP_MEMBERS),
     (32..=VERSION, 99, integrations::snapshot::USED_ASSERTIONS),
+    (34..=VERSION, 100, crate::gate::snapshot::STANDINGS),
+    (34..=VERSION, 100, crate::gate::snapshot::DELIVERIES),
+    (34..=VERSION, 100, crate::gate::snapshot::FLIGHTS),
+    (34..=VERSION, 100, crate::gate::snapshot::VERSIONS),
+    (34..=VERSION, 100, crate::gate::snapshot::ADOPTION),
+    (34..=VERSION, 100, crate::gate::snapshot::NEXT_TO_EXAMINE),
+    (34..=VERSION, 101, transfers::snapshot::RECENT_UPLOADS),
 ];
-const PLACES: usize = 100;
+const PLACES: usize = 102;
 /// A later place is skipped while its tables are empty, so that a release without them has the same digest until they are used.
 const FIRST_PLACES: usize = 32;
 

@@ -25,7 +25,7 @@ pub(crate) struct DeliveryNotes {
     destination: Destination,
     attempts: u32,
     is_resend: bool,
-    /// The delivery was given up, and later work has made up for it.
+    /// The delivery does not decide the file's state: later work has made up for it, or its step has another main destination.
     is_superseded: bool,
 }
 
@@ -56,10 +56,11 @@ impl OtherRun {
     }
 
     /// Completes the record if the event is a delivery. The reason then names the destination, since it may become that of the file.
-    pub(super) fn completed_for(mut self, event: &EventRecord) -> Self {
+    pub(super) fn completed_for(mut self, state: &State, event: &EventRecord) -> Self {
         if let Some(origin) = event.delivery() {
             let (destination, is_resend) = (origin.destination.clone(), event.is_resend());
-            let notes = DeliveryNotes { destination, attempts: event.attempt, is_resend, is_superseded: false };
+            let is_superseded = self.state != TransferState::Held && crate::runs::is_side_delivery(state, event);
+            let notes = DeliveryNotes { destination, attempts: event.attempt, is_resend, is_superseded };
             self.failure = self.failure.map(|failure| notes.title() + &failure);
             self.route.1.clone_from(&origin.run_kind);
             self.delivery.change(|stored| *stored = Some(notes));
@@ -76,6 +77,16 @@ impl OtherRun {
 }
 
 impl TransferNotes {
+    /// When the main destination got the file, if the run `own` waits only for its other destinations.
+    pub(super) fn main_delivered_ms(&self, own: Option<EventId>) -> Option<u64> {
+        let of_run =
+            || self.runs.iter().filter(|run| Some(run.event) > own).filter_map(|run| Some((run, run.delivery()?)));
+        of_run().find(|(run, notes)| notes.is_superseded && !run.is_over)?;
+        let (main, _) =
+            of_run().filter(|(_, notes)| !notes.is_superseded && !notes.is_resend).max_by_key(|(run, _)| run.event)?;
+        (main.state == TransferState::Processed).then_some(main.since_ms)
+    }
+
     /// Keeps the deliveries that were given up in the list, but no longer counts them as failures.
     pub(super) fn supersede_deliveries(&mut self, is_meant: impl Fn(&OtherRun) -> bool) {
         for run in self.runs.iter_mut().filter(|run| run.is_over && run.delivery().is_some() && is_meant(run)) {
@@ -99,7 +110,16 @@ pub(crate) fn note_delivery(state: &mut State, event: &EventRecord, transfer_sta
         is_over: transfer_state == TransferState::Processed,
         ..other_run(state, event, transfer_state, None)
     };
-    send_notes(state, vec![(other_transfers(state, event), TransferNote::Run { run, change: None })]);
+    let mut notes = vec![(other_transfers(state, event), TransferNote::Run { run: run.clone(), change: None })];
+    // A file that the gate has left out is neither delivered by this event nor a failure.
+    let step = event.route.steps.len().saturating_sub(1) as u32;
+    for (position, reason) in crate::gate::left_out(state, event.id, step) {
+        let mut run = OtherRun { state: TransferState::FailedSubtransmission, failure: Some(reason), ..run.clone() };
+        run.delivery.change(|stored| stored.iter_mut().for_each(|notes| notes.is_superseded = true));
+        let transfers = super::run_names::whole_transfer_at(state, event, position).into_iter().collect();
+        notes.push((transfers, TransferNote::Run { run, change: None }));
+    }
+    send_notes(state, notes);
 }
 
 /// Stops counting the deliveries of a completed run's own file that an operator has given up in favour of other steps.
@@ -202,6 +222,20 @@ pub fn deliveries_of(state: &State, row: &Transfer) -> Vec<TransferDelivery> {
     }
     all.sort_by_key(|one| one.event);
     all
+}
+
+/// The sites that have got a file, or a part of it, although it is shown as failed or held.
+pub fn sites_despite_problem(state: &State, row: &Transfer) -> Vec<String> {
+    if matches!(row.standing().state, TransferState::Processed | TransferState::InProgress) {
+        return Vec::new();
+    }
+    let delivered = deliveries_of(state, row).into_iter().filter(|one| one.status == DeliveryStatus::Delivered);
+    let named = row.names().iter().filter_map(|name| match &name.place {
+        NameScope::Site { site, sent_ms: Some(_), .. } => Some(site.clone()),
+        _ => None,
+    });
+    let sites = delivered.filter(|one| !one.destination.is_account).map(|one| one.destination.name).chain(named);
+    std::collections::BTreeSet::from_iter(sites).into_iter().collect()
 }
 
 /// The row's receiver has only the first of the names that steps have given to its files there.

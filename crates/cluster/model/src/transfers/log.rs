@@ -145,6 +145,7 @@ fn evict(state: &mut State, id: TransferId) {
     let Some(row) = state.transfers.rows.remove(&id) else { return };
     if row.brought_contents() {
         state.transfers.by_blob.remove(&row.blob);
+        super::recent_uploads::keep_if_recent(state, &row);
     }
     state.transfers.by_account.remove(&(row.account.clone(), row.id));
     if let Some(key) = request_key(&row) {

@@ -147,6 +147,13 @@ pub(crate) fn note_nothing_left(state: &mut State, event: &EventRecord, step: u3
     }
 }
 
+/// Marks the run's file at `position`, which a later version has overtaken.
+pub(crate) fn note_outdated(state: &mut State, event: &EventRecord, position: u32) {
+    if let Some(file) = super::run_names::whole_transfer_at(state, event, position) {
+        change_mark(state, file, MarkChange::Set(Undelivered::Outdated));
+    }
+}
+
 /// Marks the files of a completed run whose conditions have excluded every delivery. Call this while the run still exists.
 pub(crate) fn note_unmet_conditions(state: &mut State, event: &EventRecord) {
     // A run without files has found none, or has left them to another run.

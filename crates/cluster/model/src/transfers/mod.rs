@@ -11,6 +11,7 @@
 //! | `undelivered`, `marks` | files that nothing delivers |
 //! | `notable` | the index of failed and waiting rows |
 //! | `report`, `counting` | monthly figures |
+//! | `recent_uploads` | recognising a repeated proposal after its row has left the log |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod counting;
@@ -22,6 +23,7 @@ mod marks;
 mod notable;
 mod notes;
 mod own_run;
+mod recent_uploads;
 mod rejection;
 mod report;
 mod run_names;
@@ -42,7 +44,7 @@ use crate::table::Table;
 
 pub(crate) use counting::{DROPPED_PER_TICK, count_delivery, count_final_name, count_new_transfer};
 pub(crate) use deliveries::note_delivery;
-pub use deliveries::{DeliveryStatus, TransferDelivery, deliveries_of};
+pub use deliveries::{DeliveryStatus, TransferDelivery, deliveries_of, sites_despite_problem};
 pub use earlier_deliveries::{EarlierDeliveries, EarlierDelivery, earlier_deliveries};
 pub(crate) use file_names::NameBound;
 pub use file_names::{DeliveryId, KnownName, NameScope};
@@ -50,8 +52,8 @@ pub(crate) use log::{
     add_late_arrival, complete_since_ms, evict_expired, evict_if_finished, prune, report_to_transfer,
 };
 pub(crate) use marks::{
-    MarkChange, change_mark, clear_marks_of_selected, keep_fault, note_nothing_left, note_replaced_steps,
-    note_unmet_conditions, owed_steps, return_to_log,
+    MarkChange, change_mark, clear_marks_of_selected, keep_fault, note_nothing_left, note_outdated,
+    note_replaced_steps, note_unmet_conditions, owed_steps, return_to_log,
 };
 pub use notes::has_waiting_notes;
 pub(crate) use notes::{AddressedNote, TransferNote, take_note, track_if_changed, work_on_notes};
@@ -84,6 +86,7 @@ pub struct Transfers {
     report_rows: Table<(Month, AccountName), ReportRow>,
     /// At most one row.
     report_starts: Table<(), ReportStart>,
+    recent_uploads: crate::indexed_table::IndexedTable<BlobId, recent_uploads::RecentUpload>,
     // Derived from the tables, and not stored.
     by_blob: OrderedMap<BlobId, TransferId>,
     ended: OrderedSet<TransferId>,
@@ -131,6 +134,7 @@ impl Transfers {
 
     pub(crate) fn redate(&mut self, by: Correction) {
         self.rows.change_all(|row| by.redate_transfer(row));
+        self.recent_uploads.change_all(|row| by.redate(&mut row.stored_ms));
         self.report_starts.change_all(|row| by.redate(&mut row.since_ms));
         let month = Month::containing(by.to_ms);
         for (key, row) in self.report_rows.clone().iter().filter(|(key, _)| key.0 > month) {

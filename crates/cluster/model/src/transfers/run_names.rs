@@ -85,13 +85,16 @@ pub(crate) fn name_at_site(
 
 /// Records that the step has finished the files at these positions. For a `send` step, this means that they have arrived.
 pub(crate) fn note_sent(state: &mut State, event: &EventRecord, step: u32, positions: Range<u32>) {
+    crate::gate::note_arrivals(state, event, step, positions.clone());
     let is_send = matches!(event.route.steps.get(step as usize), Some(Step::Action { kind: ActionKind::Send, .. }));
     if !is_send || !legacy::has_full_records(state) {
         return;
     }
     count_sent(state, event, positions.clone());
     crate::file_archive::keep_sent(state, event, step, positions.clone());
-    expectations::count_expected_deliveries(state, event, positions.clone());
+    if !crate::runs::is_side_delivery(state, event) {
+        expectations::count_expected_deliveries(state, event, positions.clone());
+    }
     let note = |position| -> Option<AddressedNote> {
         let delivery = DeliveryId { event: event.id, step, position };
         let transfers = carried_by(state, event.id, transfer_at(state, event, position)?);
@@ -119,6 +122,12 @@ pub(crate) fn transfer_at(state: &State, event: &EventRecord, position: u32) -> 
         Some(files) => files.get(position as usize).map(|one| one.file.transfer),
         None => event.file().filter(|_| position == 0).map(|file| file.transfer),
     }
+}
+
+/// Like [`transfer_at`], unless the file is one of several parts, which stand together.
+pub(super) fn whole_transfer_at(state: &State, event: &EventRecord, position: u32) -> Option<TransferId> {
+    let neighbours = [position.wrapping_sub(1), position + 1].map(|other| transfer_at(state, event, other));
+    transfer_at(state, event, position).filter(|own| !neighbours.contains(&Some(*own)))
 }
 
 /// One of the run's transfers, plus the transfers whose files were merged into its file.

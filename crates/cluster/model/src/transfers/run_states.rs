@@ -97,6 +97,13 @@ pub(crate) fn spread_state(
         // A run that started before the upgrade has not recorded its files.
         notes.transfers.extend(&transfers);
     });
+    if let Some(held) = hold.as_ref().and_then(|_| crate::gate::objected_files(state, &event, &transfers)) {
+        let mut waiting = std::mem::replace(&mut transfers, held);
+        waiting.retain(|other| transfers.binary_search(other).is_err());
+        let reason = format!("waiting for a decision about other files of event {id}");
+        let run = other_run(state, &event, TransferState::InProgress, Some(&reason));
+        send_notes(state, vec![(waiting, TransferNote::Run { run, change: Some(TransferChange::Waiting) })]);
+    }
     let run = other_run(state, &event, transfer_state, failure);
     let notes = hold.into_iter().chain([TransferNote::Run { run, change: Some(change) }]);
     send_notes(state, notes.map(|note| (transfers.clone(), note)).collect());
@@ -108,6 +115,7 @@ pub(crate) fn spread_decision(state: &mut State, event: &EventRecord, hold: &cra
         take_note(state, file.transfer, &TransferNote::Hold(Box::new(hold.clone())));
     }
     let transfers = other_transfers(state, event);
+    let transfers = crate::gate::objected_files(state, event, &transfers).unwrap_or(transfers);
     send_notes(state, vec![(transfers, TransferNote::Hold(Box::new(hold.clone())))]);
 }
 
@@ -120,7 +128,7 @@ pub(super) fn other_run(
     let (route, failure) = (event.route_key(), failure.map(str::to_owned));
     let (since_ms, delivery) = (state.header.clock_ms, Added::default());
     OtherRun { event: event.id, route, state: transfer_state, failure, since_ms, is_over: false, delivery }
-        .completed_for(event)
+        .completed_for(state, event)
 }
 
 /// Propagates a run's success to its other transfers.

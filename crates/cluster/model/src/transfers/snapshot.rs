@@ -11,6 +11,7 @@ pub(crate) const REPORT_ROWS: Part =
     Part { is_kept: true, ..table_part!(positional, |state| state.transfers.report_rows) };
 /// The figures that the rows of [`REPORT_ROWS`] do not hold themselves.
 pub(crate) const LATER_FIGURES: Part = Part { write: write_later_figures, read: read_later_figures, ..Part::EMPTY };
+pub(crate) const RECENT_UPLOADS: Part = table_part!(always_named, |state| state.transfers.recent_uploads);
 pub(crate) const REPORT_START: Part = table_part!(named, |state| state.transfers.report_starts);
 
 fn index_transfers(state: &mut State) {

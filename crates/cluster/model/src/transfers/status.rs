@@ -77,6 +77,11 @@ impl Transfer {
                 (TransferState::FailedSubtransmission, worst.failure.or(Some(reason.as_str())));
         }
         let Some(notes) = self.notes.get() else { return worst };
+        if state == TransferState::InProgress
+            && let Some(at_ms) = notes.main_delivered_ms(event)
+        {
+            worst = TransferStatus { state: TransferState::Processed, failure: None, event, ended_ms: Some(at_ms) };
+        }
         if notes.quarantined > 0 && !state.is_failure() {
             worst.state = TransferState::FailedSubtransmission;
             worst.failure = worst.failure.or(Some("the file is in the quarantine"));

@@ -74,6 +74,10 @@ pub(crate) enum Undelivered {
     NothingLeft,
     /// The file has met the condition of no step that delivers.
     ConditionsNotMet,
+    /// A later version had reached the path that the file would have replaced.
+    Outdated,
+    /// A person has released a twin in its place.
+    Replaced,
 }
 
 /// Why a file is not delivered, as shown to users. Partners may read the reason, so it names no site, route or other account.
@@ -88,7 +92,7 @@ impl Undelivered {
         match self {
             Self::NoRoute { .. } => Some(UndeliveredKind::NoRoute),
             Self::TemporaryName => Some(UndeliveredKind::TemporaryName),
-            Self::DeliverySkipped(_) | Self::NothingLeft | Self::ConditionsNotMet => {
+            Self::DeliverySkipped(_) | Self::NothingLeft | Self::ConditionsNotMet | Self::Outdated | Self::Replaced => {
                 Some(UndeliveredKind::DeliverySkipped)
             }
             Self::AwaitsRun { .. } | Self::ContinuedBy(_) => None,
@@ -103,6 +107,8 @@ impl Undelivered {
                 format!("after a failure, the run was repeated without its {} step", kinds.join(" and "))
             }
             Self::NothingLeft => "a step has found nothing to deliver in the file, as in an empty archive".to_owned(),
+            Self::Replaced => "the file was withdrawn in favour of a later copy".to_owned(),
+            Self::Outdated => "a later version of the file had already been delivered".to_owned(),
             Self::ConditionsNotMet => "the file meets none of the conditions for a delivery".to_owned(),
             Self::AwaitsRun { .. } | Self::ContinuedBy(_) => return None,
         };

@@ -130,9 +130,12 @@ fn a_lost_node_starts_no_delivery_twice_and_all_have_the_same_number() {
 }
 
 #[test]
-fn failure_steps_run_once_when_all_have_ended_and_a_retry_completes_the_run() {
+fn failure_steps_run_for_each_new_failure_and_a_retry_completes_the_run() {
     let mut state = started_with(&[Step::OnFailure, Step::CHECKSUM]);
     end(&mut state, ONE, failed());
+    assert_eq!(state.runs.run_failure(RUN).unwrap().reason, "delivery to one: no");
+    assert_eq!(claimed(&mut state, 1, 1), [RUN]);
+    end(&mut state, RUN, WorkEnd::Done);
     assert_eq!(states(&state), ["blocked", "dead", "leased"]);
     let standing = row(&state).standing();
     assert_eq!((standing.failure, standing.event), (Some("delivery to one: no"), Some(ONE)));

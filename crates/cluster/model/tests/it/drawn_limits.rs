@@ -36,6 +36,7 @@ fn limits() -> Limits {
         uncounted_references: 1,
         name_probes: 1,
         deadline_results: 2,
+        replaced_paths: 1,
     }
 }
 

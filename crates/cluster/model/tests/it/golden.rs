@@ -257,7 +257,7 @@ fn values_guards_and_holds_keep_their_encoding() {
     keeps([flotilla_model::FileFault::UnexpectedName, flotilla_model::FileFault::UnexpectedContents], "1112");
     keeps_step(Step::Action { kind: ActionKind::Read, settings: "{}".to_owned() }, "0813027b7d");
     keeps(RunChange::Guard(Box::new(crate::guards::numbered(7))), "190080b8992900000000000000010001000107");
-    keeps(RunChange::HoldAfterCutOff { now_ms: 300 }, "1aac02");
+    keeps(RunChange::AskGate { now_ms: 300 }, "1aac02");
     keeps_step(Step::Action { kind: ActionKind::Guard, settings: "{}".to_owned() }, "0817027b7d");
     keeps(
         RunChange::Hold(HoldRequest { reason: "no".to_owned(), earlier: Some(TransferId(7)), repeats_step: false }),

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_model::guards::missed_cut_off;
 use flotilla_model::*;
 use proptest::prelude::*;
 
@@ -101,7 +100,7 @@ pub(crate) fn judged(state: &mut State, (account, file, length): (&str, &str, u6
 }
 
 fn answer(state: &mut State, event: EventId, answer: fn(DecisionRequest) -> EventAction) {
-    let request = DecisionRequest { attempts: vec![state.runs.hold(event).unwrap().attempt], comment: String::new() };
+    let request = DecisionRequest { attempts: vec![state.runs.hold(event).unwrap().attempt], ..Default::default() };
     apply(state, [operate(event, answer(request))]);
     assert!(state.runs.hold(event).is_none());
 }
@@ -219,9 +218,9 @@ fn a_full_memory_holds_new_files_and_forgets_none() {
     for (account, length) in [("a", 1), ("a", 2), ("b", 1)] {
         assert_eq!(judged(&mut state, (account, "pay", length), by_contents()), "");
     }
-    assert!(judged(&mut state, ("b", "pay", 2), by_contents()).ends_with("raise Guards.maxEntries"));
+    assert!(judged(&mut state, ("b", "pay", 2), by_contents()).contains("raise Guards.maxEntries,"));
     let reason = judged(&mut state, ("a", "pay", 1), by_contents());
-    assert!(reason.contains("raise Guards.maxEntriesPerAccount; pay has the same contents"), "{reason}");
+    assert!(reason.contains("raise Guards.maxEntriesPerAccount, and release the file to have it checked"), "{reason}");
     assert_eq!(state.guards.usage().files, 3);
 }
 
@@ -263,13 +262,15 @@ fn a_delivery_after_the_cut_off_is_held_once() {
     let mut state = guarded();
     upload(&mut state, "a", "pay", 10);
     let event = next_event(&mut state);
-    assert_eq!(decide(&mut state, event, GuardCheck { cut_off_ms: Some(CREATED_MS), ..plain() }), "");
-    let missed = |state: &State, now_ms| missed_cut_off(state, state.queue.events().get(&event).unwrap(), 1, now_ms);
-    assert_eq!([missed(&state, CREATED_MS - 1), missed(&state, CREATED_MS)], [None, Some(CREATED_MS)]);
-    change(&mut state, event, RunChange::HoldAfterCutOff { now_ms: CREATED_MS });
+    assert_eq!(decide(&mut state, event, GuardCheck { cut_off_ms: Some(CREATED_MS + 1), ..plain() }), "");
+    let is_closed =
+        |state: &State, now_ms| gate::is_closed(state, state.queue.events().get(&event).unwrap(), 1, now_ms);
+    assert_eq!([is_closed(&state, CREATED_MS), is_closed(&state, CREATED_MS + 1)], [false, true]);
+    passes(&mut state, 1);
+    change(&mut state, event, RunChange::AskGate { now_ms: CREATED_MS + 1 });
     ended(&mut state, event, WorkEnd::Returned);
     answer(&mut state, event, EventAction::Release);
-    assert_eq!((state.queue.events().get(&event).unwrap().next_step, missed(&state, u64::MAX)), (1, None));
+    assert_eq!((state.queue.events().get(&event).unwrap().next_step, is_closed(&state, u64::MAX)), (1, false));
 }
 
 #[derive(Clone, Debug)]

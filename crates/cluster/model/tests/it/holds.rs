@@ -21,7 +21,7 @@ pub(crate) fn holds(state: &mut State, event: EventId, reason: &str) {
 }
 
 fn decision(attempt: u32) -> DecisionRequest {
-    DecisionRequest { attempts: vec![attempt], comment: "checked".to_owned() }
+    DecisionRequest { attempts: vec![attempt], comment: "checked".to_owned(), ..Default::default() }
 }
 
 pub(crate) fn release(event: EventId, attempt: u32) -> Command {
@@ -187,6 +187,9 @@ fn a_file_that_has_not_passed_its_checks_is_not_sent_after_its_event_has_ended()
         let mut state = cluster(vec![action(Guard), action(Send)]);
         let event = arrives(&mut state, "pay", 1);
         let (node, worker, result) = (NodeId(1), WorkerId(1), StepResult::Failed { message: "no".to_owned() });
+        if has_passed {
+            change(&mut state, event, RunChange::Guard(Box::new(crate::guards::with_id("1"))));
+        }
         let kind = last_step.to_owned();
         let steps = vec![StepReport { step: 0, kind, attempt: 1, node, worker, started_ms: 1, duration_us: 1, result }];
         let results = vec![WorkResult { event, attempt: 1, worker, steps, end: failed() }];

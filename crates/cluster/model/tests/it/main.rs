@@ -18,6 +18,7 @@
 //! | `as2_inbox`, `as2_outbox` | received and sent AS2 messages |
 //! | `grants` | invitations, password resets, codes and the cluster's own mail |
 //! | `links` | links to files, file requests and the `share` step |
+//! | `gate` | the gate before every delivery |
 //! | `guards` | the decisions of guards, and their memory |
 //! | `holds` | held files, and the decisions about them |
 //! | `file_archive` | archived files, and sending them again |
@@ -79,6 +80,7 @@ mod file_values;
 mod files;
 mod folders;
 mod formats;
+mod gate;
 mod golden;
 mod grants;
 mod guards;

@@ -276,6 +276,16 @@ fn a_file_that_reaches_neither_server_is_marked() {
 }
 
 #[test]
+fn a_file_has_no_route_if_its_flow_has_moved_without_routes() {
+    let mut state = cluster(Vec::new());
+    let to_old = when(Selector { passes_on: true, names: vec!["*.xml".to_owned()], ..Selector::default() });
+    apply(&mut state, [route("a", "file.received.to-old", to_old), flow(Flow::Moved)]);
+    apply(&mut state, [stored("a", "pay.xml", 1, 1), stored("a", "notes.txt", 2, 1), flow(Flow::Old)]);
+    let waiting: Vec<_> = transfers::waiting_files(&state).map(|(row, kind)| (row.path.as_str(), kind)).collect();
+    assert_eq!(waiting, [("pay.xml", UndeliveredKind::NoRoute)]);
+}
+
+#[test]
 fn only_a_schedule_that_passes_files_on_runs_before_the_move() {
     let mut state = importing();
     apply(&mut state, [flow(Flow::Old)]);

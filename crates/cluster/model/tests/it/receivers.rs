@@ -111,6 +111,10 @@ fn a_waiting_file_follows_a_correction_but_reaches_no_successor() {
             number("1"),
             "taken over",
         ),
+        ("an early old successor", vec![], vec![customer("bob", "1"), remove("ann")], number("1"), "taken over"),
+        ("a vacancy and a new account", vec![remove("ann")], vec![customer("cy", "1")], number("1"), "taken over"),
+        ("a vacancy and an old account", vec![remove("ann")], vec![customer("bob", "1")], number("1"), "taken over"),
+        ("a corrected duplicate", vec![], vec![customer("bob", "1"), customer("bob", "2")], number("1"), "ann"),
         ("a reused name", vec![], vec![remove("ann"), customer("ann", "5")], ann(), "taken over"),
     ];
     for (case, before, after, key, expected) in cases {

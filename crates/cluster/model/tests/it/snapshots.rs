@@ -258,6 +258,7 @@ fn filled_completely() -> State {
     crate::audit_evidence::fill(&mut state);
     crate::as2_inbox::fill(&mut state);
     crate::guards::fill(&mut state);
+    crate::gate::fill(&mut state);
     crate::file_archive::fill(&mut state);
     crate::grants::fill(&mut state);
     crate::reviews::fill(&mut state);
@@ -274,7 +275,14 @@ fn filled_completely() -> State {
 /// In the formats of release 0.9 or 0.10, a node writes the bytes that those releases write. No other old version is written.
 fn check_rewriting(state: &State, sample: &[u8]) {
     let (version, written) = (version_of(sample), encoded(state));
-    assert_eq!(version_of(&written), if version <= 24 { 24 } else { version.max(32) });
+    assert_eq!(
+        version_of(&written),
+        match version {
+            ..=24 => 24,
+            25..=32 => 32,
+            _ => 34,
+        }
+    );
     assert!(version != version_of(&written) || written == sample, "version {version} is written in another form");
     assert_eq!(State::check_snapshot(&mut written.as_slice()).ok(), Some(state.digest()), "version {version}");
     let read = State::decode_snapshot(&mut written.as_slice()).unwrap();
@@ -343,7 +351,7 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
         check_rewriting(&state, &sample);
         let states: Vec<_> = state.queue.events().values().map(|event| event.state.name()).collect();
         assert_eq!(states[..5], ["dead", "leased", "ready", "ready", "blocked"], "version {version}");
-        assert_eq!(states.len(), 5 + usize::from(version >= 21) + 2 * usize::from(version >= 29), "version {version}");
+        assert_eq!(states.len(), 5 + [21, 29, 29, 34].iter().filter(|since| version >= **since).count(), "{version}");
         assert_eq!(&*state.queue.events().get(&EventId(4)).unwrap().data().unwrap().read().unwrap(), b"7");
         crate::reserve::reopen(&mut state);
         ended(&mut state, EventId(2), WorkEnd::Done);

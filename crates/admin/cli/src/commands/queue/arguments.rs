@@ -96,9 +96,9 @@ pub(crate) enum QueueCommand {
         #[command(flatten)]
         answer: AnswerArguments,
     },
-    /// Release held events: each continues after the step that has held it.
+    /// Release held events: each continues where it was held.
     ///
-    /// With --all: every held event that matches the filters.
+    /// With --all: every held event that matches the filters. To repeat a delivery, give exactly one number.
     #[command(after_help = exit_codes::CHANGES)]
     Release(HoldArguments),
     /// Reject held events: each ends as failed, and its files stay.

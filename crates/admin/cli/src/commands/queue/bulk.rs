@@ -5,8 +5,9 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_api::{CHANGED_EVENTS_MAX, EventView, EventsChanged, RefusedEvent, Resolution, StepChange};
+use flotilla_api::{CHANGED_EVENTS_MAX, DecideRequest, EventsChanged, RefusedEvent, Resolution, StepChange};
 use flotilla_client::{Client, ClientError};
+use flotilla_model::EventId;
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 
@@ -18,8 +19,6 @@ use crate::standard_input::confirm;
 
 /// The number of refusals shown as text; `--json` prints all of them.
 const REFUSED_SHOWN: usize = 20;
-/// Up to this many events are read individually to check whether a warning is needed.
-const EXAMINED_MAX: usize = 100;
 
 pub(super) enum Operation {
     Retry { steps: Option<Vec<StepChange>> },
@@ -28,6 +27,8 @@ pub(super) enum Operation {
     Discard,
     Resolve(Resolution),
     Decide { is_release: bool, comment: String },
+    // Only this operation can consent to a repeated delivery.
+    ReleaseOne { id: u64, comment: String },
 }
 
 /// The combined outcome for all selected events.
@@ -53,6 +54,7 @@ impl Operation {
             Self::Discard => client.discard_events(ids).await,
             Self::Resolve(answer) => client.resolve_events(ids, *answer).await,
             Self::Decide { is_release, comment } => client.decide_events(ids, *is_release, comment).await,
+            Self::ReleaseOne { id, comment } => release_one(client, *id, comment).await,
         }
     }
 
@@ -61,7 +63,7 @@ impl Operation {
         match self {
             Self::Retry { .. } | Self::RetryWithCurrentRoute | Self::Discard => Some("dead".to_owned()),
             Self::Resolve(_) => Some("outcome-unknown".to_owned()),
-            Self::Decide { .. } => Some("held".to_owned()),
+            Self::Decide { .. } | Self::ReleaseOne { .. } => Some("held".to_owned()),
             Self::Cancel => None,
         }
     }
@@ -69,7 +71,7 @@ impl Operation {
     fn in_words(&self) -> &'static str {
         match self {
             Self::Retry { .. } => "retried",
-            Self::Decide { is_release: true, .. } => "released",
+            Self::Decide { is_release: true, .. } | Self::ReleaseOne { .. } => "released",
             Self::Decide { is_release: false, .. } => "rejected",
             Self::Cancel => "cancelled",
             Self::Discard => "discarded",
@@ -81,7 +83,11 @@ impl Operation {
 }
 
 pub(super) async fn decide(arguments: HoldArguments, is_release: bool, format: Format) -> Result<()> {
-    let operation = Operation::Decide { is_release, comment: arguments.comment.unwrap_or_default() };
+    let comment = arguments.comment.unwrap_or_default();
+    let operation = match arguments.selection.ids.as_slice() {
+        [id] if is_release => Operation::ReleaseOne { id: *id, comment },
+        _ => Operation::Decide { is_release, comment },
+    };
     run(&crate::connection::connect(&arguments.connection)?, operation, &arguments.selection, format).await
 }
 
@@ -92,7 +98,6 @@ pub(super) async fn run(
     format: Format,
 ) -> Result<()> {
     if !selection.all {
-        warn_of_sent_files(client, &operation, &selection.ids).await;
         return change(client, &operation, &selection.ids, format).await;
     }
     let mut query = select::query(&selection.filter);
@@ -105,7 +110,6 @@ pub(super) async fn run(
     if matches!(operation, Operation::Decide { is_release: true, .. }) {
         ids = reasons::review(client, ids, selection.filter.reason.as_deref()).await?;
     }
-    warn_of_sent_files(client, &operation, &ids).await;
     if selection.dry_run {
         let changes = Changes { selected: ids.len() as u64, is_dry_run: true, ..Changes::default() };
         let text = |_: &Changes| format!("{} events would be {}", ids.len(), operation.in_words());
@@ -117,34 +121,24 @@ pub(super) async fn run(
     change(client, &operation, &ids, format).await
 }
 
-/// A schedule selects its files again in each run, including those that a discarded run has sent but not moved away.
-async fn warn_of_sent_files(client: &Client, operation: &Operation, ids: &[u64]) {
-    const ADVICE: &str = "move the sent files out of the schedule's folder, or its next run sends them again";
-    if !matches!(operation, Operation::Discard | Operation::Cancel) {
-        return;
+/// Releases a single event, and returns the outcome in the same form as for several events.
+async fn release_one(client: &Client, id: u64, comment: &str) -> Result<EventsChanged, ClientError> {
+    // The consent covers only the copies that are printed here. If the event cannot be read, the release reports that.
+    let mut request = DecideRequest { comment: comment.to_owned(), copies: Some(0), ..DecideRequest::default() };
+    if let Some(hold) = client.event(id).await.ok().and_then(|event| event.hold) {
+        hold.earlier_deliveries.iter().for_each(|line| remark(line));
+        request.attempt = Some(hold.attempt);
+        request.copies = hold.copies;
     }
-    if ids.len() > EXAMINED_MAX {
-        return remark(&format!("warning: if any of these events is a run of a schedule that sends files, {ADVICE}"));
-    }
-    for id in ids {
-        // If an event cannot be read, the change request reports that.
-        match client.event(*id).await.ok().filter(may_have_sent).map(|event| event.started_by) {
-            Some(Some(run)) => remark(&format!(
-                "warning: event {id} is one destination of the scheduled run {run}, which ends without its later steps. The other \
-                 destinations may have the files: {ADVICE}"
-            )),
-            Some(None) => remark(&format!("warning: event {id} may have sent files: {ADVICE}")),
-            None => {}
-        }
-    }
-}
-
-fn may_have_sent(event: &EventView) -> bool {
-    let is_send = |step| serde_json::to_value(step).is_ok_and(|step| step["type"] == "send");
-    let is_scheduled = event.kind.starts_with("file.scheduled.")
-        || (event.destination.is_some()
-            && event.steps.first().is_some_and(|step| step.as_change().kind() == "schedule"));
-    is_scheduled && event.steps.iter().take(event.next_step as usize + 1).any(is_send)
+    let unchanged = EventsChanged { changed: 0, refused: Vec::new(), quarantined: Vec::new(), log_index: 0 };
+    let error = match client.decide_event(id, true, &request).await {
+        Ok(done) => return Ok(EventsChanged { changed: 1, log_index: done.log_index, ..unchanged }),
+        Err(error) => error,
+    };
+    let problem = error.problem().filter(|problem| matches!(problem.code.as_str(), "wrong-state" | "not-found"));
+    let Some(problem) = problem else { return Err(error) };
+    let refused = RefusedEvent { id: EventId(id), code: problem.code.clone(), detail: problem.detail.clone() };
+    Ok(EventsChanged { refused: vec![refused], ..unchanged })
 }
 
 /// Changes events in as many requests as needed and prints the results. Fails if any event was refused or the command stopped early.
@@ -231,21 +225,6 @@ fn bar(count: usize) -> ProgressBar {
 mod tests {
     use super::*;
     use crate::exit::{UNAVAILABLE, code_of};
-
-    #[test]
-    fn a_scheduled_run_that_reached_a_send_step_may_have_sent_files() {
-        let event = |kind: &str, next_step: u32| {
-            let steps = serde_json::json!([{"type": "schedule", "every": "1m"}, {"type": "send", "site": "bank"}, {"type": "delete"}]);
-            let event = serde_json::json!({
-                "id": 6, "kind": kind, "account": "bob", "lane": "bob", "priority": 4, "origin": 1, "size_bytes": 0,
-                "attempt": 1, "failures": 1, "lost_leases": 0, "state": "dead", "next_step": next_step, "steps": steps,
-                "created_at": "2026-01-01T00:00:00Z", "state_at": "2026-01-01T00:00:00Z",
-            });
-            serde_json::from_value::<EventView>(event).unwrap()
-        };
-        assert!(may_have_sent(&event("file.scheduled.pay", 1)) && may_have_sent(&event("file.scheduled.pay", 2)));
-        assert!(!may_have_sent(&event("file.scheduled.pay", 0)) && !may_have_sent(&event("file.received", 2)));
-    }
 
     #[test]
     fn a_partial_bulk_change_does_not_report_that_nothing_changed() {

@@ -7,6 +7,7 @@
 //! | `select` | selection of events |
 //! | `reasons` | the reasons of held events, before many are released |
 //! | `bulk` | `retry`, `cancel`, `discard`, `resolve`, `release`, `reject` |
+//! | `unfinished` | the waiting work of a disabled or removed account, and of deleted files |
 
 pub(crate) mod arguments;
 mod bulk;
@@ -17,6 +18,7 @@ mod reasons;
 mod select;
 mod show;
 mod stats;
+mod unfinished;
 
 use anyhow::Result;
 use flotilla_api::{LaneChange, Resolution};
@@ -30,6 +32,7 @@ use crate::watch;
 
 use bulk::Operation;
 pub(super) use stats::room_text;
+pub(super) use unfinished::{remark_on_events_of_account, remark_on_events_of_files};
 
 pub(super) async fn run(command: QueueCommand, format: Format) -> Result<()> {
     use QueueCommand as Q;

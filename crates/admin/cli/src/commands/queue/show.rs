@@ -16,6 +16,7 @@ pub(super) fn text(event: &EventView) -> String {
         _ if event.destination.is_some() => "several files".to_owned(),
         _ => format!("{} of data", bytes(event.size_bytes)),
     };
+    let copies = event.hold.as_ref().map(|hold| hold.earlier_deliveries.join("; "));
     let facts = [
         ("event", Some(format!("{}, {} of {}", event.id, event.kind, event.account))),
         ("about", Some(about)),
@@ -24,6 +25,7 @@ pub(super) fn text(event: &EventView) -> String {
         ("state", Some(state(event))),
         ("reason", event.reason.clone()),
         ("earlier file", event.hold.as_ref().and_then(|hold| Some(hold.earlier.as_ref()?.in_words()))),
+        ("copies", copies.filter(|lines| !lines.is_empty())),
         ("held files", event.held_files.as_ref().map(held_files)),
         ("lane", Some(format!("{}, priority {}", event.lane, event.priority))),
         ("ordering key", event.ordering_key.clone()),

@@ -96,7 +96,7 @@ impl Choices {
     pub(super) fn list_for(&self, step: &str, setting: &str) -> Option<NameList<'_>> {
         let new_key = Some(("/console/new-key", "Add a key"));
         let (kind, partners, add) = match (step, setting) {
-            ("send", "site" | "sites" | "extras_for") => {
+            ("send", "site" | "sites" | "extras_for" | "main") => {
                 (DESTINATION, Some(PARTNERS_SITE), Some(("/console/new-site", "Add a site")))
             }
             (_, "site") => (Integration::SITE, Some(PARTNERS_SITE), Some(("/console/new-site", "Add a site"))),

@@ -135,7 +135,7 @@ impl StepInput {
             (true, _) => "Choose…",
             (false, "account") => "The file’s own account",
             (false, "signed_by") => "No signature is required",
-            (false, "extras_for") => "All sites",
+            (false, "extras_for" | "main") => "All sites",
             (false, _) => "None",
         };
         let chosen: Vec<_> =

@@ -135,7 +135,7 @@ impl As2Sending<'_> {
         }
         drop(state);
         let was_in_doubt = self.in_doubt().contains(&position);
-        if was_in_doubt && poster.partner.settings.ask_before_repeating {
+        if was_in_doubt && poster.reason_to_ask().is_some() {
             return poster.hold(id, "an earlier attempt ended without the partner's answer").await;
         }
         self.run.change_as2(id, As2Change::Repeating).await?;
@@ -193,7 +193,7 @@ impl As2Sending<'_> {
             None if is_unfinished => {
                 Err(StepFailure::Waiting { message: format!("sending to {}", self.site), delay_ms: 0 })
             }
-            None => Ok(format!("sent {} to {}: {}", listed(self.names.iter()), self.site, self.proof())),
+            None => Ok(format!("sent {} to {}: {}", self.run.delivered_paths(self.names), self.site, self.proof())),
         }
     }
 

@@ -74,9 +74,18 @@ impl<'a> Poster<'a> {
         Ok(Self { run, partner, clients })
     }
 
+    /// Why a message that may have arrived must not be sent again by itself. Some partners would process it twice.
+    pub(super) fn reason_to_ask(&self) -> Option<&'static str> {
+        if self.partner.settings.ask_before_repeating {
+            return Some("the partner has ask_before_repeating");
+        }
+        flotilla_model::gate::has_guarded_file(&self.run.state(), &self.run.work.event)
+            .then_some("a guard has judged its file")
+    }
+
     /// Leaves a message in doubt to an operator. Like a missing receipt, this is recorded, so that no later attempt repeats the message.
     pub(super) async fn hold(&self, id: As2DispatchId, cause: &str) -> Result<(), StepFailure> {
-        let reason = format!("{cause}; it is not sent again, because the partner has ask_before_repeating");
+        let reason = format!("{cause}; it is not sent again, because {}", self.reason_to_ask().unwrap_or_default());
         self.run.change_as2(id, As2Change::Awaiting(As2Wait { until_ms: 0, reason })).await
     }
 
@@ -102,7 +111,7 @@ impl<'a> Poster<'a> {
             Err(failure) => failure,
         };
         let is_in_doubt = is_in_doubt || was_in_doubt;
-        if is_in_doubt && self.partner.settings.ask_before_repeating {
+        if is_in_doubt && self.reason_to_ask().is_some() {
             return self.hold(id, &reason).await;
         }
         if !is_in_doubt {

@@ -129,7 +129,7 @@ impl StepRun<'_> {
         let delivered: Vec<_> = known.delivered().filter_map(|position| self.files.get(position as usize)).collect();
         if !delivered.is_empty() {
             text += &format!(
-                "; already delivered: {}. A retry skips these; after a discard, a new run can send them again",
+                "; already delivered: {}. A retry skips these",
                 listed(delivered.iter().map(|one| &one.file.path))
             );
         }
@@ -152,7 +152,7 @@ impl StepRun<'_> {
             }
             commands = Box::pin(self.follow_up(shipment, &mut session)).await?;
         }
-        let mut report = format!("sent {} to {}{proof}{commands}", listed(paths.iter()), step.site);
+        let mut report = format!("sent {} to {}{proof}{commands}", self.delivered_paths(paths), step.site);
         if !plan.triggers.is_empty() {
             report += &format!("; then the trigger {}", listed(plan.triggers.iter().map(|one| &one.path)));
         }

@@ -46,6 +46,8 @@ impl Sending<'_> {
     async fn settle(&self, file: &Outgoing, mut finding: CommitOutcome) -> Report {
         let (session, delivery, source) = (&self.session, &file.delivery, &*file.source);
         if finding == CommitOutcome::NotDelivered {
+            // The mark is still there, but the gate has to judge by the facts of now.
+            self.record(vec![(file.position, DeliveryState::InDoubt)]).await?;
             let error = match session.stage_again(delivery, source).await {
                 Ok(staged) => match session.commit(staged, source).await {
                     Ok(proof) => return Ok(proof),

@@ -65,7 +65,11 @@ impl Sending<'_> {
         self.note_site(site_error.or(errors.values().next())).await;
 
         let delivered = ready.len();
-        let proof = self.commit(files, ready, &mut failures).await?;
+        let committed = self.commit(files, ready, &mut failures).await;
+        if matches!(committed, Err(StepFailure::Stopped | StepFailure::Waiting { .. })) {
+            self.remove_uploads(files, &errors).await?;
+        }
+        let proof = committed?;
         if errors.is_empty() && failures.is_empty() {
             return Ok(WaveEnd::Delivered(proof));
         }
@@ -191,6 +195,22 @@ impl Sending<'_> {
             }
         }
         self.record_vanished(files, &errors, failures).await
+    }
+
+    /// Removes the temporary files of a wave that the gate has stopped. Files that were delivered before that have none.
+    async fn remove_uploads(
+        &self,
+        files: &[Outgoing],
+        upload_errors: &BTreeMap<u32, SiteError>,
+    ) -> Result<(), StepFailure> {
+        let mut errors = BTreeMap::new();
+        for file in files {
+            let removal = Box::pin(self.session.withdraw(&file.delivery)).await;
+            if let (Err(error), false) = (removal, upload_errors.contains_key(&file.position)) {
+                errors.insert(file.position, error);
+            }
+        }
+        self.record_vanished(files, &errors, &mut Failures::new()).await
     }
 
     /// The partner may have taken a temporary file that has disappeared.

@@ -1,0 +1,213 @@
+//! The commands that must pass the gate, and what a closed gate does to their runs.
+//!
+//! The gate is part of the command that marks a delivery or carries it out. If it is closed, the command has no other effect, and
+//! answers with [`Outcome::Stopped`].
+
+use std::collections::BTreeSet;
+
+use super::consent::note_objections;
+use super::flights::{Flight, FlightKey, begin_flight, land, leave_out};
+use super::passage::{Departure, Passage, Recipient};
+use super::ruling::Ruling;
+use crate::holds::{self, HoldRequest};
+use crate::outcome::Outcome;
+use crate::queue::{self, EventEnd, EventRecord};
+use crate::routes::Step;
+use crate::runs::{DeliveryState, RunChange};
+use crate::state::State;
+use crate::{As2Change, guards, runs};
+
+/// The worker's attempt ends, and the state of the event decides what follows.
+const STOPPED: Outcome = Outcome::Stopped { wait: None };
+
+/// The gate's permit for the deliveries of one command.
+#[must_use]
+pub(crate) struct DeliveryPermit(Vec<(FlightKey, Flight)>);
+
+/// The error is the answer to the command.
+type Admission = Result<DeliveryPermit, Outcome>;
+
+impl DeliveryPermit {
+    /// Records deliveries that the worker carries out next.
+    pub(crate) fn begin(self, state: &mut State, event: &EventRecord) {
+        self.0.into_iter().for_each(|(key, flight)| begin_flight(state, event, key, flight));
+    }
+
+    /// Records deliveries that the command itself carries out.
+    pub(crate) fn deliver(self, state: &mut State, event: &EventRecord) {
+        for (key, flight) in self.0 {
+            begin_flight(state, event, key, flight);
+            land(state, event, key, None);
+        }
+    }
+}
+
+/// The files that a change delivers or marks as in flight. One match without a catch-all arm, so that a new change needs a decision here.
+fn departures_of(passage: &Passage<'_>, change: &RunChange) -> Vec<Departure> {
+    use RunChange as C;
+    let at = |position: u32| Departure { position, recipient: passage.recipient() };
+    match change {
+        C::Deliveries { files } => files
+            .iter()
+            .filter(|(_, state)| *state == DeliveryState::InDoubt)
+            .map(|(position, _)| at(*position))
+            .collect(),
+        C::Progress { done, is_in_doubt } => is_in_doubt.then(|| at(*done)).into_iter().collect(),
+        C::As2 { id, change } => match &**change {
+            As2Change::Sealed { position, .. } => vec![at(*position)],
+            As2Change::Repeating => {
+                passage.state.as2.dispatch(*id).map(|row| at(row.delivery.position)).into_iter().collect()
+            }
+            As2Change::Awaiting(_) | As2Change::Answered(_) => Vec::new(),
+        },
+        C::Publish { files, .. } => {
+            let known = passage.state.runs.deliveries(passage.event.id, passage.index);
+            let open = files.iter().filter(|file| known.state_of(file.position) != DeliveryState::Delivered);
+            open.map(|file| Departure {
+                position: file.position,
+                recipient: Some(Recipient::Account(file.account.to_string())),
+            })
+            .collect()
+        }
+        C::Place { account, .. } => {
+            passage.open_departures(account.as_ref().map(|name| Recipient::Account(name.to_string())).as_ref())
+        }
+        C::Share { .. } => passage.open_departures(passage.recipient().as_ref()),
+        C::AskGate { .. } => departures_at_start(passage),
+        C::HoldResult { .. }
+        | C::ReleaseResults { .. }
+        | C::Delete
+        | C::Select { .. }
+        | C::TakeNumbers { .. }
+        | C::Scanned { .. }
+        | C::Fetched { .. }
+        | C::SeenAtSite { .. }
+        | C::NameAtSite { .. }
+        | C::Conclude(_)
+        | C::Downloading { .. }
+        | C::BeginUploads { .. }
+        | C::NoteFault { .. }
+        | C::AtSite { .. }
+        | C::SetValues(_)
+        | C::SkipSteps
+        | C::Hold(_)
+        | C::StartDeliveries
+        | C::Guard(_)
+        | C::Legacy(_) => Vec::new(),
+    }
+}
+
+/// A delivery with an unknown outcome is settled first, because nobody could decide about its file.
+fn departures_at_start(passage: &Passage<'_>) -> Vec<Departure> {
+    let known = passage.state.runs.deliveries(passage.event.id, passage.index);
+    let is_settling = passage.terms.is_some() && known.in_doubt().next().is_some();
+    passage.recipient().filter(|_| !is_settling).map(|to| passage.open_departures(Some(&to))).unwrap_or_default()
+}
+
+/// Whether the worker must propose [`RunChange::AskGate`] before it begins the step. This spares the upload of a file that would be stopped.
+pub fn is_closed(state: &State, event: &EventRecord, step: u32, now_ms: u64) -> bool {
+    match Passage::of(state, event, step) {
+        Some(passage) => !Ruling::of(&passage, &departures_at_start(&passage), now_ms).is_open(),
+        None => guards::missed_cut_off(state, event, step, now_ms).is_some(),
+    }
+}
+
+/// Whether a webhook or a program must be marked as in flight although it is idempotent: a twin would come with another key.
+pub fn must_record_call(state: &State, event: &EventRecord, step: u32) -> bool {
+    matches!(event.route.steps.get(step as usize), Some(Step::Webhook(_) | Step::Command { returns_files: false, .. }))
+        && super::has_guarded_file(state, event)
+}
+
+pub(crate) fn admit_change(
+    state: &mut State,
+    event: &EventRecord,
+    step: u32,
+    change: &RunChange,
+    now_ms: u64,
+) -> Admission {
+    admit(state, event, step, now_ms, |passage| departures_of(passage, change))
+}
+
+/// For a `publish` step with the event's own file.
+pub(crate) fn admit_publication(state: &mut State, event: &EventRecord, step: u32, now_ms: u64) -> Admission {
+    admit(state, event, step, now_ms, departures_at_start)
+}
+
+/// For a webhook or a program. Unless the step is idempotent, it marks each further file by itself.
+pub(crate) fn admit_call(state: &mut State, event: &EventRecord, step: u32, now_ms: u64) -> Admission {
+    admit(state, event, step, now_ms, |passage| {
+        let most = if passage.step.is_idempotent() { usize::MAX } else { 1 };
+        departures_at_start(passage).into_iter().take(most).collect()
+    })
+}
+
+fn admit(
+    state: &mut State,
+    event: &EventRecord,
+    step: u32,
+    now_ms: u64,
+    departures: impl FnOnce(&Passage<'_>) -> Vec<Departure>,
+) -> Admission {
+    let Some(passage) = Passage::of(state, event, step) else { return Ok(DeliveryPermit(Vec::new())) };
+    let mut departures = departures(&passage);
+    // Later positions are triggers and commands, which complete a delivery that has happened.
+    departures.retain(|one| (one.position as usize) < passage.files.len());
+    if departures.is_empty() {
+        return Ok(DeliveryPermit(Vec::new()));
+    }
+    // The worker may have missed the answer that held the run or left a file out.
+    let known = state.runs.deliveries(event.id, step);
+    let is_finished = |one: &Departure| known.state_of(one.position) == DeliveryState::Delivered;
+    if state.runs.hold(event.id).is_some() || departures.iter().any(is_finished) {
+        return Err(STOPPED);
+    }
+    let mut ruling = Ruling::of(&passage, &departures, now_ms);
+    if ruling.is_open() {
+        return Ok(DeliveryPermit(departures.iter().filter_map(|one| passage.flight_of(one)).collect()));
+    }
+    if !ruling.objections.is_empty() {
+        // One hold names the objections to all files of the step.
+        let all = passage.open_departures(passage.recipient().as_ref());
+        ruling.objections.extend(Ruling::of(&passage, &all, now_ms).objections);
+    }
+    let request = hold_request(&passage, &ruling);
+    Err(stop(state, event, step, ruling, &request))
+}
+
+fn hold_request(passage: &Passage<'_>, ruling: &Ruling) -> HoldRequest {
+    let mut seen = BTreeSet::new();
+    let reasons =
+        ruling.objections.iter().map(|((objection, file), position)| objection.in_words(passage, *position, *file));
+    let mut reason = guards::joined(&reasons.filter(|text| seen.insert(text.clone())).collect::<Vec<_>>());
+    let delivered = passage.files.len() - passage.open_departures(None).len();
+    if delivered > 0 {
+        reason += &format!("; it has delivered {delivered} of its {} files", passage.files.len());
+    }
+    if passage.state.runs.is_delivery_in_doubt(passage.event) {
+        reason += "; an interrupted delivery may have arrived";
+    }
+    let earlier = ruling.objections.keys().find_map(|(objection, file)| objection.earlier_file(passage, *file));
+    HoldRequest { reason, earlier, repeats_step: true }
+}
+
+fn stop(state: &mut State, event: &EventRecord, step: u32, ruling: Ruling, request: &HoldRequest) -> Outcome {
+    state.queue.continue_at_step(event.id, step);
+    if let Some(reason) = ruling.end {
+        let doubt =
+            if state.runs.is_delivery_in_doubt(event) { "; an interrupted delivery may have arrived" } else { "" };
+        state.header.totals.leases_lost += 1;
+        runs::record_spare_reports(state, event);
+        queue::finish_event(state, event.id, EventEnd::Discarded, Some(&format!("{reason}{doubt}")));
+    } else if !ruling.left_out.is_empty() {
+        state.runs.finish_without_delivery(event.id, step, ruling.left_out.keys().copied());
+        for (position, reason) in ruling.left_out {
+            leave_out(state, event, FlightKey { event: event.id, step, position }, reason);
+        }
+    } else if ruling.wait.is_some() {
+        return Outcome::Stopped { wait: ruling.wait };
+    } else {
+        holds::hold_run(state, event, step, request);
+        note_objections(state, event.id, ruling.objections.into_keys());
+    }
+    STOPPED
+}

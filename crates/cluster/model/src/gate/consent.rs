@@ -1,0 +1,195 @@
+//! The facts that a person sees before a decision, and the effects of the decision on the standings of the files.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::copies::RunEnd;
+use super::objection::Objection;
+use super::passage::Recipient;
+use super::standing::{Bar, OpenHold, is_shared, track};
+use super::{expiry, is_active};
+use crate::holds::{transfers_held_by, transfers_of_run};
+use crate::ids::{EventId, TransferId};
+use crate::queue::EventRecord;
+use crate::state::State;
+
+const LINES_MAX: usize = 10;
+
+/// The deliveries that the release of a held event would repeat.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct EarlierCopies {
+    /// A release must name this number, unless it is 0.
+    pub count: u32,
+    /// The fate of each copy.
+    pub lines: Vec<String>,
+    /// The hold's earlier file, if it is a twin from the same account that could still be delivered.
+    pub withdrawable: Option<TransferId>,
+}
+
+pub fn has_guarded_file(state: &State, event: &EventRecord) -> bool {
+    !state.gate.standings.is_empty() && transfers_of_run(state, event).iter().any(|file| state.gate.is_guarded(*file))
+}
+
+pub(crate) fn note_hold(state: &mut State, event: &EventRecord) {
+    if is_active(state) {
+        let hold = OpenHold { event: event.id, objections: BTreeSet::new() };
+        for file in track(state, event) {
+            state.gate.change_standing(file, |row| row.holds.push(hold.clone()));
+        }
+    }
+}
+
+pub(super) fn note_objections(state: &mut State, event: EventId, all: impl Iterator<Item = (Objection, TransferId)>) {
+    let mut by_file: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    for (objection, file) in all {
+        by_file.entry(file).or_default().insert(objection);
+    }
+    for (file, objections) in by_file {
+        state.gate.change_standing(file, |row| {
+            row.holds.retain(|hold| hold.event != event);
+            row.holds.push(OpenHold { event, objections });
+        });
+    }
+}
+
+fn objections_to(state: &State, file: TransferId, event: EventId) -> impl Iterator<Item = &Objection> {
+    let holds = state.gate.standings.get(&file).into_iter().flat_map(|row| &row.holds);
+    holds.filter(move |hold| hold.event == event).flat_map(|hold| &hold.objections)
+}
+
+/// The files for which the gate holds a schedule's run. A rejection spares the others, which the next run takes.
+pub(crate) fn objected_files(state: &State, event: &EventRecord, all: &[TransferId]) -> Option<Vec<TransferId>> {
+    state.queue.events().get(&event.run_id()).filter(|run| matches!(run.kind, crate::EventKind::Scheduled { .. }))?;
+    let objected: Vec<_> =
+        all.iter().copied().filter(|file| objections_to(state, *file, event.id).next().is_some()).collect();
+    // Without a row, nothing would show the hold.
+    objected.iter().any(|file| state.transfers.contains(file)).then_some(objected)
+}
+
+/// The objections that the recorded deliveries of a guarded file and of its twins would raise now.
+fn repetitions_of(state: &State, file: TransferId, run: EventId) -> Vec<Objection> {
+    let mut counts: BTreeMap<&Recipient, u32> = BTreeMap::new();
+    let mut objections = Vec::new();
+    for other in state.gate.twins_of(file).into_iter().chain([file]).filter(|_| state.gate.is_guarded(file)) {
+        if state.gate.standings.get(&other).is_none_or(|row| row.has_unknown_deliveries) {
+            objections.push(Objection::UnknownCopy { file: other });
+        }
+        for (key, record) in state.gate.records_of(other) {
+            *counts.entry(&key.recipient).or_default() +=
+                if other == file { record.times_before(run) } else { record.times };
+        }
+    }
+    counts.retain(|_, count| *count > 0);
+    objections.extend(counts.into_iter().map(|(to, count)| Objection::Copies { recipient: to.clone(), count }));
+    objections
+}
+
+fn fate_in_words(state: &State, file: TransferId) -> BTreeSet<String> {
+    let mut lines = BTreeSet::new();
+    if state.gate.standings.get(&file).is_none_or(|row| row.has_unknown_deliveries) {
+        lines.insert(format!("transfer {file} may have been delivered: there is no record of it"));
+    }
+    for (key, record) in state.gate.records_of(file) {
+        let verb = if record.end == Some(RunEnd::InDoubt) { "may have been" } else { "was" };
+        let times = if record.times > 1 { format!(" {} times", record.times) } else { String::new() };
+        lines.insert(format!("transfer {file} {verb} delivered to {}{times}", key.recipient));
+    }
+    let flights = state.gate.flights_of_file(file).filter_map(|(_, flight)| flight.records.first());
+    lines
+        .extend(flights.map(|key| format!("transfer {file} is on its way to {}, and may have arrived", key.recipient)));
+    lines
+}
+
+/// Empty unless the event is held because of another copy or version of one of its files.
+pub fn earlier_copies(state: &State, event: &EventRecord) -> EarlierCopies {
+    let mut copies = EarlierCopies::default();
+    let Some(earlier) = state.runs.hold(event.id).and_then(|hold| hold.earlier) else { return copies };
+    let gate = &state.gate;
+    let files = transfers_held_by(state, event);
+    let mut related = BTreeSet::new();
+    let mut is_twin = false;
+    for file in files.iter().copied().filter(|file| gate.standings.contains(file)) {
+        let repetitions = repetitions_of(state, file, event.run_id()).into_iter();
+        let count: u32 = repetitions.map(|one| if let Objection::Copies { count, .. } = one { count } else { 1 }).sum();
+        let is_objected = objections_to(state, file, event.id).any(Objection::needs_single_release);
+        copies.count = copies.count.saturating_add(count.max(u32::from(is_objected)));
+        related.extend(gate.twins_of(file).into_iter().chain([file]));
+        is_twin |= gate.families_of(file).any(|family| gate.families_of(earlier).any(|other| other == family));
+    }
+    if is_twin && gate.is_guarded(earlier) && fate_in_words(state, earlier).is_empty() {
+        copies.lines.push(format!("transfer {earlier} has not been delivered"));
+    }
+    copies.lines.extend(related.into_iter().flat_map(|file| fate_in_words(state, file)).take(LINES_MAX + 1));
+    if copies.lines.len() > LINES_MAX {
+        copies.lines.truncate(LINES_MAX);
+        copies.lines.push("further deliveries are not listed".to_owned());
+    }
+    let is_open = gate.standings.get(&earlier).is_some_and(|row| {
+        row.sender.as_ref() == Some(&event.account) && !row.is_processed && expiry::exists(state, earlier, row)
+    });
+    copies.withdrawable =
+        (is_twin && is_open && !gate.is_refused(earlier) && !files.contains(&earlier)).then_some(earlier);
+    copies
+}
+
+/// Whether a person who has read the hold of `seen` knows all reasons for the hold of another delivery of the same run.
+pub(crate) fn has_no_further_objection(state: &State, other: &EventRecord, seen: &EventRecord) -> bool {
+    // The lines about earlier copies cover all recipients.
+    let is_alike = |one: &Objection, known: &Objection| {
+        one == known || matches!((one, known), (Objection::Copies { .. }, Objection::Copies { .. }))
+    };
+    transfers_of_run(state, other).into_iter().all(|file| {
+        objections_to(state, file, other.id)
+            .all(|one| objections_to(state, file, seen.id).any(|known| is_alike(one, known)))
+    })
+}
+
+/// Turns the objections of a hold into consents. The caller has checked that the person has seen the [earlier copies](earlier_copies).
+pub(crate) fn note_release(state: &mut State, event: &EventRecord, hold: &crate::Hold) {
+    let names_copies = hold.earlier.is_some();
+    let only_to = event.delivery().map(|origin| Recipient::from(origin.destination.clone()));
+    let is_meant = |objection: &Objection| match objection {
+        Objection::Copies { recipient, .. } => names_copies && only_to.as_ref().is_none_or(|own| own == recipient),
+        _ => names_copies,
+    };
+    let held = BTreeSet::from_iter(transfers_held_by(state, event));
+    for file in transfers_of_run(state, event) {
+        if !state.gate.standings.contains(&file) {
+            continue;
+        }
+        let mut overruled: BTreeSet<_> = objections_to(state, file, event.id).cloned().collect();
+        if held.contains(&file) {
+            overruled.extend(repetitions_of(state, file, event.run_id()).into_iter().filter(is_meant));
+        }
+        state.gate.change_standing(file, |row| {
+            row.holds.retain(|hold| hold.event != event.id);
+            row.is_withdrawn &= !overruled.remove(&Objection::Withdrawn);
+            if overruled.remove(&Objection::Unchecked) {
+                row.bar.take_if(|bar| matches!(bar, Bar::Unchecked { .. }));
+            }
+            row.consents.extend(overruled);
+        });
+    }
+}
+
+/// Ends the hold in the standings of the event's files. `bar` is `None` if only a repetition was rejected.
+pub(crate) fn note_rejection(state: &mut State, event: &EventRecord, bar: Option<Bar>) {
+    if !is_active(state) {
+        return;
+    }
+    let held = BTreeSet::from_iter(transfers_held_by(state, event));
+    for file in track(state, event) {
+        state.gate.change_standing(file, |row| {
+            row.holds.retain(|hold| hold.event != event.id);
+            row.consents.clear();
+            row.bar = bar.filter(|_| held.contains(&file) && !is_shared(file)).or(row.bar);
+        });
+    }
+}
+
+/// Bars a file in favour of its twin, and returns the runs that the file has started.
+pub(crate) fn replace_file(state: &mut State, file: TransferId, by: TransferId) -> Vec<EventId> {
+    state.gate.change_standing(file, |row| row.bar = Some(Bar::Replaced { by }));
+    let contents = state.gate.standings.get(&file).into_iter().flat_map(|row| &row.contents);
+    let events = contents.flat_map(|blob| state.queue.events_of_contents(*blob));
+    events.filter(|event| event.file().is_some_and(|own| own.transfer == file)).map(|event| event.id).collect()
+}

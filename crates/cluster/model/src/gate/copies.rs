@@ -1,0 +1,138 @@
+//! The deliveries that have happened. Those of a guarded file stay with its standing; those of other files only until a schedule's run
+//! has finished them, so that the run after a discarded one repeats none.
+
+use serde::{Deserialize, Serialize};
+
+use super::Gate;
+use super::flights::end_flights;
+use super::passage::Recipient;
+use crate::ids::{EventId, TransferId};
+use crate::named::is_default;
+use crate::queue::{EventEnd, EventRecord};
+use crate::routes::{passing_steps, wait_for_run};
+use crate::state::State;
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct DeliveryKey {
+    pub(super) file: TransferId,
+    pub(super) recipient: Recipient,
+    /// See [`Passage::part_at`](super::passage::Passage::part_at).
+    pub(super) part: u64,
+}
+
+/// All fields but `times` describe the last delivery.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct DeliveryRecord {
+    /// Includes deliveries whose outcome has stayed unknown.
+    pub(super) times: u32,
+    pub(super) run: EventId,
+    pub(super) step: u32,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) schedule: Option<ScheduledWork>,
+    /// `None` while the run continues.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) end: Option<RunEnd>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum RunEnd {
+    Completed,
+    /// The run was discarded, or started again, after the delivery.
+    Abandoned,
+    /// Nobody has found out whether the file arrived.
+    InDoubt,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ScheduledWork {
+    pub(super) kind: String,
+    /// A digest of the steps up to the delivery. After a change of them, the recipient may need the file again.
+    pub(super) steps: u64,
+}
+
+impl DeliveryRecord {
+    pub(super) fn is_of_schedule(&self, run: &EventRecord) -> bool {
+        self.schedule.as_ref().is_some_and(|work| work.kind == run.kind.name())
+    }
+
+    /// The deliveries without the one that this unfinished run has made.
+    pub(super) fn times_before(&self, run: EventId) -> u32 {
+        self.times - u32::from(self.run == run && self.end.is_none())
+    }
+}
+
+impl Gate {
+    pub(super) fn records_of(&self, file: TransferId) -> impl Iterator<Item = (&DeliveryKey, &DeliveryRecord)> {
+        let first = DeliveryKey { file, recipient: Recipient::Links, part: 0 };
+        self.deliveries.range(first..).take_while(move |(key, _)| key.file == file)
+    }
+
+    pub(super) fn records_at<'a>(
+        &'a self,
+        file: TransferId,
+        recipient: &Recipient,
+    ) -> impl Iterator<Item = &'a DeliveryRecord> + use<'a> {
+        let key = |part| DeliveryKey { file, recipient: recipient.clone(), part };
+        self.deliveries.range(key(0)..=key(u64::MAX)).map(|(_, record)| record)
+    }
+
+    pub(super) fn add_delivery(&mut self, key: DeliveryKey, mut record: DeliveryRecord) {
+        record.times += self.deliveries.get(&key).map_or(0, |former| former.times);
+        self.deliveries.insert(key, record);
+    }
+
+    fn close_records(&mut self, file: TransferId, run: &EventRecord, end: RunEnd) {
+        let forgets = end == RunEnd::Completed && !self.is_guarded(file);
+        for (key, record) in self.records_of(file).map(|(key, row)| (key.clone(), row.clone())).collect::<Vec<_>>() {
+            if forgets && record.is_of_schedule(run) {
+                self.deliveries.remove(&key);
+            } else if record.run == run.id && record.end.is_none() {
+                self.deliveries.insert(key, DeliveryRecord { end: Some(end), ..record });
+            }
+        }
+    }
+
+    fn forget_if_blank(&mut self, file: TransferId) {
+        let Some(row) = self.standings.get(&file) else { return };
+        let has_verdict = row.is_guarded || row.bar.is_some() || row.is_withdrawn;
+        let is_related = !row.families.is_empty() || self.members(file).next().is_some();
+        let has_deliveries = self.records_of(file).next().is_some() || self.flights_of_file(file).next().is_some();
+        if !has_verdict && !is_related && !has_deliveries && row.holds.is_empty() && row.consents.is_empty() {
+            self.standings.remove(&file);
+        }
+    }
+}
+
+/// Whether the run delivers its files for good. A webhook or a copy may only announce a file that a schedule is going to send.
+fn is_last_run(state: &State, event: &EventRecord) -> bool {
+    let is_awaited = || event.file().is_some_and(|file| wait_for_run(state, &event.account, &file.path).is_some());
+    passing_steps(&event.route.steps).any(|step| matches!(step.kind(), "send" | "publish" | "move") || !is_awaited())
+}
+
+/// Records the end of a run, or that it starts again. Call this while the run still has its files.
+pub(crate) fn end_run(state: &mut State, event: &EventRecord, end: EventEnd) {
+    let is_completed = end == EventEnd::Completed;
+    end_flights(state, event, is_completed);
+    if state.gate.standings.is_empty() || event.run_id() != event.id {
+        return;
+    }
+    let delivers = is_last_run(state, event);
+    for file in crate::holds::transfers_of_run(state, event) {
+        if !state.gate.standings.contains(&file) {
+            continue;
+        }
+        state.gate.close_records(file, event, if is_completed { RunEnd::Completed } else { RunEnd::Abandoned });
+        // A run that only checks the file leaves its consents to the schedule that delivers it.
+        if delivers || !is_completed {
+            state.gate.change_standing(file, |row| {
+                row.consents.clear();
+                row.is_processed |= is_completed && !event.is_resend();
+            });
+        }
+        state.gate.forget_if_blank(file);
+    }
+}

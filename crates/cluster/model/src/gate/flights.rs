@@ -1,0 +1,243 @@
+//! The deliveries that are in progress. A file that is neither guarded nor scheduled, and that claims no path at a site, needs no row.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
+
+use super::Gate;
+use super::copies::{DeliveryKey, DeliveryRecord, RunEnd, ScheduledWork};
+use super::passage::{Departure, Passage, Recipient};
+use super::places::{SitePlace, note_version};
+use super::standing::{is_shared, track};
+use crate::ids::{EventId, Sha256, TransferId};
+use crate::indexed_table::IndexedRow;
+use crate::named::is_default;
+use crate::queue::{EventRecord, WorkEnd};
+use crate::routes::Step;
+use crate::runs::DeliveryState;
+use crate::state::State;
+use crate::transfers;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub(super) struct FlightKey {
+    pub(super) event: EventId,
+    pub(super) step: u32,
+    pub(super) position: u32,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct Flight {
+    pub(super) stage: FlightStage,
+    /// The records that the arrival adds to.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) records: Vec<DeliveryKey>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) schedule: Option<ScheduledWork>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) place: Option<SitePlace>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum FlightStage {
+    #[default]
+    Due,
+    Begun,
+    /// The row stays only for a file that a trigger must follow.
+    Arrived,
+    LeftOut(LeftOut),
+}
+
+/// Why a step finishes without one of its files.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum LeftOut {
+    Delivered(DeliveryKey),
+    ReplacedBy(TransferId),
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum FlightTerm {
+    File(TransferId),
+    Place(Sha256),
+    /// A file is due to replace the one at this place.
+    Line(Sha256),
+}
+
+impl IndexedRow for Flight {
+    type Term = FlightTerm;
+
+    fn terms(&self) -> impl Iterator<Item = FlightTerm> {
+        let files = self.records.iter().filter(|_| self.stage == FlightStage::Begun);
+        let place = self.place.and_then(|place| match self.stage {
+            FlightStage::Due => place.replaces.then_some(FlightTerm::Line(place.digest)),
+            _ => Some(FlightTerm::Place(place.digest)),
+        });
+        files.map(|key| FlightTerm::File(key.file)).chain(place)
+    }
+}
+
+impl Flight {
+    pub(super) fn goes_to(&self, recipient: &Recipient) -> bool {
+        self.records.first().is_some_and(|key| key.recipient == *recipient)
+    }
+}
+
+impl Gate {
+    pub(super) fn flights_of_file(&self, file: TransferId) -> impl Iterator<Item = (&FlightKey, &Flight)> {
+        self.flights.with(FlightTerm::File(file))
+    }
+
+    fn flights_of(&self, event: EventId) -> impl Iterator<Item = (&FlightKey, &Flight)> {
+        self.flights.range(FlightKey { event, step: 0, position: 0 }..).take_while(move |(key, _)| key.event == event)
+    }
+
+    fn begun_flights(&self, event: EventId) -> Vec<FlightKey> {
+        self.flights_of(event).filter(|(_, flight)| flight.stage == FlightStage::Begun).map(|(key, _)| *key).collect()
+    }
+}
+
+impl Passage<'_> {
+    pub(super) fn key_at(&self, position: u32) -> FlightKey {
+        FlightKey { event: self.event.id, step: self.index, position }
+    }
+
+    /// The row of a delivery that begins now, if it needs one.
+    pub(super) fn flight_of(&self, departure: &Departure) -> Option<(FlightKey, Flight)> {
+        let key = self.key_at(departure.position);
+        let recipient = departure.recipient.as_ref()?;
+        let schedule = self.scheduled_work().filter(|_| !self.handles_failure());
+        let mut files = self.transfers_at(key.position);
+        files.retain(|file| self.state.gate.is_guarded(*file) || (schedule.is_some() && !is_shared(*file)));
+        let place = self.state.gate.flights.get(&key).and_then(|flight| flight.place);
+        if files.is_empty() && place.is_none() {
+            return None;
+        }
+        let part = self.part_at(key.position);
+        let records = files.into_iter().map(|file| DeliveryKey { file, recipient: recipient.clone(), part }).collect();
+        Some((key, Flight { stage: FlightStage::Begun, records, schedule: schedule.cloned(), place }))
+    }
+}
+
+pub(super) fn begin_flight(state: &mut State, event: &EventRecord, key: FlightKey, flight: Flight) {
+    if flight.records.iter().any(|record| !state.gate.standings.contains(&record.file)) {
+        track(state, event);
+    }
+    for record in &flight.records {
+        if state.gate.standings.get(&record.file).is_none_or(|row| !row.has_left) {
+            state.gate.change_standing(record.file, |row| row.has_left = true);
+        }
+    }
+    state.gate.flights.insert(key, flight);
+}
+
+/// Records a delivery that has begun. `end` is [`RunEnd::InDoubt`] or `None`.
+pub(super) fn land(state: &mut State, event: &EventRecord, key: FlightKey, end: Option<RunEnd>) {
+    let flight = state.gate.flights.get(&key).filter(|flight| flight.stage == FlightStage::Begun).cloned();
+    let Some(Flight { records, schedule, place, .. }) = flight else { return };
+    let record = DeliveryRecord { times: 1, run: event.run_id(), step: key.step, schedule, end };
+    records.into_iter().for_each(|one| state.gate.add_delivery(one, record.clone()));
+    state.gate.flights.remove(&key);
+    let Some(place) = place else { return };
+    note_version(state, event, &place, end);
+    if place.has_trigger && end.is_none() {
+        state.gate.flights.insert(key, Flight { stage: FlightStage::Arrived, place: Some(place), ..Flight::default() });
+    }
+}
+
+/// Follows a file of a `send` step until just before its arrival.
+pub(crate) fn note_send_state(state: &mut State, event: &EventRecord, step: u32, position: u32, now: DeliveryState) {
+    let key = FlightKey { event: event.id, step, position };
+    let stage = state.gate.flights.get(&key).map(|flight| &flight.stage);
+    match (stage, now) {
+        (Some(FlightStage::Begun), DeliveryState::NotDelivered) => {
+            state.gate.flights.update(&key, |flight| flight.stage = FlightStage::Due);
+        }
+        (None | Some(FlightStage::Due), DeliveryState::InDoubt | DeliveryState::AwaitsOperator) => {
+            let passage = Passage::of(state, event, step).filter(|passage| (position as usize) < passage.files.len());
+            let flight = passage.and_then(|at| at.flight_of(&Departure { position, recipient: at.recipient() }));
+            if let Some((key, flight)) = flight {
+                begin_flight(state, event, key, flight);
+            }
+        }
+        _ => {}
+    }
+}
+
+/// Records that the step has delivered these files. A person may say so of files that this cluster has never marked.
+pub(crate) fn note_arrivals(state: &mut State, event: &EventRecord, step: u32, positions: Range<u32>) {
+    if !matches!(event.route.steps.get(step as usize).map(Step::kind), Some("send" | "webhook" | "command")) {
+        return;
+    }
+    let files = state.runs.files().get(&event.id).map_or(1, Vec::len) as u32;
+    for position in positions.start..positions.end.min(files) {
+        note_send_state(state, event, step, position, DeliveryState::InDoubt);
+        land(state, event, FlightKey { event: event.id, step, position }, None);
+    }
+}
+
+/// Forgets the paths of the files that are still due, because a retry may use other ones.
+pub(crate) fn forget_places(state: &mut State, event: EventId) {
+    let due = state.gate.flights_of(event).filter(|(_, flight)| flight.stage == FlightStage::Due);
+    for key in due.map(|(key, _)| *key).collect::<Vec<_>>() {
+        state.gate.flights.remove(&key);
+    }
+}
+
+/// Counts the deliveries that the event has begun as copies, although nobody knows whether they have arrived.
+pub(crate) fn doubt_flights(state: &mut State, event: &EventRecord) {
+    for key in state.gate.begun_flights(event.id) {
+        land(state, event, key, Some(RunEnd::InDoubt));
+    }
+}
+
+/// Settles the webhooks and programs of an attempt that has ended at the step `reached`.
+pub(crate) fn end_calls(state: &mut State, event: &EventRecord, reached: u32, end: &WorkEnd) {
+    for key in state.gate.begun_flights(event.id) {
+        let Some(step @ (Step::Webhook(_) | Step::Command { .. })) = event.route.steps.get(key.step as usize) else {
+            continue;
+        };
+        if key.step < reached {
+            land(state, event, key, None);
+        } else if !step.is_idempotent() && !matches!(end, WorkEnd::OutcomeUnknown { .. }) {
+            // The failure of an idempotent call does not tell whether it took effect, so that one stays in flight.
+            state.gate.flights.remove(&key);
+        }
+    }
+}
+
+pub(super) fn end_flights(state: &mut State, event: &EventRecord, is_completed: bool) {
+    for key in state.gate.flights_of(event.id).map(|(key, _)| *key).collect::<Vec<_>>() {
+        land(state, event, key, (!is_completed).then_some(RunEnd::InDoubt));
+        state.gate.flights.remove(&key);
+    }
+}
+
+/// Lets the step finish without the file.
+pub(super) fn leave_out(state: &mut State, event: &EventRecord, key: FlightKey, reason: LeftOut) {
+    match &reason {
+        LeftOut::Delivered(record) => drop(state.gate.deliveries.update(record, |record| {
+            record.run = event.run_id();
+            record.step = key.step;
+            record.end = None;
+        })),
+        LeftOut::ReplacedBy(_) => transfers::note_outdated(state, event, key.position),
+    }
+    state.gate.flights.insert(key, Flight { stage: FlightStage::LeftOut(reason), ..Flight::default() });
+}
+
+/// The positions of the files that a step has not delivered although it counts them as finished, each with the reason.
+pub fn left_out(state: &State, event: EventId, step: u32) -> BTreeMap<u32, String> {
+    let reason = |(key, flight): (&FlightKey, &Flight)| match &flight.stage {
+        FlightStage::LeftOut(LeftOut::Delivered(_)) => {
+            Some((key.position, "an earlier run has delivered it".to_owned()))
+        }
+        FlightStage::LeftOut(LeftOut::ReplacedBy(file)) => {
+            Some((key.position, format!("transfer {file} has delivered a later version")))
+        }
+        _ => None,
+    };
+    state.gate.flights_of(event).filter(|(key, _)| key.step == step).filter_map(reason).collect()
+}

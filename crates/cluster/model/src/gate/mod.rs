@@ -1,0 +1,110 @@
+//! The gate before every delivery, and the facts by which it judges. See `docs/design/gate.md`.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `standing`, `verdicts` | the facts of a file, and how checks, guards and partners change them |
+//! | `passage` | a step at the gate: its run, its files and their recipients |
+//! | `admission` | the commands that must pass, and the effects of a closed gate |
+//! | `ruling`, `objection` | the gate's questions, and the reasons for a hold |
+//! | `flights`, `copies` | deliveries in progress, and those that have happened |
+//! | `places` | paths at sites: the latest version, and the trigger that must follow |
+//! | `consent` | the effects of a release and of a rejection |
+//! | `adoption` | the standings of files from before the gate |
+//! | `expiry`, `snapshot` | the end of a standing; the tables in a snapshot |
+
+mod admission;
+mod adoption;
+mod consent;
+mod copies;
+mod expiry;
+mod flights;
+mod objection;
+mod passage;
+mod places;
+mod ruling;
+pub(crate) mod snapshot;
+mod standing;
+mod verdicts;
+
+use crate::apply::Correction;
+use crate::formats::Feature;
+use crate::ids::{Sha256, TransferId};
+use crate::indexed_table::IndexedTable;
+use crate::state::State;
+use crate::table::Table;
+
+pub(crate) use admission::{DeliveryPermit, admit_call, admit_change, admit_publication};
+pub use admission::{is_closed, must_record_call};
+pub(crate) use adoption::{adopt_transfer, begin_adoption, continue_adoption};
+pub use consent::{EarlierCopies, earlier_copies, has_guarded_file};
+pub(crate) use consent::{
+    has_no_further_objection, note_hold, note_rejection, note_release, objected_files, replace_file,
+};
+pub(crate) use copies::end_run;
+pub(crate) use expiry::{EXAMINED_PER_TICK, expire};
+pub use flights::left_out;
+pub(crate) use flights::{doubt_flights, end_calls, forget_places, note_arrivals, note_send_state};
+pub(crate) use places::note_places;
+pub(crate) use standing::{Bar, note_results, note_selection};
+pub(crate) use verdicts::{
+    checks_of, is_withheld, note_checks, note_continuation, note_guard, note_resubmission, note_unchecked_name,
+    withdraw_file, withdraw_folder,
+};
+
+/// The standings of files and their deliveries.
+#[derive(Clone, Default)]
+pub(crate) struct Gate {
+    /// A file without a row has passed no guard, and nothing bars it.
+    standings: IndexedTable<TransferId, standing::Standing>,
+    deliveries: Table<copies::DeliveryKey, copies::DeliveryRecord>,
+    flights: IndexedTable<flights::FlightKey, flights::Flight>,
+    versions: IndexedTable<Sha256, places::LatestVersion>,
+    /// One row while the files from before the upgrade get their standings.
+    adoption: Table<(), adoption::Adoption>,
+    /// The standing at which expiry continues, unless that is the first.
+    next_to_examine: Table<(), TransferId>,
+    /// Set in the private state of a route's test, which delivers nothing. Not stored.
+    pub(crate) is_bypassed: bool,
+}
+
+impl Gate {
+    pub(crate) fn is_adopting(&self) -> bool {
+        !self.adoption.is_empty()
+    }
+
+    /// Whether a person has decided against the file.
+    pub(crate) fn is_refused(&self, file: TransferId) -> bool {
+        self.standings.get(&file).is_some_and(|row| matches!(row.bar, Some(Bar::Rejected | Bar::Replaced { .. })))
+    }
+
+    /// Whether the records prove that no delivery of the file has begun.
+    pub(crate) fn is_unsent(&self, file: TransferId) -> bool {
+        self.standings.get(&file).is_some_and(|row| row.is_guarded && !row.has_left)
+    }
+
+    pub(crate) fn has_passed_guard(&self, file: TransferId) -> bool {
+        self.standings.get(&file).is_some_and(|row| row.is_guarded && row.bar.is_none())
+    }
+
+    fn is_guarded(&self, file: TransferId) -> bool {
+        self.standings.get(&file).is_some_and(|row| row.is_guarded)
+    }
+
+    pub(crate) fn redate(&mut self, by: Correction) {
+        self.standings.change_all(|row| by.redate(&mut row.since_ms));
+    }
+}
+
+/// Whether the cluster has finished its upgrade to a release with the gate.
+pub(crate) fn is_active(state: &State) -> bool {
+    !state.gate.is_bypassed && state.formats().has(Feature::DeliveryGate)
+}
+
+fn digest_of(text: &str) -> Sha256 {
+    let digest = ring::digest::digest(&ring::digest::SHA256, text.as_bytes());
+    Sha256(digest.as_ref().first_chunk().copied().unwrap_or_default())
+}
+
+fn short_digest_of(text: &str) -> u64 {
+    u64::from_le_bytes(digest_of(text).0.first_chunk().copied().unwrap_or_default())
+}

@@ -1,0 +1,89 @@
+//! The reasons for which the gate holds a file. Each contains its facts, so a consent to one is void once they change.
+
+use serde::{Deserialize, Serialize};
+
+use super::passage::{Passage, Recipient};
+use crate::guards::in_utc;
+use crate::ids::TransferId;
+use crate::names::AccountName;
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub(super) enum Objection {
+    /// The recipient has got the file, its twins and its continuations this many times.
+    Copies {
+        recipient: Recipient,
+        count: u32,
+    },
+    /// No record tells where this twin, or the file itself, was delivered.
+    UnknownCopy {
+        file: TransferId,
+    },
+    /// The delivery would replace this file, which may be a later version.
+    LaterVersion {
+        file: TransferId,
+    },
+    /// The run is older than all versions that the cluster remembers.
+    UnknownVersion,
+    /// A person has asked for a resend of a rejected or replaced file.
+    Refused,
+    Unchecked,
+    Withdrawn,
+    Disabled {
+        account: AccountName,
+        version: u64,
+    },
+    Removed {
+        account: AccountName,
+    },
+    CutOff {
+        at_ms: u64,
+    },
+}
+
+impl Objection {
+    /// Whether only a decision about this one hold can overrule the objection.
+    pub(super) fn needs_single_release(&self) -> bool {
+        matches!(self, Self::Copies { .. } | Self::UnknownCopy { .. } | Self::LaterVersion { .. } | Self::Refused)
+    }
+
+    /// The other file that a person should look at, which may be the held one itself.
+    pub(super) fn earlier_file(&self, passage: &Passage<'_>, held: TransferId) -> Option<TransferId> {
+        let gate = &passage.state.gate;
+        match self {
+            Self::Copies { recipient, .. } => {
+                let mut candidates = [held].into_iter().chain(gate.twins_of(held));
+                let delivered = candidates.find(|file| gate.records_at(*file, recipient).next().is_some());
+                delivered.or_else(|| gate.families_of(held).next())
+            }
+            Self::UnknownCopy { file } | Self::LaterVersion { file } => Some(*file),
+            Self::Refused => Some(held),
+            _ => None,
+        }
+    }
+
+    pub(super) fn in_words(&self, passage: &Passage<'_>, position: u32, held: TransferId) -> String {
+        let path = &passage.files[position as usize].file.path;
+        match self {
+            Self::Copies { recipient, .. } => match self.earlier_file(passage, held).filter(|file| *file != held) {
+                Some(twin) => format!("{path} repeats or continues transfer {twin}, and {recipient} would get both"),
+                None => format!("{path} would be delivered to {recipient} again"),
+            },
+            Self::UnknownCopy { file } => {
+                format!("{path} may repeat a delivery of transfer {file}, of which there is no record")
+            }
+            Self::LaterVersion { file } => {
+                format!("{path} would replace transfer {file}, which may be a later version")
+            }
+            Self::UnknownVersion => format!("{path} has waited so long that it might replace a later version"),
+            Self::Refused => format!("{path} was rejected or replaced"),
+            Self::Unchecked => format!("{path} has not passed the checks of its route"),
+            Self::Withdrawn => format!("{path} was deleted from its sender's folder before this delivery"),
+            Self::Disabled { account, .. } => format!("the account {account} was disabled before this delivery"),
+            Self::Removed { account } => format!("the account {account} was removed before this delivery"),
+            Self::CutOff { at_ms } => {
+                format!("step {} had not finished by the cut-off at {}", passage.index + 1, in_utc(*at_ms))
+            }
+        }
+    }
+}

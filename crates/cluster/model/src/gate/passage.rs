@@ -1,0 +1,156 @@
+//! A step at the gate: its run, its files, and the recipient of each.
+
+use std::borrow::Cow;
+use std::cell::OnceCell;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::copies::ScheduledWork;
+use super::short_digest_of;
+use crate::ids::TransferId;
+use crate::queue::EventRecord;
+use crate::routes::{ActionKind, Destination, Step};
+use crate::runs::{DeliveryState, WorkFile};
+use crate::state::State;
+use crate::transfers;
+
+/// A system or an account that gets a file, or acts on it. Persisted by position too: variants are only added, at the end.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Recipient {
+    Links,
+    Site(String),
+    Account(String),
+    /// The digest of the URL, which may contain a secret.
+    Webhook(u64),
+    Program(String),
+}
+
+impl From<Destination> for Recipient {
+    fn from(destination: Destination) -> Self {
+        if destination.is_account { Self::Account(destination.name) } else { Self::Site(destination.name) }
+    }
+}
+
+impl fmt::Display for Recipient {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Links => formatter.write_str("the recipients of a link"),
+            Self::Site(name) => formatter.write_str(name),
+            Self::Account(name) => write!(formatter, "the account {name}"),
+            Self::Webhook(_) => formatter.write_str("a webhook"),
+            Self::Program(name) => write!(formatter, "the program {name}"),
+        }
+    }
+}
+
+/// One file that is about to leave.
+#[derive(Clone)]
+pub(super) struct Departure {
+    pub(super) position: u32,
+    /// `None` before the step has looked for its receivers.
+    pub(super) recipient: Option<Recipient>,
+}
+
+/// The settings of `send` that concern the gate.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct SendTerms {
+    site: String,
+    pub(super) replaces: bool,
+    pub(super) trigger: Option<String>,
+    after: Vec<String>,
+}
+
+pub(super) struct Passage<'a> {
+    pub(super) state: &'a State,
+    pub(super) event: &'a EventRecord,
+    /// For one of several destinations, the run that has started the event.
+    pub(super) run: &'a EventRecord,
+    pub(super) index: u32,
+    pub(super) step: &'a Step,
+    pub(super) files: Cow<'a, [WorkFile]>,
+    /// `None` unless the step is a `send`.
+    pub(super) terms: Option<SendTerms>,
+    scheduled_work: OnceCell<Option<ScheduledWork>>,
+}
+
+impl<'a> Passage<'a> {
+    /// `None` if the step delivers nothing itself.
+    pub(super) fn of(state: &'a State, event: &'a EventRecord, index: u32) -> Option<Self> {
+        let step = event.route.steps.get(index as usize).filter(|step| step.passes_file_on())?;
+        let files = match state.runs.files().get(&event.id) {
+            Some(files) => Cow::Borrowed(files.as_slice()),
+            None => Cow::Owned(state.runs.work_files(event)),
+        };
+        if files.is_empty() || !super::is_active(state) || step.has_several_destinations() {
+            return None;
+        }
+        let terms = match step {
+            Step::Action { kind: ActionKind::Send, settings } => {
+                Some(serde_json::from_str(settings).unwrap_or_default())
+            }
+            _ => None,
+        };
+        let run = state.queue.events().get(&event.run_id()).unwrap_or(event);
+        let passage = Self { state, event, run, index, step, files, terms, scheduled_work: OnceCell::new() };
+        // Other failure steps report the failure or put the file aside, which must work for any file.
+        (passage.terms.is_some() || !passage.handles_failure()).then_some(passage)
+    }
+
+    pub(super) fn handles_failure(&self) -> bool {
+        self.event.route.steps[..self.index as usize].contains(&Step::OnFailure)
+    }
+
+    /// The recipient of all files, unless only the step's command names it.
+    pub(super) fn recipient(&self) -> Option<Recipient> {
+        Some(match (self.step, &self.terms) {
+            (_, Some(terms)) => Destination::site(&terms.site).for_partner(self.state, &self.event.account).into(),
+            (Step::Publish { account, .. }, _) => Recipient::Account(account.to_string()),
+            (Step::Webhook(webhook), _) => Recipient::Webhook(short_digest_of(&webhook.url)),
+            (Step::Command { program, .. }, _) => Recipient::Program(program.clone()),
+            (Step::Action { kind: ActionKind::Share, .. }, _) => Recipient::Links,
+            _ => return None,
+        })
+    }
+
+    /// The files that the step has not finished.
+    pub(super) fn open_departures(&self, recipient: Option<&Recipient>) -> Vec<Departure> {
+        let known = self.state.runs.deliveries(self.event.id, self.index);
+        let open =
+            (0..self.files.len() as u32).filter(|position| known.state_of(*position) != DeliveryState::Delivered);
+        open.map(|position| Departure { position, recipient: recipient.cloned() }).collect()
+    }
+
+    /// The received files that the run's file at `position` consists of.
+    pub(super) fn transfers_at(&self, position: u32) -> Vec<TransferId> {
+        transfers::carried_by(self.state, self.event.id, self.files[position as usize].file.transfer)
+    }
+
+    /// `None` unless a schedule has started the run.
+    pub(super) fn scheduled_work(&self) -> Option<&ScheduledWork> {
+        let work = || {
+            // The first step only sets the times.
+            let steps = serde_json::to_string(&self.event.route.steps.get(1..=self.index as usize)).unwrap_or_default();
+            ScheduledWork { kind: self.run.kind.name().to_owned(), steps: short_digest_of(&steps) }
+        };
+        self.scheduled_work
+            .get_or_init(|| matches!(self.run.kind, crate::EventKind::Scheduled { .. }).then(work))
+            .as_ref()
+    }
+
+    /// Tells the parts of one received file apart, and the steps of one route. Steps that deliver nothing may be added between two runs.
+    pub(super) fn part_at(&self, position: u32) -> u64 {
+        let earlier = self.event.route.steps[..self.index as usize].iter().filter(|step| step.is_delivery()).count();
+        short_digest_of(&format!("{earlier}/{}", self.files[position as usize].file.path))
+    }
+
+    /// Whether the step can do its work without one of its files. A trigger or a command would announce a file that has not come.
+    pub(super) fn can_leave_out(&self) -> bool {
+        match &self.terms {
+            Some(terms) => terms.trigger.is_none() && terms.after.is_empty(),
+            None => matches!(self.step.kind(), "publish" | "copy"),
+        }
+    }
+}

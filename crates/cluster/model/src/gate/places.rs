@@ -1,0 +1,177 @@
+//! Paths at sites for which the order matters: a file replaces the one before it, or a trigger announces the last one.
+
+use serde::{Deserialize, Serialize};
+
+use super::copies::RunEnd;
+use super::flights::{Flight, FlightKey, FlightStage, FlightTerm, LeftOut};
+use super::objection::Objection;
+use super::passage::Passage;
+use super::ruling::Judge;
+use super::standing::is_shared;
+use crate::ids::{EventId, Sha256, TransferId};
+use crate::indexed_table::IndexedRow;
+use crate::names::{AccountName, FilePath};
+use crate::queue::{EventRecord, EventState};
+use crate::runs::{DeliveryState, SendFollowUp};
+use crate::state::State;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct SitePlace {
+    /// The digest of the site and the path.
+    pub(super) digest: Sha256,
+    file: TransferId,
+    pub(super) replaces: bool,
+    pub(super) has_trigger: bool,
+}
+
+/// The file that was last delivered to a path with `replaces`.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct LatestVersion {
+    account: AccountName,
+    run: EventId,
+    file: TransferId,
+    is_in_doubt: bool,
+}
+
+impl IndexedRow for LatestVersion {
+    type Term = EventId;
+
+    fn terms(&self) -> impl Iterator<Item = EventId> {
+        std::iter::once(self.run)
+    }
+}
+
+/// Remembers the paths of a step's files from position `first` onwards, where their order matters.
+pub(crate) fn note_places(
+    state: &mut State,
+    event: &EventRecord,
+    step: u32,
+    site: &str,
+    first: u32,
+    paths: &[FilePath],
+) {
+    let Some(passage) = Passage::of(state, event, step) else { return };
+    let Some(terms) = &passage.terms else { return };
+    let known = state.runs.deliveries(event.id, step);
+    let mut places = Vec::new();
+    for ((position, one), path) in (0..).zip(passage.files.iter()).skip(first as usize).zip(paths) {
+        // Each upload to such a name makes a new generation on a mainframe.
+        let is_generation = path.as_str().contains("(+");
+        let place = (terms.replaces || terms.trigger.is_some() || is_generation).then(|| SitePlace {
+            digest: super::digest_of(&format!("{site}/{path}")),
+            file: one.file.transfer,
+            replaces: terms.replaces && !is_generation,
+            has_trigger: terms.trigger.is_some(),
+        });
+        // The name of a file in flight comes from the site.
+        if known.state_of(position) == DeliveryState::NotDelivered {
+            places.push((passage.key_at(position), place));
+        }
+    }
+    for (key, place) in places {
+        match place {
+            Some(_) => state.gate.flights.insert(key, Flight { place, ..Flight::default() }),
+            None => drop(state.gate.flights.remove(&key)),
+        }
+    }
+}
+
+pub(super) fn note_version(state: &mut State, event: &EventRecord, place: &SitePlace, end: Option<RunEnd>) {
+    let versions = &mut state.gate.versions;
+    let is_in_doubt = end == Some(RunEnd::InDoubt);
+    let is_overtaken = versions.get(&place.digest).is_some_and(|latest| latest.run > event.run_id());
+    let is_older = versions.get(&place.digest).is_some_and(|latest| latest.file > place.file);
+    // An overtaken delivery may be confirmed long after it has happened.
+    if !place.replaces || (is_overtaken && is_older) || (is_in_doubt && (is_overtaken || is_older)) {
+        return;
+    }
+    let file = place.file.recorded();
+    versions
+        .insert(place.digest, LatestVersion { account: event.account.clone(), run: event.run_id(), file, is_in_doubt });
+    let oldest = versions.by_term().next().map(|(_, digest)| *digest);
+    if let Some(oldest) = oldest.filter(|_| versions.len() > state.limits.replaced_paths) {
+        versions.remove(&oldest);
+    }
+}
+
+fn owes_trigger(state: &State, event: &EventRecord, key: &FlightKey) -> bool {
+    let files = state.runs.files().get(&event.id).map_or(1, Vec::len) as u32;
+    let trigger = SendFollowUp::Trigger.position(key.position, files);
+    state.runs.open_step(event) == key.step
+        && state.runs.deliveries(event.id, key.step).state_of(trigger) != DeliveryState::Delivered
+}
+
+impl Judge<'_> {
+    pub(super) fn examine_place(&mut self, position: u32) {
+        let Passage { state, event, run, .. } = *self.passage;
+        let Some(place) = state.gate.flights.get(&self.passage.key_at(position)).and_then(|own| own.place) else {
+            return;
+        };
+        if !self.searched_places.insert(place.digest) {
+            return;
+        }
+        for (key, flight) in state.gate.flights.with(FlightTerm::Place(place.digest)) {
+            let Some(other) = state.queue.events().get(&key.event).filter(|other| other.id != event.id) else {
+                continue;
+            };
+            let Some(other_place) = flight.place else { continue };
+            // An earlier version whose attempt has ended cannot arrive after this one: its next attempt passes the gate.
+            let is_later = other.run_id() > run.id || other_place.file > place.file;
+            let may_win = is_later || matches!(other.state, EventState::Leased(_));
+            if other_place.has_trigger && owes_trigger(state, other, key) {
+                self.wait_for(other.id, "to send the trigger for its file of the same name");
+            } else if place.replaces && flight.stage == FlightStage::Begun && may_win {
+                self.wait_for(other.id, "to finish its delivery under the same name");
+            }
+        }
+        if place.replaces {
+            self.examine_line(&place);
+            self.examine_version(position, &place);
+        }
+    }
+
+    /// A version that cannot be left out would be held if this one overtook it, so it goes first unless it has failed.
+    fn examine_line(&mut self, place: &SitePlace) {
+        let Passage { state, event, run, index, .. } = *self.passage;
+        let has_begun = state.runs.deliveries(event.id, index) != crate::Deliveries::default();
+        if has_begun || (self.passage.can_leave_out() && !state.gate.is_guarded(place.file)) {
+            return;
+        }
+        let line = state.gate.flights.with(FlightTerm::Line(place.digest));
+        let earlier = line.filter_map(|(key, _)| state.queue.events().get(&key.event)).find(|other| {
+            let is_active =
+                matches!(other.state, EventState::Ready { .. } | EventState::Waiting { .. } | EventState::Leased(_));
+            other.run_id() < run.id && is_active && other.failures == 0
+        });
+        if let Some(earlier) = earlier {
+            self.wait_for(earlier.id, "to deliver its earlier version");
+        }
+    }
+
+    /// A file is outdated if both it and its run are older. If only one of them is, a person has repeated or renamed a file.
+    fn examine_version(&mut self, position: u32, place: &SitePlace) {
+        let Passage { state, run, .. } = *self.passage;
+        let versions = &state.gate.versions;
+        let Some(latest) = versions.get(&place.digest) else {
+            let is_before_all = versions.by_term().next().is_some_and(|(oldest, _)| run.id < *oldest);
+            if versions.len() >= state.limits.replaced_paths && is_before_all {
+                self.object(position, place.file, Objection::UnknownVersion);
+            }
+            return;
+        };
+        let is_overtaken = run.id < latest.run && (place.file != latest.file || is_shared(place.file));
+        let is_older = place.file < latest.file && !is_shared(place.file);
+        // A guarded file, an archive of several files, or another partner's file may hold payments that the later one lacks.
+        let is_dispensable = latest.account == run.account
+            && !latest.is_in_doubt
+            && !state.gate.is_guarded(place.file)
+            && self.passage.transfers_at(position).len() == 1;
+        if is_overtaken && is_older && is_dispensable && self.passage.can_leave_out() {
+            self.ruling.left_out.insert(position, LeftOut::ReplacedBy(latest.file));
+        } else if is_overtaken || (is_older && self.passage.scheduled_work().is_none()) {
+            self.object(position, place.file, Objection::LaterVersion { file: latest.file });
+        }
+    }
+}

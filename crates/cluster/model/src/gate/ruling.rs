@@ -1,0 +1,268 @@
+//! The gate's questions about the files that a step is about to deliver. Asking them changes nothing.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::copies::{DeliveryKey, DeliveryRecord, RunEnd};
+use super::flights::LeftOut;
+use super::objection::Objection;
+use super::passage::{Departure, Passage, Recipient};
+use super::standing::{Bar, Standing};
+use super::verdicts::makes_checks;
+use crate::ids::{EventId, TransferId};
+use crate::names::AccountName;
+use crate::queue::EventState;
+use crate::{partners, runs};
+
+/// The answers for all files. The fields are in the order in which they take effect.
+#[derive(Default)]
+pub(super) struct Ruling {
+    /// Why the run must end.
+    pub(super) end: Option<String>,
+    pub(super) left_out: BTreeMap<u32, LeftOut>,
+    /// Why the facts are about to change.
+    pub(super) wait: Option<String>,
+    /// Each with the position of the run's file.
+    pub(super) objections: BTreeMap<(Objection, TransferId), u32>,
+}
+
+impl Ruling {
+    pub(super) fn of(passage: &Passage<'_>, departures: &[Departure], now_ms: u64) -> Self {
+        let mut judge = Judge {
+            passage,
+            now_ms: now_ms.max(passage.state.clock_ms()),
+            ruling: Self::default(),
+            ahead: BTreeMap::new(),
+            counted: BTreeMap::new(),
+            counted_twins: BTreeMap::new(),
+            searched_files: BTreeSet::new(),
+            searched_places: BTreeSet::new(),
+        };
+        departures.iter().for_each(|departure| judge.examine(departure));
+        judge.ruling
+    }
+
+    pub(super) fn is_open(&self) -> bool {
+        self.end.is_none() && self.left_out.is_empty() && self.wait.is_none() && self.objections.is_empty()
+    }
+}
+
+pub(super) struct Judge<'a> {
+    pub(super) passage: &'a Passage<'a>,
+    now_ms: u64,
+    pub(super) ruling: Ruling,
+    /// By family: the files that leave before the present one, with their positions.
+    ahead: BTreeMap<(TransferId, Recipient), BTreeMap<TransferId, Vec<u32>>>,
+    /// The recorded copies of whole files. An archive asks once for each of its entries.
+    counted: BTreeMap<(TransferId, Recipient), u32>,
+    counted_twins: BTreeMap<(TransferId, Recipient), u32>,
+    /// The files and places whose flights have been looked at.
+    searched_files: BTreeSet<(TransferId, Recipient)>,
+    pub(super) searched_places: BTreeSet<crate::Sha256>,
+}
+
+impl Judge<'_> {
+    pub(super) fn object(&mut self, position: u32, file: TransferId, objection: Objection) {
+        if !self.passage.state.gate.standings.get(&file).is_some_and(|row| row.consents.contains(&objection)) {
+            self.ruling.objections.entry((objection, file)).or_insert(position);
+        }
+    }
+
+    /// `task` completes "waiting for event 7".
+    pub(super) fn wait_for(&mut self, event: EventId, task: &str) {
+        let advice = match self.passage.state.queue.events().get(&event).map(|other| &other.state) {
+            Some(EventState::Dead { .. }) => "; that event has failed: retry or discard it",
+            Some(EventState::OutcomeUnknown { .. }) => "; its outcome is unknown: resolve it",
+            Some(EventState::Held { .. }) => "; that event is held: release or reject it",
+            _ => "",
+        };
+        self.ruling.wait.get_or_insert_with(|| format!("waiting for event {event} {task}{advice}"));
+    }
+
+    fn examine(&mut self, departure: &Departure) {
+        let Passage { state, event, .. } = *self.passage;
+        let position = departure.position;
+        let files = self.passage.transfers_at(position);
+        if files.iter().any(|file| state.gate.awaits_adoption(*file)) {
+            self.ruling.wait =
+                Some("waiting until the upgrade has recorded the deliveries of earlier files".to_owned());
+            return;
+        }
+        if let Some(key) = self.abandoned_delivery(departure, &files) {
+            self.ruling.left_out.insert(position, LeftOut::Delivered(key));
+            return;
+        }
+        self.examine_place(position);
+        for file in files {
+            self.examine_account(position, file, &event.account, event.created_ms);
+            self.examine_cut_offs(position, file, state.runs.cut_offs_ms(event.id));
+            let Some(standing) = state.gate.standings.get(&file) else { continue };
+            self.examine_standing(position, file, standing);
+            if let Some(recipient) = &departure.recipient {
+                self.examine_copies(position, file, standing, recipient);
+            }
+        }
+    }
+
+    /// The record of this very delivery, if a discarded run of the same schedule or this run's failure steps have made it.
+    fn abandoned_delivery(&self, departure: &Departure, files: &[TransferId]) -> Option<DeliveryKey> {
+        let passage = self.passage;
+        let may_have_one = passage.scheduled_work().is_some() || passage.handles_failure();
+        if !may_have_one || files.len() > 1 || !passage.can_leave_out() {
+            return None;
+        }
+        let standing = passage.state.gate.standings.get(&files[0])?;
+        let key = DeliveryKey {
+            file: files[0],
+            recipient: departure.recipient.clone()?,
+            part: passage.part_at(departure.position),
+        };
+        let record = passage.state.gate.deliveries.get(&key)?;
+        // An archive of several parts may have other entries this time.
+        let is_joint = standing.is_split && passage.state.runs.selected_count(passage.run.id) > passage.files.len();
+        let is_wanted =
+            |consent: &Objection| matches!(consent, Objection::Copies { recipient, .. } if *recipient == key.recipient);
+        let is_same = match record.end {
+            None => passage.handles_failure() && record.run == passage.run.id,
+            Some(RunEnd::Abandoned) => {
+                record.schedule.is_some() && record.schedule.as_ref() == passage.scheduled_work()
+            }
+            Some(RunEnd::Completed | RunEnd::InDoubt) => false,
+        };
+        (is_same && !is_joint && !standing.consents.iter().any(is_wanted)).then_some(key)
+    }
+
+    fn examine_account(&mut self, position: u32, file: TransferId, name: &AccountName, since_ms: u64) {
+        let state = self.passage.state;
+        let row = state.partners.accounts().get(name);
+        match row.filter(|_| partners::check_same_account(state, name, since_ms).is_ok()) {
+            Some(row) if row.enabled => {}
+            Some(row) => {
+                self.object(position, file, Objection::Disabled { account: name.clone(), version: row.version })
+            }
+            None => self.object(position, file, Objection::Removed { account: name.clone() }),
+        }
+    }
+
+    fn examine_cut_offs(&mut self, position: u32, file: TransferId, cut_offs_ms: &[u64]) {
+        let missed = cut_offs_ms.iter().copied().filter(|at_ms| *at_ms <= self.now_ms).max();
+        if let Some(at_ms) = missed.filter(|_| {
+            !self.passage.handles_failure() && !runs::is_side_delivery(self.passage.state, self.passage.event)
+        }) {
+            self.object(position, file, Objection::CutOff { at_ms });
+        }
+    }
+
+    fn examine_standing(&mut self, position: u32, file: TransferId, standing: &Standing) {
+        let Passage { state, run, index, .. } = *self.passage;
+        match standing.bar {
+            None => {}
+            Some(Bar::Unchecked { checks }) if makes_checks(run, file, checks) => {}
+            Some(Bar::Unchecked { .. }) => self.object(position, file, Objection::Unchecked),
+            Some(_) if run.is_resend() => self.object(position, file, Objection::Refused),
+            Some(Bar::Rejected) => self.ruling.end = Some(format!("transfer {file} was rejected")),
+            Some(Bar::Replaced { by }) => {
+                self.ruling.end = Some(format!("transfer {file} was replaced by transfer {by}"))
+            }
+        }
+        let is_own_run =
+            |other: &&crate::EventRecord| other.id != run.id && other.file().is_some_and(|own| own.transfer == file);
+        if let Some(holder) = standing.holders(state).find(is_own_run) {
+            self.wait_for(holder.id, &format!("to pass transfer {file}"));
+        }
+        if standing.is_withdrawn {
+            self.object(position, file, Objection::Withdrawn);
+        }
+        // Later runs that only file a finished payment away depend on neither its sender nor its day.
+        if standing.is_processed && standing.consents.is_empty() && !run.is_resend() {
+            return;
+        }
+        if let Some(sender) = &standing.sender {
+            self.examine_account(position, file, sender, standing.since_ms);
+        }
+        if !run.route.steps.iter().skip(index as usize).any(|step| step.kind() == "guard") {
+            self.examine_cut_offs(position, file, &standing.cut_offs_ms);
+        }
+    }
+
+    fn examine_copies(&mut self, position: u32, file: TransferId, standing: &Standing, recipient: &Recipient) {
+        let Passage { state, event, index, .. } = *self.passage;
+        let mut count = self.own_copies(position, file, standing, recipient);
+        if standing.is_guarded {
+            let mut ahead = self.take_turn(position, file, standing, recipient);
+            for other in state.gate.twins_of(file).into_iter().chain([file]) {
+                if state.gate.standings.get(&other).is_none_or(|row| row.has_unknown_deliveries) {
+                    self.object(position, file, Objection::UnknownCopy { file: other });
+                }
+                if other != file {
+                    let records = state.gate.records_at(other, recipient).map(|record| record.times);
+                    count += *self.counted_twins.entry((other, recipient.clone())).or_insert_with(|| records.sum());
+                } else if standing.has_parts && !self.searched_files.insert((file, recipient.clone())) {
+                    continue;
+                }
+                let flights = state.gate.flights_of_file(other).filter(|(_, flight)| flight.goes_to(recipient));
+                for (key, _) in flights {
+                    if key.event != event.id {
+                        self.wait_for(key.event, &format!("to finish the delivery of transfer {other} to {recipient}"));
+                    } else if key.step == index && key.position < position && (other != file || !standing.has_parts) {
+                        ahead.insert((other, key.position));
+                    }
+                }
+            }
+            count += ahead.len() as u32;
+        }
+        if count > 0 {
+            self.object(position, file, Objection::Copies { recipient: recipient.clone(), count });
+        }
+    }
+
+    /// Returns the copies that this step would deliver first.
+    fn take_turn(
+        &mut self,
+        position: u32,
+        file: TransferId,
+        standing: &Standing,
+        recipient: &Recipient,
+    ) -> BTreeSet<(TransferId, u32)> {
+        let mut ahead = BTreeSet::new();
+        for family in self.passage.state.gate.families_of(file) {
+            let members = self.ahead.entry((family, recipient.clone())).or_default();
+            for (other, positions) in members.iter().filter(|(other, _)| **other != file || !standing.has_parts) {
+                ahead.extend(positions.iter().map(|position| (*other, *position)));
+            }
+            members.entry(file).or_default().push(position);
+        }
+        ahead
+    }
+
+    /// Two steps of one run may deliver to one recipient, and a schedule may take the parts of a file in several runs.
+    fn own_copies(&mut self, position: u32, file: TransferId, standing: &Standing, recipient: &Recipient) -> u32 {
+        let Passage { state, run, index, .. } = *self.passage;
+        let copies = |record: &DeliveryRecord| match standing.is_guarded {
+            true if record.step == index && !standing.has_parts => record.times,
+            true => record.times_before(run.id),
+            false if record.end.is_some() && record.is_of_schedule(run) => record.times,
+            false => 0,
+        };
+        if !standing.has_parts {
+            state.gate.records_at(file, recipient).map(copies).sum()
+        } else if standing.is_split && self.passage.scheduled_work().is_some() {
+            let key = DeliveryKey { file, recipient: recipient.clone(), part: self.passage.part_at(position) };
+            // An unfinished run may have delivered this part under another name.
+            let unfinished =
+                |record: &DeliveryRecord| if record.end == Some(RunEnd::Completed) { 0 } else { copies(record) };
+            state.gate.deliveries.get(&key).map_or_else(|| self.recorded_copies(file, recipient, unfinished), copies)
+        } else {
+            self.recorded_copies(file, recipient, copies)
+        }
+    }
+
+    fn recorded_copies(
+        &mut self,
+        file: TransferId,
+        recipient: &Recipient,
+        copies: impl Fn(&DeliveryRecord) -> u32,
+    ) -> u32 {
+        let records = self.passage.state.gate.records_at(file, recipient);
+        *self.counted.entry((file, recipient.clone())).or_insert_with(|| records.map(copies).sum())
+    }
+}

@@ -1,0 +1,218 @@
+//! The standing of a received file. Results and copies of the file carry its transfer, and so share its standing.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::Gate;
+use super::objection::Objection;
+use crate::ids::{BlobId, EventId, TransferId};
+use crate::indexed_table::IndexedRow;
+use crate::named::is_default;
+use crate::names::AccountName;
+use crate::queue::EventRecord;
+use crate::runs::WorkFile;
+use crate::state::State;
+
+/// Each new row examines more old ones than it adds, so that expiry keeps up at any rate.
+const EXAMINED_PER_ROW: usize = 4;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct Standing {
+    /// The account whose guard has judged the file.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) sender: Option<AccountName>,
+    /// An account of the sender's name that was created after this time is another partner.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) since_ms: u64,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) is_guarded: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) bar: Option<Bar>,
+    /// The file was deleted from its sender's folder before its run had ended.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) is_withdrawn: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) cut_offs_ms: Vec<u64>,
+    /// The first file of each group of twins or continuations that this file has joined.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) families: BTreeSet<TransferId>,
+    /// A step has made several files of this one, such as the entries of an archive.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) has_parts: bool,
+    /// The parts lie in folders, where schedules may take them one by one.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) is_split: bool,
+    /// A delivery has begun at some time.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) has_left: bool,
+    /// A run has made all its deliveries since the last guard.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) is_processed: bool,
+    /// The file is older than the gate, and may have been delivered anywhere.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) has_unknown_deliveries: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) holds: Vec<OpenHold>,
+    /// The objections that a person has seen and overruled.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) consents: BTreeSet<Objection>,
+    /// The row stays while any of these exists, and until `kept_until_ms`. Sorted.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) contents: Vec<BlobId>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) kept_until_ms: u64,
+}
+
+/// The reason for which no run may deliver a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub(crate) enum Bar {
+    /// The file has not passed the checks with this [digest](super::checks_of).
+    Unchecked {
+        checks: u64,
+    },
+    Rejected,
+    /// A person has released a twin in its place.
+    Replaced {
+        by: TransferId,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct OpenHold {
+    pub(super) event: EventId,
+    /// Empty if a step has held the run, or if the gate objects only to other files of it.
+    pub(super) objections: BTreeSet<Objection>,
+}
+
+/// Members that have left are indexed apart. Each of them has needed a person, so they are few however often a partner repeats a file.
+impl IndexedRow for Standing {
+    type Term = (TransferId, bool);
+
+    fn terms(&self) -> impl Iterator<Item = Self::Term> {
+        self.families.iter().map(|family| (*family, self.has_left))
+    }
+}
+
+impl Standing {
+    pub(super) fn add_contents(&mut self, blobs: impl IntoIterator<Item = BlobId>) {
+        self.contents.extend(blobs);
+        self.contents.sort_unstable();
+        self.contents.dedup();
+        self.contents.shrink_to_fit();
+    }
+
+    /// The events that hold the file now.
+    pub(super) fn holders<'a>(&'a self, state: &'a State) -> impl Iterator<Item = &'a EventRecord> {
+        let open = self.holds.iter().filter(|hold| state.runs.hold(hold.event).is_some());
+        open.filter_map(|hold| state.queue.events().get(&hold.event))
+    }
+}
+
+/// Imported files share one number, and so do files that a program has made from nothing. Their row holds only consents.
+pub(super) fn is_shared(file: TransferId) -> bool {
+    file.recorded() == TransferId(0)
+}
+
+impl Gate {
+    /// Creates the row if there is none.
+    pub(super) fn change_standing(&mut self, file: TransferId, change: impl FnOnce(&mut Standing)) {
+        let mut row = self.standings.get(&file).cloned().unwrap_or_default();
+        change(&mut row);
+        if self.standings.get(&file) != Some(&row) {
+            self.standings.insert(file, row);
+        }
+    }
+
+    /// The later files of a family.
+    pub(super) fn members(&self, family: TransferId) -> impl Iterator<Item = TransferId> {
+        [false, true].into_iter().flat_map(move |has_left| self.standings.with((family, has_left))).map(|(id, _)| *id)
+    }
+
+    /// The families to which a file belongs, including the one that it may have founded.
+    pub(super) fn families_of(&self, file: TransferId) -> impl Iterator<Item = TransferId> {
+        self.standings.get(&file).into_iter().flat_map(|row| &row.families).copied().chain([file])
+    }
+
+    /// The twins and continuations of a file that may have been delivered.
+    pub(super) fn twins_of(&self, file: TransferId) -> BTreeSet<TransferId> {
+        let with_members = |family| self.standings.with((family, true)).map(|(id, _)| *id).chain([family]);
+        self.families_of(file).flat_map(with_members).filter(|other| *other != file).collect()
+    }
+
+    /// Adds a file, and the family that it has founded, to the families of an earlier one.
+    pub(super) fn join(&mut self, file: TransferId, earlier: TransferId) {
+        let own: BTreeSet<_> = self.families_of(file).collect();
+        let mut families = self.standings.get(&earlier).map(|row| row.families.clone()).unwrap_or_default();
+        if families.is_empty() {
+            families.insert(earlier);
+        }
+        if is_shared(file) || is_shared(earlier) || families.is_subset(&own) {
+            return;
+        }
+        for member in self.members(file).chain([file]).collect::<Vec<_>>() {
+            self.change_standing(member, |row| row.families.extend(families.iter().filter(|one| **one != member)));
+        }
+    }
+}
+
+fn contents_by_file<'a>(files: impl IntoIterator<Item = &'a WorkFile>) -> BTreeMap<TransferId, BTreeSet<BlobId>> {
+    let mut contents: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    for one in files {
+        contents.entry(one.file.transfer).or_default().insert(one.file.blob);
+    }
+    contents
+}
+
+/// Gives each file of a run a row, and returns the files.
+pub(super) fn track(state: &mut State, event: &EventRecord) -> Vec<TransferId> {
+    let files = crate::holds::transfers_of_run(state, event);
+    let added = files.iter().filter(|file| !state.gate.standings.contains(file)).count();
+    super::expire(state, EXAMINED_PER_ROW * added);
+
+    let mut contents = contents_by_file(&state.runs.work_files(event));
+    let split: BTreeSet<_> = contents.iter().filter(|(_, blobs)| blobs.len() > 1).map(|(file, _)| *file).collect();
+    let run = state.queue.events().get(&event.run_id()).unwrap_or(event);
+    let originals = state.runs.originals(run);
+    let in_folders = originals.iter().filter_map(|one| state.file(&run.account, &one.path));
+    let own = run.file().map(|file| (file.transfer, file.blob));
+    for (file, blob) in in_folders.map(|row| (row.transfer, row.blob)).chain(own) {
+        contents.entry(file).or_default().insert(blob);
+    }
+    for file in &files {
+        state.gate.change_standing(*file, |row| {
+            row.has_parts |= split.contains(file);
+            row.is_split |= split.contains(file) && event.file().is_some();
+            row.add_contents(contents.remove(file).unwrap_or_default());
+        });
+    }
+    files
+}
+
+/// Keeps the standings of a run's files for as long as the results of its step exist.
+pub(crate) fn note_results(state: &mut State, event: &EventRecord, files: &[WorkFile]) {
+    let known = files.iter().filter(|one| state.gate.standings.contains(&one.file.transfer));
+    for (file, blobs) in contents_by_file(known) {
+        let contents = &state.contents;
+        state.gate.change_standing(file, |row| {
+            row.has_parts |= blobs.len() > 1;
+            row.is_split |= blobs.len() > 1 && event.file().is_some();
+            row.contents.retain(|blob| contents.has_contents(*blob));
+            row.add_contents(blobs);
+        });
+    }
+}
+
+/// Notices the files of which a run has selected several forms, such as an input and its result.
+pub(crate) fn note_selection(state: &mut State, files: &[WorkFile]) {
+    let known = files.iter().filter(|one| state.gate.standings.contains(&one.file.transfer));
+    for (file, _) in contents_by_file(known).into_iter().filter(|(_, blobs)| blobs.len() > 1) {
+        state.gate.change_standing(file, |row| {
+            row.has_parts = true;
+            row.is_split = true;
+        });
+    }
+}

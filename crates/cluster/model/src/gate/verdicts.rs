@@ -1,0 +1,170 @@
+//! Changes the standing of a file when checks judge it, when its sender changes it, and when a person resubmits it.
+
+use std::collections::BTreeSet;
+
+use super::standing::{Bar, is_shared, track};
+use super::{is_active, short_digest_of};
+use crate::files::{Entry, FileRecord, Folder, Walk};
+use crate::ids::{BlobId, TransferId};
+use crate::names::{AccountName, FilePath, LaneName};
+use crate::outcome::Rejection;
+use crate::queue::{EventKind, EventRecord};
+use crate::routes::{Route, Step, all_routes_of, passing_steps};
+use crate::state::State;
+use crate::{FolderNotEmpty, holds, runs, transfers};
+
+/// A digest of a route's checks and of their conditions; `None` if it has no checks.
+pub(crate) fn checks_of(route: &Route) -> Option<u64> {
+    let steps = &route.steps;
+    let checks = steps.iter().enumerate().filter(|(_, step)| step.is_check());
+    let checks: Vec<_> = checks.map(|(at, step)| (step, runs::condition_of(steps, at).map(|at| &steps[at]))).collect();
+    (!checks.is_empty()).then(|| short_digest_of(&serde_json::to_string(&checks).unwrap_or_default()))
+}
+
+/// Whether the run makes the checks itself that one of its files has not passed.
+pub(super) fn makes_checks(run: &EventRecord, file: TransferId, checks: u64) -> bool {
+    let is_own = run.file().is_some_and(|own| own.transfer == file);
+    checks_of(&run.route).is_some_and(|own| is_own || own == checks)
+}
+
+/// Records whether a run that ends or fails at the step `reached` has passed its checks.
+pub(crate) fn note_checks(state: &mut State, event: &EventRecord, reached: u32) {
+    let Some(last) = event.route.steps.iter().rposition(Step::is_check) else { return };
+    let has_no_files = state.runs.files().get(&event.id).is_some_and(Vec::is_empty);
+    if has_no_files || event.delivery().is_some() || !is_active(state) {
+        return;
+    }
+    if reached as usize > last {
+        for file in holds::transfers_of_run(state, event) {
+            if let Some(Bar::Unchecked { checks }) = state.gate.standings.get(&file).and_then(|row| row.bar)
+                && makes_checks(event, file, checks)
+            {
+                state.gate.change_standing(file, |row| row.bar = None);
+            }
+        }
+    } else if event.kind == EventKind::FileReceived {
+        let unchecked = checks_of(&event.route).map(|checks| Bar::Unchecked { checks });
+        for file in track(state, event).into_iter().filter(|file| !is_shared(*file)) {
+            state.gate.change_standing(file, |row| row.bar = row.bar.or(unchecked));
+        }
+    }
+}
+
+/// Records that a guard has judged the run's files. `twins` pairs each with the earlier files that it resembles.
+pub(crate) fn note_guard(
+    state: &mut State,
+    event: &EventRecord,
+    twins: &BTreeSet<(TransferId, TransferId)>,
+    kept_until_ms: u64,
+) {
+    if !is_active(state) {
+        return;
+    }
+    track(state, event);
+    let cut_offs_ms = state.runs.cut_offs_ms(event.id).to_vec();
+    let judged: BTreeSet<_> = state.runs.work_files(event).iter().map(|one| one.file.transfer).collect();
+    let judged: Vec<_> = judged.into_iter().flat_map(|file| transfers::carried_by(state, event.id, file)).collect();
+    for file in judged.into_iter().filter(|file| !is_shared(*file)) {
+        state.gate.change_standing(file, |row| {
+            row.sender = Some(event.account.clone());
+            row.since_ms = event.created_ms;
+            row.is_guarded = true;
+            row.is_processed = false;
+            row.cut_offs_ms.clone_from(&cut_offs_ms);
+            row.kept_until_ms = row.kept_until_ms.max(kept_until_ms);
+        });
+    }
+    for (file, earlier) in twins {
+        state.gate.join(*file, *earlier);
+    }
+}
+
+/// Records that the file `next`, with the contents `blob`, begins with the bytes of an earlier one.
+pub(crate) fn note_continuation(
+    state: &mut State,
+    account: &AccountName,
+    beginning: &FileRecord,
+    next: TransferId,
+    blob: BlobId,
+) {
+    if beginning.length == 0 || !is_active(state) || !all_routes_of(state, account).any(Route::has_guard) {
+        return;
+    }
+    state.gate.change_standing(beginning.transfer, |row| row.add_contents([beginning.blob]));
+    state.gate.change_standing(next, |row| row.add_contents([blob]));
+    state.gate.join(next, beginning.transfer);
+}
+
+/// Lifts the bar of a file, as far as the checks of its new run allow.
+pub(crate) fn note_resubmission(state: &mut State, file: TransferId, route: &Route) {
+    if state.gate.standings.get(&file).is_some_and(|row| row.bar.is_some()) {
+        state.gate.change_standing(file, |row| row.bar = checks_of(route).map(|checks| Bar::Unchecked { checks }));
+    }
+}
+
+/// Bars a file that a partner has put within the reach of a guarded route without starting it.
+pub(crate) fn note_unchecked_name(state: &mut State, file: &FileRecord, route: &Route) {
+    if route.has_guard() && !state.gate.is_guarded(file.transfer) && !is_shared(file.transfer) {
+        state.gate.change_standing(file.transfer, |row| {
+            row.bar = row.bar.or(checks_of(route).map(|checks| Bar::Unchecked { checks }));
+            row.add_contents([file.blob]);
+        });
+    }
+}
+
+/// Records that a guarded file with unfinished work was deleted from its sender's folder, unless `path` is only a spare name.
+pub(crate) fn withdraw_file(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) {
+    let is_kept = |name: &FilePath| name != path && runs::is_in_folder(state, account, name, file.blob);
+    let is_spare =
+        state.queue.events_of_contents(file.blob).filter_map(EventRecord::file).any(|own| is_kept(&own.path));
+    if !is_spare && !crate::files::temporary_names(state).contain(path.file_name()) {
+        withdraw(state, account, file);
+    }
+}
+
+fn withdraw(state: &mut State, account: &AccountName, file: &FileRecord) {
+    let standing = state.gate.standings.get(&file.transfer).filter(|row| row.sender.as_ref() == Some(account));
+    let is_open = standing.is_some_and(|row| !row.is_processed || !row.consents.is_empty());
+    let will_be_guarded = |event: &EventRecord| event.account == *account && event.route.has_guard();
+    if (is_open || state.queue.events_of_contents(file.blob).any(will_be_guarded)) && is_active(state) {
+        state.gate.change_standing(file.transfer, |row| {
+            row.is_withdrawn = true;
+            row.add_contents([file.blob]);
+        });
+    }
+}
+
+/// Like [`withdraw_file`], for each file below a folder. A folder that is too large for that stays while guarded work may be open.
+pub(crate) fn withdraw_folder(
+    state: &mut State,
+    account: &AccountName,
+    path: &FilePath,
+    folder: &Folder,
+) -> Result<(), Rejection> {
+    if !is_active(state) {
+        return Ok(());
+    }
+    if folder.usage().files + folder.usage().folders <= state.limits.run_files as u64 {
+        Walk::of(folder).filter_map(Entry::file).for_each(|file| withdraw(state, account, file));
+        return Ok(());
+    }
+    let has_events = |route: &Route| {
+        let lane = state.queue.lane(&route.lane.clone().unwrap_or_else(|| LaneName::of(account)));
+        lane.is_some_and(|(lane, _)| state.queue.lane_counts(lane).all() > 0)
+    };
+    if all_routes_of(state, account).any(Route::has_guard) && all_routes_of(state, account).any(has_events) {
+        return Err(FolderNotEmpty { folder: path.clone() }.into());
+    }
+    Ok(())
+}
+
+/// See [`holds::is_withheld`].
+pub(crate) fn is_withheld(state: &State, file: TransferId, route: Option<&Route>) -> bool {
+    let Some(row) = state.gate.standings.get(&file).filter(|_| !is_shared(file)) else { return false };
+    let is_barred = match row.bar {
+        Some(Bar::Unchecked { checks }) => route.and_then(checks_of) != Some(checks),
+        bar => bar.is_some(),
+    };
+    row.holders(state).next().is_some()
+        || (is_barred && route.is_none_or(|route| passing_steps(&route.steps).next().is_some()))
+}

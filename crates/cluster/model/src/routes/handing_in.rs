@@ -1,0 +1,104 @@
+//! Files that are moved or copied to a place which another route serves. Such a file starts that route, or the new name is refused.
+
+use std::sync::Arc;
+
+use super::route::Route;
+use super::routing::Routing;
+use super::selector::{RouteInput, matching_route};
+use super::unrouted::passing_steps;
+use crate::files::{self, FileRecord, WayIn};
+use crate::names::{AccountName, FilePath};
+use crate::outcome::Rejection;
+use crate::state::State;
+use crate::transfers::{self, Transfer};
+use crate::{NotRouted, gate};
+
+fn guards_or_delivers(route: &Route) -> bool {
+    route.has_guard() || passing_steps(&route.steps).next().is_some()
+}
+
+/// The route that takes the file under its new name, unless the same route takes it under the old one.
+fn other_route<'a>(
+    state: &'a State,
+    account: &'a AccountName,
+    (from, to): (&FilePath, &FilePath),
+    file: &FileRecord,
+) -> Option<&'a Arc<Route>> {
+    let row = state.transfer(file.transfer);
+    let route_at = |path| {
+        let input = RouteInput {
+            path,
+            length: file.length,
+            protocol: row.map_or(crate::Protocol::Https, |row| row.protocol),
+            remote: row.map_or("", |row| &row.remote),
+            properties: &file.properties,
+            at_ms: state.clock_ms(),
+        };
+        matching_route(state, account, &input).map(|(_, route)| route)
+    };
+    let route = route_at(to).filter(|_| gate::is_active(state))?;
+    route_at(from).is_none_or(|former| !Arc::ptr_eq(former, route)).then_some(route)
+}
+
+/// Whether a partner moves a file that was only checked so far to a place from which files are guarded or delivered.
+pub(super) fn is_handed_in(
+    state: &State,
+    account: &AccountName,
+    row: &Transfer,
+    names: (&FilePath, &FilePath),
+    file: &FileRecord,
+) -> bool {
+    let Some(route) = other_route(state, account, names, file).filter(|route| guards_or_delivers(route)) else {
+        return false;
+    };
+    let former = match row.event.and_then(|event| state.queue.events().get(&event)) {
+        Some(event) => Some(&event.route),
+        None => matching_route(state, account, &row.route_input()).map(|(_, route)| route),
+    };
+    let has_called = row.steps.iter().any(|report| matches!(report.kind.as_str(), "webhook" | "command" | "share"));
+    let is_first =
+        former.is_some_and(|former| !Arc::ptr_eq(former, route) && passing_steps(&former.steps).next().is_none());
+    is_first && !has_called && transfers::deliveries_of(state, row).is_empty() && !state.gate.is_refused(row.id)
+}
+
+/// Keeps a new name that starts no route from taking a file past a guard.
+pub(crate) fn note_new_name(
+    state: &mut State,
+    account: &AccountName,
+    names: (&FilePath, &FilePath),
+    file: &FileRecord,
+    routing: &Routing,
+) {
+    if routing.route().is_none()
+        && let Some(route) = other_route(state, account, names, file).cloned()
+    {
+        gate::note_unchecked_name(state, file, &route);
+    }
+}
+
+/// Refuses a new name that starts no route, if the file would look handed in although nothing delivers or lists it.
+pub(super) fn check_not_stranded(
+    state: &State,
+    (way, account): (WayIn, &AccountName),
+    (from, to): (&FilePath, &FilePath),
+    file: &FileRecord,
+) -> Result<(), Rejection> {
+    let route = other_route(state, account, (from, to), file);
+    let Some(route) = route.filter(|route| route.selector().is_some() && guards_or_delivers(route)) else {
+        return Ok(());
+    };
+    let awaits_schedule = passing_steps(&route.steps).next().is_none() && state.gate.has_passed_guard(file.transfer);
+    let is_accounted_for = match state.transfer(file.transfer) {
+        Some(row) if row.account != *account => false,
+        Some(row) => {
+            row.standing().state != crate::TransferState::Processed || !transfers::deliveries_of(state, row).is_empty()
+        }
+        // The history brings the row back, and the route is chosen then.
+        None => way == WayIn::Rename && state.history.is_begun() && !file.is_imported(),
+    };
+    if awaits_schedule || is_accounted_for || files::temporary_names(state).contain(to.file_name()) {
+        return Ok(());
+    }
+    let reason = "this file cannot start a route by a move or a copy: upload it there".to_owned();
+    Err(NotRouted { path: to.clone(), reason }.into())
+}
