@@ -13,6 +13,7 @@
 //! | `sites` | schedules and monitors while nodes die |
 //! | `late_schedules` | the metrics of late and skipped firings |
 //! | `expected_files` | deadlines and their mail while nodes die |
+//! | `payment_histories` | generated histories of payments and operators' commands, while nodes die |
 //! | `guards` | equal payments through two nodes, while the primary dies |
 //! | `habits` | `fetch` and `send` against mocks of difficult servers |
 //! | `fetching` | wrong passwords, unreadable files, markers, the probe |
@@ -49,6 +50,7 @@ mod moving_in;
 mod object_store;
 mod on_copy;
 mod outages;
+mod payment_histories;
 mod receivers;
 mod recover;
 mod restored;
