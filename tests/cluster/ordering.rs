@@ -125,7 +125,7 @@ async fn programs_on_a_killed_node_exit_before_other_nodes_take_over() -> Result
 async fn a_program_that_must_not_be_repeated_does_not_finish_on_a_frozen_node() -> Result<()> {
     let stage = Stage::start_with(false, &[]).await?;
     stage.scene.cluster.nodes[2].pause()?;
-    let held = stage.scene.shows("queue list --state outcome-unknown", "process died").await?;
+    let held = stage.scene.shows("queue list --state outcome-unknown", "may still take effect").await?;
     std::fs::remove_file(stage.seen.path().join("hold"))?;
     stage.scene.run(&format!("queue resolve {} --do-it-again", held["items"][0]["id"])).await?;
     stage.scene.drained(0).await?;

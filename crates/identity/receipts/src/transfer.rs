@@ -95,7 +95,11 @@ pub(crate) fn outcome(state: &State, row: &Transfer, reader: &Reader) -> (Outcom
     let (standing, undelivered) = (row.standing(), state.undelivered(row));
     let failure = standing.failure.filter(|_| reader.is_staff()).map(str::to_owned);
     let is_being_sent = |name: &KnownName| match &name.place {
-        NameScope::Site { delivery, sent_ms: None, .. } => state.queue.events().contains(&delivery.event()),
+        NameScope::Site { delivery, sent_ms: None, .. } => state
+            .queue
+            .events()
+            .get(&delivery.event())
+            .is_some_and(|event| !flotilla_model::runs::is_side_delivery(state, event)),
         _ => false,
     };
     let because = |outcome, reason: &str| (outcome, Some(reason.to_owned()));

@@ -53,6 +53,11 @@ pub(super) async fn run(arguments: ResubmitArguments, format: Format) -> Result<
     if shown.as_ref() != Some(&done.resubmission) {
         warnings(&done.resubmission).iter().for_each(|line| remark(line));
     }
+    if is_resend && client.transfer(id).await.is_ok_and(|row| row.steps.iter().any(|step| step.kind == "guard")) {
+        remark(
+            "a guard has judged this file, so the event may be held for a release: see 'flotilla transfer list --state held'",
+        );
+    }
     answer(format, &done, |done| match &done.resubmission.destination {
         Some(destination) => format!("event {} sends {} to {destination} again", done.event, files(&done.resubmission)),
         None => format!("transfer {id} resubmitted as event {}", done.event),

@@ -281,6 +281,12 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
         C::Files(RemoveFile { .. } | EndQuarantine { .. }) | C::Encryption(ChangeErasure { .. }) => Some(K::Files),
 
         // A decision that answers no present hold is refused, and is not worth an approver's time.
+        C::Queue(ChangeEvents { events, action: EventAction::Release(request), .. })
+            if events.len() == 1
+                && state.queue.events().get(&events[0]).is_some_and(|event| request.lacks_consent(state, event)) =>
+        {
+            None
+        }
         C::Queue(ChangeEvents {
             events, action: EventAction::Release(request) | EventAction::Reject(request), ..
         }) => request.answers_any(state, events).then_some(K::HeldFiles),

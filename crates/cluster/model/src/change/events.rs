@@ -62,9 +62,16 @@ fn event_in_words(event: &EventRecord) -> String {
     format!("event {} ({what} of {})", event.id, event.account)
 }
 
-/// The holds that a decision answers. A request for approval is stale once one of them has ended or was followed by another.
+/// The holds that a decision answers. A request for approval is stale once one of them has ended, was followed by another, or
+/// would repeat further deliveries.
 pub(super) fn decided_holds(state: &State, events: &[EventId], action: &EventAction) -> Option<Row> {
-    let with_hold = |row: Row, id: &EventId| row.with(&id.to_string(), state.runs.hold(*id).map(|hold| hold.attempt));
+    let with_hold = |row: Row, id: &EventId| {
+        let row = row.with(&id.to_string(), state.runs.hold(*id).map(|hold| hold.attempt));
+        match state.queue.events().get(id).map_or(0, |event| crate::gate::earlier_copies(state, event).count) {
+            0 => row,
+            copies => row.with(&format!("earlier copies of {id}"), copies),
+        }
+    };
     matches!(action, EventAction::Release(_) | EventAction::Reject(_))
         .then(|| events.iter().fold(Row::default(), with_hold))
 }

@@ -69,6 +69,10 @@ pub(super) fn arrive_moved(state: &mut State, arrival: &Arrival<'_>, routing: Ro
     let entry = dated_after_former(state, &at, Entry::File(file.clone()));
     let keeping = keeping(state);
     if let Some(former) = state.files.tree.replace(&at.owner, &at.path, Some(entry), keeping) {
+        if let Some(lost) = former.file().filter(|lost| lost.transfer != file.transfer && arrival.way != WayIn::Append)
+        {
+            crate::gate::note_lost_name(state, account, path, lost);
+        }
         let_go_of(state, &former);
     }
     uploads::end_attempts(state, account, path);

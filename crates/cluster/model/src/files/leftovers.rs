@@ -30,6 +30,10 @@ impl Leftover {
         let routing = routes::plan_new_name(state, (WayIn::Rename, account), (from, to), upload, *now_ms).ok()?;
         let is_selected = runs::reserved_by_others(state, account, to, file);
         routing.route().filter(|route| route.has_work_area() && !is_selected)?;
+        // A schedule may look for the earlier file by its name.
+        if routes::wait_for_run(state, account, to).is_some() {
+            return None;
+        }
         let numbered = unused_name(state, &mut Numbering::default(), (account, to), upload.blob).ok()?;
         state.file(account, &numbered).is_none().then(|| Self { file: file.clone(), numbered })
     }

@@ -195,9 +195,11 @@ fn stop(state: &mut State, event: &EventRecord, step: u32, ruling: Ruling, reque
     if let Some(reason) = ruling.end {
         let doubt =
             if state.runs.is_delivery_in_doubt(event) { "; an interrupted delivery may have arrived" } else { "" };
+        let rest =
+            if holds::transfers_of_run(state, event).len() > 1 { "; the other files need another run" } else { "" };
         state.header.totals.leases_lost += 1;
         runs::record_spare_reports(state, event);
-        queue::finish_event(state, event.id, EventEnd::Discarded, Some(&format!("{reason}{doubt}")));
+        queue::finish_event(state, event.id, EventEnd::Discarded, Some(&format!("{reason}{doubt}{rest}")));
     } else if !ruling.left_out.is_empty() {
         state.runs.finish_without_delivery(event.id, step, ruling.left_out.keys().copied());
         for (position, reason) in ruling.left_out {

@@ -84,6 +84,19 @@ pub(crate) fn adopt_transfer(state: &mut State, file: TransferId) {
     });
 }
 
+/// Records that another site has finished this run, so that its deliveries have no records here.
+pub(crate) fn note_unseen_run(state: &mut State, event: &crate::EventRecord) {
+    let delivers = crate::routes::passing_steps(&event.route.steps).next().is_some();
+    for file in crate::holds::transfers_of_run(state, event) {
+        if delivers && state.gate.is_guarded(file) {
+            state.gate.change_standing(file, |row| {
+                row.has_left = true;
+                row.has_unknown_deliveries = true;
+            });
+        }
+    }
+}
+
 /// The contents of the upload, and of the results that lie in folders.
 fn contents_of(state: &State, row: &Transfer) -> Vec<crate::BlobId> {
     let files = row.names().iter().filter_map(|name| match &name.place {

@@ -21,7 +21,7 @@ pub struct EarlierCopies {
     pub count: u32,
     /// The fate of each copy.
     pub lines: Vec<String>,
-    /// The hold's earlier file, if it is a twin from the same account that could still be delivered.
+    /// The hold's earlier file, if it is a twin from the same account that could still be delivered. The parts of an archive may have no twins.
     pub withdrawable: Option<TransferId>,
 }
 
@@ -83,19 +83,29 @@ fn repetitions_of(state: &State, file: TransferId, run: EventId) -> Vec<Objectio
     objections
 }
 
-fn fate_in_words(state: &State, file: TransferId) -> BTreeSet<String> {
+/// The readers of `event` may not know the recipients of another account.
+fn fate_in_words(state: &State, file: TransferId, event: &EventRecord) -> BTreeSet<String> {
+    let sender = state.gate.standings.get(&file).and_then(|row| row.sender.as_ref());
+    let shown = |recipient: &Recipient| match sender.filter(|sender| **sender != event.account) {
+        Some(_) => "a destination of another account".to_owned(),
+        None => recipient.to_string(),
+    };
     let mut lines = BTreeSet::new();
     if state.gate.standings.get(&file).is_none_or(|row| row.has_unknown_deliveries) {
         lines.insert(format!("transfer {file} may have been delivered: there is no record of it"));
     }
+    let has_parts = state.gate.standings.get(&file).is_some_and(|row| row.has_parts);
     for (key, record) in state.gate.records_of(file) {
+        let part =
+            if has_parts && record.end != Some(RunEnd::Completed) { "some, but perhaps not all, of " } else { "" };
         let verb = if record.end == Some(RunEnd::InDoubt) { "may have been" } else { "was" };
         let times = if record.times > 1 { format!(" {} times", record.times) } else { String::new() };
-        lines.insert(format!("transfer {file} {verb} delivered to {}{times}", key.recipient));
+        lines.insert(format!("{part}transfer {file} {verb} delivered to {}{times}", shown(&key.recipient)));
     }
     let flights = state.gate.flights_of_file(file).filter_map(|(_, flight)| flight.records.first());
-    lines
-        .extend(flights.map(|key| format!("transfer {file} is on its way to {}, and may have arrived", key.recipient)));
+    lines.extend(
+        flights.map(|key| format!("transfer {file} is on its way to {}, and may have arrived", shown(&key.recipient))),
+    );
     lines
 }
 
@@ -115,16 +125,24 @@ pub fn earlier_copies(state: &State, event: &EventRecord) -> EarlierCopies {
         related.extend(gate.twins_of(file).into_iter().chain([file]));
         is_twin |= gate.families_of(file).any(|family| gate.families_of(earlier).any(|other| other == family));
     }
-    if is_twin && gate.is_guarded(earlier) && fate_in_words(state, earlier).is_empty() {
-        copies.lines.push(format!("transfer {earlier} has not been delivered"));
+    if is_twin && gate.is_guarded(earlier) && fate_in_words(state, earlier, event).is_empty() {
+        let is_stored = gate
+            .standings
+            .get(&earlier)
+            .is_some_and(|row| row.contents.iter().any(|blob| state.has_live_contents(*blob)));
+        let fate = if is_stored { "" } else { ", and its file is gone" };
+        copies.lines.push(format!("transfer {earlier} has not been delivered{fate}"));
     }
-    copies.lines.extend(related.into_iter().flat_map(|file| fate_in_words(state, file)).take(LINES_MAX + 1));
+    copies.lines.extend(related.into_iter().flat_map(|file| fate_in_words(state, file, event)).take(LINES_MAX + 1));
     if copies.lines.len() > LINES_MAX {
         copies.lines.truncate(LINES_MAX);
         copies.lines.push("further deliveries are not listed".to_owned());
     }
     let is_open = gate.standings.get(&earlier).is_some_and(|row| {
-        row.sender.as_ref() == Some(&event.account) && !row.is_processed && expiry::exists(state, earlier, row)
+        row.sender.as_ref() == Some(&event.account)
+            && !row.is_processed
+            && !row.has_parts
+            && expiry::exists(state, earlier, row)
     });
     copies.withdrawable =
         (is_twin && is_open && !gate.is_refused(earlier) && !files.contains(&earlier)).then_some(earlier);

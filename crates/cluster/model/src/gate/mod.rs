@@ -35,7 +35,7 @@ use crate::table::Table;
 
 pub(crate) use admission::{DeliveryPermit, admit_call, admit_change, admit_publication};
 pub use admission::{is_closed, must_record_call};
-pub(crate) use adoption::{adopt_transfer, begin_adoption, continue_adoption};
+pub(crate) use adoption::{adopt_transfer, begin_adoption, continue_adoption, note_unseen_run};
 pub use consent::{EarlierCopies, earlier_copies, has_guarded_file};
 pub(crate) use consent::{
     has_no_further_objection, note_hold, note_rejection, note_release, objected_files, replace_file,
@@ -47,8 +47,8 @@ pub(crate) use flights::{doubt_flights, end_calls, forget_places, note_arrivals,
 pub(crate) use places::note_places;
 pub(crate) use standing::{Bar, note_results, note_selection};
 pub(crate) use verdicts::{
-    checks_of, is_withheld, note_checks, note_continuation, note_guard, note_resubmission, note_unchecked_name,
-    withdraw_file, withdraw_folder,
+    checks_of, is_withheld, note_checks, note_continuation, note_guard, note_lost_name, note_resubmission,
+    note_unchecked_name, withdraw_file, withdraw_folder,
 };
 
 /// The standings of files and their deliveries.

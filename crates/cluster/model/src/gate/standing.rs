@@ -50,7 +50,7 @@ pub(super) struct Standing {
     /// A run has made all its deliveries since the last guard.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) is_processed: bool,
-    /// The file is older than the gate, and may have been delivered anywhere.
+    /// The file is older than the gate, or another site has run it, so it may have been delivered anywhere.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) has_unknown_deliveries: bool,
     #[serde(skip_serializing_if = "is_default")]
@@ -182,11 +182,13 @@ pub(super) fn track(state: &mut State, event: &EventRecord) -> Vec<TransferId> {
     for (file, blob) in in_folders.map(|row| (row.transfer, row.blob)).chain(own) {
         contents.entry(file).or_default().insert(blob);
     }
+    // The files in a joint archive may have no contents of their own any more.
+    let joint = state.runs.files().get(&event.id).and_then(|all| all.first()).map(|one| one.file.blob);
     for file in &files {
         state.gate.change_standing(*file, |row| {
             row.has_parts |= split.contains(file);
             row.is_split |= split.contains(file) && event.file().is_some();
-            row.add_contents(contents.remove(file).unwrap_or_default());
+            row.add_contents(contents.remove(file).unwrap_or_else(|| joint.into_iter().collect()));
         });
     }
     files

@@ -118,7 +118,22 @@ pub(crate) fn withdraw_file(state: &mut State, account: &AccountName, path: &Fil
     let is_spare =
         state.queue.events_of_contents(file.blob).filter_map(EventRecord::file).any(|own| is_kept(&own.path));
     if !is_spare && !crate::files::temporary_names(state).contain(path.file_name()) {
+        note_lost_name(state, account, path, file);
         withdraw(state, account, file);
+    }
+}
+
+/// Marks a guarded file that loses the name under which a schedule was going to find it. A selection under another name ends the mark.
+pub(crate) fn note_lost_name(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) {
+    let runs = || state.queue.events_of_contents(file.blob).filter(|event| event.account == *account);
+    let is_guarded = state.gate.is_unsent(file.transfer) || runs().any(|event| event.route.has_guard());
+    if !is_guarded || file.length == 0 || !is_active(state) || state.gate.is_refused(file.transfer) {
+        return;
+    }
+    let is_taken = runs().any(|event| passing_steps(&event.route.steps).next().is_some())
+        || runs::reserved_by_others(state, account, path, file);
+    if !is_taken && crate::routes::wait_for_run(state, account, path).is_some() {
+        transfers::change_mark(state, file.transfer, transfers::MarkChange::Set(transfers::Undelivered::Gone));
     }
 }
 

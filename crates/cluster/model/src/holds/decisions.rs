@@ -41,6 +41,12 @@ impl DecisionRequest {
         };
         events.iter().zip(&self.attempts).any(answers)
     }
+
+    /// Whether a release would be refused, because it does not name the deliveries that it would repeat.
+    pub(crate) fn lacks_consent(&self, state: &State, event: &EventRecord) -> bool {
+        let count = gate::earlier_copies(state, event).count;
+        count > 0 && (self.attempts.len() > 1 || self.copies != count)
+    }
 }
 
 fn refusal(event: &EventRecord, state: &str) -> Rejection {
@@ -94,10 +100,8 @@ pub(crate) fn release(
     by: Option<Author<'_>>,
 ) -> Result<(), Rejection> {
     let rejection = decision_about(state, event, request, position, by)?;
-    let copies = gate::earlier_copies(state, event);
-    let seen = if request.attempts.len() == 1 { request.copies } else { 0 };
-    if copies.count > 0 && seen != copies.count {
-        let words = if seen == 0 {
+    if request.lacks_consent(state, event) {
+        let words = if request.copies == 0 {
             "held, and its release would repeat or replace a delivery: read its hold, and release it alone"
         } else {
             "held, and the deliveries of its earlier file have changed since you read its hold: read it again"
@@ -105,7 +109,7 @@ pub(crate) fn release(
         return Err(refusal(event, words));
     }
     if request.withdraws_earlier {
-        let earlier = copies
+        let earlier = gate::earlier_copies(state, event)
             .withdrawable
             .ok_or_else(|| refusal(event, "held, but has no earlier file that could be withdrawn"))?;
         withdraw(state, earlier, event, &rejection);
@@ -153,7 +157,11 @@ fn end_idle(state: &mut State, events: &[EventRecord], decision: &HoldDecision, 
             EventState::Leased(_) | EventState::Blocked { .. } | EventState::OutcomeUnknown { .. } => false,
         };
         if is_idle {
-            record(state, event, decision);
+            // Another delivery of a schedule may be held for files about which nobody has decided.
+            let is_meant = super::transfers_held_by(state, event).iter().all(|file| state.gate.is_refused(*file));
+            if is_meant || super::transfers_of_run(state, event).len() == 1 {
+                record(state, event, decision);
+            }
             gate::note_rejection(state, event, None);
             queue::finish_event(state, event.id, EventEnd::Discarded, Some(failure));
         }

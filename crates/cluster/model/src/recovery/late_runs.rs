@@ -166,7 +166,8 @@ pub(super) fn end_late_run(
     end: EventEnd,
     failure: Option<&str>,
 ) -> Result<(), Rejection> {
-    idle_event(state, id)?;
+    let event = idle_event(state, id)?;
+    crate::gate::note_unseen_run(state, &event);
     queue::finish_event(state, id, end, failure);
     Ok(())
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::route::Route;
 use super::routing::Routing;
 use super::selector::{RouteInput, matching_route};
-use super::unrouted::passing_steps;
+use super::unrouted::{passing_steps, wait_for_run};
 use crate::files::{self, FileRecord, WayIn};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
@@ -51,10 +51,11 @@ pub(super) fn is_handed_in(
     let Some(route) = other_route(state, account, names, file).filter(|route| guards_or_delivers(route)) else {
         return false;
     };
-    let former = match row.event.and_then(|event| state.queue.events().get(&event)) {
-        Some(event) => Some(&event.route),
-        None => matching_route(state, account, &row.route_input()).map(|(_, route)| route),
-    };
+    // The new route would take the place of checks that have not passed.
+    if row.state != crate::TransferState::Processed {
+        return false;
+    }
+    let former = matching_route(state, account, &row.route_input()).map(|(_, route)| route);
     let has_called = row.steps.iter().any(|report| matches!(report.kind.as_str(), "webhook" | "command" | "share"));
     let is_first =
         former.is_some_and(|former| !Arc::ptr_eq(former, route) && passing_steps(&former.steps).next().is_none());
@@ -87,7 +88,16 @@ pub(super) fn check_not_stranded(
     let Some(route) = route.filter(|route| route.selector().is_some() && guards_or_delivers(route)) else {
         return Ok(());
     };
-    let awaits_schedule = passing_steps(&route.steps).next().is_none() && state.gate.has_passed_guard(file.transfer);
+    let awaits_schedule = wait_for_run(state, account, to).is_some()
+        && (!route.has_guard() || state.gate.has_passed_guard(file.transfer));
+    let own_run = state.queue.events_of_contents(file.blob).find(|event| event.account == *account);
+    if awaits_schedule || files::temporary_names(state).contain(to.file_name()) {
+        return Ok(());
+    }
+    if own_run.is_some_and(|run| !guards_or_delivers(&run.route)) {
+        let reason = "the route of its present folder has not finished with the file: try again later".to_owned();
+        return Err(NotRouted { path: to.clone(), reason }.into());
+    }
     let is_accounted_for = match state.transfer(file.transfer) {
         Some(row) if row.account != *account => false,
         Some(row) => {
@@ -96,7 +106,7 @@ pub(super) fn check_not_stranded(
         // The history brings the row back, and the route is chosen then.
         None => way == WayIn::Rename && state.history.is_begun() && !file.is_imported(),
     };
-    if awaits_schedule || is_accounted_for || files::temporary_names(state).contain(to.file_name()) {
+    if is_accounted_for {
         return Ok(());
     }
     let reason = "this file cannot start a route by a move or a copy: upload it there".to_owned();

@@ -114,7 +114,7 @@ impl Runs {
 }
 
 /// Whether the event delivers to a destination other than its step's main one. If the main one was replaced, all count again.
-pub(crate) fn is_side_delivery(state: &State, event: &EventRecord) -> bool {
+pub fn is_side_delivery(state: &State, event: &EventRecord) -> bool {
     let is_beside_main = |origin: &DeliveryOrigin| {
         let run = state.queue.events().get(&origin.run?)?;
         let step = run.route.steps.get(event.route.steps.len().checked_sub(1)?)?;
@@ -213,7 +213,12 @@ pub(crate) fn note_end_of_delivery(state: &mut State, event: &EventRecord, end: 
         state.runs.placements.insert(run, all);
     }
     let branches = state.runs.branches(run).filter(|branches| branches.are_started()).cloned();
-    match branches.filter(|_| end != EventEnd::Completed && is_side_delivery(state, event)) {
+    // After the rejection of one file, the others must stay for the next run.
+    let owes_others = || {
+        let files = crate::holds::transfers_of_run(state, event);
+        files.len() > 1 && files.iter().any(|file| state.gate.is_refused(*file))
+    };
+    match branches.filter(|_| end != EventEnd::Completed && is_side_delivery(state, event) && !owes_others()) {
         // The run succeeds without this destination.
         Some(mut branches) => {
             branches.started.retain(|branch| branch.event != event.id);
@@ -250,15 +255,30 @@ fn settle(state: &mut State, id: EventId) {
     if failures.len() < branches.open().count() && (failures.is_empty() || !crate::gate::is_active(state)) {
         return;
     }
-    let given_up: Vec<_> = branches.given_up().map(|branch| branch.destination.to_string()).collect();
-    if failures.is_empty() && given_up.is_empty() {
+    if failures.is_empty() && branches.given_up().next().is_none() {
         let since_ms = state.header.clock_ms;
         state.queue.set_event_state(id, |event| event.state = EventState::Ready { since_ms });
     } else if failures.is_empty() {
-        let reason = format!("discarded: the delivery to {} was given up", given_up.join(", "));
-        queue::finish_event(state, id, EventEnd::Discarded, Some(&reason));
+        end_without(state, id, &branches);
     } else if branches.has_new_failure {
         let is_reporting = begin_failure_branch(state, id, &failures.join("; "));
         state.runs.set_branches(id, Some(Branches { has_new_failure: false, is_reporting, ..branches }));
     }
+}
+
+/// Ends a run some of whose deliveries were given up.
+fn end_without(state: &mut State, id: EventId, branches: &Branches) {
+    let Some(run) = state.queue.events().get(&id).cloned() else { return };
+    let added = state.runs.run_notes(id).and_then(|notes| notes.additions.get());
+    let is_unwanted = branches.given_up().any(|branch| branch.end == Some(EventEnd::Cancelled));
+    // A file stays processed if only its repetition was rejected.
+    if is_unwanted && added.is_some_and(|added| added.repeats_processed) && crate::gate::is_active(state) {
+        transfers::spread_success(state, &run);
+        return queue::finish_event(state, id, EventEnd::Cancelled, None);
+    }
+    let is_refused = run.file().is_some_and(|file| state.gate.is_refused(file.transfer));
+    let verb = if is_refused { "rejected or withdrawn" } else { "discarded" };
+    let given_up: Vec<_> = branches.given_up().map(|branch| branch.destination.to_string()).collect();
+    let reason = format!("{verb}: the delivery to {} was given up", given_up.join(", "));
+    queue::finish_event(state, id, EventEnd::Discarded, Some(&reason));
 }

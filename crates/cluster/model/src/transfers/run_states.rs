@@ -105,7 +105,8 @@ pub(crate) fn spread_state(
         send_notes(state, vec![(waiting, TransferNote::Run { run, change: Some(TransferChange::Waiting) })]);
     }
     let run = other_run(state, &event, transfer_state, failure);
-    let notes = hold.into_iter().chain([TransferNote::Run { run, change: Some(change) }]);
+    let change = (!runs::is_side_delivery(state, &event)).then_some(change);
+    let notes = hold.into_iter().chain([TransferNote::Run { run, change }]);
     send_notes(state, notes.map(|note| (transfers.clone(), note)).collect());
 }
 

@@ -78,6 +78,8 @@ pub(crate) enum Undelivered {
     Outdated,
     /// A person has released a twin in its place.
     Replaced,
+    /// A guarded file has lost its name before its schedule has selected it.
+    Gone,
 }
 
 /// Why a file is not delivered, as shown to users. Partners may read the reason, so it names no site, route or other account.
@@ -92,9 +94,12 @@ impl Undelivered {
         match self {
             Self::NoRoute { .. } => Some(UndeliveredKind::NoRoute),
             Self::TemporaryName => Some(UndeliveredKind::TemporaryName),
-            Self::DeliverySkipped(_) | Self::NothingLeft | Self::ConditionsNotMet | Self::Outdated | Self::Replaced => {
-                Some(UndeliveredKind::DeliverySkipped)
-            }
+            Self::DeliverySkipped(_)
+            | Self::NothingLeft
+            | Self::ConditionsNotMet
+            | Self::Outdated
+            | Self::Replaced
+            | Self::Gone => Some(UndeliveredKind::DeliverySkipped),
             Self::AwaitsRun { .. } | Self::ContinuedBy(_) => None,
         }
     }
@@ -108,6 +113,7 @@ impl Undelivered {
             }
             Self::NothingLeft => "a step has found nothing to deliver in the file, as in an empty archive".to_owned(),
             Self::Replaced => "the file was withdrawn in favour of a later copy".to_owned(),
+            Self::Gone => "the file was overwritten or deleted before a schedule took it".to_owned(),
             Self::Outdated => "a later version of the file had already been delivered".to_owned(),
             Self::ConditionsNotMet => "the file meets none of the conditions for a delivery".to_owned(),
             Self::AwaitsRun { .. } | Self::ContinuedBy(_) => return None,

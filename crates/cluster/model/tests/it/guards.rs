@@ -44,7 +44,7 @@ pub(crate) fn fill(state: &mut State) {
     }
 }
 
-fn resubmit(transfer: u64) -> Command {
+pub(crate) fn resubmit(transfer: u64) -> Command {
     Command::Queue(ResubmitTransfer {
         transfer: TransferId(transfer),
         archived: Vec::new(),
