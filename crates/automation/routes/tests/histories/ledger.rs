@@ -157,6 +157,12 @@ impl Ledger {
         *self.files.iter().find(|(_, file)| file.transfer == transfer).unwrap().0
     }
 
+    /// A rejection then cancels only the repetition.
+    pub(crate) fn is_resubmitted_after_arrival(&self, file: FileNumber) -> bool {
+        let has_arrived = self.flow.receivers().iter().all(|to| self.arrivals.contains(&(*to, file)));
+        has_arrived && self.file(file).causes.contains(&Cause::Resubmit)
+    }
+
     pub(crate) fn note_rejection(&mut self, file: FileNumber) {
         let file = self.file_mut(file);
         file.owed_to.clear();
@@ -179,6 +185,7 @@ impl Ledger {
         let mut latest_first = (0..self.arrivals.len()).rev();
         let denied = latest_first.find(|at| self.arrivals[*at] == (receiver, file) && !self.denied.contains(at));
         self.denied.extend(denied);
+        self.versions.retain(|_, there| *there != file);
         self.note_consent(file, &[receiver], &[]);
     }
 

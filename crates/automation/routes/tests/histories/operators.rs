@@ -204,10 +204,10 @@ impl World {
                     self.ledger.note_rejection(self.ledger.file_of(question.earlier_copy.unwrap()));
                 }
             }
-            Verb::Reject if question.is_repetition => {}
+            Verb::Reject if question.is_repetition || self.ledger.is_resubmitted_after_arrival(file) => {}
             Verb::Reject => self.ledger.note_rejection(file),
             Verb::Discard | Verb::Cancel | Verb::ItHappened => {
-                known.owed_to.retain(|one| !question.receivers.contains(one))
+                self.ledger.file_mut(file).owed_to.retain(|one| !question.receivers.contains(one))
             }
             Verb::DoItAgain if question.has_arrived => {
                 question.receivers.iter().for_each(|to| self.ledger.note_denial(file, *to))

@@ -57,14 +57,17 @@ impl World {
     }
 
     fn is_listed(&self, file: FileNumber, receiver: Receiver) -> bool {
-        let mut events = self.events().filter(|event| self.files_of(event).contains(&file)).peekable();
+        let is_meant = |event: &&EventRecord| {
+            self.files_of(event).contains(&file) && receiver_of(event).is_none_or(|own| own == receiver)
+        };
+        let mut events = self.events().filter(is_meant).peekable();
         if events.peek().is_none() {
-            let row = self.state.transfer(self.ledger.file(file).transfer);
-            return row.is_some_and(|row| row.standing().state.is_failure() || self.state.undelivered(row).is_some());
+            let Some(row) = self.state.transfer(self.ledger.file(file).transfer) else { return false };
+            return row.state.is_failure()
+                || row.standing().state.is_failure()
+                || self.state.undelivered(row).is_some();
         }
-        events.any(|event| {
-            receiver_of(event).is_none_or(|own| own == receiver) && (needs_person(event) || self.waits_in_order(event))
-        })
+        events.any(|event| needs_person(event) || self.waits_in_order(event))
     }
 
     fn waits_in_order(&self, event: &EventRecord) -> bool {

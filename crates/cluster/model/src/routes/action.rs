@@ -72,7 +72,7 @@ action_kinds! {
     Decrypt "decrypt", names: &[("keys", KEY), ("signed_by", KEY)];
     Sign "sign", names: &[("key", KEY)];
     Verify "verify", names: &[("signed_by", KEY)];
-    Send "send", names: &[("site", SITE), ("sites", SITE), ("accounts", None), ("extras_for", SITE)], is_delivery: true;
+    Send "send", names: &[("site", SITE), ("sites", SITE), ("accounts", None), ("extras_for", SITE), ("main", SITE)], is_delivery: true;
     Fetch "fetch", names: &[("site", SITE)];
     Notify "notify", names: &[("mail", Some(Integration::MAIL))], is_delivery: true;
     Convert "convert";
