@@ -84,7 +84,7 @@ impl World {
             .events()
             .filter(|event| matches!(&event.state, EventState::Dead { reason, .. } if !reason.contains("given up")))
         {
-            let run = self.state.queue.events().get(&event.run_id()).unwrap();
+            let Some(run) = self.state.queue.events().get(&event.run_id()) else { continue };
             let is_paused = matches!(run.state, EventState::Ready { .. });
             if run.route.steps.contains(&Step::OnFailure) && !is_paused && !self.reported.contains(&event.id) {
                 silent.extend(self.files_of(event));
