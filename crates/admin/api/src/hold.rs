@@ -125,7 +125,7 @@ pub struct DecideRequest {
     /// the present number. A rejection ignores this field.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub copies: Option<u32>,
-    /// End the hold's `withdrawable` transfer as replaced. The release is refused if there is none. Not allowed in a rejection.
+    /// Withdraw the transfer that the hold names in `withdrawable`. Allowed only in a release, and only if that field is set.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub withdraw_earlier: bool,
 }

@@ -118,7 +118,7 @@ pub(super) fn is_shared(file: TransferId) -> bool {
 }
 
 impl Gate {
-    /// Creates the row if there is none.
+    /// Changes the file's standing, and creates it first if necessary.
     pub(super) fn change_standing(&mut self, file: TransferId, change: impl FnOnce(&mut Standing)) {
         let mut row = self.standings.get(&file).cloned().unwrap_or_default();
         change(&mut row);
@@ -143,7 +143,7 @@ impl Gate {
         self.families_of(file).flat_map(with_members).filter(|other| *other != file).collect()
     }
 
-    /// Adds a file, and the family that it has founded, to the families of an earlier one.
+    /// Adds a file and its later twins to the families of an earlier file.
     pub(super) fn join(&mut self, file: TransferId, earlier: TransferId) {
         let own: BTreeSet<_> = self.families_of(file).collect();
         let mut families = self.standings.get(&earlier).map(|row| row.families.clone()).unwrap_or_default();
