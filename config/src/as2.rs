@@ -96,6 +96,10 @@ pub struct As2PartnerSettings {
     /// Message-ID, such as OpenAS2.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub ask_before_repeating: bool,
+    /// Sending: the partner recognises a repeated Message-ID, so a message that may have arrived is sent again even if
+    /// `Delivery.whenInDoubt` is `ask`. Guarded files and `ask_before_repeating` still ask.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub recognises_repeats: bool,
     /// Compute checksums (MIC) as OpenAS2 does: with the hash function that the request for a receipt names, and without MIME headers if
     /// a message is only compressed.
     #[serde(skip_serializing_if = "std::ops::Not::not")]

@@ -215,6 +215,13 @@ pub const CATALOGUE: &[Parameter] = &[
         Unit::Seconds,
         "How long all nodes must run a new release before the upgrade finishes automatically; 0: only by command.",
     ),
+    word(
+        WHEN_IN_DOUBT,
+        Kind::Choice(&["deliver", "ask"]),
+        "deliver",
+        "With ask, a person decides about a file without a guard that may be incomplete or delivered twice. \
+         This covers appends, unfinished uploads in blocks, and AS2 messages that may have arrived. New clusters have ask.",
+    ),
     integer(
         DIRECTORIES_REFRESH,
         (10, 900),
@@ -693,7 +700,7 @@ pub fn find(name: &str) -> Option<&'static Parameter> {
     CATALOGUE.iter().find(|parameter| parameter.name == name)
 }
 
-/// The name and default value of each parameter, for initialising a new cluster.
+/// The name and default value of each parameter.
 pub fn defaults() -> Vec<(String, String)> {
     CATALOGUE.iter().map(|parameter| (parameter.name.to_owned(), parameter.default.to_owned())).collect()
 }

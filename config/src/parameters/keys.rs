@@ -21,6 +21,7 @@ pub(crate) const CLUSTER_FAIL_BACK: &str = "Cluster.failback";
 pub(crate) const GMP_THREADS: &str = "Cluster.ThreadPools.ThreadPool.GeneralMessageProcessing.maxThreads";
 pub(crate) const GMP_THREADS_MIN: &str = "Cluster.ThreadPools.ThreadPool.GeneralMessageProcessing.minThreads";
 pub(crate) const GMP_SIZING: &str = "Cluster.ThreadPools.ThreadPool.GeneralMessageProcessing.sizing";
+pub(crate) const WHEN_IN_DOUBT: &str = "Delivery.whenInDoubt";
 pub(crate) const DIRECTORIES_REFRESH: &str = "Directories.refreshInterval";
 pub(crate) const EVENT_RETRIES: &str = "EventQueue.maxRetryCount";
 pub(crate) const EVENT_RETRY_DELAY: &str = "EventQueue.retryDelayInterval";

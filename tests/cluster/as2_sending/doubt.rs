@@ -83,3 +83,37 @@ async fn an_endless_response_and_a_partner_that_stops_reading_end_the_attempt() 
     ensure!(view.steps[0].detail.contains("was not delivered"), "{:?}", view.steps);
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_cluster_asks_before_repeating_and_a_guarded_file_always_does() -> Result<()> {
+    let scene = Scene::start(1).await?;
+    let bob = ScriptedPartner::start().await?;
+    play_alice(&scene, &bob.url, &scene, json!({"recognises_repeats": false})).await?;
+    let order = scene.upload(0, SENDER, "order.edi", FILE.to_vec()).await?;
+    bob.request().await?.answer("500 Internal Server Error", None).await?;
+    reaches(&scene, 0, order, "Paused", "Delivery.whenInDoubt is ask").await?;
+
+    // With the value of earlier clusters, the step repeats the message by itself.
+    scene.run("param set Delivery.whenInDoubt deliver").await?;
+    scene.run("queue resolve --all --yes --do-it-again").await?;
+    bob.request().await?.answer("500 Internal Server Error", None).await?;
+    accept(&bob).await?;
+    confirmed(&scene, 0, order).await?;
+
+    scene.run(&format!("integration change {BOB} recognises_repeats=true")).await?;
+    scene.run(&format!("route set {SENDER} --step 'guard same=contents' --step 'send site={BOB}'")).await?;
+    let payment = scene.upload(0, SENDER, "payment.edi", FILE.to_vec()).await?;
+    bob.request().await?.answer("500 Internal Server Error", None).await?;
+    let view = reaches(&scene, 0, payment, "Paused", "a guard has judged its file").await?;
+    scene.refusal("queue resolve --all --yes --do-it-again").await?;
+    scene.run(&format!("queue resolve {} --do-it-again", view.event.context("no event")?)).await?;
+    accept(&bob).await?;
+    confirmed(&scene, 0, payment).await.map(drop)
+}
+
+async fn accept(bob: &ScriptedPartner) -> Result<()> {
+    let posted = bob.request().await?;
+    let receipt = positive(&posted.message, Some(BOB))?;
+    posted.answer(OK, Some(&receipt)).await?;
+    Ok(())
+}

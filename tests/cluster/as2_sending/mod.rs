@@ -55,6 +55,9 @@ async fn set_partner(scene: &Scene, theirs: &str, urls: &[String], trusted: &Sce
     settings["their_name"] = json!(theirs);
     settings["our_name"] = json!(ours);
     settings["identities"] = json!([format!("our-{ours}")]);
+    if settings.get("recognises_repeats").is_none() {
+        settings["recognises_repeats"] = json!(true);
+    }
     if settings.get("certificates").is_none() {
         settings["certificates"] = json!(key_file(theirs, "crt")?);
     }

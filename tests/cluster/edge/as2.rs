@@ -20,7 +20,8 @@ pub(super) async fn add_as2_partner(scene: &Scene, address: &str, name: &str) ->
     let nginx = Nginx::start(&format!("listen {address}:{HTTP_PORT}; {location}")).await?;
     scene.partner(AS2_ACCOUNT, &[]).await?;
     let identity = identity_request()?;
-    let mut sending = partner_request(ALICE, AS2_ACCOUNT, json!({"edges": ["edge0", "edge1"]}))?;
+    let mut sending =
+        partner_request(ALICE, AS2_ACCOUNT, json!({"edges": ["edge0", "edge1"], "recognises_repeats": true}))?;
     sending["urls"] = json!([format!("http://{name}:{HTTP_PORT}/as2")]);
     let mut receiving = partner_request(BOB, AS2_ACCOUNT, json!({}))?;
     receiving["service"]["as2-partner"]["our_name"] = json!(ALICE);

@@ -118,11 +118,12 @@ pub struct DecideRequest {
     #[serde(skip_serializing_if = "String::is_empty")]
     pub comment: String,
     /// The `attempt` of the hold that you have reviewed. The request is refused if the event has been held again since. Default: the
-    /// present hold.
+    /// present hold. A release needs this field if the run has been held and decided before.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub attempt: Option<u32>,
     /// The `copies` of the hold that you have reviewed. A release that would repeat a different number of deliveries is refused. Default:
-    /// the present number. A rejection ignores this field.
+    /// the present number, if these deliveries preceded the hold of a guard; other repetitions need this field.
+    /// A rejection ignores this field.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub copies: Option<u32>,
     /// Withdraw the transfer that the hold names in `withdrawable`. Allowed only in a release, and only if that field is set.
@@ -140,7 +141,7 @@ pub struct DecideManyRequest {
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub comment: String,
     /// For each id, the `attempt` of the hold that you have reviewed. An event that has been held again since is refused. Default: the
-    /// present holds.
+    /// present holds. Without this field, the release of a run that has been held and decided before is refused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attempts: Option<Vec<u32>>,
 }

@@ -59,6 +59,8 @@ pub(crate) fn check_partner(
         _ => Vec::new(),
     };
     check_settings(settings, urls, &known, now_ms())?;
+    let is_readable = !settings.recognises_repeats || state.formats().has(flotilla_model::Feature::DeliveryGate);
+    ensure(is_readable, "recognises_repeats", "this setting is new in 0.11: finish the upgrade first")?;
     let has_account = AccountName::parse(&settings.account).is_ok_and(|name| state.partners.accounts().contains(&name));
     ensure(has_account, "account", format!("there is no account {:?}", settings.account))?;
     for identity in &settings.identities {

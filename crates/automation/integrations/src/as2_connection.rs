@@ -79,10 +79,12 @@ impl Services {
         })
     }
 
-    /// Records that a partner with `ask_before_repeating` is still down, if a request without a message shows that. A message would have an
+    /// Records that a partner without automatic repeats is still down, if a request without a message shows that. A message would have an
     /// unknown outcome after a server error. For other partners, and after any other result, the next message decides.
     pub async fn check_as2_partner(&self, name: &str) {
-        let Some(partner) = self.as2_partner(name).ok().filter(|partner| partner.settings.ask_before_repeating) else {
+        let Some(partner) =
+            self.as2_partner(name).ok().filter(|partner| partner.reason_to_ask(&self.log.view().state).is_some())
+        else {
             return;
         };
         // A message goes to the first address that accepts a connection.

@@ -57,6 +57,15 @@ fn parsed<T: FromStr>(text: Option<&str>) -> Result<Option<T>, T::Err> {
 }
 
 impl As2Partner {
+    /// The setting that leaves the repetition of a message in doubt to an operator, whatever its file.
+    pub fn reason_to_ask(&self, state: &State) -> Option<&'static str> {
+        if self.settings.ask_before_repeating {
+            return Some("the partner has ask_before_repeating");
+        }
+        let asks = state.parameters.asks_when_in_doubt() && !self.settings.recognises_repeats;
+        asks.then_some("Delivery.whenInDoubt is ask, and the partner lacks recognises_repeats")
+    }
+
     pub(crate) fn new(
         name: IntegrationName,
         urls: Vec<String>,

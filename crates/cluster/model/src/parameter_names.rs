@@ -32,6 +32,8 @@ pub const ZONE_LOSS: &str = "Files.zoneLoss";
 pub const STORE_FAULT: &str = "Files.storeFault";
 /// The names under which clients upload files before renaming them.
 pub const TEMPORARY_NAMES: &str = "Files.temporaryNames";
+/// `ask` leaves doubts about files without a guard to a person.
+pub const WHEN_IN_DOUBT: &str = "Delivery.whenInDoubt";
 pub const MAX_TRANSFERS: &str = "TransferLog.maxRecords";
 /// The id of the first event whose webhooks send their idempotency key in quotes. Earlier versions sent the bare key, and all attempts
 /// for one event must send the same form. Set by the cluster itself; not in the catalogue.

@@ -150,7 +150,7 @@ pub async fn init(options: &InitOptions) -> Result<InitReport, InitError> {
 
 fn first_commands(options: &InitOptions, cluster_id: u128, authority: &flotilla_pki::Authority) -> Vec<FirstCommand> {
     let now_ms = now_ms();
-    let mut parameters = flotilla_config::parameters::defaults();
+    let mut parameters = flotilla_config::parameters::of_new_cluster();
     parameters.push((parameter_names::QUOTED_KEYS_FROM.to_owned(), "0".to_owned()));
     parameters.push((parameter_names::FORMATS.to_owned(), Release::newest().to_string()));
     vec![

@@ -168,7 +168,11 @@ async fn change_existing(client: &Client, name: &str, change: &AccountChange) ->
         bail!("there is no account {name:?}: create it with 'flotilla account add'");
     }
     call(found)?;
-    call(client.put_account(name, change, None).await)
+    let done = call(client.put_account(name, change, None).await)?;
+    if change.flow.is_some() {
+        super::migration::warn_after_move(client, None, Some(name)).await;
+    }
+    Ok(done)
 }
 
 /// Says what the rights mean for the declared folders: after new rights, and if a rule closes a folder.

@@ -78,8 +78,12 @@ async fn save(arguments: GroupArguments, saving: Saving, format: Format) -> Resu
     let quota = |limit: Option<u64>| limit.map(|limit| (limit > 0).then_some(limit));
     let (quota_bytes, quota_files) = (quota(quota_bytes), quota(quota_files));
     let change = GroupChange { quota_bytes, quota_files, ..settings.read()? };
-    let result = connect(&connection)?.put_group(&name, &change, saving.precondition()).await;
+    let client = connect(&connection)?;
+    let result = client.put_group(&name, &change, saving.precondition()).await;
     let done = saving.answer(&format!("group {name:?}"), "group set", result)?;
+    if change.flow.is_some() {
+        super::migration::warn_after_move(&client, Some(&name), None).await;
+    }
     answer(format, &done, |_| format!("group {name} saved"))
 }
 

@@ -75,7 +75,10 @@ async fn decide(arguments: DecisionArguments, choice: HoldAnswer, format: Format
     };
     let done = call(client.decide_event(hold.event, is_release, &request).await)?;
     let rest = if others > 0 { format!(", with {others} more files of event {}", hold.event) } else { String::new() };
-    let notes = notes_on_copies(hold, choice);
+    let mut notes = notes_on_copies(hold, choice);
+    if is_release {
+        notes.insert(0, format!("it was held because: {}", hold.reason));
+    }
     if format == Format::Json {
         notes.iter().for_each(|note| remark(note));
     }

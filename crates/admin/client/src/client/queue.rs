@@ -57,7 +57,7 @@ impl Client {
         self.send(Method::POST, &format!("events/{id}/operations/cancel"), &Empty {}, None).await
     }
 
-    /// For tests: resolves a step whose outcome is unknown.
+    /// Resolves a step whose outcome is unknown.
     pub async fn resolve_event(&self, id: u64, request: &ResolveRequest) -> Result<Done, ClientError> {
         self.send(Method::POST, &format!("events/{id}/operations/resolve"), request, None).await
     }
@@ -103,6 +103,11 @@ impl Client {
     ) -> Result<EventsChanged, ClientError> {
         let request = DecideManyRequest { ids: event_ids(ids), comment: comment.to_owned(), attempts: None };
         self.send(Method::POST, &format!("events/operations/{}", verdict(is_release)), &request, None).await
+    }
+
+    /// Releases the holds that the request names.
+    pub async fn release_events(&self, request: &DecideManyRequest) -> Result<EventsChanged, ClientError> {
+        self.send(Method::POST, "events/operations/release", request, None).await
     }
 
     pub async fn resolve_events(&self, ids: &[u64], answer: Resolution) -> Result<EventsChanged, ClientError> {

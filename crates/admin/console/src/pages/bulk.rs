@@ -72,7 +72,7 @@ impl BulkAction {
                 "Confirm only if the receiver has all of them. Each event continues after the unconfirmed delivery, and a file that did not arrive is not sent again."
             }
             Self::DoItAgain => {
-                "Each unconfirmed delivery is repeated. If it did arrive the first time, the receiver gets it twice."
+                "Each unconfirmed delivery is repeated. If it did arrive the first time, the receiver gets it twice. An event with a guarded file is left alone: answer it on its own page."
             }
             Self::Discard => {
                 "The remaining steps will never run. This cannot be undone, but you can run all steps again for a file that still exists."

@@ -1,7 +1,7 @@
-//! Findings about four eyes: recent emergency changes, and too few approvers.
+//! Findings about four eyes: recent emergency changes, too few approvers, and releases that need no approval.
 
 use flotilla_api::{Finding, from_ms};
-use flotilla_model::{NodeId, State, approvals};
+use flotilla_model::{ChangeKind, NodeId, State, approvals};
 
 use super::{fine, warning};
 
@@ -28,5 +28,19 @@ pub(crate) fn four_eyes(state: &State, node: NodeId) -> Vec<Finding> {
             count => fine(node, CHECK, format!("on; approvers: {count}, waiting: {}", state.approvals.waiting())),
         });
     }
+    findings.extend(unapproved_releases(state, node));
     findings
+}
+
+fn unapproved_releases(state: &State, node: NodeId) -> Option<Finding> {
+    let policy = state.approvals.policy().filter(|policy| !policy.holds(ChangeKind::HeldFiles))?;
+    let own = state.routes.file_routes().values().chain(state.routes.kind_routes().values());
+    let routes = own.chain(state.routes.shared_routes().values().map(|row| &row.route));
+    if !routes.flat_map(|route| &route.steps).any(|step| matches!(step.kind(), "guard" | "hold")) {
+        return None;
+    }
+    let kinds: Vec<_> = policy.held_kinds().into_iter().map(ChangeKind::name).collect();
+    let remedy = format!("run 'flotilla approval enable --kinds {},held-files'", kinds.join(","));
+    let detail = "routes hold files, but one person can release them: the kind held-files is not chosen";
+    Some(warning(node, CHECK, detail.to_owned(), Some(&remedy)))
 }

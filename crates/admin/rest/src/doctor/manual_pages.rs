@@ -13,6 +13,7 @@ pub(super) fn of_check(check: &str) -> &'static str {
         "contents" => "/manual/runbooks/files-damaged.html",
         "background" => "/manual/runbooks/pass-overdue.html",
         "deadlines" => "/manual/runbooks/files-missing.html",
+        "defaults" => "/manual/reference/parameters.html",
         "disk" => "/manual/runbooks/disk-filling.html",
         "edge" | "site" => "/manual/runbooks/integration-down.html",
         "encryption" => "/manual/runbooks/conversion-failing.html",

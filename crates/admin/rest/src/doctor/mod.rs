@@ -14,11 +14,12 @@
 //! | `peers` | differences between the members and the hosts that share the join secret |
 //! | `providers` | people whom SCIM does not cover, and old SAML metadata |
 //! | `reserve` | the possible loss of reserves, and a hand-over |
-//! | `four_eyes` | emergency changes, and too few approvers |
+//! | `four_eyes` | emergency changes, too few approvers, and releases that need no approval |
 //! | `stored_settings` | stored patterns, paths and references that cannot work |
 //! | `dead_letters` | events that wait for an operator |
 //! | `schedules` | stored cron lines that are ambiguous |
 //! | `deadlines` | expected files that are missing or came late |
+//! | `defaults` | stricter values that only new clusters get by themselves |
 //! | `guards` | a memory of guards that is nearly full |
 //! | `history` | segments that cannot be written or read, a node's index, and the space that both will need |
 //! | `invitations` | partners' OpenPGP keys that wait for a person; a mail server that does not exist |
@@ -40,6 +41,7 @@ mod chains;
 mod copies;
 mod dead_letters;
 mod deadlines;
+mod defaults;
 mod encryption;
 mod erasure;
 mod expiry;
@@ -75,6 +77,7 @@ pub(crate) use audit_log::audit_log;
 pub(crate) use copies::{edge_problems, isolation, old_nodes, rival_nodes};
 pub(crate) use dead_letters::dead_letters;
 pub(crate) use deadlines::missed_deadlines;
+pub(crate) use defaults::stricter_values;
 pub(crate) use encryption::encryption_progress;
 pub(crate) use erasure::{is_erasure_overdue, overdue_erasure};
 pub(crate) use expiry::expiries;

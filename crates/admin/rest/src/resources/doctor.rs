@@ -67,6 +67,7 @@ pub async fn examine(
     }
     items.extend(crate::doctor::invitation_findings(&state, query.node.unwrap_or(own)));
     items.extend(crate::doctor::full_guards(&state, query.node.unwrap_or(own)));
+    items.extend(crate::doctor::stricter_values(&state, query.node.unwrap_or(own)));
     items.extend(missed_deadlines(&state, query.node.unwrap_or(own)));
     items.extend(crate::doctor::dead_letters(&state, query.node.unwrap_or(own)));
     items.extend(crate::doctor::undelivered_files(&state, query.node.unwrap_or(own), now_ms()));

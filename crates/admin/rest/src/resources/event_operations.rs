@@ -1,6 +1,6 @@
 //! `events/…/operations`: operator actions on one event or on many.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use actix_web::web;
 use flotilla_api::{
@@ -8,7 +8,7 @@ use flotilla_api::{
     ResolveRequest, RetryManyRequest,
 };
 use flotilla_model::{
-    ChangeEvents, Command, EventAction, EventId, NoSuchEvent, Outcome, Rejection, ResolveAnswer, State,
+    ChangeEvents, Command, EventAction, EventId, NoSuchEvent, Outcome, Rejection, ResolveAnswer, State, gate,
 };
 use flotilla_replicated_log::Committed;
 
@@ -36,7 +36,10 @@ pub(super) fn add(routes: &mut Routes) {
         .named("cancelEvents", "Cancels events that are no longer needed");
     routes
         .post("/events/operations/resolve", resolve_many)
-        .named("resolveEvents", "Resolves steps whose outcome is unknown");
+        .named("resolveEvents", "Resolves steps whose outcome is unknown")
+        .explained(
+            "`do-it-again` is refused for an event with a guarded file, which needs the operation for a single event.",
+        );
     routes
         .post("/events/{id}/operations/retry", retry)
         .named("retryEvent", "Retries a failed or waiting event now, from its failed step")
@@ -129,7 +132,18 @@ pub async fn resolve_many(
     OperateOf(caller, scope): OperateOf,
     Body(request): Body<ResolveManyRequest>,
 ) -> ManyDone {
-    change_many(&admin, (&caller, &scope), request.ids, EventAction::Resolve(answer(request.answer))).await
+    let mut excluded = Exclusions::new();
+    if request.answer == Resolution::DoItAgain {
+        // The log would take a list of one event for a consent.
+        let state = admin.fresh_view().await?.state;
+        let events = request.ids.iter().take(CHANGED_EVENTS_MAX).filter_map(|id| state.queue.events().get(id));
+        for id in events.filter(|event| gate::has_guarded_file(&state, event)).map(|event| event.id) {
+            let detail = format!("event {id} has a guarded file, which only an answer for this one event sends again");
+            excluded.insert(id, detail);
+        }
+    }
+    let action = EventAction::Resolve(answer(request.answer));
+    change_many_except(&admin, (&caller, &scope), request.ids, action, &excluded).await
 }
 
 fn answer(resolution: Resolution) -> ResolveAnswer {
@@ -140,18 +154,26 @@ fn answer(resolution: Resolution) -> ResolveAnswer {
 }
 
 pub(super) async fn change_one(admin: &Admin, who: ScopedCaller<'_>, id: EventId, action: EventAction) -> OneDone {
-    let (applied, _, mut refused) = change(admin, who, vec![id], action).await?;
+    let (applied, _, mut refused) = change(admin, who, vec![id], action, &Exclusions::new()).await?;
     match refused.pop() {
         Some((_, error)) => Err(error),
         None => Ok(done(&applied)),
     }
 }
 
-pub(super) async fn change_many(
+async fn change_many(admin: &Admin, who: ScopedCaller<'_>, ids: Vec<EventId>, action: EventAction) -> ManyDone {
+    change_many_except(admin, who, ids, action, &Exclusions::new()).await
+}
+
+/// The events that are refused before the log sees them, each with the reason.
+pub(super) type Exclusions = BTreeMap<EventId, String>;
+
+pub(super) async fn change_many_except(
     admin: &Admin,
     who: ScopedCaller<'_>,
     ids: Vec<EventId>,
     action: EventAction,
+    excluded: &Exclusions,
 ) -> ManyDone {
     if !(1..=CHANGED_EVENTS_MAX).contains(&ids.len()) {
         return Err(ApiError::invalid("ids", format!("a request must list 1 to {CHANGED_EVENTS_MAX} events"))
@@ -159,7 +181,7 @@ pub(super) async fn change_many(
     }
     let (before, scope) = (admin.view().state, who.1);
     let asked: BTreeSet<EventId> = ids.iter().copied().collect();
-    let (applied, changed, refused) = change(admin, who, ids, action).await?;
+    let (applied, changed, refused) = change(admin, who, ids, action, excluded).await?;
     let after = admin.view().state;
     let added = after.files.quarantine().changed_since(before.files.quarantine()).into_iter().map(|(_, row)| row);
     let added = added.filter(|row| asked.contains(&row.event) && scope.covers(&row.original.account));
@@ -181,8 +203,11 @@ async fn change(
     (caller, scope): ScopedCaller<'_>,
     asked: Vec<EventId>,
     mut action: EventAction,
+    excluded: &Exclusions,
 ) -> Result<ChangeOutcome, ApiError> {
-    let (events, others) = split(&admin.view().state, scope, asked.clone());
+    let (mut events, mut others) = split(&admin.view().state, scope, asked.clone());
+    others.extend(events.iter().filter_map(|id| Some((*id, ApiError::new(Code::WrongState, excluded.get(id)?)))));
+    events.retain(|id| !excluded.contains_key(id));
     super::holds::keep_attempts_of(&mut action, &asked, &events);
     if events.is_empty() {
         // There is nothing to propose to the log.

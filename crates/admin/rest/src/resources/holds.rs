@@ -4,13 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use actix_web::web;
 use flotilla_api::{
-    DecideManyRequest, DecideRequest, EarlierFileView, HeldFileView, HeldFilesView, HoldDecisionView, HoldView, from_ms,
+    CHANGED_EVENTS_MAX, DecideManyRequest, DecideRequest, EarlierFileView, HeldFileView, HeldFilesView,
+    HoldDecisionView, HoldView, from_ms,
 };
 use flotilla_model::{
-    AccountName, DecisionRequest, EventAction, EventId, EventRecord, Hold, State, Transfer, TransferId, gate, holds,
+    AccountName, DecisionRequest, EventAction, EventId, EventRecord, Hold, NameScope, State, Transfer, TransferId,
+    gate, holds,
 };
 
-use super::event_operations::{ManyDone, OneDone, change_many, change_one};
+use super::event_operations::{Exclusions, ManyDone, OneDone, change_many_except, change_one};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::Routes;
@@ -87,13 +89,60 @@ async fn decide_one(
 ) -> OneDone {
     let state = admin.fresh_view().await?.state;
     let id = decided_event(&state, &scope, id);
+    let event = state.queue.events().get(&id).filter(|event| scope.covers(&event.account));
+    let refusal = event.and_then(|event| why_ambiguous(&state, event, &request));
     let present = || state.queue.events().get(&id).map_or(0, |event| gate::earlier_copies(&state, event).count);
     let decision = DecisionRequest {
         copies: request.copies.unwrap_or_else(present),
         withdraws_earlier: request.withdraw_earlier,
         ..decision(&state, &[id], request.attempt.map(|attempt| vec![attempt]), request.comment)?
     };
-    change_one(admin, (&caller, &scope), id, verdict(decision)).await
+    match (verdict(decision), refusal) {
+        (EventAction::Release(_), Some(detail)) => Err(ApiError::new(Code::WrongState, detail)),
+        (action, _) => change_one(admin, (&caller, &scope), id, action).await,
+    }
+}
+
+/// Why a release must name its hold and its copies: its sender may have read other ones.
+fn why_ambiguous(state: &State, event: &EventRecord, request: &DecideRequest) -> Option<String> {
+    let hold = state.runs.hold(event.id)?;
+    let copies = gate::earlier_copies(state, event).count;
+    let cause = if request.attempt.is_none() && may_have_been_decided(state, event, hold) {
+        "may have been held and decided before"
+    } else if request.copies.is_none() && copies > 0 && copies_at_start(state, event, hold) != Some(copies as usize) {
+        "would repeat a delivery that may be newer than its hold"
+    } else {
+        return None;
+    };
+    let id = event.id;
+    let attempt = hold.attempt;
+    Some(format!(
+        "event {id} {cause}: read 'flotilla queue show {id}', then release it alone with --attempt {attempt} --copies {copies} \
+         (in REST, the fields attempt and copies)"
+    ))
+}
+
+/// Without the rows of its files, only the first attempt of a run is known to have had no earlier hold.
+fn may_have_been_decided(state: &State, event: &EventRecord, hold: &Hold) -> bool {
+    let is_decided = |other: &Hold| other.decision.is_some() && [event.id, event.run_id()].contains(&other.event);
+    let is_first = hold.attempt <= 1 && event.id == event.run_id();
+    let mut rows = holds::transfers_held_by(state, event).into_iter().map(|id| state.transfer(id));
+    !is_first && rows.any(|row| row.is_none_or(|row| row.holds().iter().any(is_decided)))
+}
+
+/// The number of sites and accounts that had the earlier file when a guard named it. `None` if that file's row is gone, or shows a
+/// later delivery.
+fn copies_at_start(state: &State, event: &EventRecord, hold: &Hold) -> Option<usize> {
+    event.route.steps.get(hold.step as usize).filter(|step| step.kind() == "guard")?;
+    let earlier = state.transfer(hold.earlier?)?;
+    let mut arrivals: Vec<_> = earlier.receivers().iter().map(|one| (one.account.as_str(), one.at_ms)).collect();
+    for name in earlier.names() {
+        if let NameScope::Site { site, sent_ms, .. } = &name.place {
+            arrivals.push((site.as_str(), (*sent_ms)?));
+        }
+    }
+    let recipients: BTreeSet<_> = arrivals.iter().map(|(recipient, _)| recipient).collect();
+    arrivals.iter().all(|(_, at_ms)| *at_ms < hold.since_ms).then_some(recipients.len())
 }
 
 async fn decide_many(
@@ -104,8 +153,15 @@ async fn decide_many(
 ) -> ManyDone {
     let state = admin.fresh_view().await?.state;
     let ids: Vec<_> = request.ids.iter().map(|id| decided_event(&state, &scope, *id)).collect();
-    let decision = decision(&state, &ids, request.attempts, request.comment)?;
-    change_many(admin, (&caller, &scope), ids, verdict(decision)).await
+    let names_holds = request.attempts.is_some();
+    let action = verdict(decision(&state, &ids, request.attempts, request.comment)?);
+    let mut excluded = Exclusions::new();
+    if !names_holds && matches!(action, EventAction::Release(_)) {
+        let single = DecideRequest { copies: Some(0), ..DecideRequest::default() };
+        let events = ids.iter().take(CHANGED_EVENTS_MAX).filter_map(|id| state.queue.events().get(id));
+        excluded.extend(events.filter_map(|event| Some((event.id, why_ambiguous(&state, event, &single)?))));
+    }
+    change_many_except(admin, (&caller, &scope), ids, action, &excluded).await
 }
 
 /// A run's number also names its held deliveries. Outside the caller's scope the number stays, so that the refusal reveals nothing.

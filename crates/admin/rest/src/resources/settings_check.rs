@@ -4,9 +4,9 @@
 
 use flotilla_config::parameters::{self, Kind};
 use flotilla_model::{
-    AccountName, AccountNamed, Command, GroupNamed, IntegrationInUse, ParameterChange, ParameterChanges, PutAccount,
-    PutPartnerGroup, Rejection, RemoveAccount, RemoveIntegration, RemovePartnerGroup, SetParameters, State, Users,
-    configuration,
+    AccountName, AccountNamed, Command, Feature, GroupNamed, IntegrationInUse, ParameterChange, ParameterChanges,
+    PutAccount, PutPartnerGroup, Rejection, RemoveAccount, RemoveIntegration, RemovePartnerGroup, SetParameters, State,
+    Users, configuration, parameter_names,
 };
 use flotilla_routes::Checker;
 use flotilla_settings::SettingError;
@@ -86,6 +86,10 @@ pub(crate) fn parameter_errors(name: &str, value: &str, former: &str) -> Vec<Set
 }
 
 pub(super) fn check_parameter(state: &State, name: &str, value: &str) -> Result<(), ApiError> {
+    // Nodes of the previous release would ignore the value.
+    if name == parameter_names::WHEN_IN_DOUBT && value == "ask" && !state.formats().has(Feature::DeliveryGate) {
+        return Err(ApiError::invalid("value", "this value is new in 0.11: finish the upgrade first"));
+    }
     Ok(first(parameter_errors(name, value, state.parameters.effective(name, None).map_or("", |row| &row.value)))?)
 }
 

@@ -8,8 +8,8 @@ use flotilla_api::{
 };
 use flotilla_client::{Client, ClientError, Login};
 use flotilla_model::{
-    AdministratorRole, ApprovalStatus, ChangeKind, Command, GrantCommand, NodeId, NodeStarted, ParameterChange,
-    SessionId, approvals,
+    ActionKind, AdministratorRole, ApprovalStatus, ChangeKind, Command, GrantCommand, NodeId, NodeStarted,
+    ParameterChange, SessionId, Step, approvals,
 };
 use flotilla_openpgp::PublicKey;
 use flotilla_rest::resources::{approval_mail, pgp_keys};
@@ -327,5 +327,21 @@ async fn the_end_of_an_upgrade_cannot_be_approved_after_a_node_has_gone_back() {
     start(2, 14, env!("CARGO_PKG_VERSION"));
     bob.approve(request).await.unwrap();
     assert!(bob.upgrade().await.unwrap().is_finished);
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn the_doctor_offers_held_files_once_a_route_can_hold_one() {
+    let (harness, root, _) = two_administrators().await;
+    root.put_four_eyes(&FourEyesChange { enabled: true, kinds: Some(vec![ChangeKind::Keys]), lifetime_s: None })
+        .await
+        .unwrap();
+    let is_offered =
+        async || json!(root.examine(None).await.unwrap()).to_string().contains("--kinds access,keys,held-files");
+    assert!(!is_offered().await);
+    crate::queue::add_publisher(&harness.log, "ann", None);
+    let hold = Step::Action { kind: ActionKind::Hold, settings: r#"{"type":"hold","reason":"why"}"#.to_owned() };
+    harness.log.apply(Command::put_file_route(crate::queue::account("ann"), vec![hold]));
+    assert!(is_offered().await);
     harness.stop().await;
 }

@@ -124,3 +124,28 @@ async fn absent_items_are_kept_unless_they_are_pruned() {
     assert!(client.export_configuration().await.unwrap().text.ends_with("version = 1\n"));
     harness.stop().await;
 }
+
+#[actix_web::test]
+async fn a_stricter_value_is_offered_until_one_is_chosen_and_the_choice_is_exported_and_never_pruned() {
+    let harness = upgraded().await;
+    let client = harness.local();
+    let is_offered = async || {
+        client
+            .examine(None)
+            .await
+            .unwrap()
+            .items
+            .iter()
+            .any(|one| one.check == "defaults" && one.detail.contains("whenInDoubt"))
+    };
+    assert!(is_offered().await);
+    for value in ["ask", "deliver"] {
+        let line = format!("\"Delivery.whenInDoubt\" = \"{value}\"");
+        client.apply_configuration(&request(&format!("version = 1\n[parameters]\n{line}\n"))).await.unwrap();
+        let pruning = ConfigurationRequest { prune: true, ..request("version = 1\n[groups.banks]\n") };
+        client.apply_configuration(&pruning).await.unwrap();
+        assert!(client.export_configuration().await.unwrap().text.contains(&line));
+        assert!(!is_offered().await);
+    }
+    harness.stop().await;
+}

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `access`, `sessions`, `lockout`, `refusals`, `second_factor`, `login_rules`, `api_tokens`, `client_certificates`, `delegates`, `business_units`, `sheets` | logins and rights |
 //! | `accounts`, `account_import`, `account_settings`, `partner_logins`, `partner_settings`, `integration_changes`, `account_activity`, `routes_by_kind`, `shared_routes`, `checked_settings`, `dry_runs` | partners, routes and dry runs |
-//! | `events`, `event_filters`, `event_changes`, `lanes` | the event queue |
+//! | `events`, `event_filters`, `event_changes`, `releases`, `lanes` | the event queue |
 //! | `read_only_endpoints`, `joining`, `peers`, `member_zone`, `removals`, `set_up`, `parameters`, `certificates`, `encryption`, `consensus` | the cluster |
 //! | `audit`, `audit_evidence`, `audit_reads`, `changes`, `history`, `receipts`, `reports`, `reviews`, `server_log` | logs and streams |
 //! | `requests`, `conditions`, `description`, `several_nodes` | HTTP and the client |
@@ -61,6 +61,7 @@ mod peers;
 mod read_only_endpoints;
 mod receipts;
 mod refusals;
+mod releases;
 mod removals;
 mod reports;
 mod requests;

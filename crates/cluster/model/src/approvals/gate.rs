@@ -6,7 +6,7 @@ use super::difference::{Comparison, HeldChange, audit_held_change, compare, old_
 use super::edge_keys::{is_without_edge_keys, without_edge_keys};
 use super::held_change::{guarded_target, safeguards_for};
 use super::keyholders::{Keyholders, keyholders, name_of, note_sharing};
-use super::kinds::{ChangeKind, kinds_of_change};
+use super::kinds::{ChangeKind, is_consent, kinds_of_change};
 use super::safeguards::{RequestNotes, Safeguards};
 use super::{
     ApprovalChange, ApprovalPolicy, ApprovalRefusal, ApprovalRequest, ApprovalStatus, Approvals, EMERGENCY_CREDENTIAL,
@@ -131,7 +131,7 @@ fn held_change(state: &State, by: Author<'_>, command: &Command) -> Option<(Chan
     let parts = state.backlog.staging_commands_for(command);
     let change = HeldChange { parts, command: without_edge_keys(state, command).unwrap_or_else(|| command.clone()) };
     let kinds = change.commands().into_iter().flat_map(|command| kinds_of_change(state, &command, name_of(by)));
-    let kind = kinds.filter(|kind| policy.holds(*kind)).min()?;
+    let kind = kinds.filter(|kind| policy.holds(*kind) || is_consent(state, command)).min()?;
     Some((kind, change))
 }
 
@@ -272,6 +272,19 @@ pub(super) fn set_approval_policy(
         expire_requests(state, u64::MAX, Some("four eyes was switched off"));
     }
     Ok(Outcome::Done)
+}
+
+/// Adds `held-files` to a policy that was saved before that kind existed. Audit rows have descriptions since the same release.
+pub(crate) fn complete_old_policy(state: &mut State, now_ms: u64) -> Result<(), Rejection> {
+    let Some(mut policy) = state.approvals.policy().cloned() else { return Ok(()) };
+    let saved = state.audit.rows().values().rfind(|row| row.operation == "four-eyes.set");
+    if saved.is_some_and(|row| row.changes.is_empty() && row.after.is_some())
+        && policy.kinds.insert(ChangeKind::HeldFiles)
+    {
+        let system = Origin { who: SYSTEM.0.to_owned(), remote: String::new() };
+        set_approval_policy(state, (&system, SYSTEM.1), Some(&policy), now_ms)?;
+    }
+    Ok(())
 }
 
 /// Ends the open requests that expire by this time.

@@ -159,6 +159,19 @@ impl ChangeKind {
     }
 }
 
+/// Whether the command lets a guarded file be delivered again. Such a command waits whichever kinds the policy lists.
+pub(super) fn is_consent(state: &State, command: &Command) -> bool {
+    let Command::Queue(ChangeEvents { events, action, .. }) = command else { return false };
+    let consents = match action {
+        // A release that repeats a delivery is refused without this number.
+        EventAction::Release(request) => request.copies > 0,
+        EventAction::Resolve(crate::ResolveAnswer::DoItAgain) => true,
+        _ => false,
+    };
+    let mut events = events.iter().filter_map(|id| state.queue.events().get(id));
+    consents && crate::gate::is_active(state) && events.any(|event| crate::gate::has_guarded_file(state, event))
+}
+
 impl Command {
     /// Whether the requester must carry the operation out after the approval: its result is a secret that only the requester gets, or most
     /// of the work happens outside the log.

@@ -39,7 +39,7 @@ use crate::table::Table;
 pub use decisions::approvals_needed;
 pub(crate) use decisions::{change_approvals, forget_approvals_of};
 pub use difference::{difference_of, state_after_request};
-pub(crate) use gate::{approvers_in, expire_requests, gated};
+pub(crate) use gate::{approvers_in, complete_old_policy, expire_requests, gated};
 pub use held_change::remarks_on_request;
 pub(crate) use keyholders::Sharing;
 pub use keyholders::shared_credentials;

@@ -73,6 +73,16 @@ impl Parameters {
         node.and_then(|node| of(Some(node))).or_else(|| of(None))
     }
 
+    /// Whether a person decides about a file without a guard that may be incomplete, or may repeat a delivery.
+    pub fn asks_when_in_doubt(&self) -> bool {
+        self.effective(parameter_names::WHEN_IN_DOUBT, None).is_some_and(|row| row.value == "ask")
+    }
+
+    /// Whether somebody has set the cluster's value since the cluster was created, even if only to the default.
+    pub fn is_chosen(&self, name: &str) -> bool {
+        self.effective(name, None).is_some_and(|row| row.changed_by != "init")
+    }
+
     /// A numeric parameter that `apply` reads. A non-numeric value counts as unset: validation is the admin API's job, and `apply` must
     /// cope with whatever is in the log.
     pub(crate) fn number(&self, name: &str, fallback: u64) -> u64 {

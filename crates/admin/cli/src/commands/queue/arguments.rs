@@ -100,7 +100,16 @@ pub(crate) enum QueueCommand {
     ///
     /// With --all: every held event that matches the filters. To repeat a delivery, give exactly one number.
     #[command(after_help = exit_codes::CHANGES)]
-    Release(HoldArguments),
+    Release {
+        #[command(flatten)]
+        arguments: HoldArguments,
+        /// The attempt of the hold that you have read. Needed if the run has been held and decided before.
+        #[arg(long, value_name = "NUMBER", conflicts_with = "all")]
+        attempt: Option<u32>,
+        /// The number of earlier deliveries that you agree to repeat. Needed unless they preceded the hold of a guard.
+        #[arg(long, value_name = "NUMBER", conflicts_with = "all")]
+        copies: Option<u32>,
+    },
     /// Reject held events: each ends as failed, and its files stay.
     ///
     /// With --all: every held event that matches the filters.

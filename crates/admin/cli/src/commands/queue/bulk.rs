@@ -2,10 +2,14 @@
 //!
 //! Only the events that were counted and confirmed are changed: the ids are collected first, so an event that matches later is left alone.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_api::{CHANGED_EVENTS_MAX, DecideRequest, EventsChanged, RefusedEvent, Resolution, StepChange};
+use flotilla_api::{
+    CHANGED_EVENTS_MAX, DecideManyRequest, DecideRequest, Done, EventsChanged, RefusedEvent, Resolution,
+    ResolveRequest, StepChange,
+};
 use flotilla_client::{Client, ClientError};
 use flotilla_model::EventId;
 use indicatif::{ProgressBar, ProgressStyle};
@@ -26,9 +30,12 @@ pub(super) enum Operation {
     Cancel,
     Discard,
     Resolve(Resolution),
-    Decide { is_release: bool, comment: String },
-    // Only this operation can consent to a repeated delivery.
-    ReleaseOne { id: u64, comment: String },
+    Reject { comment: String },
+    // `attempts` identifies the holds that `--all` has shown.
+    Release { comment: String, attempts: BTreeMap<u64, u32> },
+    // Only these two operations can consent to a repeated delivery.
+    ReleaseOne { id: u64, request: DecideRequest },
+    RepeatOne { id: u64 },
 }
 
 /// The combined outcome for all selected events.
@@ -53,8 +60,19 @@ impl Operation {
             Self::Cancel => client.cancel_events(ids).await,
             Self::Discard => client.discard_events(ids).await,
             Self::Resolve(answer) => client.resolve_events(ids, *answer).await,
-            Self::Decide { is_release, comment } => client.decide_events(ids, *is_release, comment).await,
-            Self::ReleaseOne { id, comment } => release_one(client, *id, comment).await,
+            Self::Reject { comment } => client.decide_events(ids, false, comment).await,
+            Self::Release { comment, attempts } => {
+                let request = DecideManyRequest {
+                    ids: ids.iter().copied().map(EventId).collect(),
+                    comment: comment.clone(),
+                    attempts: ids.iter().map(|id| attempts.get(id).copied()).collect(),
+                };
+                client.release_events(&request).await
+            }
+            Self::ReleaseOne { id, request } => release_one(client, *id, request).await,
+            Self::RepeatOne { id } => {
+                as_changes(*id, client.resolve_event(*id, &ResolveRequest { answer: Resolution::DoItAgain }).await)
+            }
         }
     }
 
@@ -62,8 +80,8 @@ impl Operation {
     fn usual_state(&self) -> Option<String> {
         match self {
             Self::Retry { .. } | Self::RetryWithCurrentRoute | Self::Discard => Some("dead".to_owned()),
-            Self::Resolve(_) => Some("outcome-unknown".to_owned()),
-            Self::Decide { .. } | Self::ReleaseOne { .. } => Some("held".to_owned()),
+            Self::Resolve(_) | Self::RepeatOne { .. } => Some("outcome-unknown".to_owned()),
+            Self::Reject { .. } | Self::Release { .. } | Self::ReleaseOne { .. } => Some("held".to_owned()),
             Self::Cancel => None,
         }
     }
@@ -71,29 +89,44 @@ impl Operation {
     fn in_words(&self) -> &'static str {
         match self {
             Self::Retry { .. } => "retried",
-            Self::Decide { is_release: true, .. } | Self::ReleaseOne { .. } => "released",
-            Self::Decide { is_release: false, .. } => "rejected",
+            Self::Release { .. } | Self::ReleaseOne { .. } => "released",
+            Self::Reject { .. } => "rejected",
             Self::Cancel => "cancelled",
             Self::Discard => "discarded",
             Self::RetryWithCurrentRoute => "retried with the current route",
             Self::Resolve(Resolution::Happened) => "confirmed as arrived",
-            Self::Resolve(Resolution::DoItAgain) => "sent again",
+            Self::Resolve(Resolution::DoItAgain) | Self::RepeatOne { .. } => "sent again",
         }
     }
 }
 
-pub(super) async fn decide(arguments: HoldArguments, is_release: bool, format: Format) -> Result<()> {
+pub(super) async fn release(
+    arguments: HoldArguments,
+    attempt: Option<u32>,
+    copies: Option<u32>,
+    format: Format,
+) -> Result<()> {
     let comment = arguments.comment.unwrap_or_default();
-    let operation = match arguments.selection.ids.as_slice() {
-        [id] if is_release => Operation::ReleaseOne { id: *id, comment },
-        _ => Operation::Decide { is_release, comment },
+    let operation = if let [id] = arguments.selection.ids.as_slice() {
+        Operation::ReleaseOne { id: *id, request: DecideRequest { comment, attempt, copies, withdraw_earlier: false } }
+    } else {
+        ensure!(
+            attempt.is_none() && copies.is_none(),
+            "--attempt and --copies describe one hold: give exactly one number"
+        );
+        Operation::Release { comment, attempts: BTreeMap::new() }
     };
+    run(&crate::connection::connect(&arguments.connection)?, operation, &arguments.selection, format).await
+}
+
+pub(super) async fn reject(arguments: HoldArguments, format: Format) -> Result<()> {
+    let operation = Operation::Reject { comment: arguments.comment.unwrap_or_default() };
     run(&crate::connection::connect(&arguments.connection)?, operation, &arguments.selection, format).await
 }
 
 pub(super) async fn run(
     client: &Client,
-    operation: Operation,
+    mut operation: Operation,
     selection: &SelectionArguments,
     format: Format,
 ) -> Result<()> {
@@ -107,8 +140,10 @@ pub(super) async fn run(
     let found = select::ids(client, query, selection.limit.unwrap_or(usize::MAX), say).await;
     progress.finish_and_clear();
     let mut ids = found?;
-    if matches!(operation, Operation::Decide { is_release: true, .. }) {
-        ids = reasons::review(client, ids, selection.filter.reason.as_deref()).await?;
+    if let Operation::Release { attempts, .. } = &mut operation {
+        let shown = reasons::review(client, ids, selection.filter.reason.as_deref()).await?;
+        ids = shown.iter().map(|(id, _)| *id).collect();
+        attempts.extend(shown);
     }
     if selection.dry_run {
         let changes = Changes { selected: ids.len() as u64, is_dry_run: true, ..Changes::default() };
@@ -121,17 +156,18 @@ pub(super) async fn run(
     change(client, &operation, &ids, format).await
 }
 
-/// Releases a single event, and returns the outcome in the same form as for several events.
-async fn release_one(client: &Client, id: u64, comment: &str) -> Result<EventsChanged, ClientError> {
-    // The consent covers only the copies that are printed here. If the event cannot be read, the release reports that.
-    let mut request = DecideRequest { comment: comment.to_owned(), copies: Some(0), ..DecideRequest::default() };
+async fn release_one(client: &Client, id: u64, request: &DecideRequest) -> Result<EventsChanged, ClientError> {
+    // If the event cannot be read, the release reports that.
     if let Some(hold) = client.event(id).await.ok().and_then(|event| event.hold) {
         hold.earlier_deliveries.iter().for_each(|line| remark(line));
-        request.attempt = Some(hold.attempt);
-        request.copies = hold.copies;
     }
+    as_changes(id, client.decide_event(id, true, request).await)
+}
+
+/// The outcome for a single event, in the same form as for several events.
+fn as_changes(id: u64, result: Result<Done, ClientError>) -> Result<EventsChanged, ClientError> {
     let unchanged = EventsChanged { changed: 0, refused: Vec::new(), quarantined: Vec::new(), log_index: 0 };
-    let error = match client.decide_event(id, true, &request).await {
+    let error = match result {
         Ok(done) => return Ok(EventsChanged { changed: 1, log_index: done.log_index, ..unchanged }),
         Err(error) => error,
     };

@@ -70,10 +70,14 @@ pub(super) async fn run(command: QueueCommand, format: Format) -> Result<()> {
         }
         Q::Resolve { connection, selection, answer } => {
             let resolution = if answer.happened { Resolution::Happened } else { Resolution::DoItAgain };
-            bulk::run(&connect(&connection)?, Operation::Resolve(resolution), &selection, format).await
+            let operation = match selection.ids.as_slice() {
+                [id] if answer.do_it_again => Operation::RepeatOne { id: *id },
+                _ => Operation::Resolve(resolution),
+            };
+            bulk::run(&connect(&connection)?, operation, &selection, format).await
         }
-        Q::Release(arguments) => bulk::decide(arguments, true, format).await,
-        Q::Reject(arguments) => bulk::decide(arguments, false, format).await,
+        Q::Release { arguments, attempt, copies } => bulk::release(arguments, attempt, copies, format).await,
+        Q::Reject(arguments) => bulk::reject(arguments, format).await,
         Q::Lanes { connection, watch, all, list } => {
             lanes::run(&connect(&connection)?, all, list, &watch, format).await
         }

@@ -9,8 +9,8 @@ use crate::output::remark;
 /// The number of reasons that are shown of the events to release, and of those that stay held.
 const SHOWN_MAX: usize = 20;
 
-/// Shows the reasons of held events, and returns the events that have no other reason than `wanted`.
-pub(super) async fn review(client: &Client, ids: Vec<u64>, wanted: Option<&str>) -> Result<Vec<u64>> {
+/// Shows the reasons of held events, and returns the events that have no other reason than `wanted`, each with its attempt.
+pub(super) async fn review(client: &Client, ids: Vec<u64>, wanted: Option<&str>) -> Result<Vec<(u64, u32)>> {
     let (mut taken, mut left) = (Vec::new(), 0_usize);
     for id in ids {
         let event = call(client.event(id).await)?;
@@ -18,7 +18,7 @@ pub(super) async fn review(client: &Client, ids: Vec<u64>, wanted: Option<&str>)
         let files = event.held_files.iter().flat_map(|files| &files.items).map(|file| file.path.as_str());
         let paths: Vec<&str> = files.chain(event.path.as_deref()).collect();
         if wanted.is_none_or(|text| is_only_reason(text, &hold.reason, &paths, hold.earlier.is_some())) {
-            taken.push(id);
+            taken.push((id, hold.attempt));
             if taken.len() <= SHOWN_MAX {
                 remark(&format!("event {id} is selected: {}", hold.reason));
             }

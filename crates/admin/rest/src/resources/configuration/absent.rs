@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use flotilla_config::parameters::stricter_value;
 use flotilla_model::{
     ChangeSharedRoutes, Command, PutKindRoute, PutPartnerGroup, RemoveAccount, RemoveExpectation, RemoveIntegration,
     RemovePartnerGroup, SharedRouteChange, Step, StoredSetting,
@@ -22,6 +23,8 @@ impl Planner<'_> {
         let present: BTreeSet<&Item> = entries.iter().map(|entry| &entry.item).collect();
         let mut absent = stored::items(&self.state);
         absent.retain(|item| !present.contains(item));
+        // A file that does not mention a protection of new clusters must not switch it off.
+        absent.retain(|item| item.section != Section::Parameters || stricter_value(&item.name).is_none());
         // Many files have no such section, and the removal of a provider would lock its administrators out.
         let providers = absent.extract_if(.., |item| item.section == Section::SignOn);
         self.report.kept.extend(providers.map(|item| item.to_string()));

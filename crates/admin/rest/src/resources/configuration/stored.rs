@@ -22,9 +22,11 @@ fn section_of(row: &Integration) -> Option<Section> {
 
 /// Everything that the export contains and that `prune` may remove, in the order of the file.
 pub(super) fn items(state: &State) -> Vec<Item> {
-    let set = CATALOGUE
-        .iter()
-        .filter(|one| state.parameters.effective(one.name, None).is_some_and(|row| row.value != one.default));
+    let set = CATALOGUE.iter().filter(|one| {
+        // A new cluster would not have this default.
+        let is_choice = parameters::stricter_value(one.name).is_some() && state.parameters.is_chosen(one.name);
+        is_choice || state.parameters.effective(one.name, None).is_some_and(|row| row.value != one.default)
+    });
     let mut items: Vec<_> = set.map(|one| Item::new(Section::Parameters, one.name)).collect();
     items.extend(state.integrations.iter().filter_map(|(name, row)| Some(Item::new(section_of(row)?, name.as_str()))));
     items.extend(state.partners.groups().iter().map(|(name, _)| Item::new(Section::Groups, name.as_str())));

@@ -76,11 +76,11 @@ impl<'a> Poster<'a> {
 
     /// Why a message that may have arrived must not be sent again by itself. Some partners would process it twice.
     pub(super) fn reason_to_ask(&self) -> Option<&'static str> {
-        if self.partner.settings.ask_before_repeating {
-            return Some("the partner has ask_before_repeating");
+        let state = self.run.state();
+        if flotilla_model::gate::has_guarded_file(&state, &self.run.work.event) {
+            return Some("a guard has judged its file");
         }
-        flotilla_model::gate::has_guarded_file(&self.run.state(), &self.run.work.event)
-            .then_some("a guard has judged its file")
+        self.partner.reason_to_ask(&state)
     }
 
     /// Leaves a message in doubt to an operator. Like a missing receipt, this is recorded, so that no later attempt repeats the message.

@@ -1,8 +1,9 @@
 //! Decisions about held files under four eyes.
 
 use super::*;
-use crate::automation::{apply, arrives, route};
-use crate::common::{claimed, state_name};
+use crate::automation::{action, apply, arrives, change, cluster, operate, route};
+use crate::common::{claimed, ended, state_name};
+use crate::guards::with_id;
 use crate::holds::{holds, payment_steps, reject, release};
 
 fn with_held_payment() -> (State, EventId) {
@@ -59,4 +60,40 @@ fn one_person_cannot_undo_a_rejection_by_resubmitting_the_file() {
             now_ms: CREATED_MS,
         }),
     );
+}
+
+#[test]
+fn a_policy_gains_held_files_only_if_it_is_older_than_that_kind() {
+    for (saved_with, gains) in [("0.9", true), ("0.10", false)] {
+        let mut state = unguarded();
+        state.apply(&state.use_formats(Release::parse(saved_with).unwrap(), "", CREATED_MS)).unwrap();
+        made(&mut state, "ada", &policy(&[ChangeKind::Routes], 3600));
+        for (release, expected) in [(Release::PREVIOUS, false), (Release::newest(), gains)] {
+            state.apply(&state.use_formats(release, "", CREATED_MS)).unwrap();
+            assert_eq!(state.approvals.policy().unwrap().holds(ChangeKind::HeldFiles), expected, "{saved_with}");
+        }
+    }
+}
+
+#[test]
+fn a_consent_to_a_repetition_needs_two_people_under_any_policy() {
+    let send = Step::Action { kind: ActionKind::Send, settings: r#"{"type":"send","site":"site"}"#.to_owned() };
+    let mut state = cluster(vec![action(ActionKind::Guard), send]);
+    apply(&mut state, ["ada", "bob"].map(|who| administrator(who, Admin)));
+    made(&mut state, "ada", &policy(&[], 3600));
+    let first = arrives(&mut state, "first.xml", 1);
+    change(&mut state, first, RunChange::Guard(Box::new(with_id("1"))));
+    change(&mut state, first, RunChange::Deliveries { files: vec![(0, DeliveryState::InDoubt)] });
+    ended(&mut state, first, WorkEnd::OutcomeUnknown { step: 1, reason: String::new() });
+    held(&mut state, "ada", &operate(first, EventAction::Resolve(ResolveAnswer::DoItAgain)));
+
+    let twin = arrives(&mut state, "twin.xml", 2);
+    change(&mut state, twin, RunChange::Guard(Box::new(with_id("1"))));
+    ended(&mut state, twin, WorkEnd::Returned);
+    made(&mut state.clone(), "ada", &release(twin, 1));
+    made(&mut state, "ada", &operate(first, EventAction::Discard));
+    let consent = DecisionRequest { attempts: vec![1], copies: 1, ..DecisionRequest::default() };
+    let request = held(&mut state, "ada", &operate(twin, EventAction::Release(consent)));
+    approve(&mut state, "bob", request).unwrap();
+    assert_eq!(state_name(&state, twin), "ready");
 }

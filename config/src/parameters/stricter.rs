@@ -1,0 +1,49 @@
+//! The values that new clusters get in place of a default. A changed default would alter existing clusters, so `doctor` only offers
+//! these values to them.
+
+use super::catalogue::defaults;
+use super::keys::WHEN_IN_DOUBT;
+
+#[derive(Debug, Clone, Copy)]
+pub struct StricterValue {
+    pub name: &'static str,
+    /// In canonical form.
+    pub value: &'static str,
+    /// The harm that the default allows, as a clause of the doctor's finding.
+    pub risk: &'static str,
+}
+
+pub const STRICTER_VALUES: &[StricterValue] = &[StricterValue {
+    name: WHEN_IN_DOUBT,
+    value: "ask",
+    risk: "a file without a guard is delivered even if it may be incomplete, or may have arrived before",
+}];
+
+/// `None` if new clusters get the parameter's default.
+pub fn stricter_value(name: &str) -> Option<&'static str> {
+    STRICTER_VALUES.iter().find(|row| row.name == name).map(|row| row.value)
+}
+
+/// The name and first value of each parameter.
+pub fn of_new_cluster() -> Vec<(String, String)> {
+    let mut values = defaults();
+    for (name, value) in &mut values {
+        if let Some(stricter) = stricter_value(name) {
+            stricter.clone_into(value);
+        }
+    }
+    values
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_new_clusters_get_the_stricter_values() {
+        for row in STRICTER_VALUES {
+            let entry = (row.name.to_owned(), crate::parameters::validate(row.name, row.value).unwrap().to_string());
+            assert!(of_new_cluster().contains(&entry) && !defaults().contains(&entry), "{}", row.name);
+        }
+    }
+}
