@@ -42,5 +42,11 @@ async fn of_two_equal_payments_exactly_one_passes_although_the_primary_dies() ->
     scene.run("guard set --account alice --series a --next 2").await?;
     scene.shows("guard show --account alice", "\"next_number\":2").await?;
     assert_eq!(scene.process("NEW_2_a", vec![101]).await?, "");
-    scene.shows("guard list", "\"files\":14").await.map(drop)
+    scene.shows("guard list", "\"files\":14").await?;
+
+    // A whole file follows its truncated beginning.
+    scene.run("route set alice --step 'guard same=contents' --step publish=host").await?;
+    assert_eq!(scene.process("cut", vec![7, 8]).await?, "");
+    scene.upload(0, "alice", "cut", vec![7, 8, 9]).await?;
+    scene.shows("transfer list --state held", "cut repeats or continues transfer").await.map(drop)
 }

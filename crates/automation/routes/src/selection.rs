@@ -125,6 +125,20 @@ impl<'a> Collector<'a> {
     }
 }
 
+/// Whether the route could pass a file on that it has not scanned.
+fn passes_unscanned(steps: &[Step]) -> bool {
+    let mut is_scanned = false;
+    for (index, step) in steps.iter().enumerate() {
+        match step.kind() {
+            "scan" => is_scanned |= runs::condition_of(steps, index).is_none(),
+            "select" => is_scanned = false,
+            _ if step.passes_file_on() && !is_scanned => return true,
+            _ => {}
+        }
+    }
+    false
+}
+
 /// Skips incomplete files and files that another run is still processing. If one of the route's `steps` passes files on, it also skips
 /// imported ones, which the old server has delivered. May walk all of the account's files.
 pub fn selected(
@@ -152,7 +166,11 @@ pub fn selected(
                 || event.file().is_some_and(|file| state.owner_of(&event.account, file.path.as_str()) == owner)
         })
     };
-    let takes_imported = step.imported || !steps.iter().any(Step::passes_file_on);
+    // No scanner has seen an imported file.
+    let lacks_scan = passes_unscanned(steps)
+        && [account, &owner].into_iter().any(|name| flotilla_model::partners::scanner_of(state, name).is_some());
+    let takes_imported = (step.imported && !lacks_scan) || !steps.iter().any(Step::passes_file_on);
+    let condition = if lacks_scan { " only if a `scan` step comes before the delivery" } else { "" };
     let mut imported = 0_u64;
     let mut withheld = 0_u64;
     let mut collector = Collector::default();
@@ -174,7 +192,7 @@ pub fn selected(
     let mut selection = collector.into_selection(account);
     let remarks = [
         selection.left_out.take(),
-        (imported > 0).then(|| format!("imported files left out: {imported}; `imported=true` takes them")),
+        (imported > 0).then(|| format!("imported files left out: {imported}; `imported=true` takes them{condition}")),
         (withheld > 0).then(|| format!("held, rejected or unchecked files left out: {withheld}")),
     ];
     selection.left_out = remarks.into_iter().flatten().reduce(|all, next| format!("{all}; {next}"));

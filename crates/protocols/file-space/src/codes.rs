@@ -104,7 +104,7 @@ codes! {
     AS2_BUSY = SERVICE_UNAVAILABLE, "as2-busy", "The AS2 message or receipt cannot be processed now", "send it again with the same Message-ID";
     PASSWORDS_BUSY = SERVICE_UNAVAILABLE, "passwords-busy", "Too many passwords are being checked", "try again; nothing was done";
     STORAGE_FAILED = SERVICE_UNAVAILABLE, "storage-failed", "This node cannot store the file", "use another node; nothing was stored";
-    FILE_HELD = SERVICE_UNAVAILABLE, "file-held", "The file has not been scanned yet", "try again later";
+    FILE_HELD = SERVICE_UNAVAILABLE, "file-held", "The file has not been scanned or released yet", "try again later";
     NO_HOLDER = SERVICE_UNAVAILABLE, "no-holder", "No node that holds the file can be reached", "try again later; if the error persists, the contents may be lost, and the file has to be uploaded again";
     OUTCOME_UNKNOWN = GATEWAY_TIMEOUT, "outcome-unknown", "The change may or may not have happened", "check with HEAD, or repeat the request";
     TOO_MANY_UPLOADS = INSUFFICIENT_STORAGE, "too-many-uploads", "The account has too many unfinished uploads", "finish or cancel some, or ask the administrator to raise Files.maxOpenUploads";

@@ -119,5 +119,6 @@ pub fn guard_check(state: &State, step: &GuardStep, values: &Placeholders<'_>, n
         cut_off_ms,
         objections,
         files,
+        beginnings: Vec::new(),
     }
 }

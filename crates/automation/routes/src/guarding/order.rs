@@ -11,6 +11,8 @@ use crate::{SendWait, StepChange};
 /// An event checks again after this time for each event ahead of it, so that the events of a line become due in their order.
 const DELAY_PER_EVENT_MS: u64 = 100;
 const COUNTED_MAX: usize = 300;
+/// The delay while the memory lacks files whose contents the guard must compare.
+const MEMORY_DELAY_MS: u64 = 500;
 
 /// Whether the event gets to a guard with a sequence, without waiting for other files or for a site.
 fn reaches_sequence(event: &EventRecord) -> bool {
@@ -22,6 +24,14 @@ fn reaches_sequence(event: &EventRecord) -> bool {
 
 /// `None` if the guard can decide now. An earlier event that has failed or is held does not count, and leaves a real gap.
 pub fn wait_before_guard(state: &State, event: &EventRecord, check: &GuardCheck) -> Option<SendWait> {
+    if guards::awaits_imports(state, check) {
+        let reason = "waiting until the upgrade has recorded the imported files".to_owned();
+        return Some(SendWait { reason, delay_ms: MEMORY_DELAY_MS });
+    }
+    if let Some(earlier) = guards::unjudged_beginning(state, event, check) {
+        let reason = format!("waiting for event {earlier}, whose file may be the beginning of this one");
+        return Some(SendWait { reason, delay_ms: MEMORY_DELAY_MS });
+    }
     if check.files.iter().all(|file| file.number.is_none()) || !guards::may_be_early(state, event, check) {
         return None;
     }

@@ -133,3 +133,20 @@ fn the_deletion_count_includes_only_existing_files() {
     let expected = "This deletes 2000 of 2050 files now, and 50 more in the following runs.";
     assert_eq!(deleted(&many, "select; delete").unwrap(), expected);
 }
+
+#[test]
+fn only_a_scan_between_selection_and_delivery_clears_imported_files() {
+    let step = |kind: &str| {
+        let settings = match kind {
+            "scan" => json!({"type": kind, "scanner": "clam"}),
+            "send" => json!({"type": kind, "site": "host"}),
+            _ => json!({"type": kind}),
+        };
+        crate::step_of(&serde_json::from_value::<StepChange>(settings).unwrap()).unwrap()
+    };
+    for (route, expected) in
+        [("select send", true), ("select send scan", true), ("scan select send", true), ("select scan send", false)]
+    {
+        assert_eq!(passes_unscanned(&route.split(' ').map(step).collect::<Vec<_>>()), expected, "{route}");
+    }
+}

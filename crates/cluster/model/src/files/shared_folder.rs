@@ -5,17 +5,18 @@
 //! disappears.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::Files;
 use super::folder::Entry;
 use super::lock::{Lock, LockToken, is_within};
-use crate::FolderShared;
+use super::{FileRecord, Files, Walk};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
 use crate::partners::Right;
 use crate::state::State;
+use crate::{FolderShared, gate};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -81,6 +82,36 @@ impl State {
     /// The account whose quota applies to the entry that `account` sees at this path.
     pub fn owner_of(&self, account: &AccountName, path: &str) -> AccountName {
         self.place(account, path).owner
+    }
+
+    /// The first file at or below the path that lies in a shared folder and is [withheld](gate::is_withheld_from) from the reader. Walks
+    /// the shared parts of a folder.
+    pub fn withheld_in_share(&self, reader: &AccountName, path: &str) -> Option<&FileRecord> {
+        if self.partners.groups().is_empty() || !gate::is_active(self) {
+            return None;
+        }
+        let at = self.place(reader, path);
+        let is_withheld = |file: &&FileRecord| gate::is_withheld_from(self, reader, file);
+        // Most downloads end here, without a search of the groups.
+        if self.files.entry_at(&at).and_then(Entry::file).is_some_and(|file| !is_withheld(&file)) {
+            return None;
+        }
+        let mut shared_parts = BTreeSet::new();
+        for row in self.partners.groups().values() {
+            for share in self.settings_of_group(row).own_shared_folders().iter().filter(|one| one.owner == at.owner) {
+                if is_within(&at.path, share.folder.as_str()) {
+                    shared_parts.insert(at.path.to_string());
+                } else if is_within(share.folder.as_str(), &at.path) {
+                    shared_parts.insert(share.folder.to_string());
+                }
+            }
+        }
+        let top = self.files.top(&at.owner)?;
+        shared_parts.iter().find_map(|part| {
+            let entry = top.entry(part)?;
+            let below = entry.folder().into_iter().flat_map(Walk::of);
+            below.chain([entry]).filter_map(Entry::file).find(is_withheld)
+        })
     }
 
     /// Whether the partner has the right on the entry, under both the account's settings and those of any shared folder.

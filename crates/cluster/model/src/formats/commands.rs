@@ -20,6 +20,7 @@ impl Command {
                 steps.iter().find_map(Step::feature)
             }
             Self::Queue(ChangeEvents { action, .. }) if action.names_copies() => Some(Feature::DeliveryGate),
+            Self::Runs(_) if self.names_beginnings() => Some(Feature::DeliveryGate),
             Self::Routes(ChangeSharedRoutes { change: SharedRouteChange::Put { route, .. }, .. }) => {
                 route.steps.iter().find_map(Step::feature)
             }

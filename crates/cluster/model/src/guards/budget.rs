@@ -1,6 +1,9 @@
 //! How much the guards remember. Only expiry removes a row: when a limit is reached, new files are held instead.
 
+use std::hash::Hash;
+
 use super::{GuardMemory, GuardSeries, Guards};
+use crate::indexed_table::{IndexedRow, IndexedTable};
 use crate::names::AccountName;
 use crate::parameter_names;
 use crate::parameters::Parameters;
@@ -75,8 +78,10 @@ impl Guards {
         }
     }
 
-    /// Removes up to `most` files and as many series whose time is over.
+    /// Removes up to `most` rows of each table whose time is over.
     pub(crate) fn expire(&mut self, now_ms: u64, most: usize) {
+        expire_rows(&mut self.recent_lengths, now_ms, most);
+        expire_rows(&mut self.imported, now_ms, most);
         for _ in 0..most {
             let slot = self.files.first().map(|(slot, _)| *slot).filter(|slot| slot.until_ms() <= now_ms);
             let series = self.series_by_expiry.first().filter(|(until_ms, _)| *until_ms <= now_ms).cloned();
@@ -93,9 +98,27 @@ impl Guards {
     }
 
     pub(super) fn rebuild_indexes(&mut self) {
-        *self = Self { files: self.files.clone(), series: self.series.clone(), ..Self::default() };
+        *self = Self {
+            files: self.files.clone(),
+            series: self.series.clone(),
+            recent_lengths: self.recent_lengths.clone(),
+            imported: self.imported.clone(),
+            unread_imports: self.unread_imports.clone(),
+            ..Self::default()
+        };
         self.index_files();
         self.index_series();
+    }
+}
+
+fn expire_rows<K: Ord + Clone + Hash, V: IndexedRow<Term = u64>>(
+    table: &mut IndexedTable<K, V>,
+    now_ms: u64,
+    most: usize,
+) {
+    let due = table.by_term().take_while(|(until_ms, _)| **until_ms <= now_ms);
+    for key in due.take(most).map(|(_, key)| key.clone()).collect::<Vec<_>>() {
+        table.remove(&key);
     }
 }
 

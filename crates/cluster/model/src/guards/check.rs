@@ -4,7 +4,9 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::ids::Sha256;
 use crate::names::AccountName;
+use crate::{ChangeRun, Command, RunChange};
 
 /// The files that are compared with each other. Persisted: variants are only added, at the end.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -82,6 +84,9 @@ pub struct GuardCheck {
     pub objections: Vec<String>,
     /// One for each of the run's files, in their order.
     pub files: Vec<GuardedFile>,
+    /// The digests of the beginnings that [`beginnings_to_hash`](super::beginnings_to_hash) asks for, each with its file's position.
+    #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
+    pub beginnings: Vec<(u32, Sha256)>,
 }
 
 impl GuardCheck {
@@ -94,5 +99,12 @@ impl GuardCheck {
 
     pub(super) fn compares_files(&self) -> bool {
         self.compares_contents || self.compares_names || self.files.iter().any(|file| file.id.is_some())
+    }
+}
+
+impl Command {
+    pub(crate) fn names_beginnings(&self) -> bool {
+        let Self::Runs(ChangeRun(ChangeRun { change: RunChange::Guard(check), .. })) = self else { return false };
+        !check.beginnings.is_empty()
     }
 }

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::beginnings::note_lengths;
 use super::remembered::{Fingerprint, Likeness, RememberedFile};
 use super::sequence::{Order, Sequence};
 use super::{GuardBudget, GuardCheck, GuardMemory, GuardSeries, GuardedFile, SeriesKey, in_utc};
@@ -42,6 +43,9 @@ impl<'a> Judgement<'a> {
         let mut texts =
             check.files.iter().flat_map(|file| file.id.iter().chain(&file.series)).chain(&check.shared_memory);
         if check.files.len() != files.len() || texts.any(|text| text.len() > GuardedFile::TEXT_BYTES_MAX) {
+            return None;
+        }
+        if check.beginnings.iter().any(|(position, _)| *position as usize >= files.len()) {
             return None;
         }
         let (memory, mut series) = (check.memory_of(&event.account), BTreeMap::new());
@@ -145,9 +149,11 @@ impl<'a> Judgement<'a> {
         let (state, event, check, files) = (self.state, self.event, self.check, self.files);
         for index in 0..files.len() {
             self.find_duplicates(index);
+            self.find_import(index);
             self.judge_size(index);
         }
         self.judge_numbers();
+        self.find_beginnings();
         let Self { memory, claimed, earlier_transfer, twins, mut reasons, mut series, .. } = self;
         let was_held = !reasons.is_empty();
         // Held files do not change the usual size, or a row of damaged files would become the norm.
@@ -242,6 +248,9 @@ pub(crate) fn decide(state: &mut State, event: &EventRecord, step: u32, check: &
         state.runs.change_notes(event.id, |notes| notes.additions.change(|added| added.cut_offs_ms.push(at_ms)));
     }
     let kept_until_ms = if verdict.files.is_empty() { 0 } else { now_ms.saturating_add(period_ms) };
+    if check.compares_contents && !verdict.files.is_empty() && gate::is_active(state) {
+        note_lengths(state, check.memory_of(&event.account), &files, kept_until_ms);
+    }
     gate::note_guard(state, event, &verdict.twins, kept_until_ms);
     if !verdict.reasons.is_empty() {
         holds::hold_run(state, event, step, &request);
@@ -273,6 +282,11 @@ pub fn blind_spots(state: &State, event: &EventRecord, check: &GuardCheck) -> Ve
     let mut spots = Vec::new();
     if check.numbers.first.is_none() && check.files.iter().any(begins) {
         spots.push("the sequence begins here, so its first number was not checked".to_owned());
+    }
+    // A sequence that restarts with each series has no later number that would show the gap.
+    if check.files.iter().any(|file| begins(file) && file.series.as_deref().is_some_and(|name| !name.is_empty())) {
+        let remedy = "expect the files with `flotilla expect add --count`";
+        spots.push(format!("no number reveals a missing last file of a series: {remedy}"));
     }
     if check.size_factor.is_some() && check.files.iter().any(lacks_size) {
         spots

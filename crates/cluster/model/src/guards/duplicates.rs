@@ -9,7 +9,7 @@ use super::remembered::{Fingerprint, Likeness, RememberedFile};
 const NAMED_MAX: usize = 3;
 
 /// The name without the number that a browser or a step adds to a taken name, and without the case of ASCII letters.
-fn comparable(name: &str) -> String {
+pub(super) fn comparable(name: &str) -> String {
     let (stem, extension) = name.split_at(name.rfind('.').filter(|at| *at > 0).unwrap_or(name.len()));
     let numbered = stem.strip_suffix(')').and_then(|rest| rest.rsplit_once(" ("));
     let numbered = numbered.filter(|(_, number)| !number.is_empty() && number.bytes().all(|one| one.is_ascii_digit()));

@@ -5,28 +5,34 @@
 //! | `check` | the question that a worker asks |
 //! | `decision`, `duplicates` | the answer, and its effects |
 //! | `remembered` | the files, and the index of their fingerprints |
+//! | `beginnings` | a whole file after its truncated beginning |
+//! | `imported` | the contents that came from the old server |
 //! | `series`, `sequence` | usual sizes and sequence numbers |
 //! | `budget` | the counts, their limits, and expiry |
 //! | `cut_offs` | the cut-off before the gate is in use |
 //! | `late` | the memory that an old site has gained after its reserve's last entry |
 //! | `command`, `snapshot` | the operator's command; the tables in a snapshot |
 
+mod beginnings;
 mod budget;
 mod check;
 mod command;
 mod cut_offs;
 mod decision;
 mod duplicates;
+mod imported;
 mod late;
 mod remembered;
 mod sequence;
 mod series;
 pub(crate) mod snapshot;
 
+use crate::indexed_table::IndexedTable;
 use crate::names::AccountName;
 use crate::ordered_map::{OrderedMap, OrderedSet};
 use crate::table::Table;
 
+pub use beginnings::{beginnings_to_hash, unjudged_beginning};
 pub(crate) use budget::{EXPIRED_PER_TICK, guard_violation};
 pub use budget::{GuardBudget, MemoryUsage};
 pub use check::{GuardCheck, GuardMemory, GuardedFile, NumberRange};
@@ -35,6 +41,8 @@ pub(crate) use cut_offs::{hold_after_cut_off, missed_cut_off};
 
 pub use decision::{blind_spots, may_be_early};
 pub(crate) use decision::{decide, joined};
+pub use imported::awaits_imports;
+pub(crate) use imported::{adopt_imports, begin_import_adoption};
 pub(crate) use late::LateMemory;
 pub(crate) use remembered::JudgedFile;
 pub use series::{GuardSeries, SeriesKey};
@@ -45,6 +53,10 @@ pub struct Guards {
     /// In the order of their expiry. Each row is a packed `RememberedFile`.
     files: Table<remembered::Slot, Box<[u8]>>,
     series: Table<SeriesKey, GuardSeries>,
+    recent_lengths: IndexedTable<GuardMemory, beginnings::RecentLengths>,
+    imported: IndexedTable<imported::ImportKey, imported::RememberedImport>,
+    /// The accounts with imports from before the upgrade, each with the last path that has been read.
+    unread_imports: Table<AccountName, Option<String>>,
     // Derived from the tables.
     by_fingerprint: OrderedMap<(remembered::Fingerprint, remembered::Slot), (), 64>,
     series_by_expiry: OrderedSet<(u64, SeriesKey)>,

@@ -88,7 +88,9 @@ pub(super) fn check_version(
                 && state.transfer(file.transfer).is_some_and(|row| row.is_held() || row.is_rejected()),
         ),
     };
-    if state.contents.is_held(file.blob) || awaits_decision {
+    let is_of_another_sender =
+        exists && !matches!(maker, LinkMaker::Run(_)) && state.withheld_in_share(account, file.path.as_str()).is_some();
+    if state.contents.is_held(file.blob) || awaits_decision || is_of_another_sender {
         Err(LinkRefusal::FileWithheld { path: file.path.clone() })
     } else if exists {
         Ok(())

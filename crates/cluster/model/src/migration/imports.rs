@@ -158,6 +158,9 @@ pub(crate) fn store_imported(
         fetched_ms: None,
         properties: None,
     };
+    if crate::gate::is_active(state) {
+        state.guards.remember_import(account, path.as_str(), &record);
+    }
     files::arrive(state, &Arrival::new(WayIn::Import, account, path, record, *now_ms), Routing::None);
     Ok(outcome(former.is_some()))
 }

@@ -40,6 +40,10 @@ impl Migration {
         self.imports.get(account)
     }
 
+    pub(crate) fn importing_accounts(&self) -> impl Iterator<Item = &AccountName> {
+        self.imports.iter().map(|(account, _)| account)
+    }
+
     pub fn trials_of(&self, login: &AccountName) -> Option<&PasswordTrials> {
         self.password_trials.get(login)
     }

@@ -146,8 +146,11 @@ pub(super) const PARTS: &[(RangeInclusive<u32>, usize, Part)] = &[
     (34..=VERSION, 100, crate::gate::snapshot::ADOPTION),
     (34..=VERSION, 100, crate::gate::snapshot::NEXT_TO_EXAMINE),
     (34..=VERSION, 101, transfers::snapshot::RECENT_UPLOADS),
+    (35..=VERSION, 102, crate::guards::snapshot::RECENT_LENGTHS),
+    (35..=VERSION, 102, crate::guards::snapshot::IMPORTED),
+    (35..=VERSION, 102, crate::guards::snapshot::UNREAD_IMPORTS),
 ];
-const PLACES: usize = 102;
+const PLACES: usize = 103;
 /// A later place is skipped while its tables are empty, so that a release without them has the same digest until they are used.
 const FIRST_PLACES: usize = 32;
 

@@ -58,7 +58,7 @@ fn plain() -> GuardCheck {
     GuardCheck { period_ms: DAY_MS, files: vec![GuardedFile::default()], ..GuardCheck::default() }
 }
 
-fn by_contents() -> GuardCheck {
+pub(crate) fn by_contents() -> GuardCheck {
     GuardCheck { compares_contents: true, ..plain() }
 }
 
@@ -345,4 +345,50 @@ proptest! {
             state.check_invariants().unwrap();
         }
     }
+}
+
+#[test]
+fn a_whole_file_is_held_at_the_gate_only_if_its_beginning_was_delivered() {
+    let mark = |state| RunChange::Deliveries { files: vec![(0, state)] };
+    for (was_delivered, digest, is_held) in [(true, 10, true), (true, 11, false), (false, 10, false)] {
+        let mut state = guarded();
+        upload(&mut state, "a", "pay", 10);
+        let first = next_event(&mut state);
+        upload(&mut state, "a", "pay", 20);
+        let second = next_event(&mut state);
+        let whole = state.queue.events().get(&second).unwrap().clone();
+        assert_eq!(guards::unjudged_beginning(&state, &whole, &by_contents()), Some(first));
+        decide(&mut state, first, by_contents());
+        assert_eq!(guards::unjudged_beginning(&state, &whole, &by_contents()), None);
+        if was_delivered {
+            change(&mut state, first, mark(DeliveryState::InDoubt));
+            change(&mut state, first, mark(DeliveryState::Delivered));
+            ended(&mut state, first, WorkEnd::Done);
+        }
+        state = reloaded(&state);
+        let files = state.runs.work_files(&whole);
+        assert_eq!(guards::beginnings_to_hash(&state, &whole, &by_contents(), &files), [(0, 10)]);
+        let check = GuardCheck { beginnings: vec![(0, Sha256([digest; 32]))], ..by_contents() };
+        let command = change_of(&state, second, RunChange::Guard(Box::new(check.clone())));
+        assert!(command.feature().is_some());
+        assert_eq!(Command::decode(&command.encode(Vec::new()).unwrap()).unwrap().0, command);
+        assert_eq!(decide(&mut state, second, check), "");
+        state.apply(&change_of(&state, second, mark(DeliveryState::InDoubt))).unwrap();
+        assert_eq!(state.runs.hold(second).is_some(), is_held, "{was_delivered}, {digest}");
+    }
+}
+
+#[test]
+fn the_first_report_of_a_daily_series_says_how_to_notice_a_missing_last_file() {
+    let mut state = guarded();
+    upload(&mut state, "a", "pay", 10);
+    let id = next_event(&mut state);
+    let event = state.queue.events().get(&id).unwrap().clone();
+    let mut daily = numbered(1);
+    daily.files[0].series = Some("2027-01-04".to_owned());
+    let advises =
+        |state: &State, check: &GuardCheck| guards::blind_spots(state, &event, check).concat().contains("--count");
+    assert!(advises(&state, &daily) && !advises(&state, &numbered(1)));
+    decide(&mut state, id, daily.clone());
+    assert!(!advises(&state, &daily));
 }

@@ -6,6 +6,7 @@ use flotilla_model::*;
 use crate::account_settings::with;
 use crate::automation::{action, apply, change, cluster, fire, names, route};
 use crate::common::*;
+use crate::guards::{by_contents, guarded, judged};
 
 const DAY_MS: u64 = 86_400_000;
 const UNTIL_MS: u64 = CREATED_MS + 30 * DAY_MS;
@@ -311,4 +312,31 @@ fn only_a_schedule_that_passes_files_on_runs_before_the_move() {
     change(&mut state, event, again(3));
     let found = [blob_of(&state, "out/statement"), blob_of(&state, "out/statement (2)")];
     assert_eq!(found, [Some(3), Some(2)], "only a collected file is replaced");
+}
+
+#[test]
+fn a_guard_holds_the_repetition_of_an_imported_file_that_is_gone() {
+    let mut state = guarded();
+    let removal = changed("a", vec![ImportChange::Remove { path: path("in/old") }]);
+    apply(&mut state, [begin_import("a"), imported("a", "in/old", 70), removal]);
+    state = crate::limits::reloaded(&state);
+    assert_eq!(judged(&mut state, ("b", "pay", 70), by_contents()), "");
+    assert_eq!(judged(&mut state, ("a", "other", 71), by_contents()), "");
+    let reason = judged(&mut state, ("a", "pay", 70), by_contents());
+    assert!(reason.starts_with("pay has the same contents as old (imported 1970-"), "{reason}");
+}
+
+#[test]
+fn the_upgrade_shows_earlier_imports_to_a_later_guard() {
+    let mut state = three_nodes();
+    let previous = state.use_formats(Release::PREVIOUS, "test", CREATED_MS);
+    apply(&mut state, [previous, begin_import("a")]);
+    for blob in 70..80 {
+        apply(&mut state, [imported("a", &format!("in/{blob}"), blob)]);
+    }
+    let upgrade = state.use_formats(Release::newest(), "test", CREATED_MS);
+    apply(&mut state, [upgrade, route("a", "file.received", vec![action(ActionKind::Guard)])]);
+    assert!(!guards::awaits_imports(&state, &by_contents()));
+    let reason = judged(&mut state, ("a", "pay", 79), by_contents());
+    assert!(reason.starts_with("pay has the same contents as 79 (imported"), "{reason}");
 }

@@ -1,4 +1,6 @@
-//! Rules that depend on the files themselves: scanner holds, name conflicts, declared folders, and the quota of a folder's owner.
+//! Rules that depend on the files themselves: scanner holds, withheld files in shared folders, name conflicts, declared folders, and the quota of a folder's owner.
+
+use std::collections::BTreeSet;
 
 use flotilla_model::{
     AccountName, Entry, FilePath, FileRecord, NameTaken, Protocol, Rejection, Replaces, State, files, routes,
@@ -14,6 +16,7 @@ const SCANNED_ENTRIES_MAX: usize = 10_000;
 
 pub(super) fn check(state: &State, account: &AccountName, operation: &Operation) -> Result<(), Problem> {
     check_stays(state, account, operation)?;
+    check_sources(state, account, operation)?;
     let entry = state.entry(account, operation.path());
     match operation {
         Operation::Read(path) => match entry.and_then(Entry::file) {
@@ -45,6 +48,30 @@ pub(super) fn check(state: &State, account: &AccountName, operation: &Operation)
         | Operation::Annotate(_)
         | Operation::Lock { .. } => Ok(()),
     }
+}
+
+/// Refuses an operation that would give the account another sender's withheld file.
+fn check_sources(state: &State, account: &AccountName, operation: &Operation) -> Result<(), Problem> {
+    let path = operation.path();
+    match operation {
+        Operation::Read(_) | Operation::Copy { is_shallow: true, .. } if state.folder_exists(account, path) => Ok(()),
+        Operation::Read(_) | Operation::Copy { .. } | Operation::Move { .. } => check_released(state, account, path),
+        Operation::ReadTrees { names, .. } => {
+            let paths: BTreeSet<_> = names.iter().map(|name| format!("{path}/{name}")).collect();
+            paths.iter().try_for_each(|path| check_released(state, account, path.trim_start_matches('/')))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// The refusal is the same for a held, a rejected and an unchecked file, because the verdict concerns only the sender.
+pub(crate) fn check_released(state: &State, account: &AccountName, path: &str) -> Result<(), Problem> {
+    if state.withheld_in_share(account, path).is_none() {
+        return Ok(());
+    }
+    let subject = if state.folder_exists(account, path) { "a file in " } else { "" };
+    let detail = format!("{subject}/{path} has not been released to other accounts");
+    Err(Problem::new(&codes::FILE_HELD, detail).retry_after_s(RETRY_AFTER_S))
 }
 
 fn is_implied(state: &State, account: &AccountName, path: &str) -> bool {

@@ -21,5 +21,6 @@ mod rights;
 mod tests;
 
 pub use caller::{Caller, Proof};
+pub(crate) use contents::check_released;
 pub use operation::Operation;
 pub use permit::{BoxError, Permit, settings_digest};

@@ -1,9 +1,10 @@
 //! Tests each operation under each kind of rule. `tests/cluster/rules` combines the rules with the protocols.
 
 use flotilla_model::{
-    AccountName, AdmitMember, Authority, BlobId, Command, CreateCluster, FilePath, FileStored, FolderRights, Lock,
-    LockEntry, LockToken, MemberRole, NodeId, Password, Protocol, PutAccount, PutCondition, Release, Replaces, Right,
-    Sha256, State, StoredSetting, parameter_names,
+    AccountName, ActionKind, AdmitMember, Authority, BlobId, Command, CreateCluster, FilePath, FileStored,
+    FolderRights, Lock, LockEntry, LockToken, MemberRole, NodeId, Password, Protocol, PutAccount, PutCondition,
+    PutKindRoute, PutPartnerGroup, Release, Replaces, Right, Sha256, SharedFolder, State, Step, StoredSetting,
+    parameter_names,
 };
 
 use super::rights::Rights;
@@ -15,6 +16,24 @@ fn ann() -> AccountName {
 
 fn path(text: &str) -> FilePath {
     FilePath::parse(text).unwrap()
+}
+
+fn stored(account: AccountName, file: &str, blob: u128) -> Command {
+    let now_ms = 1000;
+    Command::from(FileStored {
+        account,
+        path: path(file),
+        blob: BlobId(blob),
+        length: 10,
+        sha256: Sha256([0; 32]),
+        holders: vec![NodeId(1)],
+        node: NodeId(1),
+        protocol: Protocol::Sftp,
+        remote: String::new(),
+        condition: PutCondition::Any,
+        started_ms: now_ms,
+        now_ms,
+    })
 }
 
 /// A state with the account `ann`, some files, and rules such as `in=lw` (one letter per right).
@@ -58,22 +77,8 @@ fn state(rules: &str) -> State {
             ..account
         })),
     ];
-    commands.extend((1..).zip(["in/a", "in/a.tmp", "in/old/b", "out/c", "Vertr\u{e4}ge/d"]).map(|(blob, file)| {
-        Command::from(FileStored {
-            account: ann(),
-            path: path(file),
-            blob: BlobId(blob),
-            length: 10,
-            sha256: Sha256([0; 32]),
-            holders: vec![NodeId(1)],
-            node: NodeId(1),
-            protocol: Protocol::Sftp,
-            remote: String::new(),
-            condition: PutCondition::Any,
-            started_ms: now_ms,
-            now_ms,
-        })
-    }));
+    let files = ["in/a", "in/a.tmp", "in/old/b", "out/c", "Vertr\u{e4}ge/d"];
+    commands.extend((1..).zip(files).map(|(blob, file)| stored(ann(), file, blob)));
     let mut state = State::default();
     for command in &commands {
         state.apply(command).unwrap();
@@ -189,5 +194,59 @@ fn a_lock_blocks_every_change_unless_its_token_is_supplied() {
     }
     for other in ["read in/a", "copy in/a x", "write in/b"] {
         assert_eq!(decide(&state, other, &[]), "allowed", "{other}");
+    }
+}
+
+/// `ann` shares `in/old` as `ours` with `bob` and `eve`. `bob` has uploaded `ours/pay`, and his guard has not run yet.
+fn with_unchecked_file() -> State {
+    let share = SharedFolder { name: path("ours"), owner: ann(), folder: path("in/old"), rights: Right::ALL.to_vec() };
+    let group = Command::Partners(PutPartnerGroup(PutPartnerGroup {
+        name: "team".parse().unwrap(),
+        settings: vec![StoredSetting::SharedFolders(vec![share])],
+        quota_bytes: None,
+        quota_files: None,
+        expected_version: None,
+        now_ms: 1000,
+    }));
+    let member = |name: &str| {
+        Command::Partners(PutAccount(PutAccount {
+            password: Some(Password::Hash("hash".to_owned())),
+            settings: vec![StoredSetting::Groups(vec!["team".parse().unwrap()])],
+            ..PutAccount::new(name.parse().unwrap(), 1000)
+        }))
+    };
+    let route = Command::Routes(PutKindRoute {
+        account: "bob".parse().unwrap(),
+        kind: flotilla_model::KindPattern::parse("file.received").unwrap(),
+        steps: vec![Step::Action { kind: ActionKind::Guard, settings: "{}".to_owned() }],
+        lane: None,
+        priority: None,
+        expected_version: None,
+    });
+    let mut state = state("");
+    for command in [group, member("bob"), member("eve"), route, stored("bob".parse().unwrap(), "ours/pay", 9)] {
+        state.apply(&command).unwrap();
+    }
+    state
+}
+
+#[test]
+fn only_its_sender_gets_an_unchecked_file_from_a_shared_folder() {
+    let state = with_unchecked_file();
+    for (account, text, is_refused) in [
+        ("bob", "read ours/pay", false),
+        ("bob", "zip ours", false),
+        ("eve", "read ours/pay", true),
+        ("eve", "copy ours/pay x", true),
+        ("eve", "move ours/pay x", true),
+        ("eve", "zip ours", true),
+        ("eve", "read ours/b", false),
+        ("eve", "list ours", false),
+        ("ann", "read in/old/pay", true),
+        ("ann", "copy in x", true),
+        ("ann", "zip out", false),
+    ] {
+        let refusal = contents::check(&state, &account.parse().unwrap(), &operation(text)).err();
+        assert_eq!(refusal.map(|problem| problem.code().code), is_refused.then_some("file-held"), "{account}: {text}");
     }
 }

@@ -47,6 +47,7 @@ fn needs_names(command: &Command) -> bool {
             | Command::Files(StoreFile(StoreFile { login: Some(_), .. }))
     ) || matches!(command, Command::Queue(QueueCommand::ResubmitTransfer { archived, .. }) if !archived.is_empty())
         || matches!(command, Command::Queue(QueueCommand::ChangeEvents { action, .. }) if action.names_copies())
+        || command.names_beginnings()
 }
 
 /// The old forms that lose nothing, so uploads need no conversion back to check that. The patterns name every field.

@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{Received, Upload};
 use crate::admission::{ReplicaPlan, SizeLimit, over_quota};
-use crate::authority::BoxError;
+use crate::authority::{BoxError, check_released};
 use crate::limits::Direction;
 use crate::partner::attempt::row_ids;
 use crate::partner::upload_mode::Start;
@@ -101,6 +101,8 @@ impl Upload {
             (_, Some(Start::Resume(part, length))) => permit.open_parts(part, *length),
             (_, Some(Start::Append(Some((file, length))))) if *length > 0 => {
                 let state = partners.state();
+                // The extended file would belong to this account, which could then read it.
+                check_released(&state, permit.account(), permit.path())?;
                 // With a scanner, the extended file will be held too.
                 if state.contents.is_held(file.blob) && partners::scanner_of(&state, permit.account()).is_none() {
                     return Err(Rejection::Files(FileHeld { path: permit.target()?.clone() }).into());

@@ -1,0 +1,105 @@
+//! Recognises a whole file that is uploaded after its truncated beginning, which may be delivered and deleted by then.
+//!
+//! The memory tells the worker how many bytes to hash. The two files only become twins, so the gate holds the one that would arrive second.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::decision::Judgement;
+use super::duplicates::comparable;
+use super::remembered::{Fingerprint, Likeness};
+use super::{GuardCheck, GuardMemory};
+use crate::gate;
+use crate::ids::EventId;
+use crate::indexed_table::IndexedRow;
+use crate::queue::EventRecord;
+use crate::runs::WorkFile;
+use crate::state::State;
+
+/// Each decision rewrites its memory's row, so the row stays within 4 KiB.
+const NAMES_MAX: usize = 250;
+
+/// The length of the last file under each recent name of a memory.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct RecentLengths {
+    /// Oldest first.
+    lengths: Vec<(Fingerprint, u64)>,
+    until_ms: u64,
+}
+
+impl IndexedRow for RecentLengths {
+    type Term = u64;
+
+    fn terms(&self) -> impl Iterator<Item = u64> {
+        std::iter::once(self.until_ms)
+    }
+}
+
+fn name_of(memory: &GuardMemory, one: &WorkFile) -> Fingerprint {
+    Fingerprint::of(memory, Likeness::Name, comparable(one.file.path.file_name()).as_bytes())
+}
+
+pub(super) fn note_lengths(state: &mut State, memory: GuardMemory, files: &[WorkFile], until_ms: u64) {
+    let mut row = state.guards.recent_lengths.get(&memory).cloned().unwrap_or_default();
+    for one in files.iter().filter(|one| one.file.length > 0) {
+        let name = name_of(&memory, one);
+        row.lengths.retain(|(other, _)| *other != name);
+        if row.lengths.len() >= NAMES_MAX {
+            row.lengths.remove(0);
+        }
+        row.lengths.push((name, one.file.length));
+    }
+    row.until_ms = row.until_ms.max(until_ms);
+    state.guards.recent_lengths.insert(memory, row);
+}
+
+/// The position of each file that is longer than the last one of its name, with that earlier length. See [`GuardCheck::beginnings`].
+pub fn beginnings_to_hash(
+    state: &State,
+    event: &EventRecord,
+    check: &GuardCheck,
+    files: &[WorkFile],
+) -> Vec<(u32, u64)> {
+    if !check.compares_contents || !gate::is_active(state) {
+        return Vec::new();
+    }
+    let memory = check.memory_of(&event.account);
+    let row = state.guards.recent_lengths.get(&memory);
+    let mut in_run = BTreeMap::new();
+    let mut wanted = Vec::new();
+    for (position, one) in (0..).zip(files).filter(|(_, one)| one.file.length > 0) {
+        let name = name_of(&memory, one);
+        let stored = row.and_then(|row| row.lengths.iter().find(|(other, _)| *other == name));
+        let earlier = in_run.insert(name, one.file.length).or(stored.map(|(_, length)| *length));
+        wanted.extend(earlier.filter(|length| *length < one.file.length).map(|length| (position, length)));
+    }
+    wanted
+}
+
+/// An earlier event that is taking a shorter upload of the same name to its guard. The memory lacks that length until then.
+pub fn unjudged_beginning(state: &State, event: &EventRecord, check: &GuardCheck) -> Option<EventId> {
+    let own = event.file().filter(|_| check.compares_contents && gate::is_active(state))?;
+    let name = comparable(own.path.file_name());
+    let is_beginning = |other: &EventRecord| {
+        other.account == event.account
+            && other.route.steps.iter().skip(other.next_step as usize).any(|step| step.kind() == "guard")
+            && other
+                .file()
+                .is_some_and(|file| (1..own.length).contains(&file.length) && comparable(file.path.file_name()) == name)
+    };
+    state.queue.leased_events().find(|id| *id < event.id && state.queue.events().get(id).is_some_and(is_beginning))
+}
+
+impl Judgement<'_> {
+    /// Makes each file a twin of the earlier files that it begins with.
+    pub(super) fn find_beginnings(&mut self) {
+        let check = self.check;
+        let since_ms = self.state.clock_ms().saturating_sub(check.period_ms);
+        for (position, digest) in &check.beginnings {
+            let fingerprint = Fingerprint::of(&self.memory, Likeness::Contents, &digest.0);
+            self.earlier_files(*position as usize, fingerprint, since_ms);
+        }
+    }
+}

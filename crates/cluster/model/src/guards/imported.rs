@@ -1,0 +1,132 @@
+//! The contents of imported files, which the old server may have delivered. A guard may be set up after the import, so they belong to no
+//! guard's memory and use no budget.
+
+use serde::{Deserialize, Serialize};
+
+use super::decision::Judgement;
+use super::remembered::{Fingerprint, Likeness};
+use super::{GuardCheck, GuardMemory, Guards, in_utc};
+use crate::files::{FileRecord, Walk};
+use crate::ids::{Sha256, TransferId};
+use crate::indexed_table::IndexedRow;
+use crate::names::AccountName;
+use crate::queue::EventRecord;
+use crate::routes::{ActionKind, Step, all_routes_of};
+use crate::state::State;
+
+/// The period of a later guard is unknown. This one covers a yearly file.
+const KEPT_MS: u64 = 400 * 86_400_000;
+/// Most entries need no row, so a step of the adoption reads several.
+const ENTRIES_PER_STEP: usize = 4;
+
+/// The beginning of the SHA-256, and the fingerprint in the account. No row has `None`, which is the lower bound in a search.
+pub(super) type ImportKey = ([u8; 8], Option<Fingerprint>);
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(super) struct RememberedImport {
+    account: AccountName,
+    /// Without its folder.
+    name: String,
+    at_ms: u64,
+}
+
+impl IndexedRow for RememberedImport {
+    type Term = u64;
+
+    fn terms(&self) -> impl Iterator<Item = u64> {
+        std::iter::once(self.at_ms.saturating_add(KEPT_MS))
+    }
+}
+
+fn key_of(account: &AccountName, sha256: Sha256) -> ImportKey {
+    let fingerprint = Fingerprint::of(&GuardMemory::Account(account.clone()), Likeness::Contents, &sha256.0);
+    (sha256.0.first_chunk().copied().unwrap_or_default(), Some(fingerprint))
+}
+
+impl Guards {
+    pub(crate) fn remember_import(&mut self, account: &AccountName, path: &str, file: &FileRecord) {
+        let key = key_of(account, file.sha256);
+        if file.length > 0 && self.imported.get(&key).is_none_or(|row| row.at_ms < file.arrived_ms) {
+            let name = path.rsplit('/').next().unwrap_or(path).to_owned();
+            self.imported.insert(key, RememberedImport { account: account.clone(), name, at_ms: file.arrived_ms });
+        }
+    }
+}
+
+/// Lists the accounts into which the previous release has imported files.
+pub(crate) fn begin_import_adoption(state: &mut State) {
+    for account in state.migration.importing_accounts() {
+        state.guards.unread_imports.insert(account.clone(), None);
+    }
+}
+
+/// Remembers the next imported files of those accounts. Returns `false` if all have been read.
+pub(crate) fn adopt_imports(state: &mut State) -> bool {
+    let first = state.guards.unread_imports.first().map(|(account, after)| (account.clone(), after.clone()));
+    let Some((account, after)) = first else { return false };
+    state.guards.unread_imports.remove(&account);
+    let Some(top) = state.files.top(&account) else { return true };
+    let mut walk = Walk::after(top, after.as_deref());
+    for _ in 0..ENTRIES_PER_STEP {
+        let Some(entry) = walk.next() else { return true };
+        if let Some(file) = entry.file().filter(|file| file.is_imported()) {
+            state.guards.remember_import(&account, walk.path(), file);
+        }
+    }
+    state.guards.unread_imports.insert(account.clone(), Some(walk.path().to_owned()));
+    true
+}
+
+/// Whether the guard must wait, because the upgrade has not yet read all imported files.
+pub fn awaits_imports(state: &State, check: &GuardCheck) -> bool {
+    check.compares_contents && !state.guards.unread_imports.is_empty()
+}
+
+fn uses_memory(state: &State, account: &AccountName, memory: &str) -> bool {
+    all_routes_of(state, account).flat_map(|route| route.steps.iter()).any(|step| match step {
+        Step::Action { kind: ActionKind::Guard, settings } => {
+            serde_json::from_str::<serde_json::Value>(settings).is_ok_and(|settings| settings["memory"] == memory)
+        }
+        _ => false,
+    })
+}
+
+/// The digest of the upload, which an earlier step may have decrypted or unpacked.
+fn uploaded_contents(event: &EventRecord) -> Option<Sha256> {
+    event.file().filter(|file| file.length > 0).map(|file| file.sha256)
+}
+
+impl Judgement<'_> {
+    pub(super) fn find_import(&mut self, index: usize) {
+        let file = &self.files[index].file;
+        // A schedule that asks for imported files must not find them to be their own duplicates.
+        if !self.check.compares_contents || file.transfer == TransferId::IMPORTED {
+            return;
+        }
+        let own = (file.length > 0).then_some(file.sha256);
+        let mut digests = own.into_iter().chain(uploaded_contents(self.event).filter(|_| index == 0));
+        let Some(row) = digests.find_map(|sha256| self.import_with(index, sha256)) else { return };
+        let owner = if row.account == self.event.account { String::new() } else { format!(" of {}", row.account) };
+        let finding = format!(
+            "has the same contents as {}{owner} (imported {}), which the old server may have delivered",
+            row.name,
+            in_utc(row.at_ms)
+        );
+        self.object(index, &finding);
+    }
+
+    /// Reads at most one row for each account.
+    fn import_with(&self, index: usize, sha256: Sha256) -> Option<RememberedImport> {
+        let state = self.state;
+        let one = &self.files[index];
+        let prefix: [u8; 8] = sha256.0.first_chunk().copied().unwrap_or_default();
+        let since_ms = state.clock_ms().saturating_sub(self.check.period_ms);
+        let is_compared = |account: &AccountName| {
+            *account == self.event.account
+                || *account == state.owner_of(&one.account, one.file.path.as_str())
+                || self.check.shared_memory.as_deref().is_some_and(|memory| uses_memory(state, account, memory))
+        };
+        let rows = state.guards.imported.range((prefix, None)..).take_while(|(key, _)| key.0 == prefix);
+        rows.map(|(_, row)| row).find(|row| row.at_ms > since_ms && is_compared(&row.account)).cloned()
+    }
+}
