@@ -41,7 +41,7 @@ pub struct TransferView {
     /// The reason for `undelivered`, such as "the route takes only *.pgp".
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undelivered_reason: Option<String>,
-    /// Set while the file has started no route, and waits for a schedule or a trigger file. The text says which.
+    /// Set while the file waits for a schedule or a trigger file. The text says which.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub awaits_run: Option<String>,
     /// The transfer that has added to the file while it was waiting, and that shows what became of it.

@@ -12,7 +12,7 @@ use crate::history::was_passed_on;
 use crate::reader::Reader;
 use crate::records::Records;
 use crate::statement::Outcome;
-use crate::transfer::{known_fault, outcome, whole};
+use crate::transfer::{is_partly_delivered, known_fault, outcome, whole};
 
 /// The state of a file as far as its sender may know it. No variant names a site, a step or a guard.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,6 +26,8 @@ pub enum FileStatus {
     BeingChecked,
     InReview,
     Delivered,
+    /// The file has arrived somewhere, but the rest of its work is delayed, has failed or was rejected.
+    PartlyDelivered,
     Faulty(FileFault),
     /// No route takes the file. The text describes the files that would be taken, if that is known.
     NoRoute(Option<String>),
@@ -50,9 +52,10 @@ impl FileStatus {
         let is_unnamed = undelivered.is_some_and(|why| why.kind == UndeliveredKind::TemporaryName);
         // The steps after a failure may still be running.
         let fault = row.event.and_then(|event| runs::file_fault(state, event));
-        match outcome {
+        let status = match outcome {
             Outcome::Completed | Outcome::Partial if has_left(row) => Self::Delivered,
             Outcome::Completed | Outcome::Partial => Self::Received,
+            Outcome::Failed | Outcome::InDoubt if is_partly_delivered(state, row) => Self::PartlyDelivered,
             Outcome::Failed => no_route.or_else(|| known_fault(state, row).map(Self::Faulty)).unwrap_or(Self::Stopped),
             Outcome::Undelivered if no_route.is_some() && is_in_drop_folder(state, row) => Self::Received,
             Outcome::Undelivered => no_route.unwrap_or(Self::Skipped),
@@ -64,7 +67,8 @@ impl FileStatus {
             Outcome::Unfinished if row.awaits_trigger() => Self::AwaitsFile,
             Outcome::Unfinished if row.awaited_run().is_some() => Self::AwaitsSchedule,
             Outcome::Unfinished => fault.map_or_else(|| Self::of_run(state, row), Self::Faulty),
-        }
+        };
+        if status == Self::Retrying && is_partly_delivered(state, row) { Self::PartlyDelivered } else { status }
     }
 
     /// A run that waits has a reason like one that has failed, but not every wait is a delay on our side.

@@ -16,6 +16,7 @@ use crate::statement::{Delivery, Facts, File, Gap, Outcome, Party, Step, gaps, t
 
 /// The number of downloads that a receipt lists, oldest first.
 const DOWNLOADS_MAX: usize = 1000;
+const PARTLY_DELIVERED: &str = "The file, or a part of it, has been delivered. Please do not send it again.";
 
 pub(crate) fn facts(records: Records<'_>, row: &Transfer, reader: &Reader) -> Facts {
     let state = records.state;
@@ -85,7 +86,20 @@ pub(crate) fn whole<'a>(state: &'a State, row: &'a Transfer) -> &'a Transfer {
 /// The fault of a failed file, also after its run was discarded. `None` if the failure is ours.
 pub(crate) fn known_fault(state: &State, row: &Transfer) -> Option<FileFault> {
     let discarded = row.last_fault().filter(|_| row.event.is_none_or(|event| !state.queue.events().contains(&event)));
-    discarded.or_else(|| runs::file_fault(state, row.event?))
+    let rejection = has_current_rejection(row).then_some(FileFault::Refused);
+    discarded.or_else(|| runs::file_fault(state, row.event?)).or(rejection)
+}
+
+/// A resubmission overrules the rejections before it.
+fn has_current_rejection(row: &Transfer) -> bool {
+    row.is_rejected() && row.holds().last().is_some_and(|hold| Some(hold.event) >= row.event)
+}
+
+/// Whether a site or another account has a file whose work has a problem. A fault that a step has found takes precedence: such a file
+/// may only have been put aside, and its sender has to correct it.
+pub(crate) fn is_partly_delivered(state: &State, row: &Transfer) -> bool {
+    let is_at_site = row.names().iter().any(|name| matches!(name.place, NameScope::Site { sent_ms: Some(_), .. }));
+    (is_at_site || !row.receivers().is_empty()) && (has_current_rejection(row) || known_fault(state, row).is_none())
 }
 
 /// The transfer's standing, and the reason as far as the reader may know it. The log also calls a file processed while work on it has not
@@ -112,6 +126,7 @@ pub(crate) fn outcome(state: &State, row: &Transfer, reader: &Reader) -> (Outcom
         (TransferState::Failed | TransferState::FailedSubtransmission, undelivered) => {
             let own = undelivered.map(|why| why.reason).filter(|reason| standing.failure == Some(reason.as_str()));
             let sentence = known_fault(state, row).map_or(FileFault::OURS, FileFault::sentence);
+            let sentence = if is_partly_delivered(state, row) { PARTLY_DELIVERED } else { sentence };
             (Outcome::Failed, failure.or(own).or_else(|| Some(sentence.to_owned())))
         }
         (TransferState::Processed, Some(why)) if why.kind == UndeliveredKind::TemporaryName => {
@@ -124,7 +139,7 @@ pub(crate) fn outcome(state: &State, row: &Transfer, reader: &Reader) -> (Outcom
         (TransferState::Processed, None) if row.names().iter().any(is_being_sent) => {
             because(Outcome::Unfinished, "the file is being sent to a site")
         }
-        (TransferState::Processed, None) if has_only_unconfirmed_deliveries(row) => {
+        (TransferState::Processed, None) if has_only_unconfirmed_deliveries(row) && row.awaited_run().is_none() => {
             because(Outcome::Unconfirmed, "a delivery was begun, but none is confirmed")
         }
         (TransferState::Processed, None) => transfers::awaited_run(state, row)

@@ -1,9 +1,9 @@
 //! The rows of the archive, and how long each is kept.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::Destination;
-use crate::added::Added;
+use crate::added::{Added, OptionWith};
 use crate::files::ArrivalNotes;
 use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
@@ -40,7 +40,7 @@ pub enum ArchivedAs {
 }
 
 /// The facts that choose a route once the transfer has left the log.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ArchivedArrival {
     pub protocol: Protocol,
     /// The client's address, or the site's name.
@@ -49,6 +49,23 @@ pub struct ArchivedArrival {
     pub(super) notes: Option<Box<ArrivalNotes>>,
     /// The failed event that the transfer had when it left the log.
     pub(super) event: Option<EventId>,
+    /// The transfer counted as failed when it left the log, although it had no such event.
+    pub(super) has_other_failure: Added<bool>,
+}
+
+impl Serialize for ArchivedArrival {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self { protocol, remote, node, notes, event, has_other_failure } = self;
+        (protocol, remote, node, notes, has_other_failure.stored_with(event)).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for ArchivedArrival {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let (protocol, remote, node, notes, event) = Deserialize::deserialize(deserializer)?;
+        let (event, has_other_failure) = OptionWith::split(event);
+        Ok(Self { protocol, remote, node, notes, event, has_other_failure })
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -111,6 +128,12 @@ impl ArchivedFile {
 
     fn after_days(&self, days: u32) -> u64 {
         self.at_ms.saturating_add(u64::from(days) * DAY_MS)
+    }
+
+    /// Whether the monthly figures counted the transfer as failed when it left the log.
+    pub(crate) fn is_counted_as_failed(&self) -> bool {
+        let ArchivedAs::Received(arrival) = &self.kind else { return false };
+        arrival.event.is_some() || arrival.has_other_failure.get() == Some(&true)
     }
 
     /// A new row for the transfer log, without the history of the former one. `None` for a sent file.

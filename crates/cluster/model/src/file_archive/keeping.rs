@@ -8,6 +8,7 @@ use super::FileArchive;
 use super::archived_file::{ArchivedArrival, ArchivedAs, ArchivedDelivery, ArchivedFile};
 use super::removal::{expire, remove_file};
 use super::resending::{counter_to_repeat, settings_to_repeat, values_to_repeat};
+use crate::added::Added;
 use crate::files::{Arrival, WayIn};
 use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath};
@@ -32,6 +33,18 @@ impl FileArchive {
     /// Remembers the dead letter of a transfer that leaves the log, so that a resubmission replaces it instead of running beside it.
     pub(crate) fn note_dead_letter(&mut self, id: TransferId, event: EventId) {
         self.change_received(id, |_, arrival| arrival.event = Some(event));
+    }
+
+    /// Remembers how the monthly figures count a transfer that leaves the log, so that a resubmission can take that back.
+    pub(crate) fn note_eviction(&mut self, row: &Transfer, dead_letter: Option<EventId>) {
+        self.change_received(row.id, |_, arrival| {
+            arrival.event = dead_letter;
+            let has_other_failure = dead_letter.is_none() && row.standing().state.is_failure();
+            arrival.has_other_failure.change(|stored| *stored = has_other_failure);
+            if row.mark().is_some() || arrival.notes.is_some() {
+                arrival.notes.get_or_insert_default().undelivered = row.mark().cloned();
+            }
+        });
     }
 
     fn change_received(&mut self, id: TransferId, change: impl FnOnce(&mut FilePath, &mut ArchivedArrival)) {
@@ -154,7 +167,14 @@ pub(crate) fn keep_received(state: &mut State, row: &Transfer, at_ms: u64, days_
     }
     let Transfer { id, account, path, protocol, remote, length, sha256, blob, node, arrival, .. } = row.clone();
     let notes = arrival.get().cloned().map(Box::new);
-    let kind = ArchivedAs::Received(ArchivedArrival { protocol, remote, node, notes, event: None });
+    let kind = ArchivedAs::Received(ArchivedArrival {
+        protocol,
+        remote,
+        node,
+        notes,
+        event: None,
+        has_other_failure: Added::default(),
+    });
     add(
         state,
         ArchivedFile { account, path, blob, length, sha256, transfer: id, at_ms, days: days.max(days_min), kind },

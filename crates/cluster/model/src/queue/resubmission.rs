@@ -1,7 +1,7 @@
 //! Runs the route of a received file again. The archive supplies the file if it is gone, and the history or the archive its transfer.
 
 use super::ends::finish_event;
-use super::event::{EventKind, EventState, FileSubject};
+use super::event::{EventKind, EventRecord, EventState, FileSubject};
 use super::journal::EventEnd;
 use super::publish::announce_file;
 use crate::ids::{EventId, NodeId, TransferId};
@@ -89,19 +89,40 @@ fn return_row(state: &mut State, row: &Transfer, recorded: Option<&Transfer>, fo
     state.history.forget_renames(row.id);
     history::recall(state, row.id, recorded);
     if !state.transfers.contains(&row.id) {
-        // The monthly figures still count the failure of a dead letter, until the resubmission ends it.
-        let counted_as = if former.is_some() { TransferState::FailedSubtransmission } else { row.state };
+        // The monthly figures still count the failure with which the row has left the log, until the resubmission ends it.
+        let archived = state.archive.received(row.id).filter(|_| gate::is_active(state));
+        let has_failed = archived.map_or(former.is_some(), |(_, file)| file.is_counted_as_failed());
+        let counted_as = if has_failed { TransferState::FailedSubtransmission } else { row.state };
         state.transfers.add(Transfer { state: counted_as, ..row.clone() });
     }
 }
 
 /// The transfer's event, which must have failed for good if it still exists.
 fn dead_letter_of(state: &State, row: &Transfer) -> Result<Option<EventId>, Rejection> {
-    let Some(event) = row.event.and_then(|event| state.queue.events.get(&event)) else { return Ok(None) };
+    let mut events: Vec<_> = row.event.and_then(|event| state.queue.events.get(&event)).into_iter().collect();
+    if gate::is_active(state) {
+        // A row from the archive or the history may not name the file's latest run.
+        let runs = state.queue.events_of_contents(row.blob).filter(|event| event.account == row.account);
+        events.extend(runs.filter(|event| event.file().is_some_and(|file| file.transfer == row.id)));
+    }
+    for event in &events {
+        check_replaceable(state, event)?;
+    }
+    Ok(events.first().map(|event| event.id))
+}
+
+fn check_replaceable(state: &State, event: &EventRecord) -> Result<(), Rejection> {
     let words = match &event.state {
-        EventState::Dead { .. } => return Ok(Some(event.id)),
-        EventState::Blocked { .. } => "waiting for its deliveries (retry or discard the failed ones)",
-        other => other.name(),
+        EventState::Dead { .. } => match state.runs.awaited_deliveries(event).first() {
+            Some(delivery) if gate::is_active(state) => {
+                format!(
+                    "dead, but its delivery is unfinished: let event {delivery} finish, or retry or discard it first"
+                )
+            }
+            _ => return Ok(()),
+        },
+        EventState::Blocked { .. } => "waiting for its deliveries (retry or discard the failed ones)".to_owned(),
+        other => other.name().to_owned(),
     };
-    Err(WrongEventState { event: event.id, state: words.to_owned() }.into())
+    Err(WrongEventState { event: event.id, state: words }.into())
 }

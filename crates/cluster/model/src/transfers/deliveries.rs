@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::file_names::NameScope;
-use super::notes::{TransferNote, send_notes};
+use super::notes::{AddressedNote, TransferNote, send_notes};
 use super::run_states::{other_run, other_transfers, reason_of};
 use super::status::{OtherRun, TransferNotes};
 use super::transfer::{Transfer, TransferState};
@@ -68,11 +68,26 @@ impl OtherRun {
         self
     }
 
+    /// The same record of a delivery, which no longer decides the file's state.
+    pub(super) fn superseded(mut self) -> Self {
+        self.delivery.change(|stored| stored.iter_mut().for_each(|notes| notes.is_superseded = true));
+        self
+    }
+
     /// Whether the record can decide the state of a file that is in this state otherwise.
     pub(super) fn counts_beside(&self, other: TransferState) -> bool {
         let Some(notes) = self.delivery() else { return true };
         let is_usual = self.state == TransferState::InProgress && other == self.state && self.failure.is_none();
         !(is_usual || notes.is_superseded || (notes.is_resend && self.is_over))
+    }
+}
+
+impl Transfer {
+    /// Whether the row records the end of a delivery that this run has started.
+    pub(super) fn has_ended_delivery(&self, run: &EventRecord, destination: &Destination) -> bool {
+        let records = self.notes.get().into_iter().flat_map(|notes| &notes.runs);
+        let own = records.filter(|one| one.is_over && one.event > run.id && one.route == run.route_key());
+        own.filter_map(OtherRun::delivery).any(|notes| notes.destination == *destination)
     }
 }
 
@@ -111,15 +126,20 @@ pub(crate) fn note_delivery(state: &mut State, event: &EventRecord, transfer_sta
         ..other_run(state, event, transfer_state, None)
     };
     let mut notes = vec![(other_transfers(state, event), TransferNote::Run { run: run.clone(), change: None })];
-    // A file that the gate has left out is neither delivered by this event nor a failure.
+    notes.extend(left_out_notes(state, event, &run));
+    send_notes(state, notes);
+}
+
+/// A file that the gate has left out is neither delivered by this event nor a failure.
+pub(super) fn left_out_notes(state: &State, event: &EventRecord, run: &OtherRun) -> Vec<AddressedNote> {
+    let mut notes = Vec::new();
     let step = event.route.steps.len().saturating_sub(1) as u32;
     for (position, reason) in crate::gate::left_out(state, event.id, step) {
-        let mut run = OtherRun { state: TransferState::FailedSubtransmission, failure: Some(reason), ..run.clone() };
-        run.delivery.change(|stored| stored.iter_mut().for_each(|notes| notes.is_superseded = true));
+        let run = OtherRun { state: TransferState::FailedSubtransmission, failure: Some(reason), ..run.clone() };
         let transfers = super::run_names::whole_transfer_at(state, event, position).into_iter().collect();
-        notes.push((transfers, TransferNote::Run { run, change: None }));
+        notes.push((transfers, TransferNote::Run { run: run.superseded(), change: None }));
     }
-    send_notes(state, notes);
+    notes
 }
 
 /// Stops counting the deliveries of a completed run's own file that an operator has given up in favour of other steps.
@@ -272,6 +292,8 @@ fn recorded(state: &State, row: &Transfer, run: &OtherRun) -> Option<TransferDel
         ..TransferDelivery::new(notes.destination.clone(), status, Some(run.event))
     };
     match state.queue.events().get(&run.event) {
+        // The event continues for other files.
+        Some(_) if run.is_over && crate::gate::is_active(state) => {}
         Some(event) => (delivery.status, delivery.attempts) = (DeliveryStatus::of_event(event), event.attempt),
         // The note of the end is still in the backlog.
         None if !run.is_over => delivery.status = DeliveryStatus::InProgress,

@@ -154,7 +154,10 @@ fn evict(state: &mut State, id: TransferId) {
     state.transfers.index_notable(row.id);
     state.as2.forget_arrival(row.id);
     as2::forget_dispatches(state, row.id);
-    if let Some(event) = row.event.filter(|event| state.queue.events().contains(event)) {
+    let dead_letter = row.event.filter(|event| state.queue.events().contains(event));
+    if crate::gate::is_active(state) {
+        state.archive.note_eviction(&row, dead_letter);
+    } else if let Some(event) = dead_letter {
         state.archive.note_dead_letter(row.id, event);
     }
     history::keep_transfer(state, Arc::clone(&row));

@@ -6,6 +6,7 @@
 //! | `transfer`, `log` | the rows; adding and removing them |
 //! | `status`, `file_names` | a file's overall state, and its other names |
 //! | `notes`, `own_run`, `run_states`, `run_names`, `selections` | what a run records in the transfers of its files |
+//! | `spared_files` | the files of a scheduled run that do not share its problem |
 //! | `deliveries` | the state of a file at each of its destinations |
 //! | `earlier_deliveries` | the deliveries that a resubmission may repeat |
 //! | `undelivered`, `marks` | files that nothing delivers |
@@ -30,6 +31,7 @@ mod run_names;
 mod run_states;
 mod selections;
 pub(crate) mod snapshot;
+mod spared_files;
 mod status;
 mod transfer;
 mod undelivered;

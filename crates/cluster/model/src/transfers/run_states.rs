@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use super::counting::count_run;
 use super::log::prune;
 use super::notes::{TransferNote, send_notes, take_note};
+use super::spared_files::{delivered_files, spare_after_refusal, spare_delivered};
 use super::status::OtherRun;
 use super::transfer::{Protocol, Transfer, TransferState};
 use crate::added::Added;
@@ -85,9 +86,11 @@ pub(crate) fn spread_state(
     }
     let mut transfers = other_transfers(state, &event);
     transfers.retain(|transfer| state.history.is_begun() || state.transfers.contains(transfer));
-    // The history may lack the other rows, so the run needs one in the log to show its failure.
-    let has_row = transfers.iter().any(|transfer| state.transfers.contains(transfer));
     let hold = state.runs.hold(id).cloned().map(|hold| TransferNote::Hold(Box::new(hold)));
+    // The history may lack the other rows, so the run needs one in the log to show its failure. Delivered files do not show it.
+    let delivered = delivered_files(state, &event);
+    let has_row =
+        transfers.iter().any(|file| state.transfers.contains(file) && (hold.is_some() || !delivered.contains(file)));
     let row =
         if !has_row && (transfer_state.is_failure() || hold.is_some()) { add_row_of_run(state, &event) } else { None };
     transfers.extend(row);
@@ -100,9 +103,12 @@ pub(crate) fn spread_state(
     if let Some(held) = hold.as_ref().and_then(|_| crate::gate::objected_files(state, &event, &transfers)) {
         let mut waiting = std::mem::replace(&mut transfers, held);
         waiting.retain(|other| transfers.binary_search(other).is_err());
+        spare_delivered(state, &event, &mut waiting);
         let reason = format!("waiting for a decision about other files of event {id}");
         let run = other_run(state, &event, TransferState::InProgress, Some(&reason));
         send_notes(state, vec![(waiting, TransferNote::Run { run, change: Some(TransferChange::Waiting) })]);
+    } else if hold.is_none() {
+        spare_delivered(state, &event, &mut transfers);
     }
     let run = other_run(state, &event, transfer_state, failure);
     let change = (!runs::is_side_delivery(state, &event)).then_some(change);
@@ -157,7 +163,13 @@ pub(crate) fn abandon_transfers(state: &mut State, event: &EventRecord, failure:
     let mut transfers = other_transfers(state, event);
     transfers.retain(|transfer| Some(*transfer) != spared);
     let failed = other_run(state, event, TransferState::FailedSubtransmission, Some(failure));
-    send_notes(state, vec![(transfers, TransferNote::Run { run: OtherRun { is_over: true, ..failed }, change: None })]);
+    let failed = OtherRun { is_over: true, ..failed };
+    spare_delivered(state, event, &mut transfers);
+    // A run that starts again is still in the queue.
+    if !state.queue.events().contains(&event.id) {
+        spare_after_refusal(state, event, &failed, &mut transfers);
+    }
+    send_notes(state, vec![(transfers, TransferNote::Run { run: failed, change: None })]);
 }
 
 /// Restarts the run from the beginning. It has to select its files again.

@@ -80,6 +80,8 @@ pub(crate) enum Undelivered {
     Replaced,
     /// A guarded file has lost its name before its schedule has selected it.
     Gone,
+    /// A scheduled run has ended over another of its files. The file may have had a route already, so a new name starts none.
+    AwaitsNextRun,
 }
 
 /// Why a file is not delivered, as shown to users. Partners may read the reason, so it names no site, route or other account.
@@ -100,7 +102,7 @@ impl Undelivered {
             | Self::Outdated
             | Self::Replaced
             | Self::Gone => Some(UndeliveredKind::DeliverySkipped),
-            Self::AwaitsRun { .. } | Self::ContinuedBy(_) => None,
+            Self::AwaitsRun { .. } | Self::AwaitsNextRun | Self::ContinuedBy(_) => None,
         }
     }
 
@@ -116,7 +118,7 @@ impl Undelivered {
             Self::Gone => "the file was overwritten or deleted before a schedule took it".to_owned(),
             Self::Outdated => "a later version of the file had already been delivered".to_owned(),
             Self::ConditionsNotMet => "the file meets none of the conditions for a delivery".to_owned(),
-            Self::AwaitsRun { .. } | Self::ContinuedBy(_) => return None,
+            Self::AwaitsRun { .. } | Self::AwaitsNextRun | Self::ContinuedBy(_) => return None,
         };
         Some(NotDelivered { kind: self.kind()?, reason })
     }
@@ -142,11 +144,12 @@ impl Transfer {
         self.mark().and_then(Undelivered::shown)
     }
 
-    /// The reason, if the file has no route of its own and no run has selected it yet, although one is set up to do so.
+    /// The reason, if the file waits for a run that is set up to select it.
     pub fn awaited_run(&self) -> Option<&'static str> {
         match self.mark()? {
             Undelivered::AwaitsRun { needs_trigger: true } => Some("the file waits for the file that starts its route"),
             Undelivered::AwaitsRun { needs_trigger: false } => Some("the file waits for a schedule"),
+            Undelivered::AwaitsNextRun => Some("the file waits for the next run of its schedule"),
             _ => None,
         }
     }

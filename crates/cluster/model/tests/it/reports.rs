@@ -135,7 +135,7 @@ fn each_sent_file_counts_once_across_attempts() {
     change(&mut state, event, RunChange::Progress { done: 1, is_in_doubt: false });
     change(&mut state, event, RunChange::Progress { done: 1, is_in_doubt: true });
     ended(&mut state, event, WorkEnd::OutcomeUnknown { step: 1, reason: "lost".to_owned() });
-    assert_eq!((figures(&state, "a").delivered.files, figures(&state, "a").failed.files), (1, 3));
+    assert_eq!((figures(&state, "a").delivered.files, figures(&state, "a").failed.files), (1, 2));
     apply(&mut state, [operate(event, EventAction::Resolve(ResolveAnswer::Happened))]);
     assert_eq!(figures(&state, "a").delivered.files, 2);
     claimed(&mut state, 1, 1);

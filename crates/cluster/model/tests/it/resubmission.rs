@@ -1,5 +1,6 @@
 //! Resubmitting a file for processing.
 
+use crate::automation::{action, apply, arrives, cluster, failed, operate};
 use crate::common::*;
 use flotilla_model::*;
 
@@ -104,4 +105,46 @@ fn a_row_from_the_history_returns_to_the_log_with_its_steps() {
     // The log's own row is newer than the one in the command.
     let refused = Rejection::Queue(WrongEventState { event: EventId(2), state: "ready".to_owned() });
     assert_eq!(resubmit_recorded(&mut state, 1, Some(recorded)), Err(refused));
+}
+
+#[test]
+fn a_resubmission_from_the_archive_takes_back_the_counted_failure() {
+    for discarded_at in 0..3 {
+        let mut state = cluster(vec![Step::CHECKSUM]);
+        apply(&mut state, [crate::account_settings::with("a", vec![StoredSetting::ArchiveDays(Some(10))])]);
+        let dead = arrives(&mut state, "x", 1);
+        ended(&mut state, dead, failed());
+        let mut commands = vec![set(parameter_names::MAX_TRANSFERS, 1), stored("b", "other", 9, 1)];
+        commands.insert(discarded_at, operate(dead, EventAction::Discard));
+        apply(&mut state, commands);
+        assert!(crate::limits::reloaded(&state).transfer(TransferId(1)).is_none());
+        resubmit(&mut state, 1).unwrap();
+        assert_eq!(state.transfers.monthly_figures(&name("a"), Month::parse("1970-01").unwrap()).failed.files, 0);
+    }
+}
+
+#[test]
+fn a_resubmission_finds_an_open_run_that_the_row_does_not_name() {
+    let mut state = cluster(vec![Step::CHECKSUM]);
+    let event = arrives(&mut state, "x", 1);
+    ended(&mut state, event, failed());
+    let recorded = Transfer { event: None, ..state.transfer(TransferId(1)).unwrap().clone() };
+    apply(&mut state, [set(parameter_names::MAX_TRANSFERS, 1), stored("b", "other", 9, 1)]);
+    apply(&mut state, [operate(event, EventAction::Retry { steps: None })]);
+    let refused = Rejection::Queue(WrongEventState { event, state: "ready".to_owned() });
+    assert_eq!(resubmit_recorded(&mut state, 1, Some(recorded)), Err(refused));
+}
+
+#[test]
+fn a_dead_run_is_not_replaced_while_it_has_unfinished_deliveries() {
+    let mut state = cluster(vec![crate::destinations::send_to_two(), Step::OnFailure, action(ActionKind::Notify)]);
+    let run = arrives(&mut state, "x", 1);
+    let deliveries = crate::destinations::start(&mut state, run);
+    crate::destinations::deliver(&mut state, deliveries[1]);
+    ended(&mut state, deliveries[0], failed());
+    assert_eq!(claimed(&mut state, 1, 1), [run]);
+    ended(&mut state, run, failed());
+    assert!(resubmit(&mut state, 1).unwrap_err().to_string().contains("let event 2 finish"));
+    apply(&mut state, [operate(deliveries[0], EventAction::Discard)]);
+    resubmit(&mut state, 1).unwrap();
 }

@@ -237,3 +237,91 @@ fn a_log_of_release_0_8_replays_without_notes() {
     end(&mut state, event, failed());
     assert_eq!(states(&state), [FailedSubtransmission]);
 }
+
+fn send_with(settings: &str) -> Step {
+    Step::Action { kind: ActionKind::Send, settings: format!(r#"{{"type":"send","site":"site"{settings}}}"#) }
+}
+
+fn schedule_of(steps: &[Step]) -> Command {
+    route("a", "file.scheduled.s", [&[action(ActionKind::Select)][..], steps].concat())
+}
+
+fn send_first(state: &mut State, event: EventId) {
+    change(state, event, RunChange::NameAtSite { site: "site".to_owned(), first: 0, paths: vec![path("x")] });
+    change(state, event, RunChange::Deliveries { files: vec![(0, DeliveryState::Delivered)] });
+}
+
+#[test]
+fn only_a_completely_delivered_file_is_spared_the_failure_of_its_run() {
+    for (steps, expected) in [
+        (vec![send_with(""), action(ActionKind::Delete)], Processed),
+        (vec![send_with(""), send_with("")], FailedSubtransmission),
+        (vec![send_with(r#","trigger":"t""#)], FailedSubtransmission),
+    ] {
+        let mut state = cluster(Vec::new());
+        apply(&mut state, [schedule_of(&steps)]);
+        let event = run_of(&mut state, 1..3);
+        send_first(&mut state, event);
+        end(&mut state, event, failed());
+        assert_eq!(states(&state), [expected, FailedSubtransmission]);
+        apply(&mut state, [operate(event, EventAction::Discard)]);
+        assert_eq!(states(&state), [expected, FailedSubtransmission]);
+    }
+}
+
+#[test]
+fn each_destination_of_a_schedule_shows_the_state_of_the_file_itself() {
+    let mut state = cluster(Vec::new());
+    apply(&mut state, [schedule_of(&[crate::destinations::send_to_two()])]);
+    let run = run_of(&mut state, 1..3);
+    for delivery in crate::destinations::start(&mut state, run) {
+        send_first(&mut state, delivery);
+        end(&mut state, delivery, failed());
+    }
+    let mut discarded = state.clone();
+    apply(&mut discarded, [operate(run, EventAction::Discard)]);
+    for (state, other) in [(state, DeliveryStatus::Failed), (discarded, DeliveryStatus::GivenUp)] {
+        let statuses = |id| deliveries_of(&state, row(&state, id)).iter().map(|one| one.status).collect::<Vec<_>>();
+        assert_eq!([1, 2].map(statuses), [vec![DeliveryStatus::Delivered; 2], vec![other; 2]]);
+        assert_eq!(states(&state), [Processed, FailedSubtransmission]);
+    }
+}
+
+#[test]
+fn a_rejected_repetition_leaves_its_file_processed_and_the_others_waiting() {
+    let mut state = cluster(Vec::new());
+    apply(&mut state, [schedule_of(&[send_with("")])]);
+    let first = run_of(&mut state, 1..3);
+    send_first(&mut state, first);
+    end(&mut state, first, failed());
+    let changed = schedule_of(&[send_with(r#","folder":"new""#)]);
+    apply(&mut state, [operate(first, EventAction::Discard), changed, stored("a", "3", 3, 1)]);
+    let select = |state: &mut State, blobs: &[u128]| {
+        apply(state, [fire(Firing::Now)]);
+        let event = claimed(state, 1, 1)[0];
+        let files = blobs.iter().map(|blob| (path(&blob.to_string()), BlobId(*blob))).collect();
+        change(state, event, RunChange::Select { files, adds: false });
+        event
+    };
+    let second = select(&mut state, &[1, 3]);
+    change(&mut state, second, RunChange::Deliveries { files: vec![(0, DeliveryState::InDoubt)] });
+    end(&mut state, second, WorkEnd::Returned);
+    apply(&mut state, [crate::holds::reject(second, 1)]);
+    assert_eq!(states(&reloaded(&state)), [Processed, FailedSubtransmission, Processed]);
+    assert!(row(&state, 1).holds()[0].decision.is_some());
+    assert_eq!([1, 3].map(|id| row(&state, id).awaited_run().is_some()), [false, true]);
+
+    let mut renamed = state.clone();
+    let rename = MoveEntry {
+        account: name("a"),
+        from: path("3"),
+        to: path("4"),
+        replaces: Replaces::Nothing,
+        now_ms: CREATED_MS,
+        expected: None,
+    };
+    apply(&mut renamed, [route("a", "file.received", vec![send_with("")]), Command::Files(MoveEntry(rename))]);
+    assert_eq!(renamed.queue.events().len(), 0, "the new name has started a route");
+    select(&mut state, &[3]);
+    assert_eq!(row(&state, 3).awaited_run(), None);
+}

@@ -2,10 +2,10 @@
 
 use flotilla_model::*;
 use flotilla_receipts::Reader::Administrator;
-use flotilla_receipts::{Listing, ListingQuery, Record, as2_exchanges};
+use flotilla_receipts::{FileStatus, Listing, ListingQuery, Record, SentFile, as2_exchanges};
 use serde_json::json;
 
-use crate::scene::{DAY_MS, FIRST, NOW_MS, Scene, download, gaps, partner, records, report, upload};
+use crate::scene::{DAY_MS, FIRST, NOW_MS, Scene, download, gaps, name, partner, records, report, upload};
 
 const AT: &str = "2027-01-15T08:00:00Z";
 
@@ -264,4 +264,24 @@ fn a_restore_is_reported_for_earlier_transfers() {
     assert_eq!(reported(&scene), (false, None));
     scene.state.settle(&home).unwrap();
     assert_eq!(reported(&scene), (true, Some(now_ms)));
+}
+
+#[test]
+fn a_rejected_file_reads_as_refused_unless_it_has_arrived_somewhere() {
+    for (has_arrived, status, words) in [
+        (false, FileStatus::Faulty(FileFault::Refused), "has not passed our checks"),
+        (true, FileStatus::PartlyDelivered, "has been delivered. Please do not send it again"),
+    ] {
+        let mut scene = Scene::sending();
+        if has_arrived {
+            scene.deliver();
+        }
+        scene.change(RunChange::Hold(HoldRequest { reason: "why".to_owned(), earlier: None, repeats_step: true }));
+        scene.end(Vec::new(), WorkEnd::Returned);
+        let action = EventAction::Reject(DecisionRequest { attempts: vec![1], ..DecisionRequest::default() });
+        scene.apply(ChangeEvents { events: vec![EventId(1)], action, now_ms: NOW_MS }.into());
+        assert_eq!(SentFile::of(&scene.state, &name("ann"), TransferId(1)).unwrap().status, status);
+        let receipt = scene.read(FIRST, &partner("ann")).to_string();
+        assert!(receipt.contains(words) && !receipt.contains("bank"), "{receipt}");
+    }
 }
