@@ -193,13 +193,8 @@ impl Session {
                 CommitOutcome::Delivered => proof().await? != ComparisonDepth::Nothing,
                 other => return Ok(other),
             },
-            // The size alone cannot distinguish the file from the one it was to replace, and the name alone cannot rule out a partial
-            // file.
-            SiteLink::Tree(_) if self.writes_in_place() => match proof().await? {
-                ComparisonDepth::Checksum => true,
-                ComparisonDepth::Size => !delivery.replaces,
-                ComparisonDepth::Name | ComparisonDepth::Nothing => false,
-            },
+            // Another file may have the same name and size, and so may an upload that lacks some of its blocks.
+            SiteLink::Tree(_) if self.writes_in_place() => proof().await? == ComparisonDepth::Checksum,
             SiteLink::Tree(tree) => {
                 let path = temporary(delivery, tree.temporary_suffix());
                 match self.look(&path).await? {

@@ -10,7 +10,7 @@ use crate::error::{Result, SiteError, found};
 use crate::http::may_reject_condition;
 use crate::names::check_path;
 use crate::protocol::SiteLink;
-use crate::s3::S3Client;
+use crate::s3::{AfterDoubt, S3Client};
 use crate::{BlobHash, Delivery, Session, Source, TransferOptions};
 
 /// A failed request for an object up to this size is repeated rather than resumed.
@@ -45,7 +45,7 @@ impl Session {
         let options = TransferOptions::default();
         let delivery = Delivery { path, id, generation: 0, length, hash, replaces, options };
         let upload = bucket.stage(&delivery, source).await?;
-        bucket.commit(&delivery, upload, source).await
+        bucket.commit(&delivery, upload, source, AfterDoubt::Repeat).await
     }
 
     /// Reads the whole object, and returns its version. `None` if it is missing or has other contents.

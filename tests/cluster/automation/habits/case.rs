@@ -126,10 +126,6 @@ impl Case {
     fn is_undecidable(&self) -> bool {
         self.hides_taken_name()
             || self.faults().any(|fault| match (self.kind, fault.operation, self.task) {
-                // Amazon recommends a retry after these errors, but the object was stored and has already been collected.
-                (ServerKind::S3, Write, _) => {
-                    fault.takes_effect && fault.answer != FaultAnswer::Disconnect && self.collects()
-                }
                 // A temporary file that is collected after a failed upload looks like one that never arrived.
                 (ServerKind::WebDav, Write, Task::Send { skip_temporary_name: false, .. }) => {
                     fault.takes_effect && self.has(Habit::CollectsAtClosing)

@@ -82,11 +82,11 @@ async fn a_failed_move_is_repeated_only_for_the_same_contents() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_file_is_stored_again_and_named_only_if_its_checksum_is_forgotten() -> Result<()> {
+async fn a_file_whose_checksum_is_forgotten_is_neither_stored_again_nor_deleted() -> Result<()> {
     let scene = Scene::automated(1, &[]).await?;
     scene.run("param set TransferLog.maxRecords 100").await?;
     scene.run("route set alice --step 'when metadata=source=kept' --step delete").await?;
-    let _server = monitor(&scene, "kept", &[Habit::Forbids(Operation::Delete)]).await?;
+    let server = monitor(&scene, "kept", &[Habit::Forbids(Operation::Delete)]).await?;
     run(&scene, "kept").await?;
     assert!(scene.paths("alice").await?.is_empty(), "only the transfer log has the checksum");
     let second = run(&scene, "kept").await?;
@@ -96,8 +96,31 @@ async fn a_file_is_stored_again_and_named_only_if_its_checksum_is_forgotten() ->
         scene.upload(0, "alice", &format!("other{number}"), vec![1]).await?;
     }
     scene.drained(0).await?;
-    let third = run(&scene, "kept").await?;
-    assert!(third.contains("fetched kept") && third.contains("may be a duplicate"), "{third}");
+    let deletions = server.ledger().requests.get(&Operation::Delete).copied();
+    for ignore_times in [false, true] {
+        scene.run(&format!("integration change kept ignore_times={ignore_times}")).await?;
+        let later = run(&scene, "kept").await?;
+        assert!(!later.contains("fetched kept") && later.contains("was fetched before"), "{later}");
+    }
+    assert_eq!(server.ledger().requests.get(&Operation::Delete).copied(), deletions);
+    Ok(())
+}
+
+#[tokio::test]
+async fn changed_settings_fetch_no_file_again() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    let server = monitor(&scene, "one", &[]).await?;
+    for (name, ignore_times, settings) in
+        [("a", false, ""), ("b", false, "recursive"), ("c", true, ""), ("d", false, "deletes")]
+    {
+        server.put(&format!("box/{name}"), name);
+        scene.run(&format!("integration change one ignore_times={ignore_times}")).await?;
+        let step = format!("fetch site=one {settings} stable_for=0s");
+        scene.run(&format!("schedule set alice one --every 1m --paused --step '{step}'")).await?;
+        run(&scene, "one").await?;
+    }
+    assert_eq!(contents(&scene).await?, ["a", "b", "c", "d", "one"]);
+    assert!(server.ledger().remaining.is_empty());
     Ok(())
 }
 

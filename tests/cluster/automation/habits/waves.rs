@@ -101,7 +101,7 @@ async fn a_refused_file_holds_back_the_last_file_and_with_in_order_all_later_one
         let named: Vec<_> = arrived.iter().copied().map(name_of).collect();
         assert!(reason.contains(&format!("already delivered: {}.", named.join(", "))), "{reason}");
         assert_eq!(server.ledger().renamed, paths(arrived.clone()));
-        assert_eq!(remaining(&server).len(), arrived.len() + 1, "only the refused file keeps its temporary file");
+        assert_eq!(remaining(&server).len(), arrived.len(), "no temporary file stays");
         scene.run(&format!("queue discard {event}")).await?;
     }
     let server = scene.sender("taken", "", &[]).await?;

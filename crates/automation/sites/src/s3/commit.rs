@@ -40,6 +40,14 @@ fn in_doubt(error: SiteError) -> SiteError {
     }
 }
 
+/// The reaction to a request that may have taken effect, if its object is not found.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum AfterDoubt {
+    Repeat,
+    /// A partner may have collected the object, and would get it twice.
+    Stop,
+}
+
 /// A commit that has not succeeded.
 struct Unpublished {
     failure: StoreFailure,
@@ -56,22 +64,23 @@ impl S3Client {
         delivery: &Delivery,
         upload: Option<MultipartUpload>,
         source: &dyn Source,
+        after_doubt: AfterDoubt,
     ) -> Result<()> {
         match upload {
             Some(upload) => self.complete(delivery, upload).await,
-            None => self.put_object(delivery, source).await,
+            None => self.put_object(delivery, source, after_doubt).await,
         }
         .map_err(|error| self.advising_on_encryption(error))
     }
 
-    async fn put_object(&self, delivery: &Delivery, source: &dyn Source) -> Result<()> {
+    async fn put_object(&self, delivery: &Delivery, source: &dyn Source, after_doubt: AfterDoubt) -> Result<()> {
         let payload = PayloadReader::new(delivery, source).await?.next(delivery.length).await?;
         let (request, payload) = (&self.new_object(Method::PUT, delivery, ""), &payload);
         let act = |condition: CommitCondition| async move {
             let request = condition.apply(request)?;
             self.put(&request, &delivery.path, payload, source).await.map(drop)
         };
-        self.publish(delivery, act).await.map_err(|end| match end.is_uncertain && !end.is_absent {
+        self.publish(delivery, after_doubt, act).await.map_err(|end| match end.is_uncertain && !end.is_absent {
             true => in_doubt(end.failure.error),
             false => end.failure.error,
         })
@@ -95,7 +104,8 @@ impl S3Client {
             self.finished(answer?, "CompleteMultipartUploadResult", path).await
         };
         uploads.keep(delivery, &MultipartUpload { is_in_doubt: true, ..upload.clone() });
-        let Err(Unpublished { failure, is_uncertain, .. }) = self.publish(delivery, act).await else {
+        let Err(Unpublished { failure, is_uncertain, .. }) = self.publish(delivery, AfterDoubt::Repeat, act).await
+        else {
             uploads.forget(delivery);
             return Ok(());
         };
@@ -115,10 +125,11 @@ impl S3Client {
         Err(failure.error)
     }
 
-    /// Retries the request as Amazon advises, but first checks whether it succeeded after all.
+    /// Retries the request as far as `after_doubt` allows, but first checks whether it succeeded after all.
     async fn publish<F: Future<Output = StoreResult<()>>>(
         &self,
         delivery: &Delivery,
+        after_doubt: AfterDoubt,
         act: impl Fn(CommitCondition) -> F,
     ) -> Result<(), Unpublished> {
         let (mut repeats, mut is_uncertain) = (Repeats::default(), false);
@@ -130,6 +141,9 @@ impl S3Client {
             let is_own = if is_uncertain { self.has_own_object(delivery).await.ok() } else { None };
             if is_own == Some(true) {
                 return Ok(());
+            }
+            if is_uncertain && after_doubt == AfterDoubt::Stop {
+                return Err(Unpublished { failure, is_uncertain, is_absent: false });
             }
             // The key has changed, or the store lacks conditions. This request is not late, so it may replace any object.
             let is_rejected = may_reject_condition(&failure.error) || failure.code == "NoSuchKey";

@@ -19,6 +19,7 @@ use reqwest::{Method, RequestBuilder, Response};
 use roxmltree::Node;
 use zeroize::Zeroize;
 
+pub(crate) use self::commit::AfterDoubt;
 use self::requests::{ACCESS_DENIED, repeating};
 pub(crate) use self::upload::{MultipartUpload, UnfinishedUploads};
 use crate::error::{Result, SiteError, found, printable};
@@ -225,7 +226,7 @@ impl ObjectSite for S3Client {
     ) -> BoxFuture<'a, Result<Option<String>>> {
         Box::pin(async move {
             let upload = if let StagedParts::Upload(upload) = parts { Some(upload) } else { None };
-            self.commit(delivery, upload, source).await.map(|()| None)
+            self.commit(delivery, upload, source, AfterDoubt::Stop).await.map(|()| None)
         })
     }
 

@@ -21,8 +21,24 @@ async fn a_folder_passes_conformance_with_and_without_temporary_names() -> Resul
     for (skips, finding) in [(false, CommitOutcome::NotDelivered), (true, CommitOutcome::Unknown)] {
         let root = tempfile::tempdir()?;
         test(site(root.path(), "")).await?;
-        let config = changed(site(root.path(), ""), |site| site.settings.skip_temporary_name = skips);
+        let mut config = site(root.path(), "");
+        config.settings.skip_temporary_name = skips;
+        config.settings.read_back = skips;
         conformance::check(&connect(config).await?, finding).await?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn another_file_of_the_same_size_is_not_taken_for_an_interrupted_delivery() -> Result<()> {
+    let root = tempfile::tempdir()?;
+    let file = TestFile::new("file", 1000);
+    std::fs::write(root.path().join("file"), [7; 1000])?;
+    for read_back in [false, true] {
+        let mut config = site(root.path(), "");
+        config.settings.skip_temporary_name = true;
+        config.settings.read_back = read_back;
+        assert_eq!(connect(config).await?.find_out(&file.delivery).await?, CommitOutcome::Unknown);
     }
     Ok(())
 }

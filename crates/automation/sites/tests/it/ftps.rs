@@ -71,6 +71,7 @@ async fn vsftpd_conforms_with_implicit_tls_behind_nat_and_a_proxy() -> Result<()
     let mut site = site(format!("ftps://127.0.0.1:{}/in box", server.port), &server.authority);
     site.settings.proxy = Some(format!("http://127.0.0.1:{}", proxy.port));
     (site.settings.skip_epsv, site.settings.skip_temporary_name) = (true, true);
+    site.settings.read_back = true;
     conformance::check(&connect(site).await?, CommitOutcome::Unknown).await
 }
 

@@ -38,6 +38,7 @@ async fn nginx_conforms_behind_a_proxy_without_ranges_or_temporary_names() -> Re
     config.urls = vec![format!("https://127.0.0.1:{}/none", forbidden.port), format!("{}/in box/", config.urls[0])];
     config.settings.proxy = Some(format!("http://127.0.0.1:{}", proxy.port));
     config.settings.skip_temporary_name = true;
+    config.settings.read_back = true;
     conformance::check(&connect(config).await?, CommitOutcome::Unknown).await
 }
 

@@ -49,8 +49,7 @@ fn copies(server: &HabitServer, file: &TestFile) -> usize {
 
 #[tokio::test]
 async fn s3_retries_a_put_unless_the_first_one_succeeded() -> Result<()> {
-    let passing =
-        [INTERNAL, Error(503, "ServiceUnavailable"), Error(503, "SlowDown"), Error(400, "RequestTimeout"), CONFLICT];
+    let passing = [Error(503, "SlowDown"), Error(400, "RequestTimeout"), CONFLICT];
     let cases = passing
         .map(|answer| (answer, false, false))
         .into_iter()
@@ -81,13 +80,16 @@ async fn s3_retries_a_put_that_kms_has_throttled() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_persistent_s3_error_has_an_unknown_outcome_only_if_lookup_is_denied() -> Result<()> {
-    let (file, lasting) = (TestFile::new("file", 10), fault(Write, INTERNAL, ALWAYS, false));
-    let (server, session) = start(S3, &[lasting]).await?;
-    assert!(matches!(deliver(&session, &file).await, Err(CommitError::NotDone(error)) if error.is_retryable()));
-    assert_eq!(server.ledger().requests[&Write], 4);
+async fn a_put_that_may_have_stored_its_object_is_not_repeated() -> Result<()> {
+    let file = TestFile::new("file", 10);
+    for (answer, takes_effect) in [(INTERNAL, true), (INTERNAL, false), (Error(503, "ServiceUnavailable"), true)] {
+        let (server, session) = start(S3, &[Habit::CollectsFinalNames, fault(Write, answer, 1, takes_effect)]).await?;
+        fails(deliver(&session, &file).await, "outcome is unknown");
+        assert_eq!(session.find_out(&file.delivery).await?, CommitOutcome::Unknown);
+        assert_eq!((copies(&server, &file), server.ledger().requests[&Write]), (usize::from(takes_effect), 1));
+    }
 
-    // The retry finds that the name is taken, but cannot tell who wrote the object.
+    // The store does not show who wrote the object.
     let (server, session) = start(S3, &[&WRITE_ONLY[..], &[fault(Write, INTERNAL, 1, true)]].concat()).await?;
     fails(deliver(&session, &file).await, "outcome is unknown");
     assert_eq!((session.find_out(&file.delivery).await?, copies(&server, &file)), (CommitOutcome::Unknown, 1));

@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 use std::io;
+use std::os::fd::AsFd;
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::{ExitStatus, Stdio};
@@ -69,13 +70,15 @@ pub(super) async fn run<E: Display>(
     let mut stdin = child.stdin.take();
     // Declared after `child`, so that it is dropped first. The runtime reaps the killed child.
     let group = ProcessGroup::led_by(child.id(), NICENESS);
-    let guarded = invocation.limit.and_then(|limit| Some(limit.begin(child.id()?.cast_signed())));
+    let guarded = invocation
+        .limit
+        .and_then(|limit| Some(limit.begin(child.id()?.cast_signed(), stdin.as_ref().map(AsFd::as_fd))));
     let (tail, mut readers) = (Tail::default(), JoinSet::new());
     if let (Some(stdout), Some(stderr)) = (child.stdout.take(), child.stderr.take()) {
         readers.spawn(tail.clone().follow(stdout));
         readers.spawn(tail.clone().follow(stderr));
     }
-    let running = guarded_while(guarded, feed_and_wait(&mut child, &mut stdin, input));
+    let running = guarded_while(guarded.as_ref(), feed_and_wait(&mut child, &mut stdin, input, guarded.as_ref()));
     let ended = tokio::select! {
         biased;
         ended = running => Some(ended),
@@ -92,6 +95,7 @@ pub(super) async fn run<E: Display>(
         Some(Err(reason)) => (kill(child, group, End::InputFailed(reason.to_string())).await, 0),
         None => (kill(child, group, End::TimedOut).await, 0),
     };
+    drop(guarded);
     // Readers that are still running after the timeout are aborted when the set is dropped.
     let _ = timeout(OUTPUT_TIMEOUT, async { while readers.join_next().await.is_some() {} }).await;
     Ok(Run { end, output: tail.text(), leaked })
@@ -108,7 +112,7 @@ async fn pass_running_time(length: Duration, fence: Option<&Fence>) {
 }
 
 /// Keeps the guard from stopping the program for as long as this node is allowed to run it.
-async fn guarded_while<T>(guarded: Option<GuardedProgram<'_>>, running: impl Future<Output = T>) -> T {
+async fn guarded_while<T>(guarded: Option<&GuardedProgram<'_>>, running: impl Future<Output = T>) -> T {
     let Some(guarded) = guarded else { return running.await };
     tokio::select! {
         biased;
@@ -136,6 +140,7 @@ async fn feed_and_wait<E: Display>(
     child: &mut Child,
     stdin: &mut Option<ChildStdin>,
     input: impl Stream<Item = Result<Bytes, E>> + Unpin,
+    guarded: Option<&GuardedProgram<'_>>,
 ) -> Result<ExitStatus, FailureText> {
     let feeding = feed(stdin, input);
     tokio::pin!(feeding);
@@ -147,6 +152,9 @@ async fn feed_and_wait<E: Display>(
             fed = &mut feeding, if !is_fed => {
                 fed?;
                 is_fed = true;
+                if let Some(guarded) = guarded {
+                    guarded.end_input();
+                }
             }
         }
     }

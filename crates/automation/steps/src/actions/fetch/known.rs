@@ -26,19 +26,45 @@ pub(super) fn version_of(file: &RemoteFile, contents: Sha256) -> Sha256 {
     if file.modified_ms.is_some() { listed_version(file) } else { contents }
 }
 
+/// The keys of a folder's rows, one for each value of `recursive`. A step uses both, so that changing the setting repeats no file.
+#[derive(Clone, Copy)]
+pub(super) struct FolderSources {
+    pub own: Sha256,
+    pub other: Sha256,
+    pub is_recursive: bool,
+}
+
+impl FolderSources {
+    /// The step's own source comes last, and so wins a tie.
+    pub(super) fn both(&self) -> [Sha256; 2] {
+        [self.other, self.own]
+    }
+
+    /// The latest row for the hash of a path, with its source.
+    pub(super) fn find(&self, state: &State, name: Sha256) -> Option<(Sha256, FetchedFile)> {
+        let row_in = |source: Sha256| state.runs.fetched().get(&(source, name)).map(|row| (source, *row));
+        self.both().into_iter().filter_map(row_in).max_by_key(|(_, row)| row.since_ms)
+    }
+}
+
 pub(super) struct FetchedFiles {
-    pub source: Sha256,
-    /// Keyed by the hash of the path.
-    rows: BTreeMap<Sha256, FetchedFile>,
+    pub sources: FolderSources,
+    /// Each row with its source, keyed by the hash of the path.
+    rows: BTreeMap<Sha256, (Sha256, FetchedFile)>,
 }
 
 impl FetchedFiles {
-    pub(super) fn read(state: &State, source: Sha256) -> Self {
-        Self { source, rows: state.runs.fetched_from(source).collect() }
+    pub(super) fn read(state: &State, sources: FolderSources) -> Self {
+        let mut rows: BTreeMap<_, _> =
+            state.runs.fetched_from(sources.own).map(|(name, row)| (name, (sources.own, row))).collect();
+        for (name, _) in state.runs.fetched_from(sources.other) {
+            rows.extend(sources.find(state, name).map(|latest| (name, latest)));
+        }
+        Self { sources, rows }
     }
 
     pub(super) fn row(&self, path: &str) -> Option<FetchedFile> {
-        self.rows.get(&hash(path)).copied()
+        self.rows.get(&hash(path)).map(|(_, row)| *row)
     }
 
     /// The row of a file that is already stored, as far as its name, size and time show.
@@ -48,12 +74,12 @@ impl FetchedFiles {
 
     /// Whether this file was deleted after it was fetched. A server that caches its listings may still show it.
     pub(super) fn was_deleted(&self, path: &str) -> bool {
-        self.rows.get(&hash(path)).is_some_and(|row| row.fate == RemoteFate::Deleted)
+        self.row(path).is_some_and(|row| row.fate == RemoteFate::Deleted)
     }
 
     /// Whether a file with this name was stored and left at the site, but now has a different time or size.
     pub(super) fn is_renewed(&self, file: &RemoteFile) -> bool {
-        let is_present = self.rows.get(&hash(&file.path)).is_some_and(|row| row.fate == RemoteFate::Present);
+        let is_present = self.row(&file.path).is_some_and(|row| row.fate == RemoteFate::Present);
         is_present && file.modified_ms.is_some() && self.stored(file).is_none()
     }
 
@@ -69,11 +95,18 @@ impl FetchedFiles {
             _ => None,
         };
         let mut changes = Vec::new();
-        for fate in [RemoteFate::Present, RemoteFate::Missing] {
-            let changed = self.rows.iter().filter(|(name, row)| new_fate(name, row) == Some(fate));
-            let changed: Vec<_> = changed.map(|(name, row)| (*name, row.blob)).collect();
-            let change = |files: &[_]| RunChange::SeenAtSite { source: self.source, files: files.to_vec(), fate };
-            changes.extend(changed.chunks(NOTED_MAX).map(change));
+        for source in self.sources.both() {
+            for fate in [RemoteFate::Present, RemoteFate::Missing] {
+                // The rows of a recursive step may belong to subfolders, which this listing lacks.
+                if fate == RemoteFate::Missing && source == self.sources.other && !self.sources.is_recursive {
+                    continue;
+                }
+                let changed =
+                    self.rows.iter().filter(|(name, (key, row))| *key == source && new_fate(name, row) == Some(fate));
+                let changed: Vec<_> = changed.map(|(name, (_, row))| (*name, row.blob)).collect();
+                let change = |files: &[_]| RunChange::SeenAtSite { source, files: files.to_vec(), fate };
+                changes.extend(changed.chunks(NOTED_MAX).map(change));
+            }
         }
         changes
     }

@@ -46,8 +46,8 @@ impl Fetching<'_> {
         OpenDownload { path: file.path.clone(), earlier: Some(earlier) }
     }
 
-    fn latest_row(&self, path: &str) -> Option<FetchedFile> {
-        self.run.state().runs.fetched().get(&(self.known.source, hash(path))).copied()
+    pub(super) fn latest_row(&self, path: &str) -> Option<FetchedFile> {
+        self.known.sources.find(&self.run.state(), hash(path)).map(|(_, row)| row)
     }
 
     /// Whether the cluster has stored this version, and has not deleted it at the site. Without a time, a version proves nothing.

@@ -34,7 +34,7 @@ use flotilla_sites::{Listing, Session, TransferOptions, readable};
 use parking_lot::Mutex;
 
 use self::choice::{Choice, Chosen, HELD_BACK, count_by_marker, keep_stable};
-use self::known::{FetchedFiles, hash};
+use self::known::{FetchedFiles, FolderSources, hash};
 use self::one_file::Setback;
 use self::pace::Pace;
 use self::tally::Tally;
@@ -73,11 +73,14 @@ impl StepRun<'_> {
         let options = self.fetch_options(step)?;
         let event = &self.work.event;
         let created_ms = self.state().partners.accounts().get(&event.account).map_or(0, |row| row.incarnation());
-        let source = hash(&format!("{} {created_ms} {} {} {folder}", event.account, step.site, step.recursive));
+        let source =
+            |recursive: bool| hash(&format!("{} {created_ms} {} {recursive} {folder}", event.account, step.site));
+        let sources =
+            FolderSources { own: source(step.recursive), other: source(!step.recursive), is_recursive: step.recursive };
         let site = step.site.clone();
         let reading = self.computed(move |state, _| {
             let is_store = state.contents.objects_at(&site).all > 0;
-            Ok((!is_store).then(|| Arc::new(FetchedFiles::read(state, source))))
+            Ok((!is_store).then(|| Arc::new(FetchedFiles::read(state, sources))))
         });
         let known = reading.await?.ok_or_else(|| {
             StepFailure::permanent(format!("{} is the bucket of an object store: fetch from another site", step.site))

@@ -158,7 +158,7 @@ impl Fetching<'_> {
         self.begin_download(file, tally);
         self.note_downloads(tally).await?;
         let cause = match self.download(session, file, seen, path).await {
-            Ok(download) => match self.record(&[download], tally).await?.pop().transpose() {
+            Ok(download) => match self.record(session, &[download], tally).await?.pop().transpose() {
                 Ok(taken) => return Ok(taken.flatten()),
                 Err(failure) => failure.into(),
             },

@@ -5,17 +5,19 @@ use flotilla_model::{
     BlobId, Command, EncodedCommand, FetchedFile, FileStored, Protocol, PutCondition, Rejection, RemoteFate, RunChange,
     Sha256,
 };
-use flotilla_sites::RemoteFile;
+use flotilla_sites::{Presence, RemoteFile, Session};
 
 use super::super::StepFailure;
 use super::Fetching;
-use super::known::{hash, version_of};
+use super::known::{hash, listed_version, version_of};
 use super::losses::{FETCHED_ELSEWHERE, OpenDownload};
 use super::one_file::{After, Downloaded, Removal, Taken, refusal};
 use super::tally::Tally;
 
 /// The other half of a log entry is room for the list of downloads.
 const ENTRY_BYTES_MAX: usize = Command::BYTES_MAX / 2;
+const UNDECIDED: &str = "a file with this name, size and time was fetched before, and its checksum is no longer known: \
+                         remove the file at the site, or rename it there if it is new";
 
 /// How a download compares with the file's row.
 enum Novelty {
@@ -28,15 +30,18 @@ enum Novelty {
         version: Sha256,
         may_be_duplicate: bool,
     },
+    /// Storing the file could repeat it, and removing it could lose it.
+    Undecided,
 }
 
-/// `None` if another run was faster.
+/// `None` if the file was not stored. The tally then has the reason.
 pub(super) type Recorded = Result<Option<Taken>, StepFailure>;
 
 impl Fetching<'_> {
     /// Stores the downloads in their order, unless the cluster has the same contents. Returns an outcome for each one.
     pub(super) async fn record(
         &self,
+        session: &Session,
         downloads: &[Downloaded<'_>],
         tally: &mut Tally,
     ) -> Result<Vec<Recorded>, StepFailure> {
@@ -45,7 +50,7 @@ impl Fetching<'_> {
         }
         let (mut novelties, mut commands) = (Vec::new(), Vec::new());
         for download in downloads {
-            let novelty = self.compare(download).await?;
+            let novelty = self.compare(session, download).await?;
             if let Novelty::New { version, .. } = novelty {
                 commands.push(self.storing(download, version));
             }
@@ -75,18 +80,29 @@ impl Fetching<'_> {
         Ok(outcomes)
     }
 
-    async fn compare(&self, download: &Downloaded<'_>) -> Result<Novelty, StepFailure> {
+    async fn compare(&self, session: &Session, download: &Downloaded<'_>) -> Result<Novelty, StepFailure> {
         let (file, sha256) = (download.file, download.stored.sha256);
         let version = if matches!(download.after, After::Unproven(_)) { sha256 } else { version_of(file, sha256) };
-        let Some(row) = self.row(file).filter(|row| [sha256, version_of(file, sha256)].contains(&row.version)) else {
+        // The row of a file without a time may date from before `ignore_times`.
+        let may_match =
+            |row: &FetchedFile| file.modified_ms.is_none() || [sha256, listed_version(file)].contains(&row.version);
+        let Some(row) = self.row(file).filter(may_match) else {
             return Ok(Novelty::New { version, may_be_duplicate: false });
         };
         let earlier = if row.version == sha256 { Some(sha256) } else { self.checksum_of(row.blob).await? };
         if earlier == Some(sha256) {
             return Ok(Novelty::Stored { row, by_contents: version == sha256 });
         }
+        let may_be_duplicate = earlier.is_none() && may_have_version(session, file, row.version).await;
+        // If the site has dropped the file, this download is the only copy.
+        if may_be_duplicate
+            && !matches!(download.after, After::Gone)
+            && matches!(session.presence(file).await, Ok(Presence::Unchanged(_)))
+        {
+            return Ok(Novelty::Undecided);
+        }
         // The cluster would ignore a second file with the row's version.
-        Ok(Novelty::New { version: sha256, may_be_duplicate: earlier.is_none() })
+        Ok(Novelty::New { version: sha256, may_be_duplicate })
     }
 
     fn storing(&self, download: &Downloaded<'_>, version: Sha256) -> Command {
@@ -105,7 +121,7 @@ impl Fetching<'_> {
             started_ms: download.started_ms,
             now_ms: now_ms(),
         };
-        let (source, name, modified_ms) = (self.known.source, hash(&file.path), file.modified_ms);
+        let (source, name, modified_ms) = (self.source_of(file), hash(&file.path), file.modified_ms);
         let encoded = EncodedCommand::new(&Command::from(contents));
         stored.wrap(self.run.command(RunChange::Fetched { source, name, version, modified_ms, file: encoded }))
     }
@@ -127,11 +143,15 @@ impl Fetching<'_> {
         Ok(answers)
     }
 
-    /// Adds a download that the log has accepted to the tally. Returns `None` if another run was faster.
+    /// Adds a download that the log has accepted to the tally. Returns `None` if the file was not stored.
     fn report(&self, download: &Downloaded<'_>, novelty: &Novelty, tally: &mut Tally) -> Option<Taken> {
         let (file, path) = (download.file, &download.file.path);
         tally.end_download(path);
         let blob = match novelty {
+            Novelty::Undecided => {
+                tally.fail(path, UNDECIDED, false);
+                return None;
+            }
             Novelty::Stored { row, by_contents: true } => {
                 tally.unchanged += 1;
                 row.blob
@@ -168,8 +188,13 @@ impl Fetching<'_> {
 
     /// The current row of a file that is not known to be deleted.
     fn row(&self, file: &RemoteFile) -> Option<FetchedFile> {
-        let row = self.run.state().runs.fetched().get(&(self.known.source, hash(&file.path))).copied();
-        row.filter(|row| row.fate != RemoteFate::Deleted)
+        self.latest_row(&file.path).filter(|row| row.fate != RemoteFate::Deleted)
+    }
+
+    /// A file keeps the source that has its row, so that no outdated row stays behind.
+    fn source_of(&self, file: &RemoteFile) -> Sha256 {
+        let sources = &self.known.sources;
+        sources.find(&self.run.state(), hash(&file.path)).map_or(sources.own, |(source, _)| source)
     }
 
     /// A route may have deleted the stored file, but the transfer log keeps its checksum for a while.
@@ -196,13 +221,23 @@ impl Fetching<'_> {
     }
 
     pub(super) async fn note_deleted(&self, files: &[(&RemoteFile, BlobId)]) -> Result<(), StepFailure> {
-        let known = files.iter().filter(|(file, _)| self.row(file).is_some());
-        let files: Vec<_> = known.map(|(file, blob)| (hash(&file.path), *blob)).collect();
-        if files.is_empty() {
-            return Ok(());
+        for source in self.known.sources.both() {
+            let known = files.iter().filter(|(file, _)| self.row(file).is_some() && self.source_of(file) == source);
+            let files: Vec<_> = known.map(|(file, blob)| (hash(&file.path), *blob)).collect();
+            if !files.is_empty() {
+                self.run.change(RunChange::SeenAtSite { source, files, fate: RemoteFate::Deleted }).await?;
+            }
         }
-        self.run.change(RunChange::SeenAtSite { source: self.known.source, files, fate: RemoteFate::Deleted }).await
+        Ok(())
     }
+}
+
+/// Whether the file's size and time fit a remembered version, also if the site now has `ignore_times`.
+async fn may_have_version(session: &Session, file: &RemoteFile, version: Sha256) -> bool {
+    if file.modified_ms.is_some() {
+        return listed_version(file) == version;
+    }
+    matches!(session.stat(&file.path).await, Ok(Some(seen)) if listed_version(&seen) == version)
 }
 
 /// Splits commands into groups that each fit into a log entry.

@@ -42,7 +42,7 @@ impl Fetching<'_> {
             }
         }
         // If this fails too, the log still lists the downloads, so the next attempt names the files.
-        let _ = self.record(&dropped, tally).await;
+        let _ = self.record(session, &dropped, tally).await;
         taken
     }
 
@@ -89,7 +89,7 @@ impl Fetching<'_> {
         let mut taken = Vec::new();
         while !waiting.is_empty() {
             let (chosen, ready) = leading_downloads(waiting);
-            let outcomes = self.record(&ready, tally).await?;
+            let outcomes = self.record(session, &ready, tally).await?;
             for (one, outcome) in chosen.into_iter().zip(outcomes) {
                 let outcome = match outcome {
                     Ok(stored) => Ok(stored),

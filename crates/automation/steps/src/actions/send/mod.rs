@@ -4,6 +4,7 @@
 //! files follow once all files have arrived (`follow_ups`).
 
 mod follow_ups;
+mod permit;
 mod settling;
 mod wave;
 
@@ -17,6 +18,7 @@ use flotilla_routes::{SendPlan, SendStep, SendWait, is_new_generation, settings_
 use flotilla_sites::{BlobHash, Delivery, Session, SiteError, Source, TransferOptions};
 
 use self::follow_ups::TriggerContents;
+use self::permit::GatedSession;
 use self::wave::{WaveEnd, wave_length};
 use super::{Report, StepFailure, StepRun, WAITING_MS_MAX, listed};
 
@@ -199,7 +201,7 @@ impl StepRun<'_> {
         Sending {
             run: self,
             site: &shipment.step.site,
-            session,
+            session: GatedSession::new(session),
             shipment,
             key: self.steps.idempotency_key(&self.work.event, self.index),
             generation: self.state().runs.upload_generation(self.work.event.id),
@@ -251,7 +253,7 @@ impl Shipment<'_> {
 struct Sending<'a> {
     run: &'a StepRun<'a>,
     site: &'a str,
-    session: Session,
+    session: GatedSession,
     shipment: Shipment<'a>,
     key: String,
     /// See [`Delivery::generation`].

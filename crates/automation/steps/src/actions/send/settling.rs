@@ -47,9 +47,9 @@ impl Sending<'_> {
         let (session, delivery, source) = (&self.session, &file.delivery, &*file.source);
         if finding == CommitOutcome::NotDelivered {
             // The mark is still there, but the gate has to judge by the facts of now.
-            self.record(vec![(file.position, DeliveryState::InDoubt)]).await?;
+            let permit = self.mark_in_doubt(std::slice::from_ref(file)).await?;
             let error = match session.stage_again(delivery, source).await {
-                Ok(staged) => match session.commit(staged, source).await {
+                Ok(staged) => match session.commit(permit, staged, source).await {
                     Ok(proof) => return Ok(proof),
                     Err(CommitError::NotDone(error) | CommitError::Unknown(error)) => error,
                 },

@@ -119,11 +119,10 @@ impl Sending<'_> {
             return Ok(proof);
         }
         for (file, staged) in files.iter().zip(ready) {
-            states.push((file.position, DeliveryState::InDoubt));
             commits.push((staged, &*file.source));
         }
-        self.record(std::mem::take(&mut states)).await?;
-        let mut outcomes = Box::pin(self.session.commit_in_order(commits)).await.into_iter();
+        let permit = self.mark_in_doubt(files).await?;
+        let mut outcomes = Box::pin(self.session.commit_in_order(permit, commits)).await.into_iter();
         self.record_data_sets(files).await?;
         let mut refusal = None;
         for file in files {
@@ -171,7 +170,8 @@ impl Sending<'_> {
         Ok(())
     }
 
-    /// Removes the temporary files behind the first one that was not delivered. That file keeps its upload for the next attempt.
+    /// Removes the temporary files behind the first one that was not delivered. That file keeps its upload for the next attempt,
+    /// unless the site has refused to make it visible: no further attempt may ever come.
     async fn withdraw(
         &self,
         files: &[Outgoing],
@@ -182,7 +182,10 @@ impl Sending<'_> {
         let first_failed = upload_errors.keys().chain(failures.keys()).min().copied().unwrap_or(u32::MAX);
         let (mut positions, mut removals) = (Vec::new(), Vec::new());
         for file in files {
-            if file.position > first_failed && known.state_of(file.position) == DeliveryState::NotDelivered {
+            let is_refused = matches!(failures.get(&file.position), Some(StepFailure::Failed { retryable: false, .. }));
+            if (is_refused || file.position > first_failed)
+                && known.state_of(file.position) == DeliveryState::NotDelivered
+            {
                 positions.push(file.position);
                 removals.push(Box::pin(self.session.withdraw(&file.delivery)));
             }

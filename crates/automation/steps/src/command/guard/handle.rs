@@ -1,14 +1,15 @@
-//! The node's end of the pipe to the guard process.
+//! The node's end of the socket to the guard process.
 
-use std::io::{self, Write};
+use std::io;
+use std::os::fd::{BorrowedFd, OwnedFd};
 use std::os::unix::process::CommandExt;
-use std::process::{Child, ChildStdin, Command, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use flotilla_actors::ports::Fence;
 use parking_lot::Mutex;
 
-use super::{GUARD_ARGUMENT, Order, monotonic_ms};
+use super::{GUARD_ARGUMENT, INPUT_ENDED, Order, monotonic_ms, socket};
 
 /// The running executable, even if its file has been replaced since.
 const OWN_PROGRAM: &str = "/proc/self/exe";
@@ -23,8 +24,7 @@ pub struct Guard(Mutex<Option<GuardProcess>>);
 
 struct GuardProcess {
     process: Child,
-    /// Never blocks. An order is shorter than the pipe's atomic write size, so it is written completely or not at all.
-    orders: ChildStdin,
+    orders: OwnedFd,
 }
 
 /// Programs may run while this node's fence is open.
@@ -40,21 +40,16 @@ impl GuardProcess {
         let mut command = Command::new(OWN_PROGRAM);
         // Use a separate process group, so that signals for the node's group do not reach the guard.
         command.arg(GUARD_ARGUMENT).current_dir("/").env_clear().process_group(0);
-        let mut process = command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
-        let orders = process.stdin.take().ok_or(io::ErrorKind::BrokenPipe)?;
-        rustix::io::ioctl_fionbio(&orders, true)?;
+        let (orders, other_end) = socket::pair()?;
+        let process = command.stdin(other_end).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
         Ok(Self { process, orders })
-    }
-
-    fn tell(&self, order: Order) -> io::Result<()> {
-        (&self.orders).write(order.line().as_bytes()).map(drop)
     }
 }
 
 impl Guard {
-    fn tell(&self, order: Order) {
+    fn tell(&self, line: &str, input: Option<BorrowedFd<'_>>) {
         let mut running = self.0.lock();
-        if let Err(error) = tell(&mut running, order) {
+        if let Err(error) = tell(&mut running, line, input) {
             tracing::warn!(%error, "the guard process is unavailable: programs would keep running if this node were killed or frozen");
             if let Some(mut former) = running.take() {
                 // The guard process has exited or accepts no more input. The next order starts a new guard.
@@ -65,12 +60,12 @@ impl Guard {
     }
 }
 
-fn tell(running: &mut Option<GuardProcess>, order: Order) -> io::Result<()> {
+fn tell(running: &mut Option<GuardProcess>, line: &str, input: Option<BorrowedFd<'_>>) -> io::Result<()> {
     let running = match running {
         Some(running) => running,
         None => running.insert(GuardProcess::start()?),
     };
-    running.tell(order)
+    socket::send(&running.orders, line, input)
 }
 
 /// A program that is guarded until this is dropped.
@@ -80,28 +75,34 @@ pub(crate) struct GuardedProgram<'a> {
 }
 
 impl<'a> Limit<'a> {
-    /// Starts guarding `group`, which has just been started.
-    pub(crate) fn begin(self, group: i32) -> GuardedProgram<'a> {
+    /// Starts guarding `group`, which has just been started. `input` stays open until [`GuardedProgram::end_input`].
+    pub(crate) fn begin(self, group: i32, input: Option<BorrowedFd<'_>>) -> GuardedProgram<'a> {
         let guarded = GuardedProgram { limit: self, group };
-        guarded.tell();
+        guarded.tell(input);
         guarded
     }
 }
 
 impl GuardedProgram<'_> {
-    fn tell(&self) {
+    fn tell(&self, input: Option<BorrowedFd<'_>>) {
         // Read the clock first, so that a freeze between the two reads makes the deadline earlier, not later.
         let now_ms = monotonic_ms();
         let left_ms = u64::try_from(self.limit.fence.left().as_millis()).unwrap_or(u64::MAX);
         let until_ms = now_ms.saturating_add(left_ms).saturating_add(GRACE_MS);
-        self.limit.guard.tell(Order { group: self.group, until_ms, is_repeatable: self.limit.is_repeatable });
+        let order = Order { group: self.group, until_ms, is_repeatable: self.limit.is_repeatable };
+        self.limit.guard.tell(&order.line(), input);
+    }
+
+    /// Lets the program see the end of its input.
+    pub(crate) fn end_input(&self) {
+        self.limit.guard.tell(&format!("{INPUT_ENDED}{}", self.group), None);
     }
 
     /// Extends the deadline while the fence is open. Never returns.
     pub(crate) async fn keep(&self) -> std::convert::Infallible {
         loop {
             tokio::time::sleep(TELL_EVERY).await;
-            self.tell();
+            self.tell(None);
         }
     }
 }
@@ -112,7 +113,7 @@ impl Drop for GuardedProgram<'_> {
         if let Some(running) = &*self.limit.guard.0.lock() {
             let ended = Order { group: self.group, until_ms: 0, is_repeatable: self.limit.is_repeatable };
             // If the write fails, the guard has either exited or will kill a group that no longer exists.
-            let _ = running.tell(ended);
+            let _ = socket::send(&running.orders, &ended.line(), None);
         }
     }
 }

@@ -3,11 +3,15 @@
 //!
 //! The guard is a small companion process that starts with the first program. For each program, the node regularly writes a deadline
 //! derived from its fence. When the deadline passes, the guard kills a repeatable program and everything that it started. It suspends any
-//! other program until a new deadline arrives, because the node may still have the lease. When the pipe closes because the node is gone,
+//! other program until a new deadline arrives, because the node may still have the lease. When the socket closes because the node is gone,
 //! the guard kills all programs.
+//!
+//! The guard also keeps each program's input open until the node has written all of it. Otherwise the death of the node would look like the
+//! end of the file.
 
 mod handle;
 mod process;
+mod socket;
 
 pub use handle::Guard;
 pub(crate) use handle::{GuardedProgram, Limit};
@@ -15,6 +19,8 @@ pub use process::guard_commands;
 
 /// The argument that runs the node's executable as the guard.
 pub const GUARD_ARGUMENT: &str = "guard-commands";
+/// Precedes the id of a group whose input is complete.
+const INPUT_ENDED: &str = "input-ended ";
 
 /// A process group and its deadline on the system-wide monotonic clock. A deadline of 0 means that the group has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,9 +31,8 @@ struct Order {
 }
 
 impl Order {
-    /// A line is shorter than the pipe's atomic write size, so lines from several threads do not interleave.
     fn line(self) -> String {
-        format!("{} {} {}\n", self.group, self.until_ms, self.is_repeatable)
+        format!("{} {} {}", self.group, self.until_ms, self.is_repeatable)
     }
 
     fn parse(line: &str) -> Option<Self> {
@@ -51,7 +56,7 @@ mod tests {
     #[test]
     fn orders_survive_a_round_trip() {
         let order = Order { group: 4711, until_ms: 86_400_000, is_repeatable: true };
-        assert_eq!(Order::parse(order.line().trim_end()), Some(order));
+        assert_eq!(Order::parse(&order.line()), Some(order));
         for line in ["", "7", "7 5", "1 5 true", "0 5 true", "-7 5 true", "x 5 true", "7 x true", "7 5 3"] {
             assert_eq!(Order::parse(line), None, "{line:?}");
         }

@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::os::fd::AsFd;
+use std::os::fd::{AsFd, OwnedFd};
 use std::process::ExitCode;
 use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process_group};
-use tokio::io::{AsyncBufReadExt, BufReader};
-use tokio::net::unix::pipe::Receiver;
+use tokio::io::Interest;
+use tokio::io::unix::AsyncFd;
 
-use super::{Order, monotonic_ms};
+use super::{INPUT_ENDED, Order, monotonic_ms, socket};
 
 /// With nothing to guard, the process only waits for orders.
 const NOTHING_TO_DO: Duration = Duration::from_secs(3600);
@@ -78,17 +78,28 @@ pub fn guard_commands<S>(catch_signals: fn() -> io::Result<S>) -> ExitCode {
 async fn guard<S>(catch_signals: fn() -> io::Result<S>) -> io::Result<()> {
     // A stop signal may go to all of the node's processes. The guard ignores it, because it is needed until the node has exited.
     let _deaf = catch_signals()?;
-    let input = Receiver::from_owned_fd(io::stdin().as_fd().try_clone_to_owned()?)?;
-    let mut lines = BufReader::new(input).lines();
+    follow_orders(io::stdin().as_fd().try_clone_to_owned()?).await
+}
+
+async fn follow_orders(orders: OwnedFd) -> io::Result<()> {
+    let orders = AsyncFd::with_interest(orders, Interest::READABLE)?;
+    // The incomplete inputs, by group. If the node dies, they are closed only after the kills.
+    let mut inputs = BTreeMap::<i32, OwnedFd>::new();
     let mut guarded = GuardedGroups::default();
     loop {
         tokio::select! {
             // Read pending orders first: they may extend a deadline that has just passed.
             biased;
-            line = lines.next_line() => match line {
-                Ok(Some(line)) => {
+            message = orders.async_io(Interest::READABLE, socket::receive) => match message {
+                Ok(Some((line, input))) => {
                     if let Some(order) = Order::parse(&line) {
+                        inputs.extend(input.map(|pipe| (order.group, pipe)));
+                        if order.until_ms == 0 {
+                            inputs.remove(&order.group);
+                        }
                         send(guarded.take(order, monotonic_ms()));
+                    } else if let Some(Ok(group)) = line.strip_prefix(INPUT_ENDED).map(str::parse::<i32>) {
+                        inputs.remove(&group);
                     }
                 }
                 Ok(None) | Err(_) => {
@@ -103,7 +114,35 @@ async fn guard<S>(catch_signals: fn() -> io::Result<S>) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::process::ExitStatusExt;
+    use std::process::Stdio;
+
+    use tokio::process::{Child, Command};
+
     use super::*;
+
+    /// Starts a program that succeeds at the end of its input, and closes the node's end of that input.
+    fn start_reader(node: &OwnedFd) -> Child {
+        let mut child = Command::new("cat").stdin(Stdio::piped()).process_group(0).kill_on_drop(true).spawn().unwrap();
+        let input = child.stdin.take().unwrap();
+        let group = child.id().unwrap().cast_signed();
+        let order = Order { group, until_ms: monotonic_ms() + 60_000, is_repeatable: true };
+        socket::send(node, &order.line(), Some(input.as_fd())).unwrap();
+        child
+    }
+
+    #[tokio::test]
+    async fn the_death_of_the_node_does_not_end_an_input() {
+        let (node, orders) = socket::pair().unwrap();
+        let mut interrupted = start_reader(&node);
+        let mut complete = start_reader(&node);
+        socket::send(&node, &format!("{INPUT_ENDED}{}", complete.id().unwrap()), None).unwrap();
+        let following = tokio::spawn(follow_orders(orders));
+        assert!(complete.wait().await.unwrap().success());
+        drop(node);
+        following.await.unwrap().unwrap();
+        assert_eq!(interrupted.wait().await.unwrap().signal(), Some(9));
+    }
 
     #[test]
     fn groups_are_killed_at_their_deadline_unless_it_is_extended() {
