@@ -122,7 +122,7 @@ pub struct DecideRequest {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub attempt: Option<u32>,
     /// The `copies` of the hold that you have reviewed. A release that would repeat a different number of deliveries is refused. Default:
-    /// the present number, if these deliveries preceded the hold of a guard; other repetitions need this field.
+    /// the present number, if these deliveries preceded the hold; other repetitions need this field.
     /// A rejection ignores this field.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub copies: Option<u32>,

@@ -8,8 +8,7 @@ use flotilla_api::{
     HoldDecisionView, HoldView, from_ms,
 };
 use flotilla_model::{
-    AccountName, DecisionRequest, EventAction, EventId, EventRecord, Hold, NameScope, State, Transfer, TransferId,
-    gate, holds,
+    AccountName, DecisionRequest, EventAction, EventId, EventRecord, Hold, State, Transfer, TransferId, gate, holds,
 };
 
 use super::event_operations::{Exclusions, ManyDone, OneDone, change_many_except, change_one};
@@ -107,10 +106,10 @@ async fn decide_one(
 fn why_ambiguous(state: &State, event: &EventRecord, request: &DecideRequest) -> Option<String> {
     let hold = state.runs.hold(event.id)?;
     let copies = gate::earlier_copies(state, event).count;
-    let cause = if request.attempt.is_none() && may_have_been_decided(state, event, hold) {
-        "may have been held and decided before"
-    } else if request.copies.is_none() && copies > 0 && copies_at_start(state, event, hold) != Some(copies as usize) {
-        "would repeat a delivery that may be newer than its hold"
+    let cause = if request.attempt.is_none() && gate::was_released_before(state, event) {
+        "was held and released before"
+    } else if request.copies.is_none() && copies > 0 && gate::has_new_copies(state, event) {
+        "would repeat a delivery that is newer than its hold"
     } else {
         return None;
     };
@@ -120,29 +119,6 @@ fn why_ambiguous(state: &State, event: &EventRecord, request: &DecideRequest) ->
         "event {id} {cause}: read 'flotilla queue show {id}', then release it alone with --attempt {attempt} --copies {copies} \
          (in REST, the fields attempt and copies)"
     ))
-}
-
-/// Without the rows of its files, only the first attempt of a run is known to have had no earlier hold.
-fn may_have_been_decided(state: &State, event: &EventRecord, hold: &Hold) -> bool {
-    let is_decided = |other: &Hold| other.decision.is_some() && [event.id, event.run_id()].contains(&other.event);
-    let is_first = hold.attempt <= 1 && event.id == event.run_id();
-    let mut rows = holds::transfers_held_by(state, event).into_iter().map(|id| state.transfer(id));
-    !is_first && rows.any(|row| row.is_none_or(|row| row.holds().iter().any(is_decided)))
-}
-
-/// The number of sites and accounts that had the earlier file when a guard named it. `None` if that file's row is gone, or shows a
-/// later delivery.
-fn copies_at_start(state: &State, event: &EventRecord, hold: &Hold) -> Option<usize> {
-    event.route.steps.get(hold.step as usize).filter(|step| step.kind() == "guard")?;
-    let earlier = state.transfer(hold.earlier?)?;
-    let mut arrivals: Vec<_> = earlier.receivers().iter().map(|one| (one.account.as_str(), one.at_ms)).collect();
-    for name in earlier.names() {
-        if let NameScope::Site { site, sent_ms, .. } = &name.place {
-            arrivals.push((site.as_str(), (*sent_ms)?));
-        }
-    }
-    let recipients: BTreeSet<_> = arrivals.iter().map(|(recipient, _)| recipient).collect();
-    arrivals.iter().all(|(_, at_ms)| *at_ms < hold.since_ms).then_some(recipients.len())
 }
 
 async fn decide_many(

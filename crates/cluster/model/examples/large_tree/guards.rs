@@ -1,10 +1,10 @@
-//! Measures the memory of guards, and their decisions while it is full.
+//! Measures the memory of guarded files, including their standings and deliveries, and the decisions of a full guard.
 
 use std::time::Instant;
 
 use flotilla_model::{
-    AccountName, ActionKind, ChangeRun, Claim, Command, Complete, EventId, GuardCheck, GuardedFile, NodeId, Outcome,
-    RunChange, SessionId, State, Step, WorkEnd, WorkResult, WorkerId,
+    AccountName, ActionKind, ChangeRun, Claim, Command, Complete, DeliveryState, EventId, GuardCheck, GuardedFile,
+    Integration, NodeId, Outcome, PutIntegration, RunChange, SessionId, State, Step, WorkEnd, WorkResult, WorkerId,
 };
 
 use crate::cluster::{Cluster, Failure, NOW_MS};
@@ -12,19 +12,14 @@ use crate::resident_mb;
 
 const NODE: NodeId = NodeId(1);
 const SESSION: SessionId = SessionId(1);
-const PERIOD_MS: u64 = 30 * 86_400_000;
-/// The memory is filled by runs of this many files, which is much faster than single uploads.
-const RUN_FILES: usize = 1000;
+const HOUR_MS: u64 = 3_600_000;
+const PERIOD_MS: u64 = 30 * 24 * HOUR_MS;
 const DECISIONS: usize = 10_000;
 const ACCOUNTS: usize = 20;
 
-fn name(number: usize) -> String {
-    format!("in/PAIN001_20270105_{number:05}.xml")
-}
-
 /// Uploads a file, and leases its event.
 fn begin(cluster: &mut Cluster, account: &AccountName) -> Result<EventId, Failure> {
-    cluster.store(account, &name(0))?;
+    cluster.store(account, "in/PAIN001_20270105_00001.xml")?;
     let claim = Command::Queue(Claim { node: NODE, session: SESSION, count: 1, steal_after_ms: 0, now_ms: NOW_MS });
     let Outcome::Claimed { leases, .. } = cluster.state.apply(&claim)? else { return Err("no answer".into()) };
     Ok(leases.first().ok_or("no event")?.0)
@@ -35,8 +30,8 @@ fn change(event: EventId, step: usize, change: RunChange) -> Command {
     Command::Runs(ChangeRun(ChangeRun { event, attempt: 1, node: NODE, session: SESSION, step, change, now_ms }))
 }
 
-fn guard(ids: std::ops::Range<usize>, compares_contents: bool) -> RunChange {
-    let files = ids.map(|number| GuardedFile { id: Some(format!("MSG-{number}")), ..GuardedFile::default() }).collect();
+fn guard(number: usize, compares_contents: bool) -> RunChange {
+    let files = vec![GuardedFile { id: Some(format!("MSG-{number}")), ..GuardedFile::default() }];
     RunChange::Guard(Box::new(GuardCheck { period_ms: PERIOD_MS, compares_contents, files, ..GuardCheck::default() }))
 }
 
@@ -46,23 +41,27 @@ fn finish(state: &mut State, event: EventId) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Lets each account remember the ids of its share of the files. Returns the last account.
+/// Lets each account guard and send its share of the files, each of which replaces the one before. Returns the last account.
 fn fill(cluster: &mut Cluster, files: usize) -> Result<AccountName, Failure> {
-    let (runs, mut last) = (files / ACCOUNTS / RUN_FILES, None);
-    for number in 0..ACCOUNTS {
+    let integration = Integration { kind: Integration::SITE.to_owned(), ..Integration::default() };
+    cluster
+        .apply(&PutIntegration { name: "host".parse()?, integration, expected_version: None, now_ms: NOW_MS }.into())?;
+    let steps = [(ActionKind::Guard, "{}"), (ActionKind::Send, r#"{"site":"host"}"#)];
+    let steps = steps.map(|(kind, settings)| Step::Action { kind, settings: settings.to_owned() });
+    let mut last = None;
+    for number in 1..=ACCOUNTS {
         let account = cluster.add_account(&format!("payer{number:03}"))?;
-        let stored = (1..=RUN_FILES).map(|number| cluster.store(&account, &name(number)));
-        let select = RunChange::Select { files: stored.collect::<Result<_, _>>()?, adds: false };
-        let steps = vec![Step::Action { kind: ActionKind::Guard, settings: "{}".to_owned() }];
-        cluster.apply(&Command::put_file_route(account.clone(), steps))?;
+        cluster.apply(&Command::put_file_route(account.clone(), steps.to_vec()))?;
         // A millisecond has a million slots, and the search for a free one beyond them is slow.
-        cluster.apply(&Command::Tick { now_ms: NOW_MS + number as u64 })?;
-        let event = begin(cluster, &account)?;
-        cluster.apply(&change(event, 0, select))?;
-        for run in 0..runs {
-            cluster.state.apply(&change(event, run + 1, guard(run * RUN_FILES..(run + 1) * RUN_FILES, false)))?;
+        cluster.apply(&Command::Tick { now_ms: NOW_MS + number as u64 * HOUR_MS })?;
+        for file in 0..files / ACCOUNTS {
+            let event = begin(cluster, &account)?;
+            cluster.state.apply(&change(event, 0, guard(file, false)))?;
+            for stage in [DeliveryState::InDoubt, DeliveryState::Delivered] {
+                cluster.state.apply(&change(event, 1, RunChange::Deliveries { files: vec![(0, stage)] }))?;
+            }
+            finish(&mut cluster.state, event)?;
         }
-        finish(&mut cluster.state, event)?;
         last = Some(account);
     }
     Ok(last.ok_or("no account")?)
@@ -78,7 +77,7 @@ pub(crate) fn measure(files: usize) -> Result<(), Failure> {
     let mut times = Vec::new();
     for number in files..files + DECISIONS {
         let event = begin(&mut cluster, &account)?;
-        let (command, started) = (change(event, 0, guard(number..number + 1, true)), Instant::now());
+        let (command, started) = (change(event, 0, guard(number, true)), Instant::now());
         cluster.apply(&command)?;
         times.push(started.elapsed());
         finish(&mut cluster.state, event)?;
@@ -90,7 +89,7 @@ pub(crate) fn measure(files: usize) -> Result<(), Failure> {
     cluster.state.encode_snapshot(&mut snapshot)?;
     println!("write a snapshot of {} MB: {:.1?}", snapshot.len() / 1_000_000, started.elapsed());
     let (started, before) = (Instant::now(), cluster.state.guards.usage().files);
-    cluster.apply(&Command::Tick { now_ms: NOW_MS + PERIOD_MS })?;
+    cluster.apply(&Command::Tick { now_ms: NOW_MS + HOUR_MS + PERIOD_MS })?;
     println!("a tick that expires {} files: {:.1?}", before - cluster.state.guards.usage().files, started.elapsed());
     drop(cluster);
     let started = Instant::now();

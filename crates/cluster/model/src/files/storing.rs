@@ -20,7 +20,7 @@ use crate::state::State;
 use crate::transfers::{self, NameBound, Transfer, TransferState, Undelivered};
 use crate::{
     BlobTaken, FileStored, NoSuchAccount, NoSuchFile, PathIsFolder, PutCondition, QuotaBytes, QuotaFiles, StoreFile,
-    legacy, partners, uploads,
+    gate, legacy, partners, uploads,
 };
 
 /// Some clients create an empty file before sending its contents. Processing of an empty upload waits this long for the contents.
@@ -205,9 +205,14 @@ pub(crate) fn record_file(state: &mut State, command: &FileStored, target: FileT
     if let Some(former) = former.as_ref().filter(|former| former.length == 0 || way == WayIn::Append) {
         routes::hand_over_mark(state, former, transfer);
     }
+    let growing = gate::GrowingFile { upload: command, transfer, route: plan.route() };
     if let Some(beginning) = former.as_ref().filter(|_| way == WayIn::Append) {
-        crate::gate::note_continuation(state, account, beginning, transfer, *blob);
+        growing.note_beginning(state, beginning);
     }
+    if is_full_block {
+        growing.note_open_end(state);
+    }
+    gate::note_guest_file(state, &row);
     let (replaced, properties) = (former.is_some(), former.and_then(|former| former.properties));
     let (blob, length, sha256, arrived_ms) = (*blob, *length, *sha256, *now_ms);
     let file =
@@ -352,7 +357,7 @@ pub(super) fn remove_file(
     if expected.is_some_and(|expected| expected != file.sha256) {
         return Err(Rejection::ConditionFailed);
     }
-    crate::gate::withdraw_file(state, account, path, &file);
+    gate::withdraw_file(state, account, path, &file);
     drop_file(state, account, path);
     Ok(Outcome::Done)
 }

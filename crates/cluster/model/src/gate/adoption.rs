@@ -34,6 +34,7 @@ impl Gate {
 pub(crate) fn begin_adoption(state: &mut State) {
     let adoption = Adoption { last_transfer: state.last_transfer(), next_transfer: TransferId(0), next_slot: 0 };
     state.gate.adoption.insert((), adoption);
+    crate::guards::begin_import_adoption(state);
     continue_adoption(state);
 }
 
@@ -55,7 +56,7 @@ pub(crate) fn continue_adoption(state: &mut State) {
             if judged.transfer <= adoption.last_transfer && !is_shared(judged.transfer) {
                 adopt_guarded(state, judged);
             }
-        } else {
+        } else if !crate::guards::adopt_imports(state) {
             state.gate.adoption.remove(&());
             return;
         }
@@ -65,6 +66,9 @@ pub(crate) fn continue_adoption(state: &mut State) {
 
 /// Stores the holds and the bar that a row from another release or another site implies.
 pub(crate) fn adopt_transfer(state: &mut State, file: TransferId) {
+    if let Some(upload) = state.transfer(file).filter(|row| row.protocol == crate::Protocol::Link).cloned() {
+        super::note_guest_file(state, &upload);
+    }
     let Some(row) = state.transfer(file).filter(|_| super::is_active(state)) else { return };
     let bar = crate::holds::inferred_bar(state, row);
     let runs = row.event.into_iter().chain(row.open_runs());
@@ -78,7 +82,7 @@ pub(crate) fn adopt_transfer(state: &mut State, file: TransferId) {
         standing.add_contents(contents);
         for event in holders {
             if standing.holds.iter().all(|hold| hold.event != event) {
-                standing.holds.push(OpenHold { event, objections: BTreeSet::new() });
+                standing.holds.push(OpenHold { event, objections: BTreeSet::new(), copies: 0 });
             }
         }
     });

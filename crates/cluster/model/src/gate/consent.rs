@@ -31,9 +31,9 @@ pub fn has_guarded_file(state: &State, event: &EventRecord) -> bool {
 
 pub(crate) fn note_hold(state: &mut State, event: &EventRecord) {
     if is_active(state) {
-        let hold = OpenHold { event: event.id, objections: BTreeSet::new() };
         for file in track(state, event) {
-            state.gate.change_standing(file, |row| row.holds.push(hold.clone()));
+            let hold = OpenHold { event: event.id, objections: BTreeSet::new(), copies: copies_of(state, file, event) };
+            state.gate.change_standing(file, |row| row.holds.push(hold));
         }
     }
 }
@@ -44,9 +44,9 @@ pub(super) fn note_objections(state: &mut State, event: EventId, all: impl Itera
         by_file.entry(file).or_default().insert(objection);
     }
     for (file, objections) in by_file {
-        state.gate.change_standing(file, |row| {
-            row.holds.retain(|hold| hold.event != event);
-            row.holds.push(OpenHold { event, objections });
+        state.gate.change_standing(file, |row| match row.holds.iter_mut().rfind(|hold| hold.event == event) {
+            Some(hold) => hold.objections = objections,
+            None => row.holds.push(OpenHold { event, objections, copies: 0 }),
         });
     }
 }
@@ -57,12 +57,17 @@ fn objections_to(state: &State, file: TransferId, event: EventId) -> impl Iterat
 }
 
 /// The files for which the gate holds a schedule's run. A rejection spares the others, which the next run takes.
-pub(crate) fn objected_files(state: &State, event: &EventRecord, all: &[TransferId]) -> Option<Vec<TransferId>> {
+pub(crate) fn objected_files(state: &State, event: &EventRecord) -> Option<Vec<TransferId>> {
     state.queue.events().get(&event.run_id()).filter(|run| matches!(run.kind, crate::EventKind::Scheduled { .. }))?;
-    let objected: Vec<_> =
-        all.iter().copied().filter(|file| objections_to(state, *file, event.id).next().is_some()).collect();
-    // Without a row, nothing would show the hold.
-    objected.iter().any(|file| state.transfers.contains(file)).then_some(objected)
+    let mut objected = transfers_of_run(state, event);
+    objected.retain(|file| objections_to(state, *file, event.id).next().is_some());
+    if objected.is_empty() {
+        return None;
+    }
+    // The run's own row shows the hold of files that have none.
+    objected.extend(state.runs.run_notes(event.id).and_then(|notes| notes.row));
+    objected.sort_unstable();
+    Some(objected)
 }
 
 /// The objections that the recorded deliveries of a guarded file and of its twins would raise now.
@@ -81,6 +86,25 @@ fn repetitions_of(state: &State, file: TransferId, run: EventId) -> Vec<Objectio
     counts.retain(|_, count| *count > 0);
     objections.extend(counts.into_iter().map(|(to, count)| Objection::Copies { recipient: to.clone(), count }));
     objections
+}
+
+fn copies_of(state: &State, file: TransferId, event: &EventRecord) -> u32 {
+    let repetitions = repetitions_of(state, file, event.run_id()).into_iter();
+    repetitions.map(|one| if let Objection::Copies { count, .. } = one { count } else { 1 }).sum()
+}
+
+/// Whether a copy has been delivered since the event's hold began, so that a person may not know of it.
+pub fn has_new_copies(state: &State, event: &EventRecord) -> bool {
+    transfers_held_by(state, event).into_iter().any(|file| {
+        let mut holds = state.gate.standings.get(&file).into_iter().flat_map(|row| &row.holds);
+        holds.any(|hold| hold.event == event.id && hold.copies != copies_of(state, file, event))
+    })
+}
+
+/// Whether the event's run has had an earlier hold, for which a late request may be meant.
+pub fn was_released_before(state: &State, event: &EventRecord) -> bool {
+    let mut rows = transfers_of_run(state, event).into_iter().filter_map(|file| state.gate.standings.get(&file));
+    rows.any(|row| row.released_run == Some(event.run_id()))
 }
 
 /// The readers of `event` may not know the recipients of another account.
@@ -118,11 +142,10 @@ pub fn earlier_copies(state: &State, event: &EventRecord) -> EarlierCopies {
     let mut related = BTreeSet::new();
     let mut is_twin = false;
     for file in files.iter().copied().filter(|file| gate.standings.contains(file)) {
-        let repetitions = repetitions_of(state, file, event.run_id()).into_iter();
-        let count: u32 = repetitions.map(|one| if let Objection::Copies { count, .. } = one { count } else { 1 }).sum();
+        let count = copies_of(state, file, event);
         let is_objected = objections_to(state, file, event.id).any(Objection::needs_single_release);
         copies.count = copies.count.saturating_add(count.max(u32::from(is_objected)));
-        related.extend(gate.twins_of(file).into_iter().chain([file]));
+        related.extend(gate.twins_of(file).into_iter().chain([file]).filter(|one| !is_shared(*one)));
         is_twin |= gate.families_of(file).any(|family| gate.families_of(earlier).any(|other| other == family));
     }
     if is_twin && gate.is_guarded(earlier) && fate_in_words(state, earlier, event).is_empty() {
@@ -181,10 +204,14 @@ pub(crate) fn note_release(state: &mut State, event: &EventRecord, hold: &crate:
         state.gate.change_standing(file, |row| {
             row.holds.retain(|hold| hold.event != event.id);
             row.is_withdrawn &= !overruled.remove(&Objection::Withdrawn);
+            if overruled.remove(&Objection::Unfinished) {
+                row.next_block_due_ms = None;
+            }
             if overruled.remove(&Objection::Unchecked) {
                 row.bar.take_if(|bar| matches!(bar, Bar::Unchecked { .. }));
             }
             row.consents.extend(overruled);
+            row.released_run = Some(event.run_id());
         });
     }
 }

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::Gate;
 use super::flights::end_flights;
 use super::passage::Recipient;
+use super::standing::is_shared;
 use crate::ids::{EventId, TransferId};
 use crate::named::is_default;
 use crate::queue::{EventEnd, EventRecord};
@@ -88,7 +89,9 @@ impl Gate {
     fn close_records(&mut self, file: TransferId, run: &EventRecord, end: RunEnd) {
         let forgets = end == RunEnd::Completed && !self.is_guarded(file);
         for (key, record) in self.records_of(file).map(|(key, row)| (key.clone(), row.clone())).collect::<Vec<_>>() {
-            if forgets && record.is_of_schedule(run) {
+            // The imported files of all accounts share their number.
+            let is_finished = if is_shared(file) { record.run == run.id } else { record.is_of_schedule(run) };
+            if forgets && is_finished {
                 self.deliveries.remove(&key);
             } else if record.run == run.id && record.end.is_none() {
                 self.deliveries.insert(key, DeliveryRecord { end: Some(end), ..record });
@@ -98,7 +101,7 @@ impl Gate {
 
     fn forget_if_blank(&mut self, file: TransferId) {
         let Some(row) = self.standings.get(&file) else { return };
-        let has_verdict = row.is_guarded || row.bar.is_some() || row.is_withdrawn;
+        let has_verdict = row.is_guarded || row.bar.is_some() || row.is_withdrawn || row.has_facts_of_arrival();
         let is_related = !row.families.is_empty() || self.members(file).next().is_some();
         let has_deliveries = self.records_of(file).next().is_some() || self.flights_of_file(file).next().is_some();
         if !has_verdict && !is_related && !has_deliveries && row.holds.is_empty() && row.consents.is_empty() {

@@ -9,7 +9,7 @@ use super::Gate;
 use super::copies::{DeliveryKey, DeliveryRecord, RunEnd, ScheduledWork};
 use super::passage::{Departure, Passage, Recipient};
 use super::places::{SitePlace, note_version};
-use super::standing::{is_shared, track};
+use super::standing::track;
 use crate::ids::{EventId, Sha256, TransferId};
 use crate::indexed_table::IndexedRow;
 use crate::named::is_default;
@@ -62,7 +62,7 @@ pub(super) enum LeftOut {
 pub(super) enum FlightTerm {
     File(TransferId),
     Place(Sha256),
-    /// A file is due to replace the one at this place.
+    /// A file is due at this place.
     Line(Sha256),
 }
 
@@ -71,9 +71,9 @@ impl IndexedRow for Flight {
 
     fn terms(&self) -> impl Iterator<Item = FlightTerm> {
         let files = self.records.iter().filter(|_| self.stage == FlightStage::Begun);
-        let place = self.place.and_then(|place| match self.stage {
-            FlightStage::Due => place.replaces.then_some(FlightTerm::Line(place.digest)),
-            _ => Some(FlightTerm::Place(place.digest)),
+        let place = self.place.map(|place| match self.stage {
+            FlightStage::Due => FlightTerm::Line(place.digest),
+            _ => FlightTerm::Place(place.digest),
         });
         files.map(|key| FlightTerm::File(key.file)).chain(place)
     }
@@ -90,7 +90,7 @@ impl Gate {
         self.flights.with(FlightTerm::File(file))
     }
 
-    fn flights_of(&self, event: EventId) -> impl Iterator<Item = (&FlightKey, &Flight)> {
+    pub(super) fn flights_of(&self, event: EventId) -> impl Iterator<Item = (&FlightKey, &Flight)> {
         self.flights.range(FlightKey { event, step: 0, position: 0 }..).take_while(move |(key, _)| key.event == event)
     }
 
@@ -108,16 +108,16 @@ impl Passage<'_> {
     pub(super) fn flight_of(&self, departure: &Departure) -> Option<(FlightKey, Flight)> {
         let key = self.key_at(departure.position);
         let recipient = departure.recipient.as_ref()?;
-        let schedule = self.scheduled_work().filter(|_| !self.handles_failure());
+        let schedule = self.scheduled_work_at(key.position).filter(|_| !self.handles_failure());
         let mut files = self.transfers_at(key.position);
-        files.retain(|file| self.state.gate.is_guarded(*file) || (schedule.is_some() && !is_shared(*file)));
+        files.retain(|file| self.state.gate.is_guarded(*file) || (schedule.is_some() && *file != TransferId(0)));
         let place = self.state.gate.flights.get(&key).and_then(|flight| flight.place);
         if files.is_empty() && place.is_none() {
             return None;
         }
         let part = self.part_at(key.position);
         let records = files.into_iter().map(|file| DeliveryKey { file, recipient: recipient.clone(), part }).collect();
-        Some((key, Flight { stage: FlightStage::Begun, records, schedule: schedule.cloned(), place }))
+        Some((key, Flight { stage: FlightStage::Begun, records, schedule, place }))
     }
 }
 
@@ -178,8 +178,11 @@ pub(crate) fn note_arrivals(state: &mut State, event: &EventRecord, step: u32, p
     }
 }
 
-/// Forgets the paths of the files that are still due, because a retry may use other ones.
+/// Forgets the paths of the files that are still due, because a retry may use other ones. A step that owes a trigger keeps its claim to them.
 pub(crate) fn forget_places(state: &mut State, event: EventId) {
+    if state.gate.flights_of(event).any(|(_, flight)| flight.stage == FlightStage::Arrived) {
+        return;
+    }
     let due = state.gate.flights_of(event).filter(|(_, flight)| flight.stage == FlightStage::Due);
     for key in due.map(|(key, _)| *key).collect::<Vec<_>>() {
         state.gate.flights.remove(&key);

@@ -3,6 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `standing`, `verdicts` | the facts of a file, and how checks, guards and partners change them |
+//! | `continuations` | files that arrive by appending, or in blocks |
 //! | `passage` | a step at the gate: its run, its files and their recipients |
 //! | `admission` | the commands that must pass, and the effects of a closed gate |
 //! | `ruling`, `objection` | the gate's questions, and the reasons for a hold |
@@ -15,6 +16,7 @@
 mod admission;
 mod adoption;
 mod consent;
+mod continuations;
 mod copies;
 mod expiry;
 mod flights;
@@ -36,18 +38,20 @@ use crate::table::Table;
 pub(crate) use admission::{DeliveryPermit, admit_call, admit_change, admit_publication};
 pub use admission::{is_closed, must_record_call};
 pub(crate) use adoption::{adopt_transfer, begin_adoption, continue_adoption, note_unseen_run};
-pub use consent::{EarlierCopies, earlier_copies, has_guarded_file};
+pub use consent::{EarlierCopies, earlier_copies, has_guarded_file, has_new_copies, was_released_before};
 pub(crate) use consent::{
     has_no_further_objection, note_hold, note_rejection, note_release, objected_files, replace_file,
 };
+pub(crate) use continuations::GrowingFile;
 pub(crate) use copies::end_run;
 pub(crate) use expiry::{EXAMINED_PER_TICK, expire};
 pub use flights::left_out;
 pub(crate) use flights::{doubt_flights, end_calls, forget_places, note_arrivals, note_send_state};
 pub(crate) use places::note_places;
 pub(crate) use standing::{Bar, note_results, note_selection};
+pub use verdicts::is_withheld_from;
 pub(crate) use verdicts::{
-    checks_of, is_withheld, note_checks, note_continuation, note_guard, note_lost_name, note_resubmission,
+    checks_of, is_withheld, note_checks, note_guard, note_guest_file, note_lost_name, note_resubmission,
     note_unchecked_name, withdraw_file, withdraw_folder,
 };
 
@@ -86,12 +90,23 @@ impl Gate {
         self.standings.get(&file).is_some_and(|row| row.is_guarded && row.bar.is_none())
     }
 
+    pub(crate) fn is_unasked(&self, file: TransferId) -> bool {
+        self.standings.get(&file).is_some_and(|row| row.is_unasked)
+    }
+
+    pub(crate) fn received_ms(&self, file: TransferId) -> Option<u64> {
+        self.standings.get(&file)?.received_ms
+    }
+
     fn is_guarded(&self, file: TransferId) -> bool {
         self.standings.get(&file).is_some_and(|row| row.is_guarded)
     }
 
     pub(crate) fn redate(&mut self, by: Correction) {
-        self.standings.change_all(|row| by.redate(&mut row.since_ms));
+        self.standings.change_all(|row| {
+            by.redate(&mut row.since_ms);
+            row.received_ms.iter_mut().chain(&mut row.next_block_due_ms).for_each(|at_ms| by.redate(at_ms));
+        });
     }
 }
 

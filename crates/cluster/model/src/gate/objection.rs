@@ -39,12 +39,29 @@ pub(super) enum Objection {
     CutOff {
         at_ms: u64,
     },
+    Expired {
+        account: AccountName,
+        at_ms: u64,
+    },
+    /// The file was made by appending to this one, whose deliveries have no records.
+    Continues {
+        file: TransferId,
+    },
+    /// The last block of the file has not come.
+    Unfinished,
 }
 
 impl Objection {
     /// Whether only a decision about this one hold can overrule the objection.
     pub(super) fn needs_single_release(&self) -> bool {
-        matches!(self, Self::Copies { .. } | Self::UnknownCopy { .. } | Self::LaterVersion { .. } | Self::Refused)
+        matches!(
+            self,
+            Self::Copies { .. }
+                | Self::UnknownCopy { .. }
+                | Self::LaterVersion { .. }
+                | Self::Continues { .. }
+                | Self::Refused
+        )
     }
 
     /// The other file that a person should look at, which may be the held one itself.
@@ -57,7 +74,8 @@ impl Objection {
                 delivered.or_else(|| gate.families_of(held).next())
             }
             Self::UnknownCopy { file } | Self::LaterVersion { file } => Some(*file),
-            Self::Refused => Some(held),
+            Self::Continues { file } if *file != TransferId::IMPORTED => Some(*file),
+            Self::Continues { .. } | Self::Refused => Some(held),
             _ => None,
         }
     }
@@ -81,6 +99,18 @@ impl Objection {
             Self::Withdrawn => format!("{path} was deleted from its sender's folder before this delivery"),
             Self::Disabled { account, .. } => format!("the account {account} was disabled before this delivery"),
             Self::Removed { account } => format!("the account {account} was removed before this delivery"),
+            Self::Expired { account, at_ms } => {
+                format!("the account {account} expired at {}, before this delivery", in_utc(*at_ms))
+            }
+            Self::Continues { file: TransferId::IMPORTED } => {
+                format!("{path} continues an imported file, whose contents may already have been delivered")
+            }
+            Self::Continues { file } => {
+                format!("{path} continues transfer {file}, whose contents it would deliver again")
+            }
+            Self::Unfinished => {
+                format!("{path} may be incomplete: it was sent in blocks, and no short block has ended it")
+            }
             Self::CutOff { at_ms } => {
                 format!("step {} had not finished by the cut-off at {}", passage.index + 1, in_utc(*at_ms))
             }

@@ -96,7 +96,9 @@ impl<'a> Passage<'a> {
         let run = state.queue.events().get(&event.run_id()).unwrap_or(event);
         let passage = Self { state, event, run, index, step, files, terms, scheduled_work: OnceCell::new() };
         // Other failure steps report the failure or put the file aside, which must work for any file.
-        (passage.terms.is_some() || !passage.handles_failure()).then_some(passage)
+        let is_fallback =
+            || passage.terms.is_some() || (step.kind() == "publish" && super::has_guarded_file(state, event));
+        (!passage.handles_failure() || is_fallback()).then_some(passage)
     }
 
     pub(super) fn handles_failure(&self) -> bool {
@@ -140,10 +142,34 @@ impl<'a> Passage<'a> {
             .as_ref()
     }
 
+    /// An imported file has no number of its own, so only its contents show that it is the one that an earlier run has delivered.
+    pub(super) fn scheduled_work_at(&self, position: u32) -> Option<ScheduledWork> {
+        let mut work = self.scheduled_work()?.clone();
+        let file = &self.files[position as usize].file;
+        if file.transfer == TransferId::IMPORTED {
+            work.steps ^= short_digest_of(&file.sha256.to_string());
+        }
+        Some(work)
+    }
+
     /// Tells the parts of one received file apart, and the steps of one route. Steps that deliver nothing may be added between two runs.
     pub(super) fn part_at(&self, position: u32) -> u64 {
         let earlier = self.event.route.steps[..self.index as usize].iter().filter(|step| step.is_delivery()).count();
-        short_digest_of(&format!("{earlier}/{}", self.files[position as usize].file.path))
+        let file = &self.files[position as usize].file;
+        let owner = if file.transfer == TransferId::IMPORTED { self.run.account.as_str() } else { "" };
+        short_digest_of(&format!("{earlier}{owner}/{}", file.path))
+    }
+
+    /// Whether a longer version of a file would bring its earlier lines again. A webhook only announces the file.
+    pub(super) fn adds_copy(&self) -> bool {
+        match self.step {
+            Step::Webhook(_) => false,
+            Step::Publish { replaces, .. } => !replaces,
+            Step::Action { settings, .. } => {
+                serde_json::from_str::<serde_json::Value>(settings).unwrap_or_default()["replaces"] != true
+            }
+            _ => true,
+        }
     }
 
     /// Whether the step can do its work without one of its files. A trigger or a command would announce a file that has not come.

@@ -1,5 +1,7 @@
 //! Paths at sites for which the order matters: a file replaces the one before it, or a trigger announces the last one.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::copies::RunEnd;
@@ -96,6 +98,10 @@ pub(super) fn note_version(state: &mut State, event: &EventRecord, place: &SiteP
     }
 }
 
+fn has_begun(state: &State, event: EventId, step: u32) -> bool {
+    state.runs.deliveries(event, step) != crate::Deliveries::default()
+}
+
 fn owes_trigger(state: &State, event: &EventRecord, key: &FlightKey) -> bool {
     let files = state.runs.files().get(&event.id).map_or(1, Vec::len) as u32;
     let trigger = SendFollowUp::Trigger.position(key.position, files);
@@ -109,8 +115,12 @@ impl Judge<'_> {
         let Some(place) = state.gate.flights.get(&self.passage.key_at(position)).and_then(|own| own.place) else {
             return;
         };
+        let is_first = self.searched_places.is_empty();
         if !self.searched_places.insert(place.digest) {
             return;
+        }
+        if is_first && place.has_trigger {
+            self.examine_set();
         }
         for (key, flight) in state.gate.flights.with(FlightTerm::Place(place.digest)) {
             let Some(other) = state.queue.events().get(&key.event).filter(|other| other.id != event.id) else {
@@ -132,14 +142,37 @@ impl Judge<'_> {
         }
     }
 
+    /// Two steps that deliver the same names in another order would each wait for the other's triggers. So a step begins only while
+    /// no other one has begun with any of its names.
+    fn examine_set(&mut self) {
+        let Passage { state, event, index, .. } = *self.passage;
+        if has_begun(state, event.id, index) {
+            return;
+        }
+        let own = state.gate.flights_of(event.id).filter(|(key, _)| key.step == index);
+        let places: BTreeSet<_> = own.filter_map(|(_, flight)| Some(flight.place?.digest)).collect();
+        if places.len() == 1 {
+            return;
+        }
+        let terms = places.into_iter().flat_map(|digest| [FlightTerm::Place(digest), FlightTerm::Line(digest)]);
+        let rival = terms.flat_map(|term| state.gate.flights.with(term)).find(|(key, flight)| {
+            let other = state.queue.events().get(&key.event).filter(|other| other.id != event.id);
+            flight.place.is_some_and(|place| place.has_trigger)
+                && other.is_some_and(|other| has_begun(state, other.id, key.step) && owes_trigger(state, other, key))
+        });
+        if let Some((key, _)) = rival {
+            self.wait_for(key.event, "to send the triggers for its files of the same names");
+        }
+    }
+
     /// A version that cannot be left out would be held if this one overtook it, so it goes first unless it has failed.
     fn examine_line(&mut self, place: &SitePlace) {
         let Passage { state, event, run, index, .. } = *self.passage;
-        let has_begun = state.runs.deliveries(event.id, index) != crate::Deliveries::default();
-        if has_begun || (self.passage.can_leave_out() && !state.gate.is_guarded(place.file)) {
+        if has_begun(state, event.id, index) || (self.passage.can_leave_out() && !state.gate.is_guarded(place.file)) {
             return;
         }
         let line = state.gate.flights.with(FlightTerm::Line(place.digest));
+        let line = line.filter(|(_, flight)| flight.place.is_some_and(|other| other.replaces));
         let earlier = line.filter_map(|(key, _)| state.queue.events().get(&key.event)).find(|other| {
             let is_active =
                 matches!(other.state, EventState::Ready { .. } | EventState::Waiting { .. } | EventState::Leased(_));

@@ -6,7 +6,7 @@ use super::copies::{DeliveryKey, DeliveryRecord, RunEnd};
 use super::flights::LeftOut;
 use super::objection::Objection;
 use super::passage::{Departure, Passage, Recipient};
-use super::standing::{Bar, Standing};
+use super::standing::{Bar, Standing, is_shared};
 use super::verdicts::makes_checks;
 use crate::ids::{EventId, TransferId};
 use crate::names::AccountName;
@@ -118,13 +118,14 @@ impl Judge<'_> {
         };
         let record = passage.state.gate.deliveries.get(&key)?;
         // An archive of several parts may have other entries this time.
-        let is_joint = standing.is_split && passage.state.runs.selected_count(passage.run.id) > passage.files.len();
+        let is_joint = (standing.is_split || is_shared(key.file))
+            && passage.state.runs.selected_count(passage.run.id) > passage.files.len();
         let is_wanted =
             |consent: &Objection| matches!(consent, Objection::Copies { recipient, .. } if *recipient == key.recipient);
         let is_same = match record.end {
             None => passage.handles_failure() && record.run == passage.run.id,
             Some(RunEnd::Abandoned) => {
-                record.schedule.is_some() && record.schedule.as_ref() == passage.scheduled_work()
+                record.schedule.is_some() && record.schedule == passage.scheduled_work_at(departure.position)
             }
             Some(RunEnd::Completed | RunEnd::InDoubt) => false,
         };
@@ -153,7 +154,7 @@ impl Judge<'_> {
     }
 
     fn examine_standing(&mut self, position: u32, file: TransferId, standing: &Standing) {
-        let Passage { state, run, index, .. } = *self.passage;
+        let Passage { state, run, .. } = *self.passage;
         match standing.bar {
             None => {}
             Some(Bar::Unchecked { checks }) if makes_checks(run, file, checks) => {}
@@ -172,14 +173,35 @@ impl Judge<'_> {
         if standing.is_withdrawn {
             self.object(position, file, Objection::Withdrawn);
         }
-        // Later runs that only file a finished payment away depend on neither its sender nor its day.
-        if standing.is_processed && standing.consents.is_empty() && !run.is_resend() {
-            return;
+        if standing.next_block_due_ms.is_some() {
+            self.object(position, file, Objection::Unfinished);
         }
-        if let Some(sender) = &standing.sender {
+        // The records of a guarded file tell whether its beginning was delivered.
+        let unrecorded = standing.continues.filter(|beginning| !standing.is_guarded || is_shared(*beginning));
+        if let Some(beginning) = unrecorded.filter(|_| self.passage.adds_copy()) {
+            self.object(position, file, Objection::Continues { file: beginning });
+        }
+        self.examine_sender(position, file, standing);
+    }
+
+    /// Later runs that only file a finished payment away depend on neither its sender nor its day.
+    fn examine_sender(&mut self, position: u32, file: TransferId, standing: &Standing) {
+        let Passage { state, run, index, .. } = *self.passage;
+        let Some(sender) = &standing.sender else { return };
+        let is_repeated = run.is_resend() || standing.consents.iter().any(Objection::needs_single_release);
+        let is_open = !standing.is_processed || is_repeated;
+        // Another account may collect the payments of several senders, and send them later.
+        let is_collected = || {
+            let mut records = state.gate.records_of(file).filter(|(_, record)| record.run != run.id);
+            run.account != *sender && !records.any(|(key, _)| matches!(key.recipient, Recipient::Site(_)))
+        };
+        if is_open || is_collected() {
             self.examine_account(position, file, sender, standing.since_ms);
+            if let Some(at_ms) = state.settings_of(sender).expires_ms().filter(|at_ms| *at_ms <= self.now_ms) {
+                self.object(position, file, Objection::Expired { account: sender.clone(), at_ms });
+            }
         }
-        if !run.route.steps.iter().skip(index as usize).any(|step| step.kind() == "guard") {
+        if is_open && !run.route.steps.iter().skip(index as usize).any(|step| step.kind() == "guard") {
             self.examine_cut_offs(position, file, &standing.cut_offs_ms);
         }
     }
@@ -243,14 +265,16 @@ impl Judge<'_> {
             false if record.end.is_some() && record.is_of_schedule(run) => record.times,
             false => 0,
         };
-        if !standing.has_parts {
+        let key = || DeliveryKey { file, recipient: recipient.clone(), part: self.passage.part_at(position) };
+        if is_shared(file) {
+            state.gate.deliveries.get(&key()).map_or(0, copies)
+        } else if !standing.has_parts {
             state.gate.records_at(file, recipient).map(copies).sum()
         } else if standing.is_split && self.passage.scheduled_work().is_some() {
-            let key = DeliveryKey { file, recipient: recipient.clone(), part: self.passage.part_at(position) };
             // An unfinished run may have delivered this part under another name.
             let unfinished =
                 |record: &DeliveryRecord| if record.end == Some(RunEnd::Completed) { 0 } else { copies(record) };
-            state.gate.deliveries.get(&key).map_or_else(|| self.recorded_copies(file, recipient, unfinished), copies)
+            state.gate.deliveries.get(&key()).map_or_else(|| self.recorded_copies(file, recipient, unfinished), copies)
         } else {
             self.recorded_copies(file, recipient, copies)
         }

@@ -1,6 +1,7 @@
 //! The standing of a received file. Results and copies of the file carry its transfer, and so share its standing.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{Hash, Hasher};
 
 use serde::{Deserialize, Serialize};
 
@@ -17,7 +18,7 @@ use crate::state::State;
 /// Each new row examines more old ones than it adds, so that expiry keeps up at any rate.
 const EXAMINED_PER_ROW: usize = 4;
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct Standing {
     /// The account whose guard has judged the file.
@@ -50,7 +51,7 @@ pub(super) struct Standing {
     /// A run has made all its deliveries since the last guard.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) is_processed: bool,
-    /// The file is older than the gate, or another site has run it, so it may have been delivered anywhere.
+    /// The file is older than the gate, equals an imported one, or another site has run it, so it may have been delivered anywhere.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) has_unknown_deliveries: bool,
     #[serde(skip_serializing_if = "is_default")]
@@ -63,6 +64,33 @@ pub(super) struct Standing {
     pub(super) contents: Vec<BlobId>,
     #[serde(skip_serializing_if = "is_default")]
     pub(super) kept_until_ms: u64,
+    /// The file was made by appending to this one, which a route has passed on.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) continues: Option<TransferId>,
+    /// The file ends with a full block, so its sender has probably not finished it.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) next_block_due_ms: Option<u64>,
+    /// The first arrival of a resubmitted file. An account that has got its customer number since then is another customer.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) received_ms: Option<u64>,
+    /// A guest has sent the file, and no route has asked for it.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) is_unasked: bool,
+    /// The last run in which a person has released the file.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) released_run: Option<EventId>,
+}
+
+/// The last fields count only if one is set, so that stored snapshots keep their digests.
+impl Hash for Standing {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (&self.sender, self.since_ms, self.is_guarded, self.bar, self.is_withdrawn, &self.cut_offs_ms).hash(hasher);
+        (&self.families, self.has_parts, self.is_split, self.has_left, self.is_processed).hash(hasher);
+        (self.has_unknown_deliveries, &self.holds, &self.consents, &self.contents, self.kept_until_ms).hash(hasher);
+        if self.has_facts_of_arrival() || self.released_run.is_some() {
+            (self.continues, self.next_block_due_ms, self.received_ms, self.is_unasked, self.released_run).hash(hasher);
+        }
+    }
 }
 
 /// The reason for which no run may deliver a file.
@@ -80,12 +108,24 @@ pub(crate) enum Bar {
     },
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct OpenHold {
     pub(super) event: EventId,
     /// Empty if a step has held the run, or if the gate objects only to other files of it.
     pub(super) objections: BTreeSet<Objection>,
+    /// The deliveries of the file and of its twins when the hold began.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) copies: u32,
+}
+
+impl Hash for OpenHold {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (self.event, &self.objections).hash(hasher);
+        if self.copies > 0 {
+            self.copies.hash(hasher);
+        }
+    }
 }
 
 /// Members that have left are indexed apart. Each of them has needed a person, so they are few however often a partner repeats a file.
@@ -98,6 +138,10 @@ impl IndexedRow for Standing {
 }
 
 impl Standing {
+    pub(super) fn has_facts_of_arrival(&self) -> bool {
+        self.continues.is_some() || self.next_block_due_ms.is_some() || self.received_ms.is_some() || self.is_unasked
+    }
+
     pub(super) fn add_contents(&mut self, blobs: impl IntoIterator<Item = BlobId>) {
         self.contents.extend(blobs);
         self.contents.sort_unstable();
@@ -112,7 +156,7 @@ impl Standing {
     }
 }
 
-/// Imported files share one number, and so do files that a program has made from nothing. Their row holds only consents.
+/// Imported files share one number, and so do files that a program has made from nothing. Their row holds no verdict.
 pub(super) fn is_shared(file: TransferId) -> bool {
     file.recorded() == TransferId(0)
 }

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use super::standing::{Bar, is_shared, track};
 use super::{is_active, short_digest_of};
 use crate::files::{Entry, FileRecord, Folder, Walk};
-use crate::ids::{BlobId, TransferId};
+use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath, LaneName};
 use crate::outcome::Rejection;
 use crate::queue::{EventKind, EventRecord};
-use crate::routes::{Route, Step, all_routes_of, passing_steps};
+use crate::routes::{ActionKind, Route, Step, all_routes_of, passing_steps};
 use crate::state::State;
-use crate::{FolderNotEmpty, holds, runs, transfers};
+use crate::{FolderNotEmpty, Transfer, holds, runs, transfers};
 
 /// A digest of a route's checks and of their conditions; `None` if it has no checks.
 pub(crate) fn checks_of(route: &Route) -> Option<u64> {
@@ -75,28 +75,35 @@ pub(crate) fn note_guard(
         });
     }
     for (file, earlier) in twins {
+        if *earlier == TransferId::IMPORTED && !is_shared(*file) {
+            state.gate.change_standing(*file, |row| row.has_unknown_deliveries = true);
+        }
         state.gate.join(*file, *earlier);
     }
 }
 
-/// Records that the file `next`, with the contents `blob`, begins with the bytes of an earlier one.
-pub(crate) fn note_continuation(
-    state: &mut State,
-    account: &AccountName,
-    beginning: &FileRecord,
-    next: TransferId,
-    blob: BlobId,
-) {
-    if beginning.length == 0 || !is_active(state) || !all_routes_of(state, account).any(Route::has_guard) {
-        return;
+/// Records whether a route has asked for a guest's file.
+pub(crate) fn note_guest_file(state: &mut State, upload: &Transfer) {
+    if crate::links::is_unasked(state, upload) && is_active(state) {
+        state.gate.change_standing(upload.id, |row| {
+            row.is_unasked = true;
+            row.add_contents([upload.blob]);
+        });
     }
-    state.gate.change_standing(beginning.transfer, |row| row.add_contents([beginning.blob]));
-    state.gate.change_standing(next, |row| row.add_contents([blob]));
-    state.gate.join(next, beginning.transfer);
 }
 
 /// Lifts the bar of a file, as far as the checks of its new run allow.
 pub(crate) fn note_resubmission(state: &mut State, file: TransferId, route: &Route) {
+    let Some(upload) = state.transfer(file).filter(|_| is_active(state)).cloned() else { return };
+    if route.steps.iter().any(|step| matches!(step, Step::Action { kind: ActionKind::Publish, .. })) {
+        state.gate.change_standing(file, |row| {
+            row.received_ms = Some(upload.stored_ms);
+            row.add_contents([upload.blob]);
+        });
+    }
+    if state.gate.is_unasked(file) && !crate::links::is_unasked(state, &upload) {
+        state.gate.change_standing(file, |row| row.is_unasked = false);
+    }
     if state.gate.standings.get(&file).is_some_and(|row| row.bar.is_some()) {
         state.gate.change_standing(file, |row| row.bar = checks_of(route).map(|checks| Bar::Unchecked { checks }));
     }
@@ -180,6 +187,28 @@ pub(crate) fn is_withheld(state: &State, file: TransferId, route: Option<&Route>
         Some(Bar::Unchecked { checks }) => route.and_then(checks_of) != Some(checks),
         bar => bar.is_some(),
     };
-    row.holders(state).next().is_some()
+    let is_growing = row.next_block_due_ms.is_some_and(|due_ms| due_ms > state.clock_ms());
+    is_growing
+        || row.holders(state).next().is_some()
         || (is_barred && route.is_none_or(|route| passing_steps(&route.steps).next().is_some()))
+}
+
+/// Whether only its sender may read a file in a shared folder: the file is held or barred, or its run has checks ahead.
+pub fn is_withheld_from(state: &State, reader: &AccountName, file: &FileRecord) -> bool {
+    if is_shared(file.transfer) || !is_active(state) {
+        return false;
+    }
+    let standing = state.gate.standings.get(&file.transfer);
+    let has_checks_ahead = |run: &&EventRecord| {
+        let is_own = run.file().is_some_and(|own| own.transfer == file.transfer);
+        is_own && run.route.steps.iter().skip(state.runs.open_step(run) as usize).any(Step::is_check)
+    };
+    let holder = standing.and_then(|row| row.holders(state).next());
+    let run = holder.or_else(|| state.queue.events_of_contents(file.blob).find(has_checks_ahead));
+    if run.is_none() && standing.is_none_or(|row| row.bar.is_none()) {
+        return false;
+    }
+    let uploader = state.transfer(file.transfer).map(|row| &row.account);
+    let sender = standing.and_then(|row| row.sender.as_ref()).or(uploader).or(run.map(|run| &run.account));
+    sender != Some(reader)
 }

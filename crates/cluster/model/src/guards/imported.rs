@@ -112,6 +112,10 @@ impl Judgement<'_> {
             row.name,
             in_utc(row.at_ms)
         );
+        let own = file.transfer;
+        self.twins.insert((own, TransferId::IMPORTED));
+        // The import has no number, so the file stands for its own earlier copy.
+        self.earlier_transfer.get_or_insert(own);
         self.object(index, &finding);
     }
 

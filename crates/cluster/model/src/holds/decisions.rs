@@ -137,12 +137,24 @@ fn withdraw(state: &mut State, earlier: TransferId, event: &EventRecord, decisio
     if state.gate.is_unsent(earlier) {
         transfers::change_mark(state, earlier, transfers::MarkChange::Set(transfers::Undelivered::Replaced));
     }
-    for run in runs {
+    end_runs(state, &runs, decision, &failure);
+}
+
+/// Ends the runs of an incomplete file, because the transfer `next` has brought more of it.
+pub(crate) fn end_continued_runs(state: &mut State, runs: &[EventId], next: TransferId) {
+    let comment = format!("the upload has continued as transfer {next}");
+    let at_ms = state.header.clock_ms;
+    let decision = HoldDecision { is_release: false, by: SYSTEM.0.to_owned(), approved_by: None, comment, at_ms };
+    end_runs(state, runs, &decision, &decision.comment);
+}
+
+fn end_runs(state: &mut State, runs: &[EventId], decision: &HoldDecision, failure: &str) {
+    for &run in runs {
         let mut events = deliveries_of_run(state, run);
         if events.is_empty() {
             events.extend(state.queue.events().get(&run).cloned());
         }
-        end_idle(state, &events, decision, &failure);
+        end_idle(state, &events, decision, failure);
     }
 }
 

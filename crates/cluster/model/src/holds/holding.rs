@@ -58,8 +58,7 @@ pub(crate) fn await_decision(state: &mut State, id: EventId) -> bool {
 
 /// The transfers that a decision about this event concerns. The event's own comes first.
 pub fn transfers_held_by(state: &State, event: &EventRecord) -> Vec<TransferId> {
-    let all = transfers_of_run(state, event);
-    crate::gate::objected_files(state, event, &all).unwrap_or(all)
+    crate::gate::objected_files(state, event).unwrap_or_else(|| transfers_of_run(state, event))
 }
 
 pub(crate) fn transfers_of_run(state: &State, event: &EventRecord) -> Vec<TransferId> {

@@ -54,8 +54,9 @@ pub fn is_withheld(state: &State, transfer: TransferId, route: Option<&Route>) -
     if gate::is_withheld(state, transfer, route) {
         return true;
     }
-    let Some(row) = state.transfer(transfer) else { return false };
+
     let delivers = || route.is_none_or(|route| passing_steps(&route.steps).next().is_some());
+    let Some(row) = state.transfer(transfer) else { return state.gate.is_unasked(transfer) && delivers() };
     if state.formats().has(crate::Feature::DeliveryGate) && !state.gate.is_adopting() {
         return crate::links::is_unasked(state, row) && delivers();
     }

@@ -167,7 +167,8 @@ pub(crate) fn publish_file(state: &mut State, command: &PublishFile) -> Result<O
         let is_there = state.file(target_account, target_path).is_some_and(is_to_stay);
         (!is_there && !was_published_after(state, row, file, is_this)).then(|| target_path.clone())
     };
-    if let Some(place) = place {
+    let is_left_out = next_step.is_some_and(|next| !gate::left_out(state, row.id, next - 1).is_empty());
+    if let Some(place) = place.filter(|_| !is_left_out) {
         if *target_account == row.account {
             partners::check_same_account(state, target_account, row.created_ms)?;
         }

@@ -10,7 +10,7 @@ use crate::files::{self, FileRecord, WayIn};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
 use crate::state::State;
-use crate::transfers::{self, Transfer};
+use crate::transfers::{self, DeliveryStatus, Transfer};
 use crate::{NotRouted, gate};
 
 fn guards_or_delivers(route: &Route) -> bool {
@@ -77,6 +77,17 @@ pub(crate) fn note_new_name(
     }
 }
 
+/// Whether each destination has got the file or still has an event for it, or a person has rejected the file.
+fn is_settled_or_open(state: &State, row: &Transfer) -> bool {
+    let deliveries = transfers::deliveries_of(state, row);
+    let status = row.standing();
+    if status.state == crate::TransferState::Processed {
+        return !deliveries.is_empty();
+    }
+    let is_open = status.event.is_some_and(|event| state.queue.events().contains(&event));
+    state.gate.is_refused(row.id) || (is_open && deliveries.iter().all(|one| one.status != DeliveryStatus::GivenUp))
+}
+
 /// Refuses a new name that starts no route, if the file would look handed in although nothing delivers or lists it.
 pub(super) fn check_not_stranded(
     state: &State,
@@ -100,9 +111,7 @@ pub(super) fn check_not_stranded(
     }
     let is_accounted_for = match state.transfer(file.transfer) {
         Some(row) if row.account != *account => false,
-        Some(row) => {
-            row.standing().state != crate::TransferState::Processed || !transfers::deliveries_of(state, row).is_empty()
-        }
+        Some(row) => is_settled_or_open(state, row),
         // The history brings the row back, and the route is chosen then.
         None => way == WayIn::Rename && state.history.is_begun() && !file.is_imported(),
     };

@@ -32,10 +32,16 @@ pub(crate) enum Routing {
     None,
 }
 
+impl RoutePlan {
+    pub(crate) fn route(&self) -> Option<&Route> {
+        self.route.as_ref().map(|(route, _)| &**route)
+    }
+}
+
 impl Routing {
     pub(crate) fn route(&self) -> Option<&Route> {
         let (Self::NewTransfer { plan, .. } | Self::FinalName { plan, .. }) = self else { return None };
-        plan.route.as_ref().map(|(route, _)| &**route)
+        plan.route()
     }
 }
 
@@ -116,7 +122,7 @@ fn routing_of_new_name(
     let is_upload = row.blob == file.blob && (row.account == *account || names.contain(row.path.file_name()));
     let is_named = names.contain(from.file_name()) && row.event.is_none();
     let is_named = is_named || row.marked_as() == Some(UndeliveredKind::TemporaryName);
-    let awaits_run = row.awaited_run().is_some() && way == WayIn::Rename;
+    let awaits_run = matches!(row.mark(), Some(Undelivered::AwaitsRun { .. })) && way == WayIn::Rename;
     let is_unrouted =
         legacy::has_arrivals(state) && transfers::undelivered_kinds(state)(row) == Some(UndeliveredKind::NoRoute);
     if !legacy::has_folders(state)

@@ -197,8 +197,24 @@ fn take_reporting(state: &mut State, id: EventId) -> bool {
 /// Tells the run of a delivery that has become a dead letter.
 pub(crate) fn note_dead_letter(state: &mut State, id: EventId) {
     take_reporting(state, id);
-    if let Some(run) = state.queue.events().get(&id).and_then(|event| event.delivery()?.run) {
+    let run = state.queue.events().get(&id).and_then(|event| event.delivery()?.run);
+    if let Some(run) = run {
         change_branch(state, run, id, None);
+    }
+    report_again(state, run.unwrap_or(id));
+}
+
+/// Gives a run whose failure steps have failed another try, if a further delivery has failed since they began.
+fn report_again(state: &mut State, id: EventId) {
+    let has_news = |run: &&EventRecord| {
+        let branches = state.runs.current_branches(run).filter(|branches| branches.are_started());
+        matches!(run.state, EventState::Dead { .. })
+            && branches.is_some_and(|branches| branches.has_new_failure && branches.open().next().is_some())
+    };
+    if let Some(run) = state.queue.events().get(&id).filter(has_news).filter(|_| crate::gate::is_active(state)).cloned()
+    {
+        queue::revive_event(state, &run, run.next_step, None);
+        await_deliveries(state, id);
     }
 }
 

@@ -52,7 +52,8 @@ impl<'a> RouteInput<'a> {
 
 /// The time since which a file has been waiting for its receiver. Neither a later run nor a resubmission renews it.
 pub fn waiting_since_ms(state: &State, one: &WorkFile, run_created_ms: u64) -> u64 {
-    let stored_ms = state.transfer(one.file.transfer).map(|row| row.stored_ms);
+    let file = one.file.transfer;
+    let stored_ms = state.gate.received_ms(file).or_else(|| state.transfer(file).map(|row| row.stored_ms));
     let named_ms = record_of(state, one).map(|row| row.arrived_ms);
     stored_ms.into_iter().chain(named_ms).fold(run_created_ms, u64::min)
 }

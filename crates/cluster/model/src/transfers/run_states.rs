@@ -89,8 +89,12 @@ pub(crate) fn spread_state(
     let hold = state.runs.hold(id).cloned().map(|hold| TransferNote::Hold(Box::new(hold)));
     // The history may lack the other rows, so the run needs one in the log to show its failure. Delivered files do not show it.
     let delivered = delivered_files(state, &event);
-    let has_row =
-        transfers.iter().any(|file| state.transfers.contains(file) && (hold.is_some() || !delivered.contains(file)));
+    let objected = |state: &State| hold.as_ref().and_then(|_| crate::gate::objected_files(state, &event));
+    let has_row = objected(state)
+        .as_ref()
+        .unwrap_or(&transfers)
+        .iter()
+        .any(|file| state.transfers.contains(file) && (hold.is_some() || !delivered.contains(file)));
     let row =
         if !has_row && (transfer_state.is_failure() || hold.is_some()) { add_row_of_run(state, &event) } else { None };
     transfers.extend(row);
@@ -100,7 +104,7 @@ pub(crate) fn spread_state(
         // A run that started before the upgrade has not recorded its files.
         notes.transfers.extend(&transfers);
     });
-    if let Some(held) = hold.as_ref().and_then(|_| crate::gate::objected_files(state, &event, &transfers)) {
+    if let Some(held) = objected(state) {
         let mut waiting = std::mem::replace(&mut transfers, held);
         waiting.retain(|other| transfers.binary_search(other).is_err());
         spare_delivered(state, &event, &mut waiting);
@@ -121,8 +125,7 @@ pub(crate) fn spread_decision(state: &mut State, event: &EventRecord, hold: &cra
     if let Some(file) = event.file() {
         take_note(state, file.transfer, &TransferNote::Hold(Box::new(hold.clone())));
     }
-    let transfers = other_transfers(state, event);
-    let transfers = crate::gate::objected_files(state, event, &transfers).unwrap_or(transfers);
+    let transfers = crate::gate::objected_files(state, event).unwrap_or_else(|| other_transfers(state, event));
     send_notes(state, vec![(transfers, TransferNote::Hold(Box::new(hold.clone())))]);
 }
 

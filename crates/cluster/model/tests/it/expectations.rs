@@ -318,3 +318,16 @@ fn expectations_need_an_owner_and_a_sensible_count() {
     assert!(matches!(state.apply(&put("nobody", csv(1))), Err(Rejection::Partners(NoSuchAccount { .. }))));
     assert!(matches!(state.apply(&put("a", csv(101))), Err(Rejection::Expectations(ExpectationTooLarge { .. }))));
 }
+
+#[test]
+fn only_the_main_destination_meets_a_deadline() {
+    let settings = r#"{"type":"send","sites":["site","copy"],"main":"site"}"#.to_owned();
+    let mut state = cluster(vec![Step::Action { kind: ActionKind::Send, settings }]);
+    apply(&mut state, [put("a", ExpectedFiles { kind: ExpectationKind::Deliver, count: 1, ..Default::default() })]);
+    let run = arrives(&mut state, "pay", 1);
+    let [main, side] = crate::destinations::start(&mut state, run)[..] else { panic!() };
+    crate::destinations::deliver(&mut state, side);
+    assert_eq!(shown(&mut state, "a"), (Waiting, 0));
+    crate::destinations::deliver(&mut state, main);
+    assert_eq!(shown(&mut state, "a"), (Met, 1));
+}

@@ -24,7 +24,7 @@ fn allow(account: &str, policy: LinkPolicy) -> Command {
 }
 
 /// `a` has a route with these steps, and the mailbox `b` has the file `out/x` with the contents 1. Both may make links.
-fn cluster(steps: Vec<Step>) -> State {
+pub(crate) fn cluster(steps: Vec<Step>) -> State {
     let mut state = crate::automation::cluster(steps);
     switch_on(&mut state);
     let allowed = ["a", "b"].map(|account| allow(account, LinkPolicy::All));
@@ -32,7 +32,7 @@ fn cluster(steps: Vec<Step>) -> State {
     state
 }
 
-fn terms() -> LinkTerms {
+pub(crate) fn terms() -> LinkTerms {
     LinkTerms { lifetime_ms: DAY_MS, uses_max: 1, language: String::new(), note: "Hello".to_owned() }
 }
 

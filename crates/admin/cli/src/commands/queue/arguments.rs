@@ -106,7 +106,7 @@ pub(crate) enum QueueCommand {
         /// The attempt of the hold that you have read. Needed if the run has been held and decided before.
         #[arg(long, value_name = "NUMBER", conflicts_with = "all")]
         attempt: Option<u32>,
-        /// The number of earlier deliveries that you agree to repeat. Needed unless they preceded the hold of a guard.
+        /// The number of earlier deliveries that you agree to repeat. Needed unless they preceded the hold.
         #[arg(long, value_name = "NUMBER", conflicts_with = "all")]
         copies: Option<u32>,
     },

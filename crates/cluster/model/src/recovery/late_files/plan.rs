@@ -424,7 +424,7 @@ fn merged(new_row: &Transfer, old_row: &Transfer, is_continued: bool) -> Transfe
     });
     row.add_names(&names, NameBound::OF_STEPS);
     // A run of the old site has taken a file that still waits here.
-    let is_waiting = matches!(row.mark(), Some(Undelivered::AwaitsRun { .. } | Undelivered::NoRoute { .. }));
+    let is_waiting = row.awaited_run().is_some() || matches!(row.mark(), Some(Undelivered::NoRoute { .. }));
     if is_waiting && old_row.mark().is_none() && old_row.path == row.path && row != *new_row {
         row.set_mark(None);
     }

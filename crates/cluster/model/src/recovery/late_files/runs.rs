@@ -155,9 +155,10 @@ impl<'a> Sites<'a> {
     /// The reason with which the old site has given up this delivery.
     fn failure_of_delivery(&self, new: &EventRecord) -> Option<String> {
         new.delivery()?;
-        let row = transfers_of_run(self.new, new).into_iter().find_map(|id| self.old.state.transfers.get(&id))?;
-        let own = crate::deliveries_of(&self.old.state, row).into_iter().find(|one| one.event == Some(new.id))?;
-        (own.status == crate::DeliveryStatus::GivenUp).then(|| own.reason.unwrap_or_default())
+        let rows = transfers_of_run(self.new, new).into_iter().filter_map(|id| self.old.state.transfers.get(&id));
+        let mut all = rows.flat_map(|row| crate::deliveries_of(&self.old.state, row));
+        let own = all.find(|one| one.event == Some(new.id) && one.status == crate::DeliveryStatus::GivenUp)?;
+        Some(own.reason.unwrap_or_default())
     }
 
     /// The steps that the old site has reached wait for an operator. The promotion's doubt about the others ends.

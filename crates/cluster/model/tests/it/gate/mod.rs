@@ -1,5 +1,8 @@
 //! The gate, for the kinds of step and the cases that the generated histories of `flotilla-routes` do not draw.
 
+mod continuations;
+mod senders;
+
 use flotilla_model::*;
 
 use crate::automation::{action, apply, arrives, change, change_of, cluster, failed, fire, operate, result, route};
@@ -65,6 +68,10 @@ fn deliver(state: &mut State, id: EventId) -> bool {
             id,
             RunChange::Place { account: Some(name("b")), paths: vec![path("x")], moves: false, replaces: false },
         ),
+        Step::Action { kind: ActionKind::Share, .. } => {
+            let recipients = vec!["ann@example.org".to_owned()];
+            propose(state, id, RunChange::Share { recipients, terms: Box::new(crate::links::terms()) })
+        }
         _ => send_file(state, id, 0),
     };
     ended(state, id, if outcome == STOPPED { WorkEnd::Returned } else { WorkEnd::Done });
@@ -259,11 +266,15 @@ fn batch(state: &mut State, delivery: Step) -> EventId {
 fn half_sent_batch() -> State {
     let mut state = cluster(Vec::new());
     apply(&mut state, [stored("a", "pay1", 1, 1), stored("a", "pay2", 2, 1)]);
-    let id = batch(&mut state, send());
-    send_file(&mut state, id, 0);
-    ended(&mut state, id, failed());
-    apply(&mut state, [operate(id, EventAction::Discard)]);
+    discard_half_of_batch(&mut state);
     state
+}
+
+fn discard_half_of_batch(state: &mut State) {
+    let id = batch(state, send());
+    send_file(state, id, 0);
+    ended(state, id, failed());
+    apply(state, [operate(id, EventAction::Discard)]);
 }
 
 #[test]
@@ -286,7 +297,7 @@ fn a_changed_schedule_holds_such_a_file_and_its_rejection_spares_the_others() {
     assert_eq!(files.map(|file| state.transfer(file).unwrap().is_held()), [true, false]);
     state.apply(&operate(id, EventAction::Reject(decision(&state, id, 0)))).unwrap();
     assert_eq!(files.map(|file| holds::is_withheld(&state, file, None)), [true, false]);
-    assert_eq!(files.map(|file| state.transfer(file).unwrap().is_rejected()), [true, false]);
+    assert_eq!(files.map(|file| state.transfer(file).unwrap().is_rejected()), [false, false]);
 }
 
 #[test]
@@ -366,4 +377,84 @@ fn a_rejected_repetition_leaves_a_file_with_several_destinations_processed() {
     state.apply(&operate(held[0], EventAction::Reject(decision(&state, held[0], 0)))).unwrap();
     assert_eq!(state.queue.events().len(), 0);
     assert_eq!(state.transfer(TransferId(1)).unwrap().standing().state, TransferState::Processed);
+}
+
+#[test]
+fn a_link_is_a_delivery() {
+    let mut state = crate::links::cluster(guarded_with(action(ActionKind::Share)));
+    let first = payment(&mut state, 2);
+    let second = payment(&mut state, 3);
+    assert!(release(&mut state, second, 0) && deliver(&mut state, second));
+    assert!(!deliver(&mut state, first));
+    assert_eq!(state.grants.iter().count(), 1);
+}
+
+#[test]
+fn a_payment_that_fails_again_is_not_published_again_by_its_failure_steps() {
+    let fallback = Step::Publish { account: name("b"), folder: String::new(), replaces: false };
+    let mut state = cluster(vec![action(ActionKind::Guard), send(), Step::OnFailure, fallback]);
+    let id = payment(&mut state, 1);
+    for expected in [vec!["pay1"], Vec::new(), Vec::new()] {
+        ended(&mut state, id, failed());
+        while claimed(&mut state, 1, 1) == [id] {
+            deliver(&mut state, id);
+        }
+        assert_eq!(crate::automation::names(&state, "b"), expected);
+        apply(
+            &mut state,
+            expected.iter().map(|file| RemoveFile { account: name("b"), path: path(file), expected: None }.into()),
+        );
+        retry(&mut state, id);
+    }
+}
+
+#[test]
+fn two_sets_with_triggers_and_the_same_names_leave_one_after_the_other() {
+    let mut state =
+        cluster(vec![action(ActionKind::Decompress), step(ActionKind::Send, r#""site":"site","trigger":"t""#)]);
+    let [first, second] = [(10, ["x", "y"]), (20, ["y", "x"])].map(|(blob, names)| {
+        let id = arrives(&mut state, &format!("set{blob}"), blob);
+        let named = RunChange::NameAtSite { site: "site".to_owned(), first: 0, paths: names.map(path).into() };
+        for one in
+            [result("a", blob + 1), result("b", blob + 2), RunChange::ReleaseResults { inputs: Inputs::Removed }, named]
+        {
+            change(&mut state, id, one);
+        }
+        id
+    });
+    let mark = |position, state| RunChange::Deliveries { files: vec![(position, state)] };
+    for position in 0..4 {
+        assert_eq!(propose(&mut state, first, mark(position, DeliveryState::InDoubt)), Outcome::Done);
+        let answer = propose(&mut state, second, mark(0, DeliveryState::InDoubt));
+        assert!(matches!(answer, Outcome::Stopped { wait: Some(_) }));
+        propose(&mut state, first, mark(position, DeliveryState::Delivered));
+    }
+    assert_eq!(propose(&mut state, second, mark(0, DeliveryState::InDoubt)), Outcome::Done);
+}
+
+#[test]
+fn a_further_failure_is_reported_although_the_last_report_has_failed() {
+    let to_both = step(ActionKind::Send, r#""sites":["site","copy"]"#);
+    let mut state = cluster(vec![to_both, Step::OnFailure, action(ActionKind::Notify)]);
+    let run = arrives(&mut state, "pay", 1);
+    for delivery in crate::destinations::start(&mut state, run) {
+        ended(&mut state, delivery, failed());
+        assert_eq!(claimed(&mut state, 1, 1), [run]);
+        assert_eq!(event(&state, run).next_step, 2);
+        ended(&mut state, run, failed());
+    }
+    assert_eq!(claimed(&mut state, 1, 1), []);
+}
+
+#[test]
+fn a_rejection_spares_the_other_files_of_a_schedule_also_if_the_log_has_dropped_their_rows() {
+    let mut state = half_sent_batch();
+    apply(&mut state, [set("TransferLog.maxRecords", 1), stored("b", "x", 3, 1), stored("b", "x", 4, 1)]);
+    assert!(state.transfer(TransferId(1)).is_none());
+    let id = batch(&mut state, step(ActionKind::Send, r#""site":"site","folder":"new""#));
+    assert!(!deliver(&mut state, id));
+    assert!(state.transfer(state.last_transfer()).unwrap().is_held());
+
+    state.apply(&operate(id, EventAction::Reject(decision(&state, id, 0)))).unwrap();
+    assert_eq!([1, 2].map(|file| holds::is_withheld(&state, TransferId(file), None)), [true, false]);
 }

@@ -1,0 +1,63 @@
+//! Files whose sender is gone, is not the run's account, or is unknown.
+
+use super::*;
+use crate::account_settings::with;
+
+#[test]
+fn a_payment_is_held_once_its_sender_has_expired() {
+    let mut state = cluster(guarded_with(send()));
+    let id = payment(&mut state, 1);
+    apply(&mut state, [with("a", vec![StoredSetting::ExpiresMs(Some(CREATED_MS + 5))])]);
+    passes(&mut state, 5);
+    assert!(!deliver(&mut state, id));
+    assert!(reason(&state, id).starts_with("the account a expired at"));
+}
+
+#[test]
+fn an_account_that_collects_payments_does_not_send_those_of_a_disabled_sender() {
+    let mut state = cluster(Vec::new());
+    let steps = guarded_with(Step::Publish { account: name("a"), folder: String::new(), replaces: false });
+    apply(&mut state, [route("b", "file.received", steps), stored("b", "pay1", 1, 1)]);
+    let id = claimed(&mut state, 1, 1)[0];
+    change(&mut state, id, RunChange::Guard(Box::new(with_id("1"))));
+    assert!(deliver(&mut state, id));
+
+    let disable = PutAccount { enabled: Some(false), ..PutAccount::new(name("b"), CREATED_MS) };
+    apply(&mut state, [Command::Partners(PutAccount(disable))]);
+    let id = batch(&mut state, send());
+    assert!(!deliver(&mut state, id));
+    assert_eq!(reason(&state, id), "the account b was disabled before this delivery");
+}
+
+#[test]
+fn only_its_sender_may_read_a_file_until_it_has_passed_its_checks() {
+    let is_withheld = |state: &State, file| {
+        let file = state.file(&name("a"), &path(file)).unwrap();
+        assert!(!gate::is_withheld_from(state, &name("a"), file));
+        gate::is_withheld_from(state, &name("b"), file)
+    };
+    let mut state = cluster(guarded_with(send()));
+    payment(&mut state, 1);
+    let rejected = payment(&mut state, 2);
+    state.apply(&operate(rejected, EventAction::Reject(decision(&state, rejected, 0)))).unwrap();
+    payment(&mut state, 3);
+    arrives(&mut state, "unchecked", 4);
+    assert_eq!(["pay1", "pay2", "pay3", "unchecked"].map(|file| is_withheld(&state, file)), [false, true, true, true]);
+}
+
+#[test]
+fn a_schedule_leaves_out_the_imported_files_that_its_discarded_run_has_delivered() {
+    let mut state = cluster(Vec::new());
+    let sources = vec![(name("a"), "/old".to_owned())];
+    apply(&mut state, [BeginImport { sources, site: None, by: "ada".to_owned(), now_ms: CREATED_MS }.into()]);
+    for blob in [1, 2] {
+        let upload = stored("a", &format!("pay{blob}"), blob, 1);
+        let Command::Files(StoreFile(StoreFile { file, .. })) = upload else { unreachable!() };
+        apply(&mut state, [FileStored { protocol: Protocol::Admin, condition: PutCondition::Imported, ..file }.into()]);
+    }
+    discard_half_of_batch(&mut state);
+
+    let id = batch(&mut state, send());
+    assert_eq!([0, 1].map(|position| send_file(&mut state, id, position)), [STOPPED, Outcome::Done]);
+    assert!(gate::left_out(&state, id, 2).into_keys().eq([0]));
+}
