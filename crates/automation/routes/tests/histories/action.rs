@@ -10,6 +10,7 @@ pub(crate) type FileNumber = u8;
 pub(crate) enum Action {
     Partner(PartnerAction),
     Operator(OperatorAction),
+    Administrator(Administration),
     /// Two seconds pass, and the workers do everything that is due.
     Work,
     /// One worker makes some moves and then pauses, for example between a delivery and its report.
@@ -40,8 +41,13 @@ pub(crate) enum PartnerAction {
         file: FileNumber,
         to: &'static str,
     },
+    /// Sets the time of modification.
+    Touch(FileNumber),
     Delete(FileNumber),
     DeleteFolder(Sender),
+    /// Makes a link to the file, which no guest opens.
+    Link(FileNumber),
+    RevokeLink,
     /// One of the customer's logins downloads the statements, and leaves them for the others.
     Look,
     Collect,
@@ -63,12 +69,26 @@ pub(crate) enum Way {
     /// Under a temporary name, followed by a rename that replaces nothing.
     Renamed,
     Resumable,
+    /// From a piece whose length is declared late.
+    Joined,
+    /// The partner cancels the upload while its last request is on the way.
+    Cancelled,
+    As2,
+    /// An administrator copies the file from the former server, which has delivered it.
+    Imported,
 }
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum OperatorAction {
     One(Verb, Target),
     All(Verb),
+    /// A decision under four eyes.
+    Request(Verb, Target),
+    ApproveOldest,
+    /// A client repeats the last resubmission or resend with its idempotency key.
+    RepeatRequest,
+    ReleaseFromQuarantine(FileNumber),
+    DeleteFromQuarantine(FileNumber),
     Resubmit(FileNumber),
     Resend(FileNumber, Receiver),
     RunSchedule(Sender),
@@ -83,6 +103,26 @@ pub(crate) enum OperatorAction {
     RemoveCustomer,
     /// Gives the number of the removed customer to a new one.
     AddCustomer,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Administration {
+    PauseSite(Receiver),
+    ResumeSite(Receiver),
+    /// Changes a setting of the site, or adds the site again.
+    SaveSite(Receiver),
+    RemoveSite(Receiver),
+    LowerLimits,
+    RaiseLimits,
+    SetSeries(Sender),
+    /// Replaces the sender's routes with equal ones of a group.
+    ShareRoutes(Sender),
+    /// Saves the host and the sender's routes in one batch.
+    Apply(Sender),
+    /// An import removes the file, because the former server no longer has it.
+    RemoveImported(FileNumber),
+    BeginHistory,
+    EraseRecords(Sender),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

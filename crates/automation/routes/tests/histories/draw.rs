@@ -5,10 +5,10 @@ use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-use crate::action::{Action, Condition, FileNumber, OperatorAction, PartnerAction, Upload, Verb, Way};
+use crate::action::{Action, Administration, Condition, FileNumber, OperatorAction, PartnerAction, Upload, Verb, Way};
 use crate::flows::{Flow, Receiver, Sender};
 use crate::setup::Setup;
-use crate::world::World;
+use crate::world::{World, number_of};
 
 /// The second part of each name is the customer number.
 const PATHS: [&str; 5] = ["in/a_7_x", "in/a_7_x", "in/a_7_x", "in/b_7_x", "check/a_7_x"];
@@ -32,11 +32,17 @@ const VERBS: [Verb; 13] = [
 type Kind = fn(&mut Draw, &World) -> Option<Action>;
 
 /// The kinds of action in every history, with their weights.
-const USUAL: [(u32, Kind); 5] =
-    [(3, Draw::upload), (5, |_, _| Some(Action::Work)), (8, Draw::decision), (3, Draw::receiver), (2, Draw::schedule)];
+const USUAL: [(u32, Kind); 6] = [
+    (3, Draw::end_of_quarantine),
+    (3, Draw::upload),
+    (5, |_, _| Some(Action::Work)),
+    (8, Draw::decision),
+    (3, Draw::receiver),
+    (2, Draw::schedule),
+];
 
 /// A history has only some of these. With all of them, one disturbance would usually undo the other.
-const OPTIONAL: [(u32, Kind); 7] = [
+const OPTIONAL: [(u32, Kind); 10] = [
     (3, Draw::partial_work),
     (2, |draw, _| Some(Action::HoursPass(draw.one_of(&[8, 24])))),
     (1, |_, _| Some(Action::NodeDies)),
@@ -44,6 +50,9 @@ const OPTIONAL: [(u32, Kind); 7] = [
     (3, Draw::change_of_file),
     (2, Draw::repetition),
     (2, Draw::administration),
+    (2, Draw::change_of_site),
+    (2, Draw::configuration),
+    (6, Draw::four_eyes),
 ];
 
 /// Most faults need a file that is stuck, so half of the histories begin with one.
@@ -106,22 +115,30 @@ impl Draw {
 
     fn upload(&mut self, _: &World) -> Option<Action> {
         let file = self.new_file();
+        let rare_way = self.one_of(&[Way::Resumable, Way::Joined, Way::Cancelled, Way::As2, Way::Imported]);
         Some(Action::Partner(PartnerAction::Upload(Upload {
             file,
             sender: self.sender(),
             path: self.one_of(&PATHS),
             contents: self.one_of(&[1, 1, file]),
-            way: self.one_of(&[Way::Direct, Way::Direct, Way::Renamed, Way::Resumable]),
+            way: self.one_of(&[Way::Direct, Way::Direct, Way::Renamed, rare_way]),
         })))
     }
 
-    fn change_of_file(&mut self, _: &World) -> Option<Action> {
+    fn change_of_file(&mut self, world: &World) -> Option<Action> {
         let file = self.file()?;
-        Some(Action::Partner(match self.random.random_range(0..8) {
+        Some(Action::Partner(match self.random.random_range(0..11) {
             0 | 1 => PartnerAction::Append { file: self.new_file(), to: file },
             2..=4 => PartnerAction::Move { file, to: self.one_of(&PATHS) },
             5 => PartnerAction::Copy { file, to: self.one_of(&PATHS) },
             6 => PartnerAction::Delete(file),
+            7 => PartnerAction::Touch(file),
+            8 => self.one_of(&[PartnerAction::Link(file), PartnerAction::RevokeLink]),
+            9 => {
+                let imported = world.state.files.iter().find(|(.., row)| row.is_imported());
+                let file = imported.map_or(file, |(.., row)| number_of(row.blob));
+                return Some(Action::Administrator(Administration::RemoveImported(file)));
+            }
             _ => PartnerAction::DeleteFolder(self.sender()),
         }))
     }
@@ -172,7 +189,51 @@ impl Draw {
         (world.setup.flow == Flow::Batch).then(|| Action::Operator(OperatorAction::RunSchedule(self.sender())))
     }
 
+    fn four_eyes(&mut self, world: &World) -> Option<Action> {
+        if !world.requests.waiting.is_empty() && self.random.random_ratio(1, 3) {
+            return Some(Action::Operator(OperatorAction::ApproveOldest));
+        }
+        let (target, event) = *world.targets().choose(&mut self.random)?;
+        let mut verbs = vec![Verb::Release, Verb::Replace, Verb::DoItAgain];
+        verbs.retain(|verb| verb.is_meant_for(&event.state));
+        Some(Action::Operator(OperatorAction::Request(*verbs.choose(&mut self.random)?, target)))
+    }
+
+    fn end_of_quarantine(&mut self, world: &World) -> Option<Action> {
+        let files: Vec<_> = world.state.files.quarantine().iter().map(|(blob, _)| number_of(*blob)).collect();
+        let file = *files.choose(&mut self.random)?;
+        Some(Action::Operator(
+            self.one_of(&[OperatorAction::ReleaseFromQuarantine(file), OperatorAction::DeleteFromQuarantine(file)]),
+        ))
+    }
+
+    fn change_of_site(&mut self, _: &World) -> Option<Action> {
+        let site = self.one_of(&[Receiver::Host, Receiver::Host, Receiver::Warehouse]);
+        Some(Action::Administrator(self.one_of(&[
+            Administration::PauseSite(site),
+            Administration::ResumeSite(site),
+            Administration::SaveSite(site),
+            Administration::RemoveSite(site),
+        ])))
+    }
+
+    fn configuration(&mut self, _: &World) -> Option<Action> {
+        let sender = self.sender();
+        Some(Action::Administrator(self.one_of(&[
+            Administration::LowerLimits,
+            Administration::RaiseLimits,
+            Administration::SetSeries(sender),
+            Administration::ShareRoutes(sender),
+            Administration::Apply(sender),
+            Administration::BeginHistory,
+            Administration::EraseRecords(sender),
+        ])))
+    }
+
     fn repetition(&mut self, world: &World) -> Option<Action> {
+        if world.requests.repeatable.is_some() && self.random.random() {
+            return Some(Action::Operator(OperatorAction::RepeatRequest));
+        }
         let file = self.file()?;
         let receiver = self.one_of(world.setup.flow.receivers());
         Some(Action::Operator(self.one_of(&[OperatorAction::Resubmit(file), OperatorAction::Resend(file, receiver)])))

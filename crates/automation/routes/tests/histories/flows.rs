@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use flotilla_model::{AccountName, KindPattern, Step};
+use flotilla_model::{AccountName, Command, Destination, KindPattern, PutKindRoute, Step};
 use flotilla_routes::{StepChange, check_order, step_of};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,6 +19,10 @@ pub(crate) enum Flow {
     Versions,
     /// Statements for the account that has a customer number.
     Statements,
+    /// A person releases each guarded payment, and a program that is not idempotent books it at the host.
+    Program,
+    /// Like `OneSite`, after a scanner that refuses every third file.
+    Scanned,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -42,16 +46,24 @@ pub(crate) const CUSTOMER_NUMBER: &str = "number=7";
 type KindRoute = (KindPattern, Vec<Step>);
 
 impl Flow {
-    pub(crate) const ALL: [Self; 6] =
-        [Self::OneSite, Self::TwoSites, Self::Batch, Self::Triggers, Self::Versions, Self::Statements];
+    pub(crate) const ALL: [Self; 8] = [
+        Self::OneSite,
+        Self::TwoSites,
+        Self::Batch,
+        Self::Triggers,
+        Self::Versions,
+        Self::Statements,
+        Self::Program,
+        Self::Scanned,
+    ];
 
     pub(crate) fn is_guarded(self) -> bool {
-        matches!(self, Self::OneSite | Self::TwoSites | Self::Batch)
+        matches!(self, Self::OneSite | Self::TwoSites | Self::Batch | Self::Program | Self::Scanned)
     }
 
     pub(crate) fn receivers(self) -> &'static [Receiver] {
         match self {
-            Self::OneSite | Self::Triggers | Self::Versions => &[Receiver::Host],
+            Self::OneSite | Self::Triggers | Self::Versions | Self::Program | Self::Scanned => &[Receiver::Host],
             Self::TwoSites | Self::Batch => &[Receiver::Host, Receiver::Warehouse],
             Self::Statements => &[Receiver::Customer],
         }
@@ -67,8 +79,14 @@ impl Flow {
     fn parse_routes(self) -> Vec<KindRoute> {
         let mut routes = vec![route("file.received.check", steps(&["when folder=check", "checksum"]))];
         let mut on_upload = steps(&["when folder=in"]);
+        if self == Self::Scanned {
+            on_upload.push(step("scan scanner=scanner"));
+        }
         if self.is_guarded() {
             on_upload.push(step(&format!("guard same=contents within=90d cut_off={CUT_OFF_HOUR}:00 time_zone=UTC")));
+        }
+        if self == Self::Program {
+            on_upload.push(step("hold reason=signature"));
         }
         if self == Self::Batch {
             routes.push(route(SCHEDULE, [steps(&["schedule every=1h", "select folder=in"]), self.delivery()].concat()));
@@ -81,7 +99,8 @@ impl Flow {
 
     fn delivery(self) -> Vec<Step> {
         let delivery = match self {
-            Self::OneSite => "send site=host",
+            Self::Program => "command program=book.sh",
+            Self::OneSite | Self::Scanned => "send site=host",
             Self::TwoSites | Self::Batch => "send sites=host,warehouse",
             Self::Triggers => "send site=host name='PAY.IN(+1)' trigger='PAY.GO(+1)' trigger_lines=GO",
             Self::Versions => "send site=host folder={account} replaces=true",
@@ -97,11 +116,22 @@ impl Sender {
     pub(crate) fn account(self) -> AccountName {
         format!("{self:?}").to_lowercase().parse().unwrap()
     }
+
+    /// A route without steps is removed.
+    pub(crate) fn put_route(self, kind: KindPattern, steps: Vec<Step>) -> Command {
+        PutKindRoute { account: self.account(), kind, steps, lane: None, priority: None, expected_version: None }.into()
+    }
 }
 
 impl Receiver {
+    pub(crate) const SITES: [Self; 2] = [Self::Host, Self::Warehouse];
+
+    pub(crate) fn at(destination: &Destination) -> Self {
+        if destination.is_account { Self::Customer } else { Self::site(&destination.name) }
+    }
+
     pub(crate) fn site(name: &str) -> Self {
-        [Self::Host, Self::Warehouse].into_iter().find(|site| site.name() == name).expect(name)
+        Self::SITES.into_iter().find(|site| site.name() == name).expect(name)
     }
 
     pub(crate) fn name(self) -> &'static str {

@@ -22,6 +22,14 @@ pub(crate) struct KnownFile {
     pub(crate) beginnings: Vec<FileNumber>,
     /// The rules that a delivery would break now.
     pub(crate) bars: BTreeSet<Rule>,
+    /// The file has come into the folder for deliveries, and its sender has not moved it out.
+    pub(crate) is_submitted: bool,
+    /// An administrator has erased the file's records since its submission.
+    pub(crate) is_erased: bool,
+    /// The receivers whose confirmation the cluster has recorded.
+    pub(crate) confirmed_by: BTreeSet<Receiver>,
+    /// The receivers of which an operator has said that they have the file.
+    pub(crate) said_to_be_at: BTreeSet<Receiver>,
     contents: u8,
     sender_generation: u32,
     /// A person has seen that the file would replace a later version.
@@ -77,6 +85,10 @@ impl Ledger {
             causes: Vec::new(),
             owed_to: Vec::new(),
             is_reopened: false,
+            is_submitted: false,
+            is_erased: false,
+            confirmed_by: BTreeSet::new(),
+            said_to_be_at: BTreeSet::new(),
             submitted_ms: 0,
             triggers: 0,
             may_replace: false,
@@ -92,6 +104,10 @@ impl Ledger {
             orders: BTreeMap::new(),
         };
         self.files.insert(number, file);
+    }
+
+    pub(crate) fn numbers(&self) -> Vec<FileNumber> {
+        self.files.keys().copied().collect()
     }
 
     pub(crate) fn find(&self, number: FileNumber) -> Option<&KnownFile> {
@@ -134,8 +150,13 @@ impl Ledger {
     /// The file has come into the folder for deliveries.
     pub(crate) fn note_submission(&mut self, file: FileNumber, now_ms: u64) {
         let file = self.files.get_mut(&file).unwrap();
+        if file.bars.contains(&Rule::NoUnsentFile) {
+            return;
+        }
         file.owed_to = self.flow.receivers().to_vec();
         file.submitted_ms = now_ms;
+        file.is_submitted = true;
+        file.is_erased = false;
         file.customer_generation = self.customer_generation;
     }
 
@@ -241,6 +262,24 @@ impl Ledger {
         }
     }
 
+    pub(crate) fn note_erasure(&mut self, sender: Sender) {
+        self.files_of(sender).for_each(|file| file.is_erased = true);
+    }
+
+    /// A file also arrives as the beginning of another.
+    pub(crate) fn counts_as_arrived(&self, file: FileNumber, receiver: Receiver) -> bool {
+        let mut carriers =
+            self.files.iter().filter(|(number, other)| **number == file || other.beginnings.contains(&file));
+        carriers.any(|(number, other)| {
+            self.arrivals.contains(&(receiver, *number)) || other.said_to_be_at.contains(&receiver)
+        })
+    }
+
+    /// Whether the file's payments have reached the receiver after the first `seen` arrivals.
+    pub(crate) fn has_copy_since(&self, seen: usize, file: FileNumber, receiver: Receiver) -> bool {
+        self.arrivals[seen..].iter().any(|(at, other)| *at == receiver && self.relation(file, *other).is_some())
+    }
+
     pub(crate) fn missing_deliveries(&self) -> Vec<(Receiver, FileNumber)> {
         let owed =
             self.files.iter().flat_map(|(number, file)| file.owed_to.iter().map(|receiver| (*receiver, *number)));
@@ -285,7 +324,9 @@ impl Ledger {
     fn take_permission(&mut self, file: FileNumber, receiver: Receiver) -> bool {
         let copies = self.earlier_copies(file, receiver).len();
         let file = self.file_mut(file);
-        if file.consents.remove(&(receiver, copies)) {
+        // A consent also holds if one of the copies that the person has seen was denied later.
+        if let Some(consent) = file.consents.range((receiver, copies)..=(receiver, usize::MAX)).next().copied() {
+            file.consents.remove(&consent);
             return true;
         }
         let Some(orders) = file.orders.get_mut(&receiver).filter(|orders| **orders > 0) else { return false };

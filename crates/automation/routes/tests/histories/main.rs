@@ -7,15 +7,17 @@
 //! | `action`, `draw` | the lines of a history, and their random choice |
 //! | `history` | replaying and shrinking |
 //! | `world` | the state, the time and the faults |
-//! | `partners`, `operators` | the commands of people |
+//! | `partners`, `uploads` | the commands of partners |
+//! | `operators`, `requests`, `administration` | decisions, their late approval, and changes of the configuration |
 //! | `worker`, `sending` | the commands of steps, and the sites |
-//! | `rules`, `ledger`, `reporting` | the rules, and their checks of arrivals and of missing files |
+//! | `rules`, `ledger`, `reporting`, `states` | the rules, and their checks of arrivals, of missing files and of the transfer log |
 //! | `examples` | written histories with known arrivals |
 //! | `commands` | the place of each command in the draw |
 
 #![cfg(test)]
 
 mod action;
+mod administration;
 mod commands;
 mod draw;
 mod examples;
@@ -25,9 +27,12 @@ mod ledger;
 mod operators;
 mod partners;
 mod reporting;
+mod requests;
 mod rules;
 mod sending;
 mod setup;
+mod states;
+mod uploads;
 mod worker;
 mod world;
 
@@ -36,7 +41,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use flotilla_model::Release;
 use flows::Flow;
 use history::History;
-use rules::{Cause, Rule, Violation};
+use rules::{Rule, Violation};
 
 /// The short form. Further histories follow until each command has been used.
 const HISTORIES: u64 = 300;
@@ -45,11 +50,6 @@ const SHRUNK_LINES_MAX: usize = 12;
 
 fn number_from(variable: &str) -> Option<u64> {
     std::env::var(variable).ok().map(|text| text.parse().expect(variable))
-}
-
-/// A resubmission that finds its transfer only in the archive can miscount the month's failures. No delivery depends on that figure.
-fn is_open_fault(violation: &Violation) -> bool {
-    violation.rule == Rule::FailuresAreCounted && violation.causes.contains(&Cause::Resubmit)
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn histories_break_no_rule() {
         let flow = Flow::ALL[seed as usize % Flow::ALL.len()];
         let (history, world) = History::draw(flow, seed, Release::newest());
         unused.retain(|command| !world.accepted.contains(command));
-        if let Some(rule) = world.ledger.violations.iter().find(|one| !is_open_fault(one)).map(|one| one.rule) {
+        if let Some(rule) = world.ledger.violations.first().map(|one| one.rule) {
             let report = || format!("seed {seed}: {}\n", history.shrunk(|other| other.rule == rule).report());
             reports.entry((rule, flow as usize)).or_insert_with(report);
         }

@@ -3,12 +3,15 @@
 use flotilla_model::*;
 
 use crate::action::{FileNumber, OperatorAction, Verb};
-use crate::flows::{CUSTOMER_NUMBER, Receiver, SCHEDULE, Sender};
+use crate::flows::{CUSTOMER_NUMBER, Flow, Receiver, SCHEDULE, Sender};
 use crate::rules::{Cause, Rule};
 use crate::world::{NODE, World, receiver_of};
 
 /// The facts that an operator reads before a decision about an event.
-struct Question {
+pub(crate) struct Question {
+    asked_ms: u64,
+    /// The number of all arrivals at that time.
+    arrivals: usize,
     files: Vec<FileNumber>,
     receivers: Vec<Receiver>,
     earlier_copy: Option<TransferId>,
@@ -42,6 +45,17 @@ impl World {
                 let events = self.events().filter(|event| verb.is_meant_for(&event.state)).cloned();
                 self.decide(verb, &events.collect::<Vec<_>>(), Cause::All(verb));
             }
+            OperatorAction::Request(verb, target) => self.request_decision(verb, target),
+            OperatorAction::ApproveOldest => self.approve_oldest(),
+            OperatorAction::RepeatRequest => self.repeat_request(),
+            OperatorAction::ReleaseFromQuarantine(file) => {
+                drop(self.propose(EndQuarantine { blob: BlobId(file.into()), releases: true }))
+            }
+            OperatorAction::DeleteFromQuarantine(file) => {
+                if self.propose(EndQuarantine { blob: BlobId(file.into()), releases: false }).is_ok() {
+                    self.ledger.note_rejection(file);
+                }
+            }
             OperatorAction::Resubmit(file) => self.send_again(file, None),
             OperatorAction::Resend(file, receiver) => self.send_again(file, Some(receiver)),
             OperatorAction::RunSchedule(sender) => drop(self.run_schedule(sender)),
@@ -65,6 +79,8 @@ impl World {
                     file.bars.remove(&Rule::NoFileOfStoppedSender);
                 }
             }
+            // An account with quarantined files cannot be removed.
+            OperatorAction::ReplaceSender(_) if !self.state.files.quarantine().is_empty() => {}
             OperatorAction::ReplaceSender(sender) => {
                 self.remove_account(sender.account());
                 self.stop_files_of(sender);
@@ -130,9 +146,7 @@ impl World {
 
     fn save_routes(&mut self, sender: Sender) {
         for (kind, steps) in self.setup.flow.routes().iter().cloned() {
-            let account = sender.account();
-            self.propose(PutKindRoute { account, kind, steps, lane: None, priority: None, expected_version: None })
-                .unwrap();
+            self.propose(sender.put_route(kind, steps)).unwrap();
         }
     }
 
@@ -150,15 +164,21 @@ impl World {
         let Ok(Outcome::EventsChanged { refused, .. }) = outcome else { return };
         for (event, question) in events.iter().zip(questions) {
             if refused.iter().all(|(id, _)| *id != event.id) {
-                self.reported.remove(&event.id);
-                question.files.iter().for_each(|file| self.note_decision(*file, verb, cause, &question));
+                self.note_answer(event.id, verb, cause, &question);
             }
         }
     }
 
-    fn question_of(&self, verb: Verb, event: &EventRecord) -> Question {
+    pub(crate) fn note_answer(&mut self, event: EventId, verb: Verb, cause: Cause, question: &Question) {
+        self.reported.remove(&event);
+        question.files.iter().for_each(|file| self.note_decision(*file, verb, cause, question));
+    }
+
+    pub(crate) fn question_of(&self, verb: Verb, event: &EventRecord) -> Question {
         let earlier_copy = |event: &EventRecord| self.state.runs.hold(event.id)?.earlier;
         let mut question = Question {
+            asked_ms: self.now_ms,
+            arrivals: self.ledger.arrivals.len(),
             files: self.files_of(event),
             receivers: receiver_of(event).map_or_else(|| self.setup.flow.receivers().to_vec(), |one| vec![one]),
             earlier_copy: earlier_copy(event),
@@ -176,6 +196,9 @@ impl World {
                 self.events().filter(|other| other.run_id() == event.run_id() && earlier_copy(other).is_some());
             question.receivers.extend(others.filter_map(receiver_of));
         }
+        if self.setup.flow == Flow::Program {
+            question.has_arrived = self.sites.traces.contains(&(event.id, 0));
+        }
         // An answer concerns only the first delivery in doubt, which may be a trigger.
         if matches!(verb, Verb::ItHappened | Verb::DoItAgain)
             && let Some(position) = self.state.runs.deliveries(event.id, event.next_step).in_doubt().next()
@@ -191,14 +214,20 @@ impl World {
 
     /// Only a decision about one event can consent to a repetition, and only if the person was told of the earlier copy.
     fn note_decision(&mut self, file: FileNumber, verb: Verb, cause: Cause, question: &Question) {
+        // A late approval does not cover a copy that has arrived since the request.
+        let mut covered = question.receivers.clone();
+        covered.retain(|receiver| !self.ledger.has_copy_since(question.arrivals, file, *receiver));
         let known = self.ledger.file_mut(file);
         known.causes.push(cause);
+        if verb == Verb::ItHappened {
+            known.said_to_be_at.extend(&question.receivers);
+        }
         match verb {
             Verb::Release | Verb::Replace => {
                 known.is_reopened |= question.is_repetition && question.earlier_copy.is_some();
-                self.ledger.note_release(file, self.now_ms);
+                self.ledger.note_release(file, question.asked_ms);
                 if cause == Cause::One(verb) && question.earlier_copy.is_some() {
-                    self.ledger.note_consent(file, &question.receivers, &question.files);
+                    self.ledger.note_consent(file, &covered, &question.files);
                 }
                 if verb == Verb::Replace {
                     self.ledger.note_rejection(self.ledger.file_of(question.earlier_copy.unwrap()));
@@ -209,23 +238,22 @@ impl World {
             Verb::Discard | Verb::Cancel | Verb::ItHappened => {
                 self.ledger.file_mut(file).owed_to.retain(|one| !question.receivers.contains(one))
             }
-            Verb::DoItAgain if question.has_arrived => {
-                question.receivers.iter().for_each(|to| self.ledger.note_denial(file, *to))
-            }
-            Verb::DoItAgain => self.ledger.note_consent(file, &question.receivers, &[]),
+            Verb::DoItAgain if question.has_arrived => covered.iter().for_each(|to| self.ledger.note_denial(file, *to)),
+            Verb::DoItAgain => self.ledger.note_consent(file, &covered, &[]),
             Verb::RetryFromStart => self.ledger.note_order(file, &question.receivers),
             Verb::Retry | Verb::RetryWithCurrentRoute => {}
         }
     }
 
-    fn action_of(&self, verb: Verb, events: &[EventRecord], cause: Cause) -> EventAction {
+    pub(crate) fn action_of(&self, verb: Verb, events: &[EventRecord], cause: Cause) -> EventAction {
         let attempts = events.iter().map(|event| self.state.runs.hold(event.id).map_or(0, |hold| hold.attempt));
         let is_single_release = matches!(cause, Cause::One(Verb::Release | Verb::Replace));
         let request = DecisionRequest {
             attempts: attempts.collect(),
-            comment: String::new(),
+
             copies: if is_single_release { gate::earlier_copies(&self.state, &events[0]).count } else { 0 },
             withdraws_earlier: verb == Verb::Replace,
+            ..Default::default()
         };
         match verb {
             Verb::Release | Verb::Replace => EventAction::Release(request),
@@ -251,10 +279,9 @@ impl World {
         if only_to.is_some() && archived.is_empty() {
             return;
         }
-        if self
-            .propose(ResubmitTransfer { transfer, archived, recorded: None, node: NODE, now_ms: self.now_ms })
-            .is_err()
-        {
+        let recorded = self.recorded(transfer).cloned().map(Box::new);
+        let command = ResubmitTransfer { transfer, archived, recorded, node: NODE, now_ms: self.now_ms };
+        if self.propose_with_key(&command.into()).is_err() {
             return;
         }
         let known = self.ledger.file_mut(file);

@@ -1,5 +1,6 @@
 //! The commands that the protocol servers propose for partners. The ledger learns only of those that succeed.
 
+use flotilla_model::links::{LinkMaker, LinkTerms, NewLink, NewLinkSubject};
 use flotilla_model::*;
 
 use crate::action::{FileNumber, PartnerAction, Upload, Way};
@@ -14,7 +15,7 @@ fn path_of(text: &str) -> FilePath {
     FilePath::parse(text).unwrap()
 }
 
-fn is_for_delivery(path: &FilePath) -> bool {
+pub(crate) fn is_for_delivery(path: &FilePath) -> bool {
     path.as_str().starts_with("in/") && !path.as_str().ends_with(TEMPORARY)
 }
 
@@ -25,6 +26,7 @@ impl World {
             PartnerAction::Append { file, to } => self.append(file, to),
             PartnerAction::Move { file, to } => self.move_or_copy(file, path_of(to), Cause::Move),
             PartnerAction::Copy { file, to } => self.move_or_copy(file, path_of(to), Cause::Copy),
+            PartnerAction::Touch(file) => self.touch(file),
             PartnerAction::Delete(file) => {
                 let Some((sender, path)) = self.place_of(file) else { return };
                 self.delete(sender, RemoveFile { account: sender.account(), path, expected: None });
@@ -35,6 +37,12 @@ impl World {
                     sender,
                     RemoveFolder { account, path: path_of("in"), with_contents: true, now_ms: self.now_ms },
                 );
+            }
+            PartnerAction::Link(file) => self.link(file),
+            PartnerAction::RevokeLink => {
+                if let Some(id) = self.state.grants.last().map(|(id, _)| *id) {
+                    drop(self.propose(RevokeGrant { id }));
+                }
             }
             PartnerAction::Look => self.download_statements(),
             PartnerAction::Collect => self.remove_files(&self.customer()),
@@ -57,7 +65,7 @@ impl World {
     }
 
     /// The first name of a file in its sender's folders.
-    fn place_of(&self, file: FileNumber) -> Option<(Sender, FilePath)> {
+    pub(crate) fn place_of(&self, file: FileNumber) -> Option<(Sender, FilePath)> {
         let sender = self.ledger.find(file)?.sender;
         self.listing(&sender.account()).into_iter().find(|(_, found)| *found == file).map(|(path, _)| (sender, path))
     }
@@ -117,23 +125,15 @@ impl World {
     }
 
     fn store(&mut self, sender: Sender, stored: FileStored, way: Way) -> Result<(), Rejection> {
-        let replaced = self.file_at(sender, &stored.path);
-        let command = if way == Way::Resumable {
-            let id = self.send_only_part(&stored)?;
-            FinishUpload { account: sender.account(), id, file: EncodedCommand::new(&stored.clone().into()) }.into()
-        } else {
-            Command::Files(StoreFile(StoreFile {
-                account_created_ms: self.state.partners.accounts().get(&stored.account).map(Account::incarnation),
-                client_modified_ms: None,
-                file: stored.clone(),
-                login: None,
-            }))
-        };
+        let replaced = self.file_at(sender, &stored.path).filter(|_| way != Way::As2);
+        let command = self.prepare_upload(&stored, way)?;
         let Outcome::FileStored { transfer, .. } = self.propose(command.clone())? else { panic!("{command:?}") };
 
         let file = number_of(stored.blob);
         self.ledger.add_file(file, sender, stored.sha256.0[0], transfer);
-        if is_for_delivery(&stored.path) {
+        if matches!(way, Way::Cancelled | Way::Imported) {
+            self.ledger.file_mut(file).bars.insert(Rule::NoUnsentFile);
+        } else if is_for_delivery(&stored.path) {
             self.ledger.note_submission(file, self.now_ms);
         }
         // A partner renames its file only after it has got the answer.
@@ -147,16 +147,33 @@ impl World {
         Ok(())
     }
 
-    fn send_only_part(&mut self, stored: &FileStored) -> Result<UploadId, Rejection> {
-        let FileStored { account, path, blob, length, sha256, holders, condition, now_ms, .. } = stored.clone();
-        let id = UploadId(blob.0);
-        let expires_ms = now_ms + HOUR_MS;
-        let open =
-            OpenUpload { account: account.clone(), id, path, length, sha256: None, condition, expires_ms, now_ms };
-        self.propose(UploadCommand::OpenUpload(open))?;
-        let part = AppendToUpload { account, id, offset: 0, blob, length, sha256, holders, expires_ms, now_ms };
-        self.propose(UploadCommand::AppendToUpload(part))?;
-        Ok(id)
+    fn link(&mut self, file: FileNumber) {
+        let Some((sender, path)) = self.place_of(file) else { return };
+        let account = sender.account();
+        self.allow_links(sender);
+        let incarnation = self.state.partners.accounts().get(&account).unwrap().incarnation();
+        let link = NewLink {
+            subject: NewLinkSubject::Files(vec![self.state.file(&account, &path).unwrap().subject(path)]),
+            maker: LinkMaker::Login { name: account.clone(), incarnation },
+            account,
+            incarnation,
+            recipient: "guest@example.org".to_owned(),
+            terms: LinkTerms { lifetime_ms: 24 * HOUR_MS, uses_max: 1, language: String::new(), note: String::new() },
+            now_ms: self.now_ms,
+        };
+        drop(self.propose(AddLink(Box::new(link))));
+    }
+
+    fn touch(&mut self, file: FileNumber) {
+        let Some((sender, path)) = self.place_of(file) else { return };
+        let change = ChangeProperties {
+            account: sender.account(),
+            path: path.to_string(),
+            client_modified_ms: Some(self.now_ms),
+            properties: Vec::new(),
+            now_ms: self.now_ms,
+        };
+        drop(self.propose(FileCommand::ChangeProperties(change)));
     }
 
     fn move_or_copy(&mut self, file: FileNumber, to: FilePath, cause: Cause) {
@@ -177,7 +194,10 @@ impl World {
         known.causes.extend((!ends_upload).then_some(cause));
         match (was_for_delivery, is_owed) {
             (false, true) => self.ledger.note_submission(file, self.now_ms),
-            (true, false) if cause == Cause::Move => known.owed_to.clear(),
+            (true, false) if cause == Cause::Move => {
+                known.owed_to.clear();
+                known.is_submitted = false;
+            }
             _ => {}
         }
     }

@@ -1,9 +1,9 @@
 //! Checks that operators learn of every file that has not arrived.
 
 use flotilla_model::*;
-use flotilla_routes::wait_before_send;
+use flotilla_routes::{settings_of_site, wait_before_send};
 
-use crate::action::{Action, Condition, FileNumber, OperatorAction};
+use crate::action::{Action, Administration, Condition, FileNumber, OperatorAction};
 use crate::flows::{Flow, Receiver, Sender};
 use crate::rules::Rule;
 use crate::world::{World, receiver_of};
@@ -20,11 +20,22 @@ impl World {
     /// Ends all disturbances, lets the work finish, and accounts for every file.
     pub(crate) fn finish(&mut self) {
         self.act(Action::AllSites(Condition::Up));
+        for site in Receiver::SITES {
+            if settings_of_site(&self.state, site.name()).is_none() {
+                self.administer(Administration::SaveSite(site));
+            }
+            self.administer(Administration::ResumeSite(site));
+        }
+        while !self.requests.waiting.is_empty() {
+            self.approve_oldest();
+        }
         Sender::ALL.into_iter().for_each(|sender| self.operate(OperatorAction::ResumeLane(sender)));
         self.work_until_idle();
         if self.setup.flow == Flow::Batch {
             for sender in Sender::ALL {
-                if matches!(self.run_schedule(sender), Err(Rejection::Queue(QueueFull { .. }))) {
+                // The files of a disabled sender wait, because its schedule does not run.
+                let is_disabled = self.state.partners.accounts().get(&sender.account()).is_some_and(|row| !row.enabled);
+                if matches!(self.run_schedule(sender), Err(Rejection::Queue(QueueFull { .. }))) || is_disabled {
                     self.ledger.files_of(sender).for_each(|file| file.owed_to.clear());
                 }
             }
@@ -36,6 +47,7 @@ impl World {
                 self.ledger.violate(Rule::DeliveredOrListed, file);
             }
         }
+        self.check_states();
         if let Err(broken) = self.state.check_invariants() {
             self.ledger.violate_invariant(format!("{broken:?}"));
         }
@@ -62,7 +74,9 @@ impl World {
         };
         let mut events = self.events().filter(is_meant).peekable();
         if events.peek().is_none() {
-            let Some(row) = self.state.transfer(self.ledger.file(file).transfer) else { return false };
+            let Some(row) = self.row_of(file) else {
+                return self.ledger.file(file).is_erased;
+            };
             return row.state.is_failure()
                 || row.standing().state.is_failure()
                 || self.state.undelivered(row).is_some();

@@ -13,6 +13,8 @@ pub(crate) enum Rule {
     /// A guarded file needs a consent if its beginning or its continuation has arrived.
     NoContinuation,
     NoRejectedFile,
+    /// Neither a cancelled upload nor an imported file is delivered.
+    NoUnsentFile,
     /// A guarded file that its sender has deleted needs a release.
     NoWithdrawnFile,
     /// A file of a disabled or removed sender needs a release.
@@ -28,6 +30,11 @@ pub(crate) enum Rule {
     FailureIsMailed,
     /// In the end, each receiver has the file, unless a person has decided against that or is asked to decide.
     DeliveredOrListed,
+    /// A file that was meant for delivery, and reads *Processed* without a mark, has reached all its receivers.
+    ProcessedHasArrived,
+    ListedDeliveryHasArrived,
+    /// A file that all receivers have confirmed reads as failed only if later work on it has failed, and shows its delivery then.
+    PaidIsNoBareFailure,
     /// The monthly figures agree with the transfer log.
     FailuresAreCounted,
     /// The state's other invariants hold.

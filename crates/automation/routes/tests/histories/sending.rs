@@ -93,17 +93,66 @@ impl World {
             }
             Some(InFlight::Taken { position }) => {
                 self.record(worker, position, DeliveryState::Delivered)?;
+                if (position as usize) < paths.len() {
+                    self.ledger.file_mut(file_at(position)).confirmed_by.insert(site);
+                }
                 InFlight::Nothing
             }
         });
         Ok(Advance::WithinStep)
     }
 
+    /// The program books the run's only file at the host. The end of the attempt records that it has finished.
+    pub(crate) fn run_program(&mut self, worker: &mut Worker, subject: &FileSubject) -> Advanced {
+        let file = number_of(subject.blob);
+        let condition = self.sites.condition(Receiver::Host);
+        worker.in_flight = Some(match worker.in_flight.take() {
+            None => {
+                self.begin_step(worker)?;
+                self.sites.traces.remove(&(worker.event.id, 0));
+                InFlight::Nothing
+            }
+            Some(InFlight::Nothing) if self.state.runs.step_progress(worker.event.id, worker.step).done > 0 => {
+                return Ok(Advance::EndsStep);
+            }
+            Some(InFlight::Nothing) => {
+                self.change(worker, RunChange::Progress { done: 0, is_in_doubt: true })?;
+                InFlight::Marked { position: 0, bars: self.ledger.bars(file, self.now_ms) }
+            }
+            Some(InFlight::Marked { .. }) if matches!(condition, Condition::Down | Condition::Refusing) => {
+                return Err(WorkEnd::Failed {
+                    reason: "nothing was booked".to_owned(),
+                    retryable: condition == Condition::Down,
+                });
+            }
+            Some(InFlight::Marked { position, bars }) => {
+                self.ledger.note_arrival(file, Receiver::Host, &subject.path, &bars);
+                self.sites.traces.insert((worker.event.id, position));
+                InFlight::Taken { position }
+            }
+            Some(InFlight::Taken { .. }) if condition == Condition::Silent => {
+                return Err(WorkEnd::OutcomeUnknown { step: worker.step, reason: "the program timed out".to_owned() });
+            }
+            Some(InFlight::Taken { .. }) => return Ok(Advance::EndsStep),
+        });
+        Ok(Advance::WithinStep)
+    }
+
+    fn wait_for_site(&mut self, worker: &Worker, site: Receiver) -> Result<(), WorkEnd> {
+        let site: IntegrationName = site.name().parse().unwrap();
+        if self.state.integrations.site_states().get(&site).is_none_or(|row| row.pause.is_none()) {
+            return Ok(());
+        }
+        self.change(worker, RunChange::AtSite { site, change: SiteChange::Wait })?;
+        Err(wait("the site is paused"))
+    }
+
     fn connect(&mut self, worker: &Worker, site: Receiver, paths: &[FilePath]) -> Result<(), WorkEnd> {
+        self.wait_for_site(worker, site)?;
         if self.sites.condition(site) == Condition::Down {
             return Err(wait("the site is down"));
         }
-        let settings = settings_of_site(&self.state, site.name()).unwrap();
+        let settings = settings_of_site(&self.state, site.name()).ok_or_else(|| failure("no such site"))?;
         if settings.in_order && wait_before_send(&self.state, &worker.event, site.name(), self.now_ms).is_some() {
             return Err(wait("an earlier event sends first"));
         }
@@ -129,7 +178,7 @@ impl World {
         if self.state.runs.deliveries(worker.event.id, worker.step).state_of(position) == DeliveryState::NotDelivered {
             self.sites.traces.remove(&trace);
         } else if self.sites.condition(site) != Condition::Up
-            || settings_of_site(&self.state, site.name()).unwrap().data_sets
+            || settings_of_site(&self.state, site.name()).is_none_or(|settings| settings.data_sets)
         {
             return Err(WorkEnd::OutcomeUnknown { step: worker.step, reason: "the site cannot tell".to_owned() });
         }

@@ -4,7 +4,7 @@ use flotilla_model::parameter_names as names;
 use flotilla_model::*;
 use serde_json::{Value, json};
 
-use crate::flows::{Flow, HOUR_MS};
+use crate::flows::{Flow, HOUR_MS, Receiver};
 
 /// Nine o'clock, UTC.
 pub(crate) const START_MS: u64 = (20_000 * 24 + 9) * HOUR_MS;
@@ -34,16 +34,12 @@ impl Setup {
             });
         }
         let create = CreateCluster { id: 1, name: "bank".to_owned(), parameters: self.parameters(), now_ms: START_MS };
-        let is_mainframe = self.flow == Flow::Triggers;
         let commands = [
             create.into(),
             admission(),
-            integration(
-                "host",
-                Integration::SITE,
-                json!({"site": {"in_order": is_mainframe, "data_sets": is_mainframe}}),
-            ),
-            integration("warehouse", Integration::SITE, json!({"site": {}})),
+            self.site(Receiver::Host, START_MS),
+            self.site(Receiver::Warehouse, START_MS),
+            integration("scanner", Integration::SCANNER, json!({"scanner": {}})),
             integration("relay", Integration::MAIL, json!({"mail": {}})),
         ];
         for command in commands {
@@ -52,22 +48,35 @@ impl Setup {
         state
     }
 
-    fn parameters(self) -> Vec<(String, String)> {
-        let formats = self.formats.to_string();
-        let events_max = LOWEST_EVENTS_MAX.to_string();
-        let mut parameters =
-            vec![(names::FORMATS, formats.as_str()), (names::RETRY_DELAY, "1"), (names::MAX_RETRY_COUNT, "1")];
-        if self.has_lowest_limits {
-            parameters.extend([
-                (names::MAX_TRANSFERS, "1"),
-                (names::MAX_ACTIVITY, "1"),
-                (names::POISON_LIMIT, "1"),
-                (names::MAX_EVENTS, events_max.as_str()),
-                (names::MAX_GUARD_ENTRIES_PER_ACCOUNT, "3"),
-            ]);
-        }
-        parameters.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+    /// The name of the user changes with the time.
+    pub(crate) fn site(self, site: Receiver, now_ms: u64) -> Command {
+        let is_mainframe = self.flow == Flow::Triggers && site == Receiver::Host;
+        let settings = json!({"user": format!("user{now_ms}"), "in_order": is_mainframe, "data_sets": is_mainframe});
+        integration(site.name(), Integration::SITE, json!({"site": settings}))
     }
+
+    fn parameters(self) -> Vec<(String, String)> {
+        let mut parameters = vec![
+            (names::FORMATS, self.formats.to_string()),
+            (names::RETRY_DELAY, "1".to_owned()),
+            (names::MAX_RETRY_COUNT, "1".to_owned()),
+        ];
+        if self.has_lowest_limits {
+            parameters.extend(lowest_limits());
+        }
+        parameters.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+    }
+}
+
+pub(crate) fn lowest_limits() -> impl Iterator<Item = (&'static str, String)> {
+    let limits = [
+        (names::MAX_TRANSFERS, 1),
+        (names::MAX_ACTIVITY, 1),
+        (names::POISON_LIMIT, 1),
+        (names::MAX_EVENTS, LOWEST_EVENTS_MAX),
+        (names::MAX_GUARD_ENTRIES_PER_ACCOUNT, 3),
+    ];
+    limits.into_iter().map(|(name, value)| (name, value.to_string()))
 }
 
 fn admission() -> Command {

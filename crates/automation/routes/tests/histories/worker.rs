@@ -102,6 +102,9 @@ impl World {
         }
         let step = event.route.steps.get(worker.step as usize).filter(|step| **step != Step::OnFailure);
         let step = step.ok_or(WorkEnd::Done)?;
+        if matches!(step, Step::Action { kind: ActionKind::ProductMail, .. }) {
+            return Ok(Advance::EndsStep);
+        }
         let has_selected_nothing = self.state.runs.files().get(&event.id).is_some_and(Vec::is_empty);
         if has_selected_nothing && self.state.runs.run_failure(event.id).is_none() {
             return Err(WorkEnd::Done);
@@ -134,6 +137,12 @@ impl World {
                 let files = found.unwrap().files.into_iter().map(|one| (one.file.path, one.file.blob)).collect();
                 self.change(worker, RunChange::Select { files, adds: false })?;
             }
+            StepChange::Hold(hold) => {
+                let request = HoldRequest { reason: hold.reason.clone(), earlier: None, repeats_step: false };
+                self.change(worker, RunChange::Hold(request))?;
+            }
+            StepChange::Scan(_) => self.scan(worker, values.files[0].file.blob)?,
+            StepChange::Command(_) => return self.run_program(worker, &values.files[0].file),
             StepChange::Send(send) => return self.send(worker, send, values, paths()?),
             StepChange::Publish(publish) => {
                 if self.state.runs.deliveries(worker.event.id, worker.step).delivered().next().is_none() {
@@ -162,6 +171,13 @@ impl World {
         Ok(Advance::EndsStep)
     }
 
+    fn scan(&mut self, worker: &Worker, blob: BlobId) -> Result<(), WorkEnd> {
+        let is_infected = number_of(blob).is_multiple_of(3);
+        let refused = is_infected.then(|| (blob, "infected".to_owned())).into_iter().collect();
+        self.change(worker, RunChange::Scanned { refused })?;
+        if is_infected { Err(failure("infected")) } else { Ok(()) }
+    }
+
     /// Arrivals are read from the customer's folder.
     fn publish(&mut self, worker: &Worker, change: RunChange) -> Result<(), WorkEnd> {
         let before = self.listing(&self.customer());
@@ -169,6 +185,7 @@ impl World {
         let after = self.listing(&self.customer());
         for (path, file) in after.iter().filter(|name| !before.contains(name)) {
             self.ledger.note_arrival(*file, Receiver::Customer, path, &self.ledger.bars(*file, self.now_ms));
+            self.ledger.file_mut(*file).confirmed_by.insert(Receiver::Customer);
         }
         for (_, file) in before.iter().filter(|name| !after.contains(name)) {
             self.ledger.violate(Rule::UncollectedFileIsKept, *file);
@@ -186,7 +203,18 @@ impl World {
             change,
             now_ms: self.now_ms,
         };
-        match self.propose_as_worker(RunCommand::ChangeRun(command).into()) {
+        self.propose_in_step(RunCommand::ChangeRun(command).into())
+    }
+
+    pub(crate) fn begin_step(&mut self, worker: &Worker) -> Result<(), WorkEnd> {
+        let EventRecord { id: event, attempt, .. } = worker.event;
+        let begin =
+            BeginStep { event, attempt, node: NODE, session: self.session, step: worker.step, now_ms: self.now_ms };
+        self.propose_in_step(begin.into())
+    }
+
+    fn propose_in_step(&mut self, command: Command) -> Result<(), WorkEnd> {
+        match self.propose_as_worker(command) {
             Ok(Outcome::Stopped { wait: reason }) => Err(reason.as_deref().map_or(WorkEnd::Returned, wait)),
             Ok(_) => Ok(()),
             Err(Rejection::Queue(StaleLease { .. })) => Err(WorkEnd::Returned),

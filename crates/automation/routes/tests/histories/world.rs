@@ -8,6 +8,7 @@ use crate::action::{Action, FileNumber, OperatorAction, Target};
 use crate::commands;
 use crate::flows::{HOUR_MS, Receiver, Sender};
 use crate::ledger::Ledger;
+use crate::requests::Requests;
 use crate::rules::Cause;
 use crate::sending::Sites;
 use crate::setup::{START_MS, Setup};
@@ -23,6 +24,7 @@ pub(crate) struct World {
     pub(crate) now_ms: u64,
     pub(crate) session: SessionId,
     pub(crate) sites: Sites,
+    pub(crate) requests: Requests,
     pub(crate) ledger: Ledger,
     pub(crate) workers: BTreeMap<EventId, Worker>,
     /// The commands of recent uploads, which the node may propose again, and their times.
@@ -39,8 +41,7 @@ pub(crate) fn number_of(blob: BlobId) -> FileNumber {
 
 /// Set for an event that delivers to one receiver only.
 pub(crate) fn receiver_of(event: &EventRecord) -> Option<Receiver> {
-    let destination = &event.delivery()?.destination;
-    Some(if destination.is_account { Receiver::Customer } else { Receiver::site(&destination.name) })
+    Some(Receiver::at(&event.delivery()?.destination))
 }
 
 impl World {
@@ -51,6 +52,7 @@ impl World {
             now_ms: START_MS,
             session: SessionId(0),
             sites: Sites::default(),
+            requests: Requests::default(),
             ledger: Ledger::new(setup.flow),
             workers: BTreeMap::new(),
             proposals: BTreeMap::new(),
@@ -68,9 +70,13 @@ impl World {
         let command = command.into();
         let outcome = self.state.apply(&command)?;
         if !matches!(outcome, Outcome::EventsChanged { changed: 0, .. }) {
-            self.accepted.insert(commands::place_of(&command).unwrap_or_else(|| panic!("list {command:?} as drawn")));
+            self.note_use(&command);
         }
         Ok(outcome)
+    }
+
+    pub(crate) fn note_use(&mut self, command: &Command) {
+        self.accepted.insert(commands::place_of(command).unwrap_or_else(|| panic!("list {command:?} as drawn")));
     }
 
     pub(crate) fn act(&mut self, action: Action) {
@@ -78,9 +84,12 @@ impl World {
         match action {
             Action::Partner(action) => self.act_as_partner(action),
             Action::Operator(action) => self.operate(action),
+            Action::Administrator(action) => self.administer(action),
             Action::Work => {
                 self.pass_time(2000);
+                self.amend_transfers();
                 self.work();
+                self.amend_transfers();
                 self.check_mails();
             }
             Action::WorkPartly { on, moves } => self.work_partly(on, moves),
@@ -89,6 +98,8 @@ impl World {
                 for file in sending.flat_map(|worker| self.files_of(&worker.event)).collect::<Vec<_>>() {
                     self.ledger.file_mut(file).causes.push(Cause::Interruption);
                 }
+                // A client repeats a request within minutes, and its key expires after a day.
+                self.requests.repeatable = None;
                 self.pass_time(hours * HOUR_MS);
             }
             Action::Site(site, condition) => self.sites.set_condition(site, condition),
@@ -113,6 +124,28 @@ impl World {
             let after = self.listing(&account);
             let replaced = before.iter().filter(|name| !after.contains(name)).map(|(_, replaced)| *replaced);
             replaced.chain([file]).for_each(|one| self.ledger.file_mut(one).causes.push(Cause::LostAnswer));
+        }
+    }
+
+    /// The file's row in the transfer log or in the history, of which no segment is ever written.
+    pub(crate) fn row_of(&self, file: FileNumber) -> Option<&Transfer> {
+        let id = self.ledger.file(file).transfer;
+        self.state.transfer(id).or_else(|| self.recorded(id))
+    }
+
+    pub(crate) fn recorded(&self, id: TransferId) -> Option<&Transfer> {
+        let history = &self.state.history;
+        history
+            .unwritten_transfer(id)
+            .filter(|row| self.state.transfer(id).is_none() && !history.is_erased_at(&row.account, row.stored_ms))
+    }
+
+    /// The primary brings back the rows that have changed since they left the transfer log.
+    fn amend_transfers(&mut self) {
+        let next = |after: &TransferId| self.state.history.next_amended(*after);
+        let rows: Vec<_> = std::iter::successors(next(&TransferId(0)), next).map(|id| (id, None)).collect();
+        if !rows.is_empty() {
+            self.propose(AmendTransfers { written: 0, rows }).unwrap();
         }
     }
 
