@@ -77,7 +77,10 @@ impl ParameterFile {
             for own in &row.nodes {
                 file.node.entry(own.node.to_string()).or_default().insert(row.name.clone(), own.value.clone());
             }
-            if all || !row.is_default {
+            // A new cluster would not have this default.
+            let is_choice = parameters::stricter_value(&row.name).is_some()
+                && row.changed_by.as_deref().is_some_and(|by| by != "init");
+            if all || is_choice || !row.is_default {
                 file.cluster.insert(row.name, row.value);
             }
         }
@@ -199,6 +202,15 @@ mod tests {
             "help": "", "version": 3, "nodes": [{"node": 2, "value": "8", "version": 7}],
         }))
         .unwrap()
+    }
+
+    #[test]
+    fn a_chosen_default_is_exported_if_new_clusters_are_stricter() {
+        for (changed_by, count) in [(None, 0), (Some("init"), 0), (Some("ann"), 1)] {
+            let changed_by = changed_by.map(str::to_owned);
+            let view = ParameterView { is_default: true, changed_by, ..row("Delivery.whenInDoubt", "deliver") };
+            assert_eq!(ParameterFile::of(vec![view], false).cluster.len(), count);
+        }
     }
 
     #[test]

@@ -27,7 +27,10 @@ pub enum FileStatus {
     InReview,
     Delivered,
     /// The file has arrived somewhere, but the rest of its work is delayed, has failed or was rejected.
-    PartlyDelivered,
+    PartlyDelivered {
+        /// Whether work remains that continues without an operator.
+        is_open: bool,
+    },
     Faulty(FileFault),
     /// No route takes the file. The text describes the files that would be taken, if that is known.
     NoRoute(Option<String>),
@@ -55,7 +58,9 @@ impl FileStatus {
         let status = match outcome {
             Outcome::Completed | Outcome::Partial if has_left(row) => Self::Delivered,
             Outcome::Completed | Outcome::Partial => Self::Received,
-            Outcome::Failed | Outcome::InDoubt if is_partly_delivered(state, row) => Self::PartlyDelivered,
+            Outcome::Failed | Outcome::InDoubt if is_partly_delivered(state, row) => {
+                Self::PartlyDelivered { is_open: false }
+            }
             Outcome::Failed => no_route.or_else(|| known_fault(state, row).map(Self::Faulty)).unwrap_or(Self::Stopped),
             Outcome::Undelivered if no_route.is_some() && is_in_drop_folder(state, row) => Self::Received,
             Outcome::Undelivered => no_route.unwrap_or(Self::Skipped),
@@ -68,7 +73,11 @@ impl FileStatus {
             Outcome::Unfinished if row.awaited_run().is_some() => Self::AwaitsSchedule,
             Outcome::Unfinished => fault.map_or_else(|| Self::of_run(state, row), Self::Faulty),
         };
-        if status == Self::Retrying && is_partly_delivered(state, row) { Self::PartlyDelivered } else { status }
+        if status == Self::Retrying && is_partly_delivered(state, row) {
+            Self::PartlyDelivered { is_open: true }
+        } else {
+            status
+        }
     }
 
     /// A run that waits has a reason like one that has failed, but not every wait is a delay on our side.

@@ -102,6 +102,9 @@ async fn a_file_whose_checksum_is_forgotten_is_neither_stored_again_nor_deleted(
         let later = run(&scene, "kept").await?;
         assert!(!later.contains("fetched kept") && later.contains("was fetched before"), "{later}");
     }
+    scene.run("schedule set alice kept --every 1m --paused --step 'fetch site=kept stable_for=0s'").await?;
+    let reading = run(&scene, "kept").await?;
+    assert!(!reading.contains("fetched kept") && reading.contains("counts as stored"), "{reading}");
     assert_eq!(server.ledger().requests.get(&Operation::Delete).copied(), deletions);
     Ok(())
 }

@@ -147,5 +147,7 @@ async fn a_stricter_value_is_offered_until_one_is_chosen_and_the_choice_is_expor
         assert!(client.export_configuration().await.unwrap().text.contains(&line));
         assert!(!is_offered().await);
     }
+    client.set_parameter("Delivery.whenInDoubt", None, None).await.unwrap();
+    assert!(is_offered().await, "a reset is not a choice");
     harness.stop().await;
 }

@@ -22,6 +22,8 @@ pub(super) enum Repetition {
     Useless,
     /// The request was not carried out.
     Safe,
+    /// The store reports that it has not processed the request. A commit still looks for its object before the retry.
+    Unavailable,
     /// The request may have been carried out, but should be retried.
     Advised,
 }
@@ -54,7 +56,8 @@ impl StoreFailure {
             ("SlowDown" | "RequestTimeout" | "OperationAborted" | CONFLICT, _) | (_, 429) => Repetition::Safe,
             ("KMS.ThrottlingException" | "ThrottlingException" | "Throttling", _) => Repetition::Safe,
             // A HEAD response has no error code.
-            ("InternalError" | "ServiceUnavailable", _) | (_, 500 | 503) => Repetition::Advised,
+            ("InternalError", _) | (_, 500) => Repetition::Advised,
+            ("ServiceUnavailable", _) | (_, 503) => Repetition::Unavailable,
             _ => Repetition::Useless,
         };
         let error = match code.as_str() {

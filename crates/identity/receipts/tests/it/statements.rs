@@ -270,7 +270,7 @@ fn a_restore_is_reported_for_earlier_transfers() {
 fn a_rejected_file_reads_as_refused_unless_it_has_arrived_somewhere() {
     for (has_arrived, status, words) in [
         (false, FileStatus::Faulty(FileFault::Refused), "has not passed our checks"),
-        (true, FileStatus::PartlyDelivered, "has been delivered. Please do not send it again"),
+        (true, FileStatus::PartlyDelivered { is_open: false }, "has been delivered. Please do not send it again"),
     ] {
         let mut scene = Scene::sending();
         if has_arrived {

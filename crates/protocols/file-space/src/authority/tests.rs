@@ -245,6 +245,7 @@ fn only_its_sender_gets_an_unchecked_file_from_a_shared_folder() {
         ("ann", "read in/old/pay", true),
         ("ann", "copy in x", true),
         ("ann", "zip out", false),
+        ("ann", "remove in/old/pay", false),
     ] {
         let refusal = contents::check(&state, &account.parse().unwrap(), &operation(text)).err();
         assert_eq!(refusal.map(|problem| problem.code().code), is_refused.then_some("file-held"), "{account}: {text}");

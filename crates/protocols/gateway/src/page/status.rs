@@ -33,7 +33,7 @@ impl Status {
             S::HelperFile | S::AwaitsFile | S::AwaitsSchedule => (language.text("status.received"), ""),
             S::BeingChecked | S::InReview => (language.text("status.checking"), ""),
             S::Delivered => (language.text("status.delivered"), "ok"),
-            S::PartlyDelivered => (language.text("status.partly-delivered"), "warn"),
+            S::PartlyDelivered { .. } => (language.text("status.partly-delivered"), "warn"),
             S::Faulty(_) | S::NoRoute(_) => (language.text("status.not-accepted"), "bad"),
             S::TemporaryName | S::Withdrawn | S::Skipped => (language.text("status.not-delivered"), "warn"),
             S::Retrying | S::Stopped | S::Unconfirmed => (language.text("status.delayed"), "warn"),
@@ -44,7 +44,7 @@ impl Status {
             S::AwaitsFile => Some(language.text("status.awaits-file")),
             S::AwaitsSchedule => Some(language.text("status.awaits-schedule")),
             S::InReview => Some(language.text("status.in-review")),
-            S::PartlyDelivered => Some(language.text("status.has-arrived")),
+            S::PartlyDelivered { .. } => Some(language.text("status.has-arrived")),
             S::Faulty(fault) => Some(of_fault(language, *fault)),
             S::NoRoute(None) => Some(language.text("status.no-route")),
             S::NoRoute(Some(taken)) => Some(language.text("status.only").with("names", taken)),
@@ -65,7 +65,12 @@ impl Status {
             ),
             is_open: matches!(
                 status,
-                S::BeingChecked | S::InReview | S::Retrying | S::PartlyDelivered | S::AwaitsFile | S::AwaitsSchedule
+                S::BeingChecked
+                    | S::InReview
+                    | S::Retrying
+                    | S::PartlyDelivered { is_open: true }
+                    | S::AwaitsFile
+                    | S::AwaitsSchedule
             ),
         }
     }

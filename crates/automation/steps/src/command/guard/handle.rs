@@ -46,10 +46,21 @@ impl GuardProcess {
     }
 }
 
+/// The reaction to a socket that has no room for a message.
+#[derive(Clone, Copy, PartialEq)]
+enum WhenFull {
+    /// The next message makes up for this one.
+    Skip,
+    ReplaceGuard,
+}
+
 impl Guard {
-    fn tell(&self, line: &str, input: Option<BorrowedFd<'_>>) {
+    fn tell(&self, line: &str, input: Option<BorrowedFd<'_>>, when_full: WhenFull) {
         let mut running = self.0.lock();
         if let Err(error) = tell(&mut running, line, input) {
+            if when_full == WhenFull::Skip && running.is_some() && error.kind() == io::ErrorKind::WouldBlock {
+                return;
+            }
             tracing::warn!(%error, "the guard process is unavailable: programs would keep running if this node were killed or frozen");
             if let Some(mut former) = running.take() {
                 // The guard process has exited or accepts no more input. The next order starts a new guard.
@@ -78,31 +89,31 @@ impl<'a> Limit<'a> {
     /// Starts guarding `group`, which has just been started. `input` stays open until [`GuardedProgram::end_input`].
     pub(crate) fn begin(self, group: i32, input: Option<BorrowedFd<'_>>) -> GuardedProgram<'a> {
         let guarded = GuardedProgram { limit: self, group };
-        guarded.tell(input);
+        guarded.tell(input, WhenFull::ReplaceGuard);
         guarded
     }
 }
 
 impl GuardedProgram<'_> {
-    fn tell(&self, input: Option<BorrowedFd<'_>>) {
+    fn tell(&self, input: Option<BorrowedFd<'_>>, when_full: WhenFull) {
         // Read the clock first, so that a freeze between the two reads makes the deadline earlier, not later.
         let now_ms = monotonic_ms();
         let left_ms = u64::try_from(self.limit.fence.left().as_millis()).unwrap_or(u64::MAX);
         let until_ms = now_ms.saturating_add(left_ms).saturating_add(GRACE_MS);
         let order = Order { group: self.group, until_ms, is_repeatable: self.limit.is_repeatable };
-        self.limit.guard.tell(&order.line(), input);
+        self.limit.guard.tell(&order.line(), input, when_full);
     }
 
     /// Lets the program see the end of its input.
     pub(crate) fn end_input(&self) {
-        self.limit.guard.tell(&format!("{INPUT_ENDED}{}", self.group), None);
+        self.limit.guard.tell(&format!("{INPUT_ENDED}{}", self.group), None, WhenFull::ReplaceGuard);
     }
 
     /// Extends the deadline while the fence is open. Never returns.
     pub(crate) async fn keep(&self) -> std::convert::Infallible {
         loop {
             tokio::time::sleep(TELL_EVERY).await;
-            self.tell(None);
+            self.tell(None, WhenFull::Skip);
         }
     }
 }
@@ -115,5 +126,21 @@ impl Drop for GuardedProgram<'_> {
             // If the write fails, the guard has either exited or will kill a group that no longer exists.
             let _ = socket::send(&running.orders, &ended.line(), None);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refresh_keeps_the_guard_if_the_socket_is_full() {
+        let (orders, _unread) = socket::pair().unwrap();
+        while socket::send(&orders, "order", None).is_ok() {}
+        let guard = Guard(Mutex::new(Some(GuardProcess { process: Command::new("true").spawn().unwrap(), orders })));
+        guard.tell("order", None, WhenFull::Skip);
+        assert!(guard.0.lock().is_some());
+        guard.tell("order", None, WhenFull::ReplaceGuard);
+        assert!(guard.0.lock().is_none());
     }
 }

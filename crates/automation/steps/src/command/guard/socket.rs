@@ -6,14 +6,19 @@ use std::os::fd::{BorrowedFd, OwnedFd};
 
 use rustix::net::{
     AddressFamily, RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer, SendAncillaryMessage,
-    SendFlags, SocketFlags, SocketType, recvmsg, sendmsg, socketpair,
+    SendFlags, SocketFlags, SocketType, recvmsg, sendmsg, socketpair, sockopt,
 };
 
 /// Longer than any order.
 const LINE_BYTES_MAX: usize = 64;
+/// The usual default holds only 278 messages. The kernel limits this request to `net.core.wmem_max`, and then doubles it.
+const SEND_BUFFER_BYTES: usize = 4 << 20;
 
 pub(super) fn pair() -> io::Result<(OwnedFd, OwnedFd)> {
-    Ok(socketpair(AddressFamily::UNIX, SocketType::SEQPACKET, SocketFlags::CLOEXEC | SocketFlags::NONBLOCK, None)?)
+    let (node, guard) =
+        socketpair(AddressFamily::UNIX, SocketType::SEQPACKET, SocketFlags::CLOEXEC | SocketFlags::NONBLOCK, None)?;
+    sockopt::set_socket_send_buffer_size(&node, SEND_BUFFER_BYTES)?;
+    Ok((node, guard))
 }
 
 /// The kernel keeps `pipe` open from this call on, even if the sender dies before the message is read.
