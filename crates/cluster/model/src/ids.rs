@@ -28,10 +28,25 @@ pub struct TransferId(pub u64);
 impl TransferId {
     /// Marks a file that came from an import, and therefore has no transfer.
     pub const IMPORTED: Self = Self(u64::MAX);
+    const FIRST_OF_IMPORTS: u64 = 1 << 63;
 
     /// The id as records show it: 0 for an imported file, as for any other file without a transfer.
     pub fn recorded(self) -> Self {
-        if self == Self::IMPORTED { Self(0) } else { self }
+        if self.is_imported() { Self(0) } else { self }
+    }
+
+    /// Stands in for the transfer of an imported file in a run, so that the file has a standing of its own.
+    pub(crate) fn of_import(contents: BlobId) -> Self {
+        Self(Self::FIRST_OF_IMPORTS | (contents.0 ^ (contents.0 >> 64)) as u64)
+    }
+
+    pub(crate) fn is_imported(self) -> bool {
+        self.0 >= Self::FIRST_OF_IMPORTS
+    }
+
+    /// Such as "transfer 7".
+    pub(crate) fn in_words(self) -> String {
+        if self.is_imported() { "an imported file".to_owned() } else { format!("transfer {self}") }
     }
 }
 

@@ -129,7 +129,10 @@ impl World {
             StepChange::When(_) | StepChange::Schedule(_) | StepChange::Checksum(_) => {}
             StepChange::Guard(guard) => {
                 self.change(worker, RunChange::Guard(Box::new(guard_check(&self.state, guard, values, self.now_ms))))?;
-                values.files.iter().for_each(|one| self.ledger.note_guard(number_of(one.file.blob), self.now_ms));
+                // A guard with a full memory judges its files after the release.
+                if self.state.runs.hold(worker.event.id).is_none_or(|hold| hold.continues_at > worker.step) {
+                    values.files.iter().for_each(|one| self.ledger.note_guard(number_of(one.file.blob), self.now_ms));
+                }
             }
             StepChange::Select(select) => {
                 let event = &worker.event;

@@ -146,7 +146,17 @@ pub(super) fn old_target_now(state: &State, by: Author<'_>, commands: &[Command]
 }
 
 fn guarded_values(state: &State, commands: &[Command]) -> Vec<Option<String>> {
-    commands.iter().map(|command| Subject::of_command(state, command).map(Subject::guarded_values)).collect()
+    let of_subject = |command| Subject::of_command(state, command).map(Subject::guarded_values);
+    commands.iter().map(|command| doubted_attempts(state, command).or_else(|| of_subject(command))).collect()
+}
+
+/// The attempts whose unknown outcomes the command answers. A late approval must not answer for a later attempt.
+fn doubted_attempts(state: &State, command: &Command) -> Option<String> {
+    let Command::Queue(crate::ChangeEvents { events, action: crate::EventAction::Resolve(_), .. }) = command else {
+        return None;
+    };
+    let events = events.iter().filter_map(|id| state.queue.events().get(id));
+    Some(events.map(|event| format!("{} {}", event.attempt, event.state.name())).collect::<Vec<_>>().join(","))
 }
 
 /// Applies a held change. After a rejection, the state must be discarded.

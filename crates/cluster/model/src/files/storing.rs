@@ -206,8 +206,10 @@ pub(crate) fn record_file(state: &mut State, command: &FileStored, target: FileT
         routes::hand_over_mark(state, former, transfer);
     }
     let growing = gate::GrowingFile { upload: command, transfer, route: plan.route() };
-    if let Some(beginning) = former.as_ref().filter(|_| way == WayIn::Append) {
-        growing.note_beginning(state, beginning);
+    match &former {
+        Some(beginning) if way == WayIn::Append => growing.note_beginning(state, beginning),
+        Some(former) => growing.note_predecessor(state, former),
+        None => {}
     }
     if is_full_block {
         growing.note_open_end(state);

@@ -15,7 +15,7 @@ use crate::queue::{self, EventEnd, EventRecord};
 use crate::routes::Step;
 use crate::runs::{DeliveryState, RunChange};
 use crate::state::State;
-use crate::{As2Change, guards, runs};
+use crate::{As2Change, guards, runs, transfers};
 
 /// The worker's attempt ends, and the state of the event decides what follows.
 const STOPPED: Outcome = Outcome::Stopped { wait: None };
@@ -199,7 +199,7 @@ fn stop(state: &mut State, event: &EventRecord, step: u32, ruling: Ruling, reque
             if holds::transfers_of_run(state, event).len() > 1 { "; the other files need another run" } else { "" };
         state.header.totals.leases_lost += 1;
         runs::record_spare_reports(state, event);
-        queue::finish_event(state, event.id, EventEnd::Discarded, Some(&format!("{reason}{doubt}{rest}")));
+        end_barred_run(state, event, &format!("{reason}{doubt}{rest}"));
     } else if !ruling.left_out.is_empty() {
         state.runs.finish_without_delivery(event.id, step, ruling.left_out.keys().copied());
         for (position, reason) in ruling.left_out {
@@ -212,4 +212,15 @@ fn stop(state: &mut State, event: &EventRecord, step: u32, ruling: Ruling, reque
         note_objections(state, event.id, ruling.objections.into_keys());
     }
     STOPPED
+}
+
+/// Ends a run that may not deliver one of its files. The beginning of an upload that has continued is no failure.
+pub(crate) fn end_barred_run(state: &mut State, event: &EventRecord, failure: &str) {
+    if holds::transfers_of_run(state, event).iter().all(|file| state.gate.is_continued(*file)) && event.file().is_some()
+    {
+        transfers::spread_success(state, event);
+        queue::finish_event(state, event.id, EventEnd::Cancelled, None);
+    } else {
+        queue::finish_event(state, event.id, EventEnd::Discarded, Some(failure));
+    }
 }

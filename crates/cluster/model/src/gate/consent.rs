@@ -124,7 +124,7 @@ fn fate_in_words(state: &State, file: TransferId, event: &EventRecord) -> BTreeS
             if has_parts && record.end != Some(RunEnd::Completed) { "some, but perhaps not all, of " } else { "" };
         let verb = if record.end == Some(RunEnd::InDoubt) { "may have been" } else { "was" };
         let times = if record.times > 1 { format!(" {} times", record.times) } else { String::new() };
-        lines.insert(format!("{part}transfer {file} {verb} delivered to {}{times}", shown(&key.recipient)));
+        lines.insert(format!("{part}{} {verb} delivered to {}{times}", file.in_words(), shown(&key.recipient)));
     }
     let flights = state.gate.flights_of_file(file).filter_map(|(_, flight)| flight.records.first());
     lines.extend(
@@ -145,7 +145,7 @@ pub fn earlier_copies(state: &State, event: &EventRecord) -> EarlierCopies {
         let count = copies_of(state, file, event);
         let is_objected = objections_to(state, file, event.id).any(Objection::needs_single_release);
         copies.count = copies.count.saturating_add(count.max(u32::from(is_objected)));
-        related.extend(gate.twins_of(file).into_iter().chain([file]).filter(|one| !is_shared(*one)));
+        related.extend(gate.twins_of(file).into_iter().chain([file]));
         is_twin |= gate.families_of(file).any(|family| gate.families_of(earlier).any(|other| other == family));
     }
     if is_twin && gate.is_guarded(earlier) && fate_in_words(state, earlier, event).is_empty() {

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::Gate;
 use super::flights::end_flights;
 use super::passage::Recipient;
-use super::standing::is_shared;
+
 use crate::ids::{EventId, TransferId};
 use crate::named::is_default;
 use crate::queue::{EventEnd, EventRecord};
@@ -89,9 +89,7 @@ impl Gate {
     fn close_records(&mut self, file: TransferId, run: &EventRecord, end: RunEnd) {
         let forgets = end == RunEnd::Completed && !self.is_guarded(file);
         for (key, record) in self.records_of(file).map(|(key, row)| (key.clone(), row.clone())).collect::<Vec<_>>() {
-            // The imported files of all accounts share their number.
-            let is_finished = if is_shared(file) { record.run == run.id } else { record.is_of_schedule(run) };
-            if forgets && is_finished {
+            if forgets && record.is_of_schedule(run) {
                 self.deliveries.remove(&key);
             } else if record.run == run.id && record.end.is_none() {
                 self.deliveries.insert(key, DeliveryRecord { end: Some(end), ..record });

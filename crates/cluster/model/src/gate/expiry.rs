@@ -24,7 +24,6 @@ fn is_needed(state: &State, file: TransferId, row: &Standing) -> bool {
     row.kept_until_ms > state.clock_ms()
         || exists(state, file, row)
         || state.gate.members(file).next().is_some()
-        || (file == TransferId::IMPORTED && state.gate.records_of(file).next().is_some())
         || (row.has_left && row.families.iter().any(may_follow))
 }
 

@@ -9,7 +9,7 @@ use super::Gate;
 use super::copies::{DeliveryKey, DeliveryRecord, RunEnd, ScheduledWork};
 use super::passage::{Departure, Passage, Recipient};
 use super::places::{SitePlace, note_version};
-use super::standing::track;
+use super::standing::{is_shared, track};
 use crate::ids::{EventId, Sha256, TransferId};
 use crate::indexed_table::IndexedRow;
 use crate::named::is_default;
@@ -108,9 +108,9 @@ impl Passage<'_> {
     pub(super) fn flight_of(&self, departure: &Departure) -> Option<(FlightKey, Flight)> {
         let key = self.key_at(departure.position);
         let recipient = departure.recipient.as_ref()?;
-        let schedule = self.scheduled_work_at(key.position).filter(|_| !self.handles_failure());
+        let schedule = self.scheduled_work().cloned().filter(|_| !self.handles_failure());
         let mut files = self.transfers_at(key.position);
-        files.retain(|file| self.state.gate.is_guarded(*file) || (schedule.is_some() && *file != TransferId(0)));
+        files.retain(|file| self.state.gate.is_guarded(*file) || (schedule.is_some() && !is_shared(*file)));
         let place = self.state.gate.flights.get(&key).and_then(|flight| flight.place);
         if files.is_empty() && place.is_none() {
             return None;

@@ -35,7 +35,7 @@ use crate::indexed_table::IndexedTable;
 use crate::state::State;
 use crate::table::Table;
 
-pub(crate) use admission::{DeliveryPermit, admit_call, admit_change, admit_publication};
+pub(crate) use admission::{DeliveryPermit, admit_call, admit_change, admit_publication, end_barred_run};
 pub use admission::{is_closed, must_record_call};
 pub(crate) use adoption::{adopt_transfer, begin_adoption, continue_adoption, note_unseen_run};
 pub use consent::{EarlierCopies, earlier_copies, has_guarded_file, has_new_copies, was_released_before};
@@ -88,6 +88,13 @@ impl Gate {
 
     pub(crate) fn has_passed_guard(&self, file: TransferId) -> bool {
         self.standings.get(&file).is_some_and(|row| row.is_guarded && row.bar.is_none())
+    }
+
+    /// Whether the file was never delivered, because a late block has made a longer one of it.
+    pub(crate) fn is_continued(&self, file: TransferId) -> bool {
+        self.standings
+            .get(&file)
+            .is_some_and(|row| row.next_block_due_ms.is_some() && matches!(row.bar, Some(Bar::Replaced { .. })))
     }
 
     pub(crate) fn is_unasked(&self, file: TransferId) -> bool {

@@ -43,7 +43,7 @@ pub(super) enum Objection {
         account: AccountName,
         at_ms: u64,
     },
-    /// The file was made by appending to this one, whose deliveries have no records.
+    /// This file is a shorter or longer form of the held one, and its deliveries have no records.
     Continues {
         file: TransferId,
     },
@@ -74,7 +74,7 @@ impl Objection {
                 delivered.or_else(|| gate.families_of(held).next())
             }
             Self::UnknownCopy { file } | Self::LaterVersion { file } => Some(*file),
-            Self::Continues { file } if *file != TransferId::IMPORTED => Some(*file),
+            Self::Continues { file } if !file.is_imported() => Some(*file),
             Self::Continues { .. } | Self::Refused => Some(held),
             _ => None,
         }
@@ -102,8 +102,11 @@ impl Objection {
             Self::Expired { account, at_ms } => {
                 format!("the account {account} expired at {}, before this delivery", in_utc(*at_ms))
             }
-            Self::Continues { file: TransferId::IMPORTED } => {
+            Self::Continues { file } if file.is_imported() => {
                 format!("{path} continues an imported file, whose contents may already have been delivered")
+            }
+            Self::Continues { file } if *file > held => {
+                format!("{path} may be the beginning of transfer {file}, which has taken its name")
             }
             Self::Continues { file } => {
                 format!("{path} continues transfer {file}, whose contents it would deliver again")

@@ -142,22 +142,10 @@ impl<'a> Passage<'a> {
             .as_ref()
     }
 
-    /// An imported file has no number of its own, so only its contents show that it is the one that an earlier run has delivered.
-    pub(super) fn scheduled_work_at(&self, position: u32) -> Option<ScheduledWork> {
-        let mut work = self.scheduled_work()?.clone();
-        let file = &self.files[position as usize].file;
-        if file.transfer == TransferId::IMPORTED {
-            work.steps ^= short_digest_of(&file.sha256.to_string());
-        }
-        Some(work)
-    }
-
     /// Tells the parts of one received file apart, and the steps of one route. Steps that deliver nothing may be added between two runs.
     pub(super) fn part_at(&self, position: u32) -> u64 {
         let earlier = self.event.route.steps[..self.index as usize].iter().filter(|step| step.is_delivery()).count();
-        let file = &self.files[position as usize].file;
-        let owner = if file.transfer == TransferId::IMPORTED { self.run.account.as_str() } else { "" };
-        short_digest_of(&format!("{earlier}{owner}/{}", file.path))
+        short_digest_of(&format!("{earlier}/{}", self.files[position as usize].file.path))
     }
 
     /// Whether a longer version of a file would bring its earlier lines again. A webhook only announces the file.

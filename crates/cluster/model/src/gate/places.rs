@@ -9,7 +9,7 @@ use super::flights::{Flight, FlightKey, FlightStage, FlightTerm, LeftOut};
 use super::objection::Objection;
 use super::passage::Passage;
 use super::ruling::Judge;
-use super::standing::is_shared;
+
 use crate::ids::{EventId, Sha256, TransferId};
 use crate::indexed_table::IndexedRow;
 use crate::names::{AccountName, FilePath};
@@ -128,7 +128,7 @@ impl Judge<'_> {
             };
             let Some(other_place) = flight.place else { continue };
             // An earlier version whose attempt has ended cannot arrive after this one: its next attempt passes the gate.
-            let is_later = other.run_id() > run.id || other_place.file > place.file;
+            let is_later = other.run_id() > run.id || other_place.file.recorded() > place.file;
             let may_win = is_later || matches!(other.state, EventState::Leased(_));
             if other_place.has_trigger && owes_trigger(state, other, key) {
                 self.wait_for(other.id, "to send the trigger for its file of the same name");
@@ -194,8 +194,9 @@ impl Judge<'_> {
             }
             return;
         };
-        let is_overtaken = run.id < latest.run && (place.file != latest.file || is_shared(place.file));
-        let is_older = place.file < latest.file && !is_shared(place.file);
+        let has_no_age = place.file.recorded() == TransferId(0);
+        let is_overtaken = run.id < latest.run && (place.file != latest.file || has_no_age);
+        let is_older = place.file < latest.file && !has_no_age;
         // A guarded file, an archive of several files, or another partner's file may hold payments that the later one lacks.
         let is_dispensable = latest.account == run.account
             && !latest.is_in_doubt

@@ -6,7 +6,7 @@ use super::copies::{DeliveryKey, DeliveryRecord, RunEnd};
 use super::flights::LeftOut;
 use super::objection::Objection;
 use super::passage::{Departure, Passage, Recipient};
-use super::standing::{Bar, Standing, is_shared};
+use super::standing::{Bar, Standing};
 use super::verdicts::makes_checks;
 use crate::ids::{EventId, TransferId};
 use crate::names::AccountName;
@@ -35,6 +35,7 @@ impl Ruling {
             counted: BTreeMap::new(),
             counted_twins: BTreeMap::new(),
             searched_files: BTreeSet::new(),
+            examined_origins: BTreeSet::new(),
             searched_places: BTreeSet::new(),
         };
         departures.iter().for_each(|departure| judge.examine(departure));
@@ -58,6 +59,7 @@ pub(super) struct Judge<'a> {
     /// The files and places whose flights have been looked at.
     searched_files: BTreeSet<(TransferId, Recipient)>,
     pub(super) searched_places: BTreeSet<crate::Sha256>,
+    examined_origins: BTreeSet<TransferId>,
 }
 
 impl Judge<'_> {
@@ -118,14 +120,13 @@ impl Judge<'_> {
         };
         let record = passage.state.gate.deliveries.get(&key)?;
         // An archive of several parts may have other entries this time.
-        let is_joint = (standing.is_split || is_shared(key.file))
-            && passage.state.runs.selected_count(passage.run.id) > passage.files.len();
+        let is_joint = standing.is_split && passage.state.runs.selected_count(passage.run.id) > passage.files.len();
         let is_wanted =
             |consent: &Objection| matches!(consent, Objection::Copies { recipient, .. } if *recipient == key.recipient);
         let is_same = match record.end {
             None => passage.handles_failure() && record.run == passage.run.id,
             Some(RunEnd::Abandoned) => {
-                record.schedule.is_some() && record.schedule == passage.scheduled_work_at(departure.position)
+                record.schedule.is_some() && record.schedule.as_ref() == passage.scheduled_work()
             }
             Some(RunEnd::Completed | RunEnd::InDoubt) => false,
         };
@@ -173,15 +174,11 @@ impl Judge<'_> {
         if standing.is_withdrawn {
             self.object(position, file, Objection::Withdrawn);
         }
-        if standing.next_block_due_ms.is_some() {
-            self.object(position, file, Objection::Unfinished);
+        // An archive asks once for each of its entries.
+        if self.examined_origins.insert(file) {
+            self.examine_growth(position, file, standing);
+            self.examine_sender(position, file, standing);
         }
-        // The records of a guarded file tell whether its beginning was delivered.
-        let unrecorded = standing.continues.filter(|beginning| !standing.is_guarded || is_shared(*beginning));
-        if let Some(beginning) = unrecorded.filter(|_| self.passage.adds_copy()) {
-            self.object(position, file, Objection::Continues { file: beginning });
-        }
-        self.examine_sender(position, file, standing);
     }
 
     /// Later runs that only file a finished payment away depend on neither its sender nor its day.
@@ -265,16 +262,14 @@ impl Judge<'_> {
             false if record.end.is_some() && record.is_of_schedule(run) => record.times,
             false => 0,
         };
-        let key = || DeliveryKey { file, recipient: recipient.clone(), part: self.passage.part_at(position) };
-        if is_shared(file) {
-            state.gate.deliveries.get(&key()).map_or(0, copies)
-        } else if !standing.has_parts {
+        if !standing.has_parts {
             state.gate.records_at(file, recipient).map(copies).sum()
         } else if standing.is_split && self.passage.scheduled_work().is_some() {
+            let key = DeliveryKey { file, recipient: recipient.clone(), part: self.passage.part_at(position) };
             // An unfinished run may have delivered this part under another name.
             let unfinished =
                 |record: &DeliveryRecord| if record.end == Some(RunEnd::Completed) { 0 } else { copies(record) };
-            state.gate.deliveries.get(&key()).map_or_else(|| self.recorded_copies(file, recipient, unfinished), copies)
+            state.gate.deliveries.get(&key).map_or_else(|| self.recorded_copies(file, recipient, unfinished), copies)
         } else {
             self.recorded_copies(file, recipient, copies)
         }

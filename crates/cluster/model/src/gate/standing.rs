@@ -64,7 +64,7 @@ pub(super) struct Standing {
     pub(super) contents: Vec<BlobId>,
     #[serde(skip_serializing_if = "is_default")]
     pub(super) kept_until_ms: u64,
-    /// The file was made by appending to this one, which a route has passed on.
+    /// A shorter or longer form of the file, which a route may have passed on without records.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) continues: Option<TransferId>,
     /// The file ends with a full block, so its sender has probably not finished it.
@@ -156,9 +156,9 @@ impl Standing {
     }
 }
 
-/// Imported files share one number, and so do files that a program has made from nothing. Their row holds no verdict.
+/// Files that a program has made from nothing share one number, and so do imported files outside runs. Their row holds only consents.
 pub(super) fn is_shared(file: TransferId) -> bool {
-    file.recorded() == TransferId(0)
+    file == TransferId(0) || file == TransferId::IMPORTED
 }
 
 impl Gate {
@@ -223,7 +223,7 @@ pub(super) fn track(state: &mut State, event: &EventRecord) -> Vec<TransferId> {
     let originals = state.runs.originals(run);
     let in_folders = originals.iter().filter_map(|one| state.file(&run.account, &one.path));
     let own = run.file().map(|file| (file.transfer, file.blob));
-    for (file, blob) in in_folders.map(|row| (row.transfer, row.blob)).chain(own) {
+    for (file, blob) in in_folders.map(|row| (row.identity(), row.blob)).chain(own) {
         contents.entry(file).or_default().insert(blob);
     }
     // The files in a joint archive may have no contents of their own any more.

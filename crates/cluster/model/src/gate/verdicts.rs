@@ -1,16 +1,17 @@
 //! Changes the standing of a file when checks judge it, when its sender changes it, and when a person resubmits it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::standing::{Bar, is_shared, track};
 use super::{is_active, short_digest_of};
-use crate::files::{Entry, FileRecord, Folder, Walk};
+use crate::files::{FileRecord, Folder, Walk};
 use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath, LaneName};
 use crate::outcome::Rejection;
 use crate::queue::{EventKind, EventRecord};
 use crate::routes::{ActionKind, Route, Step, all_routes_of, passing_steps};
 use crate::state::State;
+use crate::transfers::Undelivered;
 use crate::{FolderNotEmpty, Transfer, holds, runs, transfers};
 
 /// A digest of a route's checks and of their conditions; `None` if it has no checks.
@@ -132,15 +133,35 @@ pub(crate) fn withdraw_file(state: &mut State, account: &AccountName, path: &Fil
 
 /// Marks a guarded file that loses the name under which a schedule was going to find it. A selection under another name ends the mark.
 pub(crate) fn note_lost_name(state: &mut State, account: &AccountName, path: &FilePath, file: &FileRecord) {
-    let runs = || state.queue.events_of_contents(file.blob).filter(|event| event.account == *account);
-    let is_guarded = state.gate.is_unsent(file.transfer) || runs().any(|event| event.route.has_guard());
-    if !is_guarded || file.length == 0 || !is_active(state) || state.gate.is_refused(file.transfer) {
+    mark_if_awaited(state, account, &[(path.clone(), file)], &Undelivered::Gone);
+}
+
+/// Marks those files that are guarded, and that only a later selection under these paths would have delivered.
+pub(super) fn mark_if_awaited(
+    state: &mut State,
+    account: &AccountName,
+    files: &[(FilePath, &FileRecord)],
+    mark: &Undelivered,
+) {
+    let is_awaited = |(path, file): &&(FilePath, &FileRecord)| {
+        let runs = || state.queue.events_of_contents(file.blob).filter(|event| event.account == *account);
+        let is_guarded = state.gate.is_unsent(file.transfer) || runs().any(|event| event.route.has_guard());
+        is_guarded
+            && file.length > 0
+            && !state.gate.is_refused(file.transfer)
+            && runs().all(|event| passing_steps(&event.route.steps).next().is_none())
+            && crate::routes::wait_for_run(state, account, path).is_some()
+    };
+    let mut awaited: BTreeMap<_, _> =
+        files.iter().filter(is_awaited).map(|(_, file)| (file.blob, file.transfer)).collect();
+    if awaited.is_empty() || !is_active(state) {
         return;
     }
-    let is_taken = runs().any(|event| passing_steps(&event.route.steps).next().is_some())
-        || runs::reserved_by_others(state, account, path, file);
-    if !is_taken && crate::routes::wait_for_run(state, account, path).is_some() {
-        transfers::change_mark(state, file.transfer, transfers::MarkChange::Set(transfers::Undelivered::Gone));
+    for blob in runs::contents_selected_by_others(state, account) {
+        awaited.remove(&blob);
+    }
+    for file in awaited.into_values() {
+        transfers::change_mark(state, file, transfers::MarkChange::Set(mark.clone()));
     }
 }
 
@@ -167,7 +188,14 @@ pub(crate) fn withdraw_folder(
         return Ok(());
     }
     if folder.usage().files + folder.usage().folders <= state.limits.run_files as u64 {
-        Walk::of(folder).filter_map(Entry::file).for_each(|file| withdraw(state, account, file));
+        let mut files = Vec::new();
+        for (below, file) in Walk::of(folder).files() {
+            withdraw(state, account, file);
+            if state.gate.standings.contains(&file.transfer) {
+                files.extend(FilePath::parse(&format!("{path}/{below}")).ok().map(|path| (path, file)));
+            }
+        }
+        mark_if_awaited(state, account, &files, &Undelivered::Gone);
         return Ok(());
     }
     let has_events = |route: &Route| {
@@ -201,7 +229,8 @@ pub fn is_withheld_from(state: &State, reader: &AccountName, file: &FileRecord) 
     let standing = state.gate.standings.get(&file.transfer);
     let has_checks_ahead = |run: &&EventRecord| {
         let is_own = run.file().is_some_and(|own| own.transfer == file.transfer);
-        is_own && run.route.steps.iter().skip(state.runs.open_step(run) as usize).any(Step::is_check)
+        let steps = run.route.steps.iter().take_while(|step| **step != Step::OnFailure);
+        is_own && steps.skip(state.runs.open_step(run) as usize).any(Step::is_check)
     };
     let holder = standing.and_then(|row| row.holders(state).next());
     let run = holder.or_else(|| state.queue.events_of_contents(file.blob).find(has_checks_ahead));

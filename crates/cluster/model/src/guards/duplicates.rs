@@ -53,6 +53,7 @@ impl Judgement<'_> {
     pub(super) fn earlier_files(&mut self, index: usize, fingerprint: Fingerprint, since_ms: u64) -> Option<String> {
         let mut rows = self.state.guards.files_with(&self.memory, fingerprint);
         rows.retain(|row| row.event != self.event.id && row.judged_ms > since_ms);
+        rows.retain(|row| !self.state.gate.is_continued(row.transfer));
         // A file that has passed, or was released, matters most.
         rows.sort_by_key(|row| (!row.fate(self.state).0, row.was_held));
         let own = self.files[index].file.transfer;

@@ -100,7 +100,7 @@ impl Judgement<'_> {
     pub(super) fn find_import(&mut self, index: usize) {
         let file = &self.files[index].file;
         // A schedule that asks for imported files must not find them to be their own duplicates.
-        if !self.check.compares_contents || file.transfer == TransferId::IMPORTED {
+        if !self.check.compares_contents || file.transfer.is_imported() {
             return;
         }
         let own = (file.length > 0).then_some(file.sha256);

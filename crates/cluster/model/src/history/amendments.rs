@@ -121,6 +121,10 @@ impl HistoryTables {
 
 /// Changes a transfer, wherever its row is.
 pub(crate) fn amend(state: &mut State, id: TransferId, amendment: Amendment) {
+    // Without a history, nothing would bring the change to a row that is kept apart.
+    if !state.history.is_begun() && crate::gate::is_active(state) {
+        transfers::return_to_log(state, id);
+    }
     if state.transfers.contains(&id) { amendment.apply(state, id) } else { amend_later(state, id, || amendment) }
 }
 

@@ -39,6 +39,7 @@ pub use erasure::{ErasureStage, RecordErasure, can_advance_erasures, is_erasure_
 pub use record::{As2Detail, As2Record, Record, Stream};
 pub use recording::{NewSegment, SegmentChange, SegmentFinding, SegmentStep, WRITTEN_MAX};
 pub(crate) use retention::expire;
+pub(crate) use retention::may_recall;
 pub use retention::{CoverageStart, StartCause, coverage_start, expired_before_ms, retention_ms};
 pub use segment::{Segment, StreamTotals};
 pub use unwritten::{Backlog, LossCause, LostRecords, backlog, backlog_of, due_records};

@@ -132,3 +132,9 @@ fn is_read(state: &State, row: &super::Segment) -> bool {
     row.newest_ms.saturating_add(kept_ms) < state.header.clock_ms
         && state.tracking.feed_readers().values().all(|position| *position >= row.last)
 }
+
+/// Whether the history can be expected to have the transfer of one of the account's files.
+pub(crate) fn may_recall(state: &State, account: &crate::AccountName, file: &crate::FileRecord) -> bool {
+    let is_recent = file.arrived_ms.saturating_add(retention_ms(state, Stream::Transfers)) > state.clock_ms();
+    state.history.is_begun() && is_recent && !file.is_imported() && !state.history.erasures().contains(account)
+}

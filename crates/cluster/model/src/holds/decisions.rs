@@ -137,18 +137,15 @@ fn withdraw(state: &mut State, earlier: TransferId, event: &EventRecord, decisio
     if state.gate.is_unsent(earlier) {
         transfers::change_mark(state, earlier, transfers::MarkChange::Set(transfers::Undelivered::Replaced));
     }
-    end_runs(state, &runs, decision, &failure);
+    end_runs(state, &runs, Some(decision), &failure);
 }
 
 /// Ends the runs of an incomplete file, because the transfer `next` has brought more of it.
 pub(crate) fn end_continued_runs(state: &mut State, runs: &[EventId], next: TransferId) {
-    let comment = format!("the upload has continued as transfer {next}");
-    let at_ms = state.header.clock_ms;
-    let decision = HoldDecision { is_release: false, by: SYSTEM.0.to_owned(), approved_by: None, comment, at_ms };
-    end_runs(state, runs, &decision, &decision.comment);
+    end_runs(state, runs, None, &format!("an upload has continued as transfer {next}"));
 }
 
-fn end_runs(state: &mut State, runs: &[EventId], decision: &HoldDecision, failure: &str) {
+fn end_runs(state: &mut State, runs: &[EventId], decision: Option<&HoldDecision>, failure: &str) {
     for &run in runs {
         let mut events = deliveries_of_run(state, run);
         if events.is_empty() {
@@ -159,7 +156,7 @@ fn end_runs(state: &mut State, runs: &[EventId], decision: &HoldDecision, failur
 }
 
 /// The gate ends the events that a worker has. Those that may have delivered stay until that is known.
-fn end_idle(state: &mut State, events: &[EventRecord], decision: &HoldDecision, failure: &str) {
+fn end_idle(state: &mut State, events: &[EventRecord], decision: Option<&HoldDecision>, failure: &str) {
     for event in events {
         let is_idle = match event.state {
             EventState::Held { .. } => true,
@@ -171,11 +168,11 @@ fn end_idle(state: &mut State, events: &[EventRecord], decision: &HoldDecision, 
         if is_idle {
             // Another delivery of a schedule may be held for files about which nobody has decided.
             let is_meant = super::transfers_held_by(state, event).iter().all(|file| state.gate.is_refused(*file));
-            if is_meant || super::transfers_of_run(state, event).len() == 1 {
+            if let Some(decision) = decision.filter(|_| is_meant || super::transfers_of_run(state, event).len() == 1) {
                 record(state, event, decision);
             }
             gate::note_rejection(state, event, None);
-            queue::finish_event(state, event.id, EventEnd::Discarded, Some(failure));
+            gate::end_barred_run(state, event, failure);
         }
     }
 }
@@ -204,7 +201,7 @@ pub(crate) fn reject(
     gate::note_rejection(state, event, (!is_repetition).then_some(Bar::Rejected));
     let mut others = deliveries_of_run(state, event.run_id());
     others.retain(|other| other.id != event.id);
-    end_idle(state, &others, &decision, &failure);
+    end_idle(state, &others, Some(&decision), &failure);
     // Reporting a delivered payment as failed would make its sender pay again.
     let is_unsent = event.file().is_some_and(|file| !is_repetition && state.gate.is_unsent(file.transfer));
     if repeats_processed && !is_unsent {

@@ -73,7 +73,12 @@ impl FileImport {
 impl FileRecord {
     /// Whether the file, or the one that it was made from, came from an import.
     pub fn is_imported(&self) -> bool {
-        self.transfer == TransferId::IMPORTED
+        self.transfer.is_imported()
+    }
+
+    /// The number under which the gate knows the file.
+    pub fn identity(&self) -> TransferId {
+        if self.transfer == TransferId::IMPORTED { TransferId::of_import(self.blob) } else { self.transfer }
     }
 }
 

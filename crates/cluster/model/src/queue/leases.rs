@@ -253,7 +253,7 @@ pub(crate) fn came_after(state: &State, event: &EventRecord, file: &FileSubject,
         // The row was removed from the full transfer log, so fall back to comparing times.
         None => other.arrived_ms >= event.created_ms,
     };
-    other.transfer > file.transfer && is_after_event
+    other.transfer > file.transfer && !file.transfer.is_imported() && is_after_event
 }
 
 /// Whether a later version of the file was published before this one. Its receiver may have removed it since.

@@ -113,7 +113,7 @@ pub(super) fn check_not_stranded(
         Some(row) if row.account != *account => false,
         Some(row) => is_settled_or_open(state, row),
         // The history brings the row back, and the route is chosen then.
-        None => way == WayIn::Rename && state.history.is_begun() && !file.is_imported(),
+        None => way == WayIn::Rename && crate::history::may_recall(state, account, file),
     };
     if is_accounted_for {
         return Ok(());

@@ -296,5 +296,5 @@ fn end_without(state: &mut State, id: EventId, branches: &Branches) {
     let verb = if is_refused { "rejected or withdrawn" } else { "discarded" };
     let given_up: Vec<_> = branches.given_up().map(|branch| branch.destination.to_string()).collect();
     let reason = format!("{verb}: the delivery to {} was given up", given_up.join(", "));
-    queue::finish_event(state, id, EventEnd::Discarded, Some(&reason));
+    crate::gate::end_barred_run(state, &run, &reason);
 }

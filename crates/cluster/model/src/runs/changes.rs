@@ -310,8 +310,11 @@ fn select_files(
     let mut own: BTreeSet<_> = files.iter().map(|one| (one.file.path.clone(), one.file.blob)).collect();
     for key @ (path, blob) in wanted.iter().filter(|one| own.insert((*one).clone())) {
         let row = state.file(&event.account, path).filter(|row| row.blob == *blob && !reserved.contains(key));
-        let row = row.filter(|row| !crate::holds::is_withheld(state, row.transfer, Some(&event.route)));
-        let file = row.map(|row| row.subject(path.clone()));
+        let row = row.filter(|row| !crate::holds::is_withheld(state, row.identity(), Some(&event.route)));
+        let file = row.map(|row| {
+            let transfer = if gate::is_active(state) { row.identity() } else { row.transfer };
+            FileSubject { transfer, ..row.subject(path.clone()) }
+        });
         if adds {
             take_over(state, event, file.as_ref().ok_or(Rejection::ConditionFailed)?)?;
         }

@@ -66,7 +66,9 @@ pub(crate) use publishing::is_collected;
 pub use publishing::{PublishedFile, waiting_since_ms};
 pub use rejection::RunRejection;
 pub use reservations::reserved_files;
-pub(crate) use reservations::{are_selections_indexed, note_selection, reserved_by_others};
+pub(crate) use reservations::{
+    are_selections_indexed, contents_selected_by_others, note_selection, reserved_by_others,
+};
 pub(crate) use results::drop_results;
 pub(crate) use run::RouteRun;
 pub use run::{

@@ -83,3 +83,15 @@ pub(crate) fn reserved_by_others(
     let mut selected = others.filter_map(|(id, _)| state.runs.rows.get(id)).flat_map(|run| run.selected.iter());
     selected.any(|(other, blob)| other == path && *blob == file.blob)
 }
+
+/// The contents that the account's runs have selected, apart from the file that has started each run.
+pub(crate) fn contents_selected_by_others<'a>(
+    state: &'a State,
+    account: &AccountName,
+) -> impl Iterator<Item = BlobId> + use<'a> {
+    state.runs.selecting.with(account.clone()).flat_map(|(id, _)| {
+        let own = state.queue.events().get(id).and_then(|event| event.file()).map(|file| file.blob);
+        let selected = state.runs.rows.get(id).into_iter().flat_map(|run| run.selected.iter());
+        selected.map(|(_, blob)| *blob).filter(move |blob| Some(*blob) != own)
+    })
+}

@@ -240,6 +240,7 @@ pub fn deliveries_of(state: &State, row: &Transfer) -> Vec<TransferDelivery> {
             all.extend(given_again(state, row, receiver));
         }
     }
+    all.extend(only_in_archive(state, row, &all));
     all.sort_by_key(|one| one.event);
     all
 }
@@ -264,6 +265,20 @@ fn names_at(row: &Transfer, receiver: &Receiver) -> Vec<FilePath> {
         row.names().iter().filter(|name| matches!(&name.place, NameScope::Account(one) if *one == receiver.account));
     let others = there.map(|name| &name.path).filter(|path| **path != receiver.path);
     std::iter::once(&receiver.path).chain(others).cloned().collect()
+}
+
+/// The deliveries of earlier runs that the row lacks, because a resubmission has rebuilt it from the archive.
+fn only_in_archive(state: &State, row: &Transfer, listed: &[TransferDelivery]) -> Vec<TransferDelivery> {
+    let mut found: BTreeMap<_, TransferDelivery> = BTreeMap::new();
+    for (_, file) in state.archive.of_transfer(row.id) {
+        let Some(sent) = file.delivery().filter(|sent| Some(sent.run) < row.event) else { continue };
+        if listed.iter().all(|one| one.destination != sent.destination || one.event >= row.event) {
+            let new = TransferDelivery::new(sent.destination.clone(), DeliveryStatus::Delivered, Some(sent.run));
+            let new = TransferDelivery { at_ms: Some(file.at_ms), is_resend: sent.is_resend, ..new };
+            found.entry((sent.run, &sent.destination)).or_insert(new).names.push(file.path.clone());
+        }
+    }
+    found.into_values().collect()
 }
 
 /// The later runs that have given the file to the same account. The row has only the first, so these are known from the archive alone.

@@ -113,7 +113,8 @@ fn finished_run(state: &State, event: &EventRecord) -> OtherRun {
 
 /// Removes from `transfers` the files that the event has finished, and records that in their rows.
 pub(super) fn spare_delivered(state: &mut State, event: &EventRecord, transfers: &mut Vec<TransferId>) {
-    let delivered = take_files(transfers, &delivered_files(state, event));
+    let finished = delivered_files(state, event);
+    let delivered = take_files(transfers, &finished);
     let shown_elsewhere = take_files(transfers, &shown_by_deliveries(state, event));
     if delivered.is_empty() && shown_elsewhere.is_empty() {
         return;
@@ -122,7 +123,7 @@ pub(super) fn spare_delivered(state: &mut State, event: &EventRecord, transfers:
     let notes = if event.delivery().is_some() {
         let mut notes = left_out_notes(state, event, &run);
         for (files, _) in &mut notes {
-            files.retain(|file| delivered.contains(file));
+            files.retain(|file| finished.contains(file));
         }
         notes.insert(0, (delivered, TransferNote::Run { run, change: None }));
         notes
@@ -188,7 +189,10 @@ pub(super) fn spare_after_refusal(
     }
     let mut settled = repeated_files(state, run, event, transfers);
     let rows = transfers.iter().filter_map(|file| state.transfer(*file));
-    settled.extend(rows.filter(|row| row.mark() == Some(&Undelivered::Replaced)).map(|row| row.id));
+    settled.extend(
+        rows.filter(|row| matches!(row.mark(), Some(Undelivered::Replaced | Undelivered::ContinuedBy(_))))
+            .map(|row| row.id),
+    );
     let settled = take_files(transfers, &settled);
     let waiting = take_files(transfers, &selectable_files(state, run));
     if !runs::is_side_delivery(state, event) {

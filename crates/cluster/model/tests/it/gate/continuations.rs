@@ -68,8 +68,29 @@ fn a_file_without_its_last_block_is_held_until_that_block_or_a_release() {
     let last = grow(&mut continued, 10, PutCondition::Block);
     assert!(work(&mut continued, last));
     assert_eq!(continued.queue.events().len(), 0);
+    let beginning = continued.transfer(TransferId(1)).unwrap();
+    assert_eq!((beginning.standing().state, beginning.continued_by()), (TransferState::Processed, Some(TransferId(2))));
+
+    let mut restarted = state.clone();
+    let whole = arrives(&mut restarted, "pay", 2);
+    assert!(deliver(&mut restarted, whole));
+    assert!(release(&mut restarted, first, 0) && !deliver(&mut restarted, first));
+    assert!(reason(&restarted, first).starts_with("pay may be the beginning of transfer 2"));
 
     assert!(release(&mut state, first, 0) && deliver(&mut state, first));
     let last = grow(&mut state, 10, PutCondition::Block);
     assert!(!work(&mut state, last));
+}
+
+#[test]
+fn a_new_guard_holds_the_continuation_of_a_file_that_was_sent_without_it() {
+    let mut state = cluster_that("deliver", vec![send()]);
+    let first = grow(&mut state, 10, PutCondition::Extends);
+    assert!(work(&mut state, first));
+
+    apply(&mut state, [route("a", "file.received", guarded_with(send()))]);
+    let second = grow(&mut state, 10, PutCondition::Extends);
+    claimed(&mut state, 1, 1);
+    change(&mut state, second, RunChange::Guard(Box::new(with_id("1"))));
+    assert!(!deliver(&mut state, second));
 }

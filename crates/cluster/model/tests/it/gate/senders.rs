@@ -57,6 +57,13 @@ fn a_schedule_leaves_out_the_imported_files_that_its_discarded_run_has_delivered
     }
     discard_half_of_batch(&mut state);
 
+    let mut changed = state.clone();
+    let id = batch(&mut changed, step(ActionKind::Send, r#""site":"site","folder":"new""#));
+    assert!(!deliver(&mut changed, id));
+    changed.apply(&operate(id, EventAction::Reject(decision(&changed, id, 0)))).unwrap();
+    let id = batch(&mut changed, send());
+    assert!(changed.runs.work_files(event(&changed, id)).iter().map(|one| one.file.path.as_str()).eq(["pay2"]));
+
     let id = batch(&mut state, send());
     assert_eq!([0, 1].map(|position| send_file(&mut state, id, position)), [STOPPED, Outcome::Done]);
     assert!(gate::left_out(&state, id, 2).into_keys().eq([0]));
