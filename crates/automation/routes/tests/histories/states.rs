@@ -53,13 +53,23 @@ impl World {
                 Cause::Resubmit | Cause::Resend | Cause::Move | Cause::Copy | Cause::One(Verb::RetryFromStart)
             )
         });
-        let has_failed_afterwards = row
-            .steps
-            .iter()
-            .any(|report| report.kind == "afterwards" && matches!(report.result, StepResult::Failed { .. }));
+        let is_given_up = row
+            .standing()
+            .failure
+            .is_some_and(|reason| reason.contains("process died") || reason.contains("cancelled"));
+        let has_failed_afterwards = is_given_up
+            || row
+                .steps
+                .iter()
+                .any(|report| report.kind == "afterwards" && matches!(report.result, StepResult::Failed { .. }));
         let shows_delivery =
             || !self.listed_receivers(row).is_empty() || !transfers::sites_despite_problem(&self.state, row).is_empty();
+        // Only the archive knows the deliveries of a row that was rebuilt from it.
+        let is_forgotten = known.causes.contains(&Cause::Resubmit)
+            && self.setup.has_archive
+            && self.state.archive.of_transfer(row.id).next().is_none();
         row.standing().state.is_failure()
+            && !is_forgotten
             && self.setup.flow.receivers().iter().all(|receiver| known.confirmed_by.contains(receiver))
             && !((is_repeated || has_failed_afterwards || self.setup.flow == Flow::Triggers) && shows_delivery())
     }

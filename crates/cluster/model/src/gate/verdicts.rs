@@ -51,6 +51,13 @@ pub(crate) fn note_checks(state: &mut State, event: &EventRecord, reached: u32) 
     }
 }
 
+/// Keeps a schedule from paying a file whose own run a person has cancelled, and which therefore reads as failed.
+pub(crate) fn note_cancellation(state: &mut State, event: &EventRecord) {
+    if event.route.has_guard() && passing_steps(&event.route.steps).next().is_none() {
+        note_checks(state, event, 0);
+    }
+}
+
 /// Records that a guard has judged the run's files. `twins` pairs each with the earlier files that it resembles.
 pub(crate) fn note_guard(
     state: &mut State,
@@ -102,6 +109,16 @@ pub(crate) fn note_resubmission(state: &mut State, file: TransferId, route: &Rou
             row.add_contents([upload.blob]);
         });
     }
+    // A route that only checks does not put the file back for its schedule.
+    let is_gone = !runs::is_in_folder(state, &upload.account, &upload.path, upload.blob);
+    let only_checks = route.has_guard() && passing_steps(&route.steps).next().is_none();
+    if is_gone
+        && only_checks
+        && !state.gate.has_records(file)
+        && crate::routes::wait_for_run(state, &upload.account, &upload.path).is_some()
+    {
+        transfers::change_mark(state, file, transfers::MarkChange::Set(Undelivered::Gone));
+    }
     if state.gate.is_unasked(file) && !crate::links::is_unasked(state, &upload) {
         state.gate.change_standing(file, |row| row.is_unasked = false);
     }
@@ -147,6 +164,7 @@ pub(super) fn mark_if_awaited(
         let runs = || state.queue.events_of_contents(file.blob).filter(|event| event.account == *account);
         let is_guarded = state.gate.is_unsent(file.transfer) || runs().any(|event| event.route.has_guard());
         is_guarded
+            && !state.gate.has_records(file.transfer)
             && file.length > 0
             && !state.gate.is_refused(file.transfer)
             && runs().all(|event| passing_steps(&event.route.steps).next().is_none())

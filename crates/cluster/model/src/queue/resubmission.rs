@@ -57,7 +57,10 @@ pub(super) fn resubmit_transfer(
             .map(|former| transfers::owed_steps(state, former));
         transfers::change_mark(state, id, MarkChange::new_steps(owed.unwrap_or_default(), &route.steps));
     }
-    let was_processed = row.state == TransferState::Processed && row.mark().is_none() && former.is_none();
+    // A row from the archive gets its failure back only in the log.
+    let has_failed = gate::is_active(state) && state.transfers.get(&id).is_some_and(|row| row.state.is_failure());
+    let was_processed =
+        row.state == TransferState::Processed && !has_failed && row.mark().is_none() && former.is_none();
     let may_be_held = gate::is_active(state) || route.steps.iter().any(|step| matches!(step.kind(), "guard" | "hold"));
     let file = FileSubject { path: row.path, blob: row.blob, length: row.length, sha256: row.sha256, transfer: id };
     gate::note_resubmission(state, id, &route);

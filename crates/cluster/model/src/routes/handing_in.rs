@@ -112,8 +112,13 @@ pub(super) fn check_not_stranded(
     let is_accounted_for = match state.transfer(file.transfer) {
         Some(row) if row.account != *account => false,
         Some(row) => is_settled_or_open(state, row),
-        // The history brings the row back, and the route is chosen then.
-        None => way == WayIn::Rename && crate::history::may_recall(state, account, file),
+        // The history brings back the row of a file that has had no route, and the route is chosen then.
+        None => {
+            way == WayIn::Rename
+                && (files::temporary_names(state).contain(from.file_name())
+                    || other_route(state, account, (to, from), file).is_none())
+                && crate::history::may_recall(state, account, file)
+        }
     };
     if is_accounted_for {
         return Ok(());

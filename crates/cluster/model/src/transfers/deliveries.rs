@@ -272,7 +272,10 @@ fn only_in_archive(state: &State, row: &Transfer, listed: &[TransferDelivery]) -
     let mut found: BTreeMap<_, TransferDelivery> = BTreeMap::new();
     for (_, file) in state.archive.of_transfer(row.id) {
         let Some(sent) = file.delivery().filter(|sent| Some(sent.run) < row.event) else { continue };
-        if listed.iter().all(|one| one.destination != sent.destination || one.event >= row.event) {
+        let is_same = |one: &TransferDelivery| {
+            one.destination == sent.destination && one.is_resend == sent.is_resend && one.event < row.event
+        };
+        if !listed.iter().any(is_same) {
             let new = TransferDelivery::new(sent.destination.clone(), DeliveryStatus::Delivered, Some(sent.run));
             let new = TransferDelivery { at_ms: Some(file.at_ms), is_resend: sent.is_resend, ..new };
             found.entry((sent.run, &sent.destination)).or_insert(new).names.push(file.path.clone());
