@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::io::Interest;
-use tokio::io::unix::AsyncFd;
+use tokio::net::UnixStream;
 
 use super::{INPUT_ENDED, Order, monotonic_ms, socket};
 
@@ -82,7 +82,8 @@ async fn guard<S>(catch_signals: fn() -> io::Result<S>) -> io::Result<()> {
 }
 
 async fn follow_orders(orders: OwnedFd) -> io::Result<()> {
-    let orders = AsyncFd::with_interest(orders, Interest::READABLE)?;
+    // The stream only tells when the socket is readable.
+    let orders = UnixStream::from_std(orders.into())?;
     // The incomplete inputs, by group. If the node dies, they are closed only after the kills.
     let mut inputs = BTreeMap::<i32, OwnedFd>::new();
     let mut guarded = GuardedGroups::default();
@@ -90,7 +91,7 @@ async fn follow_orders(orders: OwnedFd) -> io::Result<()> {
         tokio::select! {
             // Read pending orders first: they may extend a deadline that has just passed.
             biased;
-            message = orders.async_io(Interest::READABLE, socket::receive) => match message {
+            message = orders.async_io(Interest::READABLE, || socket::receive(&orders)) => match message {
                 Ok(Some((line, input))) => {
                     if let Some(order) = Order::parse(&line) {
                         inputs.extend(input.map(|pipe| (order.group, pipe)));

@@ -2,7 +2,7 @@
 
 use std::io::{self, IoSlice, IoSliceMut};
 use std::mem::MaybeUninit;
-use std::os::fd::{BorrowedFd, OwnedFd};
+use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 
 use rustix::net::{
     AddressFamily, RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer, SendAncillaryMessage,
@@ -33,7 +33,7 @@ pub(super) fn send(socket: &OwnedFd, line: &str, pipe: Option<BorrowedFd<'_>>) -
 }
 
 /// Returns `None` once the sender is gone.
-pub(super) fn receive(socket: &OwnedFd) -> io::Result<Option<(String, Option<OwnedFd>)>> {
+pub(super) fn receive(socket: &impl AsFd) -> io::Result<Option<(String, Option<OwnedFd>)>> {
     let mut line = [0_u8; LINE_BYTES_MAX];
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
     let mut attached = RecvAncillaryBuffer::new(&mut space);
