@@ -120,7 +120,7 @@ fn add_arrival(data: &mut Value, row: &Transfer) {
         data["hold"] = json!({
             "event": hold.event.0,
             "reason": hold.reason,
-            "earlier_transfer": hold.earlier.map(|transfer| transfer.0),
+            "earlier_transfer": hold.earlier_transfer().map(|transfer| transfer.0),
             "since": time(hold.since_ms),
             "decision": decision,
         });

@@ -126,11 +126,6 @@ impl Case {
     fn is_undecidable(&self) -> bool {
         self.hides_taken_name()
             || self.faults().any(|fault| match (self.kind, fault.operation, self.task) {
-                // The PUT is retried after a 503 or with `replaces`, but the object was stored and has already been collected.
-                (ServerKind::S3, Write, Task::Send { replaces, .. }) => {
-                    let is_retried = matches!(fault.answer, FaultAnswer::Error(status, _) if status == 503 || replaces);
-                    is_retried && fault.takes_effect && self.collects()
-                }
                 // A temporary file that is collected after a failed upload looks like one that never arrived.
                 (ServerKind::WebDav, Write, Task::Send { skip_temporary_name: false, .. }) => {
                     fault.takes_effect && self.has(Habit::CollectsAtClosing)

@@ -67,9 +67,10 @@ impl Case {
             {
                 !is_blind && !self.collects()
             }
-            (ServerKind::S3, Operation::Write) => {
-                !matches!(fault.answer, FaultAnswer::Disconnect | FaultAnswer::Error(_, "InternalError"))
-            }
+            (ServerKind::S3, Operation::Write) => !matches!(
+                fault.answer,
+                FaultAnswer::Disconnect | FaultAnswer::Error(_, "InternalError" | "ServiceUnavailable")
+            ),
             (ServerKind::S3, Operation::CompleteUpload) => !self.has(Habit::Forbids(Operation::ListParts)),
             (ServerKind::Azure, Operation::Write) => matches!(fault.answer, FaultAnswer::Error(503, _)),
             (ServerKind::Api, Operation::Write) => {

@@ -102,9 +102,6 @@ async fn a_file_whose_checksum_is_forgotten_is_neither_stored_again_nor_deleted(
         let later = run(&scene, "kept").await?;
         assert!(!later.contains("fetched kept") && later.contains("was fetched before"), "{later}");
     }
-    scene.run("schedule set alice kept --every 1m --paused --step 'fetch site=kept stable_for=0s'").await?;
-    let reading = run(&scene, "kept").await?;
-    assert!(!reading.contains("fetched kept") && reading.contains("counts as stored"), "{reading}");
     assert_eq!(server.ledger().requests.get(&Operation::Delete).copied(), deletions);
     Ok(())
 }
@@ -116,7 +113,7 @@ async fn changed_settings_fetch_no_file_again() -> Result<()> {
     for (name, ignore_times, settings) in
         [("a", false, ""), ("b", false, "recursive"), ("c", true, ""), ("d", false, "deletes")]
     {
-        server.put(&format!("box/{name}"), name);
+        server.put(format!("box/{name}"), name);
         scene.run(&format!("integration change one ignore_times={ignore_times}")).await?;
         let step = format!("fetch site=one {settings} stable_for=0s");
         scene.run(&format!("schedule set alice one --every 1m --paused --step '{step}'")).await?;

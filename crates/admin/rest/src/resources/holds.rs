@@ -197,7 +197,7 @@ pub(super) fn describe(state: &State, account: &AccountName, hold: &Hold) -> Hol
         step: hold.step,
         reason: hold.reason.clone(),
         since: from_ms(hold.since_ms),
-        earlier: hold.earlier.map(earlier),
+        earlier: hold.earlier_transfer().map(earlier),
         copies: copies.as_ref().map(|copies| copies.count),
         withdrawable: copies.as_ref().and_then(|copies| copies.withdrawable).map(|id| id.0),
         earlier_deliveries: copies.map(|copies| copies.lines).unwrap_or_default(),

@@ -184,7 +184,7 @@ fn describe(state: &State, (id, grant, link): Listed<'_>) -> LinkView {
         path: one.file.path.to_string(),
         size_bytes: one.file.length,
         sha256: one.file.sha256.to_string(),
-        transfer: one.file.transfer.0,
+        transfer: one.file.transfer.recorded().0,
         downloads: one.downloads,
     };
     LinkView {

@@ -31,7 +31,7 @@ pub(super) fn describe(row: &QuarantinedFile) -> QuarantineView {
         path: row.original.file.path.to_string(),
         size_bytes: row.original.file.length,
         sha256: row.original.file.sha256.to_string(),
-        transfer: row.original.file.transfer.0,
+        transfer: row.original.file.transfer.recorded().0,
         reason: row.reason.clone(),
         since: from_ms(row.since_ms),
     }

@@ -136,13 +136,13 @@ impl S3Client {
         let mut condition = self.condition_of(delivery).await;
         loop {
             let Err(failure) = act(condition.clone()).await else { return Ok(()) };
-            is_uncertain |= matches!(failure.repetition, Repetition::Advised | Repetition::Unavailable);
+            is_uncertain |= failure.repetition == Repetition::Advised;
             let is_repeated = failure.is_repeated(&mut repeats).await;
             let is_own = if is_uncertain { self.has_own_object(delivery).await.ok() } else { None };
             if is_own == Some(true) {
                 return Ok(());
             }
-            if failure.repetition == Repetition::Advised && after_doubt == AfterDoubt::Stop {
+            if is_uncertain && after_doubt == AfterDoubt::Stop {
                 return Err(Unpublished { failure, is_uncertain, is_absent: false });
             }
             // The key has changed, or the store lacks conditions. This request is not late, so it may replace any object.

@@ -226,8 +226,7 @@ impl ObjectSite for S3Client {
     ) -> BoxFuture<'a, Result<Option<String>>> {
         Box::pin(async move {
             let upload = if let StagedParts::Upload(upload) = parts { Some(upload) } else { None };
-            let after_doubt = if delivery.replaces { AfterDoubt::Repeat } else { AfterDoubt::Stop };
-            self.commit(delivery, upload, source, after_doubt).await.map(|()| None)
+            self.commit(delivery, upload, source, AfterDoubt::Stop).await.map(|()| None)
         })
     }
 

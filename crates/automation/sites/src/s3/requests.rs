@@ -22,8 +22,6 @@ pub(super) enum Repetition {
     Useless,
     /// The request was not carried out.
     Safe,
-    /// The store reports that it has not processed the request. A commit still looks for its object before the retry.
-    Unavailable,
     /// The request may have been carried out, but should be retried.
     Advised,
 }
@@ -53,11 +51,12 @@ impl StoreFailure {
         };
         let text = |advice: &str| format!("the store returned {status}{detail} for {path:?}; {advice}");
         let repetition = match (code.as_str(), status.as_u16()) {
-            ("SlowDown" | "RequestTimeout" | "OperationAborted" | CONFLICT, _) | (_, 429) => Repetition::Safe,
+            ("SlowDown" | "SlowDownWrite" | "RequestTimeout" | "OperationAborted" | CONFLICT, _) | (_, 429) => {
+                Repetition::Safe
+            }
             ("KMS.ThrottlingException" | "ThrottlingException" | "Throttling", _) => Repetition::Safe,
             // A HEAD response has no error code.
-            ("InternalError", _) | (_, 500) => Repetition::Advised,
-            ("ServiceUnavailable", _) | (_, 503) => Repetition::Unavailable,
+            ("InternalError" | "ServiceUnavailable", _) | (_, 500 | 503) => Repetition::Advised,
             _ => Repetition::Useless,
         };
         let error = match code.as_str() {

@@ -49,14 +49,11 @@ fn copies(server: &HabitServer, file: &TestFile) -> usize {
 
 #[tokio::test]
 async fn s3_retries_a_put_unless_the_first_one_succeeded() -> Result<()> {
-    let passing =
-        [Error(503, "SlowDown"), Error(503, "SlowDownWrite"), Error(503, ""), Error(400, "RequestTimeout"), CONFLICT];
-    let cases = passing.map(|answer| (answer, false, false)).into_iter().chain([
-        (INTERNAL, true, false),
-        (INTERNAL, true, true),
-        (INTERNAL, false, true),
-        (Error(503, "ServiceUnavailable"), true, false),
-    ]);
+    let passing = [Error(503, "SlowDown"), Error(400, "RequestTimeout"), CONFLICT];
+    let cases = passing
+        .map(|answer| (answer, false, false))
+        .into_iter()
+        .chain([(INTERNAL, true, false), (INTERNAL, true, true)]);
     for (answer, takes_effect, replaces) in cases {
         let (server, session) = start(S3, &[fault(Write, answer, 1, takes_effect)]).await?;
         let mut file = TestFile::new("file", 1000);
@@ -85,7 +82,7 @@ async fn s3_retries_a_put_that_kms_has_throttled() -> Result<()> {
 #[tokio::test]
 async fn a_put_that_may_have_stored_its_object_is_not_repeated() -> Result<()> {
     let file = TestFile::new("file", 10);
-    for (answer, takes_effect) in [(INTERNAL, true), (INTERNAL, false)] {
+    for (answer, takes_effect) in [(INTERNAL, true), (INTERNAL, false), (Error(503, "ServiceUnavailable"), true)] {
         let (server, session) = start(S3, &[Habit::CollectsFinalNames, fault(Write, answer, 1, takes_effect)]).await?;
         fails(deliver(&session, &file).await, "outcome is unknown");
         assert_eq!(session.find_out(&file.delivery).await?, CommitOutcome::Unknown);

@@ -45,7 +45,8 @@ impl StepRun<'_> {
     pub(super) fn announced_run(&self) -> Option<AnnouncedRun> {
         let ((id, attempt), state) = (holds::announced_hold(&self.work.event)?, self.state());
         let hold = state.runs.hold(id).filter(|hold| hold.attempt == attempt)?;
-        let earlier = hold.earlier.map(|transfer| format!(" (earlier file: transfer {transfer})")).unwrap_or_default();
+        let earlier =
+            hold.earlier_transfer().map(|transfer| format!(" (earlier file: transfer {transfer})")).unwrap_or_default();
         let work = WorkItem { event: Arc::new(state.queue.events().get(&id)?.clone()), lease: self.work.lease };
         Some(AnnouncedRun { work, reason: format!("{}{earlier}", hold.reason) })
     }

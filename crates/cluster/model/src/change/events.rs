@@ -84,7 +84,10 @@ fn hold_in_words(state: &State, event: &EventRecord) -> Option<String> {
         // The readers of this description may not see the files of another account.
         let own = state.transfer(id).filter(|row| row.account == event.account);
         let path = own.map(|row| format!(" ({})", row.path)).unwrap_or_default();
-        words = format!("{words}; earlier file: transfer {id}{path}");
+        words = format!(
+            "{words}; earlier file: {}{path}",
+            if crate::gate::is_active(state) { id.in_words() } else { format!("transfer {id}") }
+        );
     }
     for line in crate::gate::earlier_copies(state, event).lines {
         words = format!("{words}; {line}");

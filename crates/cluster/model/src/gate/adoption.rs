@@ -120,6 +120,10 @@ fn adopt_guarded(state: &mut State, judged: JudgedFile) {
     });
     let has_left = is_unknown || !records.is_empty();
     let is_processed = has_left && row.as_ref().is_none_or(|row| row.standing().state == TransferState::Processed);
+    if let Some(Transfer { id, path, blob, length, sha256, .. }) = row.clone() {
+        let upload = crate::FileSubject { path, blob, length, sha256, transfer: id };
+        crate::guards::note_lengths(state, judged.memory, [&upload].into_iter(), judged.until_ms);
+    }
     let contents = row.map(|row| contents_of(state, &row)).unwrap_or_default();
     let of_run = state.runs.files().get(&judged.event);
     let has_parts = contents.len() > 2 || of_run.is_some_and(|files| files.len() > 1);

@@ -116,7 +116,8 @@ fn fate_in_words(state: &State, file: TransferId, event: &EventRecord) -> BTreeS
     };
     let mut lines = BTreeSet::new();
     if state.gate.standings.get(&file).is_none_or(|row| row.has_unknown_deliveries) {
-        lines.insert(format!("transfer {file} may have been delivered: there is no record of it"));
+        let subject = if state.gate.is_unsent(file) { "an earlier copy of " } else { "" };
+        lines.insert(format!("{subject}{} may have been delivered: there is no record of it", file.in_words()));
     }
     let has_parts = state.gate.standings.get(&file).is_some_and(|row| row.has_parts);
     for (key, record) in state.gate.records_of(file) {
@@ -127,9 +128,10 @@ fn fate_in_words(state: &State, file: TransferId, event: &EventRecord) -> BTreeS
         lines.insert(format!("{part}{} {verb} delivered to {}{times}", file.in_words(), shown(&key.recipient)));
     }
     let flights = state.gate.flights_of_file(file).filter_map(|(_, flight)| flight.records.first());
-    lines.extend(
-        flights.map(|key| format!("transfer {file} is on its way to {}, and may have arrived", shown(&key.recipient))),
-    );
+    lines
+        .extend(flights.map(|key| {
+            format!("{} is on its way to {}, and may have arrived", file.in_words(), shown(&key.recipient))
+        }));
     lines
 }
 
@@ -154,7 +156,7 @@ pub fn earlier_copies(state: &State, event: &EventRecord) -> EarlierCopies {
             .get(&earlier)
             .is_some_and(|row| row.contents.iter().any(|blob| state.has_live_contents(*blob)));
         let fate = if is_stored { "" } else { ", and its file is gone" };
-        copies.lines.push(format!("transfer {earlier} has not been delivered{fate}"));
+        copies.lines.push(format!("{} has not been delivered{fate}", earlier.in_words()));
     }
     copies.lines.extend(related.into_iter().flat_map(|file| fate_in_words(state, file, event)).take(LINES_MAX + 1));
     if copies.lines.len() > LINES_MAX {

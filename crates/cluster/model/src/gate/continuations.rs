@@ -49,7 +49,14 @@ impl GrowingFile<'_> {
         let standing = state.gate.standings.get(&beginning.transfer);
         let is_judged = standing.is_some_and(|row| row.is_guarded || row.bar.is_some())
             || state.queue.events_of_contents(beginning.blob).any(|run| run.route.has_guard());
-        beginning.is_imported() || (self.is_passed_on() && !(is_judged && self.route.is_some_and(Route::has_guard)))
+        let FileStored { account, path, .. } = self.upload;
+        let is_scheduled = || {
+            state.gate.has_records(beginning.transfer)
+                || crate::runs::reserved_by_others(state, account, path, beginning)
+        };
+        beginning.is_imported()
+            || (!is_judged && is_scheduled())
+            || (self.is_passed_on() && !(is_judged && self.route.is_some_and(Route::has_guard)))
     }
 
     /// Records that the file overwrites another. If that one is unfinished, this may be the second try of the same upload.
@@ -78,14 +85,16 @@ impl GrowingFile<'_> {
         let FileStored { account, path, blob, .. } = self.upload;
         let standing = state.gate.standings.get(&beginning.transfer);
         let is_unfinished = standing.is_some_and(|row| row.next_block_due_ms.is_some());
-        let repeated = (!is_unfinished && self.has_unrecorded(state, beginning)).then_some(beginning.transfer);
-        let repeated = repeated.or(standing.and_then(|row| row.continues));
+        let is_on_detour = standing.is_some_and(|row| row.has_unknown_deliveries && !row.is_guarded);
+        let is_repeated =
+            !is_unfinished && (is_on_detour || (self.needs_certainty(state) && self.has_unrecorded(state, beginning)));
+        let repeated = is_repeated.then_some(beginning.transfer).or(standing.and_then(|row| row.continues));
         mark_if_awaited(state, account, &[(path.clone(), beginning)], &Undelivered::ContinuedBy(self.transfer));
         if is_unfinished {
             self.replace(state, beginning);
         }
 
-        if repeated.is_some() && self.needs_certainty(state) {
+        if repeated.is_some() {
             state.gate.change_standing(self.transfer, |row| {
                 row.continues = repeated;
                 row.add_contents([*blob]);
@@ -109,6 +118,18 @@ impl GrowingFile<'_> {
             transfers::change_mark(state, beginning.transfer, MarkChange::Set(Undelivered::ContinuedBy(self.transfer)));
             holds::end_continued_runs(state, &runs, self.transfer);
         }
+    }
+}
+
+/// Records that a file leaves the name under which `route` has taken it. A partner may append to it elsewhere, and bring it back.
+pub(crate) fn note_detour(state: &mut State, file: &FileRecord, route: &Route) {
+    let is_unrecorded =
+        !route.has_guard() && !state.gate.is_guarded(file.transfer) && passing_steps(&route.steps).next().is_some();
+    if is_unrecorded && !is_shared(file.transfer) && state.parameters.asks_when_in_doubt() {
+        state.gate.change_standing(file.transfer, |row| {
+            row.has_unknown_deliveries = true;
+            row.add_contents([file.blob]);
+        });
     }
 }
 

@@ -99,7 +99,11 @@ impl Gate {
 
     fn forget_if_blank(&mut self, file: TransferId) {
         let Some(row) = self.standings.get(&file) else { return };
-        let has_verdict = row.is_guarded || row.bar.is_some() || row.is_withdrawn || row.has_facts_of_arrival();
+        let has_verdict = row.is_guarded
+            || row.bar.is_some()
+            || row.is_withdrawn
+            || row.has_facts_of_arrival()
+            || row.has_unknown_deliveries;
         let is_related = !row.families.is_empty() || self.members(file).next().is_some();
         let has_deliveries = self.records_of(file).next().is_some() || self.flights_of_file(file).next().is_some();
         if !has_verdict && !is_related && !has_deliveries && row.holds.is_empty() && row.consents.is_empty() {

@@ -42,7 +42,7 @@ pub use consent::{EarlierCopies, earlier_copies, has_guarded_file, has_new_copie
 pub(crate) use consent::{
     has_no_further_objection, note_hold, note_rejection, note_release, objected_files, replace_file,
 };
-pub(crate) use continuations::GrowingFile;
+pub(crate) use continuations::{GrowingFile, note_detour};
 pub(crate) use copies::end_run;
 pub(crate) use expiry::{EXAMINED_PER_TICK, expire};
 pub use flights::left_out;
@@ -105,7 +105,12 @@ impl Gate {
         self.standings.get(&file)?.received_ms
     }
 
-    fn has_records(&self, file: TransferId) -> bool {
+    /// Whether a guard has passed the file in one piece, and no run has made all its deliveries.
+    pub(crate) fn is_open_whole(&self, file: TransferId) -> bool {
+        self.has_passed_guard(file) && self.standings.get(&file).is_some_and(|row| !row.is_processed && !row.has_parts)
+    }
+
+    pub(crate) fn has_records(&self, file: TransferId) -> bool {
         self.records_of(file).next().is_some()
     }
 

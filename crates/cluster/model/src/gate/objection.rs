@@ -74,8 +74,8 @@ impl Objection {
                 delivered.or_else(|| gate.families_of(held).next())
             }
             Self::UnknownCopy { file } | Self::LaterVersion { file } => Some(*file),
-            Self::Continues { file } if !file.is_imported() => Some(*file),
-            Self::Continues { .. } | Self::Refused => Some(held),
+            Self::Continues { file } => Some(*file),
+            Self::Refused => Some(held),
             _ => None,
         }
     }
@@ -84,7 +84,9 @@ impl Objection {
         let path = &passage.files[position as usize].file.path;
         match self {
             Self::Copies { recipient, .. } => match self.earlier_file(passage, held).filter(|file| *file != held) {
-                Some(twin) => format!("{path} repeats or continues transfer {twin}, and {recipient} would get both"),
+                Some(twin) => {
+                    format!("{path} repeats or continues {}, and {recipient} would get both", twin.in_words())
+                }
                 None => format!("{path} would be delivered to {recipient} again"),
             },
             Self::UnknownCopy { file } => {

@@ -161,7 +161,7 @@ impl Judge<'_> {
             Some(Bar::Unchecked { checks }) if makes_checks(run, file, checks) => {}
             Some(Bar::Unchecked { .. }) => self.object(position, file, Objection::Unchecked),
             Some(_) if run.is_resend() => self.object(position, file, Objection::Refused),
-            Some(Bar::Rejected) => self.ruling.end = Some(format!("transfer {file} was rejected")),
+            Some(Bar::Rejected) => self.ruling.end = Some(format!("{} was rejected", file.in_words())),
             Some(Bar::Replaced { by }) => {
                 self.ruling.end = Some(format!("transfer {file} was replaced by transfer {by}"))
             }
@@ -221,7 +221,10 @@ impl Judge<'_> {
                 let flights = state.gate.flights_of_file(other).filter(|(_, flight)| flight.goes_to(recipient));
                 for (key, _) in flights {
                     if key.event != event.id {
-                        self.wait_for(key.event, &format!("to finish the delivery of transfer {other} to {recipient}"));
+                        self.wait_for(
+                            key.event,
+                            &format!("to finish the delivery of {} to {recipient}", other.in_words()),
+                        );
                     } else if key.step == index && key.position < position && (other != file || !standing.has_parts) {
                         ahead.insert((other, key.position));
                     }

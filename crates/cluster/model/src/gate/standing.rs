@@ -51,7 +51,7 @@ pub(super) struct Standing {
     /// A run has made all its deliveries since the last guard.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) is_processed: bool,
-    /// The file is older than the gate, equals an imported one, or another site has run it, so it may have been delivered anywhere.
+    /// The file or its contents may have been delivered without a record: before the gate, by another site or server, or unguarded.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) has_unknown_deliveries: bool,
     #[serde(skip_serializing_if = "is_default")]

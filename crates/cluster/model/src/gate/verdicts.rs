@@ -51,7 +51,7 @@ pub(crate) fn note_checks(state: &mut State, event: &EventRecord, reached: u32) 
     }
 }
 
-/// Keeps a schedule from paying a file whose own run a person has cancelled, and which therefore reads as failed.
+/// Keeps a schedule from paying a file whose own run a person has ended, and which therefore reads as failed.
 pub(crate) fn note_cancellation(state: &mut State, event: &EventRecord) {
     if event.route.has_guard() && passing_steps(&event.route.steps).next().is_none() {
         note_checks(state, event, 0);
@@ -112,9 +112,12 @@ pub(crate) fn note_resubmission(state: &mut State, file: TransferId, route: &Rou
     // A route that only checks does not put the file back for its schedule.
     let is_gone = !runs::is_in_folder(state, &upload.account, &upload.path, upload.blob);
     let only_checks = route.has_guard() && passing_steps(&route.steps).next().is_none();
+    let may_have_left = state.gate.has_records(file)
+        || (!state.gate.is_guarded(file) && !transfers::deliveries_of(state, &upload).is_empty());
     if is_gone
         && only_checks
-        && !state.gate.has_records(file)
+        && !may_have_left
+        && !route.has_work_area()
         && crate::routes::wait_for_run(state, &upload.account, &upload.path).is_some()
     {
         transfers::change_mark(state, file, transfers::MarkChange::Set(Undelivered::Gone));
@@ -184,11 +187,11 @@ pub(super) fn mark_if_awaited(
 }
 
 fn withdraw(state: &mut State, account: &AccountName, file: &FileRecord) {
-    let standing = state.gate.standings.get(&file.transfer).filter(|row| row.sender.as_ref() == Some(account));
+    let standing = state.gate.standings.get(&file.identity()).filter(|row| row.sender.as_ref() == Some(account));
     let is_open = standing.is_some_and(|row| !row.is_processed || !row.consents.is_empty());
     let will_be_guarded = |event: &EventRecord| event.account == *account && event.route.has_guard();
     if (is_open || state.queue.events_of_contents(file.blob).any(will_be_guarded)) && is_active(state) {
-        state.gate.change_standing(file.transfer, |row| {
+        state.gate.change_standing(file.identity(), |row| {
             row.is_withdrawn = true;
             row.add_contents([file.blob]);
         });
@@ -241,10 +244,10 @@ pub(crate) fn is_withheld(state: &State, file: TransferId, route: Option<&Route>
 
 /// Whether only its sender may read a file in a shared folder: the file is held or barred, or its run has checks ahead.
 pub fn is_withheld_from(state: &State, reader: &AccountName, file: &FileRecord) -> bool {
-    if is_shared(file.transfer) || !is_active(state) {
+    if is_shared(file.identity()) || !is_active(state) {
         return false;
     }
-    let standing = state.gate.standings.get(&file.transfer);
+    let standing = state.gate.standings.get(&file.identity());
     let has_checks_ahead = |run: &&EventRecord| {
         let is_own = run.file().is_some_and(|own| own.transfer == file.transfer);
         let steps = run.route.steps.iter().take_while(|step| **step != Step::OnFailure);

@@ -2,7 +2,7 @@
 //!
 //! The memory tells the worker how many bytes to hash. The two files only become twins, so the gate holds the one that would arrive second.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -11,22 +11,49 @@ use super::duplicates::comparable;
 use super::remembered::{Fingerprint, Likeness};
 use super::{GuardCheck, GuardMemory};
 use crate::gate;
-use crate::ids::EventId;
+use crate::ids::{EventId, TransferId};
 use crate::indexed_table::IndexedRow;
-use crate::queue::EventRecord;
+use crate::queue::{EventRecord, FileSubject};
 use crate::runs::WorkFile;
 use crate::state::State;
 
-/// Each decision rewrites its memory's row, so the row stays within 4 KiB.
-const NAMES_MAX: usize = 250;
+/// Each decision rewrites its memory's row, so the row stays within 6 KiB.
+const FILES_MAX: usize = 250;
+/// Each length costs the worker another read.
+const UNDELIVERED_MAX: usize = 3;
 
-/// The length of the last file under each recent name of a memory.
+/// For the recent names of a memory: the lengths of the last delivered file, and of the latest ones after it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct RecentLengths {
     /// Oldest first.
-    lengths: Vec<(Fingerprint, u64)>,
+    lengths: Vec<KnownLength>,
     until_ms: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct KnownLength {
+    name: Fingerprint,
+    length: u64,
+    file: TransferId,
+}
+
+impl RecentLengths {
+    /// The files of this name that a later one could continue, newest first.
+    fn of_name(&self, state: &State, name: Fingerprint) -> Vec<KnownLength> {
+        let mut found = Vec::new();
+        for known in self.lengths.iter().rev().filter(|known| known.name == name) {
+            let is_delivered = state.gate.has_records(known.file);
+            if is_delivered || found.len() < UNDELIVERED_MAX {
+                found.push(*known);
+            }
+            if is_delivered {
+                break;
+            }
+        }
+        found
+    }
 }
 
 impl IndexedRow for RecentLengths {
@@ -37,25 +64,31 @@ impl IndexedRow for RecentLengths {
     }
 }
 
-fn name_of(memory: &GuardMemory, one: &WorkFile) -> Fingerprint {
-    Fingerprint::of(memory, Likeness::Name, comparable(one.file.path.file_name()).as_bytes())
+fn name_of(memory: &GuardMemory, file: &FileSubject) -> Fingerprint {
+    Fingerprint::of(memory, Likeness::Name, comparable(file.path.file_name()).as_bytes())
 }
 
-pub(super) fn note_lengths(state: &mut State, memory: GuardMemory, files: &[WorkFile], until_ms: u64) {
+pub(crate) fn note_lengths<'a>(
+    state: &mut State,
+    memory: GuardMemory,
+    files: impl Iterator<Item = &'a FileSubject>,
+    until_ms: u64,
+) {
     let mut row = state.guards.recent_lengths.get(&memory).cloned().unwrap_or_default();
-    for one in files.iter().filter(|one| one.file.length > 0) {
-        let name = name_of(&memory, one);
-        row.lengths.retain(|(other, _)| *other != name);
-        if row.lengths.len() >= NAMES_MAX {
+    for file in files.filter(|file| file.length > 0) {
+        let name = name_of(&memory, file);
+        let kept = row.of_name(state, name);
+        row.lengths.retain(|known| known.name != name || kept.contains(known));
+        if row.lengths.len() >= FILES_MAX {
             row.lengths.remove(0);
         }
-        row.lengths.push((name, one.file.length));
+        row.lengths.push(KnownLength { name, length: file.length, file: file.transfer });
     }
     row.until_ms = row.until_ms.max(until_ms);
     state.guards.recent_lengths.insert(memory, row);
 }
 
-/// The position of each file that is longer than the last one of its name, with that earlier length. See [`GuardCheck::beginnings`].
+/// The position of each file that is longer than an earlier one of its name, with that earlier length. See [`GuardCheck::beginnings`].
 pub fn beginnings_to_hash(
     state: &State,
     event: &EventRecord,
@@ -70,10 +103,10 @@ pub fn beginnings_to_hash(
     let mut in_run = BTreeMap::new();
     let mut wanted = Vec::new();
     for (position, one) in (0..).zip(files).filter(|(_, one)| one.file.length > 0) {
-        let name = name_of(&memory, one);
-        let stored = row.and_then(|row| row.lengths.iter().find(|(other, _)| *other == name));
-        let earlier = in_run.insert(name, one.file.length).or(stored.map(|(_, length)| *length));
-        wanted.extend(earlier.filter(|length| *length < one.file.length).map(|length| (position, length)));
+        let name = name_of(&memory, &one.file);
+        let stored = row.into_iter().flat_map(|row| row.of_name(state, name)).map(|known| known.length);
+        let earlier: BTreeSet<_> = stored.chain(in_run.insert(name, one.file.length)).collect();
+        wanted.extend(earlier.into_iter().filter(|length| *length < one.file.length).map(|length| (position, length)));
     }
     wanted
 }

@@ -249,7 +249,7 @@ pub(crate) fn decide(state: &mut State, event: &EventRecord, step: u32, check: &
     }
     let kept_until_ms = if verdict.files.is_empty() { 0 } else { now_ms.saturating_add(period_ms) };
     if check.compares_contents && !verdict.files.is_empty() && gate::is_active(state) {
-        note_lengths(state, check.memory_of(&event.account), &files, kept_until_ms);
+        note_lengths(state, check.memory_of(&event.account), files.iter().map(|one| &one.file), kept_until_ms);
     }
     gate::note_guard(state, event, &verdict.twins, kept_until_ms);
     if !verdict.reasons.is_empty() {

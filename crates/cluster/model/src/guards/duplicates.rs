@@ -57,6 +57,10 @@ impl Judgement<'_> {
         // A file that has passed, or was released, matters most.
         rows.sort_by_key(|row| (!row.fate(self.state).0, row.was_held));
         let own = self.files[index].file.transfer;
+        // After a discarded run, a schedule selects the same files. The gate knows which of them were delivered.
+        if matches!(self.event.kind, crate::EventKind::Scheduled { .. }) && self.state.gate.is_open_whole(own) {
+            rows.retain(|row| row.transfer != own);
+        }
         let in_run = self.claimed.get(&fingerprint).map(|earlier| self.files[*earlier].file.transfer);
         self.twins.extend(rows.iter().map(|row| row.transfer).chain(in_run).map(|earlier| (own, earlier)));
         let Some(first) = rows.first() else {

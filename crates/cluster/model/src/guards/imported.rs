@@ -114,8 +114,7 @@ impl Judgement<'_> {
         );
         let own = file.transfer;
         self.twins.insert((own, TransferId::IMPORTED));
-        // The import has no number, so the file stands for its own earlier copy.
-        self.earlier_transfer.get_or_insert(own);
+        self.earlier_transfer.get_or_insert(TransferId::IMPORTED);
         self.object(index, &finding);
     }
 

@@ -32,6 +32,7 @@ use crate::names::AccountName;
 use crate::ordered_map::{OrderedMap, OrderedSet};
 use crate::table::Table;
 
+pub(crate) use beginnings::note_lengths;
 pub use beginnings::{beginnings_to_hash, unjudged_beginning};
 pub(crate) use budget::{EXPIRED_PER_TICK, guard_violation};
 pub use budget::{GuardBudget, MemoryUsage};

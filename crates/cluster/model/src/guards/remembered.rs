@@ -98,13 +98,19 @@ impl RememberedFile {
         let owner = if self.account == *account { String::new() } else { format!(" of {}", self.account) };
         let verdict = if self.was_held { "held" } else { "passed" };
         let (_, fate) = self.fate(state);
-        format!("{}{owner} (transfer {}, {verdict} {}{fate})", self.name, self.transfer, in_utc(self.judged_ms))
+        let file = if crate::gate::is_active(state) {
+            self.transfer.in_words()
+        } else {
+            format!("transfer {}", self.transfer)
+        };
+        format!("{}{owner} ({file}, {verdict} {}{fate})", self.name, in_utc(self.judged_ms))
     }
 }
 
 /// A remembered file, for the gate's adoption of earlier files.
 pub(crate) struct JudgedFile {
     pub(crate) slot: u64,
+    pub(crate) memory: GuardMemory,
     pub(crate) account: AccountName,
     pub(crate) transfer: TransferId,
     pub(crate) event: EventId,
@@ -122,8 +128,18 @@ impl Guards {
         let fingerprints = file.fingerprints.iter().filter(|_| file.was_held);
         let alike = fingerprints.flat_map(|fingerprint| self.files_with(&file.memory(), *fingerprint));
         let twins = alike.filter(|other| other.judged_ms <= file.judged_ms).map(|other| other.transfer).collect();
+        let memory = file.memory();
         let RememberedFile { account, transfer, event, judged_ms, .. } = file;
-        Some(JudgedFile { slot: slot.0, account, transfer, event, at_ms: judged_ms, until_ms: slot.until_ms(), twins })
+        Some(JudgedFile {
+            slot: slot.0,
+            memory,
+            account,
+            transfer,
+            event,
+            at_ms: judged_ms,
+            until_ms: slot.until_ms(),
+            twins,
+        })
     }
 
     fn slots_of(&self, fingerprint: Fingerprint) -> impl DoubleEndedIterator<Item = Slot> {

@@ -54,6 +54,11 @@ impl Hold {
     /// The sentence that a partner gets in place of the reason.
     pub const FOR_PARTNER: &str = "The file has arrived and is being reviewed. Please do not send it again.";
 
+    /// The earlier file, unless that was imported and so has no transfer.
+    pub fn earlier_transfer(&self) -> Option<TransferId> {
+        self.earlier.filter(|file| !file.is_imported())
+    }
+
     pub(crate) fn redate(&mut self, by: Correction) {
         by.redate(&mut self.since_ms);
         self.decision.iter_mut().for_each(|decision| by.redate(&mut decision.at_ms));

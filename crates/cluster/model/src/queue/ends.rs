@@ -113,9 +113,7 @@ pub(crate) fn finish_event(state: &mut State, id: EventId, end: EventEnd, failur
         gate::note_checks(state, &event, u32::MAX);
     } else if failure.is_some() {
         gate::note_checks(state, &event, state.runs.open_step(&event));
-        if end == EventEnd::Cancelled {
-            gate::note_cancellation(state, &event);
-        }
+        gate::note_cancellation(state, &event);
     }
     gate::end_run(state, &event, end);
     runs::note_end_of_delivery(state, &event, end);

@@ -17,6 +17,24 @@ fn guards_or_delivers(route: &Route) -> bool {
     route.has_guard() || passing_steps(&route.steps).next().is_some()
 }
 
+fn route_at<'a>(
+    state: &'a State,
+    account: &'a AccountName,
+    path: &FilePath,
+    file: &FileRecord,
+) -> Option<&'a Arc<Route>> {
+    let row = state.transfer(file.transfer);
+    let input = RouteInput {
+        path,
+        length: file.length,
+        protocol: row.map_or(crate::Protocol::Https, |row| row.protocol),
+        remote: row.map_or("", |row| &row.remote),
+        properties: &file.properties,
+        at_ms: state.clock_ms(),
+    };
+    matching_route(state, account, &input).map(|(_, route)| route)
+}
+
 /// The route that takes the file under its new name, unless the same route takes it under the old one.
 fn other_route<'a>(
     state: &'a State,
@@ -24,20 +42,8 @@ fn other_route<'a>(
     (from, to): (&FilePath, &FilePath),
     file: &FileRecord,
 ) -> Option<&'a Arc<Route>> {
-    let row = state.transfer(file.transfer);
-    let route_at = |path| {
-        let input = RouteInput {
-            path,
-            length: file.length,
-            protocol: row.map_or(crate::Protocol::Https, |row| row.protocol),
-            remote: row.map_or("", |row| &row.remote),
-            properties: &file.properties,
-            at_ms: state.clock_ms(),
-        };
-        matching_route(state, account, &input).map(|(_, route)| route)
-    };
-    let route = route_at(to).filter(|_| gate::is_active(state))?;
-    route_at(from).is_none_or(|former| !Arc::ptr_eq(former, route)).then_some(route)
+    let route = route_at(state, account, to, file).filter(|_| gate::is_active(state))?;
+    route_at(state, account, from, file).is_none_or(|former| !Arc::ptr_eq(former, route)).then_some(route)
 }
 
 /// Whether a partner moves a file that was only checked so far to a place from which files are guarded or delivered.
@@ -62,7 +68,7 @@ pub(super) fn is_handed_in(
     is_first && !has_called && transfers::deliveries_of(state, row).is_empty() && !state.gate.is_refused(row.id)
 }
 
-/// Keeps a new name that starts no route from taking a file past a guard.
+/// Keeps a new name that starts no route from taking a file past a guard, or its continuation past the gate.
 pub(crate) fn note_new_name(
     state: &mut State,
     account: &AccountName,
@@ -74,6 +80,18 @@ pub(crate) fn note_new_name(
         && let Some(route) = other_route(state, account, names, file).cloned()
     {
         gate::note_unchecked_name(state, file, &route);
+    }
+    let (from, to) = names;
+    let is_temporary = |path: &FilePath| files::temporary_names(state).contain(path.file_name());
+    if routing.route().is_none() && !is_temporary(from) && gate::is_active(state) {
+        let former = if is_temporary(to) {
+            route_at(state, account, from, file)
+        } else {
+            other_route(state, account, (to, from), file)
+        };
+        if let Some(route) = former.cloned() {
+            gate::note_detour(state, file, &route);
+        }
     }
 }
 

@@ -30,10 +30,6 @@ enum Novelty {
         version: Sha256,
         may_be_duplicate: bool,
     },
-    /// Name, size and time match, which is enough for a step that leaves the file at the site.
-    PresumedStored {
-        blob: BlobId,
-    },
     /// Storing the file could repeat it, and removing it could lose it.
     Undecided,
 }
@@ -103,7 +99,7 @@ impl Fetching<'_> {
             && !matches!(download.after, After::Gone)
             && matches!(session.presence(file).await, Ok(Presence::Unchanged(_)))
         {
-            return Ok(if self.removes() { Novelty::Undecided } else { Novelty::PresumedStored { blob: row.blob } });
+            return Ok(Novelty::Undecided);
         }
         // The cluster would ignore a second file with the row's version.
         Ok(Novelty::New { version: sha256, may_be_duplicate })
@@ -155,13 +151,6 @@ impl Fetching<'_> {
             Novelty::Undecided => {
                 tally.fail(path, UNDECIDED, false);
                 return None;
-            }
-            Novelty::PresumedStored { blob } => {
-                tally.remark(
-                    path,
-                    "counts as stored: same name, size and time, but the earlier checksum is no longer known",
-                );
-                *blob
             }
             Novelty::Stored { row, by_contents: true } => {
                 tally.unchanged += 1;

@@ -14,13 +14,17 @@ fn cluster_that(when_in_doubt: &str, steps: Vec<Step>) -> State {
 
 /// Adds bytes to the file `pay`, and returns the new event.
 fn grow(state: &mut State, bytes: u64, way: fn(Option<Sha256>) -> PutCondition) -> EventId {
+    append_to(state, "pay", bytes, way);
+    state.queue.events().last().unwrap().id
+}
+
+fn append_to(state: &mut State, target: &str, bytes: u64, way: fn(Option<Sha256>) -> PutCondition) {
     let blob = u128::from(state.last_transfer().0 + 1);
-    let Command::Files(StoreFile(StoreFile { file, .. })) = stored("a", "pay", blob, 1) else { unreachable!() };
-    let former = state.file(&name("a"), &path("pay"));
+    let Command::Files(StoreFile(StoreFile { file, .. })) = stored("a", target, blob, 1) else { unreachable!() };
+    let former = state.file(&name("a"), &path(target));
     let length = bytes + former.map_or(0, |former| former.length);
     let condition = way(former.map(|former| former.sha256));
     apply(state, [FileStored { length, condition, ..file }.into()]);
-    state.queue.events().last().unwrap().id
 }
 
 fn work(state: &mut State, id: EventId) -> bool {
@@ -93,4 +97,57 @@ fn a_new_guard_holds_the_continuation_of_a_file_that_was_sent_without_it() {
     claimed(&mut state, 1, 1);
     change(&mut state, second, RunChange::Guard(Box::new(with_id("1"))));
     assert!(!deliver(&mut state, second));
+}
+
+#[test]
+fn an_append_under_a_temporary_name_is_held_if_its_beginning_was_routed() {
+    let rename = |from, to| {
+        Command::Files(MoveEntry(MoveEntry {
+            account: name("a"),
+            from: path(from),
+            to: path(to),
+            replaces: Replaces::Nothing,
+            expected: None,
+            now_ms: CREATED_MS,
+        }))
+    };
+    let mut state = cluster_that("ask", vec![send()]);
+    for passes in [true, false] {
+        (0..2).for_each(|_| append_to(&mut state, "pay.part", 10, PutCondition::Extends));
+        apply(&mut state, [rename("pay.part", "pay")]);
+        let id = state.queue.events().last().unwrap().id;
+        assert_eq!(work(&mut state, id), passes);
+        apply(&mut state, [rename("pay", "pay.part")]);
+    }
+}
+
+#[test]
+fn an_append_to_a_file_that_a_discarded_run_has_delivered_is_held() {
+    let mut state = cluster_that("ask", Vec::new());
+    apply(&mut state, [stored("a", "pay1", 1, 1), stored("a", "pay2", 2, 1)]);
+    discard_half_of_batch(&mut state);
+    append_to(&mut state, "pay1", 10, PutCondition::Extends);
+    let id = batch(&mut state, send());
+    assert!(!deliver(&mut state, id));
+    assert!(reason(&state, id).starts_with("pay1 continues transfer 1"));
+}
+
+#[test]
+fn undelivered_files_do_not_displace_the_length_of_the_last_delivered_one() {
+    let mut state = cluster(guarded_with(send()));
+    let check = GuardCheck { compares_contents: true, files: vec![GuardedFile::default()], ..with_id("1") };
+    for number in 1..=7 {
+        let id = grow(&mut state, 10, |_| PutCondition::Any);
+        claimed(&mut state, 1, 1);
+        change(&mut state, id, RunChange::Guard(Box::new(check.clone())));
+        if number <= 2 {
+            assert!(deliver(&mut state, id));
+        }
+    }
+    let id = grow(&mut state, 10, |_| PutCondition::Any);
+    let files = state.runs.work_files(event(&state, id));
+    assert_eq!(
+        guards::beginnings_to_hash(&state, event(&state, id), &check, &files),
+        [(0, 20), (0, 50), (0, 60), (0, 70)]
+    );
 }

@@ -256,7 +256,8 @@ fn batch(state: &mut State, delivery: Step) -> EventId {
     let steps = vec![action(ActionKind::Schedule), action(ActionKind::Select), delivery];
     apply(state, [route("a", "file.scheduled.s", steps), fire(Firing::Now)]);
     let id = claimed(state, 1, 1)[0];
-    let select = RunChange::Select { files: vec![(path("pay1"), BlobId(1)), (path("pay2"), BlobId(2))], adds: false };
+    let found = |file| Some((path(file), state.file(&name("a"), &path(file))?.blob));
+    let select = RunChange::Select { files: ["pay1", "pay2"].into_iter().filter_map(found).collect(), adds: false };
     let Command::Runs(ChangeRun(command)) = change_of(state, id, select) else { unreachable!() };
     apply(state, [Command::Runs(ChangeRun(ChangeRun { step: 1, ..command }))]);
     id
