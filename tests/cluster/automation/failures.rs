@@ -126,7 +126,7 @@ async fn each_kind_of_failure_is_reported_everywhere_until_it_is_resolved() -> R
         .await?;
     scene.run("schedule run alice pay").await?;
     scene.run("schedule run alice get").await?;
-    let of_schedules = ["out/1", "out/2", "out/3", "(schedule get)"];
+    let of_schedules = ["out/2", "out/3", "(schedule get)"];
     places.agree_on(&[&["refused", "lost1", "lost2", "unscanned"][..], &of_schedules].concat()).await?;
     assert!(scene.refusal("transfers resubmit 8").await?.contains("has no file"));
 

@@ -47,6 +47,6 @@ async fn of_two_equal_payments_exactly_one_passes_although_the_primary_dies() ->
     // A whole file follows its truncated beginning.
     scene.run("route set alice --step 'guard same=contents' --step publish=host").await?;
     assert_eq!(scene.process("cut", vec![7, 8]).await?, "");
-    scene.upload(0, "alice", "cut", vec![7, 8, 9]).await?;
+    scene.upload(0, "alice", "again/cut", vec![7, 8, 9]).await?;
     scene.shows("transfer list --state held", "cut repeats or continues transfer").await.map(drop)
 }
