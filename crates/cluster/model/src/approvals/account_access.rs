@@ -55,7 +55,12 @@ fn affects_logins(parameter: &str) -> bool {
 /// Whether a change of something other than an account can let somebody into one.
 pub(super) fn opens_accounts(state: &State, command: &Command) -> bool {
     match command {
-        Command::Parameters(SetParameters { changes, .. }) => changes.iter().any(|change| affects_logins(&change.name)),
+        Command::Parameters(SetParameters { changes, .. }) => {
+            // Nodes of the previous release do not know this parameter, and count it.
+            let is_of_gate =
+                |name: &str| name == crate::parameter_names::WHEN_IN_DOUBT && crate::gate::is_active(state);
+            changes.iter().any(|change| affects_logins(&change.name) && !is_of_gate(&change.name))
+        }
         // Invitations and password resets pass through this server.
         Command::Integrations(PutIntegration { name, .. }) if crate::grants::is_mail_server(state, name) => true,
         // The old server decides whether a password is right.

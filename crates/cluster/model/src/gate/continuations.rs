@@ -85,9 +85,16 @@ impl GrowingFile<'_> {
         let FileStored { account, path, blob, .. } = self.upload;
         let standing = state.gate.standings.get(&beginning.transfer);
         let is_unfinished = standing.is_some_and(|row| row.next_block_due_ms.is_some());
-        let is_on_detour = standing.is_some_and(|row| row.has_unknown_deliveries && !row.is_guarded);
+        // These facts count under any name, because the file may get its final one later.
+        let is_scheduled = || {
+            state.gate.has_records(beginning.transfer)
+                || crate::runs::contents_selected_by_others(state, account).any(|blob| blob == beginning.blob)
+        };
+        let asks = state.parameters.asks_when_in_doubt();
+        let has_left = !state.gate.is_guarded(beginning.transfer)
+            && (standing.is_some_and(|row| row.has_unknown_deliveries) || (asks && is_scheduled()));
         let is_repeated =
-            !is_unfinished && (is_on_detour || (self.needs_certainty(state) && self.has_unrecorded(state, beginning)));
+            !is_unfinished && (has_left || (self.needs_certainty(state) && self.has_unrecorded(state, beginning)));
         let repeated = is_repeated.then_some(beginning.transfer).or(standing.and_then(|row| row.continues));
         mark_if_awaited(state, account, &[(path.clone(), beginning)], &Undelivered::ContinuedBy(self.transfer));
         if is_unfinished {

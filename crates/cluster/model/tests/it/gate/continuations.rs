@@ -27,6 +27,17 @@ fn append_to(state: &mut State, target: &str, bytes: u64, way: fn(Option<Sha256>
     apply(state, [FileStored { length, condition, ..file }.into()]);
 }
 
+fn rename(from: &str, to: &str) -> Command {
+    Command::Files(MoveEntry(MoveEntry {
+        account: name("a"),
+        from: path(from),
+        to: path(to),
+        replaces: Replaces::Nothing,
+        expected: None,
+        now_ms: CREATED_MS,
+    }))
+}
+
 fn work(state: &mut State, id: EventId) -> bool {
     assert_eq!(claimed(state, 1, 1), [id]);
     deliver(state, id)
@@ -101,16 +112,6 @@ fn a_new_guard_holds_the_continuation_of_a_file_that_was_sent_without_it() {
 
 #[test]
 fn an_append_under_a_temporary_name_is_held_if_its_beginning_was_routed() {
-    let rename = |from, to| {
-        Command::Files(MoveEntry(MoveEntry {
-            account: name("a"),
-            from: path(from),
-            to: path(to),
-            replaces: Replaces::Nothing,
-            expected: None,
-            now_ms: CREATED_MS,
-        }))
-    };
     let mut state = cluster_that("ask", vec![send()]);
     for passes in [true, false] {
         (0..2).for_each(|_| append_to(&mut state, "pay.part", 10, PutCondition::Extends));
@@ -126,10 +127,17 @@ fn an_append_to_a_file_that_a_discarded_run_has_delivered_is_held() {
     let mut state = cluster_that("ask", Vec::new());
     apply(&mut state, [stored("a", "pay1", 1, 1), stored("a", "pay2", 2, 1)]);
     discard_half_of_batch(&mut state);
+    let mut renamed = state.clone();
     append_to(&mut state, "pay1", 10, PutCondition::Extends);
-    let id = batch(&mut state, send());
-    assert!(!deliver(&mut state, id));
-    assert!(reason(&state, id).starts_with("pay1 continues transfer 1"));
+    apply(&mut renamed, [rename("pay1", "pay1.part")]);
+    append_to(&mut renamed, "pay1.part", 10, PutCondition::Extends);
+    apply(&mut renamed, [rename("pay1.part", "pay1")]);
+
+    for mut state in [state, renamed] {
+        let id = batch(&mut state, send());
+        assert!(!deliver(&mut state, id));
+        assert!(reason(&state, id).starts_with("pay1 continues transfer 1"));
+    }
 }
 
 #[test]
