@@ -125,7 +125,7 @@ impl<'a> Collector<'a> {
     }
 }
 
-/// Whether the route could pass a file on that it has not scanned.
+/// Whether the route could deliver an unscanned file.
 fn passes_unscanned(steps: &[Step]) -> bool {
     let mut is_scanned = false;
     for (index, step) in steps.iter().enumerate() {

@@ -102,7 +102,7 @@ impl World {
         Ok(Advance::WithinStep)
     }
 
-    /// The program books the run's only file at the host. The end of the attempt records that it has finished.
+    /// The program books the run's only file at the host. The worker reports the success at the end of its attempt.
     pub(crate) fn run_program(&mut self, worker: &mut Worker, subject: &FileSubject) -> Advanced {
         let file = number_of(subject.blob);
         let condition = self.sites.condition(Receiver::Host);

@@ -77,7 +77,8 @@ pub(crate) fn measure(files: usize) -> Result<(), Failure> {
     let mut times = Vec::new();
     for number in files..files + DECISIONS {
         let event = begin(&mut cluster, &account)?;
-        let (command, started) = (change(event, 0, guard(number, true)), Instant::now());
+        let command = change(event, 0, guard(number, true));
+        let started = Instant::now();
         cluster.apply(&command)?;
         times.push(started.elapsed());
         finish(&mut cluster.state, event)?;

@@ -121,7 +121,9 @@ impl Fetching<'_> {
             started_ms: download.started_ms,
             now_ms: now_ms(),
         };
-        let (source, name, modified_ms) = (self.source_of(file), hash(&file.path), file.modified_ms);
+        let source = self.source_of(file);
+        let name = hash(&file.path);
+        let modified_ms = file.modified_ms;
         let encoded = EncodedCommand::new(&Command::from(contents));
         stored.wrap(self.run.command(RunChange::Fetched { source, name, version, modified_ms, file: encoded }))
     }
