@@ -24,11 +24,18 @@ pub(super) struct BlobRequest {
     pub(super) name: ContentName,
     pub(super) length: u64,
     holders: Vec<NodeId>,
+    /// The number of copies that have arrived with a wrong hash.
+    skipped_copies: u32,
 }
 
 impl BlobRequest {
-    pub(super) fn of(id: BlobId, row: &BlobRecord) -> Self {
-        Self { name: ContentName { id, hash: row.hash }, length: row.length, holders: row.holders.clone() }
+    pub(super) fn of(id: BlobId, row: &BlobRecord, skipped_copies: u32) -> Self {
+        Self {
+            name: ContentName { id, hash: row.hash },
+            length: row.length,
+            holders: row.holders.clone(),
+            skipped_copies,
+        }
     }
 
     fn starting_at(&self, from: u64) -> BackupContent {
@@ -38,6 +45,7 @@ impl BlobRequest {
             size_bytes: self.length,
             from,
             nodes: self.holders.clone(),
+            skipped_copies: self.skipped_copies,
         }
     }
 }
@@ -63,7 +71,7 @@ impl Connection {
         }
     }
 
-    /// Passes each blob to the caller exactly once and in full. Returns the blobs that no node has.
+    /// Passes each blob to the caller at most once. Returns the blobs that no node has.
     pub(super) fn contents(
         &self,
         wanted: Vec<BlobRequest>,

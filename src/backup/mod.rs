@@ -6,9 +6,10 @@
 //! The backup is the last round's state plus every blob it references.
 
 mod connection;
+mod missing;
 mod resuming;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read, Write};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -17,7 +18,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use flotilla_api::from_ms;
-use flotilla_backup::{ArchiveWriter, ContentName, End, Meter, StateFile};
+use flotilla_backup::{ArchiveError, ArchiveWriter, ContentName, End, Meter, SavedContent, StateFile};
 use flotilla_clock::now_ms;
 use flotilla_files::{MissingFiles, is_nowhere};
 use flotilla_model::{BlobId, State};
@@ -27,11 +28,14 @@ use zeroize::Zeroizing;
 
 use connection::BlobRequest;
 pub(crate) use connection::Connection;
+use missing::{REMEDY_FOR_LOSS, remedy_for_outage};
 
 /// The number of blobs per request.
 const BATCH: usize = 500;
 /// How long to wait for missing blobs. A restarting node that holds the only copy is back within this time.
 const MISSING_PATIENCE: Duration = Duration::from_secs(60);
+/// How long to wait while all holders are running. The cluster notices a failed node within this time.
+const LOSS_PATIENCE: Duration = Duration::from_secs(20);
 /// The pause before missing blobs are requested again.
 const PAUSE: Duration = Duration::from_secs(5);
 
@@ -46,29 +50,71 @@ pub(crate) struct BackupJob {
     pub(crate) allows_missing: bool,
 }
 
+/// The damage that a backup has met.
+#[derive(Default)]
+pub(crate) struct DamageFound {
+    /// For each blob, the number of the cluster's copies that had a wrong hash.
+    copies: BTreeMap<BlobId, u32>,
+    /// The damaged files in the backup's folder.
+    files: BTreeMap<BlobId, PathBuf>,
+}
+
+impl DamageFound {
+    /// Describes the damage that the backup has overcome.
+    pub(crate) fn warnings(mut self, state: &State, end: &End) -> Vec<String> {
+        let missing = end.missing_contents();
+        let is_saved = |blob: &BlobId| !missing.contains(blob) && state.contents.get(blob).is_some();
+        self.copies.retain(|blob, _| is_saved(blob));
+        self.files.retain(|blob, _| is_saved(blob));
+        let mut warnings = Vec::new();
+        if !self.copies.is_empty() {
+            let files = MissingFiles::find(state, |blob| self.copies.contains_key(&blob));
+            warnings.push(format!("the cluster has a damaged copy of {files}; the backup has taken a sound one"));
+        }
+        if let Some(first) = self.files.values().next() {
+            let files = MissingFiles::find(state, |blob| self.files.contains_key(&blob));
+            warnings.push(format!(
+                "the folder had damaged contents of {files} (first in {}); they were replaced, but check the folder's disk",
+                first.display()
+            ));
+        }
+        warnings
+    }
+}
+
 impl BackupJob {
     /// Writes all blobs. Returns a state that references only those blobs, and the files whose contents were left out. This function
     /// blocks.
-    pub(crate) fn run<W: Write>(&self, archive: &mut ArchiveWriter<W>) -> Result<(StateFile, End, MissingFiles)> {
+    pub(crate) fn run<W: Write>(
+        &self,
+        archive: &mut ArchiveWriter<W>,
+        damage: &mut DamageFound,
+    ) -> Result<(StateFile, End, MissingFiles)> {
         // Only the ids of earlier rounds are kept, because a large state takes gigabytes.
         let (mut former, mut missing) = (BTreeSet::<BlobId>::new(), BTreeSet::<BlobId>::new());
         let mut stuck_since: Option<Instant> = None;
+        let mut has_met_outage = false;
         loop {
             let (log_index, file) = self.connection.state(&self.scratch)?;
             let (state, before) = (&file.state, std::mem::take(&mut missing));
             let is_new = |id: &BlobId| before.contains(id) || !former.contains(id);
             let mut lost = self.lost_contents(state)?;
             let rows = state.contents.iter().filter(|(id, _)| is_new(id) && !lost.contains(id));
-            let wanted: Vec<BlobRequest> = rows.map(|(id, row)| BlobRequest::of(*id, row)).collect();
+            let skipped = damage.copies.clone();
+            let wanted: Vec<BlobRequest> =
+                rows.map(|(id, row)| BlobRequest::of(*id, row, skipped.get(id).copied().unwrap_or(0))).collect();
             let new_bytes: u64 = wanted.iter().map(|content| content.length).sum();
             self.total_bytes.store(self.meter.bytes.load(Ordering::Relaxed) + new_bytes, Ordering::Relaxed);
-            for batch in wanted.chunks(BATCH) {
-                missing.extend(self.write(archive, batch, state)?);
+            for batch in self.unsaved(archive, wanted, damage)?.chunks(BATCH) {
+                missing.extend(self.write(archive, batch, state, damage)?);
             }
             // A deleted blob is missing in only one round, because the next state no longer lists it.
-            let is_stuck = !missing.is_disjoint(&before);
+            let is_stuck = !missing.is_disjoint(&before) && damage.copies == skipped;
             stuck_since = stuck_since.or_else(|| Some(Instant::now())).filter(|_| is_stuck);
-            let is_hopeless = stuck_since.is_some_and(|since| since.elapsed() > MISSING_PATIENCE);
+            let remedy = remedy_for_outage(state, &missing);
+            has_met_outage |= remedy.is_some();
+            let patience = if has_met_outage { MISSING_PATIENCE } else { LOSS_PATIENCE };
+            let is_hopeless = stuck_since.is_some_and(|since| since.elapsed() > patience);
             if missing.is_empty() || (is_hopeless && self.allows_missing && missing.is_subset(&before)) {
                 lost.append(&mut missing);
                 let (end, left_out) = (end_of(log_index, state, &lost), files_of(state, &lost));
@@ -76,9 +122,9 @@ impl BackupJob {
             }
             ensure!(
                 !is_hopeless || self.allows_missing,
-                "no running node has intact contents of {}; start the nodes that have them ('flotilla file list \
-                 --unavailable'), check the object store, or retry with --allow-missing",
-                files_of(state, &missing)
+                "no running node has intact contents of {}; {}, or retry with --allow-missing",
+                files_of(state, &missing),
+                remedy.as_deref().unwrap_or(REMEDY_FOR_LOSS)
             );
             former.extend(state.contents.iter().map(|(id, _)| *id));
             if is_stuck {
@@ -114,33 +160,66 @@ impl BackupJob {
         });
         ensure!(
             files.is_empty() || self.allows_missing,
-            "no node has the contents of {files}; delete these files ('flotilla file list --unavailable'), or retry with \
-             --allow-missing"
+            "no node has the contents of {files}; {REMEDY_FOR_LOSS}, or retry with --allow-missing"
         );
         Ok(lost)
     }
 
-    /// Writes a batch and returns the blobs that are unavailable.
+    /// Leaves out the blobs that are sound in the backup's folder.
+    fn unsaved<W: Write>(
+        &self,
+        archive: &ArchiveWriter<W>,
+        wanted: Vec<BlobRequest>,
+        damage: &mut DamageFound,
+    ) -> Result<Vec<BlobRequest>> {
+        let mut needed = Vec::new();
+        for content in wanted {
+            match archive.saved(&content.name, content.length)? {
+                SavedContent::Sound => {
+                    self.meter.bytes.fetch_add(content.length, Ordering::Relaxed);
+                }
+                SavedContent::Absent => needed.push(content),
+                SavedContent::Damaged(path) => {
+                    damage.files.insert(content.name.id, path);
+                    needed.push(content);
+                }
+            }
+        }
+        Ok(needed)
+    }
+
+    /// Writes a batch and returns the blobs of which no sound copy has arrived.
     fn write<W: Write>(
         &self,
         archive: &mut ArchiveWriter<W>,
         batch: &[BlobRequest],
         state: &State,
+        damage: &mut DamageFound,
     ) -> Result<Vec<BlobId>> {
-        let is_needed = |content: &&BlobRequest| !archive.has(&content.name);
-        let needed: Vec<BlobRequest> = batch.iter().filter(is_needed).cloned().collect();
-        let there: u64 = batch.iter().filter(|content| archive.has(&content.name)).map(|content| content.length).sum();
-        self.meter.bytes.fetch_add(there, Ordering::Relaxed);
         let mut failed = None;
-        let absent = self.connection.contents(needed, |name: &ContentName, length, bytes| {
+        let mut unsound = Vec::new();
+        let absent = self.connection.contents(batch.to_vec(), |name: &ContentName, length, bytes| {
             let mut bytes = ProgressReader { inner: bytes, bytes: &self.meter.bytes };
-            archive.content(name, length, &mut bytes).inspect_err(|_| failed = Some(name.id))?;
-            self.meter.contents.fetch_add(1, Ordering::Relaxed);
+            match archive.content(name, length, &mut bytes) {
+                Ok(()) => {
+                    self.meter.contents.fetch_add(1, Ordering::Relaxed);
+                }
+                Err(ArchiveError::UnsoundCopy { is_cut_off, .. }) => {
+                    unsound.push(name.id);
+                    if !is_cut_off {
+                        *damage.copies.entry(name.id).or_default() += 1;
+                    }
+                }
+                Err(error) => {
+                    failed = Some(name.id);
+                    return Err(error);
+                }
+            }
             Ok(())
         });
         match failed {
             Some(blob) => absent.with_context(|| format!("cannot save {}", files_of(state, &[blob].into()))),
-            None => absent,
+            None => Ok([absent?, unsound].concat()),
         }
     }
 }

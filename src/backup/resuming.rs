@@ -5,20 +5,20 @@ use std::time::{Duration, Instant};
 
 use super::connection::{BlobRequest, Connection};
 
-/// Long enough for the blob's only holder to restart.
-const PATIENCE: Duration = Duration::from_secs(600);
+/// How long the cluster may answer without supplying the rest. A later round then requests the whole blob again.
+const PATIENCE: Duration = Duration::from_secs(10);
 
 pub(super) struct Resuming<'a> {
     connection: &'a Connection,
     content: &'a BlobRequest,
     current: Box<dyn Read + 'a>,
     position: u64,
-    advanced: Instant,
+    failing_since: Option<Instant>,
 }
 
 impl<'a> Resuming<'a> {
     pub(super) fn new(connection: &'a Connection, content: &'a BlobRequest, first: &'a mut dyn Read) -> Self {
-        Self { connection, content, current: Box::new(first), position: 0, advanced: Instant::now() }
+        Self { connection, content, current: Box::new(first), position: 0, failing_since: None }
     }
 }
 
@@ -29,15 +29,13 @@ impl Read for Resuming<'_> {
                 Ok(0) => io::Error::from(io::ErrorKind::UnexpectedEof),
                 Ok(count) => {
                     self.position += count as u64;
-                    self.advanced = Instant::now();
+                    self.failing_since = None;
                     return Ok(count);
                 }
                 Err(error) => error,
             };
-            if self.advanced.elapsed() > PATIENCE {
-                let why =
-                    format!("no node has supplied the rest for ten minutes; the only copy may be damaged ({reason})");
-                return Err(io::Error::other(why));
+            if self.failing_since.get_or_insert_with(Instant::now).elapsed() > PATIENCE {
+                return Err(reason);
             }
             self.connection.pause(&reason);
             match self.connection.rest(self.content, self.position) {

@@ -4,11 +4,12 @@ use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_api::{BackupPermission, from_ms};
+use flotilla_api::{BackupPermission, VerifiedBackup, from_ms};
 use flotilla_backup::{
-    ArchiveWriter, Beginning, FORMAT_VERSION, FORMAT_VERSION_WITHOUT_BLAKE3, Meter, Password, Source,
+    ArchiveWriter, BackupFolder, Beginning, FORMAT_VERSION, FORMAT_VERSION_WITHOUT_BLAKE3, Meter, Password, Source,
 };
 use flotilla_cli::call;
 use flotilla_cli::connection::connect;
@@ -26,7 +27,7 @@ use serde::Serialize;
 use tokio::runtime::Handle;
 use zeroize::Zeroizing;
 
-use crate::backup::{BackupJob, Connection};
+use crate::backup::{BackupJob, Connection, DamageFound};
 
 const CLEAR_ARCHIVE: &str =
     "the archive is not encrypted: anyone who can read it gets the cluster secret, all password hashes and all files";
@@ -34,6 +35,9 @@ const EXPOSED_KEYS: &str = "WARNING: the archive is not encrypted, which defeats
     cluster secret, the data keys, all password hashes and all files. Use --archive-password-file";
 const PASSWORD_NEEDED: &str = "this node keeps its root key outside its data folder, but an archive without a password would hold the keys \
     beside the files: use --archive-password-file, or accept that with --no-archive-password";
+
+const NOT_VERIFIED: &str = "the archive was not read back, so the cluster does not count it as a verified backup: run 'flotilla backup \
+    --verify' on it with --config, --profile or --url";
 
 #[derive(Serialize)]
 struct BackupSummary {
@@ -49,44 +53,33 @@ struct BackupSummary {
     is_whole: bool,
     is_encrypted: bool,
     is_verified: bool,
+    /// The cluster has recorded the backup as verified.
+    is_recorded: bool,
     warnings: Vec<String>,
 }
 
 pub(super) async fn run(arguments: &BackupArguments, format: Format) -> Result<()> {
     let password = password(arguments.archive_password_file.as_deref())?;
     if let Some(archive) = &arguments.verify {
-        let verified = check(archive, password).await?;
-        return answer(format, &verified, |verified| {
-            let is_whole = verified.missing.is_empty()
-                && verified.files_without_contents.is_empty()
-                && verified.unopened_data_keys.is_empty();
-            let but = if is_whole { "" } else { ", but it is INCOMPLETE" };
-            format!("{} can be restored{but}\n\n{}", archive.display(), told(verified))
-        });
+        return verify_archive(arguments, archive, password, format).await;
     }
     let out = arguments.out.as_deref().unwrap_or(Path::new("-"));
     let mut made = if out == Path::new("-") {
         if io::stdout().is_terminal() {
             return Err(coded(USAGE, "cannot write an archive to a terminal: redirect it to a file or a program"));
         }
-        back_up(arguments, io::stdout(), None, password.clone()).await?.0
+        back_up(arguments, connect(&arguments.connection)?, io::stdout(), None, password).await?.0
     } else {
-        let (file, folder) = place(out)?;
-        let whole = WholeFile::begin(&file)?;
-        let (mut made, whole) = back_up(arguments, whole, folder, password.clone()).await?;
-        whole.finish()?;
-        made.archive = Some(file);
-        made
+        back_up_to_disk(arguments, out, password).await?
     };
+    if made.is_whole && !made.is_verified {
+        made.warnings.push(NOT_VERIFIED.to_owned());
+    }
     made.warnings.iter().for_each(|warning| remark(warning));
     if !made.missing.is_empty() {
         remark(&format!("the archive lacks the contents of {}", made.files_without_contents));
     }
     let Some(archive) = made.archive.clone() else { return Ok(()) };
-    if !arguments.no_verify {
-        check(&archive, password).await.context("the archive was written, but it cannot be restored")?;
-        made.is_verified = true;
-    }
     answer(format, &made, |made| {
         let proof = match (made.is_verified, made.is_whole) {
             (true, true) => "read back and verified",
@@ -96,6 +89,69 @@ pub(super) async fn run(arguments: &BackupArguments, format: Format) -> Result<(
         };
         format!("{}: {} files' contents, {}; {proof}", archive.display(), made.contents, bytes(made.content_bytes))
     })
+}
+
+/// Contacts a cluster only if the command line names one.
+async fn verify_archive(
+    arguments: &BackupArguments,
+    archive: &Path,
+    password: Option<Arc<Password>>,
+    format: Format,
+) -> Result<()> {
+    let connection = &arguments.connection;
+    let names_cluster = connection.config.is_some() || connection.profile.is_some() || !connection.url.is_empty();
+    let verified = check(archive, password).await?;
+    answer(format, &verified, |verified| {
+        let but = if verified.is_whole() { "" } else { ", but it is INCOMPLETE" };
+        format!("{} can be restored{but}\n\n{}", archive.display(), told(verified))
+    })?;
+    if names_cluster {
+        record(&connect(connection)?, &verified).await?;
+    }
+    Ok(())
+}
+
+/// The archive gets its name only after its verification, so that a restore never chooses a failed one.
+async fn back_up_to_disk(
+    arguments: &BackupArguments,
+    out: &Path,
+    password: Option<Arc<Password>>,
+) -> Result<BackupSummary> {
+    let is_folder = out.is_dir() || out.as_os_str().as_encoded_bytes().ends_with(b"/");
+    let folder = is_folder.then(|| BackupFolder::prepare(out, password.as_deref())).transpose()?;
+    let file = if is_folder { next_archive(out).await } else { out.to_owned() };
+    let whole = WholeFile::begin(&file)?;
+    let client = connect(&arguments.connection)?;
+    let (mut made, whole) = back_up(arguments, client.clone(), whole, folder.as_ref(), password.clone()).await?;
+    let mut verified = None;
+    if !arguments.no_verify {
+        let checked = check(whole.temporary_path(), password).await;
+        verified = Some(checked.context("the new archive has failed its verification, and was not kept")?);
+    }
+    whole.finish()?;
+    if let Some(later) = folder.and_then(|folder| folder.newest).filter(|newest| *newest > file) {
+        made.warnings.push(format!(
+            "a restore of the folder would choose {}, whose name sorts last: rename that archive, and check this host's clock",
+            later.display()
+        ));
+    }
+    if let Some(verified) = verified {
+        made.is_verified = true;
+        match record(&client, &verified).await {
+            Ok(()) => made.is_recorded = true,
+            Err(error) => made.warnings.push(format!("{error:#}")),
+        }
+    }
+    made.archive = Some(file);
+    Ok(made)
+}
+
+async fn record(client: &Client, verified: &Verified) -> Result<()> {
+    ensure!(verified.is_whole(), "the archive is incomplete, so the cluster does not count it as a verified backup");
+    let backup = VerifiedBackup { cluster_id: verified.cluster_id.clone(), taken_at: from_ms(verified.taken_ms) };
+    call(client.record_backup(&backup).await)
+        .map(drop)
+        .context("the archive is sound, but the cluster has not recorded it")
 }
 
 /// Begins a backup. A cluster without a primary refuses the request, but its data can still be recovered.
@@ -119,29 +175,32 @@ fn password_warnings(begun: &BackupPermission, has_password: bool, is_accepted: 
     }
 }
 
-/// Returns the archive's path and, if `out` is a folder, the folder for the contents.
-fn place(out: &Path) -> Result<(PathBuf, Option<PathBuf>)> {
-    let is_folder = out.is_dir() || out.as_os_str().as_encoded_bytes().ends_with(b"/");
-    if !is_folder {
-        return Ok((out.to_owned(), None));
+/// Names sort chronologically, so the last one is the newest.
+async fn next_archive(folder: &Path) -> PathBuf {
+    let name = || folder.join(from_ms(now_ms()).strftime("%Y%m%dT%H%M%SZ.tar").to_string());
+    if name().exists() {
+        tokio::time::sleep(Duration::from_secs(1)).await;
     }
-    use std::os::unix::fs::DirBuilderExt;
-    let made = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(out);
-    made.with_context(|| format!("cannot create {}", out.display()))?;
-    // Names sort chronologically, so the last one is the newest.
-    let time = from_ms(now_ms()).strftime("%Y%m%dT%H%M%SZ").to_string();
-    Ok((out.join(format!("{time}.tar")), Some(out.to_owned())))
+    name()
 }
 
 async fn back_up<W: Write + Send + 'static>(
     arguments: &BackupArguments,
+    client: Client,
     to: W,
-    folder: Option<PathBuf>,
+    folder: Option<&BackupFolder>,
     password: Option<Arc<Password>>,
 ) -> Result<(BackupSummary, W)> {
-    let client = connect(&arguments.connection)?;
     let begun = begin(&client).await?;
     let mut warnings = password_warnings(&begun, password.is_some(), arguments.no_archive_password)?;
+    let earlier = folder.and_then(|folder| folder.newest_beginning.as_ref());
+    if let Some(other) = earlier.filter(|earlier| earlier.cluster_id != begun.cluster_id) {
+        warnings.push(format!(
+            "the folder's previous backup is of another cluster, {} ({}): to restore that one, name its archive instead of the folder",
+            other.cluster_name, other.cluster_id
+        ));
+    }
+    let folder = folder.map(|folder| folder.path.clone());
     let beginning = Beginning {
         format_version: if begun.has_blake3 { FORMAT_VERSION } else { FORMAT_VERSION_WITHOUT_BLAKE3 },
         software_version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -161,7 +220,9 @@ async fn back_up<W: Write + Send + 'static>(
     let is_encrypted = password.is_some();
     let work = tokio::task::spawn_blocking(move || {
         let mut archive = ArchiveWriter::begin(to, password, folder.as_deref(), &beginning)?;
-        let (state, end, files_without_contents) = rounds.run(&mut archive)?;
+        let mut damage = DamageFound::default();
+        let (state, end, files_without_contents) = rounds.run(&mut archive, &mut damage)?;
+        warnings.extend(damage.warnings(&state.state, &end));
         let lost_keys = rounds.complete_secrets(&mut secrets, &state.state)?;
         warnings.extend(lost_keys.iter().copied().map(lost_key_warning));
         let made = BackupSummary {
@@ -174,6 +235,7 @@ async fn back_up<W: Write + Send + 'static>(
             is_whole: end.missing.is_empty() && lost_keys.is_empty(),
             is_encrypted,
             is_verified: false,
+            is_recorded: false,
             warnings,
         };
         let mut to = archive.finish(&secrets, &state, end)?;

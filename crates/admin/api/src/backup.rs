@@ -64,4 +64,53 @@ pub struct BackupContent {
     /// The nodes that hold the content.
     #[schema(value_type = Vec<u64>)]
     pub nodes: Vec<NodeId>,
+    /// The client verifies the hash. After a wrong one, it raises this number to get the next copy.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub skipped_copies: u32,
+}
+
+fn is_zero(number: &u32) -> bool {
+    *number == 0
+}
+
+/// Body of `POST cluster/backup/verified`: a complete archive that was read back.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct VerifiedBackup {
+    pub cluster_id: String,
+    /// The cluster's time in the archive's state.
+    pub taken_at: Timestamp,
+}
+
+/// The newest backup of this cluster that is complete and was verified.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct BackupStatus {
+    /// Null if there is none.
+    pub taken_at: Option<Timestamp>,
+    /// The age of the backup. Without one, the time since the cluster was created, restored or upgraded.
+    pub age_s: u64,
+}
+
+impl BackupStatus {
+    /// One nightly backup may fail. The rule in `alerts.yml` uses the same number.
+    const AGE_MAX_S: u64 = 50 * 3600;
+
+    pub fn is_overdue(&self) -> bool {
+        self.age_s > Self::AGE_MAX_S
+    }
+
+    /// Such as `last verified backup: 3 h old`.
+    pub fn summary(&self) -> String {
+        format!("last verified backup: {}", self.age())
+    }
+
+    /// Such as `3 h old`, or `never`.
+    pub fn age(&self) -> String {
+        match self.taken_at.map(|_| self.age_s) {
+            None => "never".to_owned(),
+            Some(seconds @ 0..7_200) => format!("{} min old", seconds / 60),
+            Some(seconds @ 7_200..172_800) => format!("{} h old", seconds / 3_600),
+            Some(seconds) => format!("{} days old", seconds / 86_400),
+        }
+    }
 }

@@ -3,6 +3,9 @@
 use std::io;
 use std::path::PathBuf;
 
+const FOLDER_REMEDY: &str =
+    "if the cluster still has the file, another backup into the same folder repairs it; otherwise use another backup";
+
 #[derive(Debug, thiserror::Error)]
 pub enum ArchiveError {
     #[error("{path:?} cannot be read: {source}")]
@@ -24,8 +27,26 @@ pub enum ArchiveError {
     PasswordNeeded,
     #[error("{path:?} contains no backup")]
     EmptyFolder { path: PathBuf },
-    #[error("the archive lacks the contents of {count} files; the first is {first}")]
+    #[error("the archive lacks the contents of {count} files; the first is {first}; {FOLDER_REMEDY}")]
     ContentsMissing { count: u64, first: String },
+    #[error("{path:?}, the contents of {holder}, is damaged or has another password ({reason}); {FOLDER_REMEDY}")]
+    DamagedContents { path: PathBuf, holder: String, reason: String },
+    /// The archive stays usable, and accepts another copy.
+    #[error("{part}: the copy is damaged or cut off")]
+    UnsoundCopy { part: String, is_cut_off: bool },
+    #[error(
+        "{path:?} does not open with this password: a folder has one password, so use that of its earlier backups, or back up into a \
+         new folder"
+    )]
+    OtherPassword { path: PathBuf },
+    #[error(
+        "{path:?} is encrypted: pass the folder's password as --archive-password-file, or back up into a new folder"
+    )]
+    EncryptedFolder { path: PathBuf },
+    #[error("{path:?} has no password, and the folder's files would stay unencrypted: back up into a new folder")]
+    ClearFolder { path: PathBuf },
+    #[error("another backup is writing to {path:?}: wait until it has ended")]
+    FolderInUse { path: PathBuf },
 }
 
 impl ArchiveError {

@@ -18,6 +18,7 @@ pub const SMALL_PART_BYTES: u64 = 1 << 20;
 
 pub(crate) const BEGINNING: &str = "flotilla-backup.json";
 pub(crate) const CONTENTS: &str = "contents";
+pub(crate) const DISCARDED: &str = "discarded";
 pub(crate) const SECRETS: &str = "secrets";
 pub(crate) const STATE: &str = "state";
 pub(crate) const END: &str = "end.json";

@@ -6,6 +6,7 @@
 //! |---|---|
 //! | `flotilla-backup.json` | [`Beginning`]: the format version, and the cluster that was backed up |
 //! | `contents/<id>-<SHA-256>` | file contents, one part each; in a folder, they are files next to the archive |
+//! | `discarded` | empty; follows a content part that turned out to be damaged while it was written, and cancels it |
 //! | `secrets` | the cluster secrets as a JSON list, the current one first |
 //! | `state` | the replicated state at one log index, in the format of the nodes' snapshots |
 //! | `end.json` | [`End`]: checksums of the other parts, and the number of contents |
@@ -19,17 +20,22 @@
 //! |---|---|
 //! | `format` | the names and JSON documents of the parts |
 //! | `write`, `read`, `sealing` | the archive, and its encryption |
+//! | `destination`, `folder_password` | preparing a folder for a further backup; the rule that a folder has one password |
 //! | `folder`, `state_file` | contents stored next to archives; a state in a temporary file |
 
+mod destination;
 mod error;
 mod folder;
+mod folder_password;
 mod format;
 mod read;
 mod sealing;
 mod state_file;
 mod write;
 
+pub use destination::BackupFolder;
 pub use error::ArchiveError;
+pub use folder::SavedContent;
 pub use format::{
     Beginning, ContentName, End, FORMAT_VERSION, FORMAT_VERSION_WITHOUT_BLAKE3, PartSummary, SMALL_PART_BYTES,
     begin_part, end_of_parts, padding_after,

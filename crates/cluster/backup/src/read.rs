@@ -6,13 +6,13 @@ use std::io::{self, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use flotilla_model::{BlobHash, BlobId, HashAlgorithm};
+use flotilla_model::{BlobHash, BlobId, HashAlgorithm, State, contents};
 use serde::de::DeserializeOwned;
 use zeroize::Zeroizing;
 
 use crate::folder::{ContentFolder, newest_archive};
 use crate::format::{
-    BEGINNING, Beginning, CONTENTS, ContentName, END, End, FORMAT_VERSION, PartSummary, SECRETS, STATE,
+    BEGINNING, Beginning, CONTENTS, ContentName, DISCARDED, END, End, FORMAT_VERSION, PartSummary, SECRETS, STATE,
 };
 use crate::sealing::{MAGIC, Password, SealedReader};
 use crate::write::{HashingReader, VerifyingReader};
@@ -99,6 +99,7 @@ pub fn read(
         meter,
         seen: HashMap::new(),
         parts: Vec::new(),
+        unsound: None,
         found: ArchiveParts::default(),
     };
     let layer = open_layer(source.reader, password)?;
@@ -118,6 +119,14 @@ pub fn read_parts(
         take(&name, length, bytes)
     };
     each_part(reader, content).map(drop)
+}
+
+/// The first part of an archive, unverified.
+pub(crate) fn beginning_of(path: &Path, password: Option<&Password>) -> Option<Beginning> {
+    let mut archive = tar::Archive::new(open_layer(Box::new(File::open(path).ok()?), password).ok()?);
+    let mut first = archive.entries().ok()?.raw(true).next()?.ok()?;
+    let length = first.size();
+    document(BEGINNING, length, &mut first).ok()
 }
 
 /// Decrypts the input if it is encrypted.
@@ -179,6 +188,8 @@ struct ArchiveReader<'a> {
     /// The blobs read so far.
     seen: HashMap<BlobId, BlobHash>,
     parts: Vec<(String, PartSummary)>,
+    /// The previous part, if its checksum is wrong. The next part must discard it.
+    unsound: Option<ContentName>,
     found: ArchiveParts,
 }
 
@@ -187,8 +198,13 @@ impl ArchiveReader<'_> {
         if self.found.beginning.is_none() && part != BEGINNING {
             return Err(ArchiveError::NoArchive);
         }
+        if let Some(name) = self.unsound.take() {
+            let reason = "its checksum is wrong; copy the archive again, or use another one";
+            return if part == DISCARDED { Ok(()) } else { Err(ArchiveError::damaged(&name.part(), reason)) };
+        }
         if let Some(name) = ContentName::of_part(part) {
-            return self.content(&name, length, bytes);
+            let taken = self.content(&name, length, bytes);
+            return if self.unsound.is_some() { Ok(()) } else { taken };
         }
         let mut summed = HashingReader::new(bytes, HashAlgorithm::Sha256);
         match part {
@@ -224,9 +240,14 @@ impl ArchiveReader<'_> {
     fn content(&mut self, name: &ContentName, length: u64, bytes: &mut dyn Read) -> Result<(), ArchiveError> {
         let metered = Metered { inner: bytes, meter: self.meter };
         let mut checked = VerifyingReader::new(metered, name.hash, length, name.part());
-        self.contents.take(name, length, &mut checked)?;
+        let taken = self.contents.take(name, length, &mut checked);
         // The checksum is verified at the end of the data, which the consumer may not have reached.
-        io::copy(&mut checked, &mut io::sink())?;
+        let taken = taken.and_then(|()| io::copy(&mut checked, &mut io::sink()).map_err(ArchiveError::Io));
+        if checked.has_wrong_hash {
+            self.unsound = Some(*name);
+            self.meter.bytes.fetch_sub(length, Ordering::Relaxed);
+        }
+        taken?;
         self.meter.contents.fetch_add(1, Ordering::Relaxed);
         self.seen.insert(name.id, name.hash);
         Ok(())
@@ -266,18 +287,39 @@ impl ArchiveReader<'_> {
             if self.seen.get(id) == Some(&row.hash) {
                 continue;
             }
-            let file = beside.map_or(Ok(None), |folder| folder.open(&name, password))?;
-            match file {
-                Some(mut file) => self.content(&name, row.length, &mut file)?,
-                None if known_missing.contains(id) => {}
-                None => {
-                    missing += 1;
-                    first = if first.is_empty() { format!("{CONTENTS}/{name}") } else { first };
+            // A damaged file stays in the folder if the backup had no copy to replace it with.
+            let is_left_out = known_missing.contains(id);
+            if is_left_out && beside.is_none_or(|folder| folder.verify(&name, row.length, password).is_err()) {
+                continue;
+            }
+            let Some(folder) = beside.filter(|folder| folder.path(&name).exists()) else {
+                missing += 1;
+                if first.is_empty() {
+                    first = format!("{CONTENTS}/{name}, of {}", holder_of(&state.state, *id));
                 }
+                continue;
+            };
+            let file = folder.open(&name, row.length, password);
+            if let Err(error) = file.and_then(|mut file| self.content(&name, row.length, &mut file)) {
+                // A second reading tells a damaged file from a failure of the destination.
+                return Err(match folder.verify(&name, row.length, password) {
+                    Ok(()) | Err(ArchiveError::Open { .. }) => error,
+                    Err(damage) => ArchiveError::DamagedContents {
+                        path: folder.path(&name),
+                        holder: holder_of(&state.state, *id),
+                        reason: damage.to_string(),
+                    },
+                });
             }
         }
         if missing == 0 { Ok(()) } else { Err(ArchiveError::ContentsMissing { count: missing, first }) }
     }
+}
+
+/// Names the first holder of a blob, such as a partner's file.
+fn holder_of(state: &State, blob: BlobId) -> String {
+    let first = contents::references(state).find(|reference| state.contents.blob_of(reference.blob) == blob);
+    first.map_or_else(|| "a deleted file".to_owned(), |reference| reference.to_string())
 }
 
 fn document<T: DeserializeOwned>(part: &str, length: u64, bytes: &mut dyn Read) -> Result<T, ArchiveError> {

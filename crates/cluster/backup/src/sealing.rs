@@ -135,6 +135,11 @@ impl SealHeader {
     }
 }
 
+/// The salt of a sealed file, which all files of one backup share.
+pub(crate) fn salt_of(mut reader: impl Read) -> Option<[u8; SALT_BYTES]> {
+    SealHeader::read(&mut reader).ok().map(|head| head.salt)
+}
+
 fn nonce(number: u64, is_last: bool) -> Nonce {
     let mut bytes = [0; NONCE_LEN];
     bytes[3..11].copy_from_slice(&number.to_be_bytes());

@@ -8,8 +8,10 @@ use flotilla_model::{BlobHash, BlobHasher, HashAlgorithm};
 use serde::Serialize;
 use zeroize::Zeroizing;
 
-use crate::folder::ContentFolder;
-use crate::format::{BEGINNING, Beginning, ContentName, END, End, PartSummary, SECRETS, STATE, header};
+use crate::folder::{ContentFolder, SavedContent};
+use crate::format::{
+    BEGINNING, Beginning, ContentName, DISCARDED, END, End, PartSummary, SECRETS, SMALL_PART_BYTES, STATE, header,
+};
 use crate::sealing::{Password, SealedWriter};
 use crate::{ArchiveError, StateFile};
 
@@ -60,18 +62,44 @@ impl<W: Write> ArchiveWriter<W> {
         Ok(this)
     }
 
-    /// Whether an earlier backup into the same folder has already written these contents.
-    pub fn has(&self, name: &ContentName) -> bool {
-        self.beside.as_ref().is_some_and(|folder| folder.has(name))
+    /// Verifies what earlier backups into the same folder have written of these contents.
+    pub fn saved(&self, name: &ContentName, length: u64) -> Result<SavedContent, ArchiveError> {
+        let Some(folder) = &self.beside else { return Ok(SavedContent::Absent) };
+        folder.examine(name, length, self.password.as_deref())
     }
 
-    /// Writes a content part and verifies it against the hash in its name. After an error, the archive is unusable.
+    /// Writes a content part and verifies it against the hash in its name. After any error but [`ArchiveError::UnsoundCopy`], the archive
+    /// is unusable.
     pub fn content(&mut self, name: &ContentName, length: u64, bytes: &mut dyn Read) -> Result<(), ArchiveError> {
-        let mut checked = VerifyingReader::new(bytes.take(length), name.hash, length, name.part());
-        match &self.beside {
-            Some(folder) => folder.write(name, &mut checked, self.password.as_deref()),
-            None => self.part(&name.part(), length, &mut checked),
+        let mut padded = PaddingReader { inner: bytes, is_cut_off: false }.take(length);
+        if self.write_copy(name, length, &mut padded)? {
+            return Ok(());
         }
+        Err(ArchiveError::UnsoundCopy { part: name.part(), is_cut_off: padded.get_ref().is_cut_off })
+    }
+
+    /// Returns whether the copy was sound.
+    fn write_copy(&mut self, name: &ContentName, length: u64, bytes: &mut dyn Read) -> Result<bool, ArchiveError> {
+        if let Some(folder) = &self.beside {
+            let mut checked = VerifyingReader::new(bytes, name.hash, length, name.part());
+            let written = folder.write(name, &mut checked, self.password.as_deref());
+            return if checked.has_wrong_hash { Ok(false) } else { written.map(|()| true) };
+        }
+        let mut summed = HashingReader::new(bytes, name.hash.algorithm());
+        if length <= SMALL_PART_BYTES {
+            let mut whole = Vec::new();
+            summed.read_to_end(&mut whole)?;
+            if summed.finish() != name.hash {
+                return Ok(false);
+            }
+            return self.part(&name.part(), length, &mut whole.as_slice()).map(|()| true);
+        }
+        self.part(&name.part(), length, &mut summed)?;
+        if summed.finish() == name.hash {
+            return Ok(true);
+        }
+        // A stream cannot take bytes back.
+        self.part(DISCARDED, 0, &mut io::empty()).map(|()| false)
     }
 
     /// Writes the secrets, the state and the end document, and fills in the part summaries of `end`.
@@ -109,6 +137,25 @@ impl<W: Write> ArchiveWriter<W> {
     }
 }
 
+/// Continues with zeros when its source fails or ends, because a part must have the length that its header has announced.
+struct PaddingReader<R> {
+    inner: R,
+    is_cut_off: bool,
+}
+
+impl<R: Read> Read for PaddingReader<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if !self.is_cut_off && !buffer.is_empty() {
+            match self.inner.read(buffer) {
+                Ok(0) | Err(_) => self.is_cut_off = true,
+                Ok(count) => return Ok(count),
+            }
+        }
+        buffer.fill(0);
+        Ok(buffer.len())
+    }
+}
+
 /// Computes a checksum of the data read through it.
 pub(crate) struct HashingReader<R> {
     inner: R,
@@ -141,11 +188,12 @@ pub(crate) struct VerifyingReader<R> {
     hash: BlobHash,
     length: u64,
     part: String,
+    pub(crate) has_wrong_hash: bool,
 }
 
 impl<R: Read> VerifyingReader<R> {
     pub(crate) fn new(inner: R, hash: BlobHash, length: u64, part: String) -> Self {
-        Self { summed: Some(HashingReader::new(inner, hash.algorithm())), hash, length, part }
+        Self { summed: Some(HashingReader::new(inner, hash.algorithm())), hash, length, part, has_wrong_hash: false }
     }
 }
 
@@ -162,6 +210,7 @@ impl<R: Read> Read for VerifyingReader<R> {
             return Err(io::Error::new(io::ErrorKind::UnexpectedEof, format!("{}: it is cut off", self.part)));
         }
         if hash != Some(self.hash) {
+            self.has_wrong_hash = true;
             let text = format!("{}: its checksum is wrong: the archive or the copy is damaged", self.part);
             return Err(io::Error::new(io::ErrorKind::InvalidData, text));
         }

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use flotilla_backup::{
-    ArchiveError, ArchiveWriter, Beginning, ContentName, ContentSink, End, FORMAT_VERSION, Meter, Password, Restorable,
-    Source, StateFile, read,
+    ArchiveError, ArchiveWriter, BackupFolder, Beginning, ContentName, ContentSink, End, FORMAT_VERSION, Meter,
+    Password, Restorable, SMALL_PART_BYTES, SavedContent, Source, StateFile, begin_part, read,
 };
 use flotilla_model::{
     AccountName, AdmitMember, Authority, BlobHash, BlobId, Command, CreateCluster, FilePath, FileStored, HashAlgorithm,
@@ -107,7 +107,7 @@ fn written(
 ) -> Vec<u8> {
     let mut writer = ArchiveWriter::begin(Vec::new(), password.cloned(), folder, beginning).unwrap();
     for (name, bytes) in files {
-        if !writer.has(name) {
+        if writer.saved(name, bytes.len() as u64).unwrap() != SavedContent::Sound {
             writer.content(name, bytes.len() as u64, &mut bytes.as_slice()).unwrap();
         }
     }
@@ -213,6 +213,102 @@ fn archives_in_the_same_folder_share_their_content_files() {
     assert!(files().iter().all(|(name, bytes)| read_folder().unwrap().0.get(&name.id) == Some(bytes)));
     std::fs::remove_dir_all(folder.path().join("contents")).unwrap();
     assert!(matches!(read_folder().err(), Some(ArchiveError::ContentsMissing { count: 3, .. })));
+}
+
+fn back_up(folder: &Path, name: &str, password: Option<&Arc<Password>>, files: &[(ContentName, Vec<u8>)]) {
+    std::fs::write(folder.join(name), written(&beginning(), password, Some(folder), files)).unwrap();
+}
+
+fn verify(folder: &Path, password: Option<&Password>) -> Result<(), ArchiveError> {
+    read(Source::open(folder)?, password, folder, &mut Taken::default(), &Meter::default()).map(drop)
+}
+
+fn largest_file(folder: &Path) -> PathBuf {
+    folder.join(format!("contents/03/{}", files()[2].0))
+}
+
+#[test]
+fn a_damaged_content_file_is_named_and_the_next_backup_replaces_it() {
+    let own = password("own");
+    for password in [None, Some(&own)] {
+        let folder = tempfile::tempdir().unwrap();
+        back_up(folder.path(), "a.tar", password, &files());
+        let file = largest_file(folder.path());
+        let sound = std::fs::read(&file).unwrap();
+        let changed = |at: usize| [&sound[..at], &[!sound[at]], &sound[at + 1..]].concat();
+        for damaged in [Vec::new(), sound[..70_000].to_vec(), changed(0), changed(100), changed(90_000)] {
+            std::fs::write(&file, damaged).unwrap();
+            let error = verify(folder.path(), password.map(Arc::as_ref)).unwrap_err().to_string();
+            assert!(
+                [file.to_str().unwrap(), "file-3", "repairs it"].iter().all(|text| error.contains(text)),
+                "{error}"
+            );
+            BackupFolder::prepare(folder.path(), password.map(Arc::as_ref)).unwrap();
+            back_up(folder.path(), "b.tar", password, &files());
+            verify(folder.path(), password.map(Arc::as_ref)).unwrap();
+        }
+    }
+}
+
+#[test]
+fn a_folder_has_one_password() {
+    let own = password("own");
+    let other = password("other");
+    let folder = tempfile::tempdir().unwrap();
+    back_up(folder.path(), "a.tar", Some(&own), &files());
+
+    // An earlier release has added an archive with another password.
+    back_up(folder.path(), "b.tar", Some(&other), &[]);
+    let writer = ArchiveWriter::begin(Vec::new(), Some(Arc::clone(&other)), Some(folder.path()), &beginning()).unwrap();
+    assert!(matches!(writer.saved(&files()[0].0, 5), Err(ArchiveError::OtherPassword { .. })));
+
+    // Without archives, as after a killed first backup, the content files decide.
+    for removed in ["b.tar", "a.tar"] {
+        std::fs::remove_file(folder.path().join(removed)).unwrap();
+        assert!(matches!(BackupFolder::prepare(folder.path(), Some(&other)), Err(ArchiveError::OtherPassword { .. })));
+        assert!(matches!(BackupFolder::prepare(folder.path(), None), Err(ArchiveError::EncryptedFolder { .. })));
+        BackupFolder::prepare(folder.path(), Some(&own)).unwrap();
+    }
+    let clear = tempfile::tempdir().unwrap();
+    back_up(clear.path(), "a.tar", None, &files());
+    assert!(matches!(BackupFolder::prepare(clear.path(), Some(&own)), Err(ArchiveError::ClearFolder { .. })));
+}
+
+#[test]
+fn one_backup_at_a_time_uses_a_folder_and_removes_the_leftovers_of_killed_ones() {
+    let folder = tempfile::tempdir().unwrap();
+    back_up(folder.path(), "a.tar", None, &files());
+    let running = BackupFolder::prepare(folder.path(), None).unwrap();
+    assert_eq!(running.newest_beginning, Some(beginning()));
+    let names = ["20261221T080000Z.tar.a1B2c3.part", "contents/03/.part-a1B2c3", "notes.part"];
+    for name in names {
+        std::fs::write(folder.path().join(name), "half").unwrap();
+    }
+    assert!(matches!(BackupFolder::prepare(folder.path(), None), Err(ArchiveError::FolderInUse { .. })));
+    drop(running);
+    BackupFolder::prepare(folder.path(), None).unwrap();
+    assert_eq!(names.map(|name| folder.path().join(name).exists()), [false, false, true]);
+}
+
+#[test]
+fn an_archive_takes_another_copy_after_a_damaged_or_interrupted_one() {
+    for length in [9, SMALL_PART_BYTES + 1] {
+        let sound = vec![1_u8; length as usize];
+        let name = ContentName { id: BlobId(9), hash: BlobHash::of(HashAlgorithm::Blake3, &sound) };
+        let mut writer = ArchiveWriter::begin(Vec::new(), None, None, &beginning()).unwrap();
+        for (copy, is_short) in [(vec![2_u8; sound.len()], false), (vec![1; 5], true)] {
+            let error = writer.content(&name, length, &mut copy.as_slice()).unwrap_err();
+            assert!(matches!(error, ArchiveError::UnsoundCopy { is_cut_off, .. } if is_cut_off == is_short));
+        }
+        writer.content(&name, length, &mut sound.as_slice()).unwrap();
+        let end = End { missing: files().iter().map(|(name, _)| name.id.to_string()).collect(), ..End::default() };
+        let archive = writer.finish(&[], &state_file(&state()), end).unwrap();
+        assert!(read_back(&archive, None).unwrap().1.0[&name.id] == sound);
+
+        let marker = begin_part("discarded", 0).unwrap();
+        let unmarked: Vec<&[u8]> = archive.chunks(512).filter(|block| *block != marker.as_slice()).collect();
+        assert_eq!(read_back(&unmarked.concat(), None).is_ok(), length <= SMALL_PART_BYTES);
+    }
 }
 
 /// `UPDATE_GOLDEN=1` writes the golden archive if it does not exist yet.

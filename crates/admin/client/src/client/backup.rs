@@ -14,7 +14,9 @@ use tokio::runtime::Handle;
 use tokio::time::timeout;
 
 use super::{Answer, Client, ClientError, collect, success};
-use flotilla_api::{BackupContentsRequest, BackupPermission, BackupStateRequest, LOG_INDEX_HEADER};
+use flotilla_api::{
+    BackupContentsRequest, BackupPermission, BackupStateRequest, Done, LOG_INDEX_HEADER, VerifiedBackup,
+};
 
 /// The timeout for a whole response. It is long because files may be large and the link slow.
 pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(7 * 86_400);
@@ -46,6 +48,11 @@ impl Client {
     /// Starts a backup, which is recorded in the audit log.
     pub async fn begin_backup(&self) -> Result<BackupPermission, ClientError> {
         self.read(self.request(Method::POST, "cluster/backup")).await
+    }
+
+    /// Records that a complete backup was verified.
+    pub async fn record_backup(&self, backup: &VerifiedBackup) -> Result<Done, ClientError> {
+        self.send(Method::POST, "cluster/backup/verified", backup, None).await
     }
 
     /// Returns the state and the log index at which it was captured.

@@ -83,8 +83,14 @@ mod tests {
 
     #[tokio::test]
     async fn a_small_file_that_turns_out_damaged_is_omitted_and_the_next_one_follows() {
-        let wanted =
-            |id| WantedContent { id: BlobId(id), hash: BlobHash([0; 32]), length: 4, from: 0, holders: vec![] };
+        let wanted = |id| WantedContent {
+            id: BlobId(id),
+            hash: BlobHash([0; 32]),
+            length: 4,
+            from: 0,
+            holders: vec![],
+            skipped_copies: 0,
+        };
         let answer: Vec<Bytes> = parts(Arc::new(WithDamage), [1, 2, 3].map(wanted).into()).try_collect().await.unwrap();
         let mut found = Vec::new();
         let read = flotilla_backup::read_parts(answer.concat().as_slice(), |name, _, bytes| {

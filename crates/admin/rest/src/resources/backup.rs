@@ -3,15 +3,19 @@
 use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
 use flotilla_api::{
-    BackupContent, BackupContentsRequest, BackupPermission, BackupStateRequest, LOG_INDEX_HEADER, from_ms,
+    BackupContent, BackupContentsRequest, BackupPermission, BackupStateRequest, BackupStatus, Done, LOG_INDEX_HEADER,
+    VerifiedBackup, from_ms, to_ms,
 };
-use flotilla_model::{Command, RecordOperation, Sha256};
+use flotilla_model::{Command, RecordOperation, Sha256, State, backups};
+use prometheus_client::registry::Registry;
 
+use super::metrics::gauge;
 use crate::Admin;
 use crate::backup::{self, LIFETIME_MS, Permission};
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::ports::WantedContent;
+use crate::problems::Code;
 use crate::server::{Administer, Body, now_ms};
 
 const STATE: &str = "application/octet-stream";
@@ -37,6 +41,10 @@ pub(super) fn add(routes: &mut Routes) {
             are omitted. An interrupted response is valid up to its last complete member; use `from` to request the rest of the next member.",
         )
         .answers_as(StatusCode::OK, PARTS, "The contents");
+    routes
+        .post("/cluster/backup/verified", record)
+        .named("recordBackup", "Records that a complete backup was verified; needs no approval")
+        .refuses(&[Code::WrongState]);
 }
 
 async fn begin(
@@ -91,6 +99,32 @@ async fn contents(
     Ok(HttpResponse::Ok().content_type(PARTS).streaming(backup::parts(source, wanted)))
 }
 
+async fn record(
+    admin: web::Data<Admin>,
+    Administer(caller): Administer,
+    Body(request): Body<VerifiedBackup>,
+) -> Result<web::Json<Done>, ApiError> {
+    let state = admin.fresh_view().await?.state;
+    let command = backups::record(&state, &request.cluster_id, to_ms(request.taken_at));
+    let command = command.map_err(|error| ApiError::new(Code::WrongState, error.to_string()))?;
+    Ok(super::done(&admin.change(&caller, command).await?))
+}
+
+/// `None` if no backup is expected.
+pub(super) fn status(state: &State) -> Option<BackupStatus> {
+    let expected_ms = backups::expected_since_ms(state)?;
+    let taken_ms = backups::last_verified_ms(state);
+    let age_s = now_ms().saturating_sub(taken_ms.unwrap_or(expected_ms)) / 1000;
+    Some(BackupStatus { taken_at: taken_ms.map(from_ms), age_s })
+}
+
+pub(super) fn metrics(registry: &mut Registry, state: &State) {
+    let help = "When the last verified backup was taken, Unix time; 0 without one";
+    gauge(registry, "backup_verified_seconds", help, backups::last_verified_ms(state).unwrap_or(0) / 1000);
+    let help = "Age of the last verified backup; without one, how long a backup has been expected";
+    gauge(registry, "backup_age_seconds", help, status(state).map_or(0, |backup| backup.age_s));
+}
+
 fn parse(content: &BackupContent) -> Result<WantedContent, ApiError> {
     let invalid = |what: &str| ApiError::invalid("contents", format!("{}: {what}", content.id));
     if content.from > content.size_bytes {
@@ -102,5 +136,6 @@ fn parse(content: &BackupContent) -> Result<WantedContent, ApiError> {
         length: content.size_bytes,
         from: content.from,
         holders: content.nodes.clone(),
+        skipped_copies: content.skipped_copies as usize,
     })
 }

@@ -21,6 +21,9 @@ pub struct Verified {
     pub software_version: String,
     pub started_at: String,
     pub finished_at: String,
+    /// The cluster's time in the archive's state. The other times are those of the host that made the backup.
+    #[serde(skip)]
+    pub taken_ms: u64,
     pub log_index: u64,
     pub accounts: u64,
     pub files: u64,
@@ -37,6 +40,11 @@ pub struct Verified {
 }
 
 impl Verified {
+    /// Whether no contents and no data keys are missing.
+    pub fn is_whole(&self) -> bool {
+        self.missing.is_empty() && self.files_without_contents.is_empty() && self.unopened_data_keys.is_empty()
+    }
+
     pub(super) fn of(archive: &Restorable, meter: &Meter) -> Result<Self, RestoreError> {
         let secrets = archive.secrets.iter().map(|text| ClusterSecret::from_text(text));
         let secrets = secrets.collect::<Result<Vec<_>, _>>()?;
@@ -51,6 +59,7 @@ impl Verified {
             software_version: beginning.software_version.clone(),
             started_at: beginning.started_at.clone(),
             finished_at: end.finished_at.clone(),
+            taken_ms: state.clock_ms(),
             log_index: end.log_index,
             accounts: state.partners.accounts().len() as u64,
             files: state.files.len() as u64,
