@@ -1,25 +1,28 @@
 //! `flotilla restore`
 
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use anyhow::Result;
 use flotilla_backup::Meter;
 use flotilla_cli::exit::{CHECK_FAILED, coded};
-use flotilla_cli::output::{Format, answer, remark, table};
-use flotilla_cli::program::RestoreArguments;
+use flotilla_cli::output::{Format, remark, table};
+use flotilla_cli::program::{RestoreArguments, SafeguardArguments};
 use flotilla_cli::progress::metered;
-use flotilla_node::setup::{ContinuedCounter, FirstNode, RestoreOptions, lost_key_warning, restore};
+use flotilla_model::recovery::Waivers;
+use flotilla_node::setup::{ContinuedCounter, FirstNode, RestoreOptions, SafeguardOptions, lost_key_warning, restore};
 
 use super::backup::{password, source, told};
 use super::node::place;
+use super::recovery_report::{self, answer_with, verdict};
 
 pub(super) async fn run(arguments: &RestoreArguments, format: Format) -> Result<()> {
     let options = RestoreOptions {
         place: place(&arguments.place)?,
-        runs_pending_steps: arguments.run_pending_steps,
+        safeguards: safeguards(&arguments.safeguards),
         is_stopped: arguments.stopped,
-        counter_gap: arguments.counter_gap,
+        source_folder: folder_of(&arguments.archive),
     };
     let password = password(arguments.archive_password_file.as_deref())?;
     let (source, meter) = (source(&arguments.archive)?, Arc::new(Meter::default()));
@@ -28,11 +31,31 @@ pub(super) async fn run(arguments: &RestoreArguments, format: Format) -> Result<
     let report = metered("restored", &meter, &total_bytes, work).await?.map_err(|error| coded(CHECK_FAILED, error))?;
     super::root_key::tell(&options.place);
     report.archive.unopened_data_keys.iter().for_each(|number| remark(&lost_key_warning(*number)));
-    answer(format, &report, |report| {
-        let (node, cluster) = (report.made.node, &report.made.cluster_id);
-        let (archive, next) = (told(&report.archive), next_steps(&report.made));
-        format!("Node {node} of the new cluster {cluster} was created from the backup.\n\n{archive}\n\n{next}")
-    })
+    let made = &report.made;
+    let text = format!(
+        "Node {} of the new cluster {} was created from the backup.\n\n{}\n\n{}\n\n{}",
+        made.node,
+        made.cluster_id,
+        told(&report.archive),
+        recovery_report::told(&made.recovery),
+        next_steps(made)
+    );
+    answer_with(format, &report, &made.recovery, text)?;
+    verdict(&made.recovery, arguments.safeguards.exit_code)
+}
+
+pub(super) fn safeguards(arguments: &SafeguardArguments) -> SafeguardOptions {
+    let waivers = Waivers {
+        runs_pending_steps: arguments.run_pending_steps,
+        trusts_guards: arguments.trust_guards || arguments.run_pending_steps,
+    };
+    SafeguardOptions { waivers, counter_gap: arguments.counter_gap }
+}
+
+/// `None` for standard input. Links are followed, so that all names of an archive lead to the same folder.
+fn folder_of(archive: &Path) -> Option<PathBuf> {
+    let path = archive.canonicalize().ok().filter(|_| archive != Path::new("-"))?;
+    if path.is_dir() { Some(path) } else { path.parent().map(Path::to_owned) }
 }
 
 /// The addresses of the new node, and the commands that follow a restore or a recovery.
@@ -46,7 +69,7 @@ pub(super) fn next_steps(made: &FirstNode) -> String {
     if !follow_up.counters.is_empty() {
         lines.push(counters(&follow_up.counters));
     }
-    if let Some(warning) = &follow_up.guard_warning {
+    for warning in follow_up.counter_warnings.iter().chain(&follow_up.guard_warning) {
         lines.push(format!("Warning: {warning}.\n"));
     }
     if let Some(prefix) = &follow_up.former_object_prefix {

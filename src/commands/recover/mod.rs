@@ -3,14 +3,13 @@
 mod report;
 mod trial_replay;
 
-use std::io::{self, Write};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use anyhow::Result;
 use flotilla_backup::Meter;
 use flotilla_cli::exit::{CHECK_FAILED, USAGE, coded};
-use flotilla_cli::output::{Format, answer, print, printable};
+use flotilla_cli::output::Format;
 use flotilla_cli::program::RecoverArguments;
 use flotilla_cli::progress::metered;
 use flotilla_cli::standard_input::confirm;
@@ -19,7 +18,8 @@ use serde::Serialize;
 
 pub(super) use self::report::missing_row;
 use super::node::place;
-use super::restore::next_steps;
+use super::recovery_report::{announce, answer_with, told, verdict};
+use super::restore::{next_steps, safeguards};
 use crate::descriptors;
 
 #[derive(Serialize)]
@@ -50,16 +50,15 @@ pub(super) async fn run(arguments: &RecoverArguments, format: Format) -> Result<
     let meter = Arc::new(Meter::default());
     let work = tokio::spawn(recovery.examine(Arc::clone(&meter)));
     let plan = metered("checked", &meter, &AtomicU64::new(0), work).await?.map_err(refused)?;
-    let text = report::of(&plan.findings);
+    let text = format!("{}\n{}", report::of(&plan.findings), told(&plan.report));
+    let is_strict = arguments.safeguards.exit_code;
     if arguments.dry_run {
-        answer(format, &Recovered { made: None, findings: &plan.findings }, |_| text)?;
-        return plan.check_room().map_err(refused);
+        answer_with(format, &Recovered { made: None, findings: &plan.findings }, &plan.report, text)?;
+        plan.check_room().map_err(refused)?;
+        // Scripts rely on the 0 of a dry run, which means that a recovery is possible.
+        return if is_strict { verdict(&plan.report, true) } else { Ok(()) };
     }
-    match format {
-        Format::Text => print(&printable(&format!("{text}\n")))?,
-        // Standard output is reserved for the JSON document.
-        Format::Json => drop(writeln!(io::stderr(), "{}", printable(&text))),
-    }
+    announce(format, &text)?;
     plan.check_room().map_err(refused)?;
     if !arguments.yes {
         confirm("The nodes of the original cluster must never run again. Create a new cluster from this state?")?;
@@ -69,15 +68,15 @@ pub(super) async fn run(arguments: &RecoverArguments, format: Format) -> Result<
     let work = tokio::spawn(plan.carry_out(Arc::clone(&meter)));
     let (made, findings) = metered("copied", &meter, &total_bytes, work).await?.map_err(refused)?;
     super::root_key::tell(&options.new_node.place);
-    answer(format, &Recovered { made: Some(&made), findings: &findings }, |_| {
-        let outcome = report::outcome(&findings, announced, &arguments.place.dir);
-        format!(
-            "Node {} of the new cluster {} was created.\n{outcome}\n\n{}",
-            made.node,
-            made.cluster_id,
-            next_steps(&made)
-        )
-    })
+    let outcome = report::outcome(&findings, announced, &arguments.place.dir);
+    let text = format!(
+        "Node {} of the new cluster {} was created.\n{outcome}\n\n{}",
+        made.node,
+        made.cluster_id,
+        next_steps(&made)
+    );
+    answer_with(format, &Recovered { made: Some(&made), findings: &findings }, &made.recovery, text)?;
+    verdict(&made.recovery, is_strict)
 }
 
 fn options(arguments: &RecoverArguments) -> Result<RecoverOptions> {
@@ -88,9 +87,9 @@ fn options(arguments: &RecoverArguments) -> Result<RecoverOptions> {
         reads_object_stores: !arguments.without_object_store,
         new_node: RestoreOptions {
             place: place(&arguments.place)?,
-            runs_pending_steps: arguments.run_pending_steps,
+            safeguards: safeguards(&arguments.safeguards),
             is_stopped: arguments.stopped,
-            counter_gap: arguments.counter_gap,
+            source_folder: Some(arguments.survivor.clone()),
         },
     })
 }

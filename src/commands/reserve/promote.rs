@@ -1,12 +1,10 @@
 //! `flotilla reserve promote`
 
-use std::io::{self, Write};
-
 use anyhow::Result;
 use flotilla_api::from_ms;
 use flotilla_cli::exit::{CHECK_FAILED, USAGE, coded, in_full};
 use flotilla_cli::node_files::{node_file, require_readable};
-use flotilla_cli::output::{Format, answer, print, printable};
+use flotilla_cli::output::{Format, answer};
 use flotilla_cli::program::{PromoteArguments, ReserveNodeArguments};
 use flotilla_cli::standard_input::confirm;
 use flotilla_cli::system_user::system_user;
@@ -15,6 +13,8 @@ use flotilla_node::setup::{PreparedPromotion, PromoteError, PromoteOptions, Prom
 use serde::Serialize;
 
 use super::promotion_report;
+use crate::commands::recovery_report::{announce, answer_with, verdict};
+use crate::commands::restore::safeguards;
 use crate::descriptors;
 
 const NO_FENCE: &str = "The new site gets a new cluster id, but that is NO FENCE. An old site that is only cut off keeps its majority, accepts\n\
@@ -35,7 +35,7 @@ pub(super) fn options(arguments: &ReserveNodeArguments) -> Result<PromoteOptions
     require_readable(&node_file)?;
     let config = NodeConfig::load(&node_file).map_err(|error| coded(USAGE, error))?;
     descriptors::raise_limit();
-    Ok(PromoteOptions { node_file, config, operator: system_user(), counter_gap: arguments.counter_gap })
+    Ok(PromoteOptions { node_file, config, operator: system_user(), safeguards: safeguards(&arguments.safeguards) })
 }
 
 pub(super) fn refused(error: PromoteError) -> anyhow::Error {
@@ -57,11 +57,7 @@ pub(crate) async fn run(arguments: &PromoteArguments, format: Format) -> Result<
     if arguments.force {
         text = format!("{text}\n\n{NO_FENCE}");
     }
-    match format {
-        Format::Text => print(&printable(&format!("{text}\n\n")))?,
-        // Standard output is reserved for the JSON document.
-        Format::Json => drop(writeln!(io::stderr(), "{}", printable(&text))),
-    }
+    announce(format, &text)?;
     if arguments.force && !arguments.yes {
         confirm("Are all nodes of the old site stopped, so that the reserve may take over?")?;
     }
@@ -70,7 +66,8 @@ pub(crate) async fn run(arguments: &PromoteArguments, format: Format) -> Result<
     }
     let (promotion, findings) = plan.carry_out().await.map_err(refused)?;
     let result = PromotionResult { cluster_id: &promotion.cluster, findings: Some(&findings) };
-    answer(format, &result, |result| next_steps(&options, result.cluster_id, &findings))
+    answer_with(format, &result, &findings.recovery, next_steps(&options, result.cluster_id, &findings))?;
+    verdict(&findings.recovery, arguments.reserve.safeguards.exit_code)
 }
 
 fn next_steps(options: &PromoteOptions, cluster_id: &str, findings: &PromotionFindings) -> String {

@@ -4,6 +4,7 @@ use flotilla_cli::output::list;
 use flotilla_node::setup::{OldNodeState, OldNodeStatus, PromotionFindings};
 
 use crate::commands::recover::missing_row;
+use crate::commands::recovery_report::told;
 use crate::commands::restore::counters;
 
 /// The number of missing files that are shown. The JSON document has all of them.
@@ -42,6 +43,7 @@ pub(super) fn of(findings: &PromotionFindings, report_file: &str) -> String {
     if !findings.counters.is_empty() {
         lines.push(format!("\n{}", counters(&findings.counters).trim_end()));
     }
+    lines.push(format!("\n{}", told(&findings.recovery)));
     lines.join("\n")
 }
 

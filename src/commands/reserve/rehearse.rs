@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicU64;
 use anyhow::Result;
 use flotilla_backup::Meter;
 use flotilla_cli::exit::{USAGE, coded};
-use flotilla_cli::output::{Format, answer};
+use flotilla_cli::output::Format;
 use flotilla_cli::program::RehearseArguments;
 use flotilla_cli::progress::metered;
 use flotilla_node::setup::{FirstNode, PromotionFindings, rehearse};
@@ -15,6 +15,7 @@ use serde::Serialize;
 use super::promote::{options, refused};
 use super::promotion_report;
 use crate::commands::node::place;
+use crate::commands::recovery_report::{answer_with, verdict};
 use crate::commands::root_key;
 
 #[derive(Serialize)]
@@ -35,19 +36,21 @@ pub(crate) async fn run(arguments: &RehearseArguments, format: Format) -> Result
     let work = tokio::spawn(rehearse(options, place.clone(), Arc::clone(&meter)));
     let (made, findings) = metered("copied", &meter, &AtomicU64::new(0), work).await?.map_err(refused)?;
     root_key::tell(&place);
-    answer(format, &RehearsalResult { made, findings }, |RehearsalResult { made, findings }| {
-        let (kind, folder) = (if findings.is_forced { "forced" } else { "planned" }, place.dir.display());
-        format!(
-            "A {kind} promotion would have found this:\n\n{}\n\n\
-             The copy in {folder} is isolated: it processes no events and contacts no other system. Do not end its isolation.\n\
-             The complete report is in {folder}/rehearsal.json.\n\n\
-             administration {}\n\
-             partners       {}\n\n\
-             Next:\n  flotilla run --config {}\n  # log in, download some files, stop the copy, and delete its folder",
-            promotion_report::of(findings, "rehearsal.json"),
-            made.admin_url,
-            made.transfer_url,
-            made.config_file.display()
-        )
-    })
+    let kind = if findings.is_forced { "forced" } else { "planned" };
+    let folder = place.dir.display();
+    let text = format!(
+        "A {kind} promotion would have found this:\n\n{}\n\n\
+         The copy in {folder} is isolated: it processes no events and contacts no other system. Do not end its isolation.\n\
+         The complete report is in {folder}/rehearsal.json.\n\n\
+         administration {}\n\
+         partners       {}\n\n\
+         Next:\n  flotilla run --config {}\n  # log in, download some files, stop the copy, and delete its folder",
+        promotion_report::of(&findings, "rehearsal.json"),
+        made.admin_url,
+        made.transfer_url,
+        made.config_file.display()
+    );
+    let result = RehearsalResult { made, findings };
+    answer_with(format, &result, &result.findings.recovery, text)?;
+    verdict(&result.findings.recovery, arguments.reserve.safeguards.exit_code)
 }

@@ -34,7 +34,7 @@ pub struct PromotionFindings {
     pub missing: Vec<MissingFile>,
     /// The contents that only an object store has. Their objects were not checked.
     pub only_in_object_stores: u64,
-    /// The events with a step that waits for an operator, now or when it is reached.
+    /// The events that wait for a person, now or when they reach a step that the old site may have run.
     pub held_events: u64,
     pub suspended_schedules: u64,
     pub counters: Vec<ContinuedCounter>,
@@ -42,6 +42,7 @@ pub struct PromotionFindings {
     /// Empty in a rehearsal, which contacts nobody.
     pub old_nodes: Vec<OldNodeStatus>,
     pub warnings: Vec<String>,
+    pub recovery: recovery::RecoveryReport,
 }
 
 impl PromotionFindings {
@@ -49,7 +50,7 @@ impl PromotionFindings {
     pub(super) fn of(data: &ReserveData, is_forced: bool, old_nodes: Vec<OldNodeStatus>) -> Result<Self, PromoteError> {
         let (former, progress) = (&data.replayed.state, data.folder.progress.as_ref());
         let missing = missing_files(former, &data.inventory);
-        let PromotedState { state, counters, .. } = data.promoted(is_forced, &missing)?;
+        let PromotedState { state, counters, report, .. } = data.promoted(is_forced, &missing)?;
         let complete_ms = progress.map(|progress| progress.complete_ms).filter(|complete_ms| *complete_ms > 0);
         let edges = state.integrations.iter().filter(|(_, row)| row.kind == flotilla_edge::KIND);
         let mut warnings = warnings(data, &state);
@@ -58,7 +59,7 @@ impl PromotionFindings {
         if is_forced {
             let other_reserves = old_nodes.iter().filter(|old| former.members.is_reserve(old.node));
             warnings.extend(other_reserves.map(|old| other_reserve(old, complete_ms)));
-            warnings.extend(guard_warning(former));
+            warnings.extend(guard_warning(&state));
         }
         if is_closure_unchecked {
             warnings.push(
@@ -83,6 +84,7 @@ impl PromotionFindings {
             edges: edges.map(|(name, _)| name.to_string()).collect(),
             old_nodes,
             warnings,
+            recovery: report,
         })
     }
 }
@@ -101,6 +103,7 @@ fn other_reserve(old: &OldNodeStatus, own_ms: Option<u64>) -> String {
 
 fn needs_operator(state: &State, event: &EventRecord) -> bool {
     matches!(event.state, EventState::OutcomeUnknown { .. })
+        || state.runs.hold(event.id).is_some()
         || (event.next_step..event.route.steps.len() as u32)
             .any(|step| recovery::waits_after_restore(state, event, step))
 }

@@ -38,6 +38,7 @@ use tokio::runtime::Handle;
 
 use self::reserve_data::{PromotedState, ReserveData, ReserveFolder};
 use crate::data_dir::{DataDir, DataDirError, Identity};
+use crate::setup::SafeguardOptions;
 
 pub use error::PromoteError;
 pub use findings::PromotionFindings;
@@ -61,8 +62,8 @@ pub struct PromoteOptions {
     pub config: NodeConfig,
     /// The operating system's user, for the audit log.
     pub operator: String,
-    /// How many numbers each `{counter}` skips in a forced promotion. If `None`, the gap is estimated for each counter.
-    pub counter_gap: Option<u64>,
+    /// A planned switch holds nothing and skips no numbers, so it ignores these.
+    pub safeguards: SafeguardOptions,
 }
 
 /// The result of [`prepare_promotion`].
@@ -155,8 +156,10 @@ impl PromotionPlan {
         let Self { mut findings, data, _lock } = self;
         let ReserveFolder { dir, identity, options, .. } = &data.folder;
         store_small_contents(&data, runtime)?;
-        let PromotedState { state, promotion, counters } = data.promoted(findings.is_forced, &findings.missing)?;
+        let PromotedState { state, promotion, counters, report } =
+            data.promoted(findings.is_forced, &findings.missing)?;
         findings.counters = counters;
+        findings.recovery = report;
         let (name, address) = (options.config.node.name.clone(), promotion.mesh_address.clone());
         switch::stage(dir, identity.node, PeerAddress { name, address }, data.replayed.index, &state)?;
         let report = PromotionFile { promotion: promotion.clone(), findings: &findings };

@@ -14,6 +14,7 @@ use flotilla_clock::now_ms;
 use flotilla_config::NodeConfig;
 use flotilla_consensus::{Replayed, replay};
 use flotilla_files::{BlobDigest, FoundCopy, ReadOnlyStore};
+use flotilla_model::recovery::{Effect, Way};
 use flotilla_model::{BlobId, Command, EncodedCommand, Origin, RecordOperation};
 use tokio::runtime::Handle;
 
@@ -58,7 +59,7 @@ fn fill(
     meter: &Meter,
     runtime: Handle,
 ) -> Result<(FirstNode, PromotionFindings), PromoteError> {
-    let counter_gap = options.counter_gap;
+    let safeguards = options.safeguards;
     // The progress is read before the log, so that the log is at least as new.
     let folder = ReserveFolder::open(options)?;
     let reserve = folder.dir.clone();
@@ -75,7 +76,15 @@ fn fill(
     // Measure the possible loss now, because copying may take hours.
     let mut findings = PromotionFindings::of(&data, is_forced, Vec::new())?;
     let deleted = copy_contents(&mut data, store, dir, runtime, meter)?;
+    let announced = findings.missing.len();
     findings.missing = missing_files(&data.replayed.state, &data.inventory);
+    findings.recovery.add(
+        Effect::Lost,
+        "damaged-files",
+        findings.missing.len().saturating_sub(announced),
+        "files whose copy on the reserve is damaged",
+        "check the reserve's disk, and rehearse again",
+    );
     if !deleted.is_empty() {
         let count = deleted.len();
         findings
@@ -83,13 +92,14 @@ fn fill(
             .push(format!("the reserve deleted {count} contents during the rehearsal, so the copy lacks them"));
     }
     let inheritance = Inheritance {
+        way: Way::Recover,
         state: data.replayed.state.clone(),
         log_index: data.replayed.index,
         secrets: data.folder.secrets.all().take(2).cloned().collect(),
         audit_row: Some(audit_row(&data, &findings)),
         absent: data.inventory.absent().into_iter().chain(deleted).collect(),
     };
-    let options = RestoreOptions { place, runs_pending_steps: false, is_stopped: true, counter_gap };
+    let options = RestoreOptions { place, safeguards, is_stopped: true, source_folder: None };
     let made = settle(&options, dir, pki, inheritance)?;
     fs::remove_dir_all(&log_copy).map_err(|source| DataDirError::Write { path: log_copy, source })?;
     dir.write_versioned(&dir.root().join("rehearsal.json"), REPORT_VERSION, &findings)?;

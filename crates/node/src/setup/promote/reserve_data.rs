@@ -3,6 +3,7 @@
 use flotilla_clock::now_ms;
 use flotilla_consensus::Replayed;
 use flotilla_files::BlobDigest;
+use flotilla_model::recovery::{Effect, RecoveryReport};
 use flotilla_model::{BlobId, NewMainSite, Promotion, State, members};
 use flotilla_pki::{SecretSet, Store};
 
@@ -11,7 +12,7 @@ use crate::ReserveProgress;
 use crate::data_dir::{DataDir, Identity};
 use crate::root_key::open_configured_store;
 use crate::setup::recover::Inventory;
-use crate::setup::restore::skip_counters;
+use crate::setup::restore::{add_unrecorded_losses, report_of, skip_counters};
 use crate::setup::{ContinuedCounter, MissingFile, RestoreError, random_number};
 use crate::succession::{Proofs, Superseded};
 
@@ -59,6 +60,7 @@ pub(super) struct PromotedState {
     pub(super) state: State,
     pub(super) promotion: Promotion,
     pub(super) counters: Vec<ContinuedCounter>,
+    pub(super) report: RecoveryReport,
 }
 
 impl ReserveData {
@@ -105,14 +107,36 @@ impl ReserveData {
             notice: proofs.notice_of(&promotion).map_err(PromoteError::failed)?,
             old_nodes: others.map(|member| proofs.old_node(member)).collect(),
             absent: self.inventory.absent(),
+            waivers: options.safeguards.waivers,
             operator: options.operator.clone(),
             summary: self.summary(is_forced, missing),
         };
         let mut state = former.clone();
-        let counters =
-            if is_forced { skip_counters(&mut state, options.counter_gap, promotion.promoted_ms) } else { Vec::new() };
+        let counters = if is_forced {
+            options.safeguards.check_clock(former, now_ms())?;
+            skip_counters(&mut state, options.safeguards.counter_gap, promotion.promoted_ms)
+        } else {
+            Vec::new()
+        };
         state.promote(&site)?;
-        Ok(PromotedState { state, promotion, counters })
+        let report = self.report(&state, missing)?;
+        Ok(PromotedState { state, promotion, counters, report })
+    }
+
+    /// `state` is the new site's.
+    fn report(&self, state: &State, missing: &[MissingFile]) -> Result<RecoveryReport, PromoteError> {
+        let secrets: Vec<_> = self.folder.secrets.all().cloned().collect();
+        let mut report = report_of(state, &secrets)?;
+        add_unrecorded_losses(&mut report, missing.len());
+        let applied_index = self.folder.progress.as_ref().map_or(0, |progress| progress.applied_index);
+        report.add(
+            Effect::Lost,
+            "log-entries",
+            applied_index.saturating_sub(self.replayed.index) as usize,
+            "log entries that the reserve had applied, but that its log lacks",
+            "restore the late files, or repeat the last uploads and changes",
+        );
+        Ok(report)
     }
 
     pub(super) fn summary(&self, is_forced: bool, missing: &[MissingFile]) -> String {

@@ -1,7 +1,7 @@
 //! Creates the first node of a new cluster from the folder of a node whose cluster cannot continue.
 //!
-//! A recovery is a restore from another source. It first reads everything and reports what is missing; only then does it write, and never
-//! into the folders that it reads.
+//! A recovery is a restore from another source. It first reads everything and reports what is missing; only then does it write. The
+//! folders that it reads stay unchanged, apart from a note of the counters in the survivor's.
 //!
 //! | file | subject |
 //! |---|---|
@@ -21,6 +21,7 @@ use std::sync::Arc;
 use flotilla_backup::Meter;
 use flotilla_clock::now_ms;
 use flotilla_consensus::{ReplayError, replay};
+use flotilla_model::recovery::{Effect, RecoveryReport, Way};
 use flotilla_model::{Command, EncodedCommand, Origin, RecordOperation, State};
 use flotilla_pki::{ClusterSecret, SecretSet, Store, StoreError};
 use tokio::runtime::Handle;
@@ -29,7 +30,8 @@ use self::folders::OldFolder;
 use self::objects::ObjectStores;
 use super::preflight;
 use super::restore::{
-    FirstNode, Inheritance, RestoreError, RestoreOptions, Room, Unfinished, bytes_below, protected_store, settle,
+    FirstNode, Inheritance, RestoreError, RestoreOptions, Room, Unfinished, add_unrecorded_losses, bytes_below,
+    protected_store, settle,
 };
 use crate::data_dir::{DataDir, DataDirError};
 use crate::root_key::{RootKeyError, open_folder};
@@ -126,6 +128,7 @@ pub struct Recovery {
 /// Everything needed to create the new node. Nothing has been written yet.
 pub struct RecoveryPlan {
     pub findings: Findings,
+    pub report: RecoveryReport,
     recovery: Recovery,
     state: State,
     inventory: Inventory,
@@ -172,7 +175,22 @@ impl Recovery {
         let data_bytes = inventory.totals(&state).bytes + bytes_below(&raft);
         let room = Room::at(&place.dir, data_bytes);
         let findings = Findings::of(&self.survivor, &replayed, &inventory, &self.kept_secrets(), room);
-        Ok(RecoveryPlan { findings, recovery: self, state, inventory, stores, data_bytes })
+        let mut report = self.inheritance(state.clone(), &inventory, &findings).preview(&self.options.new_node)?;
+        add_findings(&mut report, &findings);
+        Ok(RecoveryPlan { findings, report, recovery: self, state, inventory, stores, data_bytes })
+    }
+
+    fn inheritance(&self, state: State, inventory: &Inventory, findings: &Findings) -> Inheritance {
+        let absent =
+            state.contents.iter().map(|(blob, _)| *blob).filter(|blob| inventory.loss(*blob).is_some()).collect();
+        Inheritance {
+            way: Way::Recover,
+            state,
+            log_index: findings.log_index,
+            secrets: self.kept_secrets(),
+            audit_row: Some(audit_row(findings)),
+            absent,
+        }
     }
 
     /// The new node keeps the current secret and the one before it.
@@ -192,7 +210,7 @@ impl RecoveryPlan {
     }
 
     fn fill(self, meter: &Meter, runtime: Handle) -> Result<(FirstNode, Findings), RecoverError> {
-        let Self { mut findings, recovery, state, mut inventory, stores, data_bytes } = self;
+        let Self { mut findings, recovery, state, mut inventory, stores, data_bytes, .. } = self;
         let options = &recovery.options.new_node;
         let unfinished = Unfinished::begin(&options.place.dir, Some(data_bytes))?;
         let dir = &unfinished.dir;
@@ -200,12 +218,17 @@ impl RecoveryPlan {
         inventory.copy(&state, &stores, dir, runtime, meter)?;
         findings.note_contents(&state, &inventory);
         dir.write_json(&dir.recovery_file(), &findings)?;
-        let (secrets, audit_row) = (recovery.kept_secrets(), Some(audit_row(&findings)));
-        let (log_index, absent) = (findings.log_index, Default::default());
-        let made = settle(options, dir, store, Inheritance { state, log_index, secrets, audit_row, absent })?;
+        let mut made = settle(options, dir, store, recovery.inheritance(state, &inventory, &findings))?;
+        add_findings(&mut made.recovery, &findings);
         unfinished.finish()?;
         Ok((made, findings))
     }
+}
+
+fn add_findings(report: &mut RecoveryReport, findings: &Findings) {
+    add_unrecorded_losses(report, findings.missing.len());
+    let remedy = "repeat the uploads and changes that they contain";
+    report.add(Effect::Lost, "log-entries", findings.left_out_entries.len(), "log entries that are left out", remedy);
 }
 
 fn audit_row(findings: &Findings) -> Command {

@@ -1,10 +1,12 @@
 //! The parts of the original cluster that an operator has to check after a restore.
 
-use flotilla_model::State;
+use flotilla_api::from_ms;
+use flotilla_model::{State, recovery};
 use flotilla_routes::{CounterGap, counter_gaps};
 use serde::Serialize;
 
 use super::RestoreOptions;
+use super::counter_note::CounterNote;
 
 /// A `{counter}` that was advanced past any numbers that the original cluster may have used.
 #[derive(Clone, Debug, Serialize)]
@@ -22,7 +24,10 @@ pub struct ContinuedCounter {
 pub struct FollowUp {
     pub is_isolated: bool,
     pub counters: Vec<ContinuedCounter>,
-    /// Set if `guard` steps remember files: their memory lacks the later ones.
+    /// Set if an earlier restore has widened the gaps, or if a later one cannot.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub counter_warnings: Vec<String>,
+    /// Set if guarded files are held, because the memory of `guard` steps lacks the later ones.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub guard_warning: Option<String>,
     /// Edges that serve the new cluster only after `edge take-over`.
@@ -39,13 +44,20 @@ pub struct FollowUp {
 
 impl FollowUp {
     /// Advances the counters in the original cluster's state. Call this before the state is settled.
-    pub(super) fn prepare(state: &mut State, options: &RestoreOptions, now_ms: u64) -> Self {
-        let counters = skip_counters(state, options.counter_gap, now_ms);
+    pub(super) fn prepare(state: &mut State, options: &RestoreOptions, note: &CounterNote, now_ms: u64) -> Self {
+        let counters = note.skip(state, options.safeguards.counter_gap, now_ms);
+        let mut counter_warnings = Vec::new();
+        if let Some(folder) = options.source_folder.as_ref().filter(|_| note.is_unknown_to(state)) {
+            counter_warnings.push(format!(
+                "counters also skip the numbers of an earlier restore; if its cluster has never run, you may delete {} and repeat this",
+    CounterNote::path(folder, state).display()));
+        }
         let edges = state.integrations.iter().filter(|(_, row)| row.kind == flotilla_edge::KIND);
         Self {
             is_isolated: options.is_stopped,
             counters,
-            guard_warning: guard_warning(state),
+            counter_warnings,
+            guard_warning: None,
             edges: edges.map(|(name, _)| name.to_string()).collect(),
             former_object_prefix: (!state.contents.objects().is_empty())
                 .then(|| format!("{:032x}/", state.cluster().id)),
@@ -53,13 +65,30 @@ impl FollowUp {
             zone: options.place.zone.as_ref().map(ToString::to_string),
         }
     }
+
+    /// Leaves the note for a later restore. A failure is only reported, because archives and old disks are often read-only.
+    pub(super) fn leave_note(&mut self, note: CounterNote, state: &State, options: &RestoreOptions) {
+        if options.is_stopped || self.counters.is_empty() {
+            return;
+        }
+        let problem = match options.source_folder.as_ref().map(|folder| note.write(folder, state, &self.counters)) {
+            Some(Ok(())) => return,
+            Some(Err(error)) => error.to_string(),
+            None => "the archive is not in a folder".to_owned(),
+        };
+        self.counter_warnings.push(format!(
+            "the counters were not noted ({problem}): if you use this source again, choose a larger --counter-gap, or numbers repeat"
+    ));
+    }
 }
 
-/// The warning for a state that may lack the last decisions of its guards.
+/// The warning for a new cluster whose guards may lack their last decisions.
 pub(in crate::setup) fn guard_warning(state: &State) -> Option<String> {
-    let text = "guards do not know the files that the original cluster judged later, so a repetition of one passes: \
-                compare with your partners before they send files again";
-    (state.guards.usage().files > 0).then(|| text.to_owned())
+    let since = from_ms(recovery::guards_doubt(state)?.left_ms);
+    Some(format!(
+        "guards do not know the files that arrived after {since:.0}, so guarded files are held for a person: compare with your \
+         partners, then run 'flotilla guard trust'"
+    ))
 }
 
 /// Advances each counter past the numbers that the original cluster may have used. Without `chosen_gap`, they are estimated.

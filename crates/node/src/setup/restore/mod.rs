@@ -5,12 +5,18 @@
 //! | `contents` | copies files from the archive into the node's store |
 //! | `folder` | keeps a node from starting until the folder is complete |
 //! | `follow_up` | counters, Edges, objects and zones that the operator has to check |
+//! | `counter_note` | keeps a second restore from using the same numbers |
+//! | `new_state` | the state of the new cluster |
+//! | `safeguards` | the choices and the report that promotions share |
 //! | `sealed` | whether the archive's secrets decrypt the sealed values in its state |
 //! | `verify` | proves that an archive can be restored, without creating a folder |
 
 mod contents;
+mod counter_note;
 mod folder;
 mod follow_up;
+mod new_state;
+mod safeguards;
 mod sealed;
 mod verify;
 
@@ -26,14 +32,16 @@ use flotilla_config::parameters::TlsPort;
 use flotilla_consensus::disk::{DirectoryDisk, Disk};
 use flotilla_consensus::{BeginError, PeerAddress, begin_with_state};
 use flotilla_files::{OpenError, StoreError as FileStoreError};
-use flotilla_model::{Authority, BlobId, Command, NewHome, NodeId, Rejection, SetMemberZone, State};
+use flotilla_model::recovery::{RecoveryReport, Way};
+use flotilla_model::{Authority, BlobId, Command, NodeId, Rejection, State};
 use flotilla_pki::{ClusterSecret, SecretFileError, Store, StoreError};
 use serde::Serialize;
 use tokio::runtime::Handle;
 
+use self::new_state::SettledState;
+use super::NodeLocation;
 use super::preflight::{self, Obstacles};
 use super::trust::{TrustError, load_or_make_authority, store_trust};
-use super::{NodeLocation, random_number};
 use crate::data_dir::{DataDir, DataDirError, Identity};
 use crate::root_key::{Protection, RootKeyError};
 
@@ -43,6 +51,8 @@ pub(crate) use folder::check_finished;
 pub(super) use folder::{Unfinished, bytes_below};
 pub use follow_up::{ContinuedCounter, FollowUp};
 pub(super) use follow_up::{guard_warning, skip_counters};
+pub use safeguards::SafeguardOptions;
+pub(super) use safeguards::{add_unrecorded_losses, report_of};
 pub(super) use sealed::unopened;
 pub use sealed::{lost_key_warning, unopened_data_keys};
 pub use verify::{Verified, verify};
@@ -51,12 +61,11 @@ pub use verify::{Verified, verify};
 #[derive(Clone, Debug)]
 pub struct RestoreOptions {
     pub place: NodeLocation,
-    /// See [`NewHome::runs_pending_steps`].
-    pub runs_pending_steps: bool,
-    /// See [`NewHome::is_stopped`].
+    pub safeguards: SafeguardOptions,
+    /// See [`flotilla_model::NewHome::is_stopped`].
     pub is_stopped: bool,
-    /// How many numbers each `{counter}` skips. If `None`, the gap is estimated for each counter.
-    pub counter_gap: Option<u64>,
+    /// The folder of the archive or the survivor, which gets a note of the counters.
+    pub source_folder: Option<PathBuf>,
 }
 
 /// The first node of a new cluster that takes over the state of a former cluster.
@@ -70,6 +79,9 @@ pub struct FirstNode {
     pub transfer_url: String,
     #[serde(flatten)]
     pub follow_up: FollowUp,
+    /// The commands add the report to their JSON, also where they create no node.
+    #[serde(skip)]
+    pub recovery: RecoveryReport,
 }
 
 /// The result of `restore`: the new node, and a summary of the archive.
@@ -82,6 +94,7 @@ pub struct RestoreReport {
 
 /// The data that the new cluster inherits from the former one, apart from file contents.
 pub(super) struct Inheritance {
+    pub(super) way: Way,
     pub(super) state: State,
     pub(super) log_index: u64,
     /// The current secret comes first.
@@ -127,6 +140,15 @@ pub enum RestoreError {
     Log(#[from] BeginError),
     #[error(transparent)]
     LocalToken(#[from] LocalTokenError),
+    #[error(
+        "this host's clock is before the time of the state, {state_time}, so the numbers that counters must skip cannot be estimated: \
+         correct the clock, or add --counter-gap"
+    )]
+    ClockBehind { state_time: String },
+    #[error("the note of an earlier restore is not usable: {0}; repair it, or delete it and choose a --counter-gap")]
+    CounterNote(DataDirError),
+    #[error("the new state contains no report of the recovery")]
+    NoReport,
     #[error("the system's random number generator failed")]
     Random,
     #[error("the restore was interrupted: repeat it")]
@@ -164,13 +186,13 @@ fn fill(
     contents.finish()?;
     let archive = Verified::of(&restorable, meter)?;
     let secrets = restorable.secrets.iter().map(|text| ClusterSecret::from_text(text)).collect::<Result<_, _>>()?;
-    let (state, log_index) = (restorable.state.state, restorable.end.log_index);
-    let made = settle(
-        options,
-        dir,
-        store,
-        Inheritance { state, log_index, secrets, audit_row: None, absent: BTreeSet::new() },
-    )?;
+    let mut absent = restorable.end.missing_contents();
+    let log_index = restorable.end.log_index;
+    let state = restorable.state.state;
+    absent.retain(|blob| state.contents.get(blob).is_some());
+    let inheritance = Inheritance { way: Way::Restore, state, log_index, secrets, audit_row: None, absent };
+    let mut made = settle(options, dir, store, inheritance)?;
+    add_unrecorded_losses(&mut made.recovery, archive.files_without_contents.count as usize);
     unfinished.finish()?;
     Ok(RestoreReport { made, archive })
 }
@@ -185,42 +207,20 @@ pub(super) fn settle(
     options: &RestoreOptions,
     dir: &DataDir,
     store: Store,
-    inheritance: Inheritance,
+    mut inheritance: Inheritance,
 ) -> Result<FirstNode, RestoreError> {
     let place = &options.place;
-    let Inheritance { mut state, log_index, secrets, audit_row, absent } = inheritance;
-    let secret = secrets.first().ok_or(RestoreError::NoSecret)?;
+    let secret = &inheritance.secrets.first().ok_or(RestoreError::NoSecret)?.clone();
     store.save_secrets(secret, None)?;
     let authority = load_or_make_authority(&store, place)?;
-    let cluster_id = random_number().ok_or(RestoreError::Random)?;
-    let now_ms = now_ms();
-    let follow_up = FollowUp::prepare(&mut state, options, now_ms);
-    let node = state.settle(&NewHome {
-        cluster_id,
-        name: place.name.clone(),
-        mesh_address: place.mesh_address(),
-        admin_url: place.admin_url(),
-        transfer_url: place.transfer_url(),
-        authority: Authority {
-            fingerprint: authority.fingerprint().to_string(),
-            certificate_pem: authority.certificate_pem(),
-            node: None,
-            added_ms: now_ms,
-        },
-        runs_pending_steps: options.runs_pending_steps,
-        is_stopped: options.is_stopped,
-        now_ms,
-    })?;
-    for command in state.raising_commands(now_ms) {
-        state.apply(&command)?;
-    }
-    if place.zone.is_some() {
-        state.apply(&Command::Members(SetMemberZone { node, zone: place.zone.clone(), now_ms }))?;
-    }
-    state.give_up_contents(&absent);
-    if let Some(row) = &audit_row {
-        state.apply(row)?;
-    }
+    let trusted = Authority {
+        fingerprint: authority.fingerprint().to_string(),
+        certificate_pem: authority.certificate_pem(),
+        node: None,
+        added_ms: now_ms(),
+    };
+    let SettledState { node, mut follow_up, report, note } = inheritance.settle_state(options, trusted)?;
+    let Inheritance { state, log_index, secrets, .. } = inheritance;
     let alias = alias_in_force(&state, node, TlsPort::Cluster);
     store_trust(&store, secret, &authority, place, node.0, &alias, &[])?;
     // During a secret rotation, some values are still sealed with the previous secret.
@@ -232,13 +232,14 @@ pub(super) fn settle(
     LocalToken::load_or_create(dir.root())?;
     let identity = Identity {
         format_version: Identity::FORMAT_VERSION,
-        cluster_id: format!("{cluster_id:032x}"),
+        cluster_id: format!("{:032x}", state.cluster().id),
         cluster_name: state.cluster().name.clone(),
         node,
         seeds: Vec::new(),
     };
     dir.write_json(&dir.identity_file(), &identity)?;
     dir.write(&dir.config_file(), place.node_file().as_bytes())?;
+    follow_up.leave_note(note, &state, options);
     Ok(FirstNode {
         node,
         cluster_id: identity.cluster_id,
@@ -247,5 +248,6 @@ pub(super) fn settle(
         admin_url: place.admin_url(),
         transfer_url: place.transfer_url(),
         follow_up,
+        recovery: report,
     })
 }

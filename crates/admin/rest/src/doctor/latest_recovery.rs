@@ -1,0 +1,67 @@
+//! The report of the latest recovery, and the period that the guards lack since then.
+
+use flotilla_api::{Finding, from_ms};
+use flotilla_model::recovery::{self, RecoveryReport, Way};
+use flotilla_model::{NodeId, State};
+
+use super::{fine, warning};
+
+/// No command prints the report of copied disks, so its lines are warnings for a week.
+const WARNING_PERIOD_MS: u64 = 7 * 86_400_000;
+
+pub(crate) fn latest_recovery(state: &State, node: NodeId) -> Vec<Finding> {
+    let report = recovery::latest_report(state);
+    let mut findings = report.map(|report| of_report(&report, node, state.clock_ms())).unwrap_or_default();
+    if let Some(doubt) = recovery::guards_doubt(state) {
+        let detail = format!(
+            "guards lack the files that arrived from {:.0} to {:.0}, so guarded files are held for a person",
+            from_ms(doubt.left_ms),
+            from_ms(doubt.continued_ms)
+        );
+        let remedy = "compare that period with your partners, then run 'flotilla guard trust'";
+        findings.push(warning(node, "guards", detail, Some(remedy)));
+    }
+    findings
+}
+
+fn of_report(report: &RecoveryReport, node: NodeId, now_ms: u64) -> Vec<Finding> {
+    let is_warning = report.way == Way::CopiedDisks && now_ms.saturating_sub(report.continued_ms) < WARNING_PERIOD_MS;
+    let line = |detail: String, remedy: Option<&str>| {
+        if is_warning { warning(node, "recovery", detail, remedy) } else { fine(node, "recovery", detail) }
+    };
+    let summary = format!(
+        "{} at {:.0}, from the state of {:.0}",
+        report.way,
+        from_ms(report.continued_ms),
+        from_ms(report.left_ms)
+    );
+    let mut findings = vec![line(summary, None)];
+    for one in &report.consequences {
+        let detail = format!("{} at that time: {} ({})", one.effect, one.text, one.count);
+        findings.push(line(detail, Some(one.remedy.as_str())));
+    }
+    findings
+}
+
+#[cfg(test)]
+mod tests {
+    use flotilla_api::FindingLevel;
+    use flotilla_model::recovery::Effect;
+
+    use super::*;
+
+    #[test]
+    fn a_report_that_no_command_has_printed_is_a_warning_for_a_week() {
+        for (way, now_ms, level) in [
+            (Way::CopiedDisks, 2, FindingLevel::Warning),
+            (Way::CopiedDisks, 2 + WARNING_PERIOD_MS, FindingLevel::Ok),
+            (Way::Restore, 2, FindingLevel::Ok),
+        ] {
+            let mut report = RecoveryReport::new(way, 1, 2);
+            report.add(Effect::Held, "pending-steps", 3, "steps", "ask the receivers");
+            let findings = of_report(&report, NodeId(1), now_ms);
+            assert!(findings[1].detail.contains("steps (3)"));
+            assert!(findings.iter().all(|one| one.level == level));
+        }
+    }
+}
