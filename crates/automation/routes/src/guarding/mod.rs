@@ -120,5 +120,6 @@ pub fn guard_check(state: &State, step: &GuardStep, values: &Placeholders<'_>, n
         objections,
         files,
         beginnings: Vec::new(),
+        prefixes: Vec::new(),
     }
 }

@@ -2,10 +2,11 @@
 
 use flotilla_actors::ports::Progress;
 use flotilla_clock::now_ms;
-use flotilla_model::{FilePath, RunChange, WorkItem, gate};
+use flotilla_model::{FilePath, RunChange, Step, WorkItem, gate};
 
-use super::{StepFailure, StepRun, listed};
+use super::{Report, StepFailure, StepRun, listed};
 use crate::Steps;
+use crate::instrumentation::StepWatch;
 
 impl Steps {
     /// Lets the log stop the run if this node's state shows a closed gate. An error ends the attempt.
@@ -22,6 +23,13 @@ impl Steps {
 }
 
 impl StepRun<'_> {
+    pub(crate) async fn run_unless_finished(self, step: &Step, seen: &StepWatch<'_>) -> Report {
+        if gate::is_finished_fallback(&self.state(), &self.work.event, self.index) {
+            return Ok("skipped: this step has passed the file on after an earlier failure".to_owned());
+        }
+        self.run(step, seen).await
+    }
+
     /// Lists the paths of the files that the step itself delivers.
     pub(super) fn delivered_paths(&self, paths: &[FilePath]) -> String {
         let left_out = gate::left_out(&self.state(), self.work.event.id, self.index);

@@ -11,6 +11,9 @@ use ring::digest::{Context, SHA256};
 
 use super::{Report, StepFailure, StepRun, listed};
 
+/// Hashing this much costs less than a change of threads.
+const INLINE_BYTES_MAX: u64 = 16 << 10;
+
 /// The question to the log, a reason to ask it later, and the remarks for the report.
 fn prepared(
     state: &State,
@@ -37,8 +40,14 @@ impl StepRun<'_> {
         }
         let wanted = guards::beginnings_to_hash(&self.state(), &self.work.event, &check, &self.files);
         for (position, length) in wanted {
-            let digest = self.digest_of_beginning(&self.files[position as usize].file, length).await?;
-            check.beginnings.push((position, digest));
+            let digests = self.digests_at(&self.files[position as usize].file, vec![length]).await?;
+            check.beginnings.extend(digests.into_iter().map(|digest| (position, digest)));
+        }
+        let wanted = guards::prefixes_to_hash(&self.state(), &check, &self.files);
+        for (position, lengths) in wanted {
+            let digests = self.digests_at(&self.files[position as usize].file, lengths).await?;
+            let shortened = |digest: Sha256| u32::from_le_bytes(digest.0.first_chunk().copied().unwrap_or_default());
+            check.prefixes.push((position, digests.into_iter().map(shortened).collect()));
         }
         if step.remembers() || !check.objections.is_empty() {
             self.change(RunChange::Guard(Box::new(check))).await?;
@@ -50,22 +59,65 @@ impl StepRun<'_> {
         Ok([verdict].into_iter().chain(blind_spots).collect::<Vec<_>>().join("; "))
     }
 
-    async fn digest_of_beginning(&self, file: &FileSubject, length: u64) -> Result<Sha256, StepFailure> {
+    async fn digests_at(&self, file: &FileSubject, lengths: Vec<u64>) -> Result<Vec<Sha256>, StepFailure> {
         let mut chunks = self.source(file).read_from(0).await.map_err(StepFailure::internal)?;
-        let mut context = Context::new(&SHA256);
-        let mut left = length;
-        while left > 0 {
+        let mut hasher = PrefixHasher::new(lengths);
+        while hasher.digests.len() < hasher.lengths.len() {
             let chunk =
                 chunks.next().await.ok_or_else(|| StepFailure::internal("the file is shorter than recorded"))?;
             let chunk = chunk.map_err(StepFailure::internal)?;
-            let taken = left.min(chunk.len() as u64);
-            left -= taken;
-            let update = move || {
-                context.update(&chunk[..taken as usize]);
-                context
+            hasher = if file.length <= INLINE_BYTES_MAX {
+                hasher.with(&chunk)
+            } else {
+                self.steps.cpu.run(move || hasher.with(&chunk)).await
             };
-            context = self.steps.cpu.run(update).await;
         }
-        Ok(Sha256(context.finish().as_ref().first_chunk().copied().unwrap_or_default()))
+        Ok(hasher.digests)
+    }
+}
+
+/// Hashes several beginnings of a file in one pass.
+struct PrefixHasher {
+    /// Ascending.
+    lengths: Vec<u64>,
+    digests: Vec<Sha256>,
+    context: Context,
+    hashed_bytes: u64,
+}
+
+impl PrefixHasher {
+    fn new(lengths: Vec<u64>) -> Self {
+        Self { lengths, digests: Vec::new(), context: Context::new(&SHA256), hashed_bytes: 0 }
+    }
+
+    fn with(mut self, mut chunk: &[u8]) -> Self {
+        while let Some(length) = self.lengths.get(self.digests.len()).copied() {
+            let (taken, rest) = chunk.split_at((length - self.hashed_bytes).min(chunk.len() as u64) as usize);
+            self.context.update(taken);
+            self.hashed_bytes += taken.len() as u64;
+            if self.hashed_bytes < length {
+                break;
+            }
+            let digest = self.context.clone().finish();
+            self.digests.push(Sha256(digest.as_ref().first_chunk().copied().unwrap_or_default()));
+            chunk = rest;
+        }
+        self
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_digests_of_beginnings_do_not_depend_on_the_chunks() {
+        let text = b"0123456789";
+        let expected =
+            [2, 3, 9].map(|end| Sha256(ring::digest::digest(&SHA256, &text[..end]).as_ref().try_into().unwrap()));
+        for size in 1..=text.len() {
+            let hasher = text.chunks(size).fold(PrefixHasher::new(vec![2, 3, 9]), PrefixHasher::with);
+            assert_eq!(hasher.digests, expected);
+        }
     }
 }

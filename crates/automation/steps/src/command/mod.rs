@@ -1,10 +1,12 @@
 //! The `command` step: runs a program from the commands folder, with the file's contents as its standard input.
 //!
 //! `process` runs the program, `group` kills it with everything that it started, `tail` keeps the end of its output, and `guard` stops it
-//! when the node cannot. Only the node file sets the folder, so an administrator who may edit routes can run only the programs in it.
+//! when the node cannot. `latch` keeps an incomplete input open.
+//! Only the node file sets the folder, so an administrator who may edit routes can run only the programs in it.
 
 mod group;
 mod guard;
+mod latch;
 mod process;
 mod tail;
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 use std::io;
-use std::os::fd::AsFd;
+use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::{ExitStatus, Stdio};
@@ -19,6 +19,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use super::group::ProcessGroup;
 use super::guard::{GuardedProgram, Limit};
+use super::latch::InputLatch;
 use super::tail::Tail;
 use crate::cpu::NICENESS;
 
@@ -65,7 +66,7 @@ pub(super) async fn run<E: Display>(
     invocation: &Invocation<'_>,
     input: impl Stream<Item = Result<Bytes, E>> + Unpin,
 ) -> io::Result<Run> {
-    let mut child = spawn(invocation)?;
+    let (mut child, latch) = spawn(invocation)?;
     // Declared before `group`, so that it is closed after the kill. Otherwise the program could mistake partial input for complete input.
     let mut stdin = child.stdin.take();
     // Declared after `child`, so that it is dropped first. The runtime reaps the killed child.
@@ -78,7 +79,8 @@ pub(super) async fn run<E: Display>(
         readers.spawn(tail.clone().follow(stdout));
         readers.spawn(tail.clone().follow(stderr));
     }
-    let running = guarded_while(guarded.as_ref(), feed_and_wait(&mut child, &mut stdin, input, guarded.as_ref()));
+    let running =
+        guarded_while(guarded.as_ref(), feed_and_wait(&mut child, &mut stdin, &latch, input, guarded.as_ref()));
     let ended = tokio::select! {
         biased;
         ended = running => Some(ended),
@@ -121,24 +123,30 @@ async fn guarded_while<T>(guarded: Option<&GuardedProgram<'_>>, running: impl Fu
     }
 }
 
-fn spawn(invocation: &Invocation<'_>) -> io::Result<Child> {
-    Command::new(invocation.program)
+fn spawn(invocation: &Invocation<'_>) -> io::Result<(Child, InputLatch)> {
+    let (reader, writer) = io::pipe()?;
+    let stdin = ChildStdin::from_std(OwnedFd::from(writer).into())?;
+    let mut command = Command::new(invocation.program);
+    command
         .args(invocation.arguments)
         .current_dir(invocation.directory)
         .env_clear()
         .envs(invocation.environment.iter().map(|(name, value)| (name, value)))
-        .stdin(Stdio::piped())
+        .stdin(reader)
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .process_group(0)
-        .kill_on_drop(true)
-        .spawn()
+        .kill_on_drop(true);
+    let (latch, mut child) = InputLatch::around(stdin.as_fd(), || command.spawn())?;
+    child.stdin = Some(stdin);
+    Ok((child, latch))
 }
 
 /// Feeds input to the program until it exits. An error means that the input ended prematurely.
 async fn feed_and_wait<E: Display>(
     child: &mut Child,
     stdin: &mut Option<ChildStdin>,
+    latch: &InputLatch,
     input: impl Stream<Item = Result<Bytes, E>> + Unpin,
     guarded: Option<&GuardedProgram<'_>>,
 ) -> Result<ExitStatus, FailureText> {
@@ -151,6 +159,7 @@ async fn feed_and_wait<E: Display>(
             status = child.wait() => return status.map_err(FailureText::of),
             fed = &mut feeding, if !is_fed => {
                 fed?;
+                latch.release().map_err(FailureText::of)?;
                 is_fed = true;
                 if let Some(guarded) = guarded {
                     guarded.end_input();
@@ -292,6 +301,16 @@ mod tests {
             assert_eq!(run.end, expected);
             assert!(!dir.path().join("whole").exists(), "{expected:?}");
         }
+    }
+
+    #[tokio::test]
+    async fn an_input_stays_open_without_the_node_and_its_guard() {
+        // A read that would have to wait fails, whereas the end of the input is a success.
+        let arguments = ["-c", "read line; dd iflag=nonblock count=1"].map(str::to_owned);
+        let (mut child, latch) = spawn(&shell(&arguments, LONG)).unwrap();
+        drop(latch);
+        child.stdin.take().unwrap().write_all(b"half\n").await.unwrap();
+        assert_eq!(child.wait_with_output().await.unwrap().status.code(), Some(1));
     }
 
     #[tokio::test]

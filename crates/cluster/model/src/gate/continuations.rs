@@ -54,9 +54,28 @@ impl GrowingFile<'_> {
             state.gate.has_records(beginning.transfer)
                 || crate::runs::reserved_by_others(state, account, path, beginning)
         };
-        beginning.is_imported()
-            || (!is_judged && is_scheduled())
+        (!is_judged && is_scheduled())
             || (self.is_passed_on() && !(is_judged && self.route.is_some_and(Route::has_guard)))
+    }
+
+    /// Like [`Self::has_unrecorded`], for the facts that count under any name. The file may get its final one later.
+    fn may_have_left(&self, state: &State, beginning: &FileRecord) -> bool {
+        let account = &self.upload.account;
+        let asks = state.parameters.asks_when_in_doubt();
+        let has_guard = all_routes_of(state, account).any(Route::has_guard);
+        if beginning.is_imported() {
+            return asks || has_guard;
+        }
+        // The records of a guarded beginning count by themselves, but only if a guard judges the longer file too.
+        if state.gate.is_guarded(beginning.transfer) && (has_guard || !asks) {
+            return false;
+        }
+        let is_scheduled = || {
+            state.gate.has_records(beginning.transfer)
+                || crate::runs::contents_selected_by_others(state, account).any(|blob| blob == beginning.blob)
+        };
+        state.gate.standings.get(&beginning.transfer).is_some_and(|row| row.has_unknown_deliveries)
+            || (asks && is_scheduled())
     }
 
     /// Records that the file overwrites another. If that one is unfinished, this may be the second try of the same upload.
@@ -85,14 +104,7 @@ impl GrowingFile<'_> {
         let FileStored { account, path, blob, .. } = self.upload;
         let standing = state.gate.standings.get(&beginning.transfer);
         let is_unfinished = standing.is_some_and(|row| row.next_block_due_ms.is_some());
-        // These facts count under any name, because the file may get its final one later.
-        let is_scheduled = || {
-            state.gate.has_records(beginning.transfer)
-                || crate::runs::contents_selected_by_others(state, account).any(|blob| blob == beginning.blob)
-        };
-        let asks = state.parameters.asks_when_in_doubt();
-        let has_left = !state.gate.is_guarded(beginning.transfer)
-            && (standing.is_some_and(|row| row.has_unknown_deliveries) || (asks && is_scheduled()));
+        let has_left = self.may_have_left(state, beginning);
         let is_repeated =
             !is_unfinished && (has_left || (self.needs_certainty(state) && self.has_unrecorded(state, beginning)));
         let repeated = is_repeated.then_some(beginning.transfer).or(standing.and_then(|row| row.continues));

@@ -1,6 +1,8 @@
 //! The deliveries that have happened. Those of a guarded file stay with its standing; those of other files only until a schedule's run
 //! has finished them, so that the run after a discarded one repeats none.
 
+use std::hash::{Hash, Hasher};
+
 use serde::{Deserialize, Serialize};
 
 use super::Gate;
@@ -23,7 +25,7 @@ pub(super) struct DeliveryKey {
 }
 
 /// All fields but `times` describe the last delivery.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct DeliveryRecord {
     /// Includes deliveries whose outcome has stayed unknown.
@@ -35,6 +37,18 @@ pub(super) struct DeliveryRecord {
     /// `None` while the run continues.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) end: Option<RunEnd>,
+    /// The step follows `on-failure`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) is_fallback: bool,
+}
+
+impl Hash for DeliveryRecord {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (self.times, self.run, self.step, &self.schedule, self.end).hash(hasher);
+        if self.is_fallback {
+            self.is_fallback.hash(hasher);
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

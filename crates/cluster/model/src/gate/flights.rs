@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Gate;
 use super::copies::{DeliveryKey, DeliveryRecord, RunEnd, ScheduledWork};
+use super::fallbacks::is_failure_step;
 use super::passage::{Departure, Passage, Recipient};
 use super::places::{SitePlace, note_version};
 use super::standing::{is_shared, track};
@@ -137,7 +138,8 @@ pub(super) fn begin_flight(state: &mut State, event: &EventRecord, key: FlightKe
 pub(super) fn land(state: &mut State, event: &EventRecord, key: FlightKey, end: Option<RunEnd>) {
     let flight = state.gate.flights.get(&key).filter(|flight| flight.stage == FlightStage::Begun).cloned();
     let Some(Flight { records, schedule, place, .. }) = flight else { return };
-    let record = DeliveryRecord { times: 1, run: event.run_id(), step: key.step, schedule, end };
+    let is_fallback = is_failure_step(event, key.step);
+    let record = DeliveryRecord { times: 1, run: event.run_id(), step: key.step, schedule, end, is_fallback };
     records.into_iter().for_each(|one| state.gate.add_delivery(one, record.clone()));
     state.gate.flights.remove(&key);
     let Some(place) = place else { return };
@@ -202,6 +204,10 @@ pub(crate) fn end_calls(state: &mut State, event: &EventRecord, reached: u32, en
         let Some(step @ (Step::Webhook(_) | Step::Command { .. })) = event.route.steps.get(key.step as usize) else {
             continue;
         };
+        // The failure steps settle nothing about the call that has failed, and a retry nothing about theirs.
+        if is_failure_step(event, key.step) != state.runs.run_failure(event.id).is_some() {
+            continue;
+        }
         if key.step < reached {
             land(state, event, key, None);
         } else if !step.is_idempotent() && !matches!(end, WorkEnd::OutcomeUnknown { .. }) {

@@ -95,14 +95,11 @@ impl<'a> Passage<'a> {
         };
         let run = state.queue.events().get(&event.run_id()).unwrap_or(event);
         let passage = Self { state, event, run, index, step, files, terms, scheduled_work: OnceCell::new() };
-        // Other failure steps report the failure or put the file aside, which must work for any file.
-        let is_fallback =
-            || passage.terms.is_some() || (step.kind() == "publish" && super::has_guarded_file(state, event));
-        (!passage.handles_failure() || is_fallback()).then_some(passage)
+        (!passage.is_exempt()).then_some(passage)
     }
 
     pub(super) fn handles_failure(&self) -> bool {
-        self.event.route.steps[..self.index as usize].contains(&Step::OnFailure)
+        super::fallbacks::is_failure_step(self.event, self.index)
     }
 
     /// The recipient of all files, unless only the step's command names it.

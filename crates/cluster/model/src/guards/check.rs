@@ -87,6 +87,9 @@ pub struct GuardCheck {
     /// The digests of the beginnings that [`beginnings_to_hash`](super::beginnings_to_hash) asks for, each with its file's position.
     #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
     pub beginnings: Vec<(u32, Sha256)>,
+    /// By position: the first 32 bits of each digest that [`prefixes_to_hash`](super::prefixes_to_hash) asks for.
+    #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
+    pub prefixes: Vec<(u32, Vec<u32>)>,
 }
 
 impl GuardCheck {
@@ -105,6 +108,6 @@ impl GuardCheck {
 impl Command {
     pub(crate) fn names_beginnings(&self) -> bool {
         let Self::Runs(ChangeRun(ChangeRun { change: RunChange::Guard(check), .. })) = self else { return false };
-        !check.beginnings.is_empty()
+        !check.beginnings.is_empty() || !check.prefixes.is_empty()
     }
 }

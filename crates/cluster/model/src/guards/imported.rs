@@ -91,6 +91,26 @@ fn uses_memory(state: &State, account: &AccountName, memory: &str) -> bool {
     })
 }
 
+/// The remark for a route that decrypts its files while imports count. An import is never decrypted, and each encryption differs.
+pub(super) fn blind_spot(state: &State, event: &EventRecord, check: &GuardCheck) -> Option<String> {
+    let decrypts = event.route.steps.iter().any(|step| step.kind() == "decrypt");
+    if !decrypts || !check.compares_files() || state.guards.imported.is_empty() {
+        return None;
+    }
+    let since_ms = state.clock_ms().saturating_sub(check.period_ms);
+    let has_imports = |account: &AccountName| {
+        state.migration.import_of(account).is_some_and(|row| {
+            row.open_at(since_ms).is_some() || row.last.as_ref().is_some_and(|last| last.ended_ms > since_ms)
+        })
+    };
+    // Finding the accounts of a shared memory would mean reading all routes.
+    let is_concerned = check.shared_memory.is_some()
+        || has_imports(&event.account)
+        || event.file().is_some_and(|file| has_imports(&state.owner_of(&event.account, file.path.as_str())));
+    is_concerned
+        .then(|| "imported files were not decrypted, so a repetition that was encrypted again can pass".to_owned())
+}
+
 /// The digest of the upload, which an earlier step may have decrypted or unpacked.
 fn uploaded_contents(event: &EventRecord) -> Option<Sha256> {
     event.file().filter(|file| file.length > 0).map(|file| file.sha256)

@@ -1,7 +1,7 @@
 //! Files fetched from sites. Each version is stored only once.
 
-use super::Runs;
-use super::run::{DOWNLOADS_MAX, FetchedFile, RemoteFate};
+use super::run::{DOWNLOADS_MAX, RemoteFate};
+use super::{FetchedFile, Runs};
 use crate::audit::shortened_to;
 use crate::command::EncodedCommand;
 use crate::files::{self, Numbering, WayIn};
@@ -64,7 +64,7 @@ pub(super) fn store_fetched(
     file: &EncodedCommand,
 ) -> Result<(), Rejection> {
     let Some((mut command, None)) = file.decode_file() else { return Err(Rejection::NestedCommand) };
-    let FileStored { account, path, blob, .. } = &mut command;
+    let FileStored { account, path, blob, sha256, .. } = &mut command;
     // The file is only certain to be new if the attempt that saw it started after the deletion.
     let is_sent_again = |row: &FetchedFile| {
         row.fate == RemoteFate::Deleted
@@ -74,10 +74,9 @@ pub(super) fn store_fetched(
         return Ok(());
     }
     state.runs.forget_deleted_files(version, state.header.clock_ms);
-    state
-        .runs
-        .fetched
-        .insert(key, FetchedFile { version, blob: *blob, fate: RemoteFate::Present, since_ms: state.header.clock_ms });
+    let checksum = crate::gate::is_active(state).then_some(*sha256);
+    let since_ms = state.header.clock_ms;
+    state.runs.fetched.insert(key, FetchedFile { version, blob: *blob, fate: RemoteFate::Present, since_ms, checksum });
     // The route is chosen by the name that the file has at its source.
     let (account, wanted) = (account.clone(), path.clone());
     let way = if event.route.passes_on() { WayIn::PassOn } else { WayIn::Fetch };

@@ -11,7 +11,7 @@ use crate::guards::{by_contents, guarded, judged};
 const DAY_MS: u64 = 86_400_000;
 const UNTIL_MS: u64 = CREATED_MS + 30 * DAY_MS;
 
-fn begin_import(account: &str) -> Command {
+pub(crate) fn begin_import(account: &str) -> Command {
     let sources = vec![(name(account), "/home/old".to_owned())];
     BeginImport { sources, site: None, by: "ada".to_owned(), now_ms: CREATED_MS }.into()
 }
@@ -29,7 +29,7 @@ fn sent(account: &str, file: &str, blob: u128, protocol: Protocol, condition: Pu
     store_file(None, Some(5000), Command::from(FileStored { protocol, condition, ..file }))
 }
 
-fn imported(account: &str, file: &str, blob: u128) -> Command {
+pub(crate) fn imported(account: &str, file: &str, blob: u128) -> Command {
     sent(account, file, blob, Protocol::Admin, PutCondition::Imported)
 }
 
@@ -339,4 +339,15 @@ fn the_upgrade_shows_earlier_imports_to_a_later_guard() {
     assert!(!guards::awaits_imports(&state, &by_contents()));
     let reason = judged(&mut state, ("a", "pay", 79), by_contents());
     assert!(reason.starts_with("pay has the same contents as 79 (imported"), "{reason}");
+}
+
+#[test]
+fn a_guard_after_decrypt_says_that_it_cannot_read_imports() {
+    let mut state = cluster(vec![action(ActionKind::Decrypt), action(ActionKind::Guard)]);
+    let id = crate::automation::arrives(&mut state, "pay.pgp", 1);
+    let event = state.queue.events().get(&id).unwrap().clone();
+    let warns = |state: &State| guards::blind_spots(state, &event, &by_contents()).concat().contains("encrypted again");
+    assert!(!warns(&state));
+    apply(&mut state, [begin_import("a"), imported("a", "old.pgp", 70)]);
+    assert!(warns(&state));
 }

@@ -89,14 +89,15 @@ impl Fetching<'_> {
         let Some(row) = self.row(file).filter(may_match) else {
             return Ok(Novelty::New { version, may_be_duplicate: false });
         };
-        let earlier = if row.version == sha256 { Some(sha256) } else { self.checksum_of(row.blob).await? };
+        let earlier = if row.version == sha256 { Some(sha256) } else { self.checksum_of(row).await? };
         if earlier == Some(sha256) {
             return Ok(Novelty::Stored { row, by_contents: version == sha256 });
         }
-        let may_be_duplicate = earlier.is_none() && may_have_version(session, file, row.version).await;
+        let may_be_duplicate = earlier.is_none();
         // If the site has dropped the file, this download is the only copy.
         if may_be_duplicate
             && !matches!(download.after, After::Gone)
+            && may_have_version(session, file, row.version).await
             && matches!(session.presence(file).await, Ok(Presence::Unchanged(_)))
         {
             return Ok(Novelty::Undecided);
@@ -199,8 +200,12 @@ impl Fetching<'_> {
         sources.find(&self.run.state(), hash(&file.path)).map_or(sources.own, |(source, _)| source)
     }
 
-    /// A route may have deleted the stored file, but the transfer log keeps its checksum for a while.
-    async fn checksum_of(&self, blob: BlobId) -> Result<Option<Sha256>, StepFailure> {
+    /// A row from before release 0.11 has no checksum. The stored file or the transfer log may still have it.
+    async fn checksum_of(&self, row: FetchedFile) -> Result<Option<Sha256>, StepFailure> {
+        if row.checksum.is_some() {
+            return Ok(row.checksum);
+        }
+        let blob = row.blob;
         let searching = self.run.computed(move |state, _| {
             let logged = || state.transfers.upload_of(blob).map(|row| row.sha256);
             Ok(state.contents.clear_digest(blob).map(|(_, sha256)| sha256).or_else(logged))

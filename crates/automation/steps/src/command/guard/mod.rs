@@ -6,12 +6,12 @@
 //! other program until a new deadline arrives, because the node may still have the lease. When the socket closes because the node is gone,
 //! the guard kills all programs.
 //!
-//! The guard also keeps each program's input open until the node has written all of it. Otherwise the death of the node would look like the
-//! end of the file.
+//! The guard also keeps each program's input open until the node has written all of it. This covers a program that closes the descriptors
+//! that it has inherited, and with them its latch.
 
 mod handle;
 mod process;
-mod socket;
+pub(super) mod socket;
 
 pub use handle::Guard;
 pub(crate) use handle::{GuardedProgram, Limit};

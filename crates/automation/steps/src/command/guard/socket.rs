@@ -14,7 +14,7 @@ const LINE_BYTES_MAX: usize = 64;
 /// The usual default holds only 278 messages. The kernel limits this request to `net.core.wmem_max`, and then doubles it.
 const SEND_BUFFER_BYTES: usize = 4 << 20;
 
-pub(super) fn pair() -> io::Result<(OwnedFd, OwnedFd)> {
+pub(crate) fn pair() -> io::Result<(OwnedFd, OwnedFd)> {
     let (node, guard) =
         socketpair(AddressFamily::UNIX, SocketType::SEQPACKET, SocketFlags::CLOEXEC | SocketFlags::NONBLOCK, None)?;
     sockopt::set_socket_send_buffer_size(&node, SEND_BUFFER_BYTES)?;
@@ -22,7 +22,7 @@ pub(super) fn pair() -> io::Result<(OwnedFd, OwnedFd)> {
 }
 
 /// The kernel keeps `pipe` open from this call on, even if the sender dies before the message is read.
-pub(super) fn send(socket: &OwnedFd, line: &str, pipe: Option<BorrowedFd<'_>>) -> io::Result<()> {
+pub(crate) fn send(socket: &OwnedFd, line: &str, pipe: Option<BorrowedFd<'_>>) -> io::Result<()> {
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
     let mut attached = SendAncillaryBuffer::new(&mut space);
     if pipe.is_some() && !attached.push(SendAncillaryMessage::ScmRights(pipe.as_slice())) {
@@ -33,7 +33,7 @@ pub(super) fn send(socket: &OwnedFd, line: &str, pipe: Option<BorrowedFd<'_>>) -
 }
 
 /// Returns `None` once the sender is gone.
-pub(super) fn receive(socket: &impl AsFd) -> io::Result<Option<(String, Option<OwnedFd>)>> {
+pub(crate) fn receive(socket: &impl AsFd) -> io::Result<Option<(String, Option<OwnedFd>)>> {
     let mut line = [0_u8; LINE_BYTES_MAX];
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
     let mut attached = RecvAncillaryBuffer::new(&mut space);

@@ -159,3 +159,45 @@ fn undelivered_files_do_not_displace_the_length_of_the_last_delivered_one() {
         [(0, 20), (0, 50), (0, 60), (0, 70)]
     );
 }
+
+#[test]
+fn a_truncated_file_is_a_twin_under_any_name_and_in_either_order() {
+    let whole = (900, vec![1, 2, 3]);
+    let truncated = (700, vec![1, 2]);
+    let other = (700, vec![1, 9]);
+    for (first, second, passes) in [(&whole, &truncated, false), (&truncated, &whole, false), (&whole, &other, true)] {
+        let mut state = cluster_that("ask", guarded_with(send()));
+        for (target, (length, prefixes), passes) in [("one", first, true), ("two", second, passes)] {
+            append_to(&mut state, target, *length, |_| PutCondition::Any);
+            let id = claimed(&mut state, 1, 1)[0];
+            let check = GuardCheck { prefixes: vec![(0, prefixes.clone())], ..crate::guards::by_contents() };
+            let files = state.runs.work_files(event(&state, id));
+            assert_eq!(guards::prefixes_to_hash(&state, &check, &files)[0].1.len(), prefixes.len());
+            change(&mut state, id, RunChange::Guard(Box::new(check)));
+            assert_eq!(deliver(&mut state, id), passes);
+        }
+    }
+}
+
+#[test]
+fn an_append_to_an_imported_file_is_held_under_any_name() {
+    use crate::migration::{begin_import, imported};
+    let mut state = cluster_that("ask", Vec::new());
+    apply(&mut state, [begin_import("a"), imported("a", "pay1", 70), rename("pay1", "pay1.part")]);
+    append_to(&mut state, "pay1.part", 10, PutCondition::Extends);
+    apply(&mut state, [rename("pay1.part", "pay1")]);
+    let id = batch(&mut state, send());
+    assert!(!deliver(&mut state, id));
+    assert!(reason(&state, id).starts_with("pay1 continues an imported file"));
+}
+
+#[test]
+fn an_append_to_a_delivered_file_is_held_although_its_guard_is_gone() {
+    let mut state = cluster_that("ask", guarded_with(send()));
+    let id = payment(&mut state, 1);
+    assert!(deliver(&mut state, id));
+    apply(&mut state, [route("a", "file.received", Vec::new())]);
+    append_to(&mut state, "pay1", 10, PutCondition::Extends);
+    let id = batch(&mut state, send());
+    assert!(!deliver(&mut state, id));
+}

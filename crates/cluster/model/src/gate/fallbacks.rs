@@ -1,0 +1,88 @@
+//! The steps after `on-failure`. A program, a webhook or another account there may report the failure or pay the file, and nothing tells
+//! which. A guarded file therefore reaches each of them once, but also if its checks have failed or its sender is stopped.
+
+use super::copies::{DeliveryKey, DeliveryRecord};
+use super::objection::Objection;
+use super::passage::Passage;
+use crate::ids::TransferId;
+use crate::queue::EventRecord;
+use crate::routes::Step;
+use crate::state::State;
+
+pub(super) fn is_failure_step(event: &EventRecord, step: u32) -> bool {
+    event.route.steps.iter().take(step as usize).any(|step| *step == Step::OnFailure)
+}
+
+/// Whether the worker skips a failure step, because an earlier failure of the run has done its work. The gate would hold the step.
+pub fn is_finished_fallback(state: &State, event: &EventRecord, step: u32) -> bool {
+    is_failure_step(event, step)
+        && Passage::of(state, event, step).is_some_and(|passage| passage.may_be_report() && passage.has_run_before())
+}
+
+impl Passage<'_> {
+    fn may_be_report(&self) -> bool {
+        self.handles_failure() && !matches!(self.step.kind(), "send" | "publish")
+    }
+
+    /// Whether this is a failure step that the gate neither judges nor records.
+    pub(super) fn is_exempt(&self) -> bool {
+        self.handles_failure()
+            && self.terms.is_none()
+            && (!super::has_guarded_file(self.state, self.event) || self.repeats_key() || self.is_quarantined())
+    }
+
+    /// Whether the worker marks a program as begun, but then skips it because a scanner has not released a file.
+    fn is_quarantined(&self) -> bool {
+        matches!(self.step, Step::Command { .. })
+            && self.files.iter().any(|one| self.state.contents.is_held(one.file.blob))
+    }
+
+    /// Whether the objection may be the very failure that the step reports.
+    pub(super) fn tolerates(&self, objection: &Objection) -> bool {
+        use Objection as O;
+        self.may_be_report()
+            && matches!(objection, O::Unchecked | O::Disabled { .. } | O::Removed { .. } | O::Expired { .. })
+    }
+
+    /// Whether a retry would bring the recipient a file that the failure steps have given it. A move leaves no second copy.
+    pub(super) fn follows_fallback(&self, record: &DeliveryRecord) -> bool {
+        // Two failure steps may share a recipient, but a corrected route may have the same step in another place.
+        let is_of_this_pass = || {
+            self.handles_failure()
+                && record.step <= self.index
+                && is_failure_step(self.event, record.step)
+                && self.event.route.steps[record.step as usize].passes_file_on()
+        };
+        record.is_fallback && self.step.kind() != "move" && !is_of_this_pass()
+    }
+
+    /// Whether the step repeats a call with its idempotency key. The key may change once a run has files of its own.
+    fn repeats_key(&self) -> bool {
+        matches!(self.step, Step::Webhook(_) | Step::Command { .. })
+            && self.step.is_idempotent()
+            && !self.state.runs.files().contains(&self.event.id)
+            && self.own_fallbacks(self.files[0].file.transfer).any(|(_, record)| record.step == self.index)
+    }
+
+    /// The deliveries that this run's failure steps have made to the step's recipient, or to any if only the command names it.
+    fn own_fallbacks(&self, file: TransferId) -> impl Iterator<Item = (&DeliveryKey, &DeliveryRecord)> {
+        let recipient = self.recipient();
+        let run = self.run.id;
+        self.state.gate.records_of(file).filter(move |(key, record)| {
+            record.is_fallback
+                && record.run == run
+                && record.end.is_none()
+                && recipient.as_ref().is_none_or(|own| *own == key.recipient)
+        })
+    }
+
+    /// The files may have other names by now, so the parts of each received file are counted.
+    fn has_run_before(&self) -> bool {
+        let mut files: Vec<_> = (0..self.files.len() as u32).flat_map(|position| self.transfers_at(position)).collect();
+        files.sort_unstable();
+        let is_delivered = |parts: &[TransferId]| {
+            self.own_fallbacks(parts[0]).filter(|(_, record)| record.step == self.index).count() >= parts.len()
+        };
+        !files.is_empty() && files.chunk_by(|one, next| one == next).all(is_delivered)
+    }
+}
