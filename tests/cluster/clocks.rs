@@ -106,6 +106,7 @@ async fn a_jump_of_days_waits_for_a_confirmation_and_can_be_taken_back() -> Resu
 
     confirm_clocks(&scene).await?;
     assert_eq!(scene.get(0, "alice", "done/kept").await?.0, StatusCode::NOT_FOUND);
+    assert_eq!(scene.get(0, "alice", "done/unconfirmed").await?.0, StatusCode::OK);
     scene.partner("bob", &STEPS).await?;
     assert_eq!(days_ahead(&scene, "bob", "confirmed").await?, 3);
 

@@ -1,7 +1,7 @@
 //! Tracks when a majority last confirmed this process's session. Pure. [`crate::ports::Fence`] explains how this time is used.
 
 use super::core::{PoolConfig, PoolCore};
-use crate::ports::{Now, View};
+use crate::ports::{Now, View, fence_open_ms};
 
 /// The interval between probes of the majority while there is work but no other write to the log.
 const ASK_EVERY_MS: u64 = 250;
@@ -88,6 +88,7 @@ impl PoolCore {
     pub fn keep_contact(&mut self, view: &View, fence_ms: u64, now: Now) -> FenceOrder {
         let config = self.config();
         self.contact.follow(view, &config);
+        let fence_ms = fence_open_ms(&view.state, fence_ms);
         let asks = !self.is_drained() && self.contact.begins_to_ask(now);
         let pause_ms = self.contact.ask_not_before_ms.saturating_sub(now.monotonic_ms);
         let is_paused = pause_ms > 0 && !self.contact.is_asking && self.contact.is_due(now);
@@ -110,6 +111,17 @@ mod tests {
 
     fn at(monotonic_ms: u64) -> Now {
         Now { unix_ms: 0, monotonic_ms }
+    }
+
+    #[test]
+    fn a_stall_closes_the_fence_only_if_another_node_could_take_over() {
+        let config = PoolConfig { node: NodeId(1), session: SessionId(1_000), steal_after_ms: 0 };
+        let alone = Cluster::new(1).view;
+        let mut pool = PoolCore::new(config, 1);
+        assert_eq!(pool.keep_contact(&alone, 1_500, at(0)).closes_ms, 0, "the session is not confirmed");
+        pool.on_contact(Some(&alone), 10_000);
+        assert!(pool.keep_contact(&alone, 1_500, at(600_000)).closes_ms > 600_000);
+        assert_eq!(pool.keep_contact(&Cluster::new(2).view, 1_500, at(600_000)).closes_ms, 11_500);
     }
 
     #[test]

@@ -239,8 +239,15 @@ impl Slot {
         let reason = job.failure.take().unwrap_or_else(|| "the worker was cut off".to_owned());
         let mut outcome = interrupted(&job.work, self.worker, &job.progress, reason, job.started_ms);
         if job.is_recalled && matches!(outcome.end, WorkEnd::Failed { .. }) {
-            // A recall is not the event's fault, so it does not count as an attempt.
-            outcome = WorkOutcome { steps: job.progress.ended(), end: WorkEnd::Returned };
+            // A recall is not the event's fault, so it does not count as a failure.
+            outcome.end = WorkEnd::Returned;
+            if job.progress.running().is_some()
+                && let Some(StepReport { step, result: StepResult::Failed { message }, .. }) = outcome.steps.last_mut()
+            {
+                let event = &job.work.event;
+                tracing::warn!(event = %event.id, account = %event.account, step = *step, reason = message.as_str(), "a step was interrupted");
+                message.insert_str(0, "interrupted: ");
+            }
         }
         job.result(self.worker, outcome)
     }

@@ -30,6 +30,8 @@ pub trait Clock: Send + Sync + 'static {
     fn machine_ms(&self) -> u64;
     /// Sets the cluster time, as determined by comparing the nodes' clocks.
     fn set_unix_ms(&self, unix_ms: u64);
+    /// Tells this node's steps whether the cluster time may be wrong.
+    fn set_in_doubt(&self, _is_in_doubt: bool) {}
     /// Monotonic milliseconds since an arbitrary point in this process.
     fn monotonic_ms(&self) -> u64;
 }
@@ -57,6 +59,10 @@ impl Clock for SystemClock {
 
     fn set_unix_ms(&self, unix_ms: u64) {
         flotilla_clock::set_now_ms(unix_ms);
+    }
+
+    fn set_in_doubt(&self, is_in_doubt: bool) {
+        flotilla_clock::set_in_doubt(is_in_doubt);
     }
 
     fn monotonic_ms(&self) -> u64 {

@@ -18,6 +18,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use flotilla_model::State;
 use tokio::sync::Notify;
 
 use super::clock::Clock;
@@ -27,10 +28,19 @@ use super::clock::Clock;
 const CLOSES_LATER_MS: u64 = 500;
 /// A margin for scheduling delays and clock drift.
 const MARGIN_MS: u64 = 250;
+/// A day outlasts any stall, and still fits every timer.
+const ALONE_MS: u64 = 86_400_000;
 
 /// How long a node keeps working after its last contact with a majority.
 pub fn closes_after_ms(connection_timeout_ms: u64) -> u64 {
     connection_timeout_ms + CLOSES_LATER_MS
+}
+
+/// How long a contact keeps the fence open: `usual_ms`, unless no other node could take the work over. A second node cannot join
+/// without this node's log.
+pub fn fence_open_ms(state: &State, usual_ms: u64) -> u64 {
+    let is_alone = state.members.len() == 1 + state.members.reserves().count();
+    if is_alone { ALONE_MS } else { usual_ms }
 }
 
 /// How long a node keeps its leases after its last possible contact.

@@ -3,8 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_model::Command;
-
 use super::core::{LOOK_EVERY_MS, Observed, TickerCore};
 use super::status::TickerStatus;
 use crate::failover::Heartbeats;
@@ -54,6 +52,7 @@ impl Supervised for TickerActor {
         let was_wrong = self.core.status().clock_error_ms.is_some();
         let tick_ms = self.core.on_look(&observed, self.ports.clock.machine_now());
         self.ports.clock.set_unix_ms(self.core.cluster_ms());
+        self.ports.clock.set_in_doubt(self.core.is_in_doubt());
         match self.core.status().clock_error_ms {
             Some(ahead_ms) if !was_wrong => {
                 tracing::error!(
@@ -67,7 +66,7 @@ impl Supervised for TickerActor {
         self.report_jump();
         if let Some(now_ms) = tick_ms {
             let log = Arc::clone(&self.ports.log);
-            let tick = vec![Command::Tick { now_ms }];
+            let tick = vec![self.core.command(now_ms)];
             ctx.offload(async move { log.propose_many(&tick).await }, |ticker, answer, _| {
                 let answer = answer.map(drop);
                 if let Err(error) = &answer {

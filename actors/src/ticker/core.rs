@@ -3,7 +3,7 @@
 //! A tick is a log entry, so an idle cluster should tick rarely, but retries and lease expiries should not be noticeably delayed. The state
 //! provides its next deadline, so the ticker can meet it exactly without writing anything earlier.
 
-use flotilla_model::{CLOCK_TOLERANCE_MS, State, queue};
+use flotilla_model::{CLOCK_TOLERANCE_MS, ClockDoubt, Command, Feature, State, queue};
 
 use super::status::TickerStatus;
 use super::time::{ClusterTime, clock_error_ms, jump_max_ms, time_for_log, time_of_majority};
@@ -35,6 +35,10 @@ pub struct Observed {
     pub voters: usize,
     /// `Cluster.maxClockJump`.
     pub jump_max_ms: u64,
+    /// `State::clock_doubt`.
+    pub recorded_doubt: Option<ClockDoubt>,
+    /// The cluster's formats can record a doubt.
+    pub records_doubts: bool,
 }
 
 impl Observed {
@@ -46,6 +50,8 @@ impl Observed {
             others_ms: beats.clocks_ms(),
             voters: raft.voters.len(),
             jump_max_ms: jump_max_ms(state),
+            recorded_doubt: state.clock_doubt(),
+            records_doubts: state.formats().has(Feature::SafeRecovery),
         }
     }
 }
@@ -66,11 +72,14 @@ pub struct TickerCore {
     paused_until_ms: u64,
     pause_ms: u64,
     time: ClusterTime,
+    doubt: Option<ClockDoubt>,
+    /// The log has yet to record that the doubt has begun or ended.
+    has_doubt_changed: bool,
     status: TickerStatus,
 }
 
 impl TickerCore {
-    /// Returns the time to propose, if a tick is needed. `now` comes from this machine's clock.
+    /// Returns the time for [`Self::command`], if a proposal is needed. `now` comes from this machine's clock.
     pub fn on_look(&mut self, observed: &Observed, now: Now) -> Option<u64> {
         let heard_ms = time_for_log(now.unix_ms, &observed.others_ms, observed.voters, observed.log_clock_ms);
         let trusted_ms = self.time.look(heard_ms, observed.log_clock_ms, observed.jump_max_ms, now.monotonic_ms);
@@ -79,6 +88,8 @@ impl TickerCore {
             .map(|clocks_ms| clocks_ms as i64 - self.time.unix_ms() as i64)
             .map(|ahead_ms| if ahead_ms.unsigned_abs() > CLOCK_TOLERANCE_MS { ahead_ms } else { 0 });
         self.status.clock_error_ms = clock_error_ms(now.unix_ms, &observed.others_ms);
+        self.doubt = self.doubt_at(heard_ms);
+        self.has_doubt_changed = observed.records_doubts && self.doubt != observed.recorded_doubt;
         self.status.is_ticking = observed.is_primary;
         self.status.next_deadline_ms = observed.next_deadline_ms;
         if !observed.is_primary {
@@ -91,6 +102,15 @@ impl TickerCore {
             return None;
         }
         let since_last_ms = self.last_monotonic_ms.map_or(u64::MAX, |last_ms| now.monotonic_ms.saturating_sub(last_ms));
+        if self.has_doubt_changed {
+            // No tick may overtake the end of a doubt, because it would expire the rows before they have moved.
+            if since_last_ms < LOOK_EVERY_MS {
+                return None;
+            }
+            self.is_proposing = true;
+            self.last_monotonic_ms = Some(now.monotonic_ms);
+            return Some(self.time.unix_ms());
+        }
         let clock_ms = trusted_ms?;
         let is_ahead = observed.log_clock_ms >= clock_ms.saturating_add(IDLE_EVERY_MS);
         let clock_ms = if is_ahead { slowed(observed.log_clock_ms, since_last_ms) } else { clock_ms };
@@ -109,6 +129,31 @@ impl TickerCore {
             self.swept_monotonic_ms = Some(now.monotonic_ms);
         }
         self.is_proposing.then_some(clock_ms)
+    }
+
+    fn doubt_at(&self, heard_ms: Option<u64>) -> Option<ClockDoubt> {
+        let is_ignoring = self.time.is_ignoring_clocks();
+        match heard_ms {
+            None => Some(ClockDoubt::Behind),
+            Some(heard_ms) if is_ignoring && heard_ms > self.time.unix_ms() => Some(ClockDoubt::Behind),
+            Some(_) => {
+                let are_clocks_behind = self.status.clocks_ahead_ms.is_some_and(i64::is_negative);
+                (is_ignoring || are_clocks_behind).then_some(ClockDoubt::Ahead)
+            }
+        }
+    }
+
+    /// The proposal for the time that the last check has returned.
+    pub fn command(&self, now_ms: u64) -> Command {
+        if self.has_doubt_changed {
+            Command::SetClockDoubt { doubt: self.doubt, now_ms }
+        } else {
+            Command::Tick { now_ms }
+        }
+    }
+
+    pub(super) fn is_in_doubt(&self) -> bool {
+        self.doubt.is_some()
     }
 
     /// Handles the result of the proposal. An unknown outcome counts as a failure, since an extra tick is harmless.

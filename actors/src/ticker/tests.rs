@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_model::Command;
+use flotilla_model::{ClockDoubt, Command};
 use flotilla_replicated_log::{MemoryLog, ProposalFault};
 
 use crate::failover::Heartbeats;
@@ -20,7 +20,7 @@ fn at(unix_ms: u64) -> Now {
 }
 
 fn primary(next_deadline_ms: Option<u64>, log_clock_ms: u64) -> Observed {
-    Observed { is_primary: true, next_deadline_ms, log_clock_ms, others_ms: Vec::new(), voters: 1, jump_max_ms: DAY_MS }
+    Observed { is_primary: true, next_deadline_ms, log_clock_ms, voters: 1, jump_max_ms: DAY_MS, ..Observed::default() }
 }
 
 #[test]
@@ -182,6 +182,26 @@ fn the_time_follows_a_short_outage_a_measured_one_and_a_confirmation() {
         a_minute_later(&mut core, before_ms, clock_ms, 0);
         assert_eq!(a_minute_later(&mut core, clock_ms + 60_000, clock_ms + 60_000, 60_000), clock_ms + 120_000);
         assert_eq!((core.cluster_ms(), core.status().is_ignoring_clocks), (clock_ms + 120_000, false));
+    }
+}
+
+#[test]
+fn the_beginning_and_the_end_of_a_doubt_are_proposed_before_any_tick() {
+    let log_ms = 100 * DAY_MS;
+    let behind = Some(ClockDoubt::Behind);
+    for (clock_ms, voters, recorded_doubt, expected, why) in [
+        (log_ms + 3 * DAY_MS, 1, None, Some(behind), "a long outage"),
+        (log_ms + 3 * DAY_MS, 1, behind, None, "a restart during the doubt"),
+        (log_ms + DAY_MS / 2, 1, None, None, "a short outage"),
+        (log_ms + DAY_MS / 2, 3, None, Some(behind), "the other clocks are unknown"),
+        (log_ms + DAY_MS / 2, 1, behind, Some(None), "the clock was corrected"),
+        (log_ms - DAY_MS / 2, 1, None, Some(Some(ClockDoubt::Ahead)), "the log is ahead"),
+    ] {
+        let mut core = TickerCore::default();
+        let observed = Observed { voters, recorded_doubt, records_doubts: true, ..primary(Some(0), log_ms) };
+        let now_ms = core.on_look(&observed, at(clock_ms)).unwrap();
+        let expected = expected.map_or(Command::Tick { now_ms }, |doubt| Command::SetClockDoubt { doubt, now_ms });
+        assert_eq!(core.command(now_ms), expected, "{why}");
     }
 }
 

@@ -63,7 +63,7 @@ impl ClusterTime {
         self.is_ignoring_clocks = log_clock_ms > 0 && heard_ms.is_some_and(|ms| ms.abs_diff(counted_ms) > jump_max_ms);
         // Counting from each new time of the log would lose the moment that the entry took to arrive.
         let paced_ms = own_ms.filter(|own_ms| own_ms.abs_diff(counted_ms) <= REST_MS).unwrap_or(counted_ms);
-        let trusted_ms = if self.is_ignoring_clocks { Some(paced_ms) } else { heard_ms };
+        let trusted_ms = if self.is_ignoring_clocks { Some(paced_ms.max(log_clock_ms)) } else { heard_ms };
         // Any time that the log has reached is in the past. One check interval is subtracted so that the log's own time does not push the
         // clock ahead before the next check; the real clocks could then never catch up.
         let unix_ms = trusted_ms.or(own_ms).unwrap_or(0).max(log_clock_ms.saturating_sub(LOOK_EVERY_MS));

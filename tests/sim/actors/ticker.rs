@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use flotilla_actors::ports::{Clock, ProposalError, RaftControl};
 use flotilla_actors::ticker::{Observed, TickerCore};
-use flotilla_model::Command;
 use futures::StreamExt;
 use tokio::time::interval;
 
@@ -31,7 +30,8 @@ pub(super) async fn run(process: Arc<Process>) {
         process.clock.set_unix_ms(core.cluster_ms());
         if let Some(now_ms) = tick_ms {
             let log = process.log.clone();
-            pending.push(Box::pin(async move { log.propose_many(&[Command::Tick { now_ms }]).await.map(drop) }));
+            let command = core.command(now_ms);
+            pending.push(Box::pin(async move { log.propose_many(&[command]).await.map(drop) }));
         }
     }
 }

@@ -102,6 +102,9 @@ async fn without_a_majority_repeatable_steps_are_interrupted_and_the_others_wait
 
     bench.log.cut_off(false);
     within(bench.gmp.status().wait_for(|status| status.busy == 2)).await;
+    let state = bench.log.view().state;
+    let mut reports = state.transfers.values().flat_map(|row| &row.steps);
+    assert!(reports.any(|report| format!("{:?}", report.result).contains("interrupted: this node lost contact")));
     bench.runner.gate.add_permits(1000);
     bench.completed(2).await;
     assert_eq!(*bench.runner.runs.lock(), [once, repeatable, repeatable]);

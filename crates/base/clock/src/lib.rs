@@ -12,7 +12,7 @@
 mod timestamps;
 
 use std::sync::LazyLock;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 pub use timestamps::{from_ms, from_us, to_ms, to_us};
@@ -52,6 +52,7 @@ fn micros(duration: Duration) -> u64 {
 }
 
 static CLUSTER: LazyLock<Clock> = LazyLock::new(Clock::new);
+static IS_IN_DOUBT: AtomicBool = AtomicBool::new(false);
 
 /// The cluster time in milliseconds since the Unix epoch. Falls back to this machine's time until the node has compared clocks, and in
 /// processes that are not nodes.
@@ -67,6 +68,16 @@ pub fn now() -> SystemTime {
 /// Sets the cluster time after a clock comparison.
 pub fn set_now_ms(now_ms: u64) {
     CLUSTER.set(now_ms);
+}
+
+/// Whether the last comparison has found that the cluster time may be wrong. Read this before the time.
+pub fn is_in_doubt() -> bool {
+    IS_IN_DOUBT.load(Ordering::Acquire)
+}
+
+/// Sets the result of [`is_in_doubt`]. Call this after [`set_now_ms`].
+pub fn set_in_doubt(is_in_doubt: bool) {
+    IS_IN_DOUBT.store(is_in_doubt, Ordering::Release);
 }
 
 /// This machine's time in milliseconds since the Unix epoch. Use it for comparisons with other clocks, and for certificates, which TLS

@@ -11,7 +11,8 @@ use crate::connection::connect;
 use crate::output::{Format, answer};
 use crate::standard_input;
 
-const FORWARD: &str = "Everything that expires in between is deleted, and cannot be brought back.";
+const FORWARD: &str = "Everything that expires in between is deleted, and cannot be brought back. \
+    Files that have arrived while the time was in doubt move forward with it.";
 const BACK: &str = "Files, transfers, retries and sessions with later dates move back with it, and schedules continue from then. \
     The audit log keeps its dates, and so do events that an application has delayed.";
 

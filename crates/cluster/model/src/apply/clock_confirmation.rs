@@ -48,6 +48,9 @@ impl State {
         let mut next = self.clone();
         let outcome = approvals::gated(&mut next, by, &operation, now_ms)?;
         if !matches!(outcome, Outcome::AwaitsApproval { .. }) {
+            if let Command::Tick { now_ms } = change {
+                next.end_clock_doubt(*now_ms);
+            }
             next.dispatch(change)?;
         }
         *self = next;

@@ -1,14 +1,16 @@
-//! Sets the log's time back after it has followed a wrong clock.
+//! Sets the log's time back after it has followed a wrong clock, or forward after it was in doubt.
 //!
-//! Rows from the time of the error are dated in the future. Left alone, they would keep schedules, retries and selections by age waiting
-//! until that date, and would look newer than an account that is created afterwards. So their times move back too.
+//! Rows from the time of the error have wrong dates. Future dates would keep schedules, retries and selections by age waiting, and would
+//! look newer than an account that is created afterwards. Past dates would end retention periods early. So the dates move with the time.
 //!
 //! Rows are compared with each other by their times, so all of them move in one command. That makes it the only command whose work grows
 //! with the state. Times that somebody has chosen, such as the expiry of an account, and the signed audit log stay as they are.
 
 use super::CLOCK_TOLERANCE_MS;
 use super::clock::REST_MS;
-use crate::files::{Entry, Walk};
+use super::clock_doubt::DoubtedPeriod;
+use crate::files::{self, Entry, Walk};
+use crate::formats::Feature;
 use crate::outcome::{Outcome, Rejection};
 use crate::queue::{EventRecord, EventState};
 use crate::state::State;
@@ -46,15 +48,40 @@ impl Correction {
         Self { from_ms, to_ms, floor_ms, has_room }
     }
 
+    pub(crate) fn is_forward(self) -> bool {
+        self.to_ms > self.from_ms
+    }
+
     /// Whether a timestamp is from the time of the error.
     pub(crate) fn covers(self, at_ms: u64) -> bool {
+        if self.is_forward() {
+            return at_ms > self.floor_ms && at_ms <= self.from_ms.saturating_add(REST_MS);
+        }
         let first_ms = if self.has_room { self.to_ms } else { self.floor_ms };
         at_ms > first_ms && at_ms <= self.from_ms.saturating_add(CLOCK_TOLERANCE_MS)
     }
 
     /// Moves a time that was computed from the wrong time, such as the end of a lease.
     pub(crate) fn shift(self, at_ms: &mut u64) {
-        *at_ms = at_ms.saturating_sub(self.from_ms - self.to_ms);
+        if !self.is_forward() {
+            *at_ms = at_ms.saturating_sub(self.from_ms - self.to_ms);
+        }
+        self.prolong(at_ms);
+    }
+
+    /// Moves the end of a period that may have begun during the error, but only forward.
+    pub(crate) fn prolong(self, until_ms: &mut u64) {
+        if self.is_forward() && *until_ms > self.floor_ms {
+            *until_ms = until_ms.saturating_add(self.to_ms - self.from_ms);
+        }
+    }
+
+    /// A cut-off is a time on the calendar, so it never moves forward. When the time is set back, a guard may have judged by the wrong
+    /// day, so the cut-off counts as missed.
+    pub(crate) fn end_cut_offs(self, cut_offs_ms: &mut [u64]) {
+        if !self.is_forward() {
+            cut_offs_ms.iter_mut().for_each(|at_ms| *at_ms = self.to_ms.min(*at_ms));
+        }
     }
 
     /// Moves a timestamp, if it is from the time of the error.
@@ -78,7 +105,16 @@ impl Correction {
 
     pub(crate) fn redate_event(self, event: &mut EventRecord) {
         // Before the first attempt, only an application can make an event without a file wait, and it may have meant that very time.
-        let is_own_delay = event.attempt > 0 || event.file().is_some();
+        let mut is_own_delay = event.attempt > 0 || event.file().is_some();
+        if self.is_forward() {
+            // A step that waits without a failure checks again, by the true time.
+            is_own_delay &= self.covers(event.created_ms) && (event.attempt == 0 || event.failures > 0);
+            if self.covers(event.created_ms)
+                && let Some(options) = &mut event.options
+            {
+                options.expires_ms.iter_mut().for_each(|at_ms| self.prolong(at_ms));
+            }
+        }
         self.redate(&mut event.created_ms);
         if event.site_wait().is_some() {
             event.change_site_wait(|wait| wait.iter_mut().for_each(|wait| self.redate(&mut wait.since_ms)));
@@ -121,7 +157,7 @@ impl Correction {
 }
 
 impl State {
-    /// A number that changes whenever the log's time is set back. Plans that rely on time moving forward must then be made again.
+    /// A number that changes whenever rows get new dates. Plans that rely on those dates must then be made again.
     pub fn clock_corrections(&self) -> u64 {
         self.parameters.effective(parameter_names::CLOCK_CORRECTION, None).map_or(0, |row| row.version)
     }
@@ -142,16 +178,29 @@ impl State {
             return Err(Rejection::ConditionFailed);
         }
         let correction = Correction::new(from_ms, from_ms - by_ms, self.compared_dates());
-        self.header.clock_ms = correction.to_ms;
-        self.redate_rows(correction);
+        self.parameters.unset_without_history(parameter_names::CLOCK_DOUBT);
+        self.correct_clock(correction);
+        Ok(Outcome::Done)
+    }
+
+    pub(super) fn set_clock_forward(&mut self, period: DoubtedPeriod, to_ms: u64) {
+        let from_ms = self.header.clock_ms;
+        let correction = Correction { from_ms, to_ms, floor_ms: period.after_ms, has_room: true };
+        self.queue.prolong_keys(to_ms - from_ms, period.after_ms);
+        files::prolong_expiries(self, correction, period.after_event);
+        self.correct_clock(correction);
+    }
+
+    fn correct_clock(&mut self, by: Correction) {
+        self.header.clock_ms = by.to_ms;
+        self.redate_rows(by);
         parameters::set_without_history(
             self,
             parameter_names::CLOCK_CORRECTION,
-            from_ms.to_string(),
+            by.from_ms.to_string(),
             "cluster",
-            correction.to_ms,
+            by.to_ms,
         );
-        Ok(Outcome::Done)
     }
 
     fn compared_dates(&self) -> impl Iterator<Item = u64> {
@@ -167,32 +216,79 @@ impl State {
             .chain(files.map(|file| file.arrived_ms))
     }
 
+    /// One match of the whole state, so that a new subject does not compile without an answer.
     fn redate_rows(&mut self, by: Correction) {
-        by.redate(&mut self.header.cluster.created_ms);
-        self.members.redate(by);
-        self.trust.redate(by);
-        self.parameters.redate(by);
-        self.partners.redate(by);
-        self.administrators.redate(by);
-        self.approvals.redate(by);
-        self.configuration.redate(by);
-        self.files.redate(by);
-        self.uploads.redate(by);
-        self.archive.redate(by);
-        self.contents.redate(by);
-        self.encryption.redate(by);
-        self.queue.redate(by);
-        self.routes.redate(by);
-        self.runs.redate(by);
-        self.gate.redate(by);
-        self.integrations.redate(by);
-        self.transfers.redate(by);
-        self.tracking.redate(by);
-        self.history.redate(by);
-        self.expectations.redate(by);
-        self.as2.redate(by);
-        self.reviews.redate(by);
-        self.migration.redate(by);
-        self.grants.redate(by);
+        let moves_all = self.formats().has(Feature::SafeRecovery);
+        let Self {
+            header,
+            members,
+            trust,
+            parameters,
+            partners,
+            administrators,
+            approvals,
+            configuration,
+            files,
+            uploads,
+            archive,
+            contents,
+            encryption,
+            queue,
+            routes,
+            runs,
+            gate,
+            integrations,
+            transfers,
+            tracking,
+            history,
+            expectations,
+            as2,
+            reviews,
+            migration,
+            grants,
+            guards,
+            // The rows are signed.
+            audit: _,
+            // Staged contents and parts may expire early. The command that needs them is then refused.
+            recovery: _,
+            backlog: _,
+            limits: _,
+            is_repaired: _,
+        } = self;
+        by.redate(&mut header.cluster.created_ms);
+        members.redate(by);
+        trust.redate(by);
+        parameters.redate(by);
+        partners.redate(by);
+        administrators.redate(by);
+        approvals.redate(by);
+        configuration.redate(by);
+        files.redate(by);
+        uploads.redate(by);
+        archive.redate(by);
+        contents.redate(by);
+        encryption.redate(by);
+        queue.redate(by);
+        routes.redate(by);
+        runs.redate(by);
+        gate.redate(by);
+        integrations.redate(by);
+        transfers.redate(by);
+        tracking.redate(by);
+        history.redate(by);
+        expectations.redate(by);
+        as2.redate(by);
+        reviews.redate(by);
+        migration.redate(by);
+        grants.redate(by);
+        if moves_all {
+            // The adoption reads the memory in the order of expiry, and would miss rows that move back.
+            if by.is_forward() || !gate.is_adopting() {
+                guards.redate(by);
+            }
+            as2.redate_inbox(by);
+            gate.end_cut_offs(by);
+            runs.end_cut_offs(by);
+        }
     }
 }

@@ -1,9 +1,10 @@
-//! Setting the log's time back after it has followed a clock that was 30 days ahead.
+//! Setting the log's time back after it has followed a clock that was 30 days ahead, and forward after an outage of 30 days.
 
 use flotilla_model::*;
 
 use crate::automation::{action, apply, arrives, change, cluster, names};
 use crate::common::*;
+use crate::guards::{by_contents, guarded, judged};
 
 const DAY_MS: u64 = 86_400_000;
 const ERROR_MS: u64 = 30 * DAY_MS;
@@ -12,8 +13,10 @@ const RIGHT_MS: u64 = CREATED_MS + 3_600_000;
 const WRONG_MS: u64 = RIGHT_MS + ERROR_MS;
 const SET_BACK: Command = Command::SetClockBack { now_ms: WRONG_MS, by_ms: ERROR_MS };
 
-pub(crate) fn samples() -> [Command; 1] {
-    [SET_BACK]
+const DOUBT: Command = Command::SetClockDoubt { doubt: Some(ClockDoubt::Behind), now_ms: CREATED_MS };
+
+pub(crate) fn samples() -> [Command; 2] {
+    [SET_BACK, DOUBT]
 }
 
 fn ahead(steps: Vec<Step>) -> State {
@@ -126,4 +129,87 @@ fn schedules_continue_and_commands_that_were_on_their_way_do_not_bring_the_error
     let next = fired(&state, RIGHT_MS + 1_000);
     apply(&mut state, [next, Command::Tick { now_ms: RIGHT_MS + 61_000 }, Command::Tick { now_ms: WRONG_MS }]);
     assert_eq!(state.clock_ms(), WRONG_MS, "the former time is an ordinary one again");
+}
+
+fn confirmation() -> Command {
+    attributed("password", &Command::Tick { now_ms: WRONG_MS })
+}
+
+fn keep_for_a_day(state: &mut State, event: EventId) {
+    let conclusion = Conclusion { originals: OriginalFate::Kept, results: None, keep_ms: Some(DAY_MS) };
+    change(state, event, RunChange::Conclude(conclusion));
+    ended(state, event, WorkEnd::Done);
+}
+
+#[test]
+fn periods_that_begin_during_a_doubt_keep_their_length() {
+    for end in [confirmation(), Command::SetClockDoubt { doubt: None, now_ms: WRONG_MS }] {
+        let mut state = cluster(vec![action(ActionKind::Afterwards)]);
+        let old = arrives(&mut state, "old", 1);
+        keep_for_a_day(&mut state, old);
+        let pending = arrives(&mut state, "pending", 2);
+        apply(&mut state, [DOUBT]);
+        keep_for_a_day(&mut state, pending);
+        let new = arrives(&mut state, "new", 3);
+        keep_for_a_day(&mut state, new);
+        apply(&mut state, [DOUBT, end, stored_at("b", "under-way", 4, CREATED_MS + 5)]);
+        assert_eq!(state.clock_doubt(), None);
+        assert_eq!(state.file(&name("b"), &path("under-way")).unwrap().arrived_ms, WRONG_MS);
+        passes(&mut state, DAY_MS - 1);
+        assert_eq!(names(&state, "a"), ["new", "pending"]);
+        passes(&mut state, 1);
+        assert!(names(&state, "a").is_empty());
+    }
+}
+
+#[test]
+fn no_file_expires_while_the_time_may_be_ahead() {
+    let mut state = cluster(vec![action(ActionKind::Afterwards)]);
+    let kept = arrives(&mut state, "kept", 1);
+    keep_for_a_day(&mut state, kept);
+    apply(&mut state, [Command::SetClockDoubt { doubt: Some(ClockDoubt::Ahead), now_ms: CREATED_MS }]);
+    passes(&mut state, 2 * DAY_MS);
+    assert_eq!(names(&state, "a"), ["kept"]);
+}
+
+#[test]
+fn the_memory_of_guards_moves_in_both_directions() {
+    for (error, correction) in [(DOUBT, confirmation()), (Command::Tick { now_ms: WRONG_MS }, SET_BACK)] {
+        let mut state = guarded();
+        apply(&mut state, [error]);
+        assert_eq!(judged(&mut state, ("a", "pay", 7), by_contents()), "");
+        apply(&mut state, [correction]);
+        passes(&mut state, DAY_MS - 1);
+        assert_ne!(judged(&mut state.clone(), ("a", "again", 7), by_contents()), "");
+        passes(&mut state, 1);
+        assert_eq!(state.guards.usage().files, 0);
+    }
+}
+
+#[test]
+fn a_cut_off_is_judged_only_by_a_time_that_is_not_in_doubt() {
+    let send = Step::Action { kind: ActionKind::Send, settings: r#"{"site":"site"}"#.to_owned() };
+    let mut state = ahead(vec![action(ActionKind::Guard), send]);
+    let event = arrives(&mut state, "pay", 1);
+    let check = GuardCheck { cut_off_ms: Some(WRONG_MS + 3_600_000), ..by_contents() };
+    change(&mut state, event, RunChange::Guard(Box::new(check)));
+    let end = |now_ms| Command::SetClockDoubt { doubt: None, now_ms };
+    for (next, is_closed) in [(DOUBT, true), (end(WRONG_MS), false), (end(WRONG_MS + DAY_MS), true), (SET_BACK, true)] {
+        let mut state = state.clone();
+        apply(&mut state, [DOUBT, next.clone()]);
+        let row = state.queue.events().get(&event).unwrap();
+        assert_eq!(flotilla_model::gate::is_closed(&state, row, 1, state.clock_ms()), is_closed, "{next:?}");
+    }
+}
+
+#[test]
+fn a_failure_moves_to_the_month_of_its_new_date() {
+    let mut state = cluster(vec![Step::CHECKSUM]);
+    apply(&mut state, [DOUBT]);
+    let event = arrives(&mut state, "bad", 1);
+    ended(&mut state, event, WorkEnd::Failed { reason: "bad".to_owned(), retryable: false });
+    let now_ms = CREATED_MS + 40 * DAY_MS;
+    apply(&mut state, [Command::SetClockDoubt { doubt: None, now_ms }]);
+    let failed = |at_ms| state.transfers.monthly_figures(&name("a"), Month::containing(at_ms)).failed.files;
+    assert_eq!([CREATED_MS, now_ms].map(failed), [0, 1]);
 }

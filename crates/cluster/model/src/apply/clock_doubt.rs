@@ -1,0 +1,96 @@
+//! The period in which the log's time may be wrong. The log records its beginning, so that it outlasts restarts, and so that the rows of
+//! this period can move to the true time afterwards.
+
+use serde::{Deserialize, Serialize};
+
+use super::CLOCK_TOLERANCE_MS;
+use super::clock::REST_MS;
+use crate::ids::EventId;
+use crate::outcome::{Outcome, Rejection};
+use crate::parameter_names::{CLOCK_CORRECTION, CLOCK_DOUBT};
+use crate::parameters;
+use crate::state::State;
+
+/// How the log's time is wrong, if the nodes' clocks are right. Persisted: variants are only added, at the end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ClockDoubt {
+    Behind,
+    Ahead,
+}
+
+impl ClockDoubt {
+    /// The reason that a file with a cut-off shows meanwhile.
+    pub const WAIT_REASON: &str =
+        "waiting to check the cut-off, because the cluster's time is in doubt: see 'flotilla clock show'";
+}
+
+#[derive(Clone, Copy, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct DoubtedPeriod {
+    doubt: ClockDoubt,
+    /// The last time and the last event before the period.
+    pub(super) after_ms: u64,
+    pub(super) after_event: EventId,
+}
+
+impl State {
+    /// `None` while the log's time agrees with the nodes' clocks.
+    pub fn clock_doubt(&self) -> Option<ClockDoubt> {
+        self.doubted_period().map(|period| period.doubt)
+    }
+
+    /// Whether retention periods may seem to be over before they are.
+    pub(crate) fn may_clock_be_ahead(&self) -> bool {
+        self.clock_doubt() == Some(ClockDoubt::Ahead)
+    }
+
+    pub(super) fn doubted_period(&self) -> Option<DoubtedPeriod> {
+        serde_json::from_str(&self.parameters.effective(CLOCK_DOUBT, None)?.value).ok()
+    }
+
+    pub(super) fn set_clock_doubt(&mut self, doubt: Option<ClockDoubt>, now_ms: u64) -> Result<Outcome, Rejection> {
+        match doubt {
+            Some(doubt) => self.begin_clock_doubt(doubt),
+            None => self.end_clock_doubt(now_ms),
+        }
+        Ok(Outcome::Done)
+    }
+
+    fn begin_clock_doubt(&mut self, doubt: ClockDoubt) {
+        let period = match self.doubted_period() {
+            Some(period) => DoubtedPeriod { doubt, ..period },
+            None => DoubtedPeriod { doubt, after_ms: self.clock_ms(), after_event: EventId(self.header.last_event) },
+        };
+        self.advance_clock(period.after_ms.saturating_add(1));
+        let changed_ms = self.clock_ms();
+        // Encoding cannot fail: the row has only numbers and a name.
+        let value = serde_json::to_string(&period).unwrap_or_default();
+        parameters::set_without_history(self, CLOCK_DOUBT, value, "cluster", changed_ms);
+    }
+
+    /// If the true time `now_ms` is later than the log's, the rows of the period move forward.
+    pub(super) fn end_clock_doubt(&mut self, now_ms: u64) {
+        let Some(period) = self.doubted_period() else { return };
+        if self.predates_correction(now_ms) {
+            return;
+        }
+        self.parameters.unset_without_history(CLOCK_DOUBT);
+        if now_ms > self.clock_ms().saturating_add(CLOCK_TOLERANCE_MS) {
+            self.set_clock_forward(period, now_ms);
+        }
+    }
+
+    /// Whether a command was dated just before a doubt began, or just before the time was set forward. A row with that date would
+    /// miss the correction, and expire early.
+    pub(crate) fn misses_correction(&self, now_ms: u64) -> bool {
+        if now_ms >= self.clock_ms() {
+            return false;
+        }
+        let was_set_forward = self.parameters.effective(CLOCK_CORRECTION, None).is_some_and(|row| {
+            let is_former = |from_ms: u64| from_ms < row.changed_ms && now_ms <= from_ms.saturating_add(REST_MS);
+            row.value.parse().is_ok_and(is_former)
+        });
+        was_set_forward || self.doubted_period().is_some_and(|period| now_ms <= period.after_ms)
+    }
+}
