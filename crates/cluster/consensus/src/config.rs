@@ -42,6 +42,8 @@ pub struct Config {
     pub snapshot_piece_bytes: u64,
     /// Whether proposals wait while the cluster's formats are outdated. Only tests run in such formats.
     pub needs_raised_formats: bool,
+    /// Whether proposals and linearizable reads wait for [`crate::Consensus::propose_recovery`] after a start from copies.
+    pub needs_recovery: bool,
     /// The registry to which Raft's background loops report their restarts.
     pub loops: Loops,
 }
@@ -66,6 +68,7 @@ impl Config {
             kept_bytes: 4 << 30,
             snapshot_piece_bytes: 1 << 20,
             needs_raised_formats: false,
+            needs_recovery: false,
             loops: Loops::default(),
         }
     }

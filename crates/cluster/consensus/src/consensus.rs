@@ -28,7 +28,7 @@ use crate::pending_losses::PendingLosses;
 use crate::propose::{Applied, ForwardServer, ProposeError, Proposer};
 use crate::read::{self, ReadCounts, ReadError};
 use crate::replace::ReplaceError;
-use crate::restored::{Divergence, Situation, VotingRight};
+use crate::restored::{Divergence, RecoveryGate, Situation, VotingRight};
 use crate::state_machine::PublishedState;
 use crate::status::{self, RoleWatch, Status, StatusWatch};
 use crate::term_check;
@@ -60,6 +60,7 @@ pub(crate) struct Inner {
     pub(crate) losses: PendingLosses,
     pub(crate) reads: Mutex<ReadCounts>,
     pub(crate) right: Arc<VotingRight>,
+    pub(crate) gate: RecoveryGate,
     pub(crate) divergence: Arc<Divergence>,
     pub(crate) published: Arc<PublishedState>,
     pub(crate) proposer: Proposer,
@@ -116,7 +117,7 @@ impl Consensus {
             self.inner.reads.lock().by_terms += 1;
             Some(view)
         });
-        match timeout(TERM_CHECK_PATIENCE.min(patience), &mut by_terms).await {
+        let view = match timeout(TERM_CHECK_PATIENCE.min(patience), &mut by_terms).await {
             Ok(Some(view)) => Ok(view),
             Ok(None) => self.view_by_heartbeats(deadline).await,
             Err(_slow) => tokio::select! {
@@ -124,7 +125,8 @@ impl Consensus {
                 Some(view) = by_terms => Ok(view),
                 view = self.view_by_heartbeats(deadline) => view,
             },
-        }
+        }?;
+        self.inner.gate.pass(view, deadline).await
     }
 
     /// A linearizable read for which the primary itself has contacted a majority. The [`ContactAges`] of the nodes then show it.

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use flotilla_model::{NodeId, State};
 
 use crate::disk::Disk;
+use crate::log::ProgressMark;
 use crate::payloads::PayloadStore;
 use crate::restored;
 use crate::snapshot::{SnapshotError, SnapshotStore};
@@ -48,5 +49,5 @@ pub fn begin_with_state(
     let (snapshots, _) = SnapshotStore::open(Arc::clone(disk), &PayloadStore::new(Arc::clone(disk)))?;
     snapshots.build(&meta, state)?;
     // Without this record, the node would mistake the directory for a copy.
-    Ok(restored::record(disk.as_ref())?)
+    Ok(restored::record(disk.as_ref(), &ProgressMark::default())?)
 }

@@ -3,6 +3,7 @@
 use std::future::Future;
 use std::sync::Arc;
 
+use flotilla_model::NodeId;
 use futures::future::{BoxFuture, join};
 use openraft::ConfigError;
 use openraft::errors::{Fatal, RaftError};
@@ -23,11 +24,13 @@ use crate::network::{PeerClients, RaftServer, TermGuard};
 use crate::payloads::PayloadStore;
 use crate::propose::{Dispatcher, ForwardServer, Proposer};
 use crate::purge::purge_behind_snapshots;
-use crate::restored::{self, Divergence, DivergenceDetector, Rejoin, VotingRight, confirm_divergence};
+use crate::restored::{
+    self, Completeness, Divergence, DivergenceDetector, RecoveryGate, Rejoin, VotingRight, confirm_divergence,
+};
 use crate::snapshot::{SnapshotError, SnapshotStore};
 use crate::state_machine::StateMachine;
 use crate::transport::Transport;
-use crate::types::{Raft, TypeConfig};
+use crate::types::{Raft, TypeConfig, term_of};
 
 /// Why a node could not start. Nothing was changed on disk, except that a torn write may have been discarded.
 #[derive(Debug, thiserror::Error)]
@@ -55,6 +58,12 @@ pub enum StartError {
         /// Last entry in the snapshot, if there is one.
         snapshot: Option<u64>,
     },
+    /// The log is gone, and the snapshot names no other voter that could have it.
+    #[error(
+        "the files raft/log-* are missing, and with them all changes since the last snapshot; put them back, let the \
+         node join again if its cluster has other nodes, or use 'flotilla recover' or a backup"
+    )]
+    LogMissing,
     /// The data directory cannot be used.
     #[error("the data folder cannot be used")]
     Io(#[from] std::io::Error),
@@ -73,7 +82,7 @@ impl StartError {
             Self::Log(error) => !matches!(error, LogError::Io { .. }),
             Self::Snapshot(error) => error.is_damage(),
             // Raft reads the log and the snapshot, and checks them against each other.
-            Self::SnapshotMissing { .. } | Self::Raft { .. } => true,
+            Self::SnapshotMissing { .. } | Self::LogMissing | Self::Raft { .. } => true,
             Self::Config { .. } | Self::Io(_) => false,
         }
     }
@@ -85,10 +94,16 @@ struct Storage {
     machine: Machine,
     /// Whether this is the original directory rather than a copy.
     is_in_place: bool,
+    /// Whether there is an entry or a snapshot.
+    had_log: bool,
 }
 
-fn open_storage(disk: Arc<dyn Disk>, settings: LogSettings, payloads: &PayloadStore) -> Result<Storage, StartError> {
-    let is_in_place = restored::is_in_place(disk.as_ref())?;
+fn open_storage(
+    node: NodeId,
+    disk: Arc<dyn Disk>,
+    settings: LogSettings,
+    payloads: &PayloadStore,
+) -> Result<Storage, StartError> {
     let open_log = || LogStore::open(Arc::clone(&disk), settings);
     let open_snapshots = || SnapshotStore::open(Arc::clone(&disk), payloads);
     let (opened_log, opened_snapshots) = match disk.pace() {
@@ -107,16 +122,42 @@ fn open_storage(disk: Arc<dyn Disk>, settings: LogSettings, payloads: &PayloadSt
         tracing::warn!(cut_bytes, "dropped the remains of a torn write; it was never acknowledged");
     }
     let snapshot = machine.applied().map(|id| id.index);
-    match log.purged_index() {
-        Some(purged) if Some(purged) > snapshot => Err(StartError::SnapshotMissing { purged, snapshot }),
-        _ => {
-            // If there is no room for a new file, the existing one remains valid.
-            if is_in_place && let Err(error) = restored::record(disk.as_ref()) {
+    if let Some(purged) = log.purged_index().filter(|purged| Some(*purged) > snapshot) {
+        return Err(StartError::SnapshotMissing { purged, snapshot });
+    }
+    let is_in_place = check_origin(node, disk.as_ref(), &log, &machine)?;
+    let had_log = log.reader().last_log_id().is_some() || snapshot.is_some();
+    Ok(Storage { log, snapshots, machine, is_in_place, had_log })
+}
+
+/// Returns whether the directory holds all that the node has acknowledged, and stores the result for the next start.
+fn check_origin(node: NodeId, disk: &dyn Disk, log: &LogStore, machine: &Machine) -> Result<bool, StartError> {
+    let snapshot_term = machine.applied().map(|id| term_of(&id));
+    match restored::inspect(disk, log.found, snapshot_term, log.progress())? {
+        Completeness::Complete => {
+            // If there is no room for new files, the existing ones remain valid.
+            if let Err(error) = restored::record(disk, log.progress()) {
                 tracing::warn!(%error, "cannot renew the marker of the data folder");
             }
-            Ok(Storage { log, snapshots, machine, is_in_place })
+            return Ok(true);
         }
+        Completeness::LogMissing if machine.membership().voter_ids().eq([node.0]) => {
+            return Err(StartError::LogMissing);
+        }
+        Completeness::LogMissing => tracing::error!(
+            "the files raft/log-* are missing: the node waits for a primary; if it is the only node, restore a backup"
+        ),
+        Completeness::Unknown => {}
     }
+    restored::revoke(disk)?;
+    Ok(false)
+}
+
+async fn load_storage(config: &Config, disk: &Arc<dyn Disk>, payloads: PayloadStore) -> Result<Storage, StartError> {
+    let settings = LogSettings { segment_bytes: config.segment_bytes, cache_bytes: config.cache_bytes };
+    let node = config.node;
+    let opened_disk = Arc::clone(disk);
+    run_blocking(disk.as_ref(), move || Ok(open_storage(node, opened_disk, settings, &payloads))).await?
 }
 
 impl Consensus {
@@ -124,19 +165,17 @@ impl Consensus {
     /// primary sends it the log.
     pub async fn start(config: Config, disk: Arc<dyn Disk>, transport: Arc<dyn Transport>) -> Result<Self, StartError> {
         let raft_config = config.raft().map_err(|error| StartError::Config { reason: error.to_string() })?;
-        let settings = LogSettings { segment_bytes: config.segment_bytes, cache_bytes: config.cache_bytes };
-        let opened_disk = Arc::clone(&disk);
         let payloads = PayloadStore::new(Arc::clone(&disk));
-        let opened_payloads = payloads.clone();
-        let open = move || Ok(open_storage(opened_disk, settings, &opened_payloads));
-        let storage = run_blocking(disk.as_ref(), open).await??;
+        let storage = load_storage(&config, &disk, payloads.clone()).await?;
         let state_machine =
             StateMachine::new(storage.machine, storage.log.reader(), storage.snapshots, payloads.clone());
         let published = state_machine.published();
         let awaited = Arc::new(CommitWaiters::default());
         let reader = storage.log.reader();
         let terms = TermGuard(reader.clone());
-        let had_log = reader.last_log_id().is_some();
+        let gate =
+            RecoveryGate { is_enabled: config.needs_recovery, log: reader.clone(), published: Arc::clone(&published) };
+        let had_log = storage.had_log;
         let right = Arc::new(if storage.is_in_place { VotingRight::full() } else { VotingRight::suspended(!had_log) });
         let (times, closed) = (Arc::new(ContactTimes::new()), CancellationToken::new());
         let clients = PeerClients {
@@ -160,6 +199,7 @@ impl Consensus {
             DivergenceDetector { log: reader, published: Arc::clone(&published), divergence: Arc::clone(&divergence) };
         let dispatcher = Dispatcher {
             node: config.node,
+            gate: gate.clone(),
             raft: raft.clone(),
             transport: Arc::clone(&transport),
             published: Arc::clone(&published),
@@ -168,7 +208,8 @@ impl Consensus {
         let (heard, votes) = (Arc::clone(&contact), Arc::clone(&right));
         let inner = Inner {
             raft_server: RaftServer::new(raft.clone(), disk.clone(), payloads.clone(), heard, terms, votes, history),
-            forward_server: ForwardServer::new(raft.clone(), config.propose_timeout(), Arc::clone(&awaited)),
+            forward_server: ForwardServer::new(raft.clone(), config.propose_timeout(), awaited.clone(), gate.clone()),
+            gate,
             awaited,
             log: storage.log,
             payloads,
@@ -245,6 +286,7 @@ fn start_rejoin(inner: &Inner, disk: Arc<dyn Disk>, had_log: bool) {
         node: inner.config.node,
         raft: inner.raft.clone(),
         log: inner.log.reader(),
+        store: inner.log.clone(),
         published: Arc::clone(&inner.published),
         transport: Arc::clone(&inner.transport),
         disk,

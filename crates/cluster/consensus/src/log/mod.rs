@@ -7,6 +7,7 @@
 //! | `blocks`, `spare_segment` | the tail of the current file, and preparing the next file |
 //! | `recovery`, `torn_write`, `sectors` | startup: truncating a torn tail, rejecting a damaged log |
 //! | `index`, `reader`, `store`, `shared` | the interface to openraft, and the state shared with the writer |
+//! | `progress` | a file name that reveals an older copy of the log |
 //! | `fuzzing` | entry points for the fuzz targets |
 //!
 //! Not here: snapshots and the state machine.
@@ -17,6 +18,7 @@ mod frame;
 pub mod fuzzing;
 mod index;
 mod operation;
+mod progress;
 mod reader;
 mod record;
 mod recovery;
@@ -33,6 +35,7 @@ mod writer_task;
 mod tests;
 
 pub use error::LogError;
+pub(crate) use progress::ProgressMark;
 pub(crate) use reader::{LogReader, PayloadLocation};
 pub(crate) use recovery::offline_log::StoredLog;
-pub(crate) use store::{LogSettings, LogStore};
+pub(crate) use store::{FoundLog, LogSettings, LogStore};

@@ -6,11 +6,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::{Mutex, MutexGuard};
 
 use super::index::Index;
+use super::progress::ProgressMark;
 
 pub(super) struct Shared {
     index: Mutex<Index>,
     failure: Mutex<Option<(io::ErrorKind, String)>>,
     syncs: AtomicU64,
+    pub(super) progress: ProgressMark,
     last_stale_index: Mutex<Option<u64>>,
 }
 
@@ -20,6 +22,7 @@ impl Shared {
             index: Mutex::new(index),
             failure: Mutex::new(None),
             syncs: AtomicU64::new(0),
+            progress: ProgressMark::default(),
             last_stale_index: Mutex::new(None),
         }
     }

@@ -14,7 +14,7 @@ use super::recovery::recover;
 use super::shared::Shared;
 use super::writer::Writer;
 use super::writer_task::{QUEUE_OPERATIONS, WriterTask};
-use super::{LogError, LogReader};
+use super::{LogError, LogReader, ProgressMark};
 use crate::disk::Disk;
 use crate::types::{Entry, LogId, TypeConfig, Vote};
 
@@ -27,9 +27,19 @@ pub(crate) struct LogSettings {
     pub(crate) cache_bytes: usize,
 }
 
+/// The extent of the log at startup.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct FoundLog {
+    /// The number of frames that were ever written, including purged ones.
+    pub(crate) frames: u64,
+    /// Whether nothing was written after the last clean stop.
+    pub(crate) was_closed: bool,
+}
+
 /// A cloneable handle to the log. The writer exits when the last handle is dropped.
 #[derive(Clone)]
 pub(crate) struct LogStore {
+    pub(crate) found: FoundLog,
     shared: Arc<Shared>,
     queue: mpsc::Sender<Request>,
     pump: Arc<Mutex<Option<WriterTask>>>,
@@ -40,16 +50,22 @@ impl LogStore {
     pub(crate) fn open(disk: Arc<dyn Disk>, settings: LogSettings) -> Result<(Self, u64), LogError> {
         let mut recovered = recover(disk.as_ref(), Index::new(settings.cache_bytes), settings.segment_bytes)?;
         let cut_bytes = recovered.cut_bytes;
+        let closed_frames = recovered.manifest.map_or(0, |manifest| manifest.frames);
+        let found = FoundLog { frames: recovered.next_frame, was_closed: closed_frames == recovered.next_frame };
         let shared = Arc::new(Shared::new(std::mem::take(&mut recovered.index)));
         let writer = Writer::new(Arc::clone(&disk), Arc::clone(&shared), recovered, settings.segment_bytes);
         let (queue, receiver) = mpsc::channel(QUEUE_OPERATIONS);
         let pump = WriterTask::start(disk.as_ref(), writer, receiver)
             .map_err(LogError::io("start the writer of", "the log"))?;
-        Ok((Self { shared, queue, pump: Arc::new(Mutex::new(Some(pump))) }, cut_bytes))
+        Ok((Self { found, shared, queue, pump: Arc::new(Mutex::new(Some(pump))) }, cut_bytes))
     }
 
     pub(crate) fn reader(&self) -> LogReader {
         LogReader::new(Arc::clone(&self.shared))
+    }
+
+    pub(crate) fn progress(&self) -> &ProgressMark {
+        &self.shared.progress
     }
 
     /// Why the log can no longer be written, if it has failed.

@@ -207,6 +207,7 @@ impl Writer {
             write_end(self.disk.as_ref(), end)?;
             self.manifest = Some(end);
         }
+        self.shared.progress.advance(self.disk.as_ref(), self.next_frame);
         Ok(())
     }
 

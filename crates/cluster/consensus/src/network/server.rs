@@ -104,8 +104,12 @@ impl RaftServer {
                 Received::Wanted(offset) => SnapshotProgress::Wanted(offset),
                 Received::Complete(file) => {
                     let read = file.read_sharing(&payloads, &view.state);
-                    let (meta, _) = read.map_err(|error| std::io::Error::other(error.reason()))?;
-                    SnapshotProgress::Complete(meta, file)
+                    let (meta, state) = read.map_err(|error| std::io::Error::other(error.reason()))?;
+                    if DivergenceDetector::is_left_out(&view.state, &state) {
+                        SnapshotProgress::Contradicting
+                    } else {
+                        SnapshotProgress::Complete(meta, file)
+                    }
                 }
             };
             Ok((checked, incoming))
@@ -115,6 +119,10 @@ impl RaftServer {
             taken.inspect_err(|error| self.history.published.refuse_snapshot(&error.to_string()))?;
         match checked {
             SnapshotProgress::Wanted(offset) => Ok(SnapshotPieceAnswer::Wanted(offset)),
+            SnapshotProgress::Contradicting => {
+                self.history.suspect(&vote);
+                Err(Refusal("the snapshot lacks changes that this node has applied".to_owned()))
+            }
             SnapshotProgress::Complete(meta, snapshot) => {
                 self.terms.check_snapshot(&vote, &meta).inspect_err(|_| self.history.suspect(&vote))?;
                 let raft = self.raft.clone();
@@ -166,5 +174,6 @@ struct NoVote;
 
 enum SnapshotProgress {
     Wanted(u64),
+    Contradicting,
     Complete(SnapshotMeta, SnapshotFile),
 }

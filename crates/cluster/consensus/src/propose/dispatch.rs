@@ -13,6 +13,7 @@ use super::search::find_primary;
 use super::{ForwardReply, ProposeError, WriteFailure, write};
 use crate::election::succeeded;
 use crate::machine::BatchReply;
+use crate::restored::RecoveryGate;
 use crate::state_machine::PublishedState;
 use crate::transport::{TrafficClass, Transport, TransportError};
 use crate::types::{Payload, Raft};
@@ -35,6 +36,7 @@ const READ_YOUR_WRITES_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) struct Dispatcher {
     pub(crate) node: NodeId,
     pub(crate) raft: Raft,
+    pub(crate) gate: RecoveryGate,
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) published: Arc<PublishedState>,
 }
@@ -93,6 +95,9 @@ impl Dispatcher {
     }
 
     async fn write_here(&self, payload: Payload, deadline: Instant) -> AttemptOutcome {
+        if self.gate.is_closed() {
+            return AttemptOutcome::Again;
+        }
         match write(&self.raft, payload, deadline).await {
             Ok(reply) => AttemptOutcome::Done(reply),
             Err(failure) => after(failure, ProposeError::Shutdown),

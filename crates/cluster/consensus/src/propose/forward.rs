@@ -14,6 +14,7 @@ use crate::batch;
 use crate::commit_waiters::CommitWaiters;
 use crate::machine::BatchReply;
 use crate::pieces::Pieces;
+use crate::restored::RecoveryGate;
 use crate::types::{Payload, Raft};
 use crate::wire::{self, Refusal};
 
@@ -34,17 +35,21 @@ pub(crate) struct ForwardServer {
     timeout: Duration,
     awaited: Arc<CommitWaiters>,
     slots: Semaphore,
+    gate: RecoveryGate,
 }
 
 impl ForwardServer {
-    pub(crate) fn new(raft: Raft, timeout: Duration, awaited: Arc<CommitWaiters>) -> Self {
-        Self { raft, timeout, awaited, slots: Semaphore::new(FORWARDED_MAX) }
+    pub(crate) fn new(raft: Raft, timeout: Duration, awaited: Arc<CommitWaiters>, gate: RecoveryGate) -> Self {
+        Self { raft, timeout, awaited, slots: Semaphore::new(FORWARDED_MAX), gate }
     }
 
     /// The body is the raw batch. It is validated here, because an unreadable entry would stop every node.
     pub(crate) async fn handle(&self, from: NodeId, body: Bytes) -> Result<Bytes, Refusal> {
         let payload = Payload(Pieces::apart(body));
         batch::decode(&payload)?;
+        if self.gate.is_closed() {
+            return wire::answer(&ForwardReply::Failed(WriteFailure::NotPrimary(None)));
+        }
         let Ok(_slot) = self.slots.try_acquire() else {
             return wire::answer(&ForwardReply::Overloaded);
         };

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_model::NodeId;
+use flotilla_model::{NodeId, State, recovery};
 use openraft::raft::AppendEntriesRequest;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
@@ -93,6 +93,14 @@ impl DivergenceDetector {
             }
             None => Ok(()),
         }
+    }
+
+    /// Whether the leader's state has continued from a point that this node had passed. Installing it would discard the difference.
+    pub(crate) fn is_left_out(own: &State, leaders: &State) -> bool {
+        let lineage = recovery::lineage(own);
+        recovery::restore_points(leaders).iter().filter(|point| point.cluster == lineage).any(|point| {
+            own.last_transfer() > point.last_transfer || own.audit.last().is_some_and(|(id, _)| *id > point.last_audit)
+        })
     }
 
     /// Records that a leader has sent entries that contradict this node's log.

@@ -13,23 +13,21 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::raft::VoteRequest;
 use tokio::time::{Instant, sleep};
 
+use super::era::term_of_next_era;
 use super::survey::{self, RejoinDecision, Situation};
 use super::{VotingRight, record};
 use crate::disk::{Disk, run_blocking};
 use crate::election::LeaderContact;
-use crate::log::LogReader;
+use crate::log::{LogReader, LogStore};
 use crate::read::linearizable_view;
 use crate::state_machine::PublishedState;
 use crate::transport::Transport;
-use crate::types::{LeaderId, Raft, Vote};
+use crate::types::{LeaderId, LogId, Raft, Vote, term_of};
 
 /// How long to wait for nodes that do not respond, since one of them may have the newest copy.
 const ABSENT_WAIT: Duration = Duration::from_secs(5);
 const PAUSE: Duration = Duration::from_millis(100);
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(1);
-/// Entries with the same term and index count as equal, and a copy that has not started yet may hold entries from terms that the other
-/// nodes have never seen. So this many terms are skipped: more than the number of elections between two copies in a backup.
-const SKIPPED_TERMS: u64 = 1 << 16;
 /// No node has this id.
 const NOBODY: u64 = 0;
 
@@ -38,12 +36,13 @@ pub(crate) struct Rejoin {
     pub(crate) node: NodeId,
     pub(crate) raft: Raft,
     pub(crate) log: LogReader,
+    pub(crate) store: LogStore,
     pub(crate) published: Arc<PublishedState>,
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) contact: Arc<LeaderContact>,
     pub(crate) right: Arc<VotingRight>,
-    /// Whether the log had any entries at startup. Entries of a copy could be mistaken for other nodes' entries, but an empty log has none.
+    /// Whether the node had any entries at startup. Entries of a copy could be mistaken for other nodes' entries, but an empty log has none.
     pub(crate) had_log: bool,
 }
 
@@ -64,12 +63,20 @@ impl Rejoin {
                 break;
             }
             match self.judge(begun, &mut has_warned).await {
-                RejoinDecision::Alone => break,
+                RejoinDecision::Alone => {
+                    // A log with only its first entry belongs to a cluster that is being created.
+                    let last = self.log.last_log_id();
+                    let is_new = !self.had_log || last.is_some_and(|id| id.index == 0);
+                    if is_new || self.begin_era(last, self.log.term()).await {
+                        break;
+                    }
+                }
                 RejoinDecision::Wait => {}
                 RejoinDecision::Follow { term } => self.right.follow_from(term),
-                RejoinDecision::NewestLog { last, term } => {
+                RejoinDecision::NewestLog { last, is_whole: true, .. } => self.right.limit_to(last),
+                RejoinDecision::NewestLog { last, term, .. } => {
                     if self.had_log && !has_skipped {
-                        has_skipped = self.skip_terms(term).await;
+                        has_skipped = self.begin_era(last, term).await;
                     }
                     // A node that has just started honours the lease of its last primary, and cannot skip until that has expired.
                     if has_skipped || !self.had_log {
@@ -84,7 +91,8 @@ impl Rejoin {
             }
         }
         let disk = Arc::clone(&self.disk);
-        let recorded = run_blocking(self.disk.as_ref(), move || record(disk.as_ref())).await;
+        let store = self.store.clone();
+        let recorded = run_blocking(self.disk.as_ref(), move || record(disk.as_ref(), store.progress())).await;
         if let Err(error) = recorded {
             tracing::warn!(%error, "cannot mark the data folder: the node will wait for a primary again at its next start");
         }
@@ -132,10 +140,16 @@ impl Rejoin {
         decision
     }
 
-    /// Raises this node's term far above `highest`, so that new entries have terms that appear in no copy.
-    async fn skip_terms(&self, highest: u64) -> bool {
-        tracing::warn!("most voters started from copies: the cluster continues with the newest log among them");
-        let vote = Vote { leader_id: LeaderId { term: highest + SKIPPED_TERMS, voted_for: NOBODY }, committed: false };
-        self.raft.vote(VoteRequest::new(vote, self.log.last_log_id())).await.is_ok_and(|answer| answer.vote_granted)
+    /// Raises this node's term to the era after the entry `last`. Entries with the same term and index count as equal, so new entries need
+    /// terms that appear in no copy, including one that has not started yet.
+    async fn begin_era(&self, last: Option<LogId>, highest: u64) -> bool {
+        let term = term_of_next_era(&self.published.view().state, last.map_or(0, |id| term_of(&id)), highest);
+        let vote = Vote { leader_id: LeaderId { term, voted_for: NOBODY }, committed: false };
+        let answer = self.raft.vote(VoteRequest::new(vote, self.log.last_log_id())).await;
+        let has_begun = answer.is_ok_and(|answer| answer.vote_granted);
+        if has_begun {
+            tracing::warn!("most voters started from copies: the cluster continues with the newest log among them");
+        }
+        has_begun
     }
 }

@@ -82,8 +82,9 @@ pub(super) enum RejoinDecision {
     Follow { term: u64 },
     /// There are no other nodes.
     Alone,
-    /// Too few nodes still have all their data. The node with the newest log becomes the leader, in a term above `term`.
-    NewestLog { last: Option<LogId>, term: u64 },
+    /// Too few nodes still have all their data. The node with the newest log becomes the leader, in a term above `term`. That log
+    /// `is_whole` if every majority includes a node that has responded and has all its data.
+    NewestLog { last: Option<LogId>, term: u64, is_whole: bool },
 }
 
 /// `answers` holds the responses of the queried nodes and of this node, `node`. Unless `is_complete` is set, the verdict may be to wait for
@@ -110,7 +111,12 @@ pub(super) fn judge(node: NodeId, answers: &BTreeMap<NodeId, Situation>, is_comp
     if voters.len() - count(true) > half {
         return RejoinDecision::Follow { term };
     }
-    RejoinDecision::NewestLog { last: newest.last.map(|(term, index)| log_id(term, index)), term }
+    // No election is possible yet, and the absent nodes may have all the data.
+    if count(true) + count(false) <= half {
+        return RejoinDecision::Wait;
+    }
+    let is_whole = voters.len() - count(false) <= half;
+    RejoinDecision::NewestLog { last: newest.last.map(|(term, index)| log_id(term, index)), term, is_whole }
 }
 
 #[cfg(test)]
@@ -130,7 +136,11 @@ mod tests {
 
     #[test]
     fn restored_nodes_vote_only_if_the_others_cannot_elect_a_primary() {
-        let newest = |index: u64| RejoinDecision::NewestLog { last: Some(log_id(index / 10, index)), term: index / 10 };
+        let newest = |index: u64| RejoinDecision::NewestLog {
+            last: Some(log_id(index / 10, index)),
+            term: index / 10,
+            is_whole: false,
+        };
         for (voters, nodes, expected) in [
             (1, &[(1, true, 5)][..], RejoinDecision::Alone),
             (3, &[(1, true, 5), (2, false, 70)], RejoinDecision::Follow { term: 7 }),
@@ -138,8 +148,13 @@ mod tests {
             (3, &[(1, true, 5), (2, true, 70)], newest(70)),
             (3, &[(1, true, 5), (2, true, 70), (3, false, 90)], newest(90)),
             (3, &[(1, true, 5), (2, true, 70), (3, true, 60)], newest(70)),
+            (2, &[(1, true, 5)], RejoinDecision::Wait),
             // Every majority includes both nodes, so the other one has all the data.
-            (2, &[(1, true, 5), (2, false, 70)], newest(70)),
+            (
+                2,
+                &[(1, true, 5), (2, false, 70)],
+                RejoinDecision::NewestLog { last: Some(log_id(7, 70)), term: 7, is_whole: true },
+            ),
             (5, &[(1, true, 5), (2, true, 70)], RejoinDecision::Follow { term: 7 }),
             (5, &[(1, true, 5), (2, true, 70), (3, true, 50)], newest(70)),
         ] {

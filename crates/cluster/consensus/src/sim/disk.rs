@@ -88,14 +88,21 @@ impl SimDisk {
     /// Replaces all files with a copy and invalidates open handles. An empty copy simulates a new disk.
     pub fn restore(&self, copy: &DiskCopy) {
         let mut store = self.store.lock();
-        store.epoch += 1;
-        store.unsynced_changes.clear();
         store.names.clear();
         store.contents.clear();
+        drop(store);
+        self.copy_over(copy);
+    }
+
+    /// Writes a copy over the files as `cp -a` does: existing files keep their identity, and files that the copy lacks stay.
+    pub fn copy_over(&self, copy: &DiskCopy) {
+        let mut store = self.store.lock();
+        store.epoch += 1;
+        store.unsynced_changes.clear();
         for (name, bytes) in &copy.0 {
             store.next_number += 1;
-            let number = store.next_number;
-            store.names.insert(name.clone(), number);
+            let unused = store.next_number;
+            let number = *store.names.entry(name.clone()).or_insert(unused);
             let contents = SimFileData { current: bytes.clone(), durable: bytes.clone(), unsynced: Vec::new() };
             store.contents.insert(number, contents);
         }

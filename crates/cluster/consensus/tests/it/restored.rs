@@ -2,14 +2,16 @@
 //! the cluster to lose it.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_consensus::sim::DiskCopy;
-use flotilla_consensus::{Config, Role};
-use flotilla_model::{Command, CreateCluster, NodeId};
+use flotilla_consensus::disk::Disk;
+use flotilla_consensus::sim::{DiskCopy, SimDisk};
+use flotilla_consensus::{Config, Consensus, ProposeError, Role, StartError};
+use flotilla_model::{Command, CreateCluster, NodeId, Release, parameter_names};
 use tokio::time::{sleep, timeout};
 
-use crate::harness::{Cluster, NODES, address, set, value, wait_until};
+use crate::harness::{Cluster, NODES, address, set, snapshot_of, value, wait_until};
 
 async fn write(cluster: &Cluster, name: &str) {
     let primary = cluster.wait_primary().await;
@@ -46,6 +48,31 @@ async fn start_empty(cluster: &mut Cluster, node: NodeId) {
     cluster.crash(node).await;
     cluster.disks[&node].restore(&DiskCopy::default());
     cluster.start(node).await;
+}
+
+async fn use_previous_formats(node: &Consensus) {
+    let command = node.view().state.use_formats(Release::PREVIOUS, "test", 1);
+    node.propose(command).await.unwrap().outcome.unwrap();
+}
+
+/// A cluster whose nodes all vote, and that waits for a recovery after a start from copies.
+async fn voting_cluster() -> Cluster {
+    let cluster = Cluster::formed(|config| config.needs_recovery = true).await;
+    use_previous_formats(cluster.node(1)).await;
+    cluster.wait_converged().await;
+    wait_until("all vote", || cluster.statuses().iter().all(|status| !status.is_restored)).await;
+    cluster
+}
+
+/// Checks that no node can write or read, and then records the recovery.
+async fn recover(cluster: &Cluster) {
+    for node in cluster.running.values() {
+        assert_eq!(node.propose(set("early", 1)).await, Err(ProposeError::NoPrimary));
+        assert!(node.linearizable_view().await.is_err());
+    }
+    let primary = &cluster.running[&cluster.wait_primary().await];
+    let stop = set(parameter_names::STOPPED_FOR_COPIES, primary.awaited_recovery().unwrap().term);
+    assert_eq!(primary.propose_recovery(&[stop]).await, Ok(None));
 }
 
 fn small_log(config: &mut Config) {
@@ -111,21 +138,38 @@ async fn the_newest_copy_wins_when_all_copies_start_together() {
     }
 }
 
+fn delete_log(disk: &SimDisk) {
+    for name in disk.list().unwrap().iter().filter(|name| name.starts_with("log-")) {
+        disk.remove(name).unwrap();
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_node_that_lost_acknowledged_data_cannot_help_elect_a_stale_primary() {
-    let mut cluster = Cluster::formed(|_| ()).await;
-    cluster.crash(NodeId(2)).await;
+    the_cluster_waits_after(SimDisk::restore).await;
+    the_cluster_waits_after(SimDisk::copy_over).await;
+    the_cluster_waits_after(|disk, _| delete_log(disk)).await;
+}
+
+/// `damage` gets the disk of node 2, and a copy from the same run.
+async fn the_cluster_waits_after(damage: fn(&SimDisk, &DiskCopy)) {
+    let mut cluster = voting_cluster().await;
+    snapshot_of(&cluster, NodeId(2)).await;
     let old = cluster.disks[&NodeId(2)].copy();
-    cluster.start(NodeId(2)).await;
-    cluster.wait_converged().await;
+    sleep(Duration::from_secs(1)).await;
     cluster.crash(NodeId(3)).await;
     write(&cluster, "acknowledged").await;
 
+    // The file system writes its journal.
+    cluster.disks[&NodeId(2)].sync_directory().unwrap();
     // Only nodes 1 and 2 have the write. Node 2 loses it, and node 1 is down.
     for node in [1, 2] {
         cluster.crash(NodeId(node)).await;
     }
-    cluster.disks[&NodeId(2)].restore(&old);
+    damage(&cluster.disks[&NodeId(2)], &old);
+    // The doubt outlasts a restart.
+    cluster.start(NodeId(2)).await;
+    cluster.crash(NodeId(2)).await;
     for node in [2, 3] {
         cluster.start(NodeId(node)).await;
     }
@@ -140,6 +184,7 @@ async fn a_node_that_lost_acknowledged_data_cannot_help_elect_a_stale_primary() 
         assert_eq!(value(cluster.node(node), "acknowledged").as_deref(), Some("1"), "node {node}");
     }
     wait_until("node 2 votes again", || !cluster.node(2).status().is_restored).await;
+    assert!(cluster.node(2).awaited_recovery().is_none(), "only a minority was copied");
 }
 
 #[tokio::test(start_paused = true)]
@@ -169,17 +214,64 @@ async fn a_node_restored_from_an_older_copy_catches_up_with_the_cluster() {
 
 #[tokio::test(start_paused = true)]
 async fn a_single_node_cluster_can_be_restored_from_a_copy() {
-    let mut cluster = Cluster::begin(|_| ()).await;
+    let mut cluster = Cluster::begin(|config| config.needs_recovery = true).await;
     cluster.start(NodeId(1)).await;
     cluster.node(1).initialize(address(NodeId(1))).await.unwrap();
     let create = Command::Members(CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 });
     cluster.node(1).propose(create).await.unwrap().outcome.unwrap();
+    use_previous_formats(cluster.node(1)).await;
     write(&cluster, "first").await;
     cluster.crash(NodeId(1)).await;
     let copy = cluster.disks[&NodeId(1)].copy();
     cluster.disks[&NodeId(1)].restore(&copy);
     cluster.start(NodeId(1)).await;
     wait_until("it leads", || cluster.node(1).status().role == Role::Primary).await;
+    recover(&cluster).await;
     write(&cluster, "second").await;
     assert_eq!(value(cluster.node(1), "first").as_deref(), Some("1"));
+
+    snapshot_of(&cluster, NodeId(1)).await;
+    cluster.crash(NodeId(1)).await;
+    let disk = Arc::clone(&cluster.disks[&NodeId(1)]);
+    delete_log(&disk);
+    let transport = Arc::new(cluster.network.transport(NodeId(1)));
+    let started = Consensus::start(Config::new(NodeId(1)), disk, transport).await;
+    assert!(matches!(started, Err(StartError::LogMissing)));
+}
+
+/// Cuts the power of all nodes, and checks that none mistakes its disk for a copy.
+async fn restart_all(cluster: &mut Cluster) {
+    for node in NODES {
+        cluster.crash(node).await;
+    }
+    for node in NODES {
+        cluster.start(node).await;
+        assert!(!cluster.running[&node].status().is_restored);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_start_from_copies_waits_for_its_recovery_even_after_a_crash() {
+    let mut cluster = voting_cluster().await;
+    for _ in 0..2 {
+        let copies = cluster.disks.iter().map(|(node, disk)| (*node, disk.copy())).collect();
+        restore_all(&mut cluster, &copies).await;
+        for node in NODES {
+            cluster.start(node).await;
+        }
+        wait_until("all vote", || cluster.statuses().iter().all(|status| !status.is_restored)).await;
+        restart_all(&mut cluster).await;
+        recover(&cluster).await;
+        write(&cluster, "later").await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_power_loss_needs_no_recovery() {
+    let mut cluster = voting_cluster().await;
+    for round in 0..20 {
+        write(&cluster, "before").await;
+        drop(timeout(Duration::from_millis(round % 4), cluster.node(1).propose(set("cut", round))).await);
+        restart_all(&mut cluster).await;
+    }
 }

@@ -111,7 +111,7 @@ async fn the_log_stays_bounded_and_the_state_survives_a_restart() {
     cluster.wait_converged().await;
     for node in NODES {
         let files = cluster.disks[&node].list().unwrap();
-        assert!(files.len() < 8, "{files:?}");
+        assert!(files.len() < 9, "{files:?}");
     }
     let digest = cluster.node(1).view().digest;
     for node in NODES {
