@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::Result;
 use flotilla_cli::connection::connect;
-use flotilla_cli::exit::{CHECK_FAILED, INCOMPLETE, USAGE, coded, in_full};
+use flotilla_cli::exit::{CHECK_FAILED, USAGE, coded, in_full};
 use flotilla_cli::output::{Format, answer, bytes, or_dash, table};
 use flotilla_cli::program::LateFilesArguments;
 use flotilla_cli::{ConnectionArguments, call};
@@ -15,6 +15,7 @@ use flotilla_node::setup::{
 };
 
 use super::promote::refused;
+use crate::commands::recovery_report::{told, verdict};
 use crate::descriptors;
 
 pub(crate) async fn run(arguments: &LateFilesArguments, format: Format) -> Result<()> {
@@ -51,24 +52,25 @@ async fn restore(arguments: &LateFilesArguments, format: Format) -> Result<()> {
         Err(LateRestoreError::NotBegun(error)) => return call(Err(error)),
         Err(error) => return Err(coded(CHECK_FAILED, in_full(&error.into()))),
     };
-    answer(format, &restored, restored_in_words)?;
-    match restored.items.iter().filter(|item| item.result.is_open()).count() {
-        0 if restored.is_log_behind && restored.unread_nodes > 0 => {
-            Err(coded(INCOMPLETE, "the late files can only be in the folders that were not read"))
-        }
-        0 if restored.lacks_late_transfers => Err(coded(INCOMPLETE, "the old site's transfer log is incomplete")),
-        0 => Ok(()),
-        open => Err(coded(
-            INCOMPLETE,
-            format!("{open} of {} items were not restored or need a check", restored.items.len()),
-        )),
+    answer(format, &restored, with_report)?;
+    verdict(&restored.recovery, arguments.exit_code)
+}
+
+fn with_report(restored: &RestoredLateFiles) -> String {
+    let mut parts = vec![restored_in_words(restored), told(&restored.recovery)];
+    if restored.can_trust_guards {
+        parts.push("The guards have the old site's whole memory again. Run 'flotilla guard trust'.".to_owned());
     }
+    parts.join("\n\n")
 }
 
 fn restored_in_words(restored: &RestoredLateFiles) -> String {
     let mut lines = heading(&restored.folder, [&restored.reserve_time, &restored.log_time], restored.unread_nodes);
     if restored.is_log_behind {
-        lines.push("This log ends before the reserve's, so it only supplies contents.".to_owned());
+        lines.push("This log ends before that time, so it only supplies contents.".to_owned());
+    }
+    if restored.has_later_recovery {
+        lines.push("The new site has itself been recovered since, so every open delivery is held.".to_owned());
     }
     if restored.has_dropped_transfers {
         lines.push(
@@ -98,14 +100,18 @@ fn restored_in_words(restored: &RestoredLateFiles) -> String {
     let remark =
         |item: &RestoredItem| format!("{}/{}: {}: {}", item.account, item.path, item.result.name(), item.detail);
     lines.extend(restored.items.iter().filter(|item| !is_plain(item)).map(remark));
-    if restored.items.iter().any(|item| item.result == RestoreResult::Held) {
+    if restored.items.iter().any(|item| item.result == RestoreResult::Held && item.event.is_some()) {
         lines.push("Ask the receivers about the held steps, and answer with 'flotilla queue resolve'.".to_owned());
     }
     lines.join("\n")
 }
 
 fn heading(folder: &Path, [reserve, own]: [&str; 2], unread_nodes: usize) -> Vec<String> {
-    let mut lines = vec![format!("The reserve's log ends at {reserve}, and the log in {} at {own}.", folder.display())];
+    let folder = folder.display();
+    let mut lines = vec![match reserve {
+        "" => format!("The log in {folder} ends at {own}."),
+        _ => format!("The new site has continued from {reserve}, and the log in {folder} ends at {own}."),
+    }];
     if unread_nodes > 0 {
         lines.push(format!(
             "Full nodes whose folders were not read: {unread_nodes}. Their logs may be longer, so the outcome of every open delivery is unknown."

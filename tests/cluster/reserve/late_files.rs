@@ -97,6 +97,7 @@ async fn one_command_brings_the_late_files_back_and_repeats_no_delivery() -> Res
     let others = [("in-doubt", "held"), ("taken", "not-restored"), ("again", "sent-again")];
     let expected: BTreeMap<&str, &str> = restored.into_iter().map(|path| (path, "restored")).chain(others).collect();
     assert_eq!((code, results(&report)), (Some(5), expected), "{report}");
+    assert_eq!(report["recovery"]["way"], "late-files");
     for (path, length) in [("out/moved", 12), ("replaced", 21), ("large", 3 << 20), ("empty", 0), ("taken", 32)] {
         assert!(scene.get(NEW, "alice", path).await? == (StatusCode::OK, contents(length)), "{path}");
     }

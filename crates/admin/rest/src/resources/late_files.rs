@@ -74,7 +74,7 @@ async fn begin(
     Body(request): Body<LateFilesRequest>,
 ) -> Result<web::Json<LateFilesPermission>, ApiError> {
     let (cluster, state) = (cluster_of(&request.cluster_id)?, admin.fresh_view().await?.state);
-    recovery::site_replaced_by_force(&state, cluster)
+    recovery::Parting::of(&state, cluster)
         .map_err(|rejection| ApiError::new(Code::WrongState, rejection.to_string()))?;
     let permission =
         Permission::LateFiles.grant(&admin.parts().secrets.current(), &caller.name, now_ms() + LIFETIME_MS);

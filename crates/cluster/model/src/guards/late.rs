@@ -1,12 +1,16 @@
 //! The part of the memory that an old site gained after its reserve's last entry. A restore of late files adds it to the new site's memory.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::remembered::RememberedFile;
-use super::{GuardSeries, GuardedFile, Guards, SeriesKey};
+use super::beginnings::RecentLengths;
+use super::imported::{ImportKey, RememberedImport};
+use super::prefixes::RecentPrefixes;
+use super::remembered::{JudgedFile, RememberedFile};
+use super::{GuardMemory, GuardSeries, GuardedFile, Guards, SeriesKey};
 use crate::ids::TransferId;
+use crate::indexed_table::IndexedRow;
 use crate::names::FilePath;
 use crate::outcome::Rejection;
 use crate::state::State;
@@ -14,6 +18,7 @@ use crate::state::State;
 /// A part fits into a log entry, even with the longest names.
 const FILES_PER_PART: usize = 500;
 const SERIES_PER_PART: usize = 100;
+const MEMORIES_PER_PART: usize = 10;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct LateMemory {
@@ -22,7 +27,70 @@ pub(crate) struct LateMemory {
     series: Vec<(SeriesKey, GuardSeries)>,
 }
 
+/// The rows by which guards recognise a truncated file, and the imported contents. Persisted: variants are only added, at the end.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+enum LateTrace {
+    Lengths(GuardMemory, RecentLengths),
+    Prefixes(GuardMemory, RecentPrefixes),
+    Import(ImportKey, RememberedImport),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct LateTraces(Vec<LateTrace>);
+
+impl LateTraces {
+    /// Repeating this changes nothing.
+    pub(crate) fn restore(&self, state: &mut State) {
+        for trace in &self.0 {
+            match trace {
+                LateTrace::Lengths(memory, late) => {
+                    let mut row = state.guards.recent_lengths.get(memory).cloned().unwrap_or_default();
+                    row.merge(late);
+                    state.guards.recent_lengths.insert(memory.clone(), row);
+                }
+                LateTrace::Prefixes(memory, late) => {
+                    let mut row = state.guards.recent_prefixes.get(memory).cloned().unwrap_or_default();
+                    row.merge(late).into_iter().for_each(|(own, twin)| state.gate.join_late_twin(own, twin));
+                    state.guards.recent_prefixes.insert(memory.clone(), row);
+                }
+                LateTrace::Import(key, row) if lacks_import(state, key, row) => {
+                    state.guards.imported.insert(*key, row.clone());
+                }
+                LateTrace::Import(..) => {}
+            }
+        }
+    }
+}
+
+fn lacks_import(state: &State, key: &ImportKey, row: &RememberedImport) -> bool {
+    let until_ms = |row: &RememberedImport| row.terms().next().unwrap_or(0);
+    until_ms(row) > state.guards.imported.get(key).map_or(state.clock_ms(), until_ms)
+}
+
 impl Guards {
+    /// The files with a standing of their own that were judged from `since_ms` on. Reads all rows.
+    pub(crate) fn judged_since(&self, since_ms: u64) -> BTreeMap<TransferId, JudgedFile> {
+        let all = std::iter::successors(self.judged_from(0), |file| self.judged_from(file.slot + 1));
+        let late = all
+            .filter(|file| file.at_ms >= since_ms && ![TransferId(0), TransferId::IMPORTED].contains(&file.transfer));
+        late.map(|file| (file.transfer, file)).collect()
+    }
+
+    /// The lengths and prefixes of the late files, and the imports that the `new` site lacks.
+    pub(crate) fn late_traces(&self, new: &State, is_late: impl Fn(TransferId) -> bool) -> Vec<LateTraces> {
+        let mut recent = Vec::new();
+        for (memory, row) in self.recent_lengths.iter() {
+            recent.extend(row.only(&is_late).map(|row| LateTrace::Lengths(memory.clone(), row)));
+        }
+        for (memory, row) in self.recent_prefixes.iter() {
+            recent.extend(row.only(&is_late).map(|row| LateTrace::Prefixes(memory.clone(), row)));
+        }
+        let imports = self.imported.iter().filter(|(key, row)| lacks_import(new, key, row));
+        let imports: Vec<_> = imports.map(|(key, row)| LateTrace::Import(*key, row.clone())).collect();
+        let parts = recent.chunks(MEMORIES_PER_PART).chain(imports.chunks(FILES_PER_PART));
+        parts.map(|part| LateTraces(part.to_vec())).collect()
+    }
+
     fn files_since(&self, since_ms: u64) -> impl Iterator<Item = (u64, RememberedFile)> {
         let files = self.files.iter().filter_map(|(slot, row)| Some((slot.until_ms(), RememberedFile::unpack(row)?)));
         files.filter(move |(_, file)| file.judged_ms >= since_ms)
@@ -52,7 +120,8 @@ impl Guards {
 
 impl LateMemory {
     /// Ignores the budget, which must not make the cluster forget a file that has passed. Repeating it changes nothing.
-    pub(crate) fn restore(&self, state: &mut State) -> Result<(), Rejection> {
+    /// The files that the new site has judged from `continued_ms` on become twins of the late files that they resemble.
+    pub(crate) fn restore(&self, state: &mut State, continued_ms: u64) -> Result<(), Rejection> {
         let is_file = |(_, file): &(u64, RememberedFile)| {
             (1..=4).contains(&file.fingerprints.len()) && file.name.len() <= FilePath::MAX_COMPONENT_LENGTH
         };
@@ -62,6 +131,12 @@ impl LateMemory {
             return Err(Rejection::Unreadable);
         }
         for (until_ms, file) in &self.files {
+            if state.formats().has(crate::Feature::SafeRecovery) {
+                let alike = file.fingerprints.iter().flat_map(|one| state.guards.files_with(&file.memory(), *one));
+                for own in alike.filter(|own| own.judged_ms >= continued_ms).collect::<Vec<_>>() {
+                    state.gate.join_late_twin(own.transfer, file.transfer);
+                }
+            }
             if !state.guards.files_with(&file.memory(), file.fingerprints[0]).contains(file) {
                 state.guards.remember(file, *until_ms);
             }

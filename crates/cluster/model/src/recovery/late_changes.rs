@@ -1,26 +1,24 @@
 //! Makes the changes of a restore of late files: contents, names and the transfer log. The rows come from an administrator, so each is
 //! checked as if a partner had sent it.
 
-use super::former_cluster::{FormerCluster, end_of_skipped_ids, former_clusters};
+use super::former_cluster::{FormerCluster, end_of_skipped_ids};
 use super::late_files::{
-    LATE_CHANGES_MAX, LateChange, LateEffect, LateKey, LateRecord, LateTransfer, PlacedFile, StageLateContents,
-    digest_of_targets,
+    LATE_CHANGES_MAX, LateChange, LateEffect, LateKey, LateRecord, LateTransfer, Parting, PlacedFile,
+    StageLateContents, digest_of_targets,
 };
 use super::late_runs::{doubt_steps, end_late_run, put_late_run, start_late_run};
-use super::promotion::{promotion_from, promotions};
 use crate::contents::{self, BlobRecord};
 use crate::encryption::Conversion;
 use crate::files::{self, Arrival, Entry, WayIn};
 use crate::ids::{BlobId, NodeId, TransferId, WorkerId};
+use crate::named::decode;
 use crate::outcome::{Outcome, Rejection};
 use crate::queue::{EventState, StepReport, StepResult};
 use crate::routes::Routing;
 use crate::state::State;
 use crate::tracking::{self, TransferChange};
 use crate::transfers::{self, Transfer};
-use crate::{
-    BlobTaken, FileHeld, LateRunMissing, NameTaken, NoSuchBlob, NotTheOldSite, TooManyFiles, expectations, runs,
-};
+use crate::{BlobTaken, FileHeld, LateRunMissing, NameTaken, NoSuchBlob, TooManyFiles, expectations, runs};
 
 /// The kind of the entry among a transfer's steps that marks its restore.
 pub const RESTORE_KIND: &str = "restore";
@@ -28,14 +26,6 @@ pub const RESTORE_KIND: &str = "restore";
 const STAGED_FOR_MS: u64 = 86_400_000;
 /// The staged contents that one tick examines.
 const EXPIRED_PER_TICK: usize = 256;
-
-/// The cluster with this id, if the last forced promotion has replaced it.
-pub fn site_replaced_by_force(state: &State, cluster: u128) -> Result<FormerCluster, Rejection> {
-    let last = promotions(state).into_iter().rfind(|promotion| promotion.is_forced);
-    let is_meant = last.is_some_and(|promotion| promotion.former_cluster == format!("{cluster:032x}"));
-    let former = former_clusters(state).find(|former| is_meant && former.id == cluster);
-    former.ok_or(Rejection::Recovery(NotTheOldSite))
-}
 
 pub(super) fn stage_late_contents(state: &mut State, command: &StageLateContents) -> Result<Outcome, Rejection> {
     let StageLateContents { contents, length, sha256, encrypted, .. } = *command;
@@ -91,14 +81,16 @@ pub(super) fn restore_late_files(
     changes: &[LateChange],
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
-    let former = site_replaced_by_force(state, cluster)?;
-    let last_transfer = promotion_from(state, cluster).ok_or(NotTheOldSite)?.last_transfer;
+    let parting = Parting::of(state, cluster)?;
     state.members.check_member(node)?;
     if changes.len() > LATE_CHANGES_MAX {
         return Err(TooManyFiles { limit: LATE_CHANGES_MAX as u64 }.into());
     }
     state.advance_clock(now_ms);
-    let origin = LateOrigin { former, last_transfer: TransferId(end_of_skipped_ids(last_transfer.0)), node };
+    parting.take_record(state);
+    let last_transfer = TransferId(end_of_skipped_ids(parting.promotion.last_transfer.0));
+    let origin =
+        LateOrigin { former: parting.former, last_transfer, continued_ms: parting.promotion.promoted_ms, node };
     let mut refused = Vec::new();
     for (position, change) in (0..).zip(changes) {
         // Whether an effect is possible depends on those before it.
@@ -181,7 +173,16 @@ fn take_late_effect(state: &mut State, origin: &LateOrigin, effect: &LateEffect)
         LateEffect::Doubt { event, steps } => doubt_steps(state, *event, steps),
         LateEffect::StartRun { event, start } => start_late_run(state, *event, start)?,
         LateEffect::EndRun { event, end, failure } => end_late_run(state, *event, *end, failure.as_deref())?,
-        LateEffect::Remember(memory) => memory.restore(state)?,
+        LateEffect::Remember(memory) => memory.restore(state, origin.continued_ms)?,
+        LateEffect::RememberTraces(traces) => traces.restore(state),
+        LateEffect::Gate(facts) => {
+            decode::<crate::gate::LateFacts>(facts).map_err(|_| Rejection::Unreadable)?.restore(state)?
+        }
+        LateEffect::Archive(row) => crate::file_archive::keep_late(state, row)?,
+        LateEffect::Link { grant, .. } => {
+            let grant: crate::grants::Grant = decode(grant).map_err(|_| Rejection::Unreadable)?;
+            crate::grants::adopt_suspended(state, &grant)?;
+        }
         LateEffect::SuspendSchedules(account) => state.routes.suspend_schedules_of(account),
     }
     Ok(())
@@ -271,6 +272,8 @@ pub(super) struct LateOrigin {
     pub(super) former: FormerCluster,
     /// The old site cannot have assigned a higher id.
     last_transfer: TransferId,
+    /// The time from which the new site has worked.
+    continued_ms: u64,
     /// The node that received the command.
     pub(crate) node: NodeId,
 }

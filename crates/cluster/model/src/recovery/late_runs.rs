@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::Recovery;
 use super::former_cluster::end_of_skipped_ids;
 use super::late_changes::LateOrigin;
-use super::late_files::{LateRun, RunStart};
+use super::late_files::{LateKey, LateRun, RunStart};
 use crate::files::{self, TIME_MAX_MS};
 use crate::ids::EventId;
 use crate::interned::Shared;
@@ -167,7 +167,11 @@ pub(super) fn end_late_run(
     failure: Option<&str>,
 ) -> Result<(), Rejection> {
     let event = idle_event(state, id)?;
-    crate::gate::note_unseen_run(state, &event);
+    // A restored standing has the records of the old site's deliveries.
+    let files = crate::holds::transfers_of_run(state, &event);
+    if !files.iter().all(|file| state.recovery.late.restored.contains(&LateKey::Standing(*file))) {
+        crate::gate::note_unseen_run(state, &event);
+    }
     queue::finish_event(state, id, end, failure);
     Ok(())
 }

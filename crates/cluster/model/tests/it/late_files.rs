@@ -43,7 +43,8 @@ fn upload(state: &mut State, account: &str, file: &str, blob: u128, bytes: u128)
         unreachable!()
     };
     let (holders, now_ms) = (state.servers().to_vec(), state.clock_ms());
-    apply(state, [Command::from(FileStored { blob: BlobId(blob), holders, now_ms, ..like })]);
+    let node = holders[0];
+    apply(state, [Command::from(FileStored { blob: BlobId(blob), holders, node, now_ms, ..like })]);
 }
 
 /// Renames a file or folder of `account`, and records that as the protocol servers do.
@@ -111,6 +112,7 @@ impl Sites {
         passes(&mut base, 5000);
         let (mut old, mut new, mut site) = (base.clone(), base.clone(), site(&base, true, absent));
         site.notice.promotion.promoted_ms += 60_000;
+        site.waivers.trusts_guards = true;
         new.promote(&site).unwrap();
         apply(&mut new, [started(4, 4)]);
         passes(&mut old, 2000);
@@ -143,8 +145,12 @@ impl Sites {
 
     /// Returns the rejection, if any.
     fn make(&mut self, change: &LateChange) -> Option<Rejection> {
-        apply(&mut self.new, change.contents().into_iter().map(|contents| stage_command(contents, vec![RESERVE])));
-        let outcome = self.new.apply(&attributed("password", &restore_command(vec![change.clone()]))).unwrap();
+        let node = self.new.servers()[0];
+        apply(&mut self.new, change.contents().into_iter().map(|contents| stage_command(contents, vec![node])));
+        let cluster = recovery::lineage(&self.old);
+        let restore =
+            RestoreLateFiles { cluster, node, changes: LateChanges(vec![change.clone()]), now_ms: CREATED_MS };
+        let outcome = self.new.apply(&attributed("password", &Command::Recovery(restore))).unwrap();
         self.new.check_invariants().unwrap();
         let Outcome::LateFilesRestored { mut refused } = outcome else { panic!("{outcome:?}") };
         refused.pop().map(|(_, rejection)| rejection)
@@ -602,7 +608,7 @@ fn a_missing_account_and_a_full_quota_keep_their_files_out_until_they_are_fixed(
 }
 
 #[test]
-fn only_the_site_of_the_last_forced_promotion_is_restored_and_unused_contents_expire() {
+fn only_a_former_cluster_is_restored_and_unused_contents_expire() {
     let mut sites = Sites::parting_at(payments(), &[]);
     assert_eq!(sites.old.apply(&restore_command(Vec::new())), Err(NotTheOldSite.into()));
     apply(&mut sites.new, [stage_command((BlobId(1), 2, Sha256([3; 32])), vec![RESERVE])]);
@@ -678,4 +684,142 @@ fn a_hold_of_either_site_stays_until_its_decision() {
     let shown: Vec<_> =
         sites.new.transfers.values().map(|row| row.open_hold().map(|hold| hold.reason.as_str())).collect();
     assert_eq!(shown, [Some("before"), None, Some("at the new site"), Some("at the old site")]);
+}
+
+/// Uploads a payment with the same id as all others, and runs its guard.
+fn guarded_payment(state: &mut State, blob: u128) -> EventId {
+    upload(state, "a", &format!("pay{blob}"), blob, blob);
+    let node = state.servers()[0].0;
+    let event = claimed(state, node, 1)[0];
+    change(state, event, RunChange::Guard(Box::new(crate::guards::with_id("M1"))));
+    event
+}
+
+#[test]
+fn a_late_delivery_counts_against_earlier_and_later_twins() {
+    for is_finished in [true, false] {
+        let send = Step::Action { kind: ActionKind::Send, settings: r#"{"type":"send","site":"bank"}"#.to_owned() };
+        let mut sites = Sites::parting_at(cluster(vec![action(ActionKind::Guard), send]), &[]);
+        let late = guarded_payment(&mut sites.old, 1);
+        sends(&mut sites.old, late, &[(0, InDoubt)]);
+        if is_finished {
+            sends(&mut sites.old, late, &[(0, Delivered)]);
+            ended(&mut sites.old, late, WorkEnd::Done);
+        }
+        let earlier = guarded_payment(&mut sites.new, 2);
+        let is_stopped = |state: &State| gate::is_closed(state, state.queue.events().get(&earlier).unwrap(), 1, 0);
+        assert!(!is_stopped(&sites.new) && !sites.plan().has_whole_memory);
+        sites.restore();
+        assert!(is_stopped(&sites.new) && sites.plan().has_whole_memory);
+
+        let later = guarded_payment(&mut sites.new, 3);
+        let copies = gate::earlier_copies(&sites.new, sites.new.queue.events().get(&later).unwrap());
+        let fate = if is_finished { "transfer 1 was delivered" } else { "transfer 1 is on its way" };
+        assert!(copies.lines.iter().any(|line| line.starts_with(fate)), "{copies:?}");
+        assert_eq!(copies.count, u32::from(is_finished));
+    }
+}
+
+#[test]
+fn the_archive_gets_each_late_upload_once() {
+    for knows_base in [true, false] {
+        let mut state = with_archive(payments());
+        upload(&mut state, "b", "inherited", 1, 1);
+        let mut sites = Sites { knows_base, ..Sites::parting_at(state, &[]) };
+        upload(&mut sites.old, "b", "present", 2, 2);
+        upload(&mut sites.old, "b", "collected", 3, 3);
+        delete(&mut sites.old, "b", "collected");
+        assert_eq!(sites.restore(), Report::default());
+        assert_eq!(sites.new.archive.values().map(|row| row.blob.0).collect::<Vec<_>>(), [1, 2, 3]);
+    }
+}
+
+fn with_archive(mut state: State) -> State {
+    apply(&mut state, [crate::account_settings::with("b", vec![StoredSetting::ArchiveDays(Some(30))])]);
+    state
+}
+
+#[test]
+fn a_file_that_the_old_site_did_not_scan_is_scanned_or_named() {
+    let mut sites = Sites::parting_at(payments(), &[]);
+    let finished = arrives(&mut sites.old, "finished", 1);
+    ended(&mut sites.old, finished, WorkEnd::Done);
+    upload(&mut sites.old, "a", "waiting", 2, 2);
+    apply(&mut sites.new, [hold("a")]);
+    assert_eq!(sites.restore().omitted, ["finished"]);
+    assert!(sites.new.contents.is_held(BlobId(2)));
+    assert_eq!(sites.new.queue.events().get(&EventId(2)).unwrap().route.steps[0].kind(), "scan");
+}
+
+/// Restores the state from a backup, a minute later.
+fn restore_backup(state: &mut State) {
+    let home = NewHome {
+        cluster_id: state.cluster().id + 100,
+        now_ms: state.clock_ms() + 60_000,
+        ..crate::restored::home(false)
+    };
+    let node = state.settle(&home).unwrap().0;
+    apply(state, [started(node, node)]);
+}
+
+#[test]
+fn a_further_recovery_repeats_no_restore_and_doubts_the_rest() {
+    for is_in_backup in [true, false] {
+        let mut sites = Sites::parting_at(payments(), &[]);
+        upload(&mut sites.old, "a", "pay", 1, 1);
+        if is_in_backup {
+            sites.restore();
+        }
+        restore_backup(&mut sites.new);
+        assert_eq!(sites.pending().is_empty(), is_in_backup);
+        sites.restore();
+        assert_eq!(sites.run(EventId(1)).0, "outcome-unknown");
+    }
+}
+
+#[test]
+fn the_files_of_a_restored_cluster_come_back_unless_their_numbers_were_reused() {
+    for is_reused in [false, true] {
+        let mut sites = Sites { knows_base: false, ..Sites::parting_at(payments(), &[]) };
+        upload(&mut sites.old, "b", "late", 1, 1);
+        sites.new = sites.base.clone();
+        if is_reused {
+            upload(&mut sites.new, "b", "other", 2, 2);
+        }
+        restore_backup(&mut sites.new);
+        sites.promotion = recovery::Parting::of(&sites.new, 7).unwrap().promotion;
+        let point = recovery::restore_points(&sites.new)[0];
+        assert!(point.has_assigned(TransferId(1)) && !point.has_assigned(TransferId(sites.new.last_transfer().0 + 1)));
+        assert_eq!(sites.restore().omitted, Vec::from_iter(is_reused.then_some("late")));
+        assert_eq!(files(&sites.new), [if is_reused { "b/other=2" } else { "b/late=1" }]);
+    }
+}
+
+#[test]
+fn a_file_that_only_a_late_link_holds_comes_back_with_a_suspended_link() {
+    let state = crate::links::cluster(vec![action(ActionKind::Share), action(ActionKind::Delete)]);
+    let mut sites = Sites::parting_at(state, &[]);
+    let event = arrives(&mut sites.old, "statement", 2);
+    let recipients = vec!["ann@example.org".to_owned()];
+    change(&mut sites.old, event, RunChange::Share { recipients, terms: Box::new(crate::links::terms()) });
+    change(&mut sites.old, event, RunChange::Delete);
+    ended(&mut sites.old, event, WorkEnd::Done);
+    assert_eq!(sites.restore(), Report::default());
+    assert!(sites.new.grants.suspended().count() == 1 && sites.new.has_live_contents(BlobId(2)));
+}
+
+#[test]
+fn a_file_that_both_sites_may_have_sent_is_named_after_its_row_has_left_the_log() {
+    let mut state = payments();
+    let event = arrives(&mut state, "pay", 1);
+    let mut sites = Sites::parting_at(state, &[]);
+    sends(&mut sites.old, event, &[(0, Delivered)]);
+    ended(&mut sites.old, event, WorkEnd::Done);
+    apply(&mut sites.new, [operate(event, EventAction::Resolve(ResolveAnswer::DoItAgain))]);
+    assert_eq!(claimed(&mut sites.new, 4, 1), [event]);
+    ended(&mut sites.new, event, WorkEnd::Done);
+    delete(&mut sites.new, "a", "pay");
+    apply(&mut sites.new, [set(parameter_names::MAX_TRANSFERS, 1)]);
+    (30..50).for_each(|blob| upload(&mut sites.new, "b", "filler", blob, blob));
+    assert_eq!(sites.restore().remarks, [("pay".to_owned(), LateRemark::DeliveryUnlogged)]);
 }

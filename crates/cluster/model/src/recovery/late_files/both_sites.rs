@@ -1,5 +1,8 @@
 //! Runs that the reserve had. The new site continues them before the restore, so their steps may have run at both sites, or at neither.
 
+use std::collections::BTreeMap;
+
+use super::names::Names;
 use super::new_site::Sites;
 use super::old_site::own_file;
 use super::progress::LateDeliveryState;
@@ -17,6 +20,13 @@ fn places(row: &Transfer) -> impl Iterator<Item = (&AccountName, &FilePath)> {
         NameScope::Account(account) => Some((account, &name.path)),
         NameScope::Site { .. } => None,
     })
+}
+
+impl Transfer {
+    /// Whether a site has got one of the transfer's files after this time.
+    pub fn is_sent_after(&self, at_ms: u64) -> bool {
+        self.names().iter().any(|name| matches!(name.place, NameScope::Site { sent_ms: Some(ms), .. } if ms > at_ms))
+    }
 }
 
 impl Sites<'_> {
@@ -45,6 +55,32 @@ impl Sites<'_> {
         self.new.files.quarantine().get(&blob).is_some_and(|row| row.since_ms < self.promoted_ms())
             && !old.contents.is_held(blob)
             && (old.contents.has_contents(blob) || self.old.may_have_delivered(old_row.id))
+    }
+
+    /// The earlier files that both sites may have sent, although one of the transfer logs no longer shows it.
+    pub(super) fn unlogged_deliveries(&self, names: &Names<'_>) -> BTreeMap<TransferId, (AccountName, FilePath)> {
+        let old = &self.old.state;
+        let may_be_sent_at_new = |id: TransferId| {
+            let is_untouched = names.by_transfer.get(&id).is_some_and(|names| !names.outdated.is_empty());
+            self.is_delivered_at_new(id) || (self.new.transfer(id).is_none() && !is_untouched)
+        };
+        let mut found = BTreeMap::new();
+        for row in old.transfers.values().filter(|row| row.is_sent_after(self.old.promotion.left_ms)) {
+            if !self.old.is_late(row.id) && !self.new.transfers.contains(&row.id) && may_be_sent_at_new(row.id) {
+                found.insert(row.id, (row.account.clone(), row.path.clone()));
+            }
+        }
+        // Without any row, a schedule's only trace is that the file has left its folder.
+        for (owner, path, file) in self.old.base.iter().flat_map(|base| base.files.iter()) {
+            if !old.transfers.contains(&file.transfer)
+                && [old, self.new].iter().all(|site| own_file(site, owner, &path).is_none())
+                && may_be_sent_at_new(file.transfer)
+                && old.routes.schedules().iter().any(|((account, _), _)| account == owner)
+            {
+                found.insert(file.transfer, (owner.clone(), path));
+            }
+        }
+        found
     }
 
     /// Whether another account has downloaded or removed the same file at both sites.

@@ -99,6 +99,16 @@ pub(crate) enum LateEffect {
     },
     SuspendSchedules(AccountName),
     Remember(Box<crate::guards::LateMemory>),
+    RememberTraces(Box<crate::guards::LateTraces>),
+    /// [`LateFacts`](crate::gate::LateFacts), in the named encoding.
+    Gate(String),
+    Archive(Box<crate::file_archive::ArchivedFile>),
+    /// Adds a suspended link. `grant` is in the named encoding, and the other fields repeat parts of it.
+    Link {
+        account: AccountName,
+        files: Vec<FileSubject>,
+        grant: String,
+    },
 }
 
 /// A row of the transfer log, with the AS2 messages that belong to it.
@@ -156,6 +166,17 @@ impl LateChanges {
         postcard::to_stdvec(self).unwrap_or_default()
     }
 
+    /// Whether a change has a key, an effect or a remark that release 0.10 cannot read.
+    pub(crate) fn needs_safe_recovery(&self) -> bool {
+        use LateEffect as E;
+        let is_new = |effect: &E| matches!(effect, E::RememberTraces(_) | E::Gate(_) | E::Archive(_) | E::Link { .. });
+        self.0.iter().any(|change| {
+            change.key > LateKey::Guards(u64::MAX)
+                || change.effects.iter().any(is_new)
+                || change.remarks.contains(&LateRemark::DeliveryUnlogged)
+        })
+    }
+
     /// For the audit log.
     pub(crate) fn in_words(&self) -> String {
         let in_words = |change: &LateChange| match change.key {
@@ -163,6 +184,10 @@ impl LateChanges {
             LateKey::Run(id) | LateKey::Start(id) => format!("event {id}"),
             LateKey::Folder(_) => "a folder".to_owned(),
             LateKey::Guards(_) => "the memory of guards".to_owned(),
+            LateKey::Standing(id) => format!("the deliveries of {}", id.in_words()),
+            LateKey::Archived(_) => "an archived file".to_owned(),
+            LateKey::Link(_) => "a link".to_owned(),
+            LateKey::Contents(_) | LateKey::Origin(_) => "a record".to_owned(),
         };
         self.0.iter().map(in_words).collect::<Vec<_>>().join(", ")
     }
@@ -174,6 +199,10 @@ impl LateChanges {
             LateEffect::Remove { account, path, .. } => Some(("remove", account, path)),
             LateEffect::MakeFolder { account, path } => Some(("make the folder", account, path)),
             LateEffect::RemoveFolder { account, path } => Some(("remove the folder", account, path)),
+            LateEffect::Archive(row) => Some(("archive", &row.account, &row.path)),
+            LateEffect::Link { account, files, .. } => {
+                files.first().map(|file| ("keep a link to", account, &file.path))
+            }
             LateEffect::Quarantine(row) => Some(("quarantine", &row.original.account, &row.original.file.path)),
             _ => None,
         })
@@ -199,6 +228,8 @@ impl LateChange {
         for effect in &self.effects {
             match effect {
                 LateEffect::Place(PlacedFile { file, .. }) => contents.extend([(file.blob, file.length, file.sha256)]),
+                LateEffect::Archive(row) => contents.extend([(row.blob, row.length, row.sha256)]),
+                LateEffect::Link { files, .. } => contents.extend(files.iter().map(of_file)),
                 LateEffect::Quarantine(row) => contents.extend([of_file(&row.original.file)]),
                 LateEffect::PutRun(run) => {
                     contents.extend(run.files.iter().flatten().map(|one| &one.file).chain(&run.file).map(of_file));

@@ -5,29 +5,38 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `parting` | the recovery that has left the old site behind |
 //! | `old_site` | the old site's last state, and which of its files are late |
 //! | `progress` | how far the old site's runs had come: the deliveries that are done or in doubt |
 //! | `new_site` | what the new site has done since the promotion |
 //! | `both_sites` | steps that have run at both sites, or at neither |
 //! | `plan` | the comparison, and the change for each transfer |
 //! | `names`, `runs` | its parts: files and folders, and events |
+//! | `memory`, `holders`, `unscanned` | its further parts: guards and the gate, the archive and links, missed scans |
+//! | `subjects` | the fate of each subject of the state |
 //! | `omission` | the reasons why an item is left out |
 //! | `change`, `tables` | the commands, and the rows that they leave |
 
 mod both_sites;
 mod change;
+mod holders;
+mod memory;
 mod names;
 mod new_site;
 mod old_site;
 mod omission;
+mod parting;
 mod plan;
 mod progress;
 mod runs;
+mod subjects;
 mod tables;
+mod unscanned;
 
 pub use change::{LATE_CHANGES_MAX, LateChange, LateChanges, StageLateContents};
 pub(crate) use change::{LateEffect, LateRun, LateTransfer, PlacedFile, RunStart, digest_of_targets};
 pub use old_site::OldSiteState;
+pub use parting::Parting;
 pub use plan::{LateItem, LatePlan, LateVerdict};
 pub use progress::{LateDelivery, LateDeliveryState};
 pub use tables::{LateKey, LateRecord, LateRemark, LateTables};

@@ -25,6 +25,8 @@ pub(super) struct Sites<'a> {
     pub(super) repetitions: BTreeMap<TransferId, TransferId>,
     /// The late transfers that resemble one which a guard of the new site has judged.
     pub(super) judged_twice: BTreeSet<TransferId>,
+    /// The files that the old site's guards have judged late.
+    pub(super) judged: BTreeMap<TransferId, crate::guards::JudgedFile>,
     /// The accounts and checksums of the new site's other uploads, except empty ones.
     unmatched: BTreeSet<(&'a AccountName, Sha256)>,
 }
@@ -44,7 +46,8 @@ impl<'a> Sites<'a> {
         let (new_runs, named_at_new) = (RunsOfTransfers::of(new), NamedPlaces::since(new, old.promotion.promoted_ms));
         let (repetitions, unmatched) = (BTreeMap::new(), BTreeSet::new());
         let judged_twice = old.state.guards.also_judged_by(&new.guards, old.promotion.left_ms, first_own_transfer(old));
-        let mut sites = Self { old, new, former, judged_twice, new_runs, named_at_new, repetitions, unmatched };
+        let judged = old.state.guards.judged_since(old.promotion.left_ms);
+        let mut sites = Self { old, new, former, judged, judged_twice, new_runs, named_at_new, repetitions, unmatched };
         sites.repetitions = sites.find_repetitions();
         let matched: BTreeSet<TransferId> = sites.repetitions.values().copied().collect();
         let own = new.transfers.range(first_own_transfer(old)..).map(|(_, row)| row);
@@ -59,6 +62,11 @@ impl<'a> Sites<'a> {
             (self.old.is_late(transfer) || self.is_named_late(row))
                 && self.unmatched.contains(&(&row.account, row.sha256))
         })
+    }
+
+    /// Whether the new site's formats have the changes for the gate, the archive and links.
+    pub(super) fn accepts_all_changes(&self) -> bool {
+        self.new.formats().has(crate::Feature::SafeRecovery)
     }
 
     pub(super) fn promoted_ms(&self) -> u64 {

@@ -35,4 +35,24 @@ pub(super) enum Omission {
     UnreadableData(io::Error),
     #[error(transparent)]
     Route(#[from] NamedError),
+    #[error(
+        "its account requires a scan, which the old site has not made: export the file, and upload it if it is still needed"
+    )]
+    Unscanned,
+    #[error(
+        "its link or archived copy needs this release's formats: run 'flotilla upgrade finish', and repeat the command"
+    )]
+    UpgradeUnfinished,
+    #[error("its link or archived copy follows when transfer {0} is restored")]
+    FollowsTransfer(TransferId),
+    #[error("the old site has revoked its link: run 'flotilla link revoke {0}'")]
+    RevokedLate(crate::GrantId),
+    #[error("its upload was not finished: the partner has to start it again")]
+    UnfinishedUpload,
+    #[error("only the old site has it ({0}): export the file")]
+    OnlyAtOldSite(crate::contents::Holder),
+    #[error("the cluster has continued without it, and may have reused its number: save it with --all --export")]
+    Unmergeable,
+    #[error("the cluster has no record of this file, which is already deleted: a repetition would be delivered again")]
+    Unrecorded,
 }

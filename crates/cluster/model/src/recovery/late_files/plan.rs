@@ -7,6 +7,7 @@ use super::names::Names;
 use super::new_site::Sites;
 use super::old_site::{OldSiteState, transfers_of_run};
 use super::omission::Omission;
+use super::parting::Parting;
 use super::progress::deliveries_from;
 use super::runs::RunMerge;
 use super::tables::{LateKey, LateRecord, LateRemark};
@@ -15,7 +16,7 @@ use crate::ids::{BlobId, EventId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
 use crate::queue::{EventKind, EventRecord};
-use crate::recovery::late_changes::site_replaced_by_force;
+use crate::recovery::lineage;
 use crate::runs;
 use crate::state::State;
 use crate::table::row_digest;
@@ -26,6 +27,8 @@ pub struct LatePlan {
     pub items: Vec<LateItem>,
     /// The contents that the new site lists without a copy, and that the old site has.
     pub unavailable: Vec<BlobId>,
+    /// The new site's guards and gate have all that the old site's knew.
+    pub has_whole_memory: bool,
 }
 
 pub struct LateItem {
@@ -44,25 +47,39 @@ pub enum LateVerdict {
 }
 
 /// The effects and remarks of a change.
-type Draft = (Vec<LateEffect>, Vec<LateRemark>);
+pub(super) type Draft = (Vec<LateEffect>, Vec<LateRemark>);
 
-struct Planner<'a> {
-    sites: &'a Sites<'a>,
+pub(super) struct Planner<'a> {
+    pub(super) sites: &'a Sites<'a>,
     names: Names<'a>,
     keeps_both: bool,
     fetched: BTreeMap<BlobId, LateEffect>,
     quarantined: BTreeMap<TransferId, Vec<&'a QuarantinedFile>>,
+    /// See [`Sites::unlogged_deliveries`].
+    unlogged: BTreeMap<TransferId, (AccountName, FilePath)>,
 }
 
 impl LatePlan {
     /// With `keeps_both`, a file whose name the new site has given to another file gets a number. Otherwise it is omitted.
     pub fn of(old: &OldSiteState, new: &State, keeps_both: bool) -> Result<Self, Rejection> {
-        let sites = Sites::new(old, new, site_replaced_by_force(new, old.state.cluster().id)?);
+        let parting = Parting::of(new, lineage(&old.state))?;
+        if parting.has_later_gap && old.is_complete {
+            let old = OldSiteState::new(old.state.clone(), old.base.clone(), old.promotion.clone(), false);
+            return Self::of(&old, new, keeps_both);
+        }
+        let mut prepared = new.clone();
+        parting.take_record(&mut prepared);
+        let new = &prepared;
+        let sites = Sites::new(old, new, parting.former);
         let contents = new.contents.iter().map(|(blob, _)| new.contents.contents_of(*blob));
         let unavailable =
             contents.filter(|id| new.contents.lacks_contents(*id) && old.state.contents.has_contents(*id)).collect();
+        // A cluster on copied disks may have worked before it noticed, and so have parted earlier than it has recorded.
+        if old.has_reused_numbers(new) || (old.is_behind() && !parting.is_promotion) {
+            return Ok(Self { items: old.unmerged_files(new), unavailable, has_whole_memory: false });
+        }
         if old.is_behind() {
-            return Ok(Self { items: Vec::new(), unavailable });
+            return Ok(Self { items: Vec::new(), unavailable, has_whole_memory: false });
         }
         let fetched = old
             .state
@@ -75,22 +92,28 @@ impl LatePlan {
         for (_, row) in old.state.files.quarantine().iter().filter(|(_, row)| row.since_ms >= old.promotion.left_ms) {
             quarantined.entry(row.original.file.transfer).or_default().push(row);
         }
-        let planner = Planner { sites: &sites, names: Names::compare(&sites), keeps_both, fetched, quarantined };
+        let names = Names::compare(&sites);
+        let unlogged = sites.unlogged_deliveries(&names);
+        let planner = Planner { sites: &sites, names, unlogged, keeps_both, fetched, quarantined };
         let (runs, ends) = planner.runs_without_file();
         // The memory comes first, so that restored runs are judged with it.
-        let mut items = planner.guards();
+        let mut items = planner.memory();
+        let is_done = |item: &LateItem| matches!(item.verdict, LateVerdict::Done(_));
+        let has_whole_memory = old.is_complete && sites.accepts_all_changes() && items.iter().all(is_done);
         items.extend(runs);
         items.extend(planner.transfers().into_iter().filter_map(|id| planner.transfer(id)));
         items.extend(planner.folders());
         let starts = planner.starts(&items);
         items.extend(ends.into_iter().chain(starts));
-        Ok(Self { items, unavailable })
+        let holders = planner.holders(&items);
+        items.extend(holders);
+        Ok(Self { items, unavailable, has_whole_memory })
     }
 }
 
 impl<'a> Planner<'a> {
     /// `None` if there is nothing to do.
-    fn item(
+    pub(super) fn item(
         &self,
         (key, source): (LateKey, u64),
         (account, path): (&AccountName, &str),
@@ -124,11 +147,16 @@ impl<'a> Planner<'a> {
         let events = sites.old.state.queue.events().values().chain(sites.new.queue.events().values());
         let events: BTreeMap<_, _> =
             events.filter(|event| event.file().is_none()).map(|event| (event.id, event)).collect();
+        // The mail of a link is sent again when the link is renewed.
+        let link_mails: BTreeSet<_> = sites.old.state.grants.values().filter_map(|grant| grant.mail_event).collect();
         for (id, event) in events {
             let merge = sites.merge_of(id);
             let draft = || match &merge {
                 Some(merge) => Ok((sites.run_effects(merge)?, Vec::new())),
-                None if matches!(event.kind, EventKind::Own(_)) && sites.is_late_event(id) => {
+                None if matches!(event.kind, EventKind::Own(_))
+                    && sites.is_late_event(id)
+                    && !link_mails.contains(&id) =>
+                {
                     Err(Omission::UnfinishedEvent)
                 }
                 None => Ok(Draft::default()),
@@ -138,15 +166,6 @@ impl<'a> Planner<'a> {
             if matches!(merge, Some(RunMerge::End(_))) { ends.extend(item) } else { runs.extend(item) }
         }
         (runs, ends)
-    }
-
-    fn guards(&self) -> Vec<LateItem> {
-        let item = |part| {
-            let (key, effect) = (LateKey::Guards(row_digest(&(), &part)), LateEffect::Remember(Box::new(part)));
-            self.item((key, 0), (&AccountName::lowest(), "the memory of guards"), || Ok((vec![effect], Vec::new())))
-        };
-        let OldSiteState { state, promotion, .. } = self.sites.old;
-        state.guards.late_parts(promotion.left_ms).into_iter().filter_map(item).collect()
     }
 
     fn folders(&self) -> Vec<LateItem> {
@@ -193,7 +212,9 @@ impl<'a> Planner<'a> {
             .iter()
             .filter_map(|(key, _)| if let LateKey::Transfer(id) = key { Some(*id) } else { None });
         let pending = old.runs.transfers().chain(new_runs.transfers().filter(|id| !old.is_late(*id)));
-        rows.chain(restored).chain(pending).chain(self.names.by_transfer.keys().copied()).collect()
+        let with_files =
+            self.names.by_transfer.keys().chain(self.quarantined.keys()).chain(self.unlogged.keys()).copied();
+        rows.chain(restored).chain(pending).chain(with_files).collect()
     }
 
     fn transfer(&self, id: TransferId) -> Option<LateItem> {
@@ -205,9 +226,12 @@ impl<'a> Planner<'a> {
         let difference = self.names.by_transfer.get(&id);
         let named = difference.and_then(|names| names.only_old.first().or(names.outdated.first()));
         let row = old_row.or(new.transfers.get(&id));
+        let quarantined = self.quarantined.get(&id).and_then(|rows| rows.first()).map(|row| &row.original);
         let subject = row
             .map(|row| (&row.account, self.names.last_name(&old.state, row).as_str()))
-            .or(named.map(|one| (one.owner, one.path.as_str())))?;
+            .or(named.map(|one| (one.owner, one.path.as_str())))
+            .or(self.unlogged.get(&id).map(|(account, path)| (account, path.as_str())))
+            .or(quarantined.map(|one| (&one.account, one.file.path.as_str())))?;
         let source = row_digest(&old_row, &old_row.and_then(|row| old.state.queue.events().get(&row.event?)));
         self.item((LateKey::Transfer(id), source), subject, || self.draft(id, old_row))
     }
@@ -251,9 +275,12 @@ impl<'a> Planner<'a> {
         rename_in_runs(&mut effects, &names.numbered, &sites.old.state);
         if successor.is_none() {
             self.add_scanning(id, &merges, &mut effects)?;
+            old_row.map_or(Ok(()), |row| sites.require_scan(row, &mut effects))?;
         }
         remarks.extend(successor.filter(|successor| *successor != id).map(LateRemark::SentAgain));
         remarks.extend(sites.has_skipped_delivery(id).then_some(LateRemark::DeliverySkipped));
+        let unlogged = if sites.accepts_all_changes() { LateRemark::DeliveryUnlogged } else { LateRemark::CopyNotHeld };
+        remarks.extend(self.unlogged.contains_key(&id).then_some(unlogged));
         if has_news && successor.is_none() {
             let is_replaced = merges.iter().any(|merge| !matches!(merge, RunMerge::Keep { .. }));
             let is_doubled = !is_replaced && sites.has_different_results(id);
@@ -265,6 +292,7 @@ impl<'a> Planner<'a> {
             self.guard_against_repetition(id, successor, (&mut effects, &mut remarks));
         }
         if !effects.is_empty() {
+            effects.extend(sites.standing_effect(id, &merges)?);
             let is_taken = |event: &&EventId| {
                 let has_no_file = sites.old.state.queue.events().get(event).is_some_and(|event| event.file().is_none());
                 has_no_file && matches!(sites.merge_of(**event), Some(RunMerge::Take(_)))

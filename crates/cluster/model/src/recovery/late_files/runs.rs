@@ -70,7 +70,12 @@ impl<'a> Sites<'a> {
     /// The effects on an event. A run with files of several transfers is not started, because it has to wait for them.
     pub(super) fn run_effects(&self, merge: &RunMerge<'_>) -> Result<Vec<LateEffect>, Omission> {
         Ok(match *merge {
-            RunMerge::End(new) => vec![self.end_of(new)],
+            RunMerge::End(new) => {
+                let end = self.end_of(new);
+                // The old site has recorded the deliveries that are still in flight here.
+                let is_completed = matches!(end, LateEffect::EndRun { end: EventEnd::Completed, .. });
+                self.flights_effect(new.id)?.filter(|_| is_completed).into_iter().chain([end]).collect()
+            }
             RunMerge::Keep { old, new } => self.doubts_of_kept(old, new),
             RunMerge::Take(old) => {
                 self.check_account(&old.account)?;
@@ -79,7 +84,8 @@ impl<'a> Sites<'a> {
                 let doubt = LateEffect::Doubt { event: old.id, steps: progress.doubts };
                 let own = old.file().map(|file| file.transfer);
                 let is_alone = transfers_of_run(&self.old.state, old).iter().all(|id| Some(*id) == own);
-                [put, doubt].into_iter().chain(is_alone.then(|| self.start_of(old))).collect()
+                let flights = self.flights_effect(old.id)?;
+                [put, doubt].into_iter().chain(flights).chain(is_alone.then(|| self.start_of(old))).collect()
             }
         })
     }
@@ -129,7 +135,7 @@ impl<'a> Sites<'a> {
 
     fn reason_for_doubt(&self, old: &EventRecord, step: u32) -> String {
         if !self.old.is_complete {
-            return "the old site may have carried out the step: the logs of some of its nodes were not read"
+            return "the step may have been carried out: the logs that were read do not cover the whole time since"
                 .to_owned();
         }
         if !self.old.progress_of(old).doubts.contains(&step) {

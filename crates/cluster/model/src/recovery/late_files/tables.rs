@@ -21,6 +21,16 @@ pub enum LateKey {
     Start(EventId),
     /// A part of the guards' memory, by its digest.
     Guards(u64),
+    /// The facts of a file at the gate.
+    Standing(TransferId),
+    /// A row of the archive, by its number at the old site.
+    Archived(u64),
+    /// A link, by its number at the old site.
+    Link(crate::GrantId),
+    /// Contents that are only named.
+    Contents(BlobId),
+    /// No change: the other rows are about the cluster with this lineage. Without it, they are about the last forced promotion.
+    Origin(u128),
 }
 
 /// Something that the operator has to know about a change. Persisted: variants are only added, at the end.
@@ -46,6 +56,8 @@ pub enum LateRemark {
     SameBytes,
     /// A guard of the new site has judged a similar file, without knowing of this one.
     JudgedAtBothSites,
+    /// Both sites may have sent a file whose row has left a transfer log.
+    DeliveryUnlogged,
 }
 
 /// A change that has been made. The row outlives the transfer and its files, so that a second restore does not bring them back.
@@ -61,7 +73,7 @@ pub struct LateRecord {
 
 #[derive(Clone, Default)]
 pub struct LateTables {
-    /// Cleared by the next forced promotion.
+    /// Cleared by the next forced promotion, or by a restore of a later cluster's files. No other recovery may clear it.
     pub(crate) restored: Table<LateKey, LateRecord>,
     /// Contents that wait for their change, each with the time of its upload. A row holds one reference.
     pub(crate) staged: Table<BlobId, u64>,

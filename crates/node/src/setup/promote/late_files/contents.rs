@@ -37,9 +37,11 @@ pub(super) struct OldContents {
 
 impl OldContents {
     pub(super) fn open(folders: &OldFolders) -> Result<Self, PromoteError> {
-        let (secrets, state) =
-            (SecretHandle::new(open_folder(&folders.newest)?.load_secrets()?), Arc::new(folders.state.clone()));
-        let stores = folders.dirs.iter().map(|dir| ReadOnlyStore::open(&dir.blobs())).collect::<Result<_, _>>()?;
+        // A folder that was set aside may lack the settings that name its root key.
+        let of_home = |error| folders.homes.iter().find_map(|home| open_folder(home).ok()).ok_or(error);
+        let secrets = SecretHandle::new(open_folder(&folders.newest).or_else(of_home)?.load_secrets()?);
+        let state = Arc::new(folders.state.clone());
+        let stores = folders.stores.iter().map(|dir| ReadOnlyStore::open(&dir.blobs())).collect::<Result<_, _>>()?;
         Ok(Self { state: Arc::clone(&state), stores, keyring: Keyring::new(secrets, move || Arc::clone(&state)) })
     }
 
@@ -50,7 +52,11 @@ impl OldContents {
     /// Writes the file in clear. A failure leaves no partial file.
     pub(super) fn export(&self, item: &LateFile, target: &Path) -> anyhow::Result<PathBuf> {
         // The same path may have been used by several transfers.
-        let top = if item.is_in_account { "files".to_owned() } else { format!("transfers/{}", item.transfer) };
+        let top = match self.state.transfers.get(&item.transfer) {
+            _ if item.is_in_account => "files".to_owned(),
+            Some(row) if row.blob == item.contents => format!("transfers/{}", item.transfer),
+            _ => format!("contents/{}", item.contents),
+        };
         let top = if self.state.contents.is_held(item.contents) { format!("unscanned/{top}") } else { top };
         let relative = PathBuf::from(format!("{top}/{}/{}", item.account, item.path));
         ensure!(relative.components().all(|part| matches!(part, Component::Normal(_))), "the path cannot be used here");

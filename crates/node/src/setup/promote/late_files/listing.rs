@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use flotilla_api::from_ms;
+use flotilla_consensus::replay;
+use flotilla_model::contents::{Holder, references};
 use flotilla_model::{BlobId, LateDelivery, OldSiteState, Promotion, Transfer, TransferId, TransferState, files};
 use serde::Serialize;
 
@@ -29,7 +31,7 @@ pub struct LateFiles {
     /// The folder with the newest log, and the time of its last entry.
     pub folder: PathBuf,
     pub log_time: String,
-    /// The time of the last entry that the reserve had.
+    /// The time of the last entry that the reserve had; empty without a promotion.
     pub reserve_time: String,
     /// The number of full members of the old site whose folders were not read.
     pub unread_nodes: usize,
@@ -83,15 +85,28 @@ pub async fn late_files(options: LateFilesOptions) -> Result<LateFiles, PromoteE
 
 fn find(options: &LateFilesOptions) -> Result<LateFiles, PromoteError> {
     let folders = OldFolders::read(&options.folders)?;
-    let old = folders.old_site(folders.promotion(options.promotion_file.as_ref())?)?;
+    let lists_any = options.lists_all || !options.names.is_empty();
+    let promotion = match folders.promotion(options.promotion_file.as_ref()) {
+        Err(PromoteError::NoPromotion) if lists_any || !folders.homes.is_empty() => Promotion::before_everything(),
+        promotion => promotion?,
+    };
+    let old = folders.old_site(promotion)?;
     let mut items = listed(&old, options);
+    add_other_holders(&old, options, &mut items);
+    // The present log of a running node may be unreadable for a moment. All files are listed then.
+    if let Some(present) = folders.homes.iter().find_map(|home| replay(&home.raft(), None, &mut |_| {}).ok()) {
+        for item in items.iter_mut().filter(|item| present.state.knows_contents(item.contents)) {
+            item.reason = Lateness::Received;
+        }
+        items.retain(|item| lists_any || item.reason != Lateness::Received);
+    }
     let is_listed = |name: &String| items.iter().any(|item| *name == format!("{}/{}", item.account, item.path));
     if let Some(name) = options.names.iter().find(|name| !is_listed(name)) {
         return Err(PromoteError::NoSuchFile { name: name.clone() });
     }
     if let Some(target) = &options.export_to {
         let source = OldContents::open(&folders)?;
-        prepare_export(target, &folders.dirs)?;
+        prepare_export(target, &[folders.stores.as_slice(), folders.homes.as_slice()].concat())?;
         for item in items.iter_mut().filter(|item| item.has_contents && !item.is_quarantined) {
             match source.export(item, target) {
                 Ok(path) => item.exported_to = Some(path),
@@ -102,7 +117,10 @@ fn find(options: &LateFilesOptions) -> Result<LateFiles, PromoteError> {
     Ok(LateFiles {
         folder: folders.newest.root().to_owned(),
         log_time: format!("{:.0}", from_ms(old.state.clock_ms())),
-        reserve_time: format!("{:.0}", from_ms(old.promotion.left_ms)),
+        reserve_time: match old.promotion.left_ms {
+            0 => String::new(),
+            left_ms => format!("{:.0}", from_ms(left_ms)),
+        },
         unread_nodes: folders.unread_nodes,
         items,
     })
@@ -185,6 +203,40 @@ fn listed(old: &OldSiteState, options: &LateFilesOptions) -> Vec<LateFile> {
         });
     }
     items
+}
+
+/// Adds the files that are neither in a folder nor a logged upload, such as the results that a link or the archive holds.
+fn add_other_holders(old: &OldSiteState, options: &LateFilesOptions, items: &mut Vec<LateFile>) {
+    let state = &old.state;
+    let mut listed: BTreeSet<BlobId> = items.iter().map(|item| item.contents).collect();
+    for one in references(state).filter(|one| !matches!(one.holder, Holder::Folder | Holder::As2Message(_))) {
+        let Some(((account, path), transfer)) = one.name.as_ref().zip(one.transfer) else { continue };
+        let Some((size_bytes, sha256)) = state.contents.clear_digest(one.blob) else { continue };
+        let late = old.is_late_reference(&one).then_some(Lateness::Unknown);
+        let reason = options.reason(late, format_args!("{account}/{path}"), true);
+        let Some(reason) = reason.filter(|_| listed.insert(one.blob)) else { continue };
+        let row = state.transfers.get(&transfer);
+        let archived_ms = || state.archive.of_transfer(transfer).next().map(|(_, row)| row.at_ms);
+        let arrived_ms = row.map(|row| row.stored_ms).or_else(archived_ms).unwrap_or(state.clock_ms());
+        items.push(LateFile {
+            account: account.to_string(),
+            path: path.to_string(),
+            size_bytes,
+            sha256: sha256.to_string(),
+            arrived_at: format!("{:.0}", from_ms(arrived_ms)),
+            reason,
+            transfer,
+            state: row.map(|row| row.standing().state.name()),
+            is_in_account: false,
+            has_contents: true,
+            is_quarantined: state.files.quarantine().contains(&one.blob),
+            has_temporary_name: false,
+            deliveries: old.deliveries_of(transfer),
+            exported_to: None,
+            export_failure: None,
+            contents: one.blob,
+        });
+    }
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `set_aside` | the logs of nodes that have returned with entries which their cluster lacks |
 //! | `listing` | the late files and their deliveries |
 //! | `contents` | their bytes, and the export |
 //! | `records` | their transfers, if these have left the old site's log |
@@ -12,14 +13,16 @@ mod listing;
 mod records;
 mod report;
 mod restore;
+mod set_aside;
 
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::PathBuf;
 
 use flotilla_consensus::{Replayed, replay};
-use flotilla_model::{OldSiteState, Promotion, State};
+use flotilla_model::{OldSiteState, Promotion, State, recovery};
 
+use self::set_aside::LateSources;
 use super::{PromoteError, read_promotion};
 use crate::data_dir::{DataDir, Identity};
 use crate::succession::Superseded;
@@ -31,6 +34,9 @@ pub use restore::{LateRestoreError, restore_late_files};
 /// The folders of an old site. Their nodes cannot start while this value exists.
 struct OldFolders {
     dirs: Vec<DataDir>,
+    /// See [`LateSources`].
+    stores: Vec<DataDir>,
+    homes: Vec<DataDir>,
     /// The folder with the newest log, and the state at its end.
     newest: DataDir,
     state: State,
@@ -41,15 +47,16 @@ struct OldFolders {
 
 impl OldFolders {
     fn read(folders: &[PathBuf]) -> Result<Self, PromoteError> {
-        let dirs: Vec<DataDir> = folders.iter().map(DataDir::new).collect();
+        let LateSources { logs: dirs, stores, homes } = LateSources::find(folders.iter().map(DataDir::new).collect())?;
         let _locks = dirs.iter().map(DataDir::lock_for_reading).collect::<Result<Vec<_>, _>>()?;
         let mut newest: Option<(&DataDir, Replayed)> = None;
         let mut read_nodes = BTreeSet::new();
         for dir in &dirs {
             read_nodes.extend(dir.read_json::<Identity>(&dir.identity_file())?.map(|identity| identity.node));
             let replayed = replay(&dir.raft(), None, &mut |_| {}).map_err(PromoteError::Replay)?;
-            if let Some((first, _)) =
-                newest.as_ref().filter(|(_, other)| other.state.cluster().id != replayed.state.cluster().id)
+            if let Some((first, _)) = newest
+                .as_ref()
+                .filter(|(_, other)| recovery::lineage(&other.state) != recovery::lineage(&replayed.state))
             {
                 return Err(PromoteError::TwoClusters {
                     folder: dir.root().to_owned(),
@@ -63,7 +70,7 @@ impl OldFolders {
         }
         let (newest, Replayed { state, .. }) = newest.ok_or(PromoteError::NoPromotion)?;
         let unread_nodes = state.members.values().filter(|one| one.is_full() && !read_nodes.contains(&one.id)).count();
-        Ok(Self { newest: DataDir::new(newest.root()), dirs, state, unread_nodes, _locks })
+        Ok(Self { newest: DataDir::new(newest.root()), dirs, stores, homes, state, unread_nodes, _locks })
     }
 
     fn cluster_id(&self) -> String {
@@ -86,13 +93,17 @@ impl OldFolders {
 
     /// Every majority includes a full node, so the logs of all full nodes contain every step that was recorded before it ran.
     fn old_site(&self, promotion: Promotion) -> Result<OldSiteState, PromoteError> {
-        if self.cluster_id() != promotion.former_cluster {
+        // Other recoveries than promotions name no cluster.
+        if !promotion.former_cluster.is_empty() && self.cluster_id() != promotion.former_cluster {
             let folder = self.newest.root().to_owned();
             return Err(PromoteError::OtherCluster { folder, cluster: promotion.former_cluster });
         }
         // The replay fails if a snapshot has replaced that part of the log.
         let until = |dir: &DataDir| replay(&dir.raft(), Some(promotion.last_index? + 1), &mut |_| {}).ok();
         let base = self.dirs.iter().filter(|_| promotion.is_forced).find_map(until).map(|replayed| replayed.state);
-        Ok(OldSiteState::new(records::with_late_transfers(self, &promotion), base, promotion, self.unread_nodes == 0))
+        // Without a known parting, the whole history would count as late.
+        let state =
+            if promotion.left_ms == 0 { self.state.clone() } else { records::with_late_transfers(self, &promotion) };
+        Ok(OldSiteState::new(state, base, promotion, self.unread_nodes == 0))
     }
 }

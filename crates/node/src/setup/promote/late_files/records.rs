@@ -1,4 +1,4 @@
-//! Finds the late transfers that have left the old site's log, so that they are restored with their files.
+//! Finds the transfers that arrived or were sent late and have left the old site's log, so that they are restored with their files.
 
 use flotilla_history::segment::{MemoryStore, SegmentReader};
 use flotilla_model::{Promotion, Record, Segment, State, Stream};
@@ -20,11 +20,18 @@ pub(super) fn with_late_transfers(folders: &OldFolders, promotion: &Promotion) -
     let (mut state, history, known) = (folders.state.clone(), &folders.state.history, promotion.last_transfer);
     // The first version of a transfer that is offered stays, so the newest comes first.
     let mut recall = |record: &Record| match record {
-        Record::Transfer(row) if row.id > known && !history.is_erased(record) => state.recall_transfer(row),
+        Record::Transfer(row)
+            if (row.id > known || row.is_sent_after(promotion.left_ms)) && !history.is_erased(record) =>
+        {
+            state.recall_transfer(row)
+        }
         _ => {}
     };
     history.unwritten(Stream::Transfers).for_each(&mut recall);
-    let late: Vec<_> = history.segments(Stream::Transfers).rev().filter(|row| row.last_key > known.0).collect();
+    // A schedule's delivery does not date the row, so all segments from the first late one onwards are read.
+    let is_early = |row: &&Segment| row.last_key <= known.0 && row.last_touched_ms <= promotion.left_ms;
+    let mut late: Vec<_> = history.segments(Stream::Transfers).skip_while(is_early).collect();
+    late.reverse();
     if let Some(contents) = late.first().and_then(|_| OldContents::open(folders).ok()) {
         for segment in late {
             match records_of(folders, &contents, segment) {

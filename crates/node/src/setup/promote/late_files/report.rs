@@ -3,9 +3,11 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use flotilla_model::contents::{Holder, Reference};
+use flotilla_model::recovery::{Effect, RecoveryReport};
 use flotilla_model::{
-    AccountName, EventId, EventState, FilePath, FileRecord, LateDelivery, LateDeliveryState, LateItem, LateKey,
-    LateRecord, LateRemark, LateVerdict, NameScope, OldSiteState, State, TransferId,
+    EventId, EventState, LateDelivery, LateDeliveryState, LateItem, LateKey, LateRecord, LateRemark, LateVerdict,
+    NameScope, OldSiteState, State, TransferId, grants,
 };
 use serde::Serialize;
 
@@ -26,7 +28,32 @@ pub struct RestoredLateFiles {
     pub has_dropped_transfers: bool,
     /// The old site's transfer log has dropped late transfers, so their deliveries are unknown.
     pub lacks_late_transfers: bool,
+    /// The new site has itself been recovered since, so every open delivery is held.
+    pub has_later_recovery: bool,
+    /// The guards have all of the old site's memory back, and still hold files for the lack of it.
+    pub can_trust_guards: bool,
     pub items: Vec<RestoredItem>,
+    pub recovery: RecoveryReport,
+}
+
+impl RestoredLateFiles {
+    /// Adds the open items and the gaps of the old site's log to the shared report.
+    pub(super) fn with_losses(mut self) -> Self {
+        let count = |result: RestoreResult| self.items.iter().filter(|item| item.result == result).count();
+        let lost = count(RestoreResult::NotRestored);
+        let unchecked = count(RestoreResult::Check);
+        let unread = if self.is_log_behind { self.unread_nodes } else { 0 };
+        let report = &mut self.recovery;
+        let remedy = "keep the old folders until each item is restored, exported or no longer needed";
+        report.add(Effect::Lost, "late-files", lost, "items that were not restored", remedy);
+        report.add(Effect::Unprotected, "late-checks", unchecked, "items that need a check", "follow each CHECK line");
+        let remedy = "repeat the command with their folders";
+        report.add(Effect::Lost, "late-logs", unread, "unread nodes, which alone can have the late files", remedy);
+        let incomplete = usize::from(self.lacks_late_transfers);
+        let remedy = "ask the receivers before you resume the schedules";
+        report.add(Effect::Lost, "late-transfers", incomplete, "transfer log that has dropped late transfers", remedy);
+        self
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -105,6 +132,9 @@ fn in_words(remark: LateRemark) -> (Option<RestoreResult>, String) {
         LateRemark::JudgedAtBothSites => check(
             "a guard of the new site has judged a file with the same contents, name, id or number: compare the two",
         ),
+        LateRemark::DeliveryUnlogged => {
+            check("both sites may have sent it after it had left the transfer log, so ask the receiver")
+        }
         LateRemark::SameBytes => {
             check("the new site has received the same bytes under another name, so let only one of them be delivered")
         }
@@ -114,7 +144,9 @@ fn in_words(remark: LateRemark) -> (Option<RestoreResult>, String) {
 fn summary(key: LateKey, record: &LateRecord, is_quarantined: bool) -> &'static str {
     match (key, record.placed > 0, record.removed > 0) {
         (LateKey::Run(_) | LateKey::Start(_), ..) => "the run is where the old site left it",
-        (LateKey::Folder(_) | LateKey::Guards(_), ..) => "as the old site left it",
+        (LateKey::Folder(_) | LateKey::Guards(_) | LateKey::Standing(_), ..) => "as the old site left it",
+        (LateKey::Archived(_), ..) => "in the archive",
+        (LateKey::Link(_), ..) => "kept for its link",
         _ if is_quarantined => "in the quarantine",
         (_, true, true) => "renamed or moved",
         (_, true, false) => "in its folder",
@@ -158,7 +190,7 @@ impl RestoredItem {
         let (transfer, event) = match item.key {
             LateKey::Transfer(id) => (Some(id), new.transfers.get(&id).and_then(|row| row.standing().event)),
             LateKey::Run(id) | LateKey::Start(id) => (None, Some(id)),
-            LateKey::Folder(_) | LateKey::Guards(_) => (None, None),
+            _ => (None, None),
         };
         let mut shown = Self {
             account: item.account.clone(),
@@ -191,13 +223,11 @@ impl RestoredItem {
     }
 
     /// A file that the new site lists without a copy of its contents.
-    pub(super) fn of_contents(
-        (account, path, file): &(&AccountName, FilePath, &FileRecord),
-        result: RestoreResult,
-        detail: &str,
-    ) -> Self {
-        let (account, path, detail) = (account.to_string(), path.to_string(), detail.to_owned());
-        Self { account, path, transfer: Some(file.transfer), event: None, result, detail, deliveries: Vec::new() }
+    pub(super) fn of_contents(one: &Reference, result: RestoreResult, detail: &str) -> Self {
+        let account = one.name.as_ref().map(|(account, _)| account.to_string()).unwrap_or_default();
+        let path = one.name.as_ref().map_or_else(|| one.blob.to_string(), |(_, path)| path.to_string());
+        let detail = if one.holder == Holder::Folder { detail.to_owned() } else { format!("{}: {detail}", one.holder) };
+        Self { account, path, transfer: one.transfer, event: None, result, detail, deliveries: Vec::new() }
     }
 
     fn with_record(mut self, key: LateKey, record: &LateRecord, (old, new): (&OldSiteState, &State)) -> Self {
@@ -213,6 +243,13 @@ impl RestoredItem {
         if let Some(hold) = self.event.and_then(|id| new.runs.hold(id)) {
             self.result = RestoreResult::Held;
             details.push(format!("event {} waits for a release or a rejection: {}", hold.event, hold.reason));
+        }
+        if let LateKey::Link(id) = key
+            && let Some(own) = old.state.grants.get(&id).and_then(|grant| grants::adopted_link(new, grant))
+            && new.grants.get(&own).is_some_and(|grant| grant.is_suspended())
+        {
+            self.result = RestoreResult::Held;
+            details.push(format!("the link is suspended: 'flotilla link renew {own}' mails a new one"));
         }
         for (result, text) in record.remarks.iter().map(|remark| in_words(*remark)) {
             self.result = result.filter(|_| self.result != RestoreResult::Check).unwrap_or(self.result);

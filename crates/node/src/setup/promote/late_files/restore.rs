@@ -12,6 +12,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use flotilla_api::{LateContents, from_ms};
 use flotilla_client::{Client, ClientError};
+use flotilla_model::contents::{Holder, Reference, references};
 use flotilla_model::{
     BlobId, LATE_CHANGES_MAX, LateChange, LateChanges, LateKey, LatePlan, LateVerdict, OldSiteState, Promotion,
     ROUND_IDS, Sha256, State, TransferId, recovery,
@@ -23,7 +24,7 @@ use super::contents::OldContents;
 use super::{OldFolders, PromoteError, RestoreResult, RestoredItem, RestoredLateFiles};
 use crate::setup::promote::blocking;
 
-/// Two comparisons make the changes and a third confirms them. The others are for rows that change meanwhile.
+/// Two comparisons make the changes, and a third confirms them. The others are for rows that change meanwhile.
 const ROUNDS_MAX: usize = 10;
 /// The pause after a round without progress, and before a request is repeated.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -49,7 +50,8 @@ pub async fn restore_late_files(
     keeps_both: bool,
 ) -> Result<RestoredLateFiles, LateRestoreError> {
     let (folders, contents) = blocking(move |_| open(&folders)).await?;
-    let cluster_id = folders.cluster_id();
+    let lineage = recovery::lineage(&folders.state);
+    let cluster_id = format!("{lineage:032x}");
     let permission =
         client.begin_late_files(&cluster_id, keeps_both).await.map_err(LateRestoreError::NotBegun)?.permission;
     let mut restore = Restore {
@@ -62,56 +64,38 @@ pub async fn restore_late_files(
         refused: BTreeMap::new(),
     };
     let mut new = restore.new_state().await?;
-    let promotion = recovery::promotion_from(&new, folders.state.cluster().id).ok_or(PromoteError::NoPromotion)?;
+    // The node's own log may be that of an old site too, and must not be passed over.
+    if !folders.homes.is_empty() && folders.state.cluster().id != new.cluster().id {
+        return Err(PromoteError::SeveralLogs { folder: folders.newest.root().to_owned() }.into());
+    }
+    let recovery::Parting { promotion, has_later_gap, .. } =
+        recovery::Parting::of(&new, lineage).map_err(PromoteError::failed)?;
     let mut old = blocking({
         let folders = Arc::clone(&folders);
         move |_| folders.old_site(promotion)
     })
     .await?;
     let has_dropped_transfers = has_dropped(&new, new.last_transfer().0 / ROUND_IDS * ROUND_IDS, &old.promotion);
-    old.is_complete &= !has_dropped_transfers;
-    let (mut items, mut unavailable) = (BTreeMap::new(), None);
-    for round in 1.. {
-        let plan = LatePlan::of(&old, &new, keeps_both).map_err(PromoteError::failed)?;
-        if unavailable.is_none() {
-            unavailable = Some(restore.supply_unavailable(&plan.unavailable, &old, &new).await?);
-        }
-        let pending = restore.pending(&plan);
-        let (is_last, made_before) = (pending.is_empty() || round == ROUNDS_MAX, restore.made.len());
-        if !is_last {
-            restore.make(pending, &new).await?;
-        }
-        items.retain(|key, _| restore.made.contains(key));
-        for item in plan
-            .items
-            .iter()
-            .filter(|item| !(matches!(item.key, LateKey::Start(_)) && restore.made.contains(&item.key)))
-        {
-            let refusal = restore.refused.get(&item.key).map(|refusal| refusal.reason.as_str());
-            items.insert(item.key, RestoredItem::of(item, (&old, &new), restore.made.contains(&item.key), refusal));
-        }
-        if is_last {
-            break;
-        }
-        if restore.made.len() == made_before {
-            tokio::time::sleep(PAUSE).await;
-        }
-        new = restore.new_state().await?;
-    }
-    Ok(RestoredLateFiles {
+    old.is_complete &= !has_dropped_transfers && !has_later_gap;
+    let (items, has_whole_memory) = restore.merge(&old, &mut new, keeps_both).await?;
+    let mut report = recovery::report_after_late_files(&new, flotilla_clock::now_ms());
+    old.report_unmerged(&mut report);
+    let is_only_doubt = recovery::guards_doubt(&new).is_some_and(|doubt| doubt.left_ms >= old.promotion.left_ms);
+    let restored = RestoredLateFiles {
         folder: folders.newest.root().to_owned(),
         log_time: format!("{:.0}", from_ms(old.state.clock_ms())),
         reserve_time: format!("{:.0}", from_ms(old.promotion.left_ms)),
         unread_nodes: folders.unread_nodes,
         is_log_behind: old.is_behind(),
         has_dropped_transfers,
-        lacks_late_transfers: has_dropped(&old.state, old.promotion.last_transfer.0, &old.promotion),
-        items: items
-            .into_values()
-            .chain(unavailable.into_iter().flatten())
-            .chain(still_unavailable(&new, &restore.unreadable))
-            .collect(),
-    })
+        lacks_late_transfers: has_dropped(&folders.state, old.promotion.last_transfer.0, &old.promotion)
+            && has_gap(&old.state, old.promotion.last_transfer.0),
+        has_later_recovery: has_later_gap,
+        can_trust_guards: has_whole_memory && is_only_doubt,
+        items,
+        recovery: report,
+    };
+    Ok(restored.with_losses())
 }
 
 fn open(folders: &[PathBuf]) -> Result<(Arc<OldFolders>, Arc<OldContents>), PromoteError> {
@@ -120,20 +104,32 @@ fn open(folders: &[PathBuf]) -> Result<(Arc<OldFolders>, Arc<OldContents>), Prom
     Ok((Arc::new(folders), Arc::new(contents)))
 }
 
+/// Whether the site's log lacks one of the ids above `after`.
+fn has_gap(site: &State, after: u64) -> bool {
+    let kept = site.transfers.range(TransferId(after + 1)..).count() as u64;
+    kept < site.last_transfer().0.saturating_sub(after)
+}
+
 /// Whether the site's log has dropped transfers with an id above `after`.
 fn has_dropped(site: &State, after: u64, promotion: &Promotion) -> bool {
-    let assigned = site.last_transfer().0.saturating_sub(after);
-    let kept = site.transfers.range(TransferId(after + 1)..).count() as u64;
     // The test of a route leaves a gap too. But the log drops its oldest finished transfers first.
     let mut inherited = site.transfers.range(..=promotion.last_transfer);
-    kept < assigned && !inherited.any(|(_, row)| row.ended_ms.is_some_and(|at_ms| at_ms < promotion.promoted_ms))
+    has_gap(site, after) && !inherited.any(|(_, row)| row.ended_ms.is_some_and(|at_ms| at_ms < promotion.promoted_ms))
 }
 
 /// The files whose contents neither site can supply.
 fn still_unavailable(new: &State, unreadable: &BTreeMap<BlobId, String>) -> Vec<RestoredItem> {
-    let files = new.files.iter().filter(|(.., file)| new.contents.lacks_contents(file.blob));
+    let lacking = references(new).filter(|one| new.contents.lacks_contents(one.blob));
     let reason = |blob| unreadable.get(&blob).map_or("the old site no longer has its contents", String::as_str);
-    files.map(|one| RestoredItem::of_contents(&one, RestoreResult::NotRestored, reason(one.2.blob))).collect()
+    once_each(lacking)
+        .map(|one| RestoredItem::of_contents(&one, RestoreResult::NotRestored, reason(one.blob)))
+        .collect()
+}
+
+/// Every name in a folder, and the first holder of other contents.
+fn once_each(all: impl Iterator<Item = Reference>) -> impl Iterator<Item = Reference> {
+    let mut seen = BTreeSet::new();
+    all.filter(move |one| seen.insert(one.blob) || one.holder == Holder::Folder)
 }
 
 struct Refusal {
@@ -167,6 +163,51 @@ async fn repeated<T>(request: impl AsyncFn() -> Result<T, ClientError>) -> Resul
 }
 
 impl Restore<'_> {
+    /// Returns the items, and whether the whole memory of the guards is back. `new` ends as the last state that was compared.
+    async fn merge(
+        &mut self,
+        old: &OldSiteState,
+        new: &mut State,
+        keeps_both: bool,
+    ) -> Result<(Vec<RestoredItem>, bool), LateRestoreError> {
+        let mut items = BTreeMap::new();
+        let mut supplied = Vec::new();
+        let mut has_whole_memory = false;
+        for round in 1..=ROUNDS_MAX {
+            let plan = LatePlan::of(old, new, keeps_both).map_err(PromoteError::failed)?;
+            has_whole_memory = plan.has_whole_memory;
+            let supplies = round == 1 && !plan.unavailable.is_empty();
+            if supplies {
+                supplied = self.supply_unavailable(&plan.unavailable, old, new).await?;
+            }
+            let pending = self.pending(&plan);
+            let is_last = (pending.is_empty() && !supplies) || round == ROUNDS_MAX;
+            let made_before = self.made.len();
+            if !is_last {
+                self.make(pending, new).await?;
+            }
+            items.retain(|key, _| self.made.contains(key));
+            for item in &plan.items {
+                let refusal = self.refused.get(&item.key).map(|refusal| refusal.reason.as_str());
+                let shown = RestoredItem::of(item, (old, &*new), self.made.contains(&item.key), refusal);
+                if shown.result.is_open() || !matches!(item.key, LateKey::Start(_) | LateKey::Standing(_)) {
+                    items.insert(item.key, shown);
+                } else {
+                    items.remove(&item.key);
+                }
+            }
+            if is_last {
+                break;
+            }
+            if self.made.len() == made_before && !supplies {
+                tokio::time::sleep(PAUSE).await;
+            }
+            *new = self.new_state().await?;
+        }
+        let items = items.into_values().chain(supplied).chain(still_unavailable(new, &self.unreadable));
+        Ok((items.collect(), has_whole_memory))
+    }
+
     async fn new_state(&self) -> Result<State, LateRestoreError> {
         let mut reader = repeated(async || self.client.state_for_late_files(&self.permission).await).await?;
         let unread = |error| PromoteError::failed(format!("the new site's state cannot be read: {error}"));
@@ -192,7 +233,7 @@ impl Restore<'_> {
             |id: &BlobId| old.state.contents.clear_digest(*id).map(|(length, sha256)| (*id, length, sha256));
         self.supply(unavailable.iter().filter_map(described).collect()).await?;
         let supplied: BTreeSet<_> = unavailable.iter().filter(|id| !self.unreadable.contains_key(id)).collect();
-        let files = new.files.iter().filter(|(.., file)| supplied.contains(&file.blob));
+        let files = once_each(references(new).filter(|one| supplied.contains(&one.blob)));
         let item = |one| RestoredItem::of_contents(&one, RestoreResult::Restored, "its contents are available again");
         Ok(files.map(item).collect())
     }

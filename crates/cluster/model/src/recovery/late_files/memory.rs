@@ -1,0 +1,113 @@
+//! Plans the restore of the guards' memory and of the gate's facts, which keep a twin of a late file from being delivered.
+
+use super::change::LateEffect;
+use super::new_site::Sites;
+use super::omission::Omission;
+use super::plan::{LateItem, Planner};
+use super::runs::RunMerge;
+use super::tables::LateKey;
+use crate::gate::{LateFacts, LateStanding};
+use crate::ids::{EventId, TransferId};
+use crate::named::encode;
+use crate::names::AccountName;
+use crate::table::row_digest;
+
+fn effect_of(facts: &LateFacts) -> Result<LateEffect, Omission> {
+    Ok(LateEffect::Gate(encode(facts)?))
+}
+
+impl Sites<'_> {
+    fn has_late_standing(&self, file: TransferId) -> bool {
+        let old = self.old;
+        if let Some(base) = &old.base {
+            return self.judged.contains_key(&file)
+                || base.gate.digest_of_file(file) != old.state.gate.digest_of_file(file);
+        }
+        old.is_late(file)
+            || self.judged.contains_key(&file)
+            || old.state.transfer(file).is_some_and(|row| old.has_late_record(row))
+            || old.state.gate.has_more_deliveries(&self.new.gate, file)
+    }
+
+    fn late_standing(&self, file: TransferId, replaces_run: bool) -> Option<Box<LateStanding>> {
+        if !self.accepts_all_changes() || !self.has_late_standing(file) {
+            return None;
+        }
+        let old = self.old;
+        let mut standing = match LateStanding::of(&old.state, file) {
+            Some(mut standing) => {
+                standing.replaces_run = replaces_run;
+                standing
+            }
+            None => {
+                let may_have_left = old.may_have_delivered(file) || !old.state.transfers.contains(&file);
+                LateStanding::of_judged(self.judged.get(&file)?, may_have_left)
+            }
+        };
+        if !old.is_complete {
+            standing.doubt_open_deliveries();
+        }
+        if !old.is_late(file) && !replaces_run {
+            standing.forget_open_checks();
+        }
+        standing.redate_sender(|sender, since_ms| {
+            self.check_account(sender).map_or(since_ms, |()| self.since_creation_of(sender, since_ms))
+        });
+        Some(Box::new(standing))
+    }
+
+    /// The standing that comes with a transfer's own change.
+    pub(super) fn standing_effect(
+        &self,
+        file: TransferId,
+        merges: &[RunMerge<'_>],
+    ) -> Result<Option<LateEffect>, Omission> {
+        let is_replaced = |id: &EventId| matches!(self.merge_of(*id), Some(RunMerge::Take(_) | RunMerge::End(_)));
+        let replaces_run = !merges.is_empty() && self.new_runs.get(file).iter().all(is_replaced);
+        self.late_standing(file, replaces_run).map(|one| effect_of(&LateFacts::Standing(one))).transpose()
+    }
+
+    pub(super) fn flights_effect(&self, event: EventId) -> Result<Option<LateEffect>, Omission> {
+        let flights = LateFacts::flights(&self.old.state, self.new, event).filter(|_| self.accepts_all_changes());
+        flights.as_ref().map(effect_of).transpose()
+    }
+}
+
+impl Planner<'_> {
+    /// The standings precede the remembered files, which make twins of the new site's files.
+    pub(super) fn memory(&self) -> Vec<LateItem> {
+        let sites = self.sites;
+        let old = &sites.old.state;
+        let mut files = old.gate.files_with_standing();
+        files.extend(sites.judged.keys());
+        let mut items: Vec<_> = files.into_iter().filter_map(|file| self.standing(file)).collect();
+        for part in old.guards.late_parts(sites.old.promotion.left_ms) {
+            items.extend(self.part(row_digest(&(), &part), Ok(LateEffect::Remember(Box::new(part)))));
+        }
+        if !sites.accepts_all_changes() {
+            return items;
+        }
+        for part in old.guards.late_traces(sites.new, |file| sites.judged.contains_key(&file)) {
+            items.extend(self.part(row_digest(&(), &part), Ok(LateEffect::RememberTraces(Box::new(part)))));
+        }
+        for part in LateFacts::versions(old, sites.new) {
+            items.extend(self.part(row_digest(&(), &encode(&part).ok()), effect_of(&part)));
+        }
+        items
+    }
+
+    fn part(&self, digest: u64, effect: Result<LateEffect, Omission>) -> Option<LateItem> {
+        let draft = || effect.map(|effect| (vec![effect], Vec::new()));
+        self.item((LateKey::Guards(digest), 0), (&AccountName::lowest(), "the memory of guards"), draft)
+    }
+
+    /// This change is made even if the file itself cannot be restored.
+    fn standing(&self, file: TransferId) -> Option<LateItem> {
+        let old = &self.sites.old.state;
+        let mut standing = self.sites.late_standing(file, false)?;
+        standing.add_flights(old, self.sites.new);
+        let draft = || effect_of(&LateFacts::Standing(standing)).map(|effect| (vec![effect], Vec::new()));
+        let subject = format!("the deliveries of {}", file.in_words());
+        self.item((LateKey::Standing(file), old.gate.digest_of_file(file)), (&AccountName::lowest(), &subject), draft)
+    }
+}
