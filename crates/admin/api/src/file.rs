@@ -24,6 +24,20 @@ pub struct FileView {
     /// The transfer that brought the file, or the one from which a step made it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transfer: Option<u64>,
+    /// Set for an unavailable file outside the folders. Its `sha256` is empty, and its time is that of its transfer, if known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub holder: Option<FileHolderView>,
+}
+
+/// The holder of an unavailable file outside the folders.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct FileHolderView {
+    /// The id for `DELETE files/unavailable/{id}`.
+    pub id: String,
+    /// `archive`, `link`, `quarantine`, `event`, `unfinished-upload`, `as2-message`, `history` or `late-file`.
+    pub kind: String,
+    /// The holder in words, such as `archived file 7`.
+    pub description: String,
 }
 
 /// A page of files, sorted by account and path.
@@ -46,7 +60,7 @@ pub struct FileQuery {
     /// Only files whose path contains this text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contains: Option<String>,
-    /// Only files that have no copy on any running node.
+    /// Only files that have no copy on any running node. Those outside the folders follow, except for delegates.
     #[serde(default)]
     pub unavailable: bool,
     /// The number of rows per page, up to 1000. Default: 50.

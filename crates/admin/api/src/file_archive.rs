@@ -33,6 +33,9 @@ pub struct ArchivedFileView {
     pub kept_until: Timestamp,
     /// A virus scanner has not released the contents, so they can be neither downloaded nor sent.
     pub is_withheld: bool,
+    /// No running node and no object store has the contents.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unavailable: bool,
 }
 
 impl ArchivedFileView {

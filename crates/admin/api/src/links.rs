@@ -13,11 +13,11 @@ pub struct LinkView {
     pub to: String,
     /// An administrator, `partner LOGIN`, or `route of ACCOUNT`.
     pub made_by: String,
-    /// `open`, `used`, `expired`, `revoked` or `cancelled`.
+    /// `open`, `used`, `expired`, `revoked`, `cancelled`, or after a recovery `suspended` and `renewed`.
     pub status: String,
-    /// The link is open, or its recipient may still be inside after the last use.
+    /// The link is open or suspended, or its recipient may still be inside after the last use.
     pub can_be_revoked: bool,
-    /// Why an open link, or one of its files, does not work now.
+    /// Why an open or suspended link, or one of its files, does not work now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub obstacle: Option<String>,
     pub created_at: Timestamp,
@@ -139,4 +139,30 @@ pub struct LinkQuery {
     /// Only the links that are still open.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub open: bool,
+    /// Only the links that a recovery has suspended.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub suspended: bool,
+}
+
+/// Body of `POST links/operations/renew`. Give either `ids` or `all`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct LinkRenewal {
+    /// At most 200 suspended links. If one is refused, none is renewed.
+    #[serde(default)]
+    pub ids: Vec<u64>,
+    /// The suspended links that have a file without a recorded download, up to 200 at a time.
+    #[serde(default)]
+    pub all: bool,
+}
+
+/// The result of a renewal.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct RenewedLinks {
+    /// The new links.
+    pub renewed: Vec<LinkView>,
+    /// With `all`: the number of links that still wait.
+    pub remaining: u64,
+    /// With `all`: the reasons for the first ten links that cannot be renewed now.
+    pub refusals: Vec<String>,
 }

@@ -18,7 +18,7 @@ use flotilla_model::{
     AdvanceErasures, BeginHistory, BlobId, Command, NoteHistoryFailure, Rejection, SegmentStep, Sha256, State, Stream,
     TransferId, history,
 };
-use futures::future::{join, join_all};
+use futures::future::{join_all, join3};
 use futures::stream;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
@@ -42,7 +42,7 @@ impl Automation {
     pub(super) async fn keep_history(self) {
         let failures = Failures::default();
         let streams = join_all(Stream::ALL.map(|stream| self.keep_segments(stream, &failures)));
-        join(streams, self.keep_records(&failures)).await;
+        join3(streams, self.keep_records(&failures), self.watch_stored_segments()).await;
     }
 
     /// The state, if this node is the primary.

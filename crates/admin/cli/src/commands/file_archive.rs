@@ -195,7 +195,7 @@ fn table_of(rows: &[ArchivedFileView]) -> Table {
             format!("{:.0}", row.archived_at),
             owner(row),
             row.transfer.to_string(),
-            row.path.clone(),
+            if row.is_unavailable { format!("{} (unavailable)", row.path) } else { row.path.clone() },
             or_dash(row.sent_to()),
             bytes(row.size_bytes),
             format!("{:.0}", row.kept_until),
@@ -212,10 +212,11 @@ fn one(row: &ArchivedFileView) -> String {
         Some(destination) => format!("sent to     {destination}"),
         None => format!("came from   {}", or_dash(row.remote.as_ref())),
     };
+    let lost = if row.is_unavailable { "\ncontents    no running node has a copy" } else { "" };
     let withheld = if row.is_withheld { "\nwithheld    the virus scanner has not released the contents" } else { "" };
     format!(
         "id          {}\naccount     {}\ntransfer    {}\npath        {}\n{way}\nsize        {} ({} bytes)\nSHA-256     {}\n\
-         archived    {:.0}\nkept until  {:.0}{withheld}",
+         archived    {:.0}\nkept until  {:.0}{withheld}{lost}",
         row.id,
         owner(row),
         row.transfer,

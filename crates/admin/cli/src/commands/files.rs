@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use clap::{Args, Subcommand};
 use flotilla_api::{EntryMove, EntryName, FileName, FileQuery, FileView};
 use flotilla_client::Client;
@@ -114,7 +114,7 @@ pub(crate) struct FileFilterArguments {
     /// Only files whose path contains this text.
     #[arg(long, value_name = "TEXT")]
     pub(crate) contains: Option<String>,
-    /// Only files that have no copy on a running node.
+    /// Only files that have no copy on a running node, also in the archive, in links and in runs.
     #[arg(long)]
     pub(crate) unavailable: bool,
 }
@@ -134,16 +134,17 @@ pub(super) async fn run(command: FilesCommand, format: Format) -> Result<()> {
         }
         FilesCommand::Remove { connection, filter, paths, all: _, yes } => {
             let client = connect(&connection)?;
-            let files = match &filter.account {
+            let files: Vec<FileView> = match &filter.account {
                 Some(account) if !paths.is_empty() => {
-                    let name = |path| FileName { account: account.clone(), path, sha256: None };
+                    let name = |path| FileView { account: account.clone(), path, ..FileView::default() };
                     paths.into_iter().map(name).collect()
                 }
                 _ => found(&client, &filter, yes).await?,
             };
-            delete(&client, &files).await?;
+            delete(&client, &files, filter.unavailable).await?;
             if let Some(account) = &filter.account {
-                super::queue::remark_on_events_of_files(&client, account, &files).await;
+                let names: Vec<_> = files.iter().filter(|file| file.holder.is_none()).map(name_of).collect();
+                super::queue::remark_on_events_of_files(&client, account, &names).await;
             }
             let text = |deleted: &Deleted| format!("{} files deleted", deleted.deleted);
             answer(format, &Deleted { deleted: files.len() as u64 }, text)
@@ -182,7 +183,7 @@ async fn page_of(
 }
 
 /// The matching files, once the user has confirmed their deletion. A file that is replaced in the meantime is not deleted.
-async fn found(client: &Client, filter: &FileFilterArguments, yes: bool) -> Result<Vec<FileName>> {
+async fn found(client: &Client, filter: &FileFilterArguments, yes: bool) -> Result<Vec<FileView>> {
     let (mut files, mut cursor) = page_of(client, filter, None, PAGE_ROWS).await?;
     while cursor.is_some() {
         let (more, next) = page_of(client, filter, cursor, PAGE_ROWS).await?;
@@ -193,13 +194,24 @@ async fn found(client: &Client, filter: &FileFilterArguments, yes: bool) -> Resu
         let fate = if filter.unavailable { ", although a returning node may still have them" } else { "" };
         confirm(&format!("{} files would be deleted{fate}. Continue?", files.len()))?;
     }
-    let name = |file: FileView| FileName { account: file.account, path: file.path, sha256: Some(file.sha256) };
-    Ok(files.into_iter().map(name).collect())
+    // Runs end first, because a guard holds a run whose file is deleted.
+    files.sort_by_key(|file| file.holder.is_none());
+    Ok(files)
+}
+
+fn name_of(file: &FileView) -> FileName {
+    let sha256 = Some(file.sha256.clone()).filter(|text| !text.is_empty());
+    FileName { account: file.account.clone(), path: file.path.clone(), sha256 }
+}
+
+fn title_of(file: &FileView) -> String {
+    file.holder.as_ref().map_or_else(|| file.path.clone(), |holder| format!("{} ({})", file.path, holder.description))
 }
 
 /// With four eyes, each file becomes a request of its own.
-async fn delete(client: &Client, files: &[FileName]) -> Result<()> {
+async fn delete(client: &Client, files: &[FileView], are_unavailable: bool) -> Result<()> {
     let mut requests = Vec::new();
+    let mut refusals = Vec::new();
     let progress = |done: usize, requests: &[u64]| {
         let deleted = format!("{} of {} files were deleted", done - requests.len(), files.len());
         if requests.is_empty() {
@@ -209,13 +221,25 @@ async fn delete(client: &Client, files: &[FileName]) -> Result<()> {
         }
     };
     for (done, file) in files.iter().enumerate() {
-        let deleted = client.delete_file(file).await;
-        if let Some(request) = deleted.as_ref().err().and_then(|error| error.problem()?.approval) {
-            requests.push(request);
-        } else {
-            call(deleted).with_context(|| format!("{}; cannot delete {}", progress(done, &requests), file.path))?;
+        let deleted = match &file.holder {
+            Some(holder) => client.delete_unavailable_file(&holder.id).await,
+            None => client.delete_file(&name_of(file)).await,
+        };
+        match deleted.as_ref().err().and_then(|error| error.problem()).map(|one| (one.approval, one.status)) {
+            Some((Some(request), _)) => requests.push(request),
+            // The file has gone with its run or its upload.
+            Some((None, 404)) if are_unavailable => {}
+            Some((None, 403 | 409)) if file.holder.is_some() => {
+                refusals.extend(call(deleted).err().map(|error| format!("{}: {error:#}", title_of(file))));
+            }
+            _ => {
+                let so_far = || progress(done - refusals.len(), &requests);
+                call(deleted).with_context(|| format!("{}; cannot delete {}", so_far(), title_of(file)))?;
+            }
         }
     }
+    let done = files.len() - refusals.len();
+    ensure!(refusals.is_empty(), "{}; cannot delete:\n{}", progress(done, &requests), refusals.join("\n"));
     if requests.is_empty() { Ok(()) } else { Err(coded(AWAITS_APPROVAL, progress(files.len(), &requests))) }
 }
 
@@ -223,9 +247,9 @@ fn table_of(files: &[FileView]) -> Table {
     let line = |file: &FileView| {
         [
             file.account.clone(),
-            file.path.clone(),
+            title_of(file),
             bytes(file.size_bytes),
-            file.modified_at.to_string(),
+            if file.holder.is_some() { "-".to_owned() } else { file.modified_at.to_string() },
             match (file.nodes.is_empty(), file.is_available) {
                 (true, true) => "object store".to_owned(),
                 (true, false) => "none: the contents are lost".to_owned(),

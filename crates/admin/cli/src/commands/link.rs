@@ -1,8 +1,9 @@
 //! `flotilla link`
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use clap::{Args, Subcommand};
-use flotilla_api::{LinkQuery, LinkRequest, LinkView};
+use flotilla_api::{LinkQuery, LinkRenewal, LinkRequest, LinkView, RenewedLinks};
+use flotilla_client::Client;
 
 use super::call;
 use crate::cli::units::{self, Lifetime};
@@ -60,6 +61,9 @@ pub(crate) enum LinkCommand {
         /// Only the links that are still open.
         #[arg(long)]
         open: bool,
+        /// Only the links that a recovery has suspended.
+        #[arg(long, conflicts_with = "open")]
+        suspended: bool,
         #[command(flatten)]
         list: ListArguments,
     },
@@ -77,6 +81,17 @@ pub(crate) enum LinkCommand {
         #[command(flatten)]
         link: Box<NewLinkArguments>,
     },
+    /// Mail new links in place of those that a recovery has suspended.
+    Renew {
+        #[command(flatten)]
+        connection: ConnectionArguments,
+        /// The links' ids, as shown by `list --suspended`.
+        #[arg(value_name = "ID", required_unless_present = "all")]
+        ids: Vec<u64>,
+        /// Every suspended link that has a file without a recorded download.
+        #[arg(long, conflicts_with = "ids")]
+        all: bool,
+    },
     /// Revoke a link. Transfers in progress stop.
     Remove {
         #[command(flatten)]
@@ -88,8 +103,8 @@ pub(crate) enum LinkCommand {
 
 pub(super) async fn run(command: LinkCommand, format: Format) -> Result<()> {
     match command {
-        LinkCommand::List { connection, account, to, open, list } => {
-            let query = LinkQuery { limit: None, cursor: None, account, to, open };
+        LinkCommand::List { connection, account, to, open, suspended, list } => {
+            let query = LinkQuery { limit: None, cursor: None, account, to, open, suspended };
             let client = connect(&connection)?;
             let fetch = async |cursor: Option<u64>, size: usize| {
                 let page = call(client.links(&LinkQuery { cursor, limit: Some(size), ..query.clone() }).await)?;
@@ -105,10 +120,34 @@ pub(super) async fn run(command: LinkCommand, format: Format) -> Result<()> {
                 format!("link {} is being mailed to {}; it works until {:.0}", made.id, made.to, made.expires_at)
             })
         }
+        LinkCommand::Renew { connection, ids, all } => {
+            renew(&connect(&connection)?, &LinkRenewal { ids, all }, format).await
+        }
         LinkCommand::Remove { connection, id } => {
             answer(format, &call(connect(&connection)?.revoke_link(id).await)?, |_| format!("link {id} was revoked"))
         }
     }
+}
+
+async fn renew(client: &Client, request: &LinkRenewal, format: Format) -> Result<()> {
+    let mut result = RenewedLinks::default();
+    loop {
+        let round = call(client.renew_links(request).await)?;
+        let is_last = round.remaining == 0 || round.renewed.is_empty();
+        result.renewed.extend(round.renewed);
+        result.remaining = round.remaining;
+        result.refusals = round.refusals;
+        if is_last {
+            break;
+        }
+    }
+    answer(format, &result, |result| {
+        let line = |new: &LinkView| format!("link {} to {} is being mailed to {}", new.id, new.subject(), new.to);
+        let lines: Vec<_> = result.renewed.iter().map(line).collect();
+        if lines.is_empty() { "no link was renewed".to_owned() } else { lines.join("\n") }
+    })?;
+    ensure!(result.remaining == 0, "still suspended: {}\n{}", result.remaining, result.refusals.join("\n"));
+    Ok(())
 }
 
 fn request_of(link: NewLinkArguments) -> LinkRequest {
@@ -134,6 +173,7 @@ fn table_of(rows: &[LinkView]) -> Table {
             row.to.clone(),
             row.subject(),
             match (&row.obstacle, row.failed_mail_event) {
+                (Some(_), _) if row.status != "open" => format!("{}, blocked", row.status),
                 (Some(_), _) => "blocked".to_owned(),
                 (None, Some(_)) => "mail failed".to_owned(),
                 (None, None) => row.status.clone(),

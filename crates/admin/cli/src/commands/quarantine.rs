@@ -65,16 +65,19 @@ pub(super) async fn run(command: QuarantineCommand, format: Format) -> Result<()
 
 fn table_of(rows: &[QuarantineView]) -> Table {
     let line = |row: &QuarantineView| {
-        [row.id.clone(), format!("{:.0}", row.since), row.account.clone(), row.path.clone(), row.reason.clone()]
+        let path = if row.is_unavailable { format!("{} (unavailable)", row.path) } else { row.path.clone() };
+        [row.id.clone(), format!("{:.0}", row.since), row.account.clone(), path, row.reason.clone()]
     };
     Table::new(["id", "since", "account", "file", "reason"], rows.iter().map(line))
 }
 
 fn one(row: &QuarantineView) -> String {
-    let QuarantineView { id, account, path, size_bytes, sha256, transfer, reason, since } = row;
+    let QuarantineView { id, account, path, size_bytes, sha256, transfer, reason, since, is_unavailable } = row;
+    let lost = if *is_unavailable { "\ncontents  no running node has a copy" } else { "" };
+
     format!(
         "id        {id}\naccount   {account}\nfile      {path}\nsize      {} ({size_bytes} bytes)\nSHA-256   {sha256}\n\
-         transfer  {transfer}\nsince     {since:.0}\nreason    {reason}",
+         transfer  {transfer}\nsince     {since:.0}\nreason    {reason}{lost}",
         bytes(*size_bytes)
     )
 }

@@ -26,6 +26,10 @@ impl Client {
         self.read(self.request(Method::DELETE, "files").query(file)).await
     }
 
+    pub async fn delete_unavailable_file(&self, id: &str) -> Result<Done, ClientError> {
+        self.read(self.request(Method::DELETE, &format!("files/unavailable/{}", segment(id)))).await
+    }
+
     pub async fn file_contents(&self, file: &EntryName) -> Result<AnswerReader, ClientError> {
         Ok(reader(self.open_stream(self.request(Method::GET, "files/contents").query(file)).await?))
     }

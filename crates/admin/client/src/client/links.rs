@@ -3,7 +3,7 @@
 use reqwest::Method;
 
 use super::{Client, ClientError};
-use flotilla_api::{Done, LinkQuery, LinkRequest, LinkView, Page};
+use flotilla_api::{Done, LinkQuery, LinkRenewal, LinkRequest, LinkView, Page, RenewedLinks};
 
 impl Client {
     pub async fn links(&self, query: &LinkQuery) -> Result<Page<LinkView>, ClientError> {
@@ -16,6 +16,10 @@ impl Client {
 
     pub async fn create_link(&self, request: &LinkRequest) -> Result<LinkView, ClientError> {
         self.send(Method::POST, "links", request, None).await
+    }
+
+    pub async fn renew_links(&self, request: &LinkRenewal) -> Result<RenewedLinks, ClientError> {
+        self.send(Method::POST, "links/operations/renew", request, None).await
     }
 
     pub async fn revoke_link(&self, id: u64) -> Result<Done, ClientError> {

@@ -35,6 +35,10 @@ fn judge_contents(node: NodeId, contents: &ContentFacts, findings: &mut Vec<Find
         let remedy = "flotilla file list --unavailable; have the files sent again, or delete them";
         findings.push(failed(node, "contents", format!("no node has the contents of {files}"), Some(remedy)));
     }
+    if let Some(files) = &contents.on_stopped_nodes {
+        let remedy = "start the nodes that are down; if their disks are lost, see 'flotilla file list --unavailable'";
+        findings.push(failed(node, "contents", format!("no running node has the contents of {files}"), Some(remedy)));
+    }
     if let Some(files) = &contents.only_copy_lost {
         let detail = format!("the only copy is missing or damaged for {files}");
         findings.push(failed(

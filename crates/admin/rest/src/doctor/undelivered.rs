@@ -55,7 +55,20 @@ pub(crate) fn undelivered_files(state: &State, node: NodeId, now_ms: u64) -> Vec
         );
         findings.push(warning(node, CHECK, detail, Some("have the waiting files renamed or deleted")));
     }
+    findings.extend(suspended_links(state, node));
     findings
+}
+
+fn suspended_links(state: &State, node: NodeId) -> Option<Finding> {
+    let mut links = state.grants.suspended();
+    let (id, first) = links.next()?;
+    let more = match links.count() {
+        0 => String::new(),
+        others => format!(" and {others} more"),
+    };
+    let detail = format!("a recovery has suspended link {id} of {}{more}, with no download on record", first.account);
+    let remedy = "run 'flotilla link list --suspended', then 'flotilla link renew' or 'flotilla link remove'";
+    Some(warning(node, CHECK, detail, Some(remedy)))
 }
 
 fn named(rows: &[&Transfer]) -> String {

@@ -215,5 +215,6 @@ fn describe(state: &State, number: u64, row: &ArchivedFile) -> ArchivedFileView 
         archived_at: from_ms(row.at_ms),
         kept_until: from_ms(row.kept_until_ms(state)),
         is_withheld: state.contents.is_held(row.blob),
+        is_unavailable: !flotilla_model::contents::is_available(state, row.blob),
     }
 }

@@ -2,15 +2,16 @@
 
 use actix_web::web;
 use flotilla_api::{Done, FileList, FileName, FileQuery, FileView, from_ms};
+use flotilla_model::contents::{self, ReferenceId};
 use flotilla_model::{AccountName, Command, FilePath, FileRecord, RemoveFile, Sha256, State};
 
-use super::{SCANNED_ROWS_MAX, done, name_in_path, page_size};
+use super::{SCANNED_ROWS_MAX, done, name_in_path, page_size, unavailable_files};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::listing::{Found, Part, SortKey, select};
 use crate::problems::Code;
-use crate::server::{OperateOf, ReadOf};
+use crate::server::{OperateOf, ReadOf, Scope};
 
 /// A page reaches this limit only if its paths exceed the current maximum path length.
 const PAGE_BYTES_MAX: usize = 4 << 20;
@@ -23,6 +24,11 @@ pub(super) fn add(routes: &mut Routes) {
         .named("deleteFile", "Deletes a file of an account")
         .explained("Has the same effect as a deletion by the partner. Running steps continue.")
         .refuses(&[Code::VersionConflict]);
+    routes
+        .delete("/files/unavailable/{id}", unavailable_files::remove)
+        .named("deleteUnavailableFile", "Deletes an unavailable file outside the folders")
+        .explained("The id is a `holder.id` from the list of files. A run or an upload that has the file ends.")
+        .refuses(&[Code::VersionConflict, Code::WrongState]);
 }
 
 pub(crate) async fn list(
@@ -32,13 +38,16 @@ pub(crate) async fn list(
 ) -> Result<web::Json<FileList>, ApiError> {
     let limit = page_size(query.limit)?;
     let account = query.account.as_deref().map(name_in_path).transpose()?;
-    let cursor = query.cursor.as_deref().map(Cursor::parse).transpose()?.unwrap_or_default();
+    let has_all_holders = query.unavailable && matches!(scope, Scope::All);
+    let beyond_folders = query.cursor.as_deref().and_then(ReferenceId::parse).filter(|_| has_all_holders);
+    let cursor = query.cursor.as_deref().filter(|_| beyond_folders.is_none());
+    let cursor = cursor.map(Cursor::parse).transpose()?.unwrap_or_default();
     let (state, query) = (admin.view().state, query.into_inner());
     let found = move || {
         // A cursor reveals a file name, so a delegate's cursor must point to a file in their scope.
         let rows =
             state.files.files_after(account.as_ref(), cursor.after.clone()).filter(|(owner, ..)| scope.covers(owner));
-        let mut rows = rows.skip(cursor.skipped);
+        let mut rows = rows.skip(cursor.skipped).take_while(|_| beyond_folders.is_none());
         let (mut page, mut cursor, mut bytes) = (FileList::default(), cursor, 0);
         for (owner, path, file) in rows.by_ref().take(SCANNED_ROWS_MAX) {
             cursor.pass(owner, &path);
@@ -55,6 +64,9 @@ pub(crate) async fn list(
             }
         }
         page.next_cursor = rows.next().map(|_| cursor.text());
+        if has_all_holders && page.next_cursor.is_none() {
+            unavailable_files::fill(&mut page, &state, &query, account.as_ref(), beyond_folders, limit);
+        }
         page
     };
     web::block(found).await.map(web::Json).map_err(|error| ApiError::internal(error.to_string()))
@@ -131,9 +143,6 @@ impl Cursor {
 fn describe(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> FileView {
     let blob = state.contents.blob_of(file.blob);
     let nodes = state.contents.get(&blob).map_or_else(Vec::new, |blob| blob.holders.clone());
-    let is_available = (state.contents.objects().contains(&blob) && state.contents.contains(&blob))
-        || state.contents.carried().contains(&blob)
-        || nodes.iter().any(|node| state.members.get(node).is_some_and(|member| member.is_up()));
     FileView {
         account: account.to_string(),
         path: path.to_string(),
@@ -141,9 +150,10 @@ fn describe(state: &State, account: &AccountName, path: &FilePath, file: &FileRe
         sha256: file.sha256.to_string(),
         modified_at: from_ms(file.modified_ms()),
         nodes,
-        is_available,
+        is_available: contents::is_available(state, file.blob),
         is_imported: file.is_imported(),
         transfer: Some(file.transfer.recorded().0).filter(|id| *id > 0),
+        holder: None,
     }
 }
 

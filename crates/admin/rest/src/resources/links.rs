@@ -1,9 +1,11 @@
 //! `links`: links to files, and file requests. A link gives out a partner's contents, so only administrators make one.
 
 use actix_web::web;
-use flotilla_api::{Done, FileRequestView, LinkQuery, LinkRequest, LinkView, LinkedFileView, Page, from_ms};
+use flotilla_api::{
+    Done, FileRequestView, LinkQuery, LinkRenewal, LinkRequest, LinkView, LinkedFileView, Page, RenewedLinks, from_ms,
+};
 use flotilla_languages::Language;
-use flotilla_model::grants::{Grant, GrantCommand, GrantId, GrantStatus};
+use flotilla_model::grants::{Grant, GrantCommand, GrantEnd, GrantId, GrantStatus, RENEWED_MAX};
 use flotilla_model::links::{self, FileRequest, Link, LinkMaker, LinkRefusal, LinkTerms, NewLink, NewLinkSubject};
 use flotilla_model::{AccountName, Command, FilePath, NoSuchAccount, Outcome, Rejection, State};
 
@@ -15,6 +17,8 @@ use crate::listing::{Found, Part, SortKey, select};
 use crate::problems::Code;
 use crate::server::{Administer, Body, Caller, Credential, OperateOf, ReadOf, Scope, now_ms};
 
+const REFUSALS_MAX: usize = 10;
+
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Accounts);
     routes.get("/links", list).named("listLinks", "Links to files and file requests, newest first");
@@ -22,6 +26,10 @@ pub(super) fn add(routes: &mut Routes) {
         .post("/links", create)
         .named("createLink", "Mails somebody a link to files of an account, or a request for files")
         .explained("Only the recipient learns the link's address. The link stops when its maker loses the role `administrator`.")
+        .refuses(&[Code::NotFound, Code::WrongState]);
+    routes
+        .post("/links/operations/renew", renew)
+        .named("renewLinks", "Mails new links in place of those that a recovery has suspended")
         .refuses(&[Code::NotFound, Code::WrongState]);
     routes.get("/links/{id}", show).named("getLink", "One link or file request");
     routes.delete("/links/{id}", revoke).named("revokeLink", "Revokes a link or a file request");
@@ -37,6 +45,7 @@ fn matching<'a>(state: &'a State, scope: &'a Scope, query: &'a LinkQuery) -> imp
         scope.covers(&grant.account)
             && query.account.as_deref().is_none_or(|name| grant.account.as_str().eq_ignore_ascii_case(name))
             && (!query.open || grant.status(now_ms) == GrantStatus::Open)
+            && (!query.suspended || grant.is_suspended())
             && (part.is_empty() || grant.recipient.to_lowercase().contains(&part))
     })
 }
@@ -131,6 +140,55 @@ pub async fn create(
     Ok(web::Json(describe(&state, find(&state, id, &Scope::All)?)))
 }
 
+async fn renew(
+    admin: web::Data<Admin>,
+    Administer(caller): Administer,
+    Body(request): Body<LinkRenewal>,
+) -> Result<web::Json<RenewedLinks>, ApiError> {
+    if request.all != request.ids.is_empty() || request.ids.len() > RENEWED_MAX {
+        return Err(ApiError::invalid("ids", format!("give either 1 to {RENEWED_MAX} ids, or all")));
+    }
+    let state = admin.fresh_view().await?.state;
+    let (ids, mut result) = if request.all {
+        web::block(move || renewable(&state)).await.map_err(|error| ApiError::internal(error.to_string()))?
+    } else {
+        (request.ids.into_iter().map(GrantId).collect(), RenewedLinks::default())
+    };
+    if !ids.is_empty() {
+        admin.change(&caller, renewal(ids.clone())).await?;
+    }
+    let state = admin.latest_view().await.state;
+    for id in ids {
+        if let Some((GrantEnd::Renewed(new), _)) = state.grants.get(&id).and_then(|grant| grant.end) {
+            result.renewed.push(describe(&state, find(&state, new.0, &Scope::All)?));
+        }
+    }
+    Ok(web::Json(result))
+}
+
+fn renewal(ids: Vec<GrantId>) -> Command {
+    Command::Grants(GrantCommand::RenewLinks { ids, now_ms: now_ms() })
+}
+
+/// The waiting links that can be renewed together, so that one closed account or one mail limit does not stop the others.
+fn renewable(state: &State) -> (Vec<GrantId>, RenewedLinks) {
+    let mut trial = state.clone();
+    let mut ids = Vec::new();
+    let mut result = RenewedLinks::default();
+    for (id, _) in state.grants.suspended() {
+        if ids.len() == RENEWED_MAX {
+            result.remaining += 1;
+        } else if let Err(rejection) = trial.apply(&renewal(vec![id])) {
+            result.remaining += 1;
+            result.refusals.push(format!("link {id}: {rejection}"));
+        } else {
+            ids.push(id);
+        }
+    }
+    result.refusals.truncate(REFUSALS_MAX);
+    (ids, result)
+}
+
 /// Empty for the cluster's language.
 pub(super) fn language_tag(given: Option<&str>) -> Result<String, ApiError> {
     let Some(given) = given else { return Ok(String::new()) };
@@ -179,7 +237,8 @@ fn subject_of(state: &State, account: &AccountName, request: &LinkRequest) -> Re
 
 fn describe(state: &State, (id, grant, link): Listed<'_>) -> LinkView {
     let status = grant.status(now_ms());
-    let obstacle = (status == GrantStatus::Open).then(|| links::obstacle(state, &grant.account, link, now_ms()));
+    let obstacle = matches!(status, GrantStatus::Open | GrantStatus::Suspended)
+        .then(|| links::obstacle(state, &grant.account, link, now_ms()));
     let file = |one: &links::LinkedFile| LinkedFileView {
         path: one.file.path.to_string(),
         size_bytes: one.file.length,
@@ -193,7 +252,7 @@ fn describe(state: &State, (id, grant, link): Listed<'_>) -> LinkView {
         to: grant.recipient.clone(),
         made_by: grant.maker.clone(),
         status: status.name().to_owned(),
-        can_be_revoked: grant.is_running(now_ms()),
+        can_be_revoked: grant.is_running(now_ms()) || grant.is_suspended(),
         obstacle: obstacle.flatten().map(|refusal| refusal.to_string()),
         created_at: from_ms(grant.created_ms),
         mailed_at: grant.mailed_ms.map(from_ms),

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{Done, Page, QuarantineView, from_ms};
-use flotilla_model::{BlobId, Command, EndQuarantine, QuarantinedFile};
+use flotilla_model::{BlobId, Command, EndQuarantine, QuarantinedFile, State, contents};
 
 use super::done;
 use crate::Admin;
@@ -24,7 +24,7 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::WrongState]);
 }
 
-pub(super) fn describe(row: &QuarantinedFile) -> QuarantineView {
+pub(super) fn describe(state: &State, row: &QuarantinedFile) -> QuarantineView {
     QuarantineView {
         id: row.original.file.blob.to_string(),
         account: row.original.account.to_string(),
@@ -34,14 +34,14 @@ pub(super) fn describe(row: &QuarantinedFile) -> QuarantineView {
         transfer: row.original.file.transfer.recorded().0,
         reason: row.reason.clone(),
         since: from_ms(row.since_ms),
+        is_unavailable: !contents::is_available(state, row.original.file.blob),
     }
 }
 
 pub async fn list(admin: web::Data<Admin>, _: Administer) -> Result<web::Json<Page<QuarantineView>>, ApiError> {
-    Ok(web::Json(Page {
-        items: admin.view().state.files.quarantine().values().rev().map(describe).collect(),
-        next_cursor: None,
-    }))
+    let state = admin.view().state;
+    let items = state.files.quarantine().values().rev().map(|row| describe(&state, row)).collect();
+    Ok(web::Json(Page { items, next_cursor: None }))
 }
 
 pub async fn release(

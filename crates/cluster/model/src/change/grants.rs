@@ -8,7 +8,7 @@ use crate::{Grant, GrantCommand, State};
 
 /// A grant that has ended has no fields, so that a revocation is described as a removal.
 fn fields(grant: Option<&Grant>) -> Option<Row> {
-    let grant = grant.filter(|grant| grant.end.is_none())?;
+    let grant = grant.filter(|grant| grant.end.is_none() || grant.is_suspended())?;
     let row = Row::default().with("to", &grant.recipient).with("language", &grant.language);
     Some(row.with("expires_ms", grant.expires_ms))
 }
@@ -31,6 +31,15 @@ pub(super) fn subject(state: &State, command: &GrantCommand) -> Option<Subject> 
             let grant = state.grants.get(id);
             let name = format!("{} {id}", grant.map_or("grant", |grant| grant.purpose.name()));
             Some(Subject::new(name, fields(grant)).of(Owners::accounts(grant.map(|grant| grant.account.clone()))))
+        }
+        GrantCommand::RenewLinks { ids, .. } => {
+            let known = || ids.iter().filter_map(|id| Some((id, state.grants.get(id)?)));
+            let row = known().fold(Row::default(), |row, (id, grant)| {
+                let status = if grant.is_suspended() { "suspended" } else { "mailed again" };
+                row.with(&format!("link {id} of {} for {}", grant.account, grant.recipient), status)
+            });
+            let owners = Owners::accounts(known().map(|(_, grant)| grant.account.clone()));
+            Some(Subject::new("suspended links", Some(row)).of(owners))
         }
         _ => None,
     }

@@ -38,11 +38,16 @@ pub enum ContentCommand {
         node: NodeId,
         verified: Vec<(NodeId, SessionId)>,
     },
+    /// Gives up a reference outside the folders. The command is refused if the contents are available.
+    RemoveUnavailable {
+        reference: super::ReferenceId,
+    },
 }
 
 impl ContentCommand {
     pub(crate) fn apply(&self, state: &mut State) -> Result<Outcome, Rejection> {
         match self {
+            Self::RemoveUnavailable { reference } => super::lost::remove_unavailable(state, *reference),
             Self::ReplicaAdded { blob, node } => replica_added(state, *blob, *node),
             Self::ReplicaLost { blob, node } => replica_lost(state, *blob, *node),
             Self::DropReplica { blob, node, verified } => drop_replica(state, *blob, *node, verified),

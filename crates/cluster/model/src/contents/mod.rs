@@ -16,6 +16,7 @@
 //! | `carried` | small contents that travel in the log |
 //! | `encrypted` | the link between contents and encrypted blobs |
 //! | `object_store` | copies in an object store |
+//! | `references`, `lost` | everything that holds contents; giving up contents that cannot be read |
 //! | `recount` | deferred reference counting |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
@@ -26,10 +27,12 @@ mod copies;
 mod encrypted;
 mod holders;
 mod holds;
+mod lost;
 mod object_store;
 mod placement;
 mod rebalancing;
 mod recount;
+mod references;
 mod rejection;
 mod replicas;
 pub(crate) mod snapshot;
@@ -56,6 +59,7 @@ pub use copies::{is_short_of_copies, is_written_enough, written_holders};
 pub use encrypted::EncryptedBlob;
 use encrypted::EncryptedBlobs;
 pub use holders::Holders;
+pub use lost::{ReferenceId, is_available};
 use object_store::ObjectIndex;
 pub use object_store::{ObjectChange, ObjectCounts, PassingReferences, StoredObject};
 pub use placement::{ZONES_WANTED, needed_zones, sort_for_reading, would_lose_zone};
@@ -64,6 +68,7 @@ use recount::Recount;
 pub(crate) use recount::{
     Change, check_backlog, count_folder, recount, recount_rows, release_content, release_contents,
 };
+pub use references::{Holder, Reference, find_reference, references, references_outside_folders};
 pub use rejection::ContentRejection;
 pub use replicas::{lacks_copies, may_carry_contents};
 pub use store_faults::{has_sound_store_besides, record_store_fault, store_fault};

@@ -150,14 +150,8 @@ pub struct PassingReferences(BTreeMap<BlobId, usize>);
 impl PassingReferences {
     /// Reads the unfinished uploads, runs, AS2 messages and links, and the quarantine.
     pub fn of(state: &State) -> Self {
-        let parts = state.uploads.values().flat_map(|upload| &upload.parts).map(|part| part.blob);
-        let envelopes = state.as2.outbox().messages.values().filter_map(|row| Some(row.envelope.as_ref()?.blob));
-        let staged = state.recovery.late().staged.iter().map(|(contents, _)| *contents);
-        let quarantined = state.files.quarantine().values().map(|row| &row.original);
-        let of_runs = state.runs.files().values().flatten().chain(state.runs.results().values()).chain(quarantined);
-        let all = parts.chain(envelopes).chain(staged).chain(crate::links::kept_contents(state));
         let mut counts = BTreeMap::new();
-        all.chain(of_runs.map(|one| one.file.blob)).for_each(|contents| *counts.entry(contents).or_default() += 1);
+        super::references::passing_references(state).for_each(|one| *counts.entry(one.blob).or_default() += 1);
         Self(counts)
     }
 

@@ -47,6 +47,11 @@ pub enum GrantCommand {
     },
     /// Mails a link to files, or a file request.
     AddLink(Box<crate::links::NewLink>),
+    /// Mails a new link in place of each of these suspended ones.
+    RenewLinks {
+        ids: Vec<GrantId>,
+        now_ms: u64,
+    },
 }
 
 impl GrantCommand {
@@ -64,6 +69,7 @@ impl GrantCommand {
             }
             Self::NoteGrantMail { id, note, now_ms } => mail::note_mail(state, *id, note, *now_ms),
             Self::AddLink(new) => crate::links::add_link(state, new),
+            Self::RenewLinks { ids, now_ms } => super::suspension::renew_links(state, ids, *now_ms),
             Self::ActAsGuest { action, now_ms } => guests::act(state, action, *now_ms),
         }
     }

@@ -68,6 +68,10 @@ pub enum GrantEnd {
     Revoked,
     /// The grant's login has changed, or the cluster was restored.
     Cancelled,
+    /// A recovery has stopped the link of a `share` step. The link keeps its contents, and ends again for another reason.
+    Suspended,
+    /// This link has replaced a suspended one.
+    Renewed(GrantId),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,6 +81,8 @@ pub enum GrantStatus {
     Expired,
     Revoked,
     Cancelled,
+    Suspended,
+    Renewed,
 }
 
 impl GrantStatus {
@@ -88,6 +94,8 @@ impl GrantStatus {
             Self::Expired => "expired",
             Self::Revoked => "revoked",
             Self::Cancelled => "cancelled",
+            Self::Suspended => "suspended",
+            Self::Renewed => "renewed",
         }
     }
 }
@@ -121,8 +129,15 @@ impl Grant {
         }
     }
 
+    /// The grant without its secrets and its guests.
+    pub(super) fn ended(self, reason: GrantEnd, at_ms: u64) -> Self {
+        Self { end: Some((reason, at_ms)), secret_hashes: Vec::new(), code: None, guests: Vec::new(), ..self }
+    }
+
     pub fn status(&self, now_ms: u64) -> GrantStatus {
         match self.end {
+            Some((GrantEnd::Suspended, _)) => GrantStatus::Suspended,
+            Some((GrantEnd::Renewed(_), _)) => GrantStatus::Renewed,
             // The guest of a link may still have been inside. The credential of a used invitation stays.
             Some((GrantEnd::Revoked, _)) if self.purpose.is_used_by_entering() => GrantStatus::Revoked,
             _ if self.uses_max.is_some_and(|most| self.uses >= most) => GrantStatus::Used,

@@ -60,11 +60,14 @@ pub(crate) fn add(state: &mut State, grant: Grant) -> GrantId {
     id
 }
 
-/// The one place where a grant stops working. Does nothing if the grant has already ended.
+/// The one place where a grant ends for good. Does nothing if the grant has already done so.
 pub(crate) fn end(state: &mut State, id: GrantId, reason: GrantEnd) {
-    let Some(grant) = state.grants.get(&id).filter(|grant| grant.end.is_none()).cloned() else { return };
-    let end = Some((reason, state.header.clock_ms));
-    state.grants.put(id, Grant { end, secret_hashes: Vec::new(), code: None, guests: Vec::new(), ..grant.clone() });
+    let grant = state.grants.get(&id).filter(|grant| grant.end.is_none() || grant.is_suspended());
+    let Some(grant) = grant.cloned() else { return };
+    state.grants.put(id, grant.clone().ended(reason, state.header.clock_ms));
+    if grant.is_suspended() {
+        super::suspension::note_end(state, &grant, reason);
+    }
     let_go(state, id, &grant);
 }
 
@@ -86,13 +89,6 @@ pub(crate) fn forget_account(state: &mut State, account: &AccountName) {
     }
 }
 
-/// After a restore: the original cluster may have used or revoked any grant since the backup.
-pub(crate) fn cancel_all(state: &mut State) {
-    for id in state.grants.by_expiry.iter().map(|(_, id)| *id).collect::<Vec<_>>() {
-        end(state, id, GrantEnd::Cancelled);
-    }
-}
-
 /// The work of one tick. An expired grant is refused even before this reaches it.
 pub(crate) fn expire(state: &mut State) {
     let now_ms = state.header.clock_ms;
@@ -106,7 +102,7 @@ pub(crate) fn expire(state: &mut State) {
         let ended = &state.grants.by_end;
         let is_due = |(at_ms, _): &(u64, GrantId)| at_ms.saturating_add(KEPT_MS) <= now_ms || ended.len() > ENDED_MAX;
         let Some((_, id)) = ended.first().copied().filter(is_due) else { break };
-        state.grants.remove(id);
+        forget(state, id);
     }
     state.grants.mail_counts.expire(now_ms, REMOVED_PER_TICK);
 }

@@ -7,6 +7,7 @@
 //! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `grant`, `purpose` | a grant, and everything that depends on its purpose |
 //! | `lifecycle` | making, ending and forgetting grants |
+//! | `suspension` | links that keep their files after a recovery, until a person renews them |
 //! | `guests` | codes, sessions and uses |
 //! | `invitations`, `credentials` | invitations and password resets; the passwords and keys that their guests give |
 //! | `mail`, `mail_limits` | the cluster's own mail, and its limits |
@@ -23,6 +24,7 @@ mod mail_limits;
 mod purpose;
 mod rejection;
 pub(crate) mod snapshot;
+mod suspension;
 
 use std::ops::Deref;
 
@@ -38,11 +40,13 @@ pub use guests::{GuestAction, guest_grant};
 pub use invitations::{Invitation, TestFile, offers_reset};
 pub(crate) use invitations::{address_of, cancel_links_to_former, note_test_file, review_logins};
 pub use lifecycle::check_available;
-pub(crate) use lifecycle::{add, cancel_all, check_new, end, expire, forget_account};
+pub(crate) use lifecycle::{add, check_new, end, expire, forget_account};
 pub use mail::{GrantMailNote, MailTopic, ProductMail, mail_server, public_url};
 pub(crate) use mail::{check_account_name, is_mail_server, is_sender, send_text};
 pub use purpose::GrantPurpose;
 pub use rejection::GrantRejection;
+pub use suspension::{RENEWED_MAX, Suspended, adopted_link};
+pub(crate) use suspension::{adopt_suspended, drop_lost_file, supersede_suspended, suspend_all};
 
 /// All grants, readable as a table, and the counts of recent mails.
 #[derive(Clone, Default)]
@@ -58,6 +62,8 @@ pub struct Grants {
     by_end: OrderedSet<(u64, GrantId)>,
     /// The number of each account's entries in `by_expiry`.
     unended: OrderedMap<AccountName, u64>,
+    /// The links that await their renewal, by the transfers of the files that were not downloaded.
+    owed: OrderedSet<(crate::TransferId, GrantId)>,
 }
 
 impl Grants {
@@ -119,6 +125,11 @@ impl Grants {
                 self.by_expiry.insert((grant.expires_ms, id));
                 self.unended.insert(grant.account.clone(), self.unended_of(&grant.account) + 1);
             }
+            Some(_) if grant.awaits_renewal() => {
+                for file in grant.owed_files() {
+                    self.owed.insert((file.transfer, id));
+                }
+            }
             Some((_, at_ms)) if grant.invitation().is_none() => {
                 self.by_end.insert((at_ms, id));
             }
@@ -134,6 +145,9 @@ impl Grants {
         self.by_login.remove(&(grant.account.clone(), grant.purpose.login().cloned(), id));
         if let Some((_, at_ms)) = grant.end {
             self.by_end.remove(&(at_ms, id));
+            for file in grant.owed_files() {
+                self.owed.remove(&(file.transfer, id));
+            }
             return;
         }
         self.by_expiry.remove(&(grant.expires_ms, id));

@@ -141,4 +141,8 @@ pub fn obstacle(state: &State, account: &AccountName, link: &Link, now_ms: u64) 
         .and_then(|()| link.files().iter().try_for_each(|one| check_download(state, account, &link.maker, &one.file)))
         .and_then(|()| link.request().map_or(Ok(()), of_request))
         .err()
+        .or_else(|| {
+            let lost = link.files().iter().find(|one| !crate::contents::is_available(state, one.file.blob))?;
+            Some(LinkRefusal::FileUnavailable { path: lost.file.path.clone() })
+        })
 }

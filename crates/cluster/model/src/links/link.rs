@@ -131,6 +131,12 @@ impl Link {
         if let LinkMaker::Login { name, .. } = &self.maker { Some(name) } else { None }
     }
 
+    /// The same link without its downloads.
+    pub(crate) fn renewed(&self) -> Self {
+        let unread = |one: &LinkedFile| LinkedFile { file: one.file.clone(), downloads: 0, sent: Vec::new() };
+        Self { subject: LinkSubject::Files(self.files().iter().map(unread).collect()), ..self.clone() }
+    }
+
     /// The contents to which the link holds a reference until its grant ends.
     pub(crate) fn kept_contents(&self) -> impl Iterator<Item = BlobId> {
         let kept = if matches!(self.maker, LinkMaker::Run(_)) { self.files() } else { &[] };
@@ -158,6 +164,13 @@ impl Grant {
 
     pub fn link(&self) -> Option<&Link> {
         if let GrantPurpose::Link(link) = &self.purpose { Some(link) } else { None }
+    }
+
+    /// The caller releases the contents.
+    pub(crate) fn forget_linked_file(&mut self, contents: BlobId) {
+        if let Some(LinkSubject::Files(files)) = self.link_subject_mut() {
+            files.retain(|one| one.file.blob != contents);
+        }
     }
 
     pub(super) fn link_subject_mut(&mut self) -> Option<&mut LinkSubject> {

@@ -148,6 +148,7 @@ pub(crate) fn add_link(state: &mut State, new: &NewLink) -> Result<Outcome, Reje
     state.advance_clock(now_ms);
     let id = grants::add(state, grant);
     kept.into_iter().for_each(|blob| state.contents.refer_to(blob));
+    grants::supersede_suspended(state, id);
     if let NewLinkSubject::Request { folder, .. } = &new.subject {
         name_subfolder(state, id, account, folder);
     }
@@ -194,9 +195,4 @@ pub(crate) fn share_files(
 /// Releases the contents of a link whose grant has ended.
 pub(crate) fn let_go(state: &mut State, link: &Link) {
     contents::release_contents(state, link.kept_contents().collect());
-}
-
-/// One entry for each reference that a link holds. Reads all grants.
-pub(crate) fn kept_contents(state: &State) -> impl Iterator<Item = crate::BlobId> {
-    state.grants.values().filter(|grant| grant.end.is_none()).filter_map(Grant::link).flat_map(Link::kept_contents)
 }

@@ -21,7 +21,7 @@ pub use downloads::LinkDownload;
 pub(crate) use downloads::note_download;
 pub use link::{FileRequest, Link, LinkMaker, LinkPolicy, LinkSubject, LinkedFile};
 pub use making::{LinkTerms, NewLink, NewLinkSubject, lifetime_max_ms, upload_bytes_max};
-pub(crate) use making::{add_link, kept_contents, let_go, share_files};
+pub(crate) use making::{add_link, let_go, share_files};
 pub use refusal::LinkRefusal;
 pub use uploads::{guest_remote, is_routed, rejected_files, split_guest_remote};
 pub(crate) use uploads::{is_unasked, note_requested_file, store_requested};

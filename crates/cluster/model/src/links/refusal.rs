@@ -45,6 +45,10 @@ pub enum LinkRefusal {
     Full { files: u32, bytes: u64 },
     #[error("a file request accepts no temporary name, and no file outside its folder")]
     Name,
+    #[error("no running node has the contents of /{path}: see 'flotilla file list --unavailable'")]
+    FileUnavailable { path: FilePath },
+    #[error("only a link that a recovery has suspended can be renewed")]
+    NotSuspended,
 }
 
 impl LinkRefusal {

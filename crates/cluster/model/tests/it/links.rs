@@ -70,7 +70,12 @@ pub(crate) fn state_and_link() -> (State, Command) {
 }
 
 pub(crate) fn samples() -> Vec<Command> {
-    vec![state_and_link().1]
+    let reference = contents::ReferenceId { holder: contents::Holder::Link(GrantId(7)), blob: BlobId(2) };
+    vec![state_and_link().1, renew(GrantId(7)), RemoveUnavailable { reference }.into()]
+}
+
+fn renew(id: GrantId) -> Command {
+    RenewLinks { ids: vec![id], now_ms: CREATED_MS }.into()
 }
 
 fn link(state: &State, id: GrantId) -> &Link {
@@ -331,4 +336,68 @@ fn a_route_for_guests_leaves_the_other_files_of_a_mailbox_alone() {
     let (mut state, _) = state_and_link();
     apply(&mut state, [route("b", "file.received.guests", vec![when("link"), Step::CHECKSUM]), stored("b", "y", 2, 1)]);
     assert!(state.undelivered(state.transfer(state.last_transfer()).unwrap()).is_none());
+}
+
+/// A state in which only a link has the contents 2.
+fn shared_and_deleted() -> (State, GrantId, TransferId) {
+    let mut state = cluster(vec![action(ActionKind::Share), action(ActionKind::Delete)]);
+    let event = arrives(&mut state, "x", 2);
+    let recipients = vec!["ann@example.org".to_owned()];
+    change(&mut state, event, RunChange::Share { recipients, terms: Box::new(terms()) });
+    change(&mut state, event, RunChange::Delete);
+    ended(&mut state, event, WorkEnd::Done);
+    let id = *state.grants.last().unwrap().0;
+    let transfer = state.last_transfer();
+    (state, id, transfer)
+}
+
+fn why_undelivered(state: &State, transfer: TransferId) -> String {
+    state.transfer(transfer).unwrap().undelivered().map(|why| why.reason).unwrap_or_default()
+}
+
+#[test]
+fn a_shared_file_outlasts_two_restores_until_its_link_is_renewed_or_revoked() {
+    let (mut state, id, transfer) = shared_and_deleted();
+    apply(&mut state, [NoteGrantMail { id, note: GrantMailNote::Secret(hash(1)), now_ms: CREATED_MS }.into()]);
+    assert_eq!(state.apply(&renew(id)), Err(Rejection::Link(LinkRefusal::NotSuspended)));
+    for days in [2, 4] {
+        state.settle(&NewHome { now_ms: CREATED_MS + days * DAY_MS, ..crate::restored::home(false) }).unwrap();
+        state.check_invariants().unwrap();
+        assert_eq!(state.grants.get(&id).unwrap().status(state.clock_ms()), GrantStatus::Suspended);
+    }
+    assert_eq!(state.grants.id_of_secret(&hash(1)), None);
+    assert!(why_undelivered(&state, transfer).contains("suspended"));
+
+    let mut revoked = state.clone();
+    apply(&mut revoked, [RevokeGrant { id }.into()]);
+    assert!(!revoked.contents.has_contents(BlobId(2)) && why_undelivered(&revoked, transfer).contains("cancelled"));
+
+    let node = state.servers()[0];
+    apply(&mut state, [started(node.0, 99), renew(id)]);
+    let new = state.grants.last().unwrap().1;
+    assert_eq!((new.status(state.clock_ms()), new.expires_ms - new.created_ms), (GrantStatus::Open, DAY_MS));
+    assert!(new.mail_event.is_some() && state.contents.has_contents(BlobId(2)));
+    assert_eq!(why_undelivered(&state, transfer), "");
+    assert!(state.apply(&renew(id)).is_err());
+}
+
+#[test]
+fn lost_contents_outside_the_folders_are_listed_and_removed_with_a_trace() {
+    let (mut state, id, shared) = shared_and_deleted();
+    apply(&mut state, [with("a", vec![StoredSetting::ArchiveDays(Some(30))]), stored("a", "y", 3, 1)]);
+    let waiting = state.last_transfer();
+    apply(&mut state, [open_upload("b", 1, "large", 100), append("b", 1, 0, 4, 10, 1)]);
+    let held: Vec<_> = contents::references_outside_folders(&state).map(|one| one.id()).collect();
+    let kinds: Vec<_> = held.iter().map(|one| one.holder.kind()).collect();
+    assert_eq!(kinds, ["unfinished-upload", "link", "event", "archive"]);
+    for reference in held.iter().copied() {
+        assert_eq!(contents::ReferenceId::parse(&reference.to_string()), Some(reference));
+        assert_eq!(state.apply(&RemoveUnavailable { reference }.into()), Err(Rejection::ConditionFailed));
+    }
+    state.give_up_contents(&[2, 3, 4].map(BlobId).into());
+    assert_eq!(obstacle_of(&state, id), Some(LinkRefusal::FileUnavailable { path: path("x") }));
+    apply(&mut state, held.into_iter().map(|reference| Command::Contents(RemoveUnavailable { reference })));
+    assert_eq!(contents::references_outside_folders(&state).count(), 0);
+    assert!(why_undelivered(&state, shared).contains("lost"));
+    assert!(state.transfer(waiting).unwrap().standing().failure.unwrap().contains("lost"));
 }

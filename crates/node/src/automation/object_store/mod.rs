@@ -1,13 +1,20 @@
 //! Moves file contents to object stores according to rules, and reads them from there when no node has a copy.
 //!
-//! The nodes delete their copies only after the object has been read back and verified. `rules` decides what is due, `moving` and
-//! `deleting` are the loops, `requests` carries out their batches, and `reading` serves downloads.
+//! The nodes delete their copies only after the object has been read back and verified.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `rules` | the contents that are due |
+//! | `moving`, `deleting`, `requests` | the loops, and the requests of their batches |
+//! | `reading` | downloads |
+//! | `watching` | segments of the history that a store has lost |
 
 mod deleting;
 mod moving;
 mod reading;
 mod requests;
 mod rules;
+mod watching;
 
 use flotilla_model::{BlobId, State, recovery};
 

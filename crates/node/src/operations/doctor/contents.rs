@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use flotilla_api::nodes::ContentFacts;
 use flotilla_consensus::Consensus;
 use flotilla_files::{BlobStore, MissingFiles, is_nowhere};
-use flotilla_model::contents::PassingReferences;
+use flotilla_model::contents::{PassingReferences, is_available};
 use flotilla_model::{BlobId, BlobRecord, NodeId, State};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
@@ -78,10 +78,15 @@ fn find(node: NodeId, consensus: &Consensus, store: &BlobStore) -> ContentFacts 
     let is_held = |row: &BlobRecord| row.holders.iter().any(|node| state.members.is_member(*node));
     let is_sound = state.contents.iter().all(|(blob, row)| is_held(row) || !is_nowhere(state, *blob))
         && PassingReferences::of(state).add_up(state);
+    let runs = |node: &NodeId| state.members.get(node).is_some_and(|member| member.is_up());
+    let doubtful = state.contents.iter().filter(|(_, row)| is_held(row) && !row.holders.iter().any(runs));
+    let stranded =
+        doubtful.map(|(blob, _)| *blob).filter(|blob| !is_available(state, state.contents.contents_of(*blob)));
     ContentFacts {
         nowhere: if is_sound { None } else { named(MissingFiles::find(state, |blob| is_nowhere(state, blob))) },
         only_copy_lost: files_of(only_copies),
         copy_lost: files_of(copies),
+        on_stopped_nodes: files_of(stranded.collect()),
     }
 }
 

@@ -103,7 +103,8 @@ fn show(
     let line = |one: &LinkedFile| FileLine {
         name: one.file.path.file_name().to_owned(),
         size: frame.language.size(one.file.length),
-        is_available: links::check_download(state, &grant.account, &link.maker, &one.file).is_ok(),
+        is_available: links::check_download(state, &grant.account, &link.maker, &one.file).is_ok()
+            && flotilla_model::contents::is_available(state, one.file.blob),
     };
     let (status, error) = refusal.unzip();
     let folder =

@@ -122,6 +122,7 @@ struct FileFacts {
     /// The time in RFC 3339, by which the script sorts.
     modified: String,
     is_new: bool,
+    is_available: bool,
     /// Set for a file as the partner has sent it.
     sent: Option<(TransferId, Status)>,
 }
@@ -304,6 +305,7 @@ impl Line {
             .is_some_and(|login| login.allows(Right::Read, &path) && Origins::of(state, login, folder).is_new(&file));
         let facts = FileFacts {
             bytes: file.length,
+            is_available: flotilla_model::contents::is_available(state, file.blob),
             modified_ms: file.modified_ms(),
             modified: rfc3339(file.modified_ms()),
             is_new,

@@ -51,6 +51,7 @@ pub(super) struct OfferedFile {
     pub(super) arrived_ms: u64,
     pub(super) fetched_ms: Option<u64>,
     pub(super) is_new: bool,
+    pub(super) is_available: bool,
 }
 
 impl OfferedFile {
@@ -101,9 +102,18 @@ impl Offer {
         if at < SHOWN_MAX {
             let (name, path) = (name.to_owned(), below(folder, name));
             let fetched_ms = file.fetched_ms.filter(|_| !origins.is_shared);
+            let is_available = flotilla_model::contents::is_available(origins.state, file.blob);
             self.files.insert(
                 at,
-                OfferedFile { name, path, length: file.length, arrived_ms: file.arrived_ms, fetched_ms, is_new },
+                OfferedFile {
+                    name,
+                    path,
+                    length: file.length,
+                    arrived_ms: file.arrived_ms,
+                    fetched_ms,
+                    is_new,
+                    is_available,
+                },
             );
             self.files.truncate(SHOWN_MAX);
         }
