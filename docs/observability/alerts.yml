@@ -171,6 +171,16 @@ groups:
           description: A disk that syncs slowly or stalls, a slow network, or full processors. Uploads and events wait as long.
           runbook_url: '{{ range printf "job:flotilla_manual:info{job=%q}" $labels.job | query }}{{ .Labels.url }}{{ end }}/runbooks/commits-slow.html'
 
+      # The alert lasts until an operator deletes the folder raft.diverged.
+      - alert: FlotillaDivergedLog
+        expr: flotilla_diverged_log == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has acknowledged changes that {{ $labels.job }} lacks"
+          description: The other nodes have continued from older data. The missing files can be restored from this node.
+          runbook_url: '{{ range printf "job:flotilla_manual:info{job=%q}" $labels.job | query }}{{ .Labels.url }}{{ end }}/runbooks/diverged-log.html'
+
       # The node tries again after 10 s and after 30 s, so a single fault of a disk ends by itself.
       - alert: FlotillaSnapshotFailing
         expr: flotilla_snapshot_failing == 1
@@ -662,6 +672,16 @@ groups:
           summary: "{{ $labels.instance }} cannot complete its index of the history"
           description: Searches on this node are slow or incomplete.
           runbook_url: '{{ range printf "job:flotilla_manual:info{job=%q}" $labels.job | query }}{{ .Labels.url }}{{ end }}/runbooks/history-index-behind.html'
+
+      # One nightly backup may fail. Without any backup, the age counts from the cluster's creation, restore or upgrade.
+      - alert: FlotillaBackupOverdue
+        expr: min by (job) (flotilla_backup_age_seconds) > 50 * 3600
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has no recent verified backup"
+          description: A restore would lose everything since the last good backup, if there is one.
+          runbook_url: '{{ range printf "job:flotilla_manual:info{job=%q}" $labels.job | query }}{{ .Labels.url }}{{ end }}/runbooks/backup-overdue.html'
 
       - alert: FlotillaErasureOverdue
         expr: max by (job) (flotilla_erasure_overdue) == 1

@@ -297,6 +297,17 @@ tests:
           - {labels: '{job="flotilla-b", severity="warning"}', value: 2}
           - {labels: '{job="flotilla-b", severity="critical"}', value: 1}
 
+  - name: one node keeps a diverged log
+    interval: 15s
+    input_series:
+      - {series: 'flotilla_diverged_log{job="flotilla", instance="1"}', values: '1x8'}
+      - {series: 'flotilla_diverged_log{job="flotilla", instance="2"}', values: '0x8'}
+    promql_expr_test:
+      - eval_time: 2m
+        expr: count by (instance) (ALERTS{alertname="FlotillaDivergedLog", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="1"}', value: 1}
+
   - name: memory that fills up, and a peak
     interval: 15s
     input_series:

@@ -5,6 +5,7 @@
 //! |---|---|
 //! | `node`, `start`, `root_key` | `init`, `join`, `run` and `start`; the note about a new node's root key |
 //! | `backup`, `restore`, `recover`, `reserve` | backups, and the ways to continue after a disaster |
+//! | `recovery_report` | the report and the exit code that those ways share |
 //! | `edge` | `edge run` |
 //! | `documentation` | `manual` |
 
@@ -13,6 +14,7 @@ mod documentation;
 mod edge;
 mod node;
 mod recover;
+mod recovery_report;
 mod reserve;
 mod restore;
 mod root_key;

@@ -165,11 +165,17 @@ async fn repeated_backups_share_a_folder_and_report_problems() -> Result<()> {
     };
     let first = scene.cluster.command(0, &["backup", "--out", text(&folder)]).await?;
     assert_eq!(contents()?, 1);
+    let last_backup = async || anyhow::Ok(scene.status_of(0).await?.backup.context("no status of backups")?.taken_at);
+    let recorded = last_backup().await?;
+    assert!(recorded.is_some() && first["is_recorded"] == true, "{first}");
+    let group = std::fs::read_dir(folder.join("contents"))?.next().context("no contents")??.path();
+    std::fs::write(std::fs::read_dir(group)?.next().context("no contents")??.path(), "")?;
     scene.upload(0, "alice", "second", b"second".to_vec()).await?;
-    wait_until("the second backup has a name of its own", DEADLINE, async || {
-        Ok(scene.cluster.command(0, &["backup", "--out", text(&folder)]).await.ok())
-    })
-    .await?;
+    let second = scene.cluster.command(0, &["backup", "--out", text(&folder), "--no-verify"]).await?;
+    assert!(second["warnings"].to_string().contains("alice/first"), "{second}");
+    assert_eq!(last_backup().await?, recorded);
+    scene.cluster.command(0, &["backup", "--verify", text(&folder)]).await?;
+    assert!(last_backup().await? > recorded);
     assert_eq!(contents()?, 2);
     let verify = |archive: &Path| flotilla(&["--json", "backup", "--verify", text(archive)]);
     let whole = verify(&folder)?;

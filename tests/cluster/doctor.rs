@@ -54,7 +54,12 @@ async fn the_doctor_checks_the_cluster_from_every_node() -> Result<()> {
     assert!(port.context("no port failed")?.detail.contains("cluster port"), "{found:?}");
     let refused = scene.cluster.command(0, &["doctor", "--node", "9"]).await.unwrap_err().to_string();
     assert!(refused.contains("no node 9"), "{refused}");
-    Ok(())
+
+    scene.cluster.nodes[1].kill()?;
+    wait_until("the lost majority is found", DEADLINE, async || {
+        Ok(doctor(&scene, 0, &[])?.0.items.iter().any(|item| item.check == "majority").then_some(()))
+    })
+    .await
 }
 
 fn join(scene: &Scene, dir: &Path, name: &str, primary: &str, token: &str) -> Result<Output> {

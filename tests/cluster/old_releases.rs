@@ -143,6 +143,10 @@ async fn three_nodes_of_release_0_9_raise_their_formats() -> Result<()> {
 async fn three_nodes_of_the_previous_release_keep_their_formats() -> Result<()> {
     let dir = unpacked("cluster-0.10.0")?;
     let cluster = start(dir.path(), 3, 19_400).await?;
+    // The unpacked folders are copies, and their formats have no recovery.
+    let config = cluster.nodes[0].config_file().display().to_string();
+    let findings = String::from_utf8(flotilla(&["doctor", "--config", &config])?.stdout)?;
+    assert!(findings.contains("processing was stopped"), "{findings}");
     check_data(&cluster).await?;
     finish(cluster).await
 }

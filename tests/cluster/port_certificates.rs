@@ -58,9 +58,24 @@ async fn wait_shown(scene: &Scene, port: &str, alias: &str) -> Result<PortCertif
     .await
 }
 
+async fn a_new_node_waits_for_the_certificate(scene: &mut Scene, file: &str) -> Result<()> {
+    let index = scene.cluster.place_node()?;
+    scene.cluster.join_through(index, 0).await?;
+    scene.cluster.start_node(index)?;
+    let scene = &*scene;
+    wait_until("the new node reports", DEADLINE, async || Ok(certificate(scene, 2, "flotilla-cluster").await.ok()))
+        .await?;
+    let said = refused(scene, index, &["status", "--wait", "1"]).await?;
+    assert!(said.contains("lacks the certificate"), "{said}");
+    assert!(scene.status_of(0).await?.nodes[index].certificate_fault.is_some());
+    let import = ["cert", "import", "--node", "2", "--alias", "site", "--replace", "--no-password", file];
+    wait_until("the certificate is imported", DEADLINE, async || run(scene, 0, &import).await.map(Some)).await?;
+    run(scene, index, &["status", "--wait", "60"]).await.map(drop)
+}
+
 #[tokio::test]
 async fn a_public_ca_certificate_for_partners_can_be_renewed_without_a_restart() -> Result<()> {
-    let (scene, files) = (Scene::start(1).await?, CertificateFiles::new()?);
+    let (mut scene, files) = (Scene::start(1).await?, CertificateFiles::new()?);
     files.make_company()?;
     let names = format!("DNS:{SITE}");
     let first = issue(&files, "first", &names)?;
@@ -93,6 +108,7 @@ async fn a_public_ca_certificate_for_partners_can_be_renewed_without_a_restart()
         Ok((seen_by_partner(&scene, &files, "/").await?.1 == next).then_some(()))
     })
     .await?;
+    a_new_node_waits_for_the_certificate(&mut scene, &second).await?;
     run(&scene, 0, &["param", "unset", "Gateway.Crypto.Alias"]).await?;
     wait_shown(&scene, "partners", "flotilla-cluster").await.map(drop)
 }

@@ -47,8 +47,11 @@ impl Attempt {
 
     pub(crate) fn findings(&self, more: &[&str]) -> Result<Value> {
         let ended = flotilla(&self.arguments(&self.new, &[more, &["--json"]].concat()))?;
-        ensure!(ended.status.success(), "{}", String::from_utf8_lossy(&ended.stderr));
-        Ok(serde_json::from_slice::<Value>(&ended.stdout)?["findings"].clone())
+        let mut answer: Value = serde_json::from_slice(&ended.stdout).with_context(|| format!("{ended:?}"))?;
+        ensure!(answer["recovery"]["consequences"].is_array(), "{answer}");
+        let has_lost_files = answer["findings"]["missing"] != json!([]) && !more.contains(&"--dry-run");
+        ensure!(ended.status.code() == Some(if has_lost_files { 5 } else { 0 }), "{ended:?}");
+        Ok(answer["findings"].take())
     }
 
     pub(crate) fn refuses(&self, more: &[&str], said: &str) -> Result<()> {
@@ -204,7 +207,7 @@ async fn recovery_can_stop_before_an_entry_and_leaves_the_old_folder_untouched()
     failed_with(&flotilla(&attempt.arguments(&root.join("none/../link/new"), &["--yes"]))?, "without '..'")?;
     attempt.refuses(&["--yes", "--stop-before", "999999"], "there is no entry 999999")?;
 
-    for (answer, code) in [("n\n", 1), ("y\n", 0)] {
+    for (answer, code) in [("n\n", 1), ("y\n", 5)] {
         assert!(!attempt.new.exists());
         let mut terminal = Terminal::start(&attempt.arguments(&attempt.new, &["--stop-before", &stop]), &[], 200, 60)?;
         let shown = terminal.shows("the question", |screen| screen.contains("[y/N]")).await?;

@@ -66,6 +66,13 @@ async fn copies_from_different_times_converge_regardless_of_start_order() -> Res
     let node = &scene.cluster.nodes[2];
     assert!(node.dir.join("raft.diverged").is_dir(), "what only this copy had can still be looked at");
     assert!(std::fs::read_to_string(node.log_file())?.contains("different point in time"));
+    assert!(node.dir.join("raft.diverged/0001/blobs/segments").is_dir());
+    let config = scene.cluster.nodes[0].config_file().display().to_string();
+    let doctor = crate::common::flotilla(&["doctor", "--config", &config])?;
+    assert!(!doctor.status.success() && String::from_utf8(doctor.stdout)?.contains("changes that the cluster lacks"));
+    assert!(scene.metrics(2).await?.contains("flotilla_diverged_log 1"));
+    std::fs::remove_dir_all(node.dir.join("raft.diverged"))?;
+    assert!(scene.metrics(2).await?.contains("flotilla_diverged_log 0"));
     Ok(())
 }
 

@@ -121,6 +121,7 @@ async fn files_lost_with_a_disk_can_be_listed_and_deleted() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.cluster.command(0, &["param", "set", "Files.replicas", "1"]).await?;
     scene.partner("alice", &[]).await?;
+    scene.cluster.command(0, &["account", "set", "alice", "--archive-days", "30"]).await?;
     for (index, path) in [(0, "stays"), (2, "lost/1"), (2, "lost/2")] {
         // A small file would travel in the log, and could outlive its node.
         scene.upload(index, "alice", path, path.repeat(50_000).into_bytes()).await?;
@@ -131,7 +132,9 @@ async fn files_lost_with_a_disk_can_be_listed_and_deleted() -> Result<()> {
         let files: FileList = serde_json::from_value(answer)?;
         Ok(files.items.into_iter().map(|file| file.path).collect())
     };
-    let are_lost = |list: &FileList| list.items.iter().map(|file| file.path.as_str()).eq(["lost/1", "lost/2"]);
+    // Each file is in its folder and in the archive.
+    let are_lost =
+        |list: &FileList| list.items.iter().map(|file| file.path.as_str()).eq(["lost/1", "lost/2"].repeat(2));
     scene.wait_for("the lost files are listed", 0, "files list --unavailable", are_lost).await?;
     let refused = scene.cluster.command(0, &["servers", "remove", "3"]).await.unwrap_err().to_string();
     assert!(refused.contains("file list --unavailable"), "{refused}");

@@ -52,7 +52,8 @@ pub(crate) async fn restore(scene: &mut Scene, archive: &str) -> Result<String> 
     let place = ["restore", archive, "--dir", &dir, "--name", "localhost", "--bind", "127.0.0.1"];
     let ports = ["--cluster-port", &ports[0], "--admin-port", &ports[1], "--transfer-port", &ports[2]];
     let made = flotilla(&[&place[..], &ports].concat())?;
-    ensure!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
+    let has_lost_files = String::from_utf8_lossy(&made.stdout).contains("no contents for");
+    ensure!(made.status.code() == Some(if has_lost_files { 5 } else { 0 }), "{made:?}");
     scene.cluster.trust_all()?;
     Ok(String::from_utf8(made.stdout)?)
 }
@@ -98,6 +99,7 @@ async fn files_without_contents_are_listed_and_the_rest_is_backed_up() -> Result
     expect(&run(&scene, 0, &["backup", "--out", &second])?, false, &[named, "--allow-missing"]);
     let made = run(&scene, 0, &["backup", "--out", &second, "--allow-missing"])?;
     expect(&made, true, &[named, "INCOMPLETE"]);
+    expect(&run(&scene, 0, &["status"])?, true, &["last verified backup: never"]);
     assert!(!made.1.contains("read back and verified"), "{made:?}");
     let verified = String::from_utf8(flotilla(&["backup", "--verify", &second])?.stdout)?;
     assert!(verified.contains("INCOMPLETE") && verified.contains(named), "{verified}");

@@ -82,6 +82,9 @@ async fn a_step_is_repeated_only_after_a_clear_refusal() -> Result<()> {
         let reason = event.reason.unwrap_or_default();
         ensure!(reason.contains(&format!("answered {}", status.trim())), "{reason}");
         assert_eq!(receiver.requests().len(), number + 1, "{status}: it was repeated");
+        let request = receiver.requests().pop().context("no request")?;
+        let key = header(&request, "idempotency-key").context("no key")?;
+        assert_eq!(scene.transfer(0, transfer).await?.ask_about[0].value, key.trim_matches('"'));
     }
 
     let calls = receiver.requests().len();

@@ -107,6 +107,7 @@ def lost_volume(release):
     members = numbers(release.settle(count))
     release.kubectl("delete", f"pvc/data-{name}", f"pod/{name}", "--wait=false")
     assert numbers(release.settle(count, without=[pod])) == members | {name: max(members.values()) + 1}
+    assert release.values.get("zones") or release.flotilla("status")["node_status"]["files"]["under_replicated"] == 0
     release.check_files()
 
 

@@ -123,7 +123,8 @@ impl Pool {
         match closes_ms.saturating_sub(now.monotonic_ms) {
             _ if is_drained => {}
             0 => self.parts.queue.interrupt(),
-            left_ms => self.set_alarm(left_ms, ctx),
+            // Replaced alarms are not cancelled, so the long ones of a lone node would pile up.
+            left_ms => self.set_alarm(left_ms.min(self.fence_ms), ctx),
         }
         if let Some(delay_ms) = asks_after_ms {
             self.set_alarm(delay_ms, ctx);

@@ -60,7 +60,10 @@ pub(crate) async fn run_with_input(mut command: Command, mut arguments: Vec<Stri
             let _ = stdin.write_all(input.as_bytes());
         }
         let output = child.wait_with_output()?;
-        if !output.status.success() {
+        // A promotion or a rehearsal that has lost files exits with 5. Its caller reads the losses from the report.
+        let is_promotion = matches!(arguments.get(1).map(String::as_str), Some("promote" | "rehearse"));
+        let is_done = output.status.success() || (is_promotion && output.status.code() == Some(5));
+        if !is_done {
             bail!("'flotilla {shown}' failed: {}", String::from_utf8_lossy(&output.stderr).trim());
         }
         if output.stdout.is_empty() {

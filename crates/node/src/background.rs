@@ -10,6 +10,7 @@ use futures::future::BoxFuture;
 use tokio::task::JoinHandle;
 
 use crate::addresses;
+use crate::copied_disks::CopyRecovery;
 use crate::data_dir::DataDir;
 use crate::facts::Facts;
 use crate::fitness::Health;
@@ -29,7 +30,7 @@ pub(crate) struct Background {
 
 type Run = fn(Arc<Background>) -> BoxFuture<'static, ()>;
 
-const LOOPS: [(&str, Run); 12] = [
+const LOOPS: [(&str, Run); 13] = [
     ("replica-repair", |of| async move { of.replication.keep_copies().await }.boxed()),
     // A separate loop, so that replacing a lost copy does not wait while a large file is moved.
     ("rebalancing", |of| async move { of.replication.keep_balancing().await }.boxed()),
@@ -44,6 +45,7 @@ const LOOPS: [(&str, Run); 12] = [
     ("erasure", |of| {
         async move { of.replication.keep_erasing(&of.dir.diverged_raft(), &of.facts.records).await }.boxed()
     }),
+    ("copied-disks", |of| of.copy_recovery().run().boxed()),
     ("disk-probe", |of| async move { of.health.probe(&of.disk).await }.boxed()),
     ("history", |of| async move { of.history.keep(&of.facts).await }.boxed()),
     ("history-index", |of| async move { crate::history_index::keep(&of.facts).await }.boxed()),
@@ -51,6 +53,11 @@ const LOOPS: [(&str, Run); 12] = [
 ];
 
 impl Background {
+    fn copy_recovery(&self) -> CopyRecovery {
+        let Facts { node, consensus, links, .. } = &*self.facts;
+        CopyRecovery { node: *node, consensus: consensus.clone(), mesh: links.mesh.clone(), dir: self.dir.clone() }
+    }
+
     async fn keep_addresses(&self) {
         addresses::keep(&self.dir, &self.dialler, self.facts.node, self.facts.consensus.watch()).await;
     }

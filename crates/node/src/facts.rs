@@ -25,6 +25,7 @@ use crate::automation::ConversionFailure;
 use crate::fitness::Health;
 use crate::metrics::Measured;
 use crate::partner_ports::PartnerPorts;
+use crate::readiness::lacks_partner_certificate;
 use crate::replication::ReplicationCounters;
 use crate::reserve::Reserve;
 use crate::standby::partners_elsewhere;
@@ -54,6 +55,8 @@ pub(crate) struct Facts {
     pub(crate) rivals: Arc<Rivals>,
     pub(crate) conversion_failure: ConversionFailure,
     pub(crate) has_outside_root_key: bool,
+    /// The folder that exists while the node keeps a diverged log.
+    pub(crate) diverged_log: std::path::PathBuf,
     pub(crate) partner_ports: Arc<PartnerPorts>,
     pub(crate) ports: PortCredentials,
     pub(crate) certificates: Observer<CertificatesStatus>,
@@ -124,6 +127,7 @@ impl Facts {
             voters: status.voters.keys().copied().collect(),
             learners: status.learners.keys().copied().collect(),
             is_restored: status.is_restored,
+            has_diverged_log: self.diverged_log.exists(),
             is_cut_off: self.failover.get().is_cut_off,
         }
     }
@@ -262,18 +266,27 @@ impl Facts {
             (self.health.is_draining(), "the node is stopping"),
             (status.fatal_error.is_some(), "the node's log has failed"),
         ];
+        let is_up = |node: NodeId| view.state.members.get(&node).is_some_and(Member::is_up);
+        let waits_for_copies = purpose == ReadyFor::Eviction
+            && as_member.iter().all(|(applies, _)| !*applies)
+            && self.health.copy_wait.continues(self.node, &view.state.sole_holders(), is_up);
         let for_partners = [
             (is_witness, "the node is a witness: it serves no partners"),
             (is_reserve, "the node is a reserve: it serves no partners until it is promoted"),
-            (is_closed && !is_reserve, "this site is closed for a hand-over to its reserve"),
+            (is_closed && !is_reserve && !is_witness, "this site is closed for a hand-over to its reserve"),
             (!is_witness && !is_reserve && !self.partner_ports.is_serving(), "the partner port is not open"),
             (
-                !is_closed && partners_elsewhere(&self.consensus).is_some(),
+                !is_closed && !is_witness && partners_elsewhere(&self.consensus).is_some(),
                 "the cluster is passive and this node is on standby",
             ),
             (self.health.sends_partners_away(), "the node's disk cannot be written"),
+            (
+                !is_reserve && lacks_partner_certificate(&view.state, self.node, &self.ports, &self.certificates.get()),
+                "the node lacks the certificate of Gateway.Crypto.Alias: install it with 'flotilla cert import'",
+            ),
+            (waits_for_copies, "some files have only one copy until their repair ends: see 'flotilla status'"),
         ];
-        let checks = as_member.iter().chain(for_partners.iter().filter(|_| purpose == ReadyFor::Partners));
+        let checks = as_member.iter().chain(for_partners.iter().filter(|_| purpose != ReadyFor::Cluster));
         let reasons: Vec<_> = checks.filter(|(applies, _)| *applies).map(|(_, reason)| (*reason).to_owned()).collect();
         ReadyStatus { is_ready: reasons.is_empty(), reasons }
     }

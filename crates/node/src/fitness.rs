@@ -15,6 +15,8 @@ use flotilla_files::{DiskProbe, StoreFault, StoreSample, StoreWatch};
 use flotilla_model::{Member, NodeId, contents};
 use parking_lot::Mutex;
 
+use crate::readiness::CopyWait;
+
 /// How often the disk is probed with a small synced write. The cost is negligible, even on an idle node.
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -54,6 +56,7 @@ pub(crate) struct Health {
     disk_stall: Stall,
     store: Mutex<StoreWatch>,
     draining: AtomicBool,
+    pub(crate) copy_wait: CopyWait,
     /// The worker pool, once it has started. `pool_seen` holds its last beat and when that beat was seen.
     pool: OnceLock<Observer<PoolStatus>>,
     pool_seen: Mutex<(u64, Instant)>,
@@ -69,6 +72,7 @@ impl Health {
             store: Mutex::default(),
             disk_stall: Stall::default(),
             draining: AtomicBool::new(false),
+            copy_wait: CopyWait::default(),
             pool: OnceLock::new(),
             pool_seen: Mutex::new((0, start)),
         })

@@ -14,8 +14,9 @@
 //! | `history_index` | the loop that indexes the segments of the history |
 //! | `reserve` | the work of a reserve |
 //! | `operations`, `removal`, `upgrade`, `standby` | its part in the cluster |
+//! | `copied_disks` | the recovery after a start from copies of the data folders |
 //! | `succession` | stopping the old site after a reserve was promoted |
-//! | `facts`, `metrics`, `history`, `history_status`, `fitness`, `usage`, `memory_limit` | its status and measurements |
+//! | `facts`, `metrics`, `history`, `history_status`, `fitness`, `readiness`, `usage`, `memory_limit` | its status and measurements |
 //! | `testing` | a cluster in one process |
 
 mod addresses;
@@ -23,6 +24,7 @@ mod assembly;
 mod automation;
 mod background;
 mod bootstrap;
+mod copied_disks;
 mod credentials;
 mod damage;
 mod dead_letters;
@@ -37,6 +39,7 @@ mod metrics;
 mod operations;
 mod partner_ports;
 mod passes;
+mod readiness;
 mod removal;
 mod replication;
 mod rescue;

@@ -67,7 +67,7 @@ async fn live(
         dir.write(&dir.removed_file(), reason.as_bytes())?;
     }
     if let RunEnd::Diverged(reason) = &end {
-        let aside = dir.set_log_aside()?;
+        let aside = tokio::task::spawn_blocking(move || crate::copied_disks::set_log_aside(&dir)).await??;
         tracing::error!(
             reason,
             ?aside,

@@ -70,7 +70,7 @@ pub(crate) async fn follow(consensus: Consensus, mesh: Mesh) {
     }
 }
 
-fn is_to_earlier_release(link: &LinkStatus) -> bool {
+pub(crate) fn is_to_earlier_release(link: &LinkStatus) -> bool {
     link.software_version.as_deref().and_then(Release::parse).is_some_and(|release| release < Release::newest())
 }
 

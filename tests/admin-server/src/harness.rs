@@ -132,6 +132,7 @@ fn fixed_consensus() -> api::ConsensusStatus {
         voters: vec![NodeId(1), NodeId(2)],
         learners: vec![],
         is_restored: false,
+        has_diverged_log: false,
         is_cut_off: false,
     }
 }

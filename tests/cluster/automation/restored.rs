@@ -15,10 +15,13 @@ async fn counters_skip_the_numbers_used_by_the_lost_cluster() -> Result<()> {
     let former = Scene::automated(1, &[]).await?;
     former.partner("bob", &["rename name=NEW-{counter:2}"]).await?;
     former.run("route set alice --step 'rename name=PAY-{counter:4}'").await?;
+    former.partner("carol", &["guard same=contents"]).await?;
+    former.ended(0, former.upload(0, "carol", "pay", vec![1]).await?).await?;
     former.process("first", "1").await?;
     let backup = Backup::of(&former).await?;
-    let ((restored, report), (_, chosen)) =
-        tokio::try_join!(backup.restore(&[], &[]), backup.restore(&["--counter-gap", "9998"], &[]))?;
+    let (restored, report) = backup.restore(&[], &[]).await?;
+    let (_, chosen) = backup.restore(&["--counter-gap", "9998"], &[]).await?;
+    assert!(chosen["counter_warnings"].to_string().contains("an earlier restore"), "{chosen}");
     let expected = json!([
         {"account": "alice", "pattern": "PAY-{counter:4}", "last_known": 1, "next": 1002, "exceeds_width": false},
         {"account": "bob", "pattern": "NEW-{counter:2}", "last_known": 0, "next": 11, "exceeds_width": false},
@@ -28,6 +31,10 @@ async fn counters_skip_the_numbers_used_by_the_lost_cluster() -> Result<()> {
         (&chosen["counters"][0]["next"], &chosen["counters"][0]["exceeds_width"]),
         (&json!(10_000), &json!(true))
     );
+    assert!(restored.status_of(0).await?.guards_in_doubt_since.is_some());
+    assert!(restored.refusal("guard trust").await?.contains("add --yes"));
+    restored.run("guard trust --yes").await?;
+    assert_eq!(restored.status_of(0).await?.guards_in_doubt_since, None);
     restored.process("second", "2").await?;
     assert_eq!(restored.paths("alice").await?, ["PAY-0001", "PAY-1002"]);
     Ok(())

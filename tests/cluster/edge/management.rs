@@ -68,7 +68,21 @@ async fn an_edge_is_configured_from_the_command_line() -> Result<()> {
         let error = change(&scene, wrong).await.err().context(reason)?.to_string();
         assert!(error.contains(reason), "{error}");
     }
-    Ok(())
+    the_doctor_has_a_remedy_for_a_missing_name(&scene).await
+}
+
+async fn the_doctor_has_a_remedy_for_a_missing_name(scene: &Scene) -> Result<()> {
+    scene.run("param set Gateway.publicUrl https://edge.example.test").await?;
+    let refusal = scene.refusal("edge test edge1").await?;
+    assert!(refusal.contains("does not cover edge.example.test"), "{refusal}");
+    let config = scene.cluster.nodes[0].config_file().display().to_string();
+    let output = crate::common::flotilla(&["doctor", "--json", "--config", &config])?;
+    let found: flotilla_api::Diagnosis = serde_json::from_slice(&output.stdout)?;
+    let finding = found.items.into_iter().find(|item| item.detail.contains("does not cover"));
+    for command in finding.and_then(|item| item.remedy).context("no remedy")?.split("; ") {
+        scene.run(command.trim_start_matches("flotilla ")).await?;
+    }
+    scene.run("edge test edge1").await.map(drop)
 }
 
 #[tokio::test]

@@ -26,7 +26,8 @@ fn files_below(folder: &Path) -> Result<BTreeMap<PathBuf, Vec<u8>>> {
         let path = entry?.path();
         if path.is_dir() {
             files.extend(files_below(&path)?);
-        } else {
+        } else if !path.to_string_lossy().contains("/progress-") {
+            // A running node renames its progress mark at any time.
             files.insert(path.clone(), fs::read(path)?);
         }
     }

@@ -120,8 +120,9 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 6
+          # The disruption budget counts ready pods, so a new pod waits for the repair of lost copies.
           readinessProbe:
-            httpGet: {path: {{ eq $group.role "full" | ternary "/readyz" "/readyz/member" }}, port: admin, scheme: HTTPS}
+            httpGet: {path: {{ eq $group.role "full" | ternary "/readyz?copies=true" "/readyz/member" | quote }}, port: admin, scheme: HTTPS}
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3

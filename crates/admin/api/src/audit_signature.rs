@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use flotilla_model::{AuditChange, AuditKey, AuditSignature, Sealed, State};
+use flotilla_model::{AuditChange, AuditKey, AuditSignature, Sealed, State, recovery};
 use flotilla_pki::{KeyError, Purpose, SecretSet};
 use jiff::Timestamp;
 use ring::rand::{SecureRandom, SystemRandom};
@@ -100,7 +100,7 @@ pub fn sign_audit_log(
     let pair = pair.ok_or(AuditSigningError::Unsealed)?;
     let hash = row.hash();
     let statement = serde_json::to_string(&AuditStatement {
-        cluster_id: format!("{:032x}", state.cluster().id),
+        cluster_id: format!("{:032x}", recovery::lineage(state)),
         cluster_name: state.cluster().name.clone(),
         signed_at: from_ms(now_ms),
         first_row: first.0,

@@ -62,6 +62,9 @@ pub struct QuarantineView {
     pub transfer: u64,
     pub reason: String,
     pub since: Timestamp,
+    /// No running node and no object store has the contents.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unavailable: bool,
 }
 
 /// Query of `GET tracking`.

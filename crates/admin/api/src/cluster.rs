@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{AcmeCertificateView, QueueStatus, RoomStatus};
+use super::{AcmeCertificateView, BackupStatus, QueueStatus, RoomStatus};
 
 /// A node's current role in the consensus.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
@@ -53,6 +53,12 @@ pub struct ClusterStatus {
     /// started.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub isolated_since: Option<Timestamp>,
+    /// Present while guarded files are held after a recovery: the guards lack files that arrived after this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guards_in_doubt_since: Option<Timestamp>,
+    /// Absent in an isolated copy, and until the upgrade from 0.10 is finished.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup: Option<BackupStatus>,
     /// The responding node. Lags and links are reported from its point of view.
     #[schema(value_type = u64)]
     pub answered_by: NodeId,
@@ -110,6 +116,9 @@ pub struct ClusterNode {
     /// Why the running node cannot store new files, such as a full disk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store_fault: Option<String>,
+    /// Why the running node cannot present the certificate of `Gateway.Crypto.Alias`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub certificate_fault: Option<String>,
     /// Absent if no status has been received from the node.
     pub term: Option<u64>,
     pub applied_index: Option<u64>,

@@ -66,6 +66,9 @@ pub struct EventView {
     /// The index of the step whose outcome is unknown, starting at 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub doubtful_step: Option<u32>,
+    /// If an outcome is unknown: the keys and names to ask the receiver about, for up to 100 files of an event. Not returned in lists.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ask_about: Vec<ReceiverReference>,
     /// The node that is processing the event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
@@ -80,6 +83,9 @@ pub struct EventView {
     /// The number of leases that were lost because their process died.
     #[serde(default)]
     pub lost_leases: u32,
+    /// How often a node has interrupted the current step, because it lost contact with the majority or stopped processing.
+    #[serde(default)]
+    pub interruptions: u32,
     /// The index of the first step that has not succeeded, starting at 0.
     pub next_step: u32,
     pub steps: Vec<StepView>,
@@ -93,6 +99,27 @@ pub struct EventView {
     /// The application's data in base64, if it is not JSON.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_base64: Option<String>,
+}
+
+/// A key or name by which a receiver can look up a step whose outcome is unknown.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ReceiverReference {
+    pub event: u64,
+    /// `Idempotency-Key`, `FLOTILLA_IDEMPOTENCY_KEY`, `Message-ID` or `remote name`. `name pattern` means that the receiver may have the
+    /// file under a number that this cluster does not know.
+    pub kind: String,
+    pub value: String,
+    /// The file's path in Flotilla.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub path: Option<String>,
+}
+
+impl ReceiverReference {
+    pub fn in_words(&self) -> String {
+        let file = self.path.as_ref().map(|path| format!(" for {path}")).unwrap_or_default();
+        let caution = if self.kind == "name pattern" { " with any number: compare the contents" } else { "" };
+        format!("{} {}{file}{caution}", self.kind, self.value)
+    }
 }
 
 /// Events that are waiting for an operator and share a cause. Item of `GET events/causes`.

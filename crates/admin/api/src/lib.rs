@@ -147,7 +147,9 @@ pub use audit_signature::{
 };
 pub use authority::{AuthorityView, GenerateAuthority, ImportAuthorities, RemoveAuthorityQuery, RenewAuthority};
 pub use automation::{FeedPage, FeedQuery, QuarantineView, ScheduleRunView, ScheduleView, SchedulesQuery};
-pub use backup::{BackupContent, BackupContentsRequest, BackupPermission, BackupStateRequest};
+pub use backup::{
+    BackupContent, BackupContentsRequest, BackupPermission, BackupStateRequest, BackupStatus, VerifiedBackup,
+};
 pub use certificate::{
     CertificateQuery, CertificateView, ExportCertificate, ExportFormat, ExportedCertificate, GenerateCertificate,
     Hidden, ImportCertificate, ImportReply, RequestCertificate, RequestView, RevocationView, RevokeCertificate,
@@ -170,14 +172,16 @@ pub use dry_run::{DryRun, DryRunRequest, DryStep};
 pub use encryption::{DataKeyState, DataKeyView, EncryptionView, StoredAmount};
 pub use erasure::{ErasureRequest, ErasureView, KeptContents, NodeErasureView};
 pub use event::{
-    CHANGED_EVENTS_MAX, CauseView, EventQuery, EventSelection, EventView, EventsChanged, RefusedEvent, Resolution,
-    ResolveManyRequest, ResolveRequest, RetryManyRequest,
+    CHANGED_EVENTS_MAX, CauseView, EventQuery, EventSelection, EventView, EventsChanged, ReceiverReference,
+    RefusedEvent, Resolution, ResolveManyRequest, ResolveRequest, RetryManyRequest,
 };
 pub use expectation::{
     CountedFileView, DeadlineResultView, DeadlineView, DeadlinesQuery, ExpectationOwnerQuery, ExpectationView,
     ExpectationsQuery,
 };
-pub use file::{EntryMove, EntryName, FileList, FileName, FileQuery, FileSaved, FileView, NewFileQuery};
+pub use file::{
+    EntryMove, EntryName, FileHolderView, FileList, FileName, FileQuery, FileSaved, FileView, NewFileQuery,
+};
 pub use file_archive::{
     ArchiveQuery, ArchiveRemovalQuery, ArchivedFileList, ArchivedFileView, EarlierDeliveryView, ResubmissionQuery,
     ResubmissionView, Resubmitted,
@@ -199,7 +203,7 @@ pub use integration::{
 };
 pub use integration_change::IntegrationPatch;
 pub use join::{DiscoveryMessage, JoinAnswer, JoinMember, JoinRequest, JoinTokenAnswer, JoinTokenRequest};
-pub use links::{FileRequestView, LinkQuery, LinkRequest, LinkView, LinkedFileView};
+pub use links::{FileRequestView, LinkQuery, LinkRenewal, LinkRequest, LinkView, LinkedFileView, RenewedLinks};
 pub use login_state::{LoginSource, LoginState, SourceKind};
 pub use migration::{MigrationQuery, PartnerMove, PasswordProgress};
 pub use old_site::{

@@ -101,6 +101,9 @@ pub struct ConsensusStatus {
     /// The node started from a copy of its data, and cannot vote until it has caught up with a primary.
     #[serde(default)]
     pub is_restored: bool,
+    /// The node keeps acknowledged changes that the cluster lacks, in `raft.diverged` in its data folder.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_diverged_log: bool,
     /// Only in a cluster that spans zones: the node has lost contact with its primary, or with a majority of the voters. `primary` may
     /// still name the last one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -338,6 +341,8 @@ pub enum ReadyFor {
     Cluster,
     /// In addition, the node can serve partners.
     Partners,
+    /// In addition, the repair that the node found at its start has ended, so another node may be stopped.
+    Eviction,
 }
 
 /// Response of `GET /readyz`.

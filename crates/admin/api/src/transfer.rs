@@ -91,6 +91,9 @@ pub struct TransferView {
     /// The state of the file at each site, AS2 partner and account to which a step delivers it. Returned for a single transfer only.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub destinations: Vec<crate::DestinationView>,
+    /// If an outcome is unknown: the keys and names to ask the receiver about, for up to 100 files of an event. Not returned in lists.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ask_about: Vec<crate::ReceiverReference>,
     /// Complete downloads of the file, under any name. Returned for a single transfer only.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deliveries: Vec<DeliveryView>,

@@ -26,9 +26,17 @@ impl WholeFile {
         Ok(Self { name: name.to_owned(), part })
     }
 
+    /// Where the file can be read before it has its name.
+    pub fn temporary_path(&self) -> &Path {
+        self.part.path()
+    }
+
     pub fn finish(self) -> Result<()> {
         let Self { name, part } = self;
+        let dir = part.path().parent().and_then(|dir| std::fs::File::open(dir).ok());
         let finished = part.as_file().sync_all().and_then(|()| Ok(part.persist_noclobber(&name)?));
+        // The name should survive a power failure too, but not every file system can sync a folder.
+        let _ = dir.map(|dir| dir.sync_all());
         finished.map(drop).with_context(|| format!("cannot create {}", name.display()))
     }
 }

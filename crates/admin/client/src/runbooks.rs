@@ -1,11 +1,13 @@
 //! The paths of the manual's pages that alerts link to. An alert without a runbook links to the page about its subject.
 
 pub(crate) const ADD_A_NODE: &str = "/manual/how-to/add-a-node.html";
+pub(crate) const BACKUP_OVERDUE: &str = "/manual/runbooks/backup-overdue.html";
 pub(crate) const CERTIFICATE_EXPIRES: &str = "/manual/runbooks/certificate-expires.html";
 pub(crate) const CLUSTER_TIME_WRONG: &str = "/manual/runbooks/cluster-time-wrong.html";
 pub(crate) const DEAD_LETTERS: &str = "/manual/runbooks/dead-letters.html";
 pub(crate) const DIAGNOSTICS: &str = "/manual/how-to/diagnostics.html";
 pub(crate) const DISK_FILLING: &str = "/manual/runbooks/disk-filling.html";
+pub(crate) const DIVERGED_LOG: &str = "/manual/runbooks/diverged-log.html";
 pub(crate) const FILES_HELD: &str = "/manual/runbooks/files-held.html";
 pub(crate) const FILES_UNDER_REPLICATED: &str = "/manual/runbooks/files-under-replicated.html";
 pub(crate) const INTEGRATION_DOWN: &str = "/manual/runbooks/integration-down.html";

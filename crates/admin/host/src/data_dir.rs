@@ -11,7 +11,7 @@
 //! promoting       a promotion is decided, and the next start finishes it
 //! promotion.json  what a promotion found
 //! superseded.json the reserve has replaced this node's cluster
-//! raft.diverged/  a log that contradicted the cluster's
+//! raft.diverged/  logs that contradicted the cluster's
 //! passes.json     how far the background work on stored files has come
 //! reserve.json    how far a reserve has come
 //! history-index/  the index of the history, which can be deleted
@@ -99,17 +99,6 @@ impl DataDir {
 
     pub fn diverged_raft(&self) -> PathBuf {
         self.root.join("raft.diverged")
-    }
-
-    /// Moves the log and snapshots aside, replacing any that were moved aside before, so that the next start finds none.
-    pub fn set_log_aside(&self) -> Result<PathBuf, DataDirError> {
-        let aside = self.diverged_raft();
-        let moved = match fs::remove_dir_all(&aside) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-            _ => fs::rename(self.raft(), &aside).and_then(|()| File::open(&self.root)?.sync_all()),
-        };
-        moved.map_err(|source| DataDirError::Write { path: aside.clone(), source })?;
-        Ok(aside)
     }
 
     pub fn blobs(&self) -> PathBuf {

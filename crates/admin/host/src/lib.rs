@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `data_dir`, `addresses` | the node's data folder, and the addresses of the other nodes in it |
 //! | `pki`, `secret` | the certificates and the cluster secret in that folder |
+//! | `set_aside` | logs that contradicted the cluster's, with their contents |
 //! | `root_key` | the key that protects the cluster secret |
 //! | `hang_up` | whether the process ignores the hang-up of its terminal |
 
@@ -13,3 +14,4 @@ pub mod hang_up;
 pub mod pki;
 pub mod root_key;
 pub mod secret;
+mod set_aside;

@@ -81,6 +81,8 @@ pub struct WantedContent {
     pub from: u64,
     /// The nodes that hold the content, or held it when it was deleted.
     pub holders: Vec<NodeId>,
+    /// The number of copies that the client has found damaged.
+    pub skipped_copies: usize,
 }
 
 /// The bytes of a file's content, in order. An error ends the stream early.

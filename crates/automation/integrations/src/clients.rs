@@ -144,7 +144,9 @@ impl Services {
         let (key, row) = self.row(kind, name)?;
         recovery::check_contact(&self.log.view().state).map_err(|error| unusable(name, error))?;
         let mut clients = self.clients.lock();
-        if let Some((_, client)) = clients.get(&key).filter(|(version, _)| *version == row.version) {
+        if let Some((_, client)) = clients.get(&key).filter(|(version, _)| *version == row.version)
+            && !matches!(client, ServiceClient::Tracking(tracker) if !tracker.is_for(&self.log.view().state))
+        {
             return Ok(client.clone());
         }
         let client = self.build(&key, &row).map_err(|error| unusable(name, error))?;
@@ -248,7 +250,7 @@ impl Services {
                 ServiceClient::Mail(Arc::new(Mailer::new(urls, settings, secret, pem, tls)?))
             }
             Some(Service::Tracking(settings)) => {
-                let cluster = format!("{:032x}", self.log.view().state.cluster().id);
+                let cluster = format!("{:032x}", recovery::lineage(&self.log.view().state));
                 ServiceClient::Tracking(Arc::new(Tracker::new(cluster, urls, settings, secret, tls)?))
             }
             _ => return Err("its settings cannot be read".into()),

@@ -5,14 +5,13 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_model::{AccountName, State, routes};
+use flotilla_model::recovery::{SkippedCounter, highest_counter, usual_counter_gap};
+use flotilla_model::{AccountName, Command, NodeId, RecoveryCommand, State, routes};
 
 use crate::Naming;
 use crate::destinations::single_steps;
 
 const DAY_MS: u64 = 86_400_000;
-/// Even a rarely used counter skips a tenth of its range, up to this limit.
-const USUAL_GAP: u64 = 10_000;
 /// A nearly exhausted counter still skips this many, even if the numbers gain a digit.
 const LEAST_GAP: u64 = 10;
 /// The days after the backup are assumed to be at most this many times busier than the days before it.
@@ -59,7 +58,7 @@ pub fn counter_gaps(state: &State, now_ms: u64, chosen: Option<u64>) -> Vec<Coun
     let elapsed_ms = now_ms.saturating_sub(state.clock_ms());
     let continued = |((account, pattern), last): ((AccountName, String), u64)| {
         let recent = last_day.get(&account).map_or(0, |files| last.min(*files));
-        let (per_day, highest) = (recent.max(last.div_ceil(age_days.max(1))), highest_of(&pattern));
+        let (per_day, highest) = (recent.max(last.div_ceil(age_days.max(1))), highest_counter(&pattern));
         let gap = chosen.unwrap_or_else(|| estimate(last, highest, per_day, elapsed_ms));
         let skipped_until = last.saturating_add(gap);
         let exceeds_width = highest.is_some_and(|highest| skipped_until >= highest);
@@ -68,15 +67,16 @@ pub fn counter_gaps(state: &State, now_ms: u64, chosen: Option<u64>) -> Vec<Coun
     counters.into_iter().map(continued).collect()
 }
 
-/// The highest number that fits every `{counter:N}` of the pattern.
-fn highest_of(pattern: &str) -> Option<u64> {
-    let widths =
-        pattern.split("{counter:").skip(1).filter_map(|rest| rest.split(['}', '@']).next()?.parse::<u32>().ok());
-    Some(10_u64.checked_pow(widths.min()?)? - 1)
+/// The command that continues a cluster whose nodes have started from copies. `lineage` is random.
+pub fn continue_from_copies(state: &State, term: u64, node: NodeId, lineage: u128, now_ms: u64) -> Command {
+    let skipped =
+        |gap: CounterGap| SkippedCounter { account: gap.account, pattern: gap.pattern, last: gap.skipped_until };
+    let counters = counter_gaps(state, now_ms, None).into_iter().map(skipped).collect();
+    RecoveryCommand::ContinueFromCopies { term, node, lineage, counters, now_ms }.into()
 }
 
 fn estimate(last: u64, highest: Option<u64>, per_day: u64, elapsed_ms: u64) -> u64 {
-    let usual = highest.map_or(USUAL_GAP, |highest| highest.div_ceil(10).min(USUAL_GAP));
+    let usual = usual_counter_gap(highest);
     let at_peak = per_day.saturating_mul(PEAK_FACTOR);
     let generous = usual.max(at_peak.saturating_mul(elapsed_ms.div_ceil(DAY_MS).max(1)));
     // The safety margin uses at most half of the remaining numbers. Numbers that were probably used are always skipped, because a
@@ -106,7 +106,7 @@ mod tests {
             ("{counter:2}", 3, 1, 1, 10),
         ] {
             assert_eq!(
-                estimate(last, highest_of(pattern), per_day, hours * 3_600_000),
+                estimate(last, highest_counter(pattern), per_day, hours * 3_600_000),
                 expected,
                 "{pattern} at {last}"
             );

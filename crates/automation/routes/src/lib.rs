@@ -15,6 +15,7 @@
 //! | `sharing` | routes that hide each other, and partners' files that replace each other |
 //! | `retention` | the files that a deleting schedule would delete |
 //! | `counters` | the values of `{counter}` after a restore |
+//! | `step_keys` | the keys by which receivers recognise a step |
 //! | `selection` | the files of `select` and `wait-for` |
 //! | `destinations` | a `send` step with several destinations |
 //! | `site_transfers` | commands, trigger files and data set names of `send` and `fetch` |
@@ -62,6 +63,7 @@ mod selection;
 mod send_order;
 mod sharing;
 mod site_transfers;
+mod step_keys;
 mod steps;
 mod test_order;
 mod test_report;
@@ -72,7 +74,7 @@ pub use afterwards::{original_file, paths_of_originals, work_area_bytes_max};
 pub use check::{OrderError, check_order, check_references, check_release, is_as2_partner, references};
 pub use checker::{Checker, EXPECTATION, Syntax};
 pub use conditions::{KEPT_UNDELIVERED, Verdict, tests_values, would_lose_files};
-pub use counters::{CounterGap, counter_gaps};
+pub use counters::{CounterGap, continue_from_copies, counter_gaps};
 pub use cron_lines::{check_new_cron_line, cron_warning};
 pub use deadlines::{DeadlinePlanner, listed_weekdays, next_deadlines};
 pub use expectations::{
@@ -102,6 +104,7 @@ pub use selection::{SELECTED_MAX, Selection, awaited, matches_any, selected};
 pub use send_order::{SendWait, wait_before_numbering, wait_before_send};
 pub use sharing::{colliding_partners, hiding_warning, replaces_across_partners, takes_all_files_of};
 pub use site_transfers::{SendPlan, TriggerFile, is_new_generation, settings_of_site};
+pub use step_keys::{delivery_key, idempotency_key};
 pub use steps::{
     Deletes, InTest, MenuEntry, MenuGroup, NextFiles, StepEffects, StepKind, StepView, settings_of_kind, step_of,
 };

@@ -102,7 +102,7 @@ pub use ftps::fuzzing as ftps_fuzzing;
 pub use habits::Habits;
 pub use kinds::SiteKind;
 pub use listing::{LeftOut, Listing, Presence};
-pub use names::readable;
+pub use names::{delivery_tag, readable};
 pub use objects::{ExpectedObject, SMALL_OBJECT_BYTES};
 pub use pool::{ConnectionPool, PoolUsage, Slot};
 pub use proxy::{HttpProxy, ProxyError, proxy_errors};

@@ -40,7 +40,12 @@ pub(crate) fn split(path: &str) -> (&str, &str) {
 
 /// Identifies a delivery in a form that fits into names and headers.
 pub(crate) fn tag(delivery: &Delivery) -> String {
-    let parts = [delivery.id.as_bytes(), b"\0", delivery.path.as_bytes()].concat();
+    delivery_tag(&delivery.id, &delivery.path)
+}
+
+/// The tag of the [`Delivery`] with this id and path. An HTTP API receives it as the `Idempotency-Key`.
+pub fn delivery_tag(id: &str, path: &str) -> String {
+    let parts = [id.as_bytes(), b"\0", path.as_bytes()].concat();
     hex::encode(&digest(&SHA256, &parts).as_ref()[..16])
 }
 

@@ -41,6 +41,10 @@ impl StepFailure {
         }
     }
 
+    pub(super) fn waiting_for_clock() -> Self {
+        Self::Waiting { message: flotilla_model::ClockDoubt::WAIT_REASON.to_owned(), delay_ms: 5000 }
+    }
+
     pub(super) fn retryable(message: impl ToString) -> Self {
         Self::Failed { message: message.to_string(), retryable: true }
     }

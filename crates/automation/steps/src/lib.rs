@@ -66,7 +66,6 @@ const SPARE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Carries out steps on this node.
 pub struct Steps {
     pub node: NodeId,
-    pub cluster_id: u128,
     pub log: Arc<dyn ReplicatedLog>,
     pub files: Files,
     pub http: Arc<HttpClients>,
@@ -143,7 +142,7 @@ impl Steps {
                 self.run_step(&work, index, step, &progress, &seen).await
             } else {
                 // Boxed, so that events with only basic steps (the common case) do not pay for the size of this future.
-                Box::pin(StepRun::new(self, &work, index, &progress).run(step, &seen)).await
+                Box::pin(StepRun::new(self, &work, index, &progress).run_unless_finished(step, &seen)).await
             };
             seen.end(&result);
             let report = |result| StepReport {
@@ -177,6 +176,9 @@ impl Steps {
     async fn prepare(&self, work: &WorkItem, index: u32, step: &Step, progress: &Progress) -> Result<(), StepFailure> {
         let mut is_recorded = !step.is_idempotent();
         if step.passes_file_on() {
+            if flotilla_model::gate::is_finished_fallback(&self.log.view().state, &work.event, index) {
+                return Ok(());
+            }
             self.ask_gate(work, index, progress).await?;
             is_recorded |= flotilla_model::gate::must_record_call(&self.log.view().state, &work.event, index);
         }

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use flotilla_files::{BlobDigest, ByteRange, StreamError};
-use flotilla_model::{EventRecord, FileSubject, Payload, recovery};
+use flotilla_model::{EventRecord, FileSubject, Payload};
 use futures::{StreamExt, TryStreamExt};
 
 use super::{StepFailure, Steps};
@@ -15,16 +15,7 @@ impl Steps {
 
     /// A key that is unique to one step of one event, and stays the same across attempts and restores.
     pub(super) fn idempotency_key(&self, event: &EventRecord, step: u32) -> String {
-        let state = self.log.view().state;
-        let cluster_id = recovery::former_cluster_of(&state, event.id).map_or(self.cluster_id, |former| former.id);
-        let key = format!("{cluster_id:032x}-{}-{step}", event.id);
-        // A step runs once for each file in a run.
-        let position = state
-            .runs
-            .files()
-            .get(&event.id)
-            .and_then(|files| files.iter().position(|one| Some(&one.file) == event.file()));
-        position.map_or_else(|| key.clone(), |position| format!("{key}-{position}"))
+        flotilla_routes::idempotency_key(&self.log.view().state, event.id, step, event.file())
     }
 
     /// The whole contents, verified as they are read.

@@ -60,6 +60,11 @@ impl Tracker {
         Ok(Self { access, types: settings.types, servers: Mutex::new(servers.collect()) })
     }
 
+    /// Whether this tracker names its records after the state's lineage, which changes when the cluster continues from copied disks.
+    pub fn is_for(&self, state: &flotilla_model::State) -> bool {
+        self.access.cluster == format!("{:032x}", flotilla_model::recovery::lineage(state))
+    }
+
     /// Delivers one batch after `position` and returns the new position.
     ///
     /// A database uses its own position, so the result may be below `position`; it never exceeds the end of the view.

@@ -151,7 +151,7 @@ impl Pass {
             return Ok(Self { stored: open(wanted, Checks::Here).await?, opener: None });
         }
         let opener = Opener::new(files.config.keyring.clone(), blob, length, wanted);
-        let ((header, chunks), checks) = (opener.stored_ranges(), Checks::ByTags { skipped });
+        let ((header, chunks), checks) = (opener.stored_ranges(), Checks::ByCaller { skipped });
         let stored = match header {
             None => open(chunks, checks).await?,
             Some(header) => {

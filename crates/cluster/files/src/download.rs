@@ -57,8 +57,8 @@ struct State {
 pub(crate) enum Checks {
     /// A whole blob is compared with its checksum.
     Here,
-    /// The caller decrypts them, and has found the first `skipped` sources damaged.
-    ByTags { skipped: usize },
+    /// The caller decrypts or hashes them, and has found the first `skipped` sources damaged.
+    ByCaller { skipped: usize },
 }
 
 /// `in_log` has the blob's bytes if the reader's own state carries them.
@@ -70,7 +70,7 @@ pub(crate) async fn read(
 ) -> Result<Download, ReadError> {
     let length = request.digest.length;
     let range = request.range.within(length).ok_or(ReadError::InvalidRange { length })?;
-    let skipped = if let Checks::ByTags { skipped } = checks { skipped } else { 0 };
+    let skipped = if let Checks::ByCaller { skipped } = checks { skipped } else { 0 };
     if skipped == 0
         && !files.store.contains(request.blob)
         && let Some(bytes) = (files.config.carried)(request.blob).or(in_log)

@@ -99,6 +99,12 @@ impl Files {
         download::read(self, request, download::Checks::Here, None).await
     }
 
+    /// Like [`Files::read`], for a caller that verifies the hash itself and has found the first `skipped` copies damaged.
+    pub async fn read_copy(&self, mut request: ReadRequest, skipped: usize) -> Result<Download, ReadError> {
+        self.prefer_near(&mut request.holders);
+        download::read(self, request, download::Checks::ByCaller { skipped }, None).await
+    }
+
     /// Fetches a missing or damaged copy from a holder, at the background rate. The copy is accepted only if its checksum is correct.
     pub async fn repair(
         &self,

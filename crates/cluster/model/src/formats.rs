@@ -29,11 +29,14 @@ pub struct Release {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Feature {
     DeliveryGate,
+    SafeRecovery,
 }
 
 /// Each feature, the release that introduced it, and its user-facing name.
-const FEATURES: &[(Feature, Release, &str)] =
-    &[(Feature::DeliveryGate, Release::new(0, 11), "the checks before each delivery")];
+const FEATURES: &[(Feature, Release, &str)] = &[
+    (Feature::DeliveryGate, Release::new(0, 11), "the checks before each delivery"),
+    (Feature::SafeRecovery, Release::new(0, 11), "the safeguards of recoveries"),
+];
 
 impl Release {
     /// The earliest release that can run in one cluster with this one, and whose formats this program writes.

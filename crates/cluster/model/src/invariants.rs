@@ -224,7 +224,6 @@ fn check_contents(state: &State) -> Result<(), Violation> {
     for (account, top) in state.files.tops() {
         ensure(state.partners.accounts().contains(account), || format!("{account} has files but is not an account"))?;
         for file in Walk::of(top).filter_map(Entry::file) {
-            *references.entry(file.blob).or_default() += 1;
             let row = state.contents.clear_digest(file.blob);
             ensure(row == Some((file.length, file.sha256)), || {
                 format!("the contents {} of a file are missing", file.blob)
@@ -239,27 +238,7 @@ fn check_contents(state: &State) -> Result<(), Violation> {
             *count = if row.change == Change::Added { *count - 1 } else { *count + 1 };
         }
     }
-    for event in state.queue.events().values() {
-        if let Some(file) = event.file() {
-            *references.entry(file.blob).or_default() += 1;
-        }
-    }
-    for part in state.uploads.values().flat_map(|upload| &upload.parts) {
-        *references.entry(part.blob).or_default() += 1;
-    }
-    for envelope in state.as2.outbox().messages.values().filter_map(|row| row.envelope.as_ref()) {
-        *references.entry(envelope.blob).or_default() += 1;
-    }
-    crate::links::kept_contents(state).for_each(|contents| *references.entry(contents).or_default() += 1);
-    state.history.contents().for_each(|contents| *references.entry(contents).or_default() += 1);
-    let archived = state.archive.values().map(|row| &row.blob);
-    for contents in state.recovery.late().staged.iter().map(|(contents, _)| contents).chain(archived) {
-        *references.entry(*contents).or_default() += 1;
-    }
-    let in_quarantine = state.files.quarantine().values().map(|row| &row.original);
-    for one in state.runs.files().values().flatten().chain(state.runs.results().values()).chain(in_quarantine) {
-        *references.entry(one.file.blob).or_default() += 1;
-    }
+    crate::contents::references(state).for_each(|one| *references.entry(one.blob).or_default() += 1);
     let references: BTreeMap<_, _> =
         references.into_iter().map(|(contents, count)| (state.contents.blob_of(contents), count)).collect();
     let rows: BTreeMap<_, _> = state.contents.iter().map(|(id, blob)| (*id, i64::from(blob.references))).collect();

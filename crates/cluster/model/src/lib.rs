@@ -23,6 +23,7 @@
 //! | `file_archive` | received and sent files that are kept for a time |
 //! | `reviews` | reminders of what expires; unused logins |
 //! | `migration` | imported files, passwords that are learned from an old server, and flows that are still there |
+//! | `backups` | the record of the last verified backup |
 //! | `recovery`, `backlog` | restores and promotions; work that is spread over several commands |
 //!
 //! | file | shared by all subjects |
@@ -42,6 +43,7 @@ pub mod approvals;
 mod as2;
 pub mod audit;
 mod backlog;
+pub mod backups;
 mod change;
 mod command;
 pub mod configuration;
@@ -145,7 +147,7 @@ pub use administrators::{
     AdministratorRole, Administrators, ApiToken, CreateApiToken, Delegation, FactorProof, FailedLogins, LoginFailures,
     LoginSession, LoginSessionId, OpenLoginSession, PasswordExpiry, PasswordRecord, RememberedRequest, SecondFactor,
 };
-pub use apply::{CLOCK_TOLERANCE_MS, REST_MS, rounded_duration};
+pub use apply::{CLOCK_TOLERANCE_MS, ClockDoubt, REST_MS, rounded_duration};
 pub use approvals::{
     ApprovalChange, ApprovalPolicy, ApprovalRefusal, ApprovalRequest, ApprovalStatus, Approvals, ChangeKind,
     Difference, EMERGENCY_CREDENTIAL, EmergencyChange, LOCAL_CREDENTIAL, RequestOutline,

@@ -42,16 +42,32 @@ pub const QUOTED_KEYS_FROM: &str = "Webhooks.quotedKeysFrom";
 pub const FORMER_CLUSTERS: &str = "Cluster.formerClusters";
 /// See [`crate::RestorePoint`]. Not in the catalogue.
 pub const RESTORE_POINTS: &str = "Cluster.restorePoints";
+/// See [`crate::recovery::RecoveryReport`]. Not in the catalogue.
+pub const RECOVERY_REPORT: &str = "Cluster.recoveryReport";
+/// The latest period in which a former cluster may have delivered files. Not in the catalogue.
+pub const LOST_PERIOD: &str = "Cluster.lostPeriod";
+/// See [`crate::recovery::GuardsDoubt`]. Not in the catalogue.
+pub const GUARDS_DOUBT: &str = "Guards.lostPeriod";
+/// The operator's `--counter-gap` at the last recovery. Not in the catalogue.
+pub const COUNTER_GAP: &str = "Cluster.counterGap";
+/// The term and the lineage of the last start from copied disks. Not in the catalogue.
+pub const COPIED_DISKS: &str = "Cluster.copiedDisks";
 /// See [`crate::PromotionNotice`]. Not in the catalogue.
 pub const PROMOTIONS: &str = "Cluster.promotions";
 /// See [`crate::OldNode`]. Not in the catalogue.
 pub const OLD_NODES: &str = "Cluster.oldNodes";
 /// For each promotion that lacked contents, their number. Not in the catalogue.
 pub const LOST_CONTENTS: &str = "Cluster.lostContents";
-/// The log's time before it was last set back. Not in the catalogue.
+/// The log's time before it was last corrected. Not in the catalogue.
 pub const CLOCK_CORRECTION: &str = "Cluster.clockCorrection";
+/// Exists while the log's time is [in doubt](crate::ClockDoubt). Not in the catalogue.
+pub const CLOCK_DOUBT: &str = "Cluster.clockDoubt";
 /// Exists while the cluster is [isolated](crate::Isolated). Not in the catalogue.
 pub const ISOLATED: &str = "Cluster.isolated";
+/// The term in which processing was stopped after a start from copied disks, because the upgrade was not finished. Not in the catalogue.
+pub const STOPPED_FOR_COPIES: &str = "Cluster.stoppedForCopies";
+/// The [last verified backup](crate::backups). Not in the catalogue.
+pub const VERIFIED_BACKUP: &str = "Cluster.verifiedBackup";
 /// The release whose formats the cluster uses, such as `0.2`; see [`crate::Release`]. Set when an upgrade is finished. Not in the
 /// catalogue.
 pub const FORMATS: &str = "Cluster.formats";

@@ -1,7 +1,7 @@
 //! The contents of a receipt. Partners' programs read this JSON, so fields are only ever added.
 
 use flotilla_history::Coverage;
-use flotilla_model::{TIME_MAX_MS, TransferId};
+use flotilla_model::{TIME_MAX_MS, TransferId, recovery};
 use jiff::Timestamp;
 use serde::Serialize;
 
@@ -69,7 +69,7 @@ impl Statement {
         Ok(Self {
             format: FORMAT,
             cluster_name: state.cluster().name.clone(),
-            cluster_id: format!("{:032x}", state.cluster().id),
+            cluster_id: format!("{:032x}", recovery::lineage(state)),
             issued_at: time(now_ms),
             issued_to: reader.title(),
             record,

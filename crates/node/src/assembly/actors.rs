@@ -128,7 +128,6 @@ fn steps(ground: &Ground, core: &Core, files: &Files, watch: &Watch) -> Result<S
     flotilla_steps::remove_scratch(&scratch_dir);
     Ok(Steps {
         node: ground.identity.node,
-        cluster_id: ground.cluster_id,
         log: Arc::clone(&core.log),
         files: files.clone(),
         http: Arc::clone(&core.http),

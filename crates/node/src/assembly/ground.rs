@@ -134,6 +134,7 @@ impl Core {
         let transport = Arc::new(MeshTransport(mesh.clone()));
         let config = ConsensusConfig {
             needs_raised_formats: true,
+            needs_recovery: true,
             loops: loops.clone(),
             ..ConsensusConfig::new(ground.identity.node)
         };

@@ -31,6 +31,7 @@ use crate::history::History;
 use crate::metrics::{IntegrationMetrics, Measured};
 use crate::operations::{ContentCheck, Keys, Operations};
 use crate::partner_ports::{PartnerPorts, PortParts};
+use crate::readiness::{has_certified_substitute, lacks_partner_certificate};
 use crate::removal::Removal;
 use crate::replication::small_files::carried;
 use crate::replication::{Replication, ReplicationCounters};
@@ -131,6 +132,7 @@ impl Parts {
             replication,
             conversion_failure: Default::default(),
             has_outside_root_key: has_outside_root_key(&ground),
+            diverged_log: ground.dir.diverged_raft(),
             measured: Measured::new(
                 watch.metrics,
                 Arc::clone(&partner_ports),
@@ -352,11 +354,16 @@ fn edges(
     let (node, name) = (ground.identity.node, ground.config.node.name.clone());
     let (stands_by, consensus) = (standby(&core.consensus), core.consensus.clone());
     let failover = actors.failover.status().clone();
+    let certificates = actors.certificates.status().clone();
+    let credentials = ground.ports.clone();
     let is_serving = move || {
         let state = &consensus.view().state;
+        let yields_to_others = lacks_partner_certificate(state, node, &credentials, &certificates.get())
+            && has_certified_substitute(state, node);
         stands_by().is_none()
             && !failover.get().is_cut_off
             && !health.sends_partners_away()
+            && !yields_to_others
             && state.members.get(&node).is_none_or(Member::is_full)
     };
     let (log, secrets) = (core.log.clone(), ground.secrets.clone());

@@ -62,8 +62,10 @@ impl Automation {
     }
 
     async fn advance(&self, name: &IntegrationName, position: u64) -> Result<u64> {
+        let state = self.log.view().state;
         let tracker = self.services.tracker(name.as_str())?;
+        anyhow::ensure!(tracker.is_for(&state), "the cluster has just continued from copies of its disks");
         let segments = self.segment_store();
-        Ok(tracker.advance(position, &FeedView::new(self.log.view().state, Some(Arc::new(segments)))).await?)
+        Ok(tracker.advance(position, &FeedView::new(state, Some(Arc::new(segments)))).await?)
     }
 }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_actors::ports::{Clock, Fence, SystemClock, WorkPermit, closes_after_ms};
+use flotilla_actors::ports::{Clock, Fence, SystemClock, WorkPermit, closes_after_ms, fence_open_ms};
 use flotilla_config::parameters::Parameters;
 
 use super::Automation;
@@ -50,7 +50,7 @@ impl Automation {
             let state = self.log.view().state;
             let parameters =
                 Parameters(|name: &str| state.parameters.effective(name, Some(self.node)).map(|row| row.value.clone()));
-            closes_after_ms(parameters.cluster_connection_timeout().as_millis() as u64)
+            fence_open_ms(&state, closes_after_ms(parameters.cluster_connection_timeout().as_millis() as u64))
         };
         let asked_ms = clock.monotonic_ms();
         tokio::time::timeout(Duration::from_millis(open_ms), self.log.probe_majority()).await.ok()?.ok()?;

@@ -13,13 +13,14 @@ use crate::shutdown;
 use crate::testing::wait_until;
 
 /// The loops of a node without peers. `memory` belongs to the process; traces and links are tested in their own crates.
-const KNOWN: [&str; 41] = [
+const KNOWN: [&str; 42] = [
     "approval-mail",
     "audit-log",
     "carried-contents",
     "contents-check",
     "contents-confirm",
     "contents-sweep",
+    "copied-disks",
     "data-keys",
     "dead-letters",
     "deadlines",

@@ -3,6 +3,7 @@
 //! The search uses this node's own view, which may be stale. Each batch is judged again in a view that is known to be current.
 
 use std::mem;
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -10,11 +11,13 @@ use std::time::Duration;
 use anyhow::Result;
 use flotilla_clock::now_ms;
 use flotilla_files::{BlobStat, SweepReport};
+use flotilla_model::recovery::{self, RecoveryReport, Way};
 use flotilla_model::{BlobId, Holding, State, contents};
 use tokio::time::sleep;
 
 use super::{HOUSEKEEPING_INTERVAL, PAGE_PAUSE, Replication, rebalancing};
 use crate::passes::{BatchLimit, BlobScan, PassKind, Pick};
+use crate::reserve::RANDOM_BITS;
 
 pub(super) const SWEEP: PassKind =
     PassKind { name: "sweep", rest_per_blob: Duration::from_micros(200), ..PassKind::ON_DEMAND };
@@ -24,6 +27,19 @@ const GRACE_MS: u64 = 600_000;
 /// The maximum number of unlisted copies that one pass hands over for deletion. The next pass finds the rest.
 const STRAYS_MAX: usize = 262_144;
 const SEGMENTS_REWRITTEN_MAX: usize = 256;
+/// After a start from copied disks, a node with a newer log has this long to return and have its files restored.
+const LATE_CONTENTS_MS: u64 = 7 * 86_400_000;
+
+/// The ids of contents that may belong to files which the cluster lost when it continued from copies.
+fn late_contents(report: Option<RecoveryReport>, now_ms: u64) -> Range<BlobId> {
+    let id_at = |ms: u64| BlobId(u128::from(ms) << RANDOM_BITS);
+    match report {
+        Some(report) if report.way == Way::CopiedDisks && now_ms < report.continued_ms + LATE_CONTENTS_MS => {
+            id_at(report.left_ms.saturating_sub(GRACE_MS))..id_at(report.continued_ms)
+        }
+        _ => id_at(0)..id_at(0),
+    }
+}
 
 impl Replication {
     /// Runs as a separate loop, so that disk space is freed even while copying takes hours.
@@ -128,8 +144,25 @@ impl Replication {
         // In this order: a blob that is committed after the view must be young at `now_ms`, and no repair may adopt one meanwhile.
         let (busy, now_ms) = (self.counters.busy.claim_all(blobs), now_ms());
         let view = self.consensus.linearizable_view().await?;
-        let unreferenced = busy.blobs.iter().copied().filter(|blob| !self.is_referenced(&view.state, *blob)).collect();
+        let late = late_contents(recovery::latest_report(&view.state), now_ms);
+        let is_kept = |blob: BlobId| self.is_referenced(&view.state, blob) || late.contains(&blob);
+        let unreferenced = busy.blobs.iter().copied().filter(|blob| !is_kept(*blob)).collect();
         drop(view);
         Ok(self.files.sweep(unreferenced, grace_ms, now_ms).await?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn contents_of_the_lost_period_are_kept_for_a_week() {
+        const DAY_MS: u64 = 86_400_000;
+        for (written_day, today, is_kept) in [(1, 5, false), (3, 5, true), (5, 5, false), (3, 11, false)] {
+            let report = RecoveryReport::new(Way::CopiedDisks, 2 * DAY_MS, 4 * DAY_MS);
+            let blob = BlobId(u128::from(written_day * DAY_MS) << RANDOM_BITS);
+            assert_eq!(late_contents(Some(report), today * DAY_MS).contains(&blob), is_kept);
+        }
     }
 }

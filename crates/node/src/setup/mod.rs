@@ -34,8 +34,8 @@ pub use recover::{
     rehearse_replay,
 };
 pub use restore::{
-    ContinuedCounter, FirstNode, FollowUp, RestoreError, RestoreOptions, RestoreReport, Room, Verified,
-    lost_key_warning, restore, unopened_data_keys, verify,
+    ContinuedCounter, FirstNode, FollowUp, RestoreError, RestoreOptions, RestoreReport, Room, SafeguardOptions,
+    Verified, lost_key_warning, restore, unopened_data_keys, verify,
 };
 pub use start::{CreatedNode, EmptyNode, StartError, StartOptions};
 pub(crate) use trust::CLUSTER_ALIAS;

@@ -37,6 +37,12 @@ impl SecondClusters {
         }
     }
 
+    /// For a take-over: the previous cluster may have been refused before its own take-over, and may be gone now. A cluster that still
+    /// runs is noted again within a second.
+    pub(crate) fn forget_all(&self) {
+        self.0.lock().clear();
+    }
+
     /// Omits `served`, which may have been refused before it took over the Edge.
     pub(crate) fn recent(&self, served: Option<&str>, now: Instant) -> Vec<String> {
         let all = self.0.lock();
@@ -59,5 +65,7 @@ mod tests {
         }
         assert_eq!(clusters.recent(Some("a"), at(100)), ["the cluster b, whose node ft1 dials from 192.0.2.1"]);
         assert!(clusters.recent(Some("b"), at(100)).is_empty() && clusters.recent(Some("a"), at(110)).is_empty());
+        clusters.forget_all();
+        assert!(clusters.recent(Some("c"), at(100)).is_empty());
     }
 }

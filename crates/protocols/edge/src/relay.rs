@@ -211,6 +211,7 @@ impl Shared {
         if completes_take_over {
             self.ready.drop_all();
             self.outgoing.forget_destinations();
+            self.second_clusters.forget_all();
             self.taken_over.send_replace(());
         }
         cluster.map_or(Ok(()), |cluster| folder.note_cluster(cluster)).map_err(other)?;

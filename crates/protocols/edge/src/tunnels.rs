@@ -178,7 +178,8 @@ impl Edges {
 
     /// The time of the restore that created this cluster.
     pub(crate) fn restored_ms(&self) -> Option<u64> {
-        recovery::restore_points(&self.log.view().state).last().map(|point| point.restored_ms)
+        let points = recovery::restore_points(&self.log.view().state);
+        points.iter().rfind(|point| !point.is_in_place).map(|point| point.restored_ms)
     }
 
     pub(crate) fn edge(&self, name: &IntegrationName, row: &Integration) -> Result<Edge, EdgeError> {

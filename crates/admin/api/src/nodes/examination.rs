@@ -83,6 +83,9 @@ pub struct ContentFacts {
     pub only_copy_lost: Option<String>,
     /// Files whose copy on this node is missing or damaged, but which another node or an object store also holds.
     pub copy_lost: Option<String>,
+    /// Files whose copies are all on nodes that are down.
+    #[serde(default)]
+    pub on_stopped_nodes: Option<String>,
 }
 
 /// The certificate that the admin or partner port presents.

@@ -9,6 +9,7 @@ use crate::cli::{ConnectionArguments, units};
 use crate::connection::connect;
 use crate::list::{ListArguments, PAGE_ROWS};
 use crate::output::{Format, Table, answer, bytes, or_dash};
+use crate::standard_input::confirm;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum GuardCommand {
@@ -47,6 +48,14 @@ pub(crate) enum GuardCommand {
         /// Create the series, if it has had no file yet.
         #[arg(long)]
         create: bool,
+    },
+    /// After a recovery, stop holding guarded files for the period that the guards lack. Held files stay held.
+    Trust {
+        #[command(flatten)]
+        connection: ConnectionArguments,
+        /// Do not ask for confirmation.
+        #[arg(long)]
+        yes: bool,
     },
 }
 
@@ -97,6 +106,16 @@ pub(super) async fn run(command: GuardCommand, format: Format) -> Result<()> {
             };
             let done = call(connect(&connection)?.set_guard_series(&change).await)?;
             answer(format, &done, |_| "the series was changed; files that are held stay held".to_owned())
+        }
+        GuardCommand::Trust { connection, yes } => {
+            let client = connect(&connection)?;
+            if !yes {
+                confirm(
+                    "If a partner repeats a file from the lost period, it will be delivered again. Trust the guards?",
+                )?;
+            }
+            let done = call(client.trust_guards().await)?;
+            answer(format, &done, |_| "the guards are trusted again; files that are held stay held".to_owned())
         }
     }
 }

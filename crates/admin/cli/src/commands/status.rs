@@ -27,7 +27,7 @@ pub(crate) struct StatusArguments {
     /// Also show the actors and the background work of the responding node.
     #[arg(long)]
     pub(crate) actors: bool,
-    /// Wait up to this many seconds for the node to become ready to serve partners, or for a reserve to follow its primary.
+    /// Wait up to this many seconds for the node to become ready to serve partners, or for a witness or a reserve to follow its primary.
     #[arg(long, value_name = "SECONDS", value_parser = units::seconds::<1, 3600>)]
     pub(crate) wait: Option<u64>,
 }
@@ -66,7 +66,7 @@ async fn wait_ready(client: &Client, patience: Duration) -> Result<()> {
     let until = Instant::now() + patience;
     loop {
         let reason = match client.ready().await {
-            Ok(ready) if ready.is_ready || is_following_reserve(&ready.reasons) => return Ok(()),
+            Ok(ready) if ready.is_ready || follows_without_serving(&ready.reasons) => return Ok(()),
             Ok(ready) => ready.reasons.join(", "),
             Err(error) => error.to_string(),
         };
@@ -77,9 +77,9 @@ async fn wait_ready(client: &Client, patience: Duration) -> Result<()> {
     }
 }
 
-/// A reserve is never ready for partners. It has started when its role is the only reason.
-fn is_following_reserve(reasons: &[String]) -> bool {
-    matches!(reasons, [only] if only.starts_with("the node is a reserve"))
+/// A witness or a reserve is never ready for partners. It has started when its role is the only reason.
+fn follows_without_serving(reasons: &[String]) -> bool {
+    matches!(reasons, [only] if only.starts_with("the node is a reserve") || only.starts_with("the node is a witness"))
 }
 
 fn text(status: &Status, with_actors: bool) -> String {
@@ -112,7 +112,7 @@ fn text(status: &Status, with_actors: bool) -> String {
         cluster.mode,
         cluster.term,
         cluster.committed_index,
-        isolation_warning(cluster),
+        guards_warning(cluster) + isolation_warning(cluster),
         quorum_warning(node),
         state_warning(cluster),
         store_warnings(cluster) + &storage_warnings(node),
@@ -144,6 +144,7 @@ fn text(status: &Status, with_actors: bool) -> String {
         time_problem.map(|problem| format!("\nCHECK THE TIME: {problem}; {}", flotilla_api::ClockView::REMEDY)),
     );
     text.extend(node.history.as_ref().map(|history| history_lines(history, node.node)));
+    text.extend(cluster.backup.map(backup_line));
     text.push_str(&as2_warnings(&node.integration_problems));
     text.extend(status.zone_problems.iter().map(|problem| format!("\nzones   {}", problem.detail)));
     text.extend(cluster.reserve.as_ref().map(super::reserve::summary));
@@ -151,6 +152,11 @@ fn text(status: &Status, with_actors: bool) -> String {
         text.push_str(&format!("\n\n{}\n\n{}", actor_table(node), pass_table(node)));
     }
     text
+}
+
+fn backup_line(backup: flotilla_api::BackupStatus) -> String {
+    let warning = if backup.is_overdue() { "; OVERDUE: see 'flotilla manual runbooks/backup-overdue'" } else { "" };
+    format!("\nbackup  {}{warning}", backup.summary())
 }
 
 /// Empty while all records still fit in memory.
@@ -195,6 +201,13 @@ fn pass_table(node: &NodeStatus) -> String {
         [pass.name.clone(), pass.backlog.to_string(), age, or_dash(pass.obstacle.as_ref())]
     });
     table(["pass", "backlog", "last full pass", "failure"], rows)
+}
+
+fn guards_warning(cluster: &ClusterStatus) -> String {
+    let Some(since) = cluster.guards_in_doubt_since else { return String::new() };
+    format!(
+        "GUARDED FILES ARE HELD: the guards lack files that arrived after {since:.0}; see 'flotilla guard trust --help'\n"
+    )
 }
 
 fn isolation_warning(cluster: &ClusterStatus) -> &'static str {
@@ -287,9 +300,17 @@ fn storage_warnings(node: &NodeStatus) -> String {
     text
 }
 
-/// One warning per certificate that needs attention, for the responding node and for public CAs; normally empty.
+/// One warning per certificate that needs attention, for the partner ports, the responding node and public CAs; normally empty.
 fn certificate_warnings(cluster: &ClusterStatus, node: &NodeStatus) -> String {
     let mut text = String::new();
+    for row in &cluster.nodes {
+        if let Some(fault) = &row.certificate_fault {
+            let number = row.node;
+            text.push_str(&format!(
+                "\nNO CERTIFICATE for partners on node {number}: {fault}; install it with 'flotilla cert import --node {number}'"
+            ));
+        }
+    }
     for view in &cluster.refused_certificates {
         let reason = view.failure.as_ref().map(|failure| failure.reason.as_str()).unwrap_or_default();
         text.push_str(&format!("\ncertificate {}: refused by the CA: {reason}", view.alias));
@@ -348,6 +369,13 @@ mod tests {
             text.contains("segment ab of the history is damaged") && text.contains("node 2 in about 89 days"),
             "{text}"
         );
+    }
+
+    #[test]
+    fn the_wait_for_a_witness_ends_when_it_follows() {
+        let reasons = ["the node is a witness: it serves no partners", "the node is stopping"].map(str::to_owned);
+        assert!(follows_without_serving(&reasons[..1]));
+        assert!(!follows_without_serving(&reasons));
     }
 
     #[test]

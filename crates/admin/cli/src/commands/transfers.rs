@@ -190,6 +190,8 @@ fn one(row: &TransferView) -> String {
         .map(|one| format!("published as transfer {} of {}: {}\n", one.id, one.account, one.state));
     let facts = [event, sent_as, appended, continued, sender].into_iter().flatten().chain(receivers).chain(own);
     let facts = facts.chain(row.holds.iter().map(super::transfer_holds::lines));
+    let references = row.ask_about.iter().map(|one| format!("ask about {} (event {})\n", one.in_words(), one.event));
+    let facts = facts.chain(references);
     let names = row.names.iter().map(|name| format!("name      {}, {}\n", name.path, name.place()));
     let downloads = row.deliveries.iter().map(|done| {
         format!(

@@ -14,7 +14,7 @@ pub use self::manual::ManualArguments;
 pub use self::node::{
     ClusterArguments, InitArguments, JoinArguments, LocationArguments, RoleArguments, RunArguments, StartArguments,
 };
-pub use self::recovery::{BackupArguments, RecoverArguments, RestoreArguments};
+pub use self::recovery::{BackupArguments, RecoverArguments, RestoreArguments, SafeguardArguments};
 pub use self::reserve::{LateFilesArguments, PromoteArguments, RehearseArguments, ReserveNodeArguments};
 pub use crate::commands::root_key::{RootKeyArguments, root_key_warning};
 use crate::output::Format;

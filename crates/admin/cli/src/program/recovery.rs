@@ -12,11 +12,12 @@ pub struct BackupArguments {
     #[command(flatten)]
     pub connection: ConnectionArguments,
     /// Where to write the backup: a new file, a folder, or `-` for standard output. A path counts as a folder if it ends with / or names an
-    /// existing folder. Later backups to the same folder write only new files.
+    /// existing folder. Later backups to the same folder write only new files, replace damaged ones, and need the same password.
     #[arg(long, short, value_name = "PLACE", required_unless_present = "verify")]
     pub out: Option<PathBuf>,
-    /// Verify that this archive can be restored, instead of making a backup. `-` reads standard input.
-    #[arg(long, value_name = "ARCHIVE", conflicts_with_all = ["out", "config", "profile", "url"])]
+    /// Verify that this archive can be restored, instead of making a backup. `-` reads standard input. With --config, --profile or --url,
+    /// that cluster records the archive as a verified backup.
+    #[arg(long, value_name = "ARCHIVE", conflicts_with = "out")]
     pub verify: Option<PathBuf>,
     /// File with the password that encrypts the archive, readable only by its owner (mode 0600).
     #[arg(long, value_name = "FILE")]
@@ -33,6 +34,25 @@ pub struct BackupArguments {
     pub allow_missing: bool,
 }
 
+// The flags of every command that continues from an earlier state. A doc comment would replace the commands' own help.
+#[derive(Debug, Args)]
+pub struct SafeguardArguments {
+    /// Run pending steps that are unsafe to repeat, without asking. Use only if the original cluster has done nothing since this state.
+    /// Implies --trust-guards.
+    #[arg(long)]
+    pub run_pending_steps: bool,
+    /// Do not hold guarded files, although the guards lack the files that arrived after this state. A repetition of such a file passes.
+    #[arg(long)]
+    pub trust_guards: bool,
+    /// Advance each counter used in file names by this amount, instead of by an estimate of how many numbers the original cluster has used.
+    /// A planned switch skips no numbers.
+    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(..=1_000_000_000_000))]
+    pub counter_gap: Option<u64>,
+    /// Exit with 5 also if something is only held or cancelled.
+    #[arg(long)]
+    pub exit_code: bool,
+}
+
 #[derive(Debug, Args)]
 pub struct RestoreArguments {
     /// The backup: a file, a folder, or `-` for standard input.
@@ -42,16 +62,12 @@ pub struct RestoreArguments {
     /// File with the archive's password, readable only by its owner (mode 0600).
     #[arg(long, value_name = "FILE")]
     pub archive_password_file: Option<PathBuf>,
-    /// Run pending steps that are unsafe to repeat, without asking. Use only if the original cluster has done nothing since the backup.
-    #[arg(long)]
-    pub run_pending_steps: bool,
     /// Process no events and contact no other system until `flotilla processing start`. Use this to inspect a backup while the original cluster is
     /// running.
     #[arg(long)]
     pub stopped: bool,
-    /// Advance each counter used in file names by this amount, instead of by an estimate of how many numbers the original cluster has used.
-    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(..=1_000_000_000_000))]
-    pub counter_gap: Option<u64>,
+    #[command(flatten)]
+    pub safeguards: SafeguardArguments,
 }
 
 #[derive(Debug, Args)]
@@ -69,16 +85,11 @@ pub struct RecoverArguments {
     /// Do not download contents that exist only in an object store; their files are listed as missing.
     #[arg(long)]
     pub without_object_store: bool,
-    /// Run pending steps that are unsafe to repeat, without asking. Use only if the original cluster did nothing after the last recovered
-    /// entry.
-    #[arg(long)]
-    pub run_pending_steps: bool,
     /// Process no events and contact no other system until `flotilla processing start`.
     #[arg(long)]
     pub stopped: bool,
-    /// Advance each counter used in file names by this amount, instead of by an estimate of how many numbers the original cluster has used.
-    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(..=1_000_000_000_000))]
-    pub counter_gap: Option<u64>,
+    #[command(flatten)]
+    pub safeguards: SafeguardArguments,
     /// Only report what would be missing. With --json the lists are complete.
     #[arg(long)]
     pub dry_run: bool,

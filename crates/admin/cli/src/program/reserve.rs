@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use super::LocationArguments;
+use super::{LocationArguments, SafeguardArguments};
 use crate::cli::ConnectionArguments;
 
 /// The reserve on this host.
@@ -13,10 +13,8 @@ pub struct ReserveNodeArguments {
     /// The reserve's node file. [default: as for `flotilla run`]
     #[arg(long, short)]
     pub config: Option<PathBuf>,
-    /// In a forced promotion, advance each counter used in file names by this amount, instead of by an estimate of how many numbers the old
-    /// site has used.
-    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(..=1_000_000_000_000))]
-    pub counter_gap: Option<u64>,
+    #[command(flatten)]
+    pub safeguards: SafeguardArguments,
 }
 
 #[derive(Debug, Args)]
@@ -41,7 +39,8 @@ pub struct RehearseArguments {
 
 #[derive(Debug, Args)]
 pub struct LateFilesArguments {
-    /// The data folders of stopped nodes of the old site. The newest log counts, and all folders supply contents.
+    /// The data folders of stopped nodes of the old site, or of nodes with a diverged log.
+    /// The newest log counts, and all folders supply contents.
     #[arg(required = true, value_name = "FOLDER")]
     pub folders: Vec<PathBuf>,
     /// Bring the files back to the new site, with their names, transfers and runs. No delivery is repeated. Needs an administrator's
@@ -51,6 +50,9 @@ pub struct LateFilesArguments {
     /// With --restore: if the new site has another file under the same name, restore the late one under a numbered name.
     #[arg(long, requires = "restore")]
     pub keep_both: bool,
+    /// With --restore: also exit with 5 if anything waits for a person.
+    #[arg(long, requires = "restore")]
+    pub exit_code: bool,
     /// Write the files into this empty folder, unencrypted.
     #[arg(long, value_name = "FOLDER")]
     pub export: Option<PathBuf>,

@@ -66,6 +66,7 @@ pub fn of(cluster: &ClusterStatus, nodes: &[&NodeStatus], now: Timestamp) -> Vec
     alerts.extend(of_history(cluster, nodes));
     alerts.extend(of_integrations(nodes));
     alerts.extend(of_queue(cluster));
+    alerts.extend(of_backup(cluster));
     alerts.extend(of_public_certificates(cluster));
     alerts.sort_by_key(|alert| Reverse(alert.level));
     alerts
@@ -260,6 +261,10 @@ fn of_status(cluster: &ClusterStatus, status: &NodeStatus, now: Timestamp) -> Ve
         let effect = "Both sites may accept and deliver files. Stop one of them.";
         alerts.push(alert(Failed, format!("{name} hears a second site at {address}."), effect, &page, TWO_SITES));
     }
+    if status.consensus.has_diverged_log {
+        let text = format!("{name} has acknowledged changes that the cluster lacks.");
+        alerts.push(alert(Failed, text, "Restore the missing files.", &page, DIVERGED_LOG));
+    }
     let free = status.files.disk_free_bytes;
     let has_own_alert = cluster.nodes.iter().any(|node| node.node == status.node && node.store_fault.is_some());
     if status.files.disk_size_bytes > 0 && free < FREE_WARNING_BYTES && !has_own_alert {
@@ -383,6 +388,15 @@ fn of_queue(cluster: &ClusterStatus) -> Vec<Alert> {
         alerts.push(alert(Warning, text, "Its events will wait until you resume it.", "queue", LANE_PAUSED));
     }
     alerts
+}
+
+fn of_backup(cluster: &ClusterStatus) -> Option<Alert> {
+    let backup = cluster.backup.filter(flotilla_api::BackupStatus::is_overdue)?;
+    let text = match backup.taken_at {
+        Some(_) => format!("The last verified backup is {}.", backup.age()),
+        None => "The cluster has no verified backup.".to_owned(),
+    };
+    Some(alert(Warning, text, "Check the job that runs 'flotilla backup'.", "cluster", BACKUP_OVERDUE))
 }
 
 fn of_public_certificates(cluster: &ClusterStatus) -> impl Iterator<Item = Alert> {

@@ -17,6 +17,7 @@ fn node(id: u64, name: &str) -> ClusterNode {
         changed_at: Some(from_ms(0)),
         manager_stopped_at: None,
         store_fault: None,
+        certificate_fault: None,
         zone: None,
         term: None,
         applied_index: None,
@@ -32,6 +33,8 @@ fn cluster() -> ClusterStatus {
         name: "bank".to_owned(),
         mode: "active".to_owned(),
         isolated_since: None,
+        guards_in_doubt_since: None,
+        backup: None,
         created_at: from_ms(0),
         answered_by: NodeId(1),
         term: 1,
@@ -120,5 +123,13 @@ fn an_alert_names_the_kind_of_integration() {
 fn time_spans_use_a_single_unit() {
     for (seconds, text) in [(5, "5 s"), (240, "4 min"), (10_800, "3 h"), (432_000, "5 days")] {
         assert_eq!(span(from_ms(0), from_ms(seconds * 1000)), text);
+    }
+}
+
+#[test]
+fn an_overdue_backup_is_an_alert_also_if_there_never_was_one() {
+    for (taken_ms, days, count) in [(None, 1, 0), (None, 3, 1), (Some(0), 2, 0), (Some(0), 3, 1)] {
+        let backup = Some(flotilla_api::BackupStatus { taken_at: taken_ms.map(from_ms), age_s: days * 86_400 });
+        assert_eq!(told(&ClusterStatus { backup, ..cluster() }).len(), count);
     }
 }

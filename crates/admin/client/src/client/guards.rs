@@ -17,4 +17,8 @@ impl Client {
     pub async fn set_guard_series(&self, change: &GuardSeriesChange) -> Result<Done, ClientError> {
         self.send(Method::POST, "guards/series/operations/set", change, None).await
     }
+
+    pub async fn trust_guards(&self) -> Result<Done, ClientError> {
+        self.send(Method::POST, "guards/operations/trust", &(), None).await
+    }
 }

@@ -126,15 +126,16 @@ pub fn open_folder(dir: &DataDir) -> Result<Store, RootKeyError> {
     if let Some(source) = RootKeySource::of_environment(Path::new(""))? {
         return open_with(dir, Some(&source), NodeUser::THIS);
     }
-    if dir.config_file().exists() {
-        let source = NodeConfig::load(&dir.config_file())?.node.root_key;
-        return open_with(dir, source.as_ref(), NodeUser::of_node(&dir.config_file(), dir));
+    let home = dir.node_folder();
+    if home.config_file().exists() {
+        let source = NodeConfig::load(&home.config_file())?.node.root_key;
+        return open_with(dir, source.as_ref(), NodeUser::of_node(&home.config_file(), &home));
     }
-    for file in [dir.root().join("../flotilla.toml"), PathBuf::from("/etc/flotilla/flotilla.toml")] {
+    for file in [home.root().join("../flotilla.toml"), PathBuf::from("/etc/flotilla/flotilla.toml")] {
         if let Ok(config) = NodeConfig::load(&file)
-            && config.node.data_dir.canonicalize().ok() == dir.root().canonicalize().ok()
+            && config.node.data_dir.canonicalize().ok() == home.root().canonicalize().ok()
         {
-            return open_configured_store(&file, &config.node);
+            return open_with(dir, config.node.root_key.as_ref(), NodeUser::of_node(&file, &home));
         }
     }
     Err(RootKeyError::Unnamed { folder: dir.root().to_owned() })

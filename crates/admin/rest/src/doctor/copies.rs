@@ -1,7 +1,7 @@
 //! Findings about restored and promoted clusters: whether a copy is isolated, whether the old site has stopped, and whether two clusters connect to the same Edge.
 
 use flotilla_api::{Finding, IntegrationProblem, NodeStatus};
-use flotilla_model::{NodeId, OldNode, State, recovery};
+use flotilla_model::{Feature, NodeId, OldNode, State, parameter_names, recovery};
 
 use super::{failed, warning};
 
@@ -21,6 +21,21 @@ pub(crate) fn old_nodes(state: &State, node: NodeId) -> Vec<Finding> {
         warning(node, "old-site", detail, Some(remedy))
     };
     recovery::old_nodes(state).into_iter().map(unconfirmed).collect()
+}
+
+pub(crate) fn diverged_log(status: &NodeStatus) -> Option<Finding> {
+    let detail = "has acknowledged changes that the cluster lacks, in raft.diverged in its data folder";
+    let remedy =
+        "restore the files with 'flotilla reserve late-files DATA-FOLDER --restore', then delete raft.diverged";
+    status.consensus.has_diverged_log.then(|| failed(status.node, "diverged", detail.to_owned(), Some(remedy)))
+}
+
+/// The cluster has started from copies, and its recovery waits for the end of the upgrade.
+pub(crate) fn postponed_recovery(state: &State, node: NodeId) -> Option<Finding> {
+    state.parameters.effective(parameter_names::STOPPED_FOR_COPIES, None)?;
+    let detail = "processing was stopped, because the cluster continues from older data and could repeat deliveries";
+    let remedy = "run 'flotilla upgrade finish', which holds them, and then 'flotilla processing start --all'";
+    (!state.formats().has(Feature::SafeRecovery)).then(|| failed(node, "copied disks", detail.to_owned(), Some(remedy)))
 }
 
 pub(crate) fn rival_nodes(status: &NodeStatus) -> Vec<Finding> {

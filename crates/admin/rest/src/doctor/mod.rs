@@ -9,8 +9,10 @@
 //! | `key_exchange` | connections between nodes without the post-quantum key exchange |
 //! | `encryption` | data keys that a node cannot open, and the progress of conversions |
 //! | `agreement`, `state_digests`, `chains` | comparisons between nodes |
+//! | `availability` | a lost majority, and certificates without the names of the Edges |
 //! | `public_certificates` | orders from public CAs |
 //! | `copies` | the isolation of a restored copy, old nodes after a promotion, and Edges that two clusters connect to |
+//! | `latest_recovery` | the report of the latest recovery, and the period that the guards lack |
 //! | `peers` | differences between the members and the hosts that share the join secret |
 //! | `providers` | people whom SCIM does not cover, and old SAML metadata |
 //! | `reserve` | the possible loss of reserves, and a hand-over |
@@ -26,6 +28,7 @@
 //! | `undelivered` | stored files that no route takes, or that wait under a temporary name |
 //! | `expiry` | keys, passwords and everything else that expires |
 //! | `logins` | missing second factors, and the rule for unused logins |
+//! | `backups` | the age of the last verified backup |
 //! | `erasure` | deleted contents that are not erased in time |
 //! | `audit_log` | the audit log's signature and retention |
 //! | `sites` | sites whose last use has failed, and partners that do not answer |
@@ -37,6 +40,8 @@
 mod agreement;
 mod as2;
 mod audit_log;
+mod availability;
+mod backups;
 mod chains;
 mod copies;
 mod dead_letters;
@@ -50,6 +55,7 @@ mod guards;
 mod history;
 mod invitations;
 mod key_exchange;
+mod latest_recovery;
 mod logins;
 mod manual_pages;
 mod node_health;
@@ -74,7 +80,9 @@ use flotilla_model::{FailureText, NodeId};
 
 pub(crate) use as2::as2_problems;
 pub(crate) use audit_log::audit_log;
-pub(crate) use copies::{edge_problems, isolation, old_nodes, rival_nodes};
+pub(crate) use availability::availability_findings;
+pub(crate) use backups::last_backup;
+pub(crate) use copies::{diverged_log, edge_problems, isolation, old_nodes, postponed_recovery, rival_nodes};
 pub(crate) use dead_letters::dead_letters;
 pub(crate) use deadlines::missed_deadlines;
 pub(crate) use defaults::stricter_values;
@@ -85,6 +93,7 @@ pub(crate) use four_eyes::four_eyes;
 pub(crate) use guards::full_guards;
 pub(crate) use history::history_findings;
 pub(crate) use invitations::invitation_findings;
+pub(crate) use latest_recovery::latest_recovery;
 pub(crate) use logins::login_problems;
 pub(crate) use node_health::cluster_time;
 pub(crate) use peers::peer_findings;

@@ -62,7 +62,15 @@ fn assemble(view: &View, own: &NodeStatus, peers: &[PeerFacts], differs: &BTreeM
         let zone = state.members.zone_of(*id).map(ToString::to_string);
         let recorded = || contents::store_fault(state, *id).filter(|_| row.is_up).map(str::to_owned);
         let store_fault = if *id == own.node { own.files.store_fault.clone() } else { recorded() };
-        Some(ClusterNode { differs_at_index: differs.get(id).copied(), manager_stopped_at, zone, store_fault, ..row })
+        let certificate_fault = crate::certificates::partner_certificate_fault(state, *id, crate::server::now_ms());
+        Some(ClusterNode {
+            differs_at_index: differs.get(id).copied(),
+            manager_stopped_at,
+            zone,
+            store_fault,
+            certificate_fault,
+            ..row
+        })
     };
     let paused = state.queue.lanes().values().filter(|lane| lane.is_paused);
     ClusterStatus {
@@ -70,7 +78,9 @@ fn assemble(view: &View, own: &NodeStatus, peers: &[PeerFacts], differs: &BTreeM
         name: state.cluster().name.clone(),
         mode: parameters.cluster_mode().name().to_owned(),
         created_at: from_ms(state.cluster().created_ms),
+        backup: super::backup::status(state),
         isolated_since: recovery::isolated_since_ms(state).map(from_ms),
+        guards_in_doubt_since: recovery::guards_doubt(state).map(|doubt| from_ms(doubt.left_ms)),
         answered_by: own.node,
         term: own.consensus.term,
         primary: own.consensus.primary,
@@ -111,6 +121,7 @@ fn node(member: &Member, own: &NodeStatus, peers: &[PeerFacts], committed_index:
         changed_at: member.has_run().then(|| from_ms(member.changed_ms)),
         manager_stopped_at: None,
         store_fault: None,
+        certificate_fault: None,
         term,
         applied_index,
         lag_entries: applied_index.map(|applied| committed_index.saturating_sub(applied)),

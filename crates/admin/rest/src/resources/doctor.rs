@@ -43,8 +43,8 @@ pub async fn examine(
     let mut examined = join_all(wanted.map(|node| ask(&admin, node, clocks_ahead_ms))).await;
     let known = admin.parts().facts.status().integration_problems;
     let of_partners = crate::doctor::unreachable_partners(&state, &mut examined, &known);
-    let mut items = diagnose(&examined);
-    items.extend(of_partners);
+    let mut items = crate::doctor::availability_findings(&state, &admin.parts().facts.status(), query.node);
+    items.extend(diagnose(&examined).into_iter().chain(of_partners));
     items.extend(clock.and_then(|clock| crate::doctor::cluster_time(&clock, query.node.unwrap_or(own))));
     if query.node.is_none_or(|only| only == own) {
         items.extend(public_certificates(&state, own, now_ms()));
@@ -66,6 +66,8 @@ pub async fn examine(
         items.extend(peers.flat_map(|peers| crate::doctor::peer_findings(&state, &peers.addresses, own)));
     }
     items.extend(crate::doctor::invitation_findings(&state, query.node.unwrap_or(own)));
+    items.extend(crate::doctor::last_backup(super::backup::status(&state), query.node.unwrap_or(own)));
+    items.extend(crate::doctor::latest_recovery(&state, query.node.unwrap_or(own)));
     items.extend(crate::doctor::full_guards(&state, query.node.unwrap_or(own)));
     items.extend(crate::doctor::stricter_values(&state, query.node.unwrap_or(own)));
     items.extend(missed_deadlines(&state, query.node.unwrap_or(own)));
@@ -75,6 +77,7 @@ pub async fn examine(
     items.extend(encryption_progress(&super::encryption::describe(&state), query.node.unwrap_or(own)));
     items.extend(four_eyes(&state, query.node.unwrap_or(own)));
     items.extend(crate::doctor::old_nodes(&state, query.node.unwrap_or(own)));
+    items.extend(crate::doctor::postponed_recovery(&state, query.node.unwrap_or(own)));
     items.extend(isolation(&state, query.node.unwrap_or(own)));
     items.extend(crate::doctor::reserves(&super::reserve::status(&admin, &state), query.node.unwrap_or(own)));
     items.extend(zone_findings(&super::zones::current(&admin).await, query.node.unwrap_or(own)));
@@ -84,6 +87,7 @@ pub async fn examine(
     for status in statuses {
         if query.node.is_none_or(|only| only == status.node) {
             items.extend(crate::doctor::rival_nodes(&status));
+            items.extend(crate::doctor::diverged_log(&status));
             items.extend(crate::doctor::store_fault(&status));
             items.extend(edge_problems(status.node, &status.integration_problems));
         }

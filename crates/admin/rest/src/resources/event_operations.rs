@@ -185,7 +185,7 @@ pub(super) async fn change_many_except(
     let after = admin.view().state;
     let added = after.files.quarantine().changed_since(before.files.quarantine()).into_iter().map(|(_, row)| row);
     let added = added.filter(|row| asked.contains(&row.event) && scope.covers(&row.original.account));
-    let quarantined = added.map(quarantine::describe).collect();
+    let quarantined = added.map(|row| quarantine::describe(&after, row)).collect();
     let refused = refused.into_iter().map(|(id, error)| RefusedEvent {
         id,
         code: error.code.name().to_owned(),

@@ -50,8 +50,10 @@ pub(super) fn describe(state: &State, row: &EventRecord) -> EventView {
         attempt: row.attempt,
         failures: row.failures,
         lost_leases: row.lost_leases,
+        interruptions: row.interruptions(),
         next_step: row.next_step,
         steps: row.route.steps.iter().map(steps::describe).collect(),
+        ask_about: Vec::new(),
         runs: Vec::new(),
         data: None,
         data_base64: None,
@@ -67,6 +69,7 @@ pub(super) fn describe_in_full(
     let transfer = row.file().and_then(|file| state.transfers.get(&file.transfer));
     let runs = transfer.map_or(row.steps(), |transfer| &transfer.steps);
     let mut view = EventView { runs: runs.iter().map(transfers::describe_run).collect(), ..describe(state, row) };
+    view.ask_about = super::receiver_references::of_event(state, row);
     if let Some(data) = row.data().filter(|_| row.delivery().is_none()) {
         let unreadable = |error| ApiError::internal(format!("the data of event {} cannot be read: {error}", row.id));
         let data = data.open(keys).map_err(unreadable)?;

@@ -8,7 +8,7 @@ use flotilla_api::{
 };
 use flotilla_model::{
     AccountName, Command, GuardBudget, GuardMemory, GuardSeries, GuardedFile, MemoryUsage, NumberRange, SeriesKey,
-    SetGuardSeries,
+    SetGuardSeries, recovery,
 };
 
 use super::done;
@@ -18,7 +18,7 @@ use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::listing::Part;
 use crate::problems::Code;
-use crate::server::{Body, Operate, Read, now_ms};
+use crate::server::{Administer, Body, Operate, Read, now_ms};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Routes);
@@ -32,6 +32,11 @@ pub(super) fn add(routes: &mut Routes) {
         .named("setGuardSeries", "Sets the next number or the usual size of a series")
         .explained("No remembered file is forgotten, and held files stay held.")
         .refuses(&[Code::NotFound]);
+    routes
+        .post("/guards/operations/trust", trust)
+        .named("trustGuards", "Stops holding guarded files for the period that the guards lack after a recovery")
+        .explained("A repetition of a file from that period then passes. Held files stay held.")
+        .refuses(&[Code::NotFound, Code::VersionConflict]);
 }
 
 fn page_of<T, V>(rows: impl Iterator<Item = T>, part: &Part, describe: impl Fn(T) -> V) -> web::Json<Page<V>> {
@@ -96,6 +101,14 @@ async fn series(
     }
     let rows = state.guards.series().range(SeriesKey { memory: memory.clone(), name: String::new() }..);
     Ok(page_of(rows.take_while(|(key, _)| key.memory == memory), &part, describe))
+}
+
+async fn trust(admin: web::Data<Admin>, Administer(caller): Administer) -> Result<web::Json<Done>, ApiError> {
+    let state = admin.fresh_view().await?.state;
+    let Some(command) = recovery::trust_guards(&state, &caller.name, now_ms()) else {
+        return Err(ApiError::not_found("the guards are already trusted".to_owned()));
+    };
+    Ok(done(&admin.change(&caller, command).await?))
 }
 
 async fn set(

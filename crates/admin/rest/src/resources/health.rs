@@ -3,9 +3,19 @@
 use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
 use flotilla_api::{ReadyFor, ReadyStatus};
+use serde::Deserialize;
+use utoipa::IntoParams;
 
 use crate::Admin;
 use crate::interface::{Routes, Tag};
+
+/// Query of `GET /readyz`. Unknown parameters are ignored, because load balancers add their own.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct ReadyQuery {
+    /// After the node's start, also wait until files with only one copy are repaired.
+    copies: Option<bool>,
+}
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter_at_top(Tag::Health);
@@ -29,8 +39,9 @@ pub(crate) async fn live() -> &'static str {
     "live\n"
 }
 
-async fn ready(admin: web::Data<Admin>) -> HttpResponse {
-    answer(admin.parts().facts.ready(ReadyFor::Partners))
+async fn ready(admin: web::Data<Admin>, query: web::Query<ReadyQuery>) -> HttpResponse {
+    let purpose = if query.copies == Some(true) { ReadyFor::Eviction } else { ReadyFor::Partners };
+    answer(admin.parts().facts.ready(purpose))
 }
 
 async fn member(admin: web::Data<Admin>) -> HttpResponse {

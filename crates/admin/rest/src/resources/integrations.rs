@@ -304,6 +304,17 @@ pub async fn test(
     let node = admin.parts().facts.status().node;
     let failed = |detail| IntegrationCheck { node, server: String::new(), succeeded: false, detail, took_ms: 0 };
     items.extend(problem.map(failed));
+    let row = find(&state, &name)?;
+    for missing in crate::certificates::missing_edge_names(&state, [row]) {
+        let level = if missing.is_guessed { "WARNING: " } else { "" };
+        items.push(IntegrationCheck {
+            node: missing.node,
+            server: row.urls.join(" "),
+            succeeded: missing.is_guessed,
+            detail: format!("{level}{}; 'flotilla doctor' gives the remedy", missing.detail),
+            took_ms: 0,
+        });
+    }
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 

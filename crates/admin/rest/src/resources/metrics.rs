@@ -47,6 +47,7 @@ async fn metrics(admin: web::Data<Admin>, _: Read) -> Result<HttpResponse, ApiEr
     lane_metrics::lanes(&mut registry, &view.state);
     super::deadlines::metrics(&mut registry, &view.state);
     super::audit_evidence::metrics(&mut registry, &view.state);
+    super::backup::metrics(&mut registry, &view.state);
     super::encryption::metrics(&mut registry, &view.state, &status);
     super::reserve::metrics(&mut registry, &super::reserve::status(&admin, &view.state));
     super::old_site::metrics(&mut registry, &view.state, &status);
@@ -123,6 +124,8 @@ fn node(registry: &mut Registry, status: &NodeStatus, is_ready: bool) {
     gauge(registry, "queue_data_stored_bytes", help, consensus.stored_event_bytes);
     let help = "1 if this node's last snapshot failed";
     gauge(registry, "snapshot_failing", help, u64::from(consensus.snapshot_failure.is_some()));
+    let help = "1 if this node keeps acknowledged changes that the cluster lacks";
+    gauge(registry, "diverged_log", help, u64::from(consensus.has_diverged_log));
     if let Some(process) = status.process {
         gauge(registry, "memory_resident_bytes", "Resident memory of the process", process.resident_bytes);
         if let Some(limit) = process.memory_limit_bytes {

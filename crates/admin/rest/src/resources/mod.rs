@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `accounts`, `account_import`, `account_search`, `groups`, `sheets`, `ssh_keys`, `partner_factor`, `logins`, `new_password`, `login_state` | partners and their logins |
-//! | `files`, `account_sessions`, `account_uploads`, `quarantine`, `erasure`, `record_erasure` | their files, sessions and unfinished uploads |
+//! | `files`, `unavailable_files`, `account_sessions`, `account_uploads`, `quarantine`, `erasure`, `record_erasure` | their files, sessions and unfinished uploads |
 //! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `integration_search`, `site_checks`, `site_pause`, `site_probe`, `pgp_keys`, `as2`, `mappings`, `providers` | file processing |
 //! | `shared_routes`, `route_reach`, `route_versions` | routes for many accounts; the saved versions of routes |
 //! | `route_drafts`, `route_failures` | the checks, the preview and the failed events behind the console's route editor |
@@ -13,7 +13,7 @@
 //! | `expectations`, `deadlines` | expected files |
 //! | `guards` | the memory of `guard` steps |
 //! | `reviews` | what expires, and who can log in |
-//! | `events`, `event_filter`, `event_view`, `event_operations`, `holds`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
+//! | `events`, `event_filter`, `event_view`, `receiver_references`, `event_operations`, `holds`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
 //! | `transfers`, `transfer_filter`, `destinations`, `transfer_export`, `activity`, `receipts`, `audit`, `audit_evidence`, `tracking`, `server_log`, `changes` | logs and feeds |
 //! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | the users of this API |
 //! | `cluster`, `clock`, `servers`, `member_zone`, `primary`, `reserve`, `old_site`, `late_files`, `join`, `join_tokens`, `peers`, `upgrade`, `backup`, `sync`, `parameters`, `configuration` | members and settings |
@@ -103,6 +103,7 @@ mod providers;
 pub mod quarantine;
 mod queue;
 pub mod receipts;
+mod receiver_references;
 mod record_erasure;
 pub mod reports;
 mod reserve;
@@ -139,6 +140,7 @@ pub mod transaction_manager;
 pub mod transfer_export;
 mod transfer_filter;
 pub mod transfers;
+mod unavailable_files;
 mod upgrade;
 pub mod zones;
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use flotilla_api::{FeedPage, FeedQuery};
-use flotilla_model::State;
+use flotilla_model::{State, recovery};
 use flotilla_tracking::{Feed, FeedError, FeedView, Lineage};
 use serde_json::Value;
 
@@ -48,7 +48,7 @@ async fn events(
 ) -> Result<Vec<(u64, Value)>, FeedError> {
     let feed = FeedView::new(Arc::clone(state), admin.parts().history.segment_store());
     let batch = feed.after(after.unwrap_or_else(|| feed.before_state()), limit).await?;
-    let cluster = format!("{:032x}", state.cluster().id);
+    let cluster = format!("{:032x}", recovery::lineage(state));
     let lineage = Lineage::new(&cluster, state);
     Ok(batch.items().iter().take(limit).map(|item| (item.position(), item.event(&lineage, state.clock_ms()))).collect())
 }

@@ -207,8 +207,9 @@ fn story(records: Records<'_>, id: TransferId, scope: &Scope) -> Result<Transfer
             found.filter(|one| !scope.covers(&one.account) || scope.covers_at(state, &one.account, one.stored_ms));
         *earlier = super::holds::describe_earlier(TransferId(earlier.transfer), found.as_ref(), &row.account);
     }
+    view.destinations = super::destinations::describe_all(state, &visible, scope);
     Ok(TransferView {
-        destinations: super::destinations::describe_all(state, &visible, scope),
+        ask_about: super::receiver_references::of_transfer(state, &view, scope),
         names: visible_names(row, scope).map(describe_name).collect(),
         deliveries: deliveries.collect(),
         published_as: published.iter().map(|row| describe_published(state, row, scope)).collect(),
@@ -333,6 +334,7 @@ fn describe_row(row: &Transfer) -> TransferView {
         failure: standing.failure.map(str::to_owned),
         holds: Vec::new(),
         destinations: Vec::new(),
+        ask_about: Vec::new(),
         deliveries: Vec::new(),
         names: Vec::new(),
         as2_messages: Vec::new(),

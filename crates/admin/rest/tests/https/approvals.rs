@@ -179,11 +179,17 @@ async fn secrets_leave_the_cluster_only_after_an_approval() {
         assert_eq!(bob.approve(request).await.unwrap().status, ApprovalStatus::Granted);
     }
     root.export_secret().await.unwrap();
-    root.begin_backup().await.unwrap();
+    let cluster_id = root.begin_backup().await.unwrap().cluster_id;
     root.create_join_token(&join).await.unwrap();
     let made = root.create_api_token(&wanted).await.unwrap();
     harness.client(Login::Token(made.token.into())).cluster().await.unwrap();
     held(root.export_secret().await);
+    // The record of a backup needs no further approval.
+    let state = harness.log.state();
+    harness.log.apply(state.use_formats(flotilla_model::Release::newest(), "", state.clock_ms()));
+    let taken_at = flotilla_api::from_ms(harness.log.state().clock_ms());
+    root.record_backup(&flotilla_api::VerifiedBackup { cluster_id, taken_at }).await.unwrap();
+    assert_eq!(root.cluster().await.unwrap().backup.unwrap().taken_at, Some(taken_at));
     harness.stop().await;
 }
 

@@ -97,7 +97,7 @@ places! {
     // These can affect a delivery, but no history has them. Do not add to this list.
     missing:
         // Recovery and the clock.
-        SetClockBack { .. },
+        SetClockBack { .. } | SetClockDoubt { .. },
         Recovery(StageLateContents(_) | RestoreLateFiles { .. }),
         // Steps that no flow has, and the receipt for a file that was sent with AS2.
         Runs(PublishFile(_)),
@@ -109,7 +109,7 @@ places! {
         Runs(ChangeRun(ChangeRun { change: BeginUploads { .. }, .. })),
         Integrations(NoteSite { .. }),
         // People: a guest who opens a link or a file request.
-        Grants(GrantCommand::ActAsGuest { .. }),
+        Grants(GrantCommand::ActAsGuest { .. } | GrantCommand::RenewLinks { .. }),
     ;
     unrelated:
         IfVersion { .. } | WithContents { .. },

@@ -11,6 +11,13 @@ use crate::instrumentation::StepWatch;
 impl Steps {
     /// Lets the log stop the run if this node's state shows a closed gate. An error ends the attempt.
     pub(crate) async fn ask_gate(&self, work: &WorkItem, index: u32, progress: &Progress) -> Result<(), StepFailure> {
+        // This node can doubt the time before the log does, and until its own time has followed a correction.
+        if flotilla_clock::is_in_doubt() {
+            let state = self.log.view().state;
+            if state.clock_doubt().is_none() && gate::has_cut_off(&state, &work.event) {
+                return Err(StepFailure::waiting_for_clock());
+            }
+        }
         let now_ms = now_ms();
         if !gate::is_closed(&self.log.view().state, &work.event, index, now_ms) {
             return Ok(());

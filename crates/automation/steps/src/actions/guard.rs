@@ -28,6 +28,9 @@ fn prepared(
 
 impl StepRun<'_> {
     pub(super) async fn guard(&self, step: &GuardStep) -> Report {
+        if step.cut_off.is_some() && (self.state().clock_doubt().is_some() || flotilla_clock::is_in_doubt()) {
+            return Err(StepFailure::waiting_for_clock());
+        }
         // A change of threads would cost more than the check of one file. Only a sequence may have to read the queue.
         let (mut check, wait, blind_spots) = if self.files.len() == 1 && step.sequence.is_none() {
             prepared(&self.state(), &self.work.event, step, &self.values())

@@ -91,7 +91,6 @@ async fn test(real: Arc<Steps>, store: Arc<TestStore>, order: TestOrder) -> Resu
     let log = Arc::new(PrivateLog::new(state));
     let steps = Steps {
         node: real.node,
-        cluster_id: real.cluster_id,
         log: log.clone(),
         files: real.files.clone(),
         http: Arc::clone(&real.http),

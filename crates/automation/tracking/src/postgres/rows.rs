@@ -75,9 +75,12 @@ impl<'a> ExportRows<'a> {
     /// Adds a transfer from the state as of `position`.
     pub(super) fn fill_transfer(&mut self, position: u64, transfer: &Transfer) {
         let lineage = self.lineage;
-        match lineage.former().find(|(point, _)| transfer.id <= point.last_transfer) {
+        match lineage.former().find(|(point, _)| point.has_assigned(transfer.id)) {
             None => self.add_transfer(Replacement::ByPosition, position, transfer),
-            Some((point, _)) if transfer.ended_ms.is_some_and(|ended_ms| ended_ms > point.restored_ms) => {
+            Some((point, _))
+                if transfer.id > point.last_transfer
+                    || transfer.ended_ms.is_some_and(|ended_ms| ended_ms > point.restored_ms) =>
+            {
                 self.add_transfer(Replacement::AfterRestore, position, transfer);
             }
             Some((point, _)) => self.add_transfer(Replacement::ByPosition, point.feed_position, transfer),
@@ -86,7 +89,7 @@ impl<'a> ExportRows<'a> {
 
     /// A transfer and its steps stay with the cluster that received the file.
     fn cluster_of(&self, transfer: &Transfer) -> &'a str {
-        self.lineage.owner(|point| transfer.id <= point.last_transfer)
+        self.lineage.owner(|point| point.has_assigned(transfer.id))
     }
 
     fn add_transfer(&mut self, replacement: Replacement, position: u64, transfer: &Transfer) {

@@ -34,9 +34,17 @@ pub(super) fn live_and_dead(shared: &Shared, number: u32) -> io::Result<(Vec<Ind
     }))
 }
 
+/// Whether the segment has a hard link, as beside a diverged log. Its records must then stay as they are.
+pub(super) fn is_linked(shared: &Shared, number: u32) -> bool {
+    shared.layout.segment(number).metadata().is_ok_and(|file| file.nlink() > 1)
+}
+
 /// Frees as much of a sealed segment as possible without moving any records. This call blocks.
 pub(super) fn punch(shared: &Shared, number: u32) -> io::Result<()> {
     let Some(before) = shared.index.segment(number) else { return Ok(()) };
+    if is_linked(shared, number) {
+        return Ok(());
+    }
     let (live, dead) = live_and_dead(shared, number)?;
     if shared.index.segment(number).is_some_and(|now| now.live_blobs > live.len() as u64) {
         return Err(io::Error::other("the segment has no index, and a scan does not find all its blobs"));

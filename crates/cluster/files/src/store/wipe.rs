@@ -67,6 +67,9 @@ fn wipe_segment(shared: &Shared, number: u32) -> io::Result<()> {
         shared.index.segment_removed(number);
         return Ok(());
     }
+    if holes::is_linked(shared, number) {
+        return Err(io::Error::other("it has a hard link, for example in raft.diverged"));
+    }
     // Afterwards, the index on the disk lists only live records.
     holes::punch(shared, number)?;
     let index = read_index(&shared.layout, number).ok_or_else(|| io::Error::other("its new index cannot be read"))?;

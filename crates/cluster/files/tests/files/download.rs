@@ -102,3 +102,16 @@ async fn reading_an_unavailable_blob_returns_a_clear_error() {
     let beyond = fleet.files(2).read(ReadRequest { range, ..request }).await;
     assert!(matches!(beyond.err(), Some(ReadError::InvalidRange { length: 100 })));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_caller_that_verifies_the_hash_gets_each_copy_in_turn() {
+    let bytes = bytes_of(3_000_000, 3);
+    let (fleet, request) = fleet_with(&bytes).await;
+    fleet.node(2).set(Mood::Garbles);
+    let files = fleet.files(1);
+    for (skipped, is_sound) in [(0, false), (1, true)] {
+        let copy = files.read_copy(request.clone(), skipped).await.unwrap();
+        assert_eq!(collect(copy.chunks, 1 << 30).await.unwrap() == bytes, is_sound);
+    }
+    assert!(files.read_copy(request, 2).await.is_err());
+}

@@ -93,3 +93,16 @@ async fn a_new_blob_is_unconfirmed_until_the_state_has_listed_it() {
     let restarted = open_default(&copy);
     assert!([0, 2, 10].iter().all(|blob| restarted.contains(BlobId(*blob)) && !restarted.is_confirmed(BlobId(*blob))));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_segment_with_a_hard_link_keeps_its_records() {
+    let directory = tempfile::tempdir().unwrap();
+    let store = filled(&directory.path().join("running")).await;
+    let link = directory.path().join("link");
+    std::fs::hard_link(store.directory().join("segments/00000001.segment"), &link).unwrap();
+    let markers = || std::fs::read(&link).unwrap().windows(MARKER.len()).filter(|part| *part == MARKER).count();
+    let before = markers();
+    assert!(store.wipe().await.is_err());
+    store.compact(1).await.unwrap();
+    assert_eq!(markers(), before);
+}

@@ -36,33 +36,52 @@ impl State {
         if !self.predates_correction(now_ms) {
             self.pass_time(now_ms);
         }
-        tracking::forget_activity(self, FORGOTTEN_MAX);
-        queue::run_timers(self);
-        queue::forget_keys(self);
+
+        // The order is part of the log's meaning.
+        let ends_work = !self.keeps_expired_data();
+        let ends_periods = ends_work && !self.may_clock_be_ahead();
+        if ends_periods {
+            tracking::forget_activity(self, FORGOTTEN_MAX);
+        }
+        if ends_work {
+            queue::run_timers(self);
+            queue::forget_keys(self);
+        }
         self.members.forget_join_tokens(self.header.clock_ms);
         self.trust.forget_revocations(self.header.clock_ms);
         self.administrators.forget_api_tokens(self.header.clock_ms);
         administrators::forget_logins(self);
         self.partners.forget_sessions(self.header.clock_ms);
-        uploads::expire_old(self);
-        crate::grants::expire(self);
+        if ends_periods {
+            uploads::expire_old(self);
+            crate::grants::expire(self);
+        }
         files::forget_locks(self);
         self.administrators.forget_requests(self.header.clock_ms);
         approvals::expire_requests(self, self.header.clock_ms, None);
         self.backlog.forget_staged_parts(self.header.clock_ms);
         self.partners.forget_directory_refusals(self.header.clock_ms);
         encryption::settle_erasure(self);
-        files::expire_quarantine(self);
-        files::expire_files(self)?;
-        crate::file_archive::expire(self, EXPIRED_ARCHIVE_FILES_MAX);
+
+        if ends_periods {
+            files::expire_quarantine(self);
+            files::expire_files(self)?;
+            crate::file_archive::expire(self, EXPIRED_ARCHIVE_FILES_MAX);
+        }
         tracking::trim_feed(self);
-        crate::history::expire(self);
-        self.guards.expire(self.header.clock_ms, crate::guards::EXPIRED_PER_TICK);
+        if !self.may_clock_be_ahead() {
+            crate::history::expire(self);
+        }
+        if ends_periods {
+            self.guards.expire(self.header.clock_ms, crate::guards::EXPIRED_PER_TICK);
+        }
         crate::gate::continue_adoption(self);
-        crate::gate::expire(self, crate::gate::EXAMINED_PER_TICK);
-        self.transfers.forget_uploads(self.header.clock_ms, FORGOTTEN_MAX);
-        as2::trim_inbox(self, crate::as2::REMOVED_PER_TICK);
-        as2::trim_outbox(self, crate::as2::REMOVED_PER_TICK);
+        if ends_periods {
+            crate::gate::expire(self, crate::gate::EXAMINED_PER_TICK);
+            self.transfers.forget_uploads(self.header.clock_ms, FORGOTTEN_MAX);
+            as2::trim_inbox(self, crate::as2::REMOVED_PER_TICK);
+            as2::trim_outbox(self, crate::as2::REMOVED_PER_TICK);
+        }
         self.transfers.drop_surplus_figures(crate::transfers::DROPPED_PER_TICK, &self.parameters);
         Ok(Outcome::Done)
     }

@@ -2,11 +2,12 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `clock`, `clock_confirmation`, `clock_correction` | expiries and timers; setting the time back |
+//! | `clock`, `clock_confirmation`, `clock_correction`, `clock_doubt` | expiries and timers; correcting a time that is wrong or in doubt |
 
 mod clock;
 mod clock_confirmation;
 mod clock_correction;
+mod clock_doubt;
 
 use crate::command::Command;
 use crate::outcome::{Outcome, Rejection};
@@ -16,6 +17,7 @@ use crate::{ChangeRun, CreateCluster, PutAccount, PutPartnerGroup, StageBatch, a
 pub use clock::REST_MS;
 pub use clock_confirmation::rounded_duration;
 pub(crate) use clock_correction::Correction;
+pub use clock_doubt::ClockDoubt;
 
 /// Node clocks may differ by this much.
 pub const CLOCK_TOLERANCE_MS: u64 = 60_000;
@@ -54,6 +56,7 @@ impl State {
         match command {
             C::Tick { now_ms } => self.tick(*now_ms),
             C::SetClockBack { now_ms, by_ms } => self.set_clock_back(*now_ms, *by_ms),
+            C::SetClockDoubt { doubt, now_ms } => self.set_clock_doubt(*doubt, *now_ms),
             C::Attributed { origin, credential, command, now_ms } => {
                 audit::attributed(self, (origin, credential), command, *now_ms)
             }

@@ -78,6 +78,13 @@ impl Approvals {
         }
     }
 
+    /// Skips the numbers that a former cluster may have given out: one for each second, and a full table.
+    pub(crate) fn skip_request_numbers(&mut self, lost_ms: u64) {
+        if self.settings.contains(&()) {
+            self.change_four_eyes(|row| row.last_request += ApprovalRequest::OPEN_MAX as u64 + lost_ms / 1000);
+        }
+    }
+
     fn change_four_eyes(&mut self, change: impl FnOnce(&mut FourEyes)) {
         let mut row = self.settings.get(&()).cloned().unwrap_or_default();
         change(&mut row);

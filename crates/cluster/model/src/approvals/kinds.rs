@@ -161,6 +161,10 @@ impl ChangeKind {
 
 /// Whether the command lets a guarded file be delivered again. Such a command waits whichever kinds the policy lists.
 pub(super) fn is_consent(state: &State, command: &Command) -> bool {
+    if let Command::Parameters(SetParameters { changes, .. }) = command {
+        return crate::gate::is_active(state)
+            && changes.iter().any(|change| change.name == crate::parameter_names::GUARDS_DOUBT);
+    }
     let Command::Queue(ChangeEvents { events, action, .. }) = command else { return false };
     let consents = match action {
         // A release that repeats a delivery is refused without this number.
@@ -265,13 +269,16 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
         // Either kind protects a guard: the change could let a file pass that a person would have had to release.
         C::Guards(_) => return vec![K::Routes, K::HeldFiles],
         // A link gives out the contents of files, and lets a stranger into an account.
-        C::Grants(crate::AddLink(_)) => return vec![K::Files, K::Accounts],
+        C::Grants(crate::AddLink(_) | crate::RenewLinks { .. }) => return vec![K::Files, K::Accounts],
         C::Grants(crate::Invite { .. }) => Some(K::Accounts),
         // A link in the wrong hands must be stopped without delay.
         C::Grants(crate::RevokeGrant { .. }) => None,
         C::Grants(_) => Some(K::Access),
         // Administrators erase records and discard segments, and both remove evidence. Only nodes propose the other commands.
         C::History(_) => Some(K::Access),
+        C::Contents(crate::RemoveUnavailable { reference }) => {
+            Some(if reference.holder == crate::contents::Holder::History { K::Access } else { K::Files })
+        }
         C::Audit(ChangeAuditLog { .. }) => Some(K::Keys),
         // A cancellation only restores daily operation.
         C::Members(ChangeReserve { change: crate::ReserveChange::CancelHandOver, .. }) => None,
@@ -337,6 +344,7 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
         // No administrator can propose these. Should that change, they wait until they are classified.
         C::Tick { .. }
         | C::SetClockBack { .. }
+        | C::SetClockDoubt { .. }
         | C::Members(CreateCluster { .. } | NodeStarted(_) | NodeLost { .. } | MemberFilled { .. })
         | C::Files(
             MoveFile { .. }
@@ -376,7 +384,9 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
         )
         | C::Expectations(AdvanceDeadlines { .. })
         | C::Configuration(StageBatch { .. })
-        | C::Recovery(RecoveryCommand::StageLateContents(_)) => Some(K::Access),
+        | C::Recovery(RecoveryCommand::StageLateContents(_) | RecoveryCommand::ContinueFromCopies { .. }) => {
+            Some(K::Access)
+        }
     };
     kind.into_iter().collect()
 }

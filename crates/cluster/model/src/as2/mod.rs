@@ -49,6 +49,10 @@ impl As2 {
         &self.outbox
     }
 
+    pub(crate) fn redate_inbox(&mut self, by: Correction) {
+        self.inbox.messages.change_all(|row| by.redate(&mut row.received_ms));
+    }
+
     pub(crate) fn redate(&mut self, by: Correction) {
         self.outbox.messages.change_all(|row| row.wait.iter_mut().for_each(|wait| by.shift(&mut wait.until_ms)));
     }

@@ -52,6 +52,15 @@ pub(crate) fn attributed(
             }
             Ok(outcome)
         }
+        // The record of a backup reveals nothing, so it needs no second approval.
+        Command::Audit(RecordOperation { operation, subject, after, .. })
+            if crate::backups::is_record(state, &operation) =>
+        {
+            state.advance_clock(now_ms);
+            crate::backups::note_verified(state, &by.0.who, after.as_deref());
+            write_record(state, by, AuditAction { operation, subject }, [None, after]);
+            Ok(Outcome::Done)
+        }
         // A read needs no approval, and is also recorded while a hand-over has closed the site.
         Command::Audit(RecordOperation { operation, subject, after, .. })
             if operation == AuditRecord::READ && legacy::describes_changes(state) =>

@@ -114,6 +114,10 @@ pub(crate) fn action_of(command: &Command) -> Option<AuditAction> {
         C::Routes(FireSchedule { account, kind, .. }) => audit_action("schedule.run", format!("{kind} of {account}")),
         C::Grants(crate::Invite { login, .. }) => audit_action("account.invite", login),
         C::Grants(crate::AddLink(new)) => audit_action("link.add", format!("{} of {}", new.recipient, new.account)),
+        C::Grants(crate::RenewLinks { ids, .. }) => audit_action("link.renew", ids.len()),
+        C::Contents(crate::RemoveUnavailable { reference }) => {
+            audit_action("file.delete-unavailable", reference.holder)
+        }
         C::Grants(crate::RevokeGrant { id }) => audit_action("grant.revoke", format!("grant {id}")),
         C::History(crate::EraseRecords { account, .. }) => audit_action("record.erase", account),
         C::History(crate::DiscardSegment { contents }) => audit_action("record.discard", format!("segment {contents}")),

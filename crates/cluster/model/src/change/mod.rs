@@ -9,7 +9,7 @@
 //! | `subjects`, `details` | the subject of each command; what a command asks for beyond it |
 //! | `rows`, `events`, `brief` | the fields of edited rows; of events; subjects whose state is a few words |
 //! | `resubmissions` | the files and the earlier deliveries of a resubmission |
-//! | `grants` | invitations and other grants |
+//! | `contents`, `grants` | invitations and other grants |
 //! | `records` | erased records and discarded segments of the history |
 //! | `compare` | the fields that differ |
 //! | `partners` | the partners that a change affects |
@@ -19,6 +19,7 @@
 mod armoured;
 mod brief;
 mod compare;
+mod contents;
 mod describer;
 mod details;
 mod events;

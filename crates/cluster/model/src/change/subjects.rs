@@ -269,6 +269,7 @@ impl Lookup<'_> {
                     Subject::new(files.in_words(), None).of(Owners::account(account))
                 }
             },
+            C::Contents(crate::RemoveUnavailable { reference }) => super::contents::subject(state, *reference),
             C::History(command) => return super::records::subject(state, command),
             C::Files(EndQuarantine { blob, .. }) => {
                 let account = state.files.quarantine().get(blob).map(|row| row.original.account.clone());

@@ -63,6 +63,8 @@ pub enum Command {
     /// Sets the log's time back, together with all dates from the time of the error. Rejected with `ConditionFailed` unless the log's time
     /// is about `now_ms`, so that a repetition changes nothing.
     SetClockBack { now_ms: u64, by_ms: u64 },
+    /// Records that the log's time may be wrong. `None` ends the doubt at the true time `now_ms`.
+    SetClockDoubt { doubt: Option<crate::ClockDoubt>, now_ms: u64 },
     #[serde(skip)]
     Members(MemberCommand),
     #[serde(skip)]

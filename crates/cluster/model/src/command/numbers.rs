@@ -20,6 +20,7 @@ numbered! {
         WithContents = 83,
         ChangeApprovals = 109,
         SetClockBack = 120,
+        SetClockDoubt = 156,
     }
     Members(MemberCommand) {
         CreateCluster = 1,
@@ -113,6 +114,7 @@ numbered! {
         ContentsWritten = 84,
         ChangeObject = 96,
         DropReplica = 114,
+        RemoveUnavailable = 157,
     }
     Encryption(EncryptionCommand) {
         ChangeErasure = 106,
@@ -173,6 +175,7 @@ numbered! {
         NoteGrantMail = 132,
         ActAsGuest = 133,
         AddLink = 134,
+        RenewLinks = 158,
     }
     Guards(GuardCommand) {
         SetGuardSeries = 125,
@@ -204,5 +207,6 @@ numbered! {
     Recovery(RecoveryCommand) {
         StageLateContents = 121,
         RestoreLateFiles = 122,
+        ContinueFromCopies = 159,
     }
 }

@@ -41,6 +41,23 @@ impl State {
         self.contents.count(|holders| wanted.is_short(holders))
     }
 
+    /// The members that have the only copy of a blob that needs more, in order. Copies on members that are down count.
+    pub fn sole_holders(&self) -> Vec<NodeId> {
+        if self.needed_replicas() < 2 {
+            return Vec::new();
+        }
+        let mut found = std::collections::BTreeSet::new();
+        for (holders, _) in self.contents.by_holders() {
+            let mut members = holders.iter().filter(|node| self.members.may_hold_contents(**node));
+            if let Some(first) = members.next()
+                && members.next().is_none()
+            {
+                found.insert(*first);
+            }
+        }
+        found.into_iter().collect()
+    }
+
     /// How many blobs would be short of copies without this member. If there are none, every blob still has `Files.replicas` copies after
     /// the removal, or one copy per remaining node if there are fewer nodes than that, and no blob loses its second zone.
     pub fn contents_in_need_of(&self, leaving: NodeId) -> u64 {

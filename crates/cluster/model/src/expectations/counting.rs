@@ -200,7 +200,7 @@ fn count_for_some(
         }
         let key = (account.clone(), key.clone());
         let mut watch = state.expectations.watch_or_new(&key, expectation);
-        if watch.count(file) {
+        if watch.count(file) || (state.clock_doubt().is_some() && watch.keep_early(file)) {
             changed.push((key, watch));
         }
     }

@@ -61,6 +61,9 @@ impl Expectations {
 
     pub(crate) fn redate(&mut self, by: Correction) {
         self.rows.change_all(|row| by.redate(&mut row.changed_ms));
+        if by.is_forward() {
+            return self.watches.change_all(|watch| watch.move_forward(by));
+        }
         self.watches = IndexedTable::default();
         // These deadlines are judged again when their day comes.
         for (key, _) in self.results.counts.clone().iter().filter(|(key, _)| key.2 > by.to_ms) {

@@ -4,6 +4,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::expectation::{Expectation, ExpectationKey, ExpectationKind, ExpectedFiles};
 use crate::added::{Added, OptionWith};
+use crate::apply::Correction;
 use crate::failure_text::FailureText;
 use crate::ids::{EventId, TransferId};
 use crate::indexed_table::IndexedRow;
@@ -251,6 +252,33 @@ impl DeadlineWatch {
         match self.next.as_mut().filter(|next| file.at_ms <= next.times.due_ms) {
             Some(next) => file.transferred_ms >= next.times.opens_ms && add_once(&mut next.files, file),
             None => add_once(&mut self.unassigned, file),
+        }
+    }
+
+    /// Keeps a file that is too early for the next deadline by a time that is in doubt. Returns whether the watch has changed.
+    pub(super) fn keep_early(&mut self, file: &CountedFile) -> bool {
+        self.next.as_ref().is_some_and(|next| file.transferred_ms < next.times.opens_ms)
+            && add_once(&mut self.unassigned, file)
+    }
+
+    /// Counts the files from the time of a doubt again, by their true dates.
+    pub(super) fn move_forward(&mut self, by: Correction) {
+        let mut moved: Vec<CountedFile> = Vec::new();
+        let deadlines = self.passed.iter_mut().chain(&mut self.next).map(|deadline| &mut deadline.files);
+        for files in deadlines.chain([&mut self.unassigned]) {
+            moved.extend(files.extract_if(.., |file| by.covers(file.at_ms)));
+        }
+        // An expectation that was created during the doubt has missed no deadline.
+        if by.covers(self.since_ms) {
+            by.redate(&mut self.since_ms);
+            self.versions = (0, 0);
+            self.passed = None;
+            self.next = None;
+        }
+        for mut file in moved {
+            by.redate(&mut file.at_ms);
+            by.redate(&mut file.transferred_ms);
+            self.count(&file);
         }
     }
 

@@ -23,6 +23,15 @@ use crate::{Destination, partners};
 const EXPIRED_PER_FILE: usize = 2;
 
 impl FileArchive {
+    /// This archive's row for the same arrival or delivery as an old site's row.
+    pub(crate) fn counterpart(&self, late: &ArchivedFile) -> Option<(u64, &ArchivedFile)> {
+        if late.delivery().is_none() {
+            return self.received(late.transfer);
+        }
+        let mut rows = self.of_transfer(late.transfer);
+        rows.find(|(_, own)| own.blob == late.blob && own.path == late.path && own.kind == late.kind)
+    }
+
     pub(crate) fn forget_outgoing(&mut self, event: EventId) {
         let rows = self.outgoing.range((event, 0, 0)..=(event, u32::MAX, u32::MAX));
         for key in rows.map(|(key, _)| *key).collect::<Vec<_>>() {
@@ -102,6 +111,17 @@ fn add(state: &mut State, row: ArchivedFile) {
     state.contents.refer_to(row.blob);
     state.archive.put(number, row);
     expire(state, EXPIRED_PER_FILE);
+}
+
+/// Adds a row of an old site's archive, whatever the settings are now. The contents must exist.
+pub(crate) fn keep_late(state: &mut State, row: &ArchivedFile) -> Result<(), crate::Rejection> {
+    crate::files::check_time(state, Some(row.at_ms))?;
+    let days = row.days.min(super::ARCHIVE_DAYS_MAX);
+    match state.archive.counterpart(row).map(|(number, own)| (number, own.clone())) {
+        Some((number, own)) => state.archive.put(number, ArchivedFile { days: own.days.max(days), ..own }),
+        None => add(state, ArchivedFile { days, ..row.clone() }),
+    }
+    Ok(())
 }
 
 /// Archives an upload, or a file that a route gives to an account. Call this while the name still has its former file.

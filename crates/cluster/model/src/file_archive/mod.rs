@@ -27,7 +27,7 @@ use crate::transfers::Volume;
 
 pub use archived_file::{ARCHIVE_DAYS_MAX, ArchivedArrival, ArchivedAs, ArchivedDelivery, ArchivedFile};
 use keeping::OutgoingName;
-pub(crate) use keeping::{keep_arrival, keep_received, keep_sent, note_outgoing};
+pub(crate) use keeping::{keep_arrival, keep_late, keep_received, keep_sent, note_outgoing};
 pub use removal::ArchiveSelection;
 pub(crate) use removal::{ArchiveRemoval, drop_rejected, expire, note_release, remove_selected, work_on_removal};
 pub use resending::last_sent_to;
@@ -111,6 +111,11 @@ impl FileArchive {
         let row = self.rows.remove(&number)?;
         self.index.remove(number, &row);
         Some(row.blob)
+    }
+
+    pub(crate) fn skip_numbers(&mut self, skipped: impl FnOnce(u64) -> u64) {
+        let last = self.last_number.get(&()).copied().unwrap_or(0);
+        self.last_number.insert((), skipped(last));
     }
 
     pub(crate) fn redate(&mut self, by: Correction) {

@@ -61,6 +61,9 @@ pub(super) fn remove_file(state: &mut State, number: u64) {
 
 /// Ends up to `most` files whose time is over. A file stays if its account now asks for a longer time.
 pub(crate) fn expire(state: &mut State, most: usize) {
+    if state.keeps_expired_data() {
+        return;
+    }
     for _ in 0..most {
         let first = state.archive.index.by_expiry.first().filter(|(until_ms, _)| *until_ms <= state.header.clock_ms);
         let Some((number, row)) = first.and_then(|(_, number)| Some((*number, state.archive.get(number)?))) else {

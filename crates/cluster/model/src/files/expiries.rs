@@ -5,6 +5,7 @@ use std::ops::Bound;
 use serde::{Deserialize, Serialize};
 
 use super::storing::drop_file;
+use crate::apply::Correction;
 use crate::ids::{BlobId, EventId};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::{Outcome, Rejection};
@@ -34,6 +35,22 @@ pub(crate) fn expire_after(state: &mut State, event: EventId, one: &WorkFile, ke
     let due_ms = state.header.clock_ms.saturating_add(keep_ms);
     let key = (due_ms, one.file.blob, one.account.clone(), one.file.path.clone());
     state.files.expiries.insert(key, FileExpiry { arrived_ms, event });
+}
+
+/// Moves the expiries that were set during a doubt about the time, for files from before it. The others move with their files.
+pub(crate) fn prolong_expiries(state: &mut State, by: Correction, after_event: EventId) {
+    for (key, expiry) in state.files.expiries.clone().iter().filter(|(_, row)| !by.covers(row.arrived_ms)) {
+        let transfer = state.file(&key.2, &key.3).and_then(|file| state.transfers.get(&file.transfer));
+        let was_running = transfer.is_some_and(|row| {
+            row.ended_ms.is_none_or(|at_ms| by.covers(at_ms)) || row.steps.iter().any(|step| by.covers(step.started_ms))
+        });
+        if was_running || expiry.event > after_event {
+            state.files.expiries.remove(key);
+            let mut key = key.clone();
+            by.prolong(&mut key.0);
+            state.files.expiries.insert(key, *expiry);
+        }
+    }
 }
 
 /// Whether the name still has the very file that was kept.

@@ -175,6 +175,11 @@ pub(crate) fn check_file(
 
 /// Records the file in a `FileStored`. Call [`check_file`] first.
 pub(crate) fn record_file(state: &mut State, command: &FileStored, target: FileTarget) -> Outcome {
+    if state.misses_correction(command.now_ms) {
+        let now_ms = state.clock_ms();
+        let started_ms = command.started_ms.saturating_add(now_ms - command.now_ms);
+        return record_file(state, &FileStored { started_ms, now_ms, ..command.clone() }, target);
+    }
     let FileStored { account, path, blob, length, sha256, now_ms, .. } = command;
     let FileTarget { way, sent_as, copies, former, plan, client_modified_ms, is_placeholder, scanner, login } = target;
     state.advance_clock(*now_ms);

@@ -20,10 +20,18 @@ impl Command {
                 steps.iter().find_map(Step::feature)
             }
             Self::Queue(ChangeEvents { action, .. }) if action.names_copies() => Some(Feature::DeliveryGate),
+            Self::SetClockDoubt { .. } => Some(Feature::SafeRecovery),
+            Self::Contents(crate::RemoveUnavailable { .. }) | Self::Grants(crate::RenewLinks { .. }) => {
+                Some(Feature::SafeRecovery)
+            }
+            Self::Recovery(crate::RestoreLateFiles { changes, .. }) if changes.needs_safe_recovery() => {
+                Some(Feature::SafeRecovery)
+            }
             Self::Runs(_) if self.names_beginnings() => Some(Feature::DeliveryGate),
             Self::Routes(ChangeSharedRoutes { change: SharedRouteChange::Put { route, .. }, .. }) => {
                 route.steps.iter().find_map(Step::feature)
             }
+            Self::Recovery(crate::RecoveryCommand::ContinueFromCopies { .. }) => Some(Feature::SafeRecovery),
             Self::Partners(crate::StageAccounts { accounts, .. }) => {
                 accounts.iter().flat_map(|account| &account.settings).find_map(StoredSetting::feature)
             }

@@ -104,6 +104,14 @@ fn departures_at_start(passage: &Passage<'_>) -> Vec<Departure> {
     passage.recipient().filter(|_| !is_settling).map(|to| passage.open_departures(Some(&to))).unwrap_or_default()
 }
 
+/// Whether a guard has given the run, or one of its files, a cut-off.
+pub fn has_cut_off(state: &State, event: &EventRecord) -> bool {
+    let files = state.runs.work_files(event);
+    let mut transfers = files.iter().flat_map(|one| crate::transfers::carried_by(state, event.id, one.file.transfer));
+    !state.runs.cut_offs_ms(event.id).is_empty()
+        || transfers.any(|file| state.gate.standings.get(&file).is_some_and(|row| !row.cut_offs_ms.is_empty()))
+}
+
 /// Whether the worker must propose [`RunChange::AskGate`] before it begins the step. This spares the upload of a file that would be stopped.
 pub fn is_closed(state: &State, event: &EventRecord, step: u32, now_ms: u64) -> bool {
     match Passage::of(state, event, step) {

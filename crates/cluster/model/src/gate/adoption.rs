@@ -157,7 +157,14 @@ fn records_of(state: &State, row: &Transfer) -> Vec<(DeliveryKey, DeliveryRecord
             DeliveryStatus::InProgress if is_in_doubt => Some(RunEnd::InDoubt),
             DeliveryStatus::InProgress | DeliveryStatus::Failed => continue,
         };
-        let record = DeliveryRecord { times: 1, run: run.unwrap_or(EventId(0)), step: u32::MAX, schedule: None, end };
+        let record = DeliveryRecord {
+            times: 1,
+            run: run.unwrap_or(EventId(0)),
+            step: u32::MAX,
+            schedule: None,
+            end,
+            is_fallback: false,
+        };
         records.push((DeliveryKey { file: row.id, recipient: delivery.destination.into(), part }, record));
     }
     records

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::copies::RunEnd;
+use super::lost_periods::is_unaccounted;
 use super::objection::Objection;
 use super::passage::Recipient;
 use super::standing::{Bar, OpenHold, is_shared, track};
@@ -70,12 +71,24 @@ pub(crate) fn objected_files(state: &State, event: &EventRecord) -> Option<Vec<T
     Some(objected)
 }
 
+/// Whether `other`, which is `file` or a twin of it, may have been delivered without a record.
+pub(super) fn lacks_records(state: &State, other: TransferId, file: TransferId) -> bool {
+    state.gate.standings.get(&other).is_none_or(|row| row.has_unknown_deliveries)
+        || (other != file && is_unaccounted(state, other))
+}
+
+/// `guard trust` ends the need for a decision about each file that waits only for the guards' lost memory.
+fn needs_single_release(state: &State, objection: &Objection) -> bool {
+    let is_waived = matches!(objection, Objection::LostMemory { .. }) && crate::recovery::lost_memory(state).is_none();
+    objection.needs_single_release() && !is_waived
+}
+
 /// The objections that the recorded deliveries of a guarded file and of its twins would raise now.
 fn repetitions_of(state: &State, file: TransferId, run: EventId) -> Vec<Objection> {
     let mut counts: BTreeMap<&Recipient, u32> = BTreeMap::new();
     let mut objections = Vec::new();
     for other in state.gate.twins_of(file).into_iter().chain([file]).filter(|_| state.gate.is_guarded(file)) {
-        if state.gate.standings.get(&other).is_none_or(|row| row.has_unknown_deliveries) {
+        if lacks_records(state, other, file) {
             objections.push(Objection::UnknownCopy { file: other });
         }
         for (key, record) in state.gate.records_of(other) {
@@ -119,13 +132,20 @@ fn fate_in_words(state: &State, file: TransferId, event: &EventRecord) -> BTreeS
         let subject = if state.gate.is_unsent(file) { "an earlier copy of " } else { "" };
         lines.insert(format!("{subject}{} may have been delivered: there is no record of it", file.in_words()));
     }
+    if is_unaccounted(state, file) {
+        lines.insert(format!("{} may have been delivered before the recovery", file.in_words()));
+    }
+    if objections_to(state, file, event.id).any(|one| matches!(one, Objection::LostMemory { .. })) {
+        lines.insert(format!("a twin of {} may have been delivered before the recovery", file.in_words()));
+    }
     let has_parts = state.gate.standings.get(&file).is_some_and(|row| row.has_parts);
     for (key, record) in state.gate.records_of(file) {
         let part =
             if has_parts && record.end != Some(RunEnd::Completed) { "some, but perhaps not all, of " } else { "" };
         let verb = if record.end == Some(RunEnd::InDoubt) { "may have been" } else { "was" };
         let times = if record.times > 1 { format!(" {} times", record.times) } else { String::new() };
-        lines.insert(format!("{part}{} {verb} delivered to {}{times}", file.in_words(), shown(&key.recipient)));
+        let by = if record.is_fallback { " by a step after `on-failure`" } else { "" };
+        lines.insert(format!("{part}{} {verb} delivered to {}{times}{by}", file.in_words(), shown(&key.recipient)));
     }
     let flights = state.gate.flights_of_file(file).filter_map(|(_, flight)| flight.records.first());
     lines
@@ -145,7 +165,7 @@ pub fn earlier_copies(state: &State, event: &EventRecord) -> EarlierCopies {
     let mut is_twin = false;
     for file in files.iter().copied().filter(|file| gate.standings.contains(file)) {
         let count = copies_of(state, file, event);
-        let is_objected = objections_to(state, file, event.id).any(Objection::needs_single_release);
+        let is_objected = objections_to(state, file, event.id).any(|one| needs_single_release(state, one));
         copies.count = copies.count.saturating_add(count.max(u32::from(is_objected)));
         related.extend(gate.twins_of(file).into_iter().chain([file]));
         is_twin |= gate.families_of(file).any(|family| gate.families_of(earlier).any(|other| other == family));

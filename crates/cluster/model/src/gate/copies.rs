@@ -148,7 +148,9 @@ pub(crate) fn end_run(state: &mut State, event: &EventRecord, end: EventEnd) {
         // A run that only checks the file leaves its consents to the schedule that delivers it.
         if delivers || !is_completed {
             state.gate.change_standing(file, |row| {
-                row.consents.clear();
+                // A schedule that leaves its file in the folder asks about a recovery only once.
+                let is_answered = is_completed && !row.is_guarded;
+                row.consents.retain(|one| is_answered && matches!(one, super::objection::Objection::LostPeriod { .. }));
                 row.is_processed |= is_completed && !event.is_resend();
             });
         }

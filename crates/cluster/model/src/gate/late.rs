@@ -93,7 +93,9 @@ impl Gate {
 fn provisional_records(old: &State, key: &FlightKey, flight: &Flight) -> Vec<(DeliveryKey, DeliveryRecord)> {
     let run = old.queue.events().get(&key.event).map_or(key.event, |event| event.run_id());
     let schedule = flight.schedule.clone();
-    let record = DeliveryRecord { times: 1, run, step: key.step, schedule, end: Some(RunEnd::InDoubt) };
+    let is_fallback =
+        old.queue.events().get(&key.event).is_some_and(|event| super::fallbacks::is_failure_step(event, key.step));
+    let record = DeliveryRecord { times: 1, run, step: key.step, schedule, end: Some(RunEnd::InDoubt), is_fallback };
     let unrecorded = flight.records.iter().filter(|one| !old.gate.deliveries.contains(one));
     unrecorded.map(|one| (one.clone(), record.clone())).collect()
 }

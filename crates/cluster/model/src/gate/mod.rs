@@ -8,8 +8,11 @@
 //! | `admission` | the commands that must pass, and the effects of a closed gate |
 //! | `ruling`, `objection` | the gate's questions, and the reasons for a hold |
 //! | `flights`, `copies` | deliveries in progress, and those that have happened |
+//! | `fallbacks` | the steps after `on-failure` |
 //! | `places` | paths at sites: the latest version, and the trigger that must follow |
 //! | `consent` | the effects of a release and of a rejection |
+//! | `late` | the facts that a restore of late files brings |
+//! | `lost_periods` | the questions after a recovery |
 //! | `adoption` | the standings of files from before the gate |
 //! | `expiry`, `snapshot` | the end of a standing; the tables in a snapshot |
 
@@ -19,7 +22,10 @@ mod consent;
 mod continuations;
 mod copies;
 mod expiry;
+mod fallbacks;
 mod flights;
+mod late;
+mod lost_periods;
 mod objection;
 mod passage;
 mod places;
@@ -36,7 +42,7 @@ use crate::state::State;
 use crate::table::Table;
 
 pub(crate) use admission::{DeliveryPermit, admit_call, admit_change, admit_publication, end_barred_run};
-pub use admission::{is_closed, must_record_call};
+pub use admission::{has_cut_off, is_closed, must_record_call};
 pub(crate) use adoption::{adopt_transfer, begin_adoption, continue_adoption, note_unseen_run};
 pub use consent::{EarlierCopies, earlier_copies, has_guarded_file, has_new_copies, was_released_before};
 pub(crate) use consent::{
@@ -45,8 +51,11 @@ pub(crate) use consent::{
 pub(crate) use continuations::{GrowingFile, note_detour};
 pub(crate) use copies::end_run;
 pub(crate) use expiry::{EXAMINED_PER_TICK, expire};
+pub use fallbacks::is_finished_fallback;
 pub use flights::left_out;
 pub(crate) use flights::{doubt_flights, end_calls, forget_places, note_arrivals, note_send_state};
+pub(crate) use late::{LateFacts, LateStanding};
+pub(crate) use lost_periods::may_doubt_run;
 pub(crate) use places::note_places;
 pub(crate) use standing::{Bar, note_results, note_selection};
 pub use verdicts::is_withheld_from;
@@ -118,9 +127,14 @@ impl Gate {
         self.standings.get(&file).is_some_and(|row| row.is_guarded)
     }
 
+    pub(crate) fn end_cut_offs(&mut self, by: Correction) {
+        self.standings.change_all(|row| by.end_cut_offs(&mut row.cut_offs_ms));
+    }
+
     pub(crate) fn redate(&mut self, by: Correction) {
         self.standings.change_all(|row| {
             by.redate(&mut row.since_ms);
+            by.prolong(&mut row.kept_until_ms);
             row.received_ms.iter_mut().chain(&mut row.next_block_due_ms).for_each(|at_ms| by.redate(at_ms));
         });
     }

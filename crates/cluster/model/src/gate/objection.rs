@@ -49,6 +49,15 @@ pub(super) enum Objection {
     },
     /// The last block of the file has not come.
     Unfinished,
+    /// A former cluster had the file too, until this time.
+    LostPeriod {
+        until_ms: u64,
+    },
+    /// The guards lack the files of this period.
+    LostMemory {
+        from_ms: u64,
+        until_ms: u64,
+    },
 }
 
 impl Objection {
@@ -61,6 +70,8 @@ impl Objection {
                 | Self::LaterVersion { .. }
                 | Self::Continues { .. }
                 | Self::Refused
+                | Self::LostPeriod { .. }
+                | Self::LostMemory { .. }
         )
     }
 
@@ -75,7 +86,7 @@ impl Objection {
             }
             Self::UnknownCopy { file } | Self::LaterVersion { file } => Some(*file),
             Self::Continues { file } => Some(*file),
-            Self::Refused => Some(held),
+            Self::Refused | Self::LostPeriod { .. } | Self::LostMemory { .. } => Some(held),
             _ => None,
         }
     }
@@ -113,6 +124,14 @@ impl Objection {
             Self::Continues { file } => {
                 format!("{path} continues transfer {file}, whose contents it would deliver again")
             }
+            Self::LostPeriod { until_ms } => {
+                format!("{path} may have been delivered before the recovery of {}", in_utc(*until_ms))
+            }
+            Self::LostMemory { from_ms, until_ms } => format!(
+                "{path} may repeat a file from {} to {}, which the guards have lost in a recovery",
+                in_utc(*from_ms),
+                in_utc(*until_ms)
+            ),
             Self::Unfinished => {
                 format!("{path} may be incomplete: it was sent in blocks, and no short block has ended it")
             }

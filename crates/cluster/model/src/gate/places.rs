@@ -32,7 +32,7 @@ pub(super) struct SitePlace {
 #[serde(deny_unknown_fields)]
 pub(super) struct LatestVersion {
     account: AccountName,
-    run: EventId,
+    pub(super) run: EventId,
     file: TransferId,
     is_in_doubt: bool,
 }

@@ -30,6 +30,7 @@ impl Ruling {
         let mut judge = Judge {
             passage,
             now_ms: now_ms.max(passage.state.clock_ms()),
+            lost_period: crate::recovery::lost_period(passage.state),
             ruling: Self::default(),
             ahead: BTreeMap::new(),
             counted: BTreeMap::new(),
@@ -50,6 +51,7 @@ impl Ruling {
 pub(super) struct Judge<'a> {
     pub(super) passage: &'a Passage<'a>,
     now_ms: u64,
+    lost_period: Option<crate::recovery::LostPeriod>,
     pub(super) ruling: Ruling,
     /// By family: the files that leave before the present one, with their positions.
     ahead: BTreeMap<(TransferId, Recipient), BTreeMap<TransferId, Vec<u32>>>,
@@ -64,6 +66,9 @@ pub(super) struct Judge<'a> {
 
 impl Judge<'_> {
     pub(super) fn object(&mut self, position: u32, file: TransferId, objection: Objection) {
+        if self.passage.tolerates(&objection) {
+            return;
+        }
         if !self.passage.state.gate.standings.get(&file).is_some_and(|row| row.consents.contains(&objection)) {
             self.ruling.objections.entry((objection, file)).or_insert(position);
         }
@@ -97,6 +102,9 @@ impl Judge<'_> {
         for file in files {
             self.examine_account(position, file, &event.account, event.created_ms);
             self.examine_cut_offs(position, file, state.runs.cut_offs_ms(event.id));
+            if let Some(period) = self.lost_period {
+                self.examine_lost_period(departure, file, period);
+            }
             let Some(standing) = state.gate.standings.get(&file) else { continue };
             self.examine_standing(position, file, standing);
             if let Some(recipient) = &departure.recipient {
@@ -146,10 +154,13 @@ impl Judge<'_> {
     }
 
     fn examine_cut_offs(&mut self, position: u32, file: TransferId, cut_offs_ms: &[u64]) {
-        let missed = cut_offs_ms.iter().copied().filter(|at_ms| *at_ms <= self.now_ms).max();
-        if let Some(at_ms) = missed.filter(|_| {
-            !self.passage.handles_failure() && !runs::is_side_delivery(self.passage.state, self.passage.event)
-        }) {
+        let Passage { state, event, .. } = *self.passage;
+        if cut_offs_ms.is_empty() || self.passage.handles_failure() || runs::is_side_delivery(state, event) {
+            return;
+        }
+        if state.clock_doubt().is_some() {
+            self.ruling.wait.get_or_insert_with(|| crate::ClockDoubt::WAIT_REASON.to_owned());
+        } else if let Some(at_ms) = cut_offs_ms.iter().copied().filter(|at_ms| *at_ms <= self.now_ms).max() {
             self.object(position, file, Objection::CutOff { at_ms });
         }
     }
@@ -209,7 +220,7 @@ impl Judge<'_> {
         if standing.is_guarded {
             let mut ahead = self.take_turn(position, file, standing, recipient);
             for other in state.gate.twins_of(file).into_iter().chain([file]) {
-                if state.gate.standings.get(&other).is_none_or(|row| row.has_unknown_deliveries) {
+                if super::consent::lacks_records(state, other, file) {
                     self.object(position, file, Objection::UnknownCopy { file: other });
                 }
                 if other != file {
@@ -259,7 +270,9 @@ impl Judge<'_> {
     /// Two steps of one run may deliver to one recipient, and a schedule may take the parts of a file in several runs.
     fn own_copies(&mut self, position: u32, file: TransferId, standing: &Standing, recipient: &Recipient) -> u32 {
         let Passage { state, run, index, .. } = *self.passage;
+        let passage = self.passage;
         let copies = |record: &DeliveryRecord| match standing.is_guarded {
+            true if passage.follows_fallback(record) => record.times,
             true if record.step == index && !standing.has_parts => record.times,
             true => record.times_before(run.id),
             false if record.end.is_some() && record.is_of_schedule(run) => record.times,

@@ -10,6 +10,7 @@ use super::decision::Judgement;
 use super::duplicates::comparable;
 use super::remembered::{Fingerprint, Likeness};
 use super::{GuardCheck, GuardMemory};
+use crate::apply::Correction;
 use crate::gate;
 use crate::ids::{EventId, TransferId};
 use crate::indexed_table::IndexedRow;
@@ -40,6 +41,28 @@ struct KnownLength {
 }
 
 impl RecentLengths {
+    /// The lengths of these files; `None` if there are none.
+    pub(super) fn only(&self, is_meant: impl Fn(TransferId) -> bool) -> Option<Self> {
+        let lengths: Vec<_> = self.lengths.iter().copied().filter(|known| is_meant(known.file)).collect();
+        (!lengths.is_empty()).then_some(Self { lengths, until_ms: self.until_ms })
+    }
+
+    /// Adds the lengths of an old site, in the order of their files' numbers.
+    pub(super) fn merge(&mut self, late: &Self) {
+        for known in late.lengths.iter().take(FILES_MAX) {
+            if !self.lengths.contains(known) {
+                let later = self.lengths.iter().position(|own| own.file.recorded() > known.file);
+                self.lengths.insert(later.unwrap_or(self.lengths.len()), *known);
+            }
+        }
+        self.lengths.drain(..self.lengths.len().saturating_sub(FILES_MAX));
+        self.until_ms = self.until_ms.max(late.until_ms);
+    }
+
+    pub(super) fn redate(&mut self, by: Correction) {
+        by.prolong(&mut self.until_ms);
+    }
+
     /// The files of this name that a later one could continue, newest first.
     fn of_name(&self, state: &State, name: Fingerprint) -> Vec<KnownLength> {
         let mut found = Vec::new();

@@ -81,6 +81,7 @@ impl Guards {
     /// Removes up to `most` rows of each table whose time is over.
     pub(crate) fn expire(&mut self, now_ms: u64, most: usize) {
         expire_rows(&mut self.recent_lengths, now_ms, most);
+        expire_rows(&mut self.recent_prefixes, now_ms, most);
         expire_rows(&mut self.imported, now_ms, most);
         for _ in 0..most {
             let slot = self.files.first().map(|(slot, _)| *slot).filter(|slot| slot.until_ms() <= now_ms);
@@ -102,6 +103,7 @@ impl Guards {
             files: self.files.clone(),
             series: self.series.clone(),
             recent_lengths: self.recent_lengths.clone(),
+            recent_prefixes: self.recent_prefixes.clone(),
             imported: self.imported.clone(),
             unread_imports: self.unread_imports.clone(),
             ..Self::default()

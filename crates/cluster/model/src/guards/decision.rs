@@ -154,6 +154,7 @@ impl<'a> Judgement<'a> {
         }
         self.judge_numbers();
         self.find_beginnings();
+        self.find_overlaps();
         let Self { memory, claimed, earlier_transfer, twins, mut reasons, mut series, .. } = self;
         let was_held = !reasons.is_empty();
         // Held files do not change the usual size, or a row of damaged files would become the norm.
@@ -250,6 +251,7 @@ pub(crate) fn decide(state: &mut State, event: &EventRecord, step: u32, check: &
     let kept_until_ms = if verdict.files.is_empty() { 0 } else { now_ms.saturating_add(period_ms) };
     if check.compares_contents && !verdict.files.is_empty() && gate::is_active(state) {
         note_lengths(state, check.memory_of(&event.account), files.iter().map(|one| &one.file), kept_until_ms);
+        super::prefixes::note_prefixes(state, event, check, &files);
     }
     gate::note_guard(state, event, &verdict.twins, kept_until_ms);
     if !verdict.reasons.is_empty() {
@@ -288,6 +290,8 @@ pub fn blind_spots(state: &State, event: &EventRecord, check: &GuardCheck) -> Ve
         let remedy = "expect the files with `flotilla expect add --count`";
         spots.push(format!("no number reveals a missing last file of a series: {remedy}"));
     }
+    spots.extend(super::imported::blind_spot(state, event, check));
+    spots.extend(super::prefixes::blind_spot(state, event, check));
     if check.size_factor.is_some() && check.files.iter().any(lacks_size) {
         spots
             .push(format!("the size was not checked, because fewer than {} files have passed", GuardSeries::SIZES_MIN));

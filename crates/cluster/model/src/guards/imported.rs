@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::decision::Judgement;
 use super::remembered::{Fingerprint, Likeness};
 use super::{GuardCheck, GuardMemory, Guards, in_utc};
+use crate::apply::Correction;
 use crate::files::{FileRecord, Walk};
 use crate::ids::{Sha256, TransferId};
 use crate::indexed_table::IndexedRow;
@@ -28,6 +29,12 @@ pub(super) struct RememberedImport {
     /// Without its folder.
     name: String,
     at_ms: u64,
+}
+
+impl RememberedImport {
+    pub(super) fn redate(&mut self, by: Correction) {
+        by.redate(&mut self.at_ms);
+    }
 }
 
 impl IndexedRow for RememberedImport {

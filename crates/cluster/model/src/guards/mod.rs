@@ -6,6 +6,7 @@
 //! | `decision`, `duplicates` | the answer, and its effects |
 //! | `remembered` | the files, and the index of their fingerprints |
 //! | `beginnings` | a whole file after its truncated beginning |
+//! | `prefixes` | a truncated file under any name, and in either order |
 //! | `imported` | the contents that came from the old server |
 //! | `series`, `sequence` | usual sizes and sequence numbers |
 //! | `budget` | the counts, their limits, and expiry |
@@ -22,11 +23,13 @@ mod decision;
 mod duplicates;
 mod imported;
 mod late;
+mod prefixes;
 mod remembered;
 mod sequence;
 mod series;
 pub(crate) mod snapshot;
 
+use crate::apply::Correction;
 use crate::indexed_table::IndexedTable;
 use crate::names::AccountName;
 use crate::ordered_map::{OrderedMap, OrderedSet};
@@ -44,7 +47,8 @@ pub use decision::{blind_spots, may_be_early};
 pub(crate) use decision::{decide, joined};
 pub use imported::awaits_imports;
 pub(crate) use imported::{adopt_imports, begin_import_adoption};
-pub(crate) use late::LateMemory;
+pub(crate) use late::{LateMemory, LateTraces};
+pub use prefixes::prefixes_to_hash;
 pub(crate) use remembered::JudgedFile;
 pub use series::{GuardSeries, SeriesKey};
 
@@ -55,6 +59,7 @@ pub struct Guards {
     files: Table<remembered::Slot, Box<[u8]>>,
     series: Table<SeriesKey, GuardSeries>,
     recent_lengths: IndexedTable<GuardMemory, beginnings::RecentLengths>,
+    recent_prefixes: IndexedTable<GuardMemory, prefixes::RecentPrefixes>,
     imported: IndexedTable<imported::ImportKey, imported::RememberedImport>,
     /// The accounts with imports from before the upgrade, each with the last path that has been read.
     unread_imports: Table<AccountName, Option<String>>,
@@ -63,6 +68,32 @@ pub struct Guards {
     series_by_expiry: OrderedSet<(u64, SeriesKey)>,
     entries_of_accounts: OrderedMap<AccountName, u64>,
     usage_of_memories: OrderedMap<GuardMemory, MemoryUsage>,
+}
+
+impl Guards {
+    pub(crate) fn redate(&mut self, by: Correction) {
+        // The rows return in their order, after all have left, because each one outlasts the earlier files that it resembles.
+        let mut moved = Vec::new();
+        for (slot, row) in self.files.clone().iter() {
+            if let Some(file) = remembered::RememberedFile::unpack(row).filter(|file| by.covers(file.judged_ms)) {
+                self.forget_file(*slot);
+                moved.push((file, slot.until_ms()));
+            }
+        }
+        for (mut file, mut until_ms) in moved {
+            by.redate_with(&mut file.judged_ms, Some(&mut until_ms));
+            self.remember(&file, until_ms);
+        }
+        for (key, row) in self.series.clone().iter().filter(|(_, row)| by.covers(row.changed_ms)) {
+            let mut row = row.clone();
+            by.redate(&mut row.changed_ms);
+            by.prolong(&mut row.until_ms);
+            self.put_series(key.clone(), row);
+        }
+        self.recent_lengths.change_all(|row| row.redate(by));
+        self.recent_prefixes.change_all(|row| row.redate(by));
+        self.imported.change_all(|row| row.redate(by));
+    }
 }
 
 /// A time for the reason of a hold.

@@ -48,6 +48,27 @@ impl HashedFile {
 }
 
 impl RecentPrefixes {
+    /// The prefixes of these files; `None` if there are none.
+    pub(super) fn only(&self, is_meant: impl Fn(TransferId) -> bool) -> Option<Self> {
+        let files: Vec<_> = self.files.iter().filter(|file| is_meant(file.transfer)).cloned().collect();
+        (!files.is_empty()).then_some(Self { files })
+    }
+
+    /// Adds the files of an old site. Returns each later file that overlaps one of them, with that one.
+    pub(super) fn merge(&mut self, late: &Self) -> Vec<(TransferId, TransferId)> {
+        let mut twins = Vec::new();
+        for file in late.files.iter().take(FILES_MAX) {
+            if !self.files.contains(file) && (1..=PREFIXES_MAX).contains(&file.prefixes.len()) {
+                let later = self.files.iter().filter(|own| own.transfer > file.transfer && own.overlaps(file));
+                twins.extend(later.map(|own| (own.transfer, file.transfer)));
+                self.files.push(file.clone());
+            }
+        }
+        self.files.sort_by_key(|file| file.judged_ms);
+        self.files.drain(..self.files.len().saturating_sub(FILES_MAX));
+        twins
+    }
+
     pub(super) fn redate(&mut self, by: Correction) {
         for file in &mut self.files {
             by.redate_with(&mut file.judged_ms, Some(&mut file.until_ms));

@@ -142,6 +142,12 @@ impl Guards {
         })
     }
 
+    /// The period of the file that is remembered for longest.
+    pub(crate) fn longest_period_ms(&self) -> Option<u64> {
+        let (slot, row) = self.files.last()?;
+        Some(slot.until_ms().saturating_sub(RememberedFile::unpack(row)?.judged_ms))
+    }
+
     fn slots_of(&self, fingerprint: Fingerprint) -> impl DoubleEndedIterator<Item = Slot> {
         self.by_fingerprint.range((fingerprint, Slot(0))..=(fingerprint, Slot(u64::MAX))).map(|((_, slot), ())| *slot)
     }

@@ -37,6 +37,7 @@ pub(crate) use amendments::{Amendment, amend, amend_later, apply_amendments, rec
 pub use command::HistoryCommand;
 pub use erasure::{ErasureStage, RecordErasure, can_advance_erasures, is_erasure_finished, may_lack_erased_downloads};
 pub use record::{As2Detail, As2Record, Record, Stream};
+pub(crate) use recording::give_up_segment;
 pub use recording::{NewSegment, SegmentChange, SegmentFinding, SegmentStep, WRITTEN_MAX};
 pub(crate) use retention::expire;
 pub(crate) use retention::may_recall;

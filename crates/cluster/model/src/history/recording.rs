@@ -182,3 +182,12 @@ pub(super) fn discard_segment(state: &mut State, contents: BlobId) -> Result<Out
     encryption::release_now(state, contents);
     Ok(Outcome::Done)
 }
+
+/// Gives up a segment, or a staged blob, whose contents are lost.
+pub(crate) fn give_up_segment(state: &mut State, contents: BlobId) -> Result<Outcome, Rejection> {
+    if state.history.staged.remove(&contents).is_none() {
+        return discard_segment(state, contents);
+    }
+    state.contents.release(contents);
+    Ok(Outcome::Done)
+}

@@ -120,6 +120,7 @@ impl HandOver {
             C::Members(ChangeReserve { .. }) | C::Attributed { .. } => true,
             // The nodes keep running, and may restart.
             C::Tick { .. }
+            | C::SetClockDoubt { .. }
             | C::Members(NodeStarted(_) | NodeLost { .. })
             | C::Trust(ReportCertificates { .. } | SecretAdopted { .. })
             | C::Contents(ReplicaAdded { .. } | ReplicaLost { .. } | ContentsWritten { .. })

@@ -242,7 +242,7 @@ pub(super) fn let_event_wait(state: &mut State, id: EventId, reason: &str, delay
 }
 
 /// Handles a permanent failure: the route's failure steps run once, and then the event becomes a dead letter.
-fn give_up(state: &mut State, id: EventId, reason: &str) {
+pub(super) fn give_up(state: &mut State, id: EventId, reason: &str) {
     if let Some(event) = state.queue.events.get(&id).filter(|event| state.runs.is_delivery_in_doubt(event)) {
         let file = as2::name_delivery_in_doubt(state, event);
         let reason = format!("{file} may have been delivered, and the site cannot be asked: {reason}");

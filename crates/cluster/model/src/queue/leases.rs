@@ -340,6 +340,9 @@ pub(crate) fn take_result(state: &mut State, node: NodeId, result: &WorkResult) 
     record_reports(state, &event, (node, result.worker), &reports);
     runs::drop_results(state, result.event);
     if result.end == WorkEnd::Done && state.runs.hold(result.event).is_none() {
+        if state.runs.run_failure(event.id).is_some() {
+            gate::end_calls(state, &event, u32::MAX, &result.end);
+        }
         return match runs::end_failure_branch(state, result.event) {
             Some(_) if runs::await_failed_deliveries(state, result.event) => {}
             Some(reason) => bury_event(state, result.event, &reason),
@@ -348,9 +351,7 @@ pub(crate) fn take_result(state: &mut State, node: NodeId, result: &WorkResult) 
     }
     let succeeded = |step: &&StepReport| matches!(step.result, StepResult::Succeeded { .. });
     let reached = result.steps.iter().filter(succeeded).map(|step| step.step + 1).max();
-    if state.runs.run_failure(event.id).is_none() {
-        gate::end_calls(state, &event, event.next_step.max(reached.unwrap_or(0)), &result.end);
-    }
+    gate::end_calls(state, &event, event.next_step.max(reached.unwrap_or(0)), &result.end);
     state.queue.set_event_state(result.event, |row| {
         row.next_step = row.next_step.max(reached.unwrap_or(0));
         if row.data().is_some() && !reports.is_empty() {
@@ -369,10 +370,7 @@ pub(crate) fn take_result(state: &mut State, node: NodeId, result: &WorkResult) 
         }
         WorkEnd::OutcomeUnknown { step, reason } => mark_outcome_unknown(state, result.event, *step, reason),
         WorkEnd::Waiting { reason, delay_ms } => let_event_wait(state, result.event, reason, *delay_ms),
-        WorkEnd::Returned => {
-            let since_ms = state.header.clock_ms;
-            state.queue.set_event_state(result.event, |row| row.state = EventState::Ready { since_ms });
-        }
+        WorkEnd::Returned => super::interruptions::return_event(state, result),
     }
 }
 

@@ -8,7 +8,7 @@
 //! | `lane` | lanes |
 //! | `publish`, `deduplication`, `journal` | new events, their idempotency keys, and the journal |
 //! | `work`, `leases`, `timers` | work on events: granting, renewing and ending leases |
-//! | `ends`, `delay` | completed, failed and lost work |
+//! | `ends`, `delay`, `interruptions` | completed, failed, lost and interrupted work |
 //! | `operations`, `resubmission` | operator actions on events and lanes; running a file's route again |
 //! | `mail` | events that send the cluster's own mail |
 //! | `event_data` | moving the data of events to another key |
@@ -21,6 +21,7 @@ mod ends;
 mod event;
 mod event_data;
 mod index;
+mod interruptions;
 mod journal;
 mod lane;
 mod leases;

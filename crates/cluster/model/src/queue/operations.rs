@@ -160,6 +160,7 @@ pub(crate) fn revive_event(state: &mut State, event: &EventRecord, next_step: u3
     gate::forget_places(state, event.id);
     if let Some(route) = route {
         transfers::note_replaced_steps(state, event, &route.steps);
+        crate::recovery::doubt_other_steps(state, event, route);
         if state.runs.files().contains(&event.id) {
             files::quarantine_unscanned(state, event);
         }
@@ -175,6 +176,7 @@ pub(crate) fn revive_event(state: &mut State, event: &EventRecord, next_step: u3
         row.next_step = next_step;
         row.failures = 0;
         row.lost_leases = 0;
+        row.set_interruptions(0);
         row.forget_site_wait();
         row.state = EventState::Ready { since_ms };
     });

@@ -10,7 +10,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::routes::{self, RouteInput};
 use crate::state::State;
 use crate::tracking::{self, TransferChange};
-use crate::transfers::{self, MarkChange, Transfer, TransferNote, TransferState};
+use crate::transfers::{self, MarkChange, Transfer, TransferNote, TransferState, Undelivered};
 use crate::{
     ContentsGone, NoRoute, NoSuchMember, NoSuchTransfer, NotRouted, WrongEventState, gate, history, holds, legacy,
     partners,
@@ -59,8 +59,9 @@ pub(super) fn resubmit_transfer(
     }
     // A row from the archive gets its failure back only in the log.
     let has_failed = gate::is_active(state) && state.transfers.get(&id).is_some_and(|row| row.state.is_failure());
-    let was_processed =
-        row.state == TransferState::Processed && !has_failed && row.mark().is_none() && former.is_none();
+    // The route of a stopped link has made all of its deliveries.
+    let is_delivered = matches!(row.mark(), None | Some(Undelivered::LinkSuspended | Undelivered::LinkWithdrawn));
+    let was_processed = row.state == TransferState::Processed && !has_failed && is_delivered && former.is_none();
     let may_be_held = gate::is_active(state) || route.steps.iter().any(|step| matches!(step.kind(), "guard" | "hold"));
     let file = FileSubject { path: row.path, blob: row.blob, length: row.length, sha256: row.sha256, transfer: id };
     gate::note_resubmission(state, id, &route);

@@ -44,7 +44,8 @@ pub enum WorkEnd {
     Failed { reason: String, retryable: bool },
     /// A step that is unsafe to repeat may or may not have happened.
     OutcomeUnknown { step: u32, reason: String },
-    /// The worker returned the event untouched, because of a shutdown or because the worker was retired. No failure is counted.
+    /// The worker returned the event, for example because of a shutdown. No failure is counted. If the last report is a failure, that
+    /// step was interrupted.
     Returned,
     /// A step could not run because of a local problem, such as a disk failure, a missing copy or no quorum. It is retried after
     /// `EventQueue.internalRetryDelayInterval`.

@@ -6,13 +6,13 @@
 use std::fmt;
 use std::str::FromStr;
 
+use super::copied_disks::copied_disks;
+use super::notes::append_restore_note;
 use crate::ids::EventId;
-use crate::queue::{EventRecord, StepReport};
-use crate::routes::{ActionKind, Step};
+use crate::parameter_names;
 use crate::state::State;
-use crate::{parameter_names, parameters};
 
-/// After a restore, ids continue from a multiple of this, so that users can distinguish them from earlier ids.
+/// After a restore, ids continue beyond a multiple of this, so that users can distinguish them from earlier ids.
 pub const ROUND_IDS: u64 = 10_000_000_000;
 
 /// A restored cluster assigns no id from `last` up to this one, so these ids stay those of the original cluster.
@@ -23,6 +23,7 @@ pub(crate) fn end_of_skipped_ids(last: u64) -> u64 {
 /// A cluster that was the source of a backup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FormerCluster {
+    /// Its [`lineage`].
     pub id: u128,
     /// The newest event in the backup.
     pub last_event: EventId,
@@ -75,37 +76,16 @@ pub(super) fn former_clusters(state: &State) -> impl Iterator<Item = FormerClust
     text.split_whitespace().filter_map(|one| one.parse().ok())
 }
 
-/// Whether the original cluster may have run this step after the backup was taken, and the step is unsafe to repeat. This no longer
-/// applies once the step has a report from this cluster, because an operator has then been asked.
-pub fn may_have_happened_before(state: &State, event: &EventRecord, step: u32) -> bool {
-    let Some(former) = former_cluster_of(state, event.id).filter(|former| former.holds_steps) else { return false };
-    let transfer = event.file().and_then(|file| state.transfers.get(&file.transfer));
-    let reports = transfer.map_or_else(|| event.steps(), |transfer| &transfer.steps);
-    let is_from_here = |report: &StepReport| report.step == step && report.started_ms > former.left_ms;
-    !reports.iter().any(is_from_here)
+/// The latest cluster that may have worked on the event unseen.
+pub(super) fn doubting_cluster_of(state: &State, event: EventId) -> Option<FormerCluster> {
+    former_clusters(state).filter(|one| one.holds_steps && event <= one.last_event).last()
 }
 
-/// Whether an operator must make a decision before this step of the event runs.
-pub fn waits_after_restore(state: &State, event: &EventRecord, index: u32) -> bool {
-    // The operator is asked about each of the deliveries instead.
-    if state.runs.has_started_deliveries(event.id, index) {
-        return false;
-    }
-    if let Some(steps) = state.recovery.late.doubts.get(&event.id) {
-        return steps.contains(&index);
-    }
-    // The delivery records are only as recent as the backup.
-    let is_unsafe = |step: &Step| !step.is_idempotent() || matches!(step, Step::Action { kind: ActionKind::Send, .. });
-    event.route.steps.get(index as usize).is_some_and(is_unsafe) && may_have_happened_before(state, event, index)
+/// The id under which other systems get new records and idempotency keys: that of the cluster, unless it has started from copied disks.
+pub fn lineage(state: &State) -> u128 {
+    copied_disks(state).map_or(state.header.cluster.id, |copies| copies.lineage)
 }
 
 pub(super) fn note_former_cluster(state: &mut State, former: &FormerCluster) {
     append_restore_note(state, parameter_names::FORMER_CLUSTERS, &former.to_string());
-}
-
-/// Appends a word to a parameter outside the catalogue.
-pub(super) fn append_restore_note(state: &mut State, name: &str, note: &str) {
-    let earlier = state.parameters.effective(name, None).map(|row| row.value.clone()).unwrap_or_default();
-    let value = format!("{earlier} {note}").trim_start().to_owned();
-    parameters::set_without_history(state, name, value, "restore", state.header.clock_ms);
 }

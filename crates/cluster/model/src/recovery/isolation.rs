@@ -3,7 +3,7 @@
 //! The copy has the addresses and secrets of a cluster that may still be running. The isolation flag is a parameter outside the catalogue,
 //! so it survives restarts and reaches nodes that join. Code that creates a client for another system calls [`check_contact`] first.
 
-use super::former_cluster::append_restore_note;
+use super::notes::append_restore_note;
 use crate::command::Command;
 use crate::state::State;
 use crate::{ParameterChange, parameter_names};
@@ -16,6 +16,11 @@ pub struct Isolated;
 impl State {
     pub fn is_isolated(&self) -> bool {
         isolated_since_ms(self).is_some()
+    }
+
+    /// Whether files and records stay although their periods have ended.
+    pub fn keeps_expired_data(&self) -> bool {
+        self.is_isolated() && self.formats().has(crate::formats::Feature::SafeRecovery)
     }
 }
 

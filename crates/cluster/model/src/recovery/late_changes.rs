@@ -69,7 +69,7 @@ pub(crate) fn expire_staged_contents(state: &mut State) {
         .for_each(|contents| unstage(state, contents));
 }
 
-fn unstage(state: &mut State, contents: BlobId) {
+pub(crate) fn unstage(state: &mut State, contents: BlobId) {
     if state.recovery.late.staged.remove(&contents).is_some() {
         contents::release_content(state, contents);
     }

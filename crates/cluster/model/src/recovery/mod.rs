@@ -1,46 +1,67 @@
-//! A cluster that was restored from a backup, or promoted from a reserve.
+//! The ways in which a cluster continues from a past state. See `docs/design/recovery.md`.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `command`, `rejection` | the commands, and why they are rejected |
-//! | `restored`, `restore_point`, `isolation` | restoring a backup |
+//! | `routine`, `answers`, `report` | the routine of all ways, the answer of each subject, and the report |
+//! | `pending_steps`, `lost_period`, `numbers` | the steps, files and numbers that are in doubt afterwards |
+//! | `restored`, `isolation`, `copied_disks` | restoring a backup, or copies of the nodes' folders |
 //! | `promoted`, `promotion` | promoting a reserve |
-//! | `former_cluster` | the clusters that this one descends from |
+//! | `former_cluster`, `restore_point`, `notes` | the clusters that this one descends from |
 //! | `late_files` | comparing an old site with its promoted reserve |
 //! | `late_changes`, `late_runs` | restoring the changes that the reserve lacks |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
+mod answers;
 mod command;
+mod copied_disks;
 mod former_cluster;
 mod isolation;
 mod late_changes;
 mod late_files;
 mod late_runs;
+mod lost_period;
+mod notes;
+mod numbers;
+mod pending_steps;
 mod promoted;
 mod promotion;
 mod rejection;
+mod report;
 mod restore_point;
 mod restored;
+mod routine;
 pub(crate) mod snapshot;
 
 pub use command::RecoveryCommand;
-pub use former_cluster::{FormerCluster, ROUND_IDS, former_cluster_of, may_have_happened_before, waits_after_restore};
+pub use copied_disks::{SkippedCounter, copies_term};
+pub use former_cluster::{FormerCluster, ROUND_IDS, former_cluster_of, lineage};
 pub use isolation::{Isolated, check_contact, end_of_isolation, isolated_since_ms};
+pub use late_changes::RESTORE_KIND;
 pub(crate) use late_changes::expire_staged_contents;
-pub use late_changes::{RESTORE_KIND, site_replaced_by_force};
+pub(crate) use late_changes::unstage;
 pub use late_files::{
     LATE_CHANGES_MAX, LateChange, LateChanges, LateDelivery, LateDeliveryState, LateItem, LateKey, LatePlan,
-    LateRecord, LateRemark, LateTables, LateVerdict, OldSiteState, StageLateContents,
+    LateRecord, LateRemark, LateTables, LateVerdict, OldSiteState, Parting, StageLateContents,
 };
 pub(crate) use late_files::{LateRun, LateTransfer};
+pub use lost_period::{GuardsDoubt, guards_doubt, trust_guards};
+pub(crate) use lost_period::{LostPeriod, lost_memory, lost_period};
+pub(crate) use numbers::start_of_new_counter;
+pub use numbers::{choose_counter_gap, highest_counter, usual_counter_gap};
+pub use pending_steps::waits_after_restore;
+pub(crate) use pending_steps::{doubt_other_steps, is_unsafe_to_repeat};
 pub use promoted::NewMainSite;
 pub use promotion::{
     OldNode, Promotion, PromotionNotice, cluster_of_object, end_of_notices, is_only_successor_since,
-    objects_shared_until_ms, old_nodes, promotion_from, promotion_notices, promotions, reason_for_holding,
+    objects_shared_until_ms, old_nodes, promotion_at, promotion_from, promotion_notices, promotions,
+    reason_for_holding,
 };
 pub use rejection::RecoveryRejection;
+pub use report::{Consequence, Effect, RecoveryReport, Way, latest_report};
 pub use restore_point::{RestorePoint, lost_periods, restore_points};
 pub use restored::NewHome;
+pub use routine::{Waivers, report_after_late_files};
 
 /// The record of a restore of late files.
 #[derive(Clone, Default)]

@@ -5,19 +5,18 @@
 
 use std::collections::BTreeSet;
 
-use super::former_cluster::{FormerCluster, append_restore_note, note_former_cluster};
+use super::notes::append_restore_note;
 use super::promotion::{OldNode, Promotion, PromotionNotice, old_nodes, promotion_notices, write_list};
-use super::restore_point::note_restore_point;
-use super::restored::{forget_outdated_rows, hold_pending_work, leave_behind};
-use crate::audit::Origin;
-use crate::command::{Command, EncodedCommand};
-use crate::ids::{BlobId, EventId, NodeId};
+use super::report::{Effect, Way, latest_report};
+use super::restored::leave_behind;
+use super::routine::{Gap, Waivers, audit_recovery, continue_from_the_past};
+use crate::ids::{BlobId, NodeId};
 use crate::members::{self, Member};
 use crate::outcome::Rejection;
 use crate::state::State;
-use crate::table::Table;
+
 use crate::trust::Authority;
-use crate::{RecordOperation, encryption, parameter_names};
+use crate::{encryption, parameter_names};
 
 /// Describes the promotion of a reserve node.
 #[derive(Clone, Debug)]
@@ -31,6 +30,7 @@ pub struct NewMainSite {
     pub operator: String,
     /// The losses, for the audit log.
     pub summary: String,
+    pub waivers: Waivers,
 }
 
 impl State {
@@ -40,33 +40,21 @@ impl State {
         let Promotion { node, is_forced, promoted_ms: now_ms, .. } = *promotion;
         self.members.check_member(node)?;
         let cluster_id = u128::from_str_radix(&promotion.cluster, 16).map_err(|_| Rejection::ConditionFailed)?;
-        let former = FormerCluster {
-            id: self.header.cluster.id,
-            last_event: EventId(self.header.last_event),
-            left_ms: self.header.clock_ms,
-            holds_steps: is_forced,
-        };
+        let way = if is_forced { Way::ForcedPromotion } else { Way::PlannedSwitch };
+
         self.members.forget_reserves();
-        note_restore_point(self, now_ms);
-        keep_only(self, node, now_ms);
-        self.members.revoke_join_tokens();
-        if is_forced {
-            forget_outdated_rows(self);
-            self.recovery.late.restored = Table::default();
-        }
-        self.header.skip_ids(now_ms);
-        self.header.cluster.id = cluster_id;
-        note_former_cluster(self, &former);
-        let notices = [promotion_notices(self), vec![site.notice.clone()]].concat();
-        write_list(self, parameter_names::PROMOTIONS, &notices);
-        let old_nodes = [old_nodes(self), site.old_nodes.clone()].concat();
-        write_list(self, parameter_names::OLD_NODES, &old_nodes);
-        self.contents.take_over(node, is_forced);
+        continue_from_the_past(self, &Gap { way, waivers: site.waivers, now_ms }, |state| {
+            keep_only(state, node, now_ms);
+            state.header.cluster.id = cluster_id;
+            let notices = [promotion_notices(state), vec![site.notice.clone()]].concat();
+            write_list(state, parameter_names::PROMOTIONS, &notices);
+            let old_nodes = [old_nodes(state), site.old_nodes.clone()].concat();
+            write_list(state, parameter_names::OLD_NODES, &old_nodes);
+            state.contents.take_over(node, is_forced);
+            Ok(node)
+        })?;
+
         self.give_up_contents(&site.absent);
-        self.apply(&Command::Tick { now_ms })?;
-        if is_forced {
-            hold_pending_work(self, node, former.left_ms);
-        }
         encryption::settle_erasure(self);
         audit_promotion(self, site)
     }
@@ -77,9 +65,14 @@ impl State {
         for blob in absent {
             self.contents.change_holders(*blob, Vec::clear);
         }
-        let lost = absent.iter().filter(|blob| !self.contents.objects().contains(blob)).count();
+        let is_lost = |blob: &&BlobId| self.contents.has_contents(**blob) && !self.contents.objects().contains(blob);
+        let lost = absent.iter().filter(is_lost).count();
         if lost > 0 {
             append_restore_note(self, parameter_names::LOST_CONTENTS, &lost.to_string());
+            if let Some(mut report) = latest_report(self) {
+                report.add(Effect::Lost, "contents", lost, "contents of files", "flotilla file list --unavailable");
+                report.store(self);
+            }
         }
     }
 }
@@ -92,7 +85,7 @@ fn keep_only(state: &mut State, node: NodeId, now_ms: u64) {
         own.filter_map(|(_, record)| state.trust.authorities().get(record.authority.as_ref()?).cloned()).collect();
     let others: Vec<Member> = state.members.values().filter(|member| member.id != node).cloned().collect();
     for member in &others {
-        leave_behind(state, member, "the step had begun when the reserve last heard from the old site");
+        leave_behind(state, member);
     }
     state.trust.keep_trusting(issuers);
     members::make_only_server(state, node, now_ms);
@@ -101,17 +94,7 @@ fn keep_only(state: &mut State, node: NodeId, now_ms: u64) {
 fn audit_promotion(state: &mut State, site: &NewMainSite) -> Result<(), Rejection> {
     let promotion = &site.notice.promotion;
     let operation = if promotion.is_forced { "reserve.promote-forced" } else { "reserve.promote" };
-    let noted = Command::Audit(RecordOperation {
-        operation: operation.to_owned(),
-        subject: state.members.get(&promotion.node).map(|member| member.name.clone()).unwrap_or_default(),
-        before: Some(format!("cluster {}", promotion.former_cluster)),
-        after: Some(format!("cluster {}; {}", promotion.cluster, site.summary)),
-    });
-    let attributed = Command::Attributed {
-        origin: Origin { who: site.operator.clone(), remote: String::new() },
-        credential: "folder".to_owned(),
-        command: EncodedCommand::new(&noted),
-        now_ms: promotion.promoted_ms,
-    };
-    state.apply(&attributed).map(drop)
+    let before = format!("cluster {}", promotion.former_cluster);
+    let after = format!("cluster {}; {}", promotion.cluster, site.summary);
+    audit_recovery(state, (&site.operator, "folder"), (operation, promotion.node), [Some(before), Some(after)])
 }

@@ -5,8 +5,9 @@
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::former_cluster::{FormerCluster, former_cluster_of};
-use super::restore_point::restore_points;
+use super::former_cluster::{FormerCluster, doubting_cluster_of, former_cluster_of};
+use super::notes::read_note;
+use super::restore_point::{RestorePoint, restore_points};
 use crate::command::Command;
 use crate::ids::{BlobId, EventId, NodeId, TransferId};
 use crate::state::State;
@@ -78,7 +79,18 @@ pub fn promotions(state: &State) -> Vec<Promotion> {
 /// because no earlier cluster may continue to use it.
 pub fn is_only_successor_since(state: &State, since_ms: u64) -> bool {
     let mut later = restore_points(state).into_iter().filter(|point| since_ms <= point.restored_ms);
-    later.all(|point| promotion_from(state, point.cluster).is_some())
+    later.all(|point| point.is_in_place || promotion_at(state, &point).is_some())
+}
+
+/// The promotion that has made this restore point. After a start from copied disks, the point does not have the cluster's id.
+pub fn promotion_at(state: &State, point: &RestorePoint) -> Option<Promotion> {
+    let by_time = || promotions(state).into_iter().find(|one| one.promoted_ms == point.restored_ms);
+    let follows_copies = restore_points(state).windows(2).any(|pair| pair[0].is_in_place && pair[1] == *point);
+    match (point.is_in_place, follows_copies) {
+        (true, _) => None,
+        (false, true) => by_time(),
+        (false, false) => promotion_from(state, point.cluster),
+    }
 }
 
 /// The promotion that replaced the cluster with this id.
@@ -129,17 +141,24 @@ pub fn objects_shared_until_ms(state: &State) -> Option<u64> {
 
 /// The reason given when a step of this event waits for an operator after a restore or a forced promotion.
 pub fn reason_for_holding(state: &State, event: EventId) -> &'static str {
-    match former_cluster_of(state, event).and_then(|former| promotion_from(state, former.id)) {
-        Some(_) => "the reserve was promoted by force: the old site may have carried out the step",
+    let former = doubting_cluster_of(state, event).or_else(|| former_cluster_of(state, event));
+    let point = restore_points(state).into_iter().find(|point| former.is_some_and(|one| one.id == point.cluster));
+    match point {
+        Some(point) if point.is_in_place => {
+            "the cluster has started from copied disks: the step may have been carried out after they were copied"
+        }
+        Some(point) if promotion_at(state, &point).is_some() => {
+            "the reserve was promoted by force: the old site may have carried out the step"
+        }
         None if state.recovery.late.doubts.contains(&event) => {
             "the old site had this file too, and may have carried out the step before the reserve was promoted"
         }
-        None => FormerCluster::DOUBT,
+        _ => FormerCluster::DOUBT,
     }
 }
 
 fn read_list<T: DeserializeOwned>(state: &State, name: &str) -> Vec<T> {
-    state.parameters.effective(name, None).and_then(|row| serde_json::from_str(&row.value).ok()).unwrap_or_default()
+    read_note(state, name).unwrap_or_default()
 }
 
 /// Replaces a list. This may only be called before the new cluster has a log.

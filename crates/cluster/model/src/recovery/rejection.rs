@@ -7,7 +7,10 @@ use crate::EventId;
 /// A rejection that concerns the restore of late files.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum RecoveryRejection {
-    #[error("the last forced promotion of this cluster did not replace that site: name the folders of its old site")]
+    #[error(
+        "this cluster has no record of continuing from these folders, or a later recovery has replaced it: name the folders of its \
+         old site, or save the files with --all --export"
+    )]
     NotTheOldSite,
     #[error("its run, event {event}, was not restored")]
     LateRunMissing { event: EventId },

@@ -5,7 +5,10 @@
 
 use std::fmt;
 
-use super::former_cluster::{append_restore_note, former_clusters};
+use super::former_cluster::{former_clusters, lineage};
+use super::notes::append_restore_note;
+use super::report::Way;
+use super::routine::Gap;
 use crate::audit::AuditId;
 use crate::ids::TransferId;
 use crate::parameter_names;
@@ -14,7 +17,7 @@ use crate::state::State;
 /// The positions of a cluster's newest records in the backup that was restored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RestorePoint {
-    /// The id of the original cluster.
+    /// The [`lineage`] of the original cluster.
     pub cluster: u128,
     pub feed_position: u64,
     pub last_transfer: TransferId,
@@ -22,17 +25,25 @@ pub struct RestorePoint {
     pub last_audit: AuditId,
     /// The time of the restore; never earlier than any record in the backup.
     pub restored_ms: u64,
+    /// The cluster has started from copied disks, and kept its id and its keys.
+    pub is_in_place: bool,
 }
 
 impl fmt::Display for RestorePoint {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { cluster, feed_position, last_transfer, last_activity, last_audit, restored_ms } = self;
+        let Self { cluster, feed_position, last_transfer, last_activity, last_audit, restored_ms, is_in_place } = self;
+        let place = if *is_in_place { "/1" } else { "" };
         let (transfer, audit) = (last_transfer.0, last_audit.0);
-        write!(formatter, "{cluster:032x}/{feed_position}/{transfer}/{last_activity}/{audit}/{restored_ms}")
+        write!(formatter, "{cluster:032x}/{feed_position}/{transfer}/{last_activity}/{audit}/{restored_ms}{place}")
     }
 }
 
 impl RestorePoint {
+    /// Whether the original cluster, or an earlier one, has received this transfer. Late files keep the ids that were skipped for them.
+    pub fn has_assigned(&self, transfer: TransferId) -> bool {
+        transfer.0 <= super::former_cluster::end_of_skipped_ids(self.last_transfer.0)
+    }
+
     /// Ignores extra parts, which a later release may add.
     fn parse(text: &str) -> Option<Self> {
         let mut parts = text.split('/');
@@ -45,6 +56,7 @@ impl RestorePoint {
             last_activity: number()?,
             last_audit: AuditId(number()?),
             restored_ms: number()?,
+            is_in_place: number() == Some(1),
         })
     }
 }
@@ -64,14 +76,15 @@ pub fn lost_periods(state: &State) -> Vec<(u64, u64)> {
 }
 
 /// Call this before a restore writes its first record.
-pub(super) fn note_restore_point(state: &mut State, now_ms: u64) {
+pub(super) fn note_restore_point(state: &mut State, gap: &Gap) {
     let point = RestorePoint {
-        cluster: state.header.cluster.id,
+        cluster: lineage(state),
         feed_position: state.tracking.feed_position(),
         last_transfer: TransferId(state.header.last_transfer),
         last_activity: state.tracking.activity().last().map_or(0, |(number, _)| *number),
         last_audit: state.audit.last().map_or(AuditId(0), |(id, _)| *id),
-        restored_ms: now_ms.max(state.header.clock_ms),
+        restored_ms: gap.now_ms.max(state.header.clock_ms),
+        is_in_place: gap.way == Way::CopiedDisks,
     };
     append_restore_note(state, parameter_names::RESTORE_POINTS, &point.to_string());
 }

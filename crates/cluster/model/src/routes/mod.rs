@@ -93,6 +93,15 @@ impl Routes {
     }
 
     pub(crate) fn redate(&mut self, by: Correction) {
+        if by.is_forward() {
+            // A schedule that was created during the doubt has missed no firing.
+            self.schedules.change_all(|row| {
+                if row.last_run.is_none() {
+                    by.redate(&mut row.settled_ms);
+                }
+            });
+            self.shared_routes.change_all(|row| by.redate(&mut row.times_set_ms));
+        }
         // The firings between the two times are still to come, although runs were started for some of them.
         self.schedules.change_all(|row| row.settled_ms = row.settled_ms.min(by.to_ms));
         self.shared_routes.change_all(|row| row.times_set_ms = row.times_set_ms.min(by.to_ms));

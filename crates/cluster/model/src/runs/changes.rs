@@ -50,8 +50,8 @@ impl Runs {
     }
 
     /// Reserves values of a counter, and returns the first.
-    fn take_numbers(&mut self, key: (AccountName, String), count: u32) -> u64 {
-        let last = self.counters.get(&key).copied().unwrap_or(0);
+    fn take_numbers(&mut self, key: (AccountName, String), start: u64, count: u32) -> u64 {
+        let last = self.counters.get(&key).copied().unwrap_or(start);
         self.counters.insert(key, last + u64::from(count));
         last + 1
     }
@@ -211,7 +211,9 @@ fn apply_run_change(
             progress = note_progress(state, event, step, (*done, *is_in_doubt))
         }
         RunChange::TakeNumbers { pattern, count } if progress.first_number.is_none() => {
-            progress.first_number = Some(state.runs.take_numbers((event.account.clone(), pattern.clone()), *count));
+            let start = crate::recovery::start_of_new_counter(state, pattern);
+            progress.first_number =
+                Some(state.runs.take_numbers((event.account.clone(), pattern.clone()), start, *count));
         }
         RunChange::TakeNumbers { .. } => {}
         RunChange::Scanned { refused } => files::scanned(state, event, refused, naming)?,

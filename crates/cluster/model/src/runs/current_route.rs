@@ -68,6 +68,7 @@ pub(crate) fn retry_with_current_route(state: &mut State, event: &EventRecord) -
         let done = if is_same_step { progress.done } else { 0 };
         state.runs.set_progress(event.id, StepProgress { step: progress.step, done, ..StepProgress::default() });
     }
+    crate::recovery::doubt_other_steps(state, event, &route);
     state.queue.set_event_state(event.id, |row| row.set_route(&route));
     queue::revive_event(state, event, progress.step, None);
     Ok(())

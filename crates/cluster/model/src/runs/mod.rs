@@ -13,7 +13,7 @@
 //! | `branches`, `branch_operations` | steps with several destinations, and operator actions on them |
 //! | `delivery_events` | events that deliver files to one destination |
 //! | `work_area`, `work_area_changes` | files that exist only in a run |
-//! | `fetched` | files fetched from sites |
+//! | `fetched`, `fetched_file` | files fetched from sites |
 //! | `file_fault`, `lost_reports` | failures that a partner may learn of; steps that were never reported |
 //! | `current_route` | retries with the current route |
 //! | `test_runs` | runs in a private copy of the state, for tests of routes |
@@ -28,6 +28,7 @@ mod current_route;
 mod deliveries;
 mod delivery_events;
 mod fetched;
+mod fetched_file;
 mod file_fault;
 mod lost_reports;
 mod publishing;
@@ -60,6 +61,7 @@ pub use deliveries::{DELIVERIES_MAX, Deliveries, DeliveryState, SendFollowUp};
 pub(crate) use deliveries::{report_deliveries, resolve_deliveries};
 pub use delivery_events::DeliveryOrigin;
 pub(crate) use delivery_events::start_resend;
+pub use fetched_file::FetchedFile;
 pub use file_fault::{FileFault, file_fault};
 pub(crate) use lost_reports::record_spare_reports;
 pub(crate) use publishing::is_collected;
@@ -71,9 +73,7 @@ pub(crate) use reservations::{
 };
 pub(crate) use results::drop_results;
 pub(crate) use run::RouteRun;
-pub use run::{
-    DOWNLOADS_MAX, FetchedFile, Inputs, RUN_FILES_MAX, RemoteFate, RunChange, RunFailure, StepProgress, WorkFile,
-};
+pub use run::{DOWNLOADS_MAX, Inputs, RUN_FILES_MAX, RemoteFate, RunChange, RunFailure, StepProgress, WorkFile};
 pub use test_runs::TestSubject;
 pub use values::{NamedValues, RunValues};
 pub(crate) use work_area::RunPlacements;
@@ -137,6 +137,12 @@ impl Runs {
     /// The remote paths of the files that a `fetch` step is reading, one on each line.
     pub fn downloads(&self) -> &Table<EventId, String> {
         &self.downloads
+    }
+
+    pub(crate) fn end_cut_offs(&mut self, by: Correction) {
+        self.rows.change_all(|run| {
+            run.notes.change(|notes| notes.additions.change(|added| by.end_cut_offs(&mut added.cut_offs_ms)));
+        });
     }
 
     pub(crate) fn redate(&mut self, by: Correction) {

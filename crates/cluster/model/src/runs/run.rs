@@ -234,22 +234,6 @@ pub enum RemoteFate {
     Deleted,
 }
 
-/// A remote file that was fetched and may still be there.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct FetchedFile {
-    pub version: Sha256,
-    pub blob: BlobId,
-    pub fate: RemoteFate,
-    pub since_ms: u64,
-}
-
-impl FetchedFile {
-    /// Whether the file has been gone for a day. The next report that it is missing removes the row.
-    pub fn is_long_gone(&self, now_ms: u64) -> bool {
-        self.fate != RemoteFate::Present && self.since_ms + 86_400_000 <= now_ms
-    }
-}
-
 impl Runs {
     /// The files that the next step of an event works on.
     pub fn work_files(&self, event: &EventRecord) -> Vec<WorkFile> {

@@ -3,8 +3,9 @@
 use std::ops::Range;
 
 use super::Transfers;
-use super::report::{Month, MonthlyFigures, ReportRow, Volume, report_start};
+use super::report::{Month, MonthlyFigures, ReportRow, Volume, merged, report_start};
 use super::transfer::{Protocol, Transfer};
+use crate::apply::Correction;
 use crate::files::{self, EMPTY_FILE_DELAY_MS, FileRecord};
 use crate::ids::TransferId;
 use crate::names::AccountName;
@@ -41,6 +42,34 @@ impl Transfers {
                 change(&mut row.figures);
             }
         });
+    }
+
+    /// Moves the figures that follow a transfer's state to the month of its new date, in which later changes look for them.
+    pub(super) fn move_figures(&mut self, by: Correction) {
+        for transfer in self.rows.clone().values().filter(|row| by.covers(row.stored_ms)) {
+            let key_at = |at_ms| (Month::containing(at_ms), transfer.account.clone());
+            if self.report_rows.get(&key_at(transfer.stored_ms)).is_none_or(|row| row.first_transfer > transfer.id) {
+                continue;
+            }
+            let volume = Volume::of_file(transfer.length);
+            let count = |figures: &mut MonthlyFigures, change: fn(Volume, Volume) -> Volume| {
+                if transfer.standing().state.is_failure() {
+                    figures.failed = change(figures.failed, volume);
+                }
+                if let Some(kind) = transfer.marked_as() {
+                    let sum = figures.volume_of(kind);
+                    *sum = change(*sum, volume);
+                }
+            };
+            self.count_for_transfer(transfer.id, |figures| count(figures, Volume::minus));
+            let mut stored_ms = transfer.stored_ms;
+            by.redate(&mut stored_ms);
+            let key = key_at(stored_ms);
+            let mut moved = ReportRow { first_transfer: transfer.id, figures: MonthlyFigures::default() };
+            count(&mut moved.figures, Volume::plus);
+            let sum = self.report_rows.get(&key).map_or(moved, |other| merged(&moved, other));
+            self.report_rows.insert(key, sum);
+        }
     }
 
     /// Drops up to `most` rows that exceed the limit, oldest month first.

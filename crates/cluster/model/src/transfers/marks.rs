@@ -54,6 +54,11 @@ pub(crate) enum MarkChange {
         contents: BlobId,
         next: TransferId,
     },
+    /// Leaves any other mark than `from` as it is.
+    Replace {
+        from: Option<Undelivered>,
+        to: Option<Undelivered>,
+    },
 }
 
 impl MarkChange {
@@ -86,7 +91,8 @@ impl MarkChange {
                 state.transfers.mark_transfer(id, Some(Undelivered::ContinuedBy(next)));
                 track_if_changed(state, id, before);
             }
-            Self::Selected(_) | Self::NewSteps { .. } | Self::Continued { .. } => {}
+            Self::Replace { from, to } if row.mark() == from.as_ref() => state.transfers.mark_transfer(id, to),
+            Self::Selected(_) | Self::NewSteps { .. } | Self::Replace { .. } | Self::Continued { .. } => {}
         }
     }
 }

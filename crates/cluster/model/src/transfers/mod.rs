@@ -135,6 +135,9 @@ impl Transfers {
     }
 
     pub(crate) fn redate(&mut self, by: Correction) {
+        if by.is_forward() {
+            self.move_figures(by);
+        }
         self.rows.change_all(|row| by.redate_transfer(row));
         self.recent_uploads.change_all(|row| by.redate(&mut row.stored_ms));
         self.report_starts.change_all(|row| by.redate(&mut row.since_ms));

@@ -177,8 +177,7 @@ pub fn restore_gaps_ms(state: &State) -> Vec<(u64, u64)> {
     let former: Vec<FormerCluster> = text.split_whitespace().filter_map(|one| one.parse().ok()).collect();
     let left_ms = |cluster: u128| former.iter().find(|one| one.id == cluster).map(|one| one.left_ms);
     // Nothing happens during a planned switch to the reserve.
-    let is_gap =
-        |point: &crate::RestorePoint| recovery::promotion_from(state, point.cluster).is_none_or(|one| one.is_forced);
+    let is_gap = |point: &crate::RestorePoint| recovery::promotion_at(state, point).is_none_or(|one| one.is_forced);
     let points = recovery::restore_points(state).into_iter().filter(is_gap);
     points.filter_map(|point| Some((left_ms(point.cluster)?, point.restored_ms))).collect()
 }

@@ -82,6 +82,12 @@ pub(crate) enum Undelivered {
     Gone,
     /// A scheduled run has ended over another of its files. The file may have had a route already, so a new name starts none.
     AwaitsNextRun,
+    /// A recovery has stopped a link to the file, and no download is recorded.
+    LinkSuspended,
+    /// That link was not renewed.
+    LinkWithdrawn,
+    /// The contents were lost before the recipient of a link had downloaded them.
+    LinkedFileLost,
 }
 
 /// Why a file is not delivered, as shown to users. Partners may read the reason, so it names no site, route or other account.
@@ -100,6 +106,9 @@ impl Undelivered {
             | Self::NothingLeft
             | Self::ConditionsNotMet
             | Self::Outdated
+            | Self::LinkSuspended
+            | Self::LinkWithdrawn
+            | Self::LinkedFileLost
             | Self::Replaced
             | Self::Gone => Some(UndeliveredKind::DeliverySkipped),
             Self::AwaitsRun { .. } | Self::AwaitsNextRun | Self::ContinuedBy(_) => None,
@@ -116,6 +125,13 @@ impl Undelivered {
             Self::NothingLeft => "a step has found nothing to deliver in the file, as in an empty archive".to_owned(),
             Self::Replaced => "the file was withdrawn in favour of a later copy".to_owned(),
             Self::Gone => "the file was overwritten or deleted before a schedule took it".to_owned(),
+            Self::LinkSuspended => "a recovery has suspended a link to the file, with no download on record; \
+                an administrator can renew the link, and other deliveries are not affected"
+                .to_owned(),
+            Self::LinkWithdrawn => {
+                "a link to the file was cancelled after a recovery, with no download on record".to_owned()
+            }
+            Self::LinkedFileLost => "the contents were lost, with no download through their link on record".to_owned(),
             Self::Outdated => "a later version of the file had already been delivered".to_owned(),
             Self::ConditionsNotMet => "the file meets none of the conditions for a delivery".to_owned(),
             Self::AwaitsRun { .. } | Self::AwaitsNextRun | Self::ContinuedBy(_) => return None,

@@ -59,6 +59,10 @@ impl Uploads {
     pub(crate) fn redate(&mut self, by: Correction) {
         for ((account, id), row) in self.rows.clone().iter() {
             let mut row = row.clone();
+            // Each part renews the expiry, also of an older upload.
+            if !by.covers(row.created_ms) {
+                by.prolong(&mut row.expires_ms);
+            }
             by.redate_with(&mut row.created_ms, Some(&mut row.expires_ms));
             self.put(account, *id, row);
         }

@@ -368,7 +368,8 @@ fn a_restore_suspends_schedules_until_they_are_saved_again() {
         admin_url,
         transfer_url,
         authority,
-        runs_pending_steps: false,
+        way: recovery::Way::Restore,
+        waivers: recovery::Waivers::default(),
         is_stopped: false,
         now_ms,
     };
@@ -511,4 +512,17 @@ fn an_object_that_was_only_begun_is_no_copy_and_is_deleted_with_its_contents() {
     assert!(state.contents.objects().is_empty());
     apply(&mut state, [stored("b", "x", 2, 1)]);
     assert_eq!(Vec::from_iter(state.contents.orphaned_objects(None).map(|(blob, _)| blob)), [BlobId(1)]);
+}
+
+#[test]
+fn a_fetched_version_keeps_its_checksum_once_the_upgrade_is_finished() {
+    for (release, expected) in [(Release::PREVIOUS, None), (Release::newest(), Some(Sha256([2; 32])))] {
+        let mut state = three_nodes();
+        let formats = state.use_formats(release, "test", CREATED_MS);
+        apply(&mut state, [formats, service("site"), route("a", "file.received", vec![action(ActionKind::Fetch)])]);
+        let event = arrives(&mut state, "x", 1);
+        change(&mut state, event, fetched(1, 2));
+        let state = crate::limits::reloaded(&state);
+        assert_eq!(state.runs.fetched().values().next().unwrap().checksum, expected);
+    }
 }

@@ -248,3 +248,15 @@ fn a_full_node_gets_events_only_while_no_other_node_can_work() {
     fills(&mut state, 3, true);
     assert_eq!(claimed(&mut state, 1, 9).len(), 2);
 }
+
+#[test]
+fn a_lost_disk_leaves_sole_holders_until_the_repair() {
+    assert!(cluster(3, 1, &[&[1]]).sole_holders().is_empty(), "one copy is intended");
+    let mut state = cluster(3, 2, &[&[1, 3], &[1, 2]]);
+    goes(&mut state, 3);
+    assert!(state.sole_holders().is_empty(), "the node may return with its disk");
+    state.apply(&RemoveMember { node: NodeId(3), now_ms: CREATED_MS }.into()).unwrap();
+    assert_eq!(state.sole_holders(), [NodeId(1)]);
+    state.apply(&ReplicaAdded { blob: BlobId(1), node: NodeId(2) }.into()).unwrap();
+    assert!(state.sole_holders().is_empty());
+}

@@ -331,3 +331,12 @@ fn only_the_main_destination_meets_a_deadline() {
     crate::destinations::deliver(&mut state, main);
     assert_eq!(shown(&mut state, "a"), (Met, 1));
 }
+
+#[test]
+fn a_file_from_the_time_of_a_doubt_counts_for_the_deadline_of_its_true_date() {
+    let mut state = expecting(csv(1));
+    apply(&mut state, [Command::SetClockDoubt { doubt: Some(ClockDoubt::Behind), now_ms: CREATED_MS }]);
+    upload(&mut state, "in/a.csv", 1, 1);
+    apply(&mut state, [Command::SetClockDoubt { doubt: None, now_ms: 2 * DAY + 13 * HOUR }]);
+    assert_eq!((shown(&mut state, "b"), counts(&state, "b")), ((Met, 1), [0, 0, 2]));
+}

@@ -38,7 +38,7 @@ pub(crate) fn fill(state: &mut State) {
     apply(state, [account("payer"), route("payer", "file.received", steps()), stored("payer", "pay", 9170, 1)]);
     let event = state.queue.events().values().last().unwrap().id;
     let leased = claimed(state, 1, 100);
-    decide(state, event, GuardCheck { compares_contents: true, ..numbered(1) });
+    decide(state, event, GuardCheck { compares_contents: true, prefixes: vec![(0, vec![7])], ..numbered(1) });
     for one in leased {
         ended(state, one, if one == event { WorkEnd::Done } else { WorkEnd::Returned });
     }

@@ -22,6 +22,7 @@
 //! | `guards` | the decisions of guards, and their memory |
 //! | `holds` | held files, and the decisions about them |
 //! | `file_archive` | archived files, and sending them again |
+//! | `backups` | the record of the last verified backup |
 //! | `erasure` | the erasure of deleted contents |
 //! | `history` | records that leave their tables |
 //! | `migration` | imported files, learned passwords, aliases and flows |
@@ -55,6 +56,7 @@ mod audit;
 mod audit_evidence;
 mod automation;
 mod backlog;
+mod backups;
 mod batches;
 mod carried;
 mod clock_correction;

@@ -49,6 +49,7 @@ pub(crate) fn site(state: &State, is_forced: bool, absent: &[u128]) -> NewMainSi
         receipt_hashes: Vec::new(),
     };
     NewMainSite {
+        waivers: recovery::Waivers::default(),
         notice: PromotionNotice {
             promotion,
             sealed: vec!["sealed".to_owned()],

@@ -323,3 +323,36 @@ fn a_full_queue_rejects_a_file_and_keeps_nothing() {
     assert!(refused.is_temporary());
     assert!(state.file(&name("a"), &path("y")).is_none());
 }
+
+#[test]
+fn interruptions_are_counted_apart_from_failures_and_limited() {
+    let mut state = crate::automation::cluster(vec![Step::CHECKSUM]);
+    let event = crate::automation::arrives(&mut state, "pay", 1);
+    for count in 1..=6 {
+        let EventState::Leased(Lease { node, session, attempt, .. }) = state.queue.events().get(&event).unwrap().state
+        else {
+            panic!("the event was not repeated")
+        };
+        let worker = WorkerId(1);
+        let result = StepResult::Failed { message: "interrupted".to_owned() };
+        let report = StepReport {
+            step: 0,
+            kind: "checksum".to_owned(),
+            attempt,
+            node,
+            worker,
+            started_ms: CREATED_MS,
+            duration_us: 0,
+            result,
+        };
+        let results = vec![WorkResult { event, attempt, worker, steps: vec![report], end: WorkEnd::Returned }];
+        state.apply(&Command::Queue(Complete { node, session, results, now_ms: CREATED_MS })).unwrap();
+        state = crate::limits::reloaded(&state);
+        let row = state.queue.events().get(&event).unwrap();
+        assert_eq!((row.interruptions(), row.failures, row.lost_leases), (count, 0, 0));
+        crate::common::claimed(&mut state, 1, 1);
+    }
+    assert_eq!(state.queue.events().get(&event).unwrap().state.name(), "dead");
+    state.apply(&crate::automation::operate(event, EventAction::Retry { steps: None })).unwrap();
+    assert_eq!(state.queue.events().get(&event).unwrap().interruptions(), 0);
+}

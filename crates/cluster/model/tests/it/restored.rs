@@ -14,7 +14,8 @@ pub(crate) fn home(runs_pending_steps: bool) -> NewHome {
         admin_url: "https://new:8444".to_owned(),
         transfer_url: "https://new:8443".to_owned(),
         authority: authority("new ca"),
-        runs_pending_steps,
+        way: recovery::Way::Restore,
+        waivers: recovery::Waivers { runs_pending_steps, trusts_guards: false },
         is_stopped: false,
         now_ms: CREATED_MS + 86_400_000,
     }
@@ -64,7 +65,7 @@ fn ids_that_the_original_cluster_may_have_assigned_are_not_reused() {
     let Ok(Outcome::FileStored { transfer, event: Some(event), .. }) = state.apply(&stored("a", "new", 9, 4)) else {
         panic!("it is not taken")
     };
-    assert_eq!((transfer, event), (TransferId(10_000_000_001), EventId(10_000_000_001)));
+    assert_eq!((transfer, event), (TransferId(10_864_000_001), EventId(10_864_000_001)));
     assert_eq!(recovery::former_cluster_of(&state, former).map(|cluster| cluster.id), Some(7));
     assert_eq!(recovery::former_cluster_of(&state, event), None);
     // After a second restore, each event still maps to the cluster that published it.
@@ -86,7 +87,7 @@ fn steps_that_may_have_run_since_the_backup_are_identified() {
         ["outcome-unknown", "ready", "ready"]
     );
     let is_doubtful =
-        |state: &State, id| recovery::may_have_happened_before(state, state.queue.events().get(&id).unwrap(), WEBHOOK);
+        |state: &State, id| recovery::waits_after_restore(state, state.queue.events().get(&id).unwrap(), WEBHOOK);
     assert!(is_doubtful(&state, events[2]) && !is_doubtful(&free, events[2]));
     // The worker reports the unknown outcome, and an operator decides.
     state.apply(&started(4, 4)).unwrap();
@@ -146,8 +147,7 @@ fn a_stopped_copy_admits_no_node_of_an_earlier_release() {
     state.apply(&state.use_formats(Release::PREVIOUS, "ada", CREATED_MS)).unwrap();
     state.settle(&NewHome { is_stopped: true, ..home(false) }).unwrap();
     assert_eq!(state.oldest_release(), Release::newest());
-    state.apply(&recovery::end_of_isolation(&state, "ada", state.clock_ms()).unwrap()).unwrap();
-    assert_eq!(state.oldest_release(), Release::PREVIOUS);
+    assert_eq!(recovery::latest_report(&state).unwrap().consequences[0].subject, "rollback");
 }
 
 #[test]
@@ -166,5 +166,5 @@ fn a_stopped_copy_stays_isolated_until_a_command_or_another_restore() {
     assert!(!state.is_isolated());
     let points: Vec<_> =
         recovery::restore_points(&again).iter().map(|point| (point.cluster, point.last_transfer.0)).collect();
-    assert_eq!(points, [(7, 3), (8, 10_000_000_000)]);
+    assert_eq!(points, [(7, 3), (8, 10_864_000_000)]);
 }

@@ -252,7 +252,8 @@ fn a_restore_is_reported_for_earlier_transfers() {
             node: None,
             added_ms: now_ms,
         },
-        runs_pending_steps: false,
+        way: flotilla_model::recovery::Way::Restore,
+        waivers: Default::default(),
         is_stopped: false,
         now_ms,
     };

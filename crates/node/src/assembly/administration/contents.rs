@@ -39,7 +39,8 @@ impl ContentSource for Contents {
                 range: ByteRange { start: content.from, end: None },
                 holders: content.holders.clone(),
             };
-            let download = self.files.read(request).await.map_err(std::io::Error::other)?;
+            let download =
+                self.files.read_copy(request, content.skipped_copies).await.map_err(std::io::Error::other)?;
             Ok(download.chunks.map_err(std::io::Error::other).boxed())
         })
     }

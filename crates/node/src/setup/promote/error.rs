@@ -62,13 +62,19 @@ pub enum PromoteError {
     )]
     SamePort { port: u16 },
     #[error(
-        "no folder has a record of the promotion: copy promotion.json from the promoted node, and name it with --promotion"
+        "no folder has a record of the promotion: copy promotion.json from the promoted node, and name it with --promotion; \
+         after another recovery, add --all or --restore"
     )]
     NoPromotion,
     #[error("{folder:?} does not belong to the cluster {cluster}, which the promotion replaced")]
     OtherCluster { folder: PathBuf, cluster: String },
     #[error("{folder:?} and {other:?} belong to different clusters: name only the folders of the old site")]
     TwoClusters { folder: PathBuf, other: PathBuf },
+    #[error(
+        "{folder:?} is only one of its node's logs that may have late files: move it out of the data folder, and run the \
+         command for each of the two folders"
+    )]
+    SeveralLogs { folder: PathBuf },
     #[error("{folder:?} is not empty: choose another folder for the export")]
     ExportNotEmpty { folder: PathBuf },
     #[error("{0}; 'flotilla recover' can leave out the damaged part of a log")]

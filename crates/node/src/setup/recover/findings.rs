@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use flotilla_api::from_ms;
 use flotilla_consensus::Replayed;
-use flotilla_model::{AccountName, BlobId, FilePath, State, Stream};
+use flotilla_model::State;
+use flotilla_model::contents::{Holder, references};
 use flotilla_pki::ClusterSecret;
 use serde::Serialize;
 
@@ -44,7 +45,7 @@ pub struct Findings {
 pub struct MissingFile {
     pub account: String,
     pub path: String,
-    /// `file`, `unfinished-upload`, `quarantine`, `archive`, `event` (a route still needs a file that was moved or deleted), or
+    /// `file`, `unfinished-upload`, `quarantine`, `archive`, `link`, `as2-message`, `event` (a route still needs a file that was moved or deleted), or
     /// `history` (a segment, which has no account).
     pub kind: &'static str,
     pub reason: Loss,
@@ -121,42 +122,36 @@ fn doubt_about(survivor: &OldFolder, state: &State) -> Option<&'static str> {
 }
 
 pub(in crate::setup) fn missing_files(state: &State, inventory: &Inventory) -> Vec<MissingFile> {
-    let (mut missing, mut named) = (Vec::new(), BTreeSet::new());
-    let mut note = |kind, account: &AccountName, path: &FilePath, contents: BlobId, size_bytes| {
-        let blob = state.contents.blob_of(contents);
-        let Some(reason) = inventory.loss(blob) else { return };
-        let (account, path) = (account.to_string(), path.to_string());
-        // A file and its arrival event share one row.
+    let is_lost = |blob| inventory.loss(state.contents.blob_of(blob)).is_some();
+    let mut lost: Vec<_> = references(state).filter(|one| is_lost(one.blob) && !one.is_staged(state)).collect();
+    // The holders of one file share a row, which names an event only if nothing else has the file.
+    lost.sort_by_key(|one| matches!(one.holder, Holder::Event(_) | Holder::WorkArea(_)));
+    let mut missing = Vec::new();
+    let mut named = BTreeSet::new();
+    let mut uploads = BTreeSet::new();
+    for one in lost {
+        let blob = state.contents.blob_of(one.blob);
+        let Some(reason) = inventory.loss(blob) else { continue };
+        let mut size_bytes = one.length;
+        if let (Holder::Upload(id), Some((account, _))) = (one.holder, &one.name) {
+            if !uploads.insert((account.clone(), id)) {
+                continue;
+            }
+            size_bytes = state.uploads.get(&(account.clone(), id)).map_or(0, |upload| upload.parts_bytes());
+        }
+        let (account, path) = match (&one.name, state.history.segment(one.blob)) {
+            (Some((account, path)), _) => (account.to_string(), path.to_string()),
+            (None, Some(row)) => {
+                let period = format!("from {:.0} to {:.0}", from_ms(row.oldest_ms), from_ms(row.newest_ms));
+                let records = format!("{} records ({})", row.records, row.stream.name());
+                (String::new(), format!("segment {}: {records} {period}", row.contents))
+            }
+            (None, None) => (String::new(), one.to_string()),
+        };
         if named.insert((account.clone(), path.clone(), blob)) {
+            let kind = one.holder.kind();
             missing.push(MissingFile { account, path, kind, reason, size_bytes, content: blob.to_string() });
         }
-    };
-    for (account, path, file) in state.files.iter() {
-        note("file", account, &path, file.blob, file.length);
-    }
-    for ((account, _), upload) in state.uploads.iter() {
-        if let Some(part) = upload.parts.iter().find(|part| inventory.loss(state.contents.blob_of(part.blob)).is_some())
-        {
-            note("unfinished-upload", account, &upload.path, part.blob, upload.parts_bytes());
-        }
-    }
-    for row in state.archive.values() {
-        note("archive", &row.account, &row.path, row.blob, row.length);
-    }
-    for one in state.files.quarantine().values().map(|row| &row.original) {
-        note("quarantine", &one.account, &one.file.path, one.file.blob, one.file.length);
-    }
-    for one in state.queue.events().values().flat_map(|event| state.runs.work_files(event)) {
-        note("event", &one.account, &one.file.path, one.file.blob, one.file.length);
-    }
-    for row in Stream::ALL.into_iter().flat_map(|stream| state.history.segments(stream)) {
-        let blob = state.contents.blob_of(row.contents);
-        let Some(reason) = inventory.loss(blob) else { continue };
-        let (contents, records, stream) = (row.contents, row.records, row.stream.name());
-        let (oldest, newest) = (from_ms(row.oldest_ms), from_ms(row.newest_ms));
-        let path = format!("segment {contents}: {records} records ({stream}) from {oldest:.0} to {newest:.0}");
-        let (account, content) = (String::new(), blob.to_string());
-        missing.push(MissingFile { account, path, kind: "history", reason, size_bytes: row.length, content });
     }
     missing.sort_by(|left, right| (&left.account, &left.path).cmp(&(&right.account, &right.path)));
     missing

@@ -97,6 +97,7 @@ pub(in crate::setup) fn skip_counters(
     chosen_gap: Option<u64>,
     now_ms: u64,
 ) -> Vec<ContinuedCounter> {
+    flotilla_model::recovery::choose_counter_gap(state, chosen_gap);
     let mut counters = Vec::new();
     for gap in counter_gaps(state, now_ms, chosen_gap) {
         let CounterGap { account, pattern, last, skipped_until, exceeds_width } = gap;

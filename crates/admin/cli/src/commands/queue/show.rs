@@ -41,6 +41,7 @@ pub(super) fn text(event: &EventView) -> String {
             text.push_str(&format!("{name:<14}{fact}\n"));
         }
     }
+    text.extend(event.ask_about.iter().map(|one| format!("ask about     {}\n", one.in_words())));
     text.push_str(&format!("\n{}\n", steps_table(&event.steps)));
     if !event.runs.is_empty() {
         text.push_str(&format!("\n{}\n", runs_table(&event.runs)));
@@ -68,7 +69,14 @@ fn held_files(files: &flotilla_api::HeldFilesView) -> String {
 }
 
 fn attempts(event: &EventView) -> String {
-    format!("{}, of which {} failed and {} died with their process", event.attempt, event.failures, event.lost_leases)
+    let text = format!(
+        "{}, of which {} failed and {} died with their process",
+        event.attempt, event.failures, event.lost_leases
+    );
+    match event.interruptions {
+        0 => text,
+        count => format!("{text}; interruptions of this step: {count}"),
+    }
 }
 
 fn next_step(event: &EventView) -> String {

@@ -327,7 +327,7 @@ impl Sending<'_> {
         let commands = commands.cloned().unwrap_or_default();
         let delivery = Delivery {
             path: path.to_string(),
-            id: format!("{}-{position}", self.key),
+            id: flotilla_routes::delivery_key(&self.key, position),
             generation: self.generation,
             length,
             hash: BlobHash(sha256),

@@ -148,12 +148,15 @@ pub struct EventOptions {
     pub steps: Vec<StepReport>,
     /// See [`EventRecord::site_wait`].
     pub(crate) site_wait: crate::Added<Option<crate::SiteWait>>,
+    /// A step, and the number of its [interruptions](EventRecord::interruptions).
+    pub(crate) interruptions: crate::Added<(u32, u32)>,
 }
 
 impl Serialize for EventOptions {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { ordering_key, expires_ms, trace_id, steps, site_wait } = self;
-        (ordering_key, site_wait.stored_with(expires_ms), trace_id, steps).serialize(serializer)
+        let Self { ordering_key, expires_ms, trace_id, steps, site_wait, interruptions } = self;
+        (ordering_key, site_wait.stored_with(expires_ms), interruptions.stored_with(trace_id), steps)
+            .serialize(serializer)
     }
 }
 
@@ -161,7 +164,8 @@ impl<'de> Deserialize<'de> for EventOptions {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let (ordering_key, expires_ms, trace_id, steps) = Deserialize::deserialize(deserializer)?;
         let (expires_ms, site_wait) = crate::added::OptionWith::split(expires_ms);
-        Ok(Self { ordering_key, expires_ms, trace_id, steps, site_wait })
+        let (trace_id, interruptions) = crate::added::OptionWith::split(trace_id);
+        Ok(Self { ordering_key, expires_ms, trace_id, steps, site_wait, interruptions })
     }
 }
 

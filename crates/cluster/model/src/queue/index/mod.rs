@@ -371,6 +371,10 @@ pub fn next_deadline_ms(state: &State) -> Option<u64> {
     let lease = (!state.queue.index.leased.is_empty()).then_some(state.queue.lease_check_ms);
     let upload = state.uploads.expiries().first().map(|(at, ..)| *at);
     let backlog = state.has_backlog().then_some(state.clock_ms());
+    if state.keeps_expired_data() {
+        return backlog;
+    }
     let kept = state.files.expiries().first().map(|((at, ..), _)| *at);
+    let [upload, kept] = [upload, kept].map(|at_ms| at_ms.filter(|_| !state.may_clock_be_ahead()));
     [waiting, expiry, lease, upload, kept, backlog].into_iter().flatten().min()
 }

@@ -45,7 +45,7 @@ pub(super) enum Omission {
     UpgradeUnfinished,
     #[error("its link or archived copy follows when transfer {0} is restored")]
     FollowsTransfer(TransferId),
-    #[error("the old site has revoked its link: run 'flotilla link revoke {0}'")]
+    #[error("the old site has revoked its link: run 'flotilla link remove {0}'")]
     RevokedLate(crate::GrantId),
     #[error("its upload was not finished: the partner has to start it again")]
     UnfinishedUpload,

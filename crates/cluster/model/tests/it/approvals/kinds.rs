@@ -52,6 +52,7 @@ const PASSING: [(&str, &[&str]); 7] = [
             "PauseSite",
             "RemoveArchivedFiles",
             "RemoveFile",
+            "RemoveUnavailable",
             "RestoreLateFiles",
             "ResubmitTransfer",
             "SetLane",

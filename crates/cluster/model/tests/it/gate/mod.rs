@@ -1,6 +1,7 @@
 //! The gate, for the kinds of step and the cases that the generated histories of `flotilla-routes` do not draw.
 
 mod continuations;
+mod fallbacks;
 mod senders;
 
 use flotilla_model::*;

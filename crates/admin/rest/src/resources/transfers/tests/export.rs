@@ -63,7 +63,8 @@ fn the_gap_of_a_restore_is_reported_before_the_next_transfer() {
         admin_url: String::new(),
         transfer_url: String::new(),
         authority,
-        runs_pending_steps: false,
+        way: flotilla_model::recovery::Way::Restore,
+        waivers: Default::default(),
         is_stopped: true,
         now_ms,
     };

@@ -339,7 +339,14 @@ impl Scene {
         let (sealed, inquiry_hashes) = (vec!["sealed".to_owned()], vec!["hash".to_owned()]);
         let notice = PromotionNotice { promotion: promotion.clone(), sealed, inquiry_hashes };
         let (operator, summary) = ("test".to_owned(), String::new());
-        let site = NewMainSite { notice, old_nodes: Vec::new(), absent: Default::default(), operator, summary };
+        let site = NewMainSite {
+            notice,
+            old_nodes: Vec::new(),
+            absent: Default::default(),
+            waivers: Default::default(),
+            operator,
+            summary,
+        };
         self.state.promote(&site).unwrap();
         self.node = reserve;
         self.start(reserve);

@@ -1,0 +1,73 @@
+//! The gate's questions after a recovery: a former cluster may have delivered the file, or a twin that the guards have forgotten.
+
+use super::objection::Objection;
+use super::passage::{Departure, Passage, Recipient};
+use super::ruling::Judge;
+use super::standing::Standing;
+use crate::ids::TransferId;
+use crate::queue::EventRecord;
+use crate::recovery::{self, LostPeriod};
+use crate::routes::{Step, all_routes_of, passing_steps};
+use crate::state::State;
+
+/// Whether a guarded file was unfinished at a recovery, and has stayed so. Its records may then lack a delivery.
+pub(super) fn is_unaccounted(state: &State, file: TransferId) -> bool {
+    state.gate.standings.get(&file).is_some_and(|row| row.is_guarded && !row.is_processed)
+        && recovery::lost_period(state).is_some_and(|period| period.had_file(file))
+}
+
+/// Whether the gate is going to hold a run that the former cluster had too, before a step that is otherwise safe to repeat.
+pub(crate) fn may_doubt_run(state: &State, event: &EventRecord) -> bool {
+    let steps = event.route.steps.iter().take_while(|step| **step != Step::OnFailure);
+    let mut ahead = steps.skip(event.next_step as usize).filter(|step| step.passes_file_on());
+    let asks = |step: &Step| event.route.has_guard() || (state.parameters.asks_when_in_doubt() && !has_key(step));
+    ahead.any(|step| !recovery::is_unsafe_to_repeat(step) && asks(step))
+        && state.runs.hold(event.id).is_none()
+        && recovery::lost_period(state).is_some_and(|period| period.had_event(event.id))
+}
+
+fn has_key(step: &Step) -> bool {
+    matches!(step, Step::Webhook(_) | Step::Command { .. })
+}
+
+/// Whether a route could send the file on, under a new number.
+fn passes_files_on(state: &State, recipient: Option<&Recipient>) -> bool {
+    let Some(Recipient::Account(name)) = recipient else { return false };
+    name.parse().is_ok_and(|name| all_routes_of(state, &name).any(|route| passing_steps(&route.steps).next().is_some()))
+}
+
+impl Standing {
+    /// Whether the file's guard would have compared it with a file of that time.
+    fn was_compared_with(&self, at_ms: u64) -> bool {
+        let period_ms = self.kept_until_ms.saturating_sub(self.since_ms);
+        period_ms > 0 && self.since_ms < at_ms.saturating_add(period_ms)
+    }
+}
+
+impl Judge<'_> {
+    pub(super) fn examine_lost_period(&mut self, departure: &Departure, file: TransferId, period: LostPeriod) {
+        let Passage { state, run, step, .. } = *self.passage;
+        let had_run = period.had_event(run.id);
+        // An operator has been asked whether this step has happened.
+        if had_run && recovery::is_unsafe_to_repeat(step) {
+            return;
+        }
+
+        let guarded = state.gate.standings.get(&file).filter(|row| row.is_guarded);
+        if period.had_file(file) {
+            // A person has ordered a new run of the file itself, and a receiver recognises the key of an old one.
+            let is_own_run = run.is_resend() || run.file().is_some_and(|own| own.transfer == file);
+            let is_harmless = if had_run { has_key(step) } else { is_own_run };
+            let asks = || state.parameters.asks_when_in_doubt() || passes_files_on(state, departure.recipient.as_ref());
+            if guarded.is_some() || (!is_harmless && asks()) {
+                self.object(departure.position, file, Objection::LostPeriod { until_ms: period.continued_ms });
+            }
+        } else if let Some(standing) = guarded.filter(|row| !row.is_processed)
+            && let Some(doubt) = recovery::lost_memory(state)
+            && standing.was_compared_with(doubt.continued_ms)
+        {
+            let objection = Objection::LostMemory { from_ms: doubt.left_ms, until_ms: doubt.continued_ms };
+            self.object(departure.position, file, objection);
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! The time in which a former cluster may have received and delivered files that this one knows nothing of.
+
+use serde::{Deserialize, Serialize};
+
+use super::notes::{read_note, write_note};
+use super::routine::Gap;
+use crate::ParameterChange;
+use crate::command::Command;
+use crate::ids::{EventId, TransferId};
+use crate::parameter_names::{GUARDS_DOUBT, LOST_PERIOD};
+use crate::state::State;
+
+/// The period of a guard without `within`.
+const USUAL_MEMORY_MS: u64 = 30 * 86_400_000;
+
+/// The latest such period. Its ids include the files and events of all earlier ones.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct LostPeriod {
+    pub(crate) left_ms: u64,
+    pub(crate) continued_ms: u64,
+    pub(crate) last_transfer: TransferId,
+    last_event: EventId,
+}
+
+impl LostPeriod {
+    /// Whether the former cluster had this event too. That includes the events of late files.
+    pub(crate) fn had_event(self, event: EventId) -> bool {
+        event.0 <= super::former_cluster::end_of_skipped_ids(self.last_event.0)
+    }
+
+    /// The number of an imported file does not show its age.
+    pub(crate) fn had_file(self, file: TransferId) -> bool {
+        file <= self.last_transfer || file.is_imported()
+    }
+}
+
+/// The span of all lost periods whose files the guards lack, and for which nobody has vouched.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GuardsDoubt {
+    pub left_ms: u64,
+    pub continued_ms: u64,
+}
+
+pub(crate) fn lost_period(state: &State) -> Option<LostPeriod> {
+    read_note(state, LOST_PERIOD)
+}
+
+/// The doubt, however old it is. The gate compares it with the period of each file's guard.
+pub(crate) fn lost_memory(state: &State) -> Option<GuardsDoubt> {
+    read_note(state, GUARDS_DOUBT)
+}
+
+/// The doubt, while it makes new files wait.
+pub fn guards_doubt(state: &State) -> Option<GuardsDoubt> {
+    let doubt = lost_memory(state)?;
+    let memory_ms = state.guards.longest_period_ms().unwrap_or(USUAL_MEMORY_MS);
+    (state.clock_ms() < doubt.continued_ms.saturating_add(memory_ms) && guarded_routes(state) > 0).then_some(doubt)
+}
+
+/// The command that ends the doubt, if there is one.
+pub fn trust_guards(state: &State, changed_by: &str, now_ms: u64) -> Option<Command> {
+    let expected_version = Some(state.parameters.effective(GUARDS_DOUBT, None)?.version);
+    let change = ParameterChange { name: GUARDS_DOUBT.to_owned(), node: None, value: None, expected_version };
+    Some(Command::set_parameter(change, changed_by.to_owned(), now_ms))
+}
+
+pub(super) fn guarded_routes(state: &State) -> usize {
+    let own = state.routes.file_routes().values().chain(state.routes.kind_routes().values());
+    let shared = state.routes.shared_routes().values().map(|row| &row.route);
+    own.chain(shared).filter(|route| route.has_guard()).count()
+}
+
+/// Call this before the ids and the time move on.
+pub(super) fn note_lost_period(state: &mut State, gap: &Gap) {
+    if gap.holds_work() {
+        let left_ms = state.header.clock_ms;
+        let continued_ms = gap.now_ms.max(left_ms);
+        let last_event = EventId(state.header.last_event);
+        let period = LostPeriod { left_ms, continued_ms, last_transfer: state.last_transfer(), last_event };
+        write_note(state, LOST_PERIOD, &period);
+
+        let left_ms = guards_doubt(state).map_or(left_ms, |earlier| earlier.left_ms);
+        write_note(state, GUARDS_DOUBT, &GuardsDoubt { left_ms, continued_ms });
+    }
+    if gap.waivers.trusts_guards {
+        state.parameters.unset_without_history(GUARDS_DOUBT);
+    }
+}

@@ -1,0 +1,138 @@
+//! The one routine by which a cluster continues from a past state. See `docs/design/recovery.md`.
+
+use super::answers::{answer_for_each_subject, count_waiting_work};
+use super::former_cluster::{FormerCluster, lineage, note_former_cluster};
+use super::isolation::set_isolated;
+use super::lost_period::{guarded_routes, lost_period, note_lost_period};
+use super::pending_steps::{hold_pending_steps, release_leases};
+use super::report::{Effect, RecoveryReport, Way};
+use super::restore_point::note_restore_point;
+use crate::audit::Origin;
+use crate::command::{Command, EncodedCommand};
+use crate::formats::{Feature, Release};
+use crate::ids::{EventId, NodeId};
+use crate::outcome::Rejection;
+use crate::state::State;
+use crate::{RecordOperation, parameter_names};
+
+/// The safeguards that the operator of a recovery does without.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Waivers {
+    /// The former cluster has done nothing since the state's time, so no step and no guard comes into doubt.
+    pub runs_pending_steps: bool,
+    /// No partner will repeat a file that the guards have forgotten.
+    pub trusts_guards: bool,
+}
+
+/// The time between a state and its continuation.
+pub(super) struct Gap {
+    pub(super) way: Way,
+    pub(super) waivers: Waivers,
+    pub(super) now_ms: u64,
+}
+
+impl Gap {
+    /// Whether the former cluster may have changed its rows since. Only a planned switch proves that it has not.
+    pub(super) fn is_unplanned(&self) -> bool {
+        self.way != Way::PlannedSwitch
+    }
+
+    /// Whether the former cluster may have delivered files since.
+    pub(super) fn holds_work(&self) -> bool {
+        self.is_unplanned() && !self.waivers.runs_pending_steps
+    }
+}
+
+/// `take_over` gives the cluster its new identity and members, and returns the node that carries out the recovery.
+pub(super) fn continue_from_the_past(
+    state: &mut State,
+    gap: &Gap,
+    take_over: impl FnOnce(&mut State) -> Result<NodeId, Rejection>,
+) -> Result<NodeId, Rejection> {
+    let left_ms = state.header.clock_ms;
+    let mut report = RecoveryReport::new(gap.way, left_ms, gap.now_ms);
+    let last_event = EventId(state.header.last_event);
+    let former = FormerCluster { id: lineage(state), last_event, left_ms, holds_steps: gap.holds_work() };
+
+    note_restore_point(state, gap);
+    note_former_cluster(state, &former);
+    note_lost_period(state, gap);
+    state.parameters.unset_without_history(parameter_names::COPIED_DISKS);
+    finish_upgrade_if_needed(state, gap, &mut report)?;
+    release_leases(state, gap.way);
+    answer_for_each_subject(state, gap, &mut report);
+
+    // Running nodes compare their clocks before they move the time.
+    if gap.way != Way::CopiedDisks {
+        catch_up_with_the_time(state, gap, &mut report)?;
+    }
+    let node = take_over(state)?;
+    if gap.holds_work() {
+        hold_pending_steps(state, node, left_ms);
+    }
+
+    count_waiting_work(state, &mut report);
+    report.store(state);
+    Ok(node)
+}
+
+/// Guards, links and isolated copies are safe only in this release's formats. No node of an earlier release is left to object.
+fn finish_upgrade_if_needed(state: &mut State, gap: &Gap, report: &mut RecoveryReport) -> Result<(), Rejection> {
+    let is_needed = gap.way == Way::IsolatedCopy
+        || (gap.holds_work() && guarded_routes(state) > 0)
+        || (gap.is_unplanned() && !state.grants.is_empty());
+    if is_needed && !state.formats().has(Feature::SafeRecovery) {
+        state.dispatch(&state.use_formats(Release::newest(), "restore", state.header.clock_ms))?;
+        let text = format!("way back to release {}: the safeguards need a finished upgrade", Release::PREVIOUS);
+        report.add(Effect::Cancelled, "rollback", 1, &text, "run this release on all nodes");
+    }
+    Ok(())
+}
+
+/// Records that are written afterwards carry the present time.
+fn catch_up_with_the_time(state: &mut State, gap: &Gap, report: &mut RecoveryReport) -> Result<(), Rejection> {
+    let is_isolated = gap.way == Way::IsolatedCopy;
+    let is_due = |event: &&crate::EventRecord| event.expires_ms().is_some_and(|at_ms| at_ms <= gap.now_ms);
+    if !is_isolated {
+        let expired = state.queue.events().values().filter(is_due).count();
+        report.add(
+            Effect::Cancelled,
+            "expired-events",
+            expired,
+            "events whose lifetime has ended",
+            "publish them again",
+        );
+    }
+
+    set_isolated(state, is_isolated);
+    state.apply(&Command::Tick { now_ms: gap.now_ms })?;
+    // The flag's time is that of the restore.
+    set_isolated(state, is_isolated);
+    Ok(())
+}
+
+/// Writes the audit row of a recovery. `by` has the user and the credential.
+pub(super) fn audit_recovery(
+    state: &mut State,
+    (who, credential): (&str, &str),
+    (operation, node): (&str, NodeId),
+    [before, after]: [Option<String>; 2],
+) -> Result<(), Rejection> {
+    let subject = state.members.get(&node).map(|member| member.name.clone()).unwrap_or_default();
+    let noted = Command::Audit(RecordOperation { operation: operation.to_owned(), subject, before, after });
+    let attributed = Command::Attributed {
+        origin: Origin { who: who.to_owned(), remote: String::new() },
+        credential: credential.to_owned(),
+        command: EncodedCommand::new(&noted),
+        now_ms: state.header.clock_ms,
+    };
+    state.apply(&attributed).map(drop)
+}
+
+/// The work that still waits for a person. Late files fill the gap of an earlier recovery, and open none of their own.
+pub fn report_after_late_files(state: &State, now_ms: u64) -> RecoveryReport {
+    let left_ms = lost_period(state).map_or(now_ms, |period| period.left_ms);
+    let mut report = RecoveryReport::new(Way::LateFiles, left_ms, now_ms);
+    count_waiting_work(state, &mut report);
+    report
+}
