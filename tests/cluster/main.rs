@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `common`, `waits`, `load`, `browser`, `terminal`, `receiver`, `collector`, `slow_client` | clusters, clients and receivers that scenarios share |
 //! | `setup`, `procedure`, `manual_join`, `start`, `demo`, `servers`, `witness`, `service`, `shutdown_log`, `upgrade`, `old_releases` | creating, changing and running a cluster |
-//! | `failover`, `primary`, `reads`, `cable`, `clocks`, `synchronisation`, `disks`, `repair`, `large_blobs`, `restore`, `backup`, `restored_copy`, `recover` | faults, and recovery from them |
+//! | `failover`, `primary`, `reads`, `cable`, `clocks`, `synchronisation`, `disks`, `repair`, `large_blobs`, `restore`, `backup`, `restored_copy`, `recover`, `recovery_pairs` | faults, and recovery from them |
 //! | `zones`, `reserve` | several data centres |
 //! | `files`, `small_files`, `replicas`, `erasure`, `uploads`, `sftp`, `ftps`, `differences`, `partner`, `balancers`, `edge` | partner transfers |
 //! | `as2_client`, `as2_receiving`, `as2_setup` | AS2 partners and their messages |
@@ -76,6 +76,7 @@ mod receipts;
 mod receiver;
 mod record_erasure;
 mod recover;
+mod recovery_pairs;
 mod repair;
 mod replicas;
 mod report;
