@@ -21,7 +21,7 @@ use flotilla_api::from_ms;
 use flotilla_backup::{ArchiveError, ArchiveWriter, ContentName, End, Meter, SavedContent, StateFile};
 use flotilla_clock::now_ms;
 use flotilla_files::{MissingFiles, is_nowhere};
-use flotilla_model::{BlobId, State};
+use flotilla_model::{BlobId, NodeId, State};
 use flotilla_node::setup::unopened_data_keys;
 use flotilla_pki::ClusterSecret;
 use zeroize::Zeroizing;
@@ -55,11 +55,28 @@ pub(crate) struct BackupJob {
 pub(crate) struct DamageFound {
     /// For each blob, the number of the cluster's copies that had a wrong hash.
     copies: BTreeMap<BlobId, u32>,
+    /// The holders among which those copies were counted.
+    holders: BTreeMap<BlobId, Vec<NodeId>>,
     /// The damaged files in the backup's folder.
     files: BTreeMap<BlobId, PathBuf>,
 }
 
 impl DamageFound {
+    /// The blob's count of damaged copies. The count restarts when the holders change, because it would otherwise skip a sound copy.
+    fn count_of(&mut self, state: &State, blob: BlobId) -> &mut u32 {
+        let holders = state.contents.get(&blob).map_or_else(Vec::new, |row| row.holders.to_vec());
+        let count = self.copies.entry(blob).or_default();
+        if self.holders.insert(blob, holders.clone()) != Some(holders) {
+            *count = 0;
+        }
+        count
+    }
+
+    /// The number of copies of each blob that the next round skips.
+    fn skipped_copies(&mut self, state: &State) -> BTreeMap<BlobId, u32> {
+        self.copies.clone().into_keys().map(|blob| (blob, *self.count_of(state, blob))).collect()
+    }
+
     /// Describes the damage that the backup has overcome.
     pub(crate) fn warnings(mut self, state: &State, end: &End) -> Vec<String> {
         let missing = end.missing_contents();
@@ -100,7 +117,7 @@ impl BackupJob {
             let is_new = |id: &BlobId| before.contains(id) || !former.contains(id);
             let mut lost = self.lost_contents(state)?;
             let rows = state.contents.iter().filter(|(id, _)| is_new(id) && !lost.contains(id));
-            let skipped = damage.copies.clone();
+            let skipped = damage.skipped_copies(state);
             let wanted: Vec<BlobRequest> =
                 rows.map(|(id, row)| BlobRequest::of(*id, row, skipped.get(id).copied().unwrap_or(0))).collect();
             let new_bytes: u64 = wanted.iter().map(|content| content.length).sum();
@@ -207,7 +224,7 @@ impl BackupJob {
                 Err(ArchiveError::UnsoundCopy { is_cut_off, .. }) => {
                     unsound.push(name.id);
                     if !is_cut_off {
-                        *damage.copies.entry(name.id).or_default() += 1;
+                        *damage.count_of(state, name.id) += 1;
                     }
                 }
                 Err(error) => {

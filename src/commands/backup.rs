@@ -36,6 +36,8 @@ const EXPOSED_KEYS: &str = "WARNING: the archive is not encrypted, which defeats
 const PASSWORD_NEEDED: &str = "this node keeps its root key outside its data folder, but an archive without a password would hold the keys \
     beside the files: use --archive-password-file, or accept that with --no-archive-password";
 
+const HAS_DISCARDS: &str =
+    "a damaged or interrupted copy was discarded, so releases before 0.11 cannot restore this archive";
 const NOT_VERIFIED: &str = "the archive was not read back, so the cluster does not count it as a verified backup: run 'flotilla backup \
     --verify' on it with --config, --profile or --url";
 
@@ -223,6 +225,7 @@ async fn back_up<W: Write + Send + 'static>(
         let mut damage = DamageFound::default();
         let (state, end, files_without_contents) = rounds.run(&mut archive, &mut damage)?;
         warnings.extend(damage.warnings(&state.state, &end));
+        warnings.extend(archive.has_discards().then(|| HAS_DISCARDS.to_owned()));
         let lost_keys = rounds.complete_secrets(&mut secrets, &state.state)?;
         warnings.extend(lost_keys.iter().copied().map(lost_key_warning));
         let made = BackupSummary {

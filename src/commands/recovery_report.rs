@@ -6,8 +6,11 @@ use anyhow::Result;
 use flotilla_api::from_ms;
 use flotilla_cli::exit::{INCOMPLETE, coded};
 use flotilla_cli::output::{Format, answer, print, printable};
-use flotilla_model::recovery::RecoveryReport;
+use flotilla_model::recovery::{RecoveryReport, Way};
 use serde::Serialize;
+
+const UNDONE: &str = "All changes after that time are undone, so access that was revoked since then works again.\n\
+    Disable those accounts, revoke those tokens and keys, and change those passwords again.";
 
 #[derive(Serialize)]
 struct WithRecovery<'a, T> {
@@ -27,6 +30,9 @@ pub(super) fn told(report: &RecoveryReport) -> String {
     }
     if report.consequences.is_empty() {
         lines.push("  nothing in that state is held, cancelled, lost or unprotected".to_owned());
+    }
+    if !matches!(report.way, Way::PlannedSwitch | Way::LateFiles) {
+        lines.push(UNDONE.to_owned());
     }
     lines.join("\n")
 }
@@ -68,9 +74,15 @@ pub(super) fn announce(format: Format, text: &str) -> Result<()> {
 #[cfg(test)]
 mod tests {
     use flotilla_cli::exit::code_of;
-    use flotilla_model::recovery::{Effect, Way};
+    use flotilla_model::recovery::Effect;
 
     use super::*;
+
+    #[test]
+    fn a_report_with_a_lost_period_warns_of_revoked_access() {
+        let warns = |way| told(&RecoveryReport::new(way, 1, 2)).contains(UNDONE);
+        assert_eq!([Way::Restore, Way::ForcedPromotion, Way::PlannedSwitch].map(warns), [true, true, false]);
+    }
 
     #[test]
     fn harm_always_changes_the_exit_code_and_held_work_only_on_request() {

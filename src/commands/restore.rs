@@ -45,10 +45,7 @@ pub(super) async fn run(arguments: &RestoreArguments, format: Format) -> Result<
 }
 
 pub(super) fn safeguards(arguments: &SafeguardArguments) -> SafeguardOptions {
-    let waivers = Waivers {
-        runs_pending_steps: arguments.run_pending_steps,
-        trusts_guards: arguments.trust_guards || arguments.run_pending_steps,
-    };
+    let waivers = Waivers { runs_pending_steps: arguments.run_pending_steps, trusts_guards: arguments.trust_guards };
     SafeguardOptions { waivers, counter_gap: arguments.counter_gap }
 }
 

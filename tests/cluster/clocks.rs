@@ -15,7 +15,7 @@ const LIFETIME_MS: u64 = 600_000;
 const NEAR_MS: u64 = 60_000;
 
 /// Environment variables that shift a process's clock by `offset`.
-fn clock_off_by(offset: &str) -> Result<[(String, String); 3]> {
+pub(crate) fn clock_off_by(offset: &str) -> Result<[(String, String); 3]> {
     let folders = std::fs::read_dir("/usr/lib")?.flatten().map(|entry| entry.path());
     let find = |folder: PathBuf| Some(folder.join("faketime/libfaketime.so.1")).filter(|file| file.exists());
     let library = folders.into_iter().find_map(find).context("there is no libfaketime (Debian: faketime)")?;

@@ -99,6 +99,13 @@ impl Scene {
         Self::start_inside(tempfile::tempdir()?, network, nodes, environment).await
     }
 
+    /// Starts one node. All nodes and commands of the scene use `program`, such as a script around [`binary`].
+    pub(crate) async fn start_program(program: &Path, environment: &[(String, String)]) -> Result<Self> {
+        let dir = tempfile::tempdir()?;
+        let cluster = LocalCluster::start(program, dir.path(), 1, free_base_port(1)?, environment, |_| {}).await?;
+        Ok(Self { cluster, is_apart: false, _dir: dir })
+    }
+
     /// Starts a cluster in which each node has a key file as its root key.
     pub(crate) async fn start_with_root_keys(nodes: u16) -> Result<Self> {
         let dir = tempfile::tempdir()?;

@@ -146,7 +146,7 @@ async fn three_nodes_of_the_previous_release_keep_their_formats() -> Result<()> 
     // The unpacked folders are copies, and their formats have no recovery.
     let config = cluster.nodes[0].config_file().display().to_string();
     let findings = String::from_utf8(flotilla(&["doctor", "--config", &config])?.stdout)?;
-    assert!(findings.contains("processing was stopped"), "{findings}");
+    assert!(findings.contains("continues from older data"), "{findings}");
     check_data(&cluster).await?;
     finish(cluster).await
 }

@@ -1,7 +1,7 @@
 //! Runs the commands of the manual as they are written: here those of `docs/set-up.md`, and below those of the tutorial and the how-tos.
 
 mod how_tos;
-mod page;
+pub(crate) mod page;
 mod shell;
 mod tutorial;
 

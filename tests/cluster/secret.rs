@@ -165,7 +165,8 @@ async fn a_user_supplied_secret_is_installed_in_a_running_cluster() -> Result<()
 fn strangers(folder: &Path, owner: u32, found: &mut Vec<String>) -> Result<()> {
     for entry in std::fs::read_dir(folder)? {
         let path = entry?.path();
-        if path.metadata()?.uid() != owner {
+        // A running node renames its progress mark at any time.
+        if path.metadata().is_ok_and(|file| file.uid() != owner) {
             found.push(path.display().to_string());
         }
         if path.is_dir() {

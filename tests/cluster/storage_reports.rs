@@ -115,5 +115,8 @@ async fn files_without_contents_are_listed_and_the_rest_is_backed_up() -> Result
     let found = run(&scene, 0, &["doctor"])?;
     expect(&found, false, &["the only copy is missing or damaged for 1 file: alice/in/large"]);
     assert!(!found.1.contains("forgotten"), "{found:?}");
-    Ok(())
+    wait_until("the file is listed as unavailable", DEADLINE, async || {
+        Ok(run(&scene, 0, &["files", "list", "--unavailable"])?.1.contains("in/large").then_some(()))
+    })
+    .await
 }

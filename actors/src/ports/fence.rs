@@ -40,7 +40,7 @@ pub fn closes_after_ms(connection_timeout_ms: u64) -> u64 {
 /// without this node's log.
 pub fn fence_open_ms(state: &State, usual_ms: u64) -> u64 {
     let is_alone = state.members.len() == 1 + state.members.reserves().count();
-    if is_alone { ALONE_MS } else { usual_ms }
+    if is_alone && !state.members.is_handed_over() { ALONE_MS } else { usual_ms }
 }
 
 /// How long a node keeps its leases after its last possible contact.

@@ -99,15 +99,27 @@ impl CopyRecovery {
             tracing::warn!("finishing the upgrade, because a start from copies needs the new formats");
             return Ok(vec![state.use_formats(newest, AUTHOR, state.clock_ms())]);
         }
-        tracing::error!(
-            "processing is stopped, because the cluster continues from older data and could repeat deliveries: run \
-             'flotilla upgrade finish', and then 'flotilla processing start --all'"
-        );
         let name = parameter_names::STOPPED_FOR_COPIES.to_owned();
         let note = ParameterChange { name, node: None, value: Some(term.to_string()), expected_version: None };
-        Ok(vec![
-            Command::Members(SetTransactionManager { node: None, is_stopped: true, now_ms: state.clock_ms() }),
-            Command::set_parameter(note, AUTHOR.to_owned(), state.clock_ms()),
-        ])
+        let mut commands = vec![Command::set_parameter(note, AUTHOR.to_owned(), state.clock_ms())];
+        if can_repeat(state) {
+            tracing::error!(
+                "processing is stopped, because the cluster continues from older data and could repeat deliveries: run \
+                 'flotilla upgrade finish', and then 'flotilla processing start --all'"
+            );
+            let stop = SetTransactionManager { node: None, is_stopped: true, now_ms: state.clock_ms() };
+            commands.push(Command::Members(stop));
+        }
+        Ok(commands)
     }
+}
+
+/// Whether the cluster could repeat a delivery or a number, or miss a duplicate.
+fn can_repeat(state: &State) -> bool {
+    let routes = &state.routes;
+    let own = routes.file_routes().values().chain(routes.kind_routes().values());
+    let mut steps = own.chain(routes.shared_routes().values().map(|row| &row.route)).flat_map(|route| &route.steps);
+    !state.queue.events().is_empty()
+        || steps.any(|step| matches!(step.kind(), "guard" | "schedule" | "select" | "wait-for"))
+        || !flotilla_routes::counter_gaps(state, state.clock_ms(), None).is_empty()
 }

@@ -282,7 +282,7 @@ impl Facts {
             (self.health.sends_partners_away(), "the node's disk cannot be written"),
             (
                 !is_reserve && lacks_partner_certificate(&view.state, self.node, &self.ports, &self.certificates.get()),
-                "the node lacks the certificate of Gateway.Crypto.Alias: install it with 'flotilla cert import'",
+                "the node lacks the certificate for partners: install it with 'flotilla cert import'",
             ),
             (waits_for_copies, "some files have only one copy until their repair ends: see 'flotilla status'"),
         ];

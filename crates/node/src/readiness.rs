@@ -4,11 +4,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use flotilla_actors::certificates::{CertificatesStatus, alias_in_force};
 use flotilla_config::parameters::{ClusterMode, Parameters, TlsPort};
-use flotilla_model::{NodeId, State};
+use flotilla_model::{NodeId, State, trust};
 
 use crate::tls_ports::PortCredentials;
 
-/// Whether the partner port has an alias of its own, and has to present another certificate.
+/// Whether the partner port has to present another certificate than the configured one.
 pub(crate) fn lacks_partner_certificate(
     state: &State,
     node: NodeId,
@@ -16,7 +16,10 @@ pub(crate) fn lacks_partner_certificate(
     certificates: &CertificatesStatus,
 ) -> bool {
     let wanted = alias_in_force(state, node, TlsPort::Partners);
-    if ports.partners.current().alias().as_str() == wanted || wanted == alias_in_force(state, node, TlsPort::Cluster) {
+    if wanted == alias_in_force(state, node, TlsPort::Cluster) {
+        return trust::lacks_company_certificate(state, node) && has_certified_substitute(state, node);
+    }
+    if ports.partners.current().alias().as_str() == wanted {
         return false;
     }
     if certificates.last_failure.is_some() {

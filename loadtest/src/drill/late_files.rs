@@ -94,6 +94,7 @@ async fn check_arrivals(
     let settled = wait_until("the new site has sent everything", RECOVERY_DEADLINE, async || {
         inbox.refresh()?;
         record.answered += answer_unknown_outcomes(cluster, inbox).await?;
+        record.answered += release_held_runs(cluster).await?;
         let listed = cluster.command(RESERVE, &["files", "list", "--limit", "1000"]).await?;
         let is_open = |file: &&Value| {
             file["account"] != ARCHIVE && !file["path"].as_str().is_some_and(|path| path.ends_with(".part"))
@@ -136,4 +137,13 @@ async fn answer_unknown_outcomes(cluster: &DrillCluster, inbox: &Inbox) -> Resul
         cluster.command(RESERVE, &["queue", "resolve", &event.id.to_string(), answer]).await?;
     }
     Ok(events.len() as u64)
+}
+
+/// Releases the runs that the gate holds if the restore could not account for the whole lost period. Returns their number.
+async fn release_held_runs(cluster: &DrillCluster) -> Result<u64> {
+    let listed = cluster.command(RESERVE, &["queue", "list", "--state", "held"]).await?;
+    for event in items(&listed) {
+        cluster.command(RESERVE, &["queue", "release", &event["id"].to_string()]).await?;
+    }
+    Ok(items(&listed).count() as u64)
 }

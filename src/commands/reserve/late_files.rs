@@ -101,7 +101,7 @@ fn restored_in_words(restored: &RestoredLateFiles) -> String {
         |item: &RestoredItem| format!("{}/{}: {}: {}", item.account, item.path, item.result.name(), item.detail);
     lines.extend(restored.items.iter().filter(|item| !is_plain(item)).map(remark));
     if restored.items.iter().any(|item| item.result == RestoreResult::Held && item.event.is_some()) {
-        lines.push("Ask the receivers about the held steps, and answer with 'flotilla queue resolve'.".to_owned());
+        lines.push("Ask the receivers, and answer with 'flotilla queue resolve', 'release' or 'reject'.".to_owned());
     }
     lines.join("\n")
 }

@@ -8,7 +8,7 @@ use reqwest::{Response, StatusCode};
 use crate::common::{DEADLINE, Scene};
 
 /// The first word of a mail's body that has this length, and only digits of this radix.
-async fn mailed(smtp: &SmtpServer, index: usize, length: usize, radix: u32) -> Result<String> {
+pub(crate) async fn mailed(smtp: &SmtpServer, index: usize, length: usize, radix: u32) -> Result<String> {
     let mail = wait_until("a mail", DEADLINE, async || Ok(smtp.mails().get(index).cloned())).await?;
     let body = mail.split_once("\r\n\r\n").context("a mail has no body")?.1.replace("=\r\n", "");
     let fits = |word: &&str| word.len() == length && word.chars().all(|digit| digit.is_digit(radix));

@@ -44,7 +44,7 @@ mod guards;
 mod habits;
 mod holds;
 mod late_schedules;
-mod links;
+pub(crate) mod links;
 mod mainframes;
 mod moving_in;
 mod object_store;

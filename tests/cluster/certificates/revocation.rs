@@ -79,7 +79,13 @@ async fn a_revoked_node_is_cut_off_and_can_be_repaired_locally() -> Result<()> {
     })
     .await?;
     // The company's replies did not include its CA, which a new node needs to recognise the cluster.
-    scene.cluster.add_node().await.map(drop)
+    let index = scene.cluster.place_node()?;
+    scene.cluster.join_through(index, 0).await?;
+    scene.cluster.start_node(index)?;
+    wait_until("the new node reports", DEADLINE, async || Ok(certificate(&scene, 4, "company").await.ok())).await?;
+    let said = refused(&scene, index, &["status", "--wait", "1"]).await?;
+    assert!(said.contains("lacks the certificate"), "{said}");
+    Ok(())
 }
 
 #[tokio::test]

@@ -25,7 +25,7 @@ impl Example {
 }
 
 /// `path` begins at the top of the repository.
-pub(super) fn read(path: &str) -> Result<String> {
+pub(crate) fn read(path: &str) -> Result<String> {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(path);
     std::fs::read_to_string(file).with_context(|| format!("cannot read {path}"))
 }

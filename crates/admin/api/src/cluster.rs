@@ -116,7 +116,7 @@ pub struct ClusterNode {
     /// Why the running node cannot store new files, such as a full disk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store_fault: Option<String>,
-    /// Why the running node cannot present the certificate of `Gateway.Crypto.Alias`.
+    /// Why the running node cannot present the configured certificate to partners.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_fault: Option<String>,
     /// Absent if no status has been received from the node.

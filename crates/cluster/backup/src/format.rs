@@ -8,10 +8,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::ArchiveError;
 
-/// Increase this whenever an older program would misread an archive.
+/// Increase this whenever an older program would misread an archive. Version 3 is taken by the part `discarded`.
 pub const FORMAT_VERSION: u32 = 2;
 /// The version in which all contents are named by their SHA-256. Backups of a cluster with formats before 0.10 have it.
 pub const FORMAT_VERSION_WITHOUT_BLAKE3: u32 = 1;
+/// The version of an archive from its first [`Discard`] on. A stream's beginning is written too early to state it.
+pub(crate) const FORMAT_VERSION_WITH_DISCARDS: u32 = 3;
 
 /// Between a node and the backup command, contents up to this size arrive whole or not at all. Larger ones are resumed.
 pub const SMALL_PART_BYTES: u64 = 1 << 20;
@@ -35,6 +37,12 @@ pub struct Beginning {
     pub cluster_name: String,
     /// For display only, like all times in these documents.
     pub started_at: String,
+}
+
+/// The part that cancels the content part before it.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Discard {
+    pub(crate) format_version: u32,
 }
 
 /// The last part of an archive.

@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `flotilla-backup.json` | [`Beginning`]: the format version, and the cluster that was backed up |
 //! | `contents/<id>-<SHA-256>` | file contents, one part each; in a folder, they are files next to the archive |
-//! | `discarded` | empty; follows a content part that turned out to be damaged while it was written, and cancels it |
+//! | `discarded` | format version 3; follows a content part that turned out to be damaged while it was written, and cancels it |
 //! | `secrets` | the cluster secrets as a JSON list, the current one first |
 //! | `state` | the replicated state at one log index, in the format of the nodes' snapshots |
 //! | `end.json` | [`End`]: checksums of the other parts, and the number of contents |

@@ -12,7 +12,8 @@ use zeroize::Zeroizing;
 
 use crate::folder::{ContentFolder, newest_archive};
 use crate::format::{
-    BEGINNING, Beginning, CONTENTS, ContentName, DISCARDED, END, End, FORMAT_VERSION, PartSummary, SECRETS, STATE,
+    BEGINNING, Beginning, CONTENTS, ContentName, DISCARDED, Discard, END, End, FORMAT_VERSION,
+    FORMAT_VERSION_WITH_DISCARDS, PartSummary, SECRETS, STATE,
 };
 use crate::sealing::{MAGIC, Password, SealedReader};
 use crate::write::{HashingReader, VerifyingReader};
@@ -200,7 +201,11 @@ impl ArchiveReader<'_> {
         }
         if let Some(name) = self.unsound.take() {
             let reason = "its checksum is wrong; copy the archive again, or use another one";
-            return if part == DISCARDED { Ok(()) } else { Err(ArchiveError::damaged(&name.part(), reason)) };
+            return if part == DISCARDED {
+                check_discard(length, bytes)
+            } else {
+                Err(ArchiveError::damaged(&name.part(), reason))
+            };
         }
         if let Some(name) = ContentName::of_part(part) {
             let taken = self.content(&name, length, bytes);
@@ -314,6 +319,14 @@ impl ArchiveReader<'_> {
         }
         if missing == 0 { Ok(()) } else { Err(ArchiveError::ContentsMissing { count: missing, first }) }
     }
+}
+
+fn check_discard(length: u64, bytes: &mut dyn Read) -> Result<(), ArchiveError> {
+    let Discard { format_version } = document::<Discard>(DISCARDED, length, bytes)?;
+    if format_version > FORMAT_VERSION_WITH_DISCARDS {
+        return Err(ArchiveError::Newer { found: format_version, known: FORMAT_VERSION_WITH_DISCARDS });
+    }
+    Ok(())
 }
 
 /// Names the first holder of a blob, such as a partner's file.

@@ -10,7 +10,8 @@ use zeroize::Zeroizing;
 
 use crate::folder::{ContentFolder, SavedContent};
 use crate::format::{
-    BEGINNING, Beginning, ContentName, DISCARDED, END, End, PartSummary, SECRETS, SMALL_PART_BYTES, STATE, header,
+    BEGINNING, Beginning, ContentName, DISCARDED, Discard, END, End, FORMAT_VERSION_WITH_DISCARDS, PartSummary,
+    SECRETS, SMALL_PART_BYTES, STATE, header,
 };
 use crate::sealing::{Password, SealedWriter};
 use crate::{ArchiveError, StateFile};
@@ -19,6 +20,7 @@ use crate::{ArchiveError, StateFile};
 pub struct ArchiveWriter<W: Write> {
     archive: tar::Builder<Layer<W>>,
     beside: Option<ContentFolder>,
+    has_discards: bool,
     password: Option<Arc<Password>>,
     end: End,
 }
@@ -57,7 +59,8 @@ impl<W: Write> ArchiveWriter<W> {
             None => Layer::Plain(inner),
         };
         let beside = folder.map(ContentFolder::beside);
-        let mut this = Self { archive: tar::Builder::new(layer), beside, password, end: End::default() };
+        let mut this =
+            Self { has_discards: false, archive: tar::Builder::new(layer), beside, password, end: End::default() };
         this.document(BEGINNING, beginning)?;
         Ok(this)
     }
@@ -76,6 +79,11 @@ impl<W: Write> ArchiveWriter<W> {
             return Ok(());
         }
         Err(ArchiveError::UnsoundCopy { part: name.part(), is_cut_off: padded.get_ref().is_cut_off })
+    }
+
+    /// Whether the archive has a discarded part, which releases before 0.11 cannot read.
+    pub fn has_discards(&self) -> bool {
+        self.has_discards
     }
 
     /// Returns whether the copy was sound.
@@ -99,7 +107,10 @@ impl<W: Write> ArchiveWriter<W> {
             return Ok(true);
         }
         // A stream cannot take bytes back.
-        self.part(DISCARDED, 0, &mut io::empty()).map(|()| false)
+        let discard = Discard { format_version: FORMAT_VERSION_WITH_DISCARDS };
+        let text = serde_json::to_vec(&discard).map_err(io::Error::other)?;
+        self.has_discards = true;
+        self.part(DISCARDED, text.len() as u64, &mut text.as_slice()).map(|()| false)
     }
 
     /// Writes the secrets, the state and the end document, and fills in the part summaries of `end`.

@@ -17,6 +17,9 @@ use flotilla_model::{
 };
 use zeroize::Zeroizing;
 
+/// A copy of the first file that is cut off, and the part that discards it.
+const DISCARDED_PARTS: &[u8] = include_bytes!("golden/discarded-parts-v3.tar");
+
 /// The contents extracted from an archive.
 #[derive(Default)]
 struct Taken(BTreeMap<BlobId, Vec<u8>>);
@@ -305,8 +308,10 @@ fn an_archive_takes_another_copy_after_a_damaged_or_interrupted_one() {
         let archive = writer.finish(&[], &state_file(&state()), end).unwrap();
         assert!(read_back(&archive, None).unwrap().1.0[&name.id] == sound);
 
-        let marker = begin_part("discarded", 0).unwrap();
-        let unmarked: Vec<&[u8]> = archive.chunks(512).filter(|block| *block != marker.as_slice()).collect();
+        let marker = begin_part("discarded", 20).unwrap();
+        let is_marker = |block: &[u8]| block == marker.as_slice() || DISCARDED_PARTS.ends_with(block);
+        let unmarked: Vec<&[u8]> = archive.chunks(512).filter(|block| !is_marker(block)).collect();
+        assert_eq!(archive.len() / 512 - unmarked.len(), if length <= SMALL_PART_BYTES { 0 } else { 4 });
         assert_eq!(read_back(&unmarked.concat(), None).is_ok(), length <= SMALL_PART_BYTES);
     }
 }
@@ -323,4 +328,16 @@ fn archives_of_every_format_stay_readable() {
         assert_eq!((restorable.beginning.format_version, restorable.state.state.files.len()), (version, 3));
         assert!(files().iter().all(|(name, bytes)| taken.0.get(&name.id) == Some(bytes)), "{version}");
     }
+}
+
+#[test]
+fn discarded_parts_stay_readable_and_a_later_version_is_refused() {
+    let sound = written(&beginning(), None, None, &files());
+    let (first_part, rest) = sound.split_at(1024);
+    let mut parts = DISCARDED_PARTS.to_vec();
+    let (_, taken) = read_back(&[first_part, parts.as_slice(), rest].concat(), None).unwrap();
+    assert_eq!(taken.0[&BlobId(1)], b"first");
+    *parts.iter_mut().rfind(|byte| **byte == b'3').unwrap() = b'4';
+    let error = read_back(&[first_part, parts.as_slice(), rest].concat(), None).err();
+    assert!(matches!(error, Some(ArchiveError::Newer { found: 4, .. })));
 }

@@ -44,6 +44,8 @@ pub struct Config {
     pub needs_raised_formats: bool,
     /// Whether proposals and linearizable reads wait for [`crate::Consensus::propose_recovery`] after a start from copies.
     pub needs_recovery: bool,
+    /// The host's time in Unix milliseconds. It only orders two starts from the same copies; without it, their order is random.
+    pub wall_clock: Option<fn() -> u64>,
     /// The registry to which Raft's background loops report their restarts.
     pub loops: Loops,
 }
@@ -69,6 +71,7 @@ impl Config {
             snapshot_piece_bytes: 1 << 20,
             needs_raised_formats: false,
             needs_recovery: false,
+            wall_clock: None,
             loops: Loops::default(),
         }
     }

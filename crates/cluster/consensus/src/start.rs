@@ -287,6 +287,7 @@ fn start_rejoin(inner: &Inner, disk: Arc<dyn Disk>, had_log: bool) {
         raft: inner.raft.clone(),
         log: inner.log.reader(),
         store: inner.log.clone(),
+        wall_clock: inner.config.wall_clock,
         published: Arc::clone(&inner.published),
         transport: Arc::clone(&inner.transport),
         disk,

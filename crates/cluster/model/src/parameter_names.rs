@@ -64,7 +64,7 @@ pub const CLOCK_CORRECTION: &str = "Cluster.clockCorrection";
 pub const CLOCK_DOUBT: &str = "Cluster.clockDoubt";
 /// Exists while the cluster is [isolated](crate::Isolated). Not in the catalogue.
 pub const ISOLATED: &str = "Cluster.isolated";
-/// The term in which processing was stopped after a start from copied disks, because the upgrade was not finished. Not in the catalogue.
+/// The term in which the recovery was postponed after a start from copied disks, because the upgrade was not finished. Not in the catalogue.
 pub const STOPPED_FOR_COPIES: &str = "Cluster.stoppedForCopies";
 /// The [last verified backup](crate::backups). Not in the catalogue.
 pub const VERIFIED_BACKUP: &str = "Cluster.verifiedBackup";

@@ -135,6 +135,7 @@ impl Core {
         let config = ConsensusConfig {
             needs_raised_formats: true,
             needs_recovery: true,
+            wall_clock: Some(flotilla_clock::machine_ms),
             loops: loops.clone(),
             ..ConsensusConfig::new(ground.identity.node)
         };

@@ -105,13 +105,7 @@ impl Parts {
         let edges = Arc::new(edges(&ground, &core, &dialler, &partner_ports, &actors, Arc::clone(&health)));
         core.services.use_edges(edges.clone());
 
-        let integrations = IntegrationMetrics {
-            log: Arc::clone(&core.log),
-            directories: Arc::clone(&logins.directories),
-            sign_ons: Arc::clone(&logins.sign_ons),
-            edges: Arc::clone(&edges),
-            services: Arc::clone(&core.services),
-        };
+        let integrations = integration_metrics(&core, &logins, &edges);
         let facts = Arc::new(Facts {
             node,
             session: ground.session,
@@ -419,5 +413,15 @@ mod tests {
         );
         cluster.nodes[0].propose(set).await.unwrap().outcome.unwrap();
         wait_until("the new rate holds", || rate() == 65_536).await;
+    }
+}
+
+fn integration_metrics(core: &Core, logins: &Logins, edges: &Arc<Edges>) -> IntegrationMetrics {
+    IntegrationMetrics {
+        log: Arc::clone(&core.log),
+        directories: Arc::clone(&logins.directories),
+        sign_ons: Arc::clone(&logins.sign_ons),
+        edges: Arc::clone(edges),
+        services: Arc::clone(&core.services),
     }
 }

@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use flotilla_clock::now_ms;
-use flotilla_model::{BlobId, BlobRecord, Command, ReplicaLost, State, contents};
+use flotilla_model::{BlobId, BlobRecord, Command, ReplicaAdded, ReplicaLost, State, contents};
 use tokio::time::{Instant, sleep};
 
 use super::layout::Layout;
@@ -25,6 +25,8 @@ const INVENTORY: PassKind = PassKind {
 const BATCH: BatchLimit = BatchLimit { blobs: 4096, bytes: u64::MAX };
 /// The most missing copies that are checked again in each round. Further ones are only counted, once in each pass.
 const MISSING_MAX: usize = 8192;
+/// The most copies that one round reads to see whether they are sound again.
+const REREAD_MAX: usize = 16;
 
 pub(super) struct StoreInventory {
     pub(super) scan: BlobScan,
@@ -94,6 +96,7 @@ impl Replication {
         let (last_pass, this_pass) = inventory.uncounted;
         self.counters.unusable.store(self.count_unnoticed(&listed) + last_pass.max(this_pass), Ordering::Relaxed);
         self.delete_needless(&damaged).await;
+        self.report_readable().await;
         inventory.damaged = damaged;
         let contents = &self.consensus.view().state.contents;
         let is_holder = contents.holding(|holders| holders.contains(&self.node)).contents > 0;
@@ -154,9 +157,11 @@ impl Replication {
     async fn strike(&self, suspects: &[BlobId]) -> Vec<BlobId> {
         let mut lacking: Vec<BlobId> = suspects.iter().copied().filter(|blob| self.lacks(*blob)).collect();
         let state = Arc::clone(&self.consensus.view().state);
-        // The last holder is never removed from the state.
+        // The last holder is never removed from the state, but its copy is marked as unreadable.
         let has_other = |blob: &BlobId| state.contents.get(blob).is_some_and(|row| row.holders.len() > 1);
-        let lost: Vec<BlobId> = lacking.iter().copied().filter(has_other).collect();
+        let is_news =
+            |blob: &BlobId| has_other(blob) || contents::would_mark_unreadable(&state, *blob, Some(self.node));
+        let lost: Vec<BlobId> = lacking.iter().copied().filter(is_news).collect();
         drop(state);
         if lost.is_empty() {
             return lacking;
@@ -164,13 +169,35 @@ impl Replication {
         let (struck, failure) =
             self.record(&lost, |blob| Command::Contents(ReplicaLost { blob, node: self.node })).await;
         if !struck.is_empty() {
-            tracing::warn!(copies = struck.len(), "copies that should be here are missing or damaged; replacing them");
+            tracing::warn!(
+                copies = struck.len(),
+                "copies that should be here are missing or damaged; replacing them where possible"
+            );
         }
         if let Some(error) = failure {
             tracing::warn!(%error, "the copies that are missing on this node are not recorded yet");
         }
         lacking.retain(|blob| self.lacks(*blob));
         lacking
+    }
+
+    /// Takes back the marks of last copies that are sound again. A restart forgets damage, so each copy is read first.
+    async fn report_readable(&self) {
+        let store = self.files.store();
+        let present: Vec<BlobId> = {
+            let view = self.consensus.view();
+            let marks = view.state.contents.unreadable().iter();
+            let own = marks.filter(|(_, node)| **node == Some(self.node)).map(|(blob, _)| *blob);
+            own.filter(|blob| store.contains(*blob) && !store.is_damaged(*blob)).take(REREAD_MAX).collect()
+        };
+        let mut sound = Vec::new();
+        for blob in present {
+            if store.verify(blob).await.is_ok() {
+                sound.push(blob);
+            }
+        }
+        // After a failure, the next round tries again.
+        self.record(&sound, |blob| Command::Contents(ReplicaAdded { blob, node: self.node })).await;
     }
 
     /// Whether the state lists a copy on this node that is missing or damaged. The state lists a node only once its copy is on disk, and

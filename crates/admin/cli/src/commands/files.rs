@@ -114,7 +114,7 @@ pub(crate) struct FileFilterArguments {
     /// Only files whose path contains this text.
     #[arg(long, value_name = "TEXT")]
     pub(crate) contains: Option<String>,
-    /// Only files that have no copy on a running node, also in the archive, in links and in runs.
+    /// Only files that have no sound copy on a running node, also in the archive, in links and in runs.
     #[arg(long)]
     pub(crate) unavailable: bool,
 }
@@ -254,7 +254,7 @@ fn table_of(files: &[FileView]) -> Table {
                 (true, true) => "object store".to_owned(),
                 (true, false) => "none: the contents are lost".to_owned(),
                 (false, true) => list(&file.nodes),
-                (false, false) => format!("none runs: {}", list(&file.nodes)),
+                (false, false) => format!("down or damaged: {}", list(&file.nodes)),
             },
         ]
     };

@@ -84,21 +84,6 @@ fn follows_without_serving(reasons: &[String]) -> bool {
 
 fn text(status: &Status, with_actors: bool) -> String {
     let (cluster, node) = (&status.cluster, &status.node_status);
-    let line = |row: &ClusterNode| {
-        let link = row.link.as_ref();
-        [
-            row.node.to_string(),
-            row.name.clone(),
-            or_dash(row.zone.as_ref()),
-            row.role.name().to_owned(),
-            or_dash(row.term),
-            or_dash(row.applied_index),
-            or_dash(row.lag_entries),
-            or_dash(link.and_then(|link| link.round_trip_us).map(|us| format!("{:.2} ms", us as f64 / 1000.0))),
-            row.admin_url.clone(),
-            row.transfer_url.clone(),
-        ]
-    };
     let header = ["node", "name", "zone", "role", "term", "log", "lag", "round trip", "admin URL", "transfer URL"];
     let restarts: u64 = node.actors.iter().map(|actor| actor.restarts).sum();
     let mut text = format!(
@@ -116,7 +101,7 @@ fn text(status: &Status, with_actors: bool) -> String {
         quorum_warning(node),
         state_warning(cluster),
         store_warnings(cluster) + &storage_warnings(node),
-        table_with_zones(header, cluster.nodes.iter().map(line)),
+        table_with_zones(header, cluster.nodes.iter().map(node_row)),
         cluster.queue.ready,
         cluster.queue.waiting,
         cluster.queue.leased,
@@ -152,6 +137,22 @@ fn text(status: &Status, with_actors: bool) -> String {
         text.push_str(&format!("\n\n{}\n\n{}", actor_table(node), pass_table(node)));
     }
     text
+}
+
+fn node_row(row: &ClusterNode) -> [String; 10] {
+    let round_trip_us = row.link.as_ref().and_then(|link| link.round_trip_us);
+    [
+        row.node.to_string(),
+        row.name.clone(),
+        or_dash(row.zone.as_ref()),
+        row.role.name().to_owned(),
+        or_dash(row.term),
+        or_dash(row.applied_index),
+        or_dash(row.lag_entries),
+        or_dash(round_trip_us.map(|us| format!("{:.2} ms", us as f64 / 1000.0))),
+        row.admin_url.clone(),
+        row.transfer_url.clone(),
+    ]
 }
 
 fn backup_line(backup: flotilla_api::BackupStatus) -> String {
@@ -307,7 +308,7 @@ fn certificate_warnings(cluster: &ClusterStatus, node: &NodeStatus) -> String {
         if let Some(fault) = &row.certificate_fault {
             let number = row.node;
             text.push_str(&format!(
-                "\nNO CERTIFICATE for partners on node {number}: {fault}; install it with 'flotilla cert import --node {number}'"
+                "\nNO CERTIFICATE for partners on node {number}: {fault}; install it with 'flotilla cert import --node {number} --replace'"
             ));
         }
     }

@@ -38,7 +38,7 @@ pub struct BackupArguments {
 #[derive(Debug, Args)]
 pub struct SafeguardArguments {
     /// Run pending steps that are unsafe to repeat, without asking. Use only if the original cluster has done nothing since this state.
-    /// Implies --trust-guards.
+    /// The guards then come into no new doubt.
     #[arg(long)]
     pub run_pending_steps: bool,
     /// Do not hold guarded files, although the guards lack the files that arrived after this state. A repetition of such a file passes.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use flotilla_config::parameters::TlsPort;
 use flotilla_config::{EdgeService, EdgeSettings};
-use flotilla_model::{CertificateRecord, Integration, NodeId, Protocol, State};
+use flotilla_model::{CertificateRecord, Integration, NodeId, Protocol, State, trust};
 use flotilla_pki::{CertificateInfo, HttpsChain, parse_chain_pem};
 use flotilla_sheets::{NodeAddresses, endpoints};
 
@@ -23,11 +23,15 @@ fn record_of(state: &State, node: NodeId) -> Option<&CertificateRecord> {
     state.trust.certificates().get(&(node, alias_of(state, node, TlsPort::Partners)))
 }
 
-/// Why a running node cannot present the certificate of `Gateway.Crypto.Alias`.
+/// Why a running node cannot present the configured certificate to partners.
 pub(crate) fn partner_certificate_fault(state: &State, node: NodeId, now_ms: u64) -> Option<String> {
     let alias = alias_of(state, node, TlsPort::Partners);
-    if !state.members.get(&node)?.is_up() || alias == alias_of(state, node, TlsPort::Cluster) {
+    if !state.members.get(&node)?.is_up() {
         return None;
+    }
+    if alias == alias_of(state, node, TlsPort::Cluster) {
+        return trust::lacks_company_certificate(state, node)
+            .then(|| format!("the certificate {alias} is an internal one, but other nodes have that of your CA"));
     }
     match record_of(state, node) {
         None => Some(format!("the certificate {alias} is missing")),

@@ -33,9 +33,17 @@ pub(crate) fn diverged_log(status: &NodeStatus) -> Option<Finding> {
 /// The cluster has started from copies, and its recovery waits for the end of the upgrade.
 pub(crate) fn postponed_recovery(state: &State, node: NodeId) -> Option<Finding> {
     state.parameters.effective(parameter_names::STOPPED_FOR_COPIES, None)?;
+    if state.formats().has(Feature::SafeRecovery) {
+        return None;
+    }
+    if state.members.values().all(|member| member.stopped_tm.is_none()) {
+        let detail = "the cluster continues from older data, and may reuse numbers until the upgrade is finished";
+        let remedy = "run 'flotilla upgrade finish'; the recovery then holds pending deliveries, schedules and links";
+        return Some(warning(node, "copied disks", detail.to_owned(), Some(remedy)));
+    }
     let detail = "processing was stopped, because the cluster continues from older data and could repeat deliveries";
     let remedy = "run 'flotilla upgrade finish', which holds them, and then 'flotilla processing start --all'";
-    (!state.formats().has(Feature::SafeRecovery)).then(|| failed(node, "copied disks", detail.to_owned(), Some(remedy)))
+    Some(failed(node, "copied disks", detail.to_owned(), Some(remedy)))
 }
 
 pub(crate) fn rival_nodes(status: &NodeStatus) -> Vec<Finding> {

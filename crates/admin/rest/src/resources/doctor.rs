@@ -65,20 +65,7 @@ pub async fn examine(
         let peers = admin.parts().peers.iter();
         items.extend(peers.flat_map(|peers| crate::doctor::peer_findings(&state, &peers.addresses, own)));
     }
-    items.extend(crate::doctor::invitation_findings(&state, query.node.unwrap_or(own)));
-    items.extend(crate::doctor::last_backup(super::backup::status(&state), query.node.unwrap_or(own)));
-    items.extend(crate::doctor::latest_recovery(&state, query.node.unwrap_or(own)));
-    items.extend(crate::doctor::full_guards(&state, query.node.unwrap_or(own)));
-    items.extend(crate::doctor::stricter_values(&state, query.node.unwrap_or(own)));
-    items.extend(missed_deadlines(&state, query.node.unwrap_or(own)));
-    items.extend(crate::doctor::dead_letters(&state, query.node.unwrap_or(own)));
-    items.extend(crate::doctor::undelivered_files(&state, query.node.unwrap_or(own), now_ms()));
-    items.extend(audit_log(&state, query.node.unwrap_or(own)));
-    items.extend(encryption_progress(&super::encryption::describe(&state), query.node.unwrap_or(own)));
-    items.extend(four_eyes(&state, query.node.unwrap_or(own)));
-    items.extend(crate::doctor::old_nodes(&state, query.node.unwrap_or(own)));
-    items.extend(crate::doctor::postponed_recovery(&state, query.node.unwrap_or(own)));
-    items.extend(isolation(&state, query.node.unwrap_or(own)));
+    items.extend(findings_of_state(&state, query.node.unwrap_or(own)));
     items.extend(crate::doctor::reserves(&super::reserve::status(&admin, &state), query.node.unwrap_or(own)));
     items.extend(zone_findings(&super::zones::current(&admin).await, query.node.unwrap_or(own)));
     let statuses = statuses::all(&admin).await;
@@ -99,6 +86,26 @@ pub async fn examine(
     }
     let count = |level| items.iter().filter(|finding| finding.level == level).count() as u64;
     Ok(web::Json(Diagnosis { failed: count(FindingLevel::Failed), warnings: count(FindingLevel::Warning), items }))
+}
+
+/// The findings that are equal on all nodes.
+fn findings_of_state(state: &flotilla_model::State, node: NodeId) -> Vec<flotilla_api::Finding> {
+    let mut items = Vec::new();
+    items.extend(crate::doctor::invitation_findings(state, node));
+    items.extend(crate::doctor::last_backup(super::backup::status(state), node));
+    items.extend(crate::doctor::latest_recovery(state, node));
+    items.extend(crate::doctor::full_guards(state, node));
+    items.extend(crate::doctor::stricter_values(state, node));
+    items.extend(missed_deadlines(state, node));
+    items.extend(crate::doctor::dead_letters(state, node));
+    items.extend(crate::doctor::undelivered_files(state, node, now_ms()));
+    items.extend(audit_log(state, node));
+    items.extend(encryption_progress(&super::encryption::describe(state), node));
+    items.extend(four_eyes(state, node));
+    items.extend(crate::doctor::old_nodes(state, node));
+    items.extend(crate::doctor::postponed_recovery(state, node));
+    items.extend(isolation(state, node));
+    items
 }
 
 /// The node's clock is compared with those of most nodes, because the cluster's time may be the wrong one.

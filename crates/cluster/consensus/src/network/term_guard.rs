@@ -7,6 +7,8 @@ use crate::wire::WireError;
 /// No healthy node is this many terms ahead: at one election per second, that would take 34 years. Exhausting the terms in steps of this
 /// size also takes very long, because each step syncs a vote.
 const TERMS_AHEAD_MAX: u64 = 1 << 30;
+/// Each start from copies skips many terms. An empty or lagging node can follow 2,000 such starts.
+const ALWAYS_REACHABLE: u64 = 1 << 39;
 
 /// Validates a peer's claims against this node's log.
 #[derive(Clone)]
@@ -15,7 +17,7 @@ pub(crate) struct TermGuard(pub(crate) LogReader);
 impl TermGuard {
     /// Rejects a vote, in a request or a response, whose term is implausibly far ahead.
     pub(super) fn check(&self, vote: &Vote) -> Result<(), WireError> {
-        let reachable = self.0.term().saturating_add(TERMS_AHEAD_MAX);
+        let reachable = self.0.term().saturating_add(TERMS_AHEAD_MAX).max(ALWAYS_REACHABLE);
         if vote.leader_id.term > reachable { Err(WireError::InvalidField { field: "term" }) } else { Ok(()) }
     }
 

@@ -13,6 +13,7 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 
 use super::VotingRight;
+use super::era::era_of;
 use crate::log::LogReader;
 use crate::read;
 use crate::state_machine::PublishedState;
@@ -86,7 +87,8 @@ impl DivergenceDetector {
             // Terms never decrease along the log, including its purged part.
             term_of(id) > view.term || held.is_some_and(|term| term != term_of(id))
         };
-        match sent.take_while(|id| id.index <= view.index).find(contradicts) {
+        let of_applied = sent.clone().take_while(|id| id.index <= view.index).find(contradicts);
+        match of_applied.or_else(|| self.replacement_from_later_era(sent, request.leader_commit?)) {
             Some(claimed) => {
                 self.suspect(&request.vote);
                 Err(Contradiction { claimed })
@@ -95,12 +97,21 @@ impl DivergenceDetector {
         }
     }
 
+    /// The first entry that a start from copies has put in the place of one of this node's. That one may have been acknowledged, even if
+    /// this node never learned so. A leader that has committed nothing in its era may need this node for a majority, and is not refused.
+    fn replacement_from_later_era(&self, sent: impl Iterator<Item = LogId>, committed: LogId) -> Option<LogId> {
+        let last = self.log.last_log_id().filter(|last| era_of(last) < era_of(&committed))?;
+        sent.take_while(|id| id.index <= last.index).find(|id| era_of(id) > era_of(&last))
+    }
+
     /// Whether the leader's state has continued from a point that this node had passed. Installing it would discard the difference.
     pub(crate) fn is_left_out(own: &State, leaders: &State) -> bool {
         let lineage = recovery::lineage(own);
-        recovery::restore_points(leaders).iter().filter(|point| point.cluster == lineage).any(|point| {
-            own.last_transfer() > point.last_transfer || own.audit.last().is_some_and(|(id, _)| *id > point.last_audit)
-        })
+        let Some(point) = recovery::restore_points(leaders).into_iter().find(|point| point.cluster == lineage) else {
+            // The leader does not know this node's recovery, so older copies were put back after it.
+            return (1..recovery::copies_term(leaders)).contains(&recovery::copies_term(own));
+        };
+        own.last_transfer() > point.last_transfer || own.audit.last().is_some_and(|(id, _)| *id > point.last_audit)
     }
 
     /// Records that a leader has sent entries that contradict this node's log.

@@ -14,14 +14,18 @@ use crate::consensus::Consensus;
 use crate::log::LogReader;
 use crate::propose::{ProposeError, write};
 use crate::read::ReadError;
-use crate::runtime::random_below;
 use crate::state_machine::PublishedState;
+use crate::types::{LogId, term_of};
 
 /// An era has more terms than a cluster uses up with elections, and with the short skips that release 0.10 made for copies. The term
-/// guard lets an empty node join during the first 256 eras.
-const ERA_TERMS: u64 = 1 << 22;
+/// guard of that release accepts a skip of this size.
+const ERA_TERMS: u64 = 1 << 28;
 
-/// The term in which processing was stopped in place of a recovery, because the formats had none; 0 if that never happened.
+pub(super) fn era_of(entry: &LogId) -> u64 {
+    term_of(entry) / ERA_TERMS
+}
+
+/// The term in which a recovery was postponed, because the formats had none; 0 if that never happened.
 pub fn stopped_term(state: &State) -> u64 {
     let row = state.parameters.effective(parameter_names::STOPPED_FOR_COPIES, None);
     row.and_then(|row| row.value.parse().ok()).unwrap_or(0)
@@ -33,12 +37,12 @@ fn handled_term(state: &State) -> u64 {
 }
 
 /// A term of the era that follows `last_term`, the term of the newest entry. `highest` is the highest term of any vote.
-pub(super) fn term_of_next_era(state: &State, last_term: u64, highest: u64) -> u64 {
+pub(super) fn term_of_next_era(state: &State, last_term: u64, highest: u64, now_ms: u64) -> u64 {
     // A cluster that was restored from a backup counts its terms from 0 again, but its state may name a later era.
     let known = last_term.max(recovery::copies_term(state)).max(stopped_term(state));
     let first = (known / ERA_TERMS + 1) * ERA_TERMS;
-    // The same copies may be put back twice, and the entries of the two attempts must not look equal.
-    if highest >= first { highest + 1 } else { first + random_below(ERA_TERMS / 4) }
+    // The same copies may be put back twice. The second attempt needs later terms, or a node of the first would depose its primary.
+    if highest >= first { highest + 1 } else { first + now_ms / 1000 % (ERA_TERMS / 2) }
 }
 
 /// Tells whether a recovery has to precede all other work.

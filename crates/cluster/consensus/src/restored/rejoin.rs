@@ -20,6 +20,7 @@ use crate::disk::{Disk, run_blocking};
 use crate::election::LeaderContact;
 use crate::log::{LogReader, LogStore};
 use crate::read::linearizable_view;
+use crate::runtime::random_u64;
 use crate::state_machine::PublishedState;
 use crate::transport::Transport;
 use crate::types::{LeaderId, LogId, Raft, Vote, term_of};
@@ -37,6 +38,7 @@ pub(crate) struct Rejoin {
     pub(crate) raft: Raft,
     pub(crate) log: LogReader,
     pub(crate) store: LogStore,
+    pub(crate) wall_clock: Option<fn() -> u64>,
     pub(crate) published: Arc<PublishedState>,
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) disk: Arc<dyn Disk>,
@@ -143,7 +145,8 @@ impl Rejoin {
     /// Raises this node's term to the era after the entry `last`. Entries with the same term and index count as equal, so new entries need
     /// terms that appear in no copy, including one that has not started yet.
     async fn begin_era(&self, last: Option<LogId>, highest: u64) -> bool {
-        let term = term_of_next_era(&self.published.view().state, last.map_or(0, |id| term_of(&id)), highest);
+        let now_ms = self.wall_clock.map_or_else(random_u64, |read| read());
+        let term = term_of_next_era(&self.published.view().state, last.map_or(0, |id| term_of(&id)), highest, now_ms);
         let vote = Vote { leader_id: LeaderId { term, voted_for: NOBODY }, committed: false };
         let answer = self.raft.vote(VoteRequest::new(vote, self.log.last_log_id())).await;
         let has_begun = answer.is_ok_and(|answer| answer.vote_granted);

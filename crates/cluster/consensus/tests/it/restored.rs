@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use flotilla_consensus::disk::Disk;
@@ -135,6 +136,38 @@ async fn the_newest_copy_wins_when_all_copies_start_together() {
         cluster.crash(NodeId(1)).await;
         cluster.start(NodeId(1)).await;
         assert!(!cluster.node(1).status().is_restored);
+    }
+}
+
+/// A wall clock on which a minute passes between two readings.
+fn hurried_clock() -> u64 {
+    static NOW_MS: AtomicU64 = AtomicU64::new(0);
+    NOW_MS.fetch_add(60_000, Ordering::Relaxed)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_returning_node_keeps_its_log_each_time_the_same_copies_are_put_back() {
+    let mut cluster = Cluster::formed(|config| config.wall_clock = Some(hurried_clock)).await;
+    sleep(Duration::from_secs(1)).await;
+    let copies = [NodeId(1), NodeId(2)].map(|node| (node, cluster.disks[&node].copy()));
+    for _ in 0..3 {
+        // No later write records on the disk of node 3 that this one is committed.
+        write(&cluster, "acknowledged").await;
+        cluster.wait_converged().await;
+        sleep(Duration::from_secs(1)).await;
+        for node in NODES {
+            cluster.crash(node).await;
+        }
+        for (node, copy) in &copies {
+            cluster.disks[node].restore(copy);
+            cluster.start(*node).await;
+        }
+        write(&cluster, "since").await;
+        sleep(Duration::from_secs(1)).await;
+
+        cluster.start(NodeId(3)).await;
+        timeout(Duration::from_secs(60), cluster.node(3).diverged()).await.expect("the loss went unnoticed");
+        start_empty(&mut cluster, NodeId(3)).await;
     }
 }
 

@@ -289,6 +289,7 @@ impl State {
             as2.redate_inbox(by);
             gate.end_cut_offs(by);
             runs.end_cut_offs(by);
+            crate::recovery::redate_guards_doubt(self, by);
         }
     }
 }

@@ -45,6 +45,11 @@ impl State {
         self.clock_doubt() == Some(ClockDoubt::Ahead)
     }
 
+    /// The time that has certainly been reached, by which duplicates are forgotten. 0 while the log's time may be ahead.
+    pub(crate) fn certain_clock_ms(&self) -> u64 {
+        if self.may_clock_be_ahead() { 0 } else { self.clock_ms() }
+    }
+
     pub(super) fn doubted_period(&self) -> Option<DoubtedPeriod> {
         serde_json::from_str(&self.parameters.effective(CLOCK_DOUBT, None)?.value).ok()
     }
@@ -78,6 +83,14 @@ impl State {
         self.parameters.unset_without_history(CLOCK_DOUBT);
         if now_ms > self.clock_ms().saturating_add(CLOCK_TOLERANCE_MS) {
             self.set_clock_forward(period, now_ms);
+        }
+    }
+
+    /// Ends a doubt by the clock of a host that recovers this state, unless that clock is behind. The moved rows stay before `now_ms`,
+    /// because later dates belong to the new cluster.
+    pub(crate) fn trust_host_clock(&mut self, now_ms: u64) {
+        if now_ms >= self.clock_ms() {
+            self.end_clock_doubt(now_ms.saturating_sub(REST_MS + 1));
         }
     }
 

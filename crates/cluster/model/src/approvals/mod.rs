@@ -303,7 +303,12 @@ impl Approvals {
 
     pub(crate) fn redate(&mut self, by: Correction) {
         self.requests.change_all(|row| {
-            by.redate_with(&mut row.requested_ms, Some(&mut row.expires_ms));
+            let mut requested_ms = row.requested_ms;
+            by.redate_with(&mut requested_ms, Some(&mut row.expires_ms));
+            // Administrators and their certificates keep their dates, and later ones must not seem older than the request.
+            if !by.is_forward() {
+                row.requested_ms = requested_ms;
+            }
             row.outline.decided_ms.iter_mut().for_each(|at_ms| by.redate(at_ms));
         });
     }

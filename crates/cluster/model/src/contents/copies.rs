@@ -47,7 +47,12 @@ impl State {
             return Vec::new();
         }
         let mut found = std::collections::BTreeSet::new();
-        for (holders, _) in self.contents.by_holders() {
+        for (holders, held) in self.contents.by_holders() {
+            // No repair can start from an unreadable copy.
+            let unreadable = self.contents.unreadable().values().filter(|node| node.as_slice() == holders);
+            if holders.len() == 1 && unreadable.count() as u64 >= held.contents {
+                continue;
+            }
             let mut members = holders.iter().filter(|node| self.members.may_hold_contents(**node));
             if let Some(first) = members.next()
                 && members.next().is_none()
@@ -157,5 +162,7 @@ pub(super) fn replica_lost(state: &mut State, blob: BlobId, node: NodeId) -> Res
             holders.retain(|holder| *holder != node);
         }
     };
-    state.contents.change_holders(blob, remove).map(|()| Outcome::Done).ok_or(Rejection::Contents(NoSuchBlob))
+    state.contents.change_holders(blob, remove).ok_or(NoSuchBlob)?;
+    super::unreadable::mark_unreadable(state, blob, Some(node));
+    Ok(Outcome::Done)
 }

@@ -69,8 +69,9 @@ impl Reference {
 pub fn is_available(state: &State, contents: BlobId) -> bool {
     let blob = state.contents.blob_of(contents);
     state.contents.get(&blob).is_some_and(|row| {
-        row.holders.iter().any(|node| state.members.get(node).is_some_and(Member::is_up))
-            || state.contents.objects().contains(&blob)
+        let is_sound = !state.contents.unreadable().contains(&blob);
+        (is_sound && row.holders.iter().any(|node| state.members.get(node).is_some_and(Member::is_up)))
+            || (state.contents.objects().contains(&blob) && !state.contents.lacks_object(blob))
             || state.contents.carried().contains(&blob)
     })
 }

@@ -17,6 +17,7 @@
 //! | `encrypted` | the link between contents and encrypted blobs |
 //! | `object_store` | copies in an object store |
 //! | `references`, `lost` | everything that holds contents; giving up contents that cannot be read |
+//! | `unreadable` | last copies that are damaged or missing |
 //! | `recount` | deferred reference counting |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
@@ -37,6 +38,7 @@ mod rejection;
 mod replicas;
 pub(crate) mod snapshot;
 mod store_faults;
+mod unreadable;
 mod zones;
 
 use std::ops::Deref;
@@ -72,6 +74,7 @@ pub use references::{Holder, Reference, find_reference, references, references_o
 pub use rejection::ContentRejection;
 pub use replicas::{lacks_copies, may_carry_contents};
 pub use store_faults::{has_sound_store_besides, record_store_fault, store_fault};
+pub use unreadable::{record_object_probe, would_mark_unreadable};
 pub use zones::check_zones_without;
 pub(crate) use zones::zones_of_keepers;
 
@@ -94,6 +97,7 @@ pub struct Contents {
     objects: Table<BlobId, StoredObject>,
     /// Objects that may exist, and do not count as copies.
     begun_objects: Table<BlobId, StoredObject>,
+    unreadable: Table<BlobId, Option<NodeId>>,
     // Derived from the tables, and not stored.
     /// The total number of references in `recounts`.
     uncounted: u64,
@@ -179,6 +183,7 @@ impl Contents {
     fn remove(&mut self, id: BlobId) -> Option<BlobRecord> {
         self.unindex_object(id);
         let row = self.rows.remove(&id);
+        self.unreadable.remove(&id);
         self.orphan_begun_object(id);
         self.index_object(id);
         let row = row?;
@@ -194,6 +199,7 @@ impl Contents {
         let old = self.rows.get(&id)?.clone();
         let mut new = old.holders.to_vec();
         change(&mut new);
+        self.unreadable.remove(&id);
         self.carried.update(&id, |content| content.awaited.retain(|node| new.contains(node)));
         let holders = self.count_in(&new, old.length);
         self.count_out(&old.holders, old.length);

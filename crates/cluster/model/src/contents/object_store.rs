@@ -36,6 +36,10 @@ pub enum ObjectChange {
     Begun {
         site: IntegrationName,
     },
+    /// The store has answered whether it has an object that is the only copy.
+    Probed {
+        is_missing: bool,
+    },
 }
 
 /// The objects at one site.
@@ -201,6 +205,10 @@ pub(super) fn change_object(
         {
             state.contents.change_holders(blob, Vec::clear);
             state.contents.objects.update(&blob, |object| object.version = Some(version.clone()));
+        }
+        ObjectChange::Probed { is_missing: true } => super::unreadable::mark_unreadable(state, blob, None),
+        ObjectChange::Probed { is_missing: false } if is_evicted => {
+            state.contents.unreadable.remove(&blob);
         }
         ObjectChange::Gone if !is_evicted => state.contents.forget_object(blob),
         _ => return Err(Rejection::ConditionFailed),

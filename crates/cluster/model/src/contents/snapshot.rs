@@ -35,6 +35,7 @@ pub(crate) const OBJECTS: Part = Part {
         reader.positional_sharing(|earlier| &earlier.contents.objects).map(|rows| state.contents.objects = rows)
     })
 };
+pub(crate) const UNREADABLE: Part = table_part!(positional, |state| state.contents.unreadable);
 pub(crate) const HELD: Part = table_part!(positional, |state| state.contents.held);
 
 /// Starts with the rows of the earlier state, and changes those that differ. [`read_encrypted`] continues with their clear values.

@@ -21,9 +21,11 @@ impl Command {
             }
             Self::Queue(ChangeEvents { action, .. }) if action.names_copies() => Some(Feature::DeliveryGate),
             Self::SetClockDoubt { .. } => Some(Feature::SafeRecovery),
-            Self::Contents(crate::RemoveUnavailable { .. }) | Self::Grants(crate::RenewLinks { .. }) => {
-                Some(Feature::SafeRecovery)
-            }
+            Self::Contents(
+                crate::RemoveUnavailable { .. }
+                | crate::ChangeObject { change: crate::ObjectChange::Probed { .. }, .. },
+            )
+            | Self::Grants(crate::RenewLinks { .. }) => Some(Feature::SafeRecovery),
             Self::Recovery(crate::RestoreLateFiles { changes, .. }) if changes.needs_safe_recovery() => {
                 Some(Feature::SafeRecovery)
             }

@@ -194,6 +194,9 @@ fn hold_request(passage: &Passage<'_>, ruling: &Ruling) -> HoldRequest {
     if passage.state.runs.is_delivery_in_doubt(passage.event) {
         reason += "; an interrupted delivery may have arrived";
     }
+    if let Some(failure) = passage.state.runs.run_failure(passage.event.id) {
+        reason += &format!("; this step follows a failure: {}", failure.reason);
+    }
     let earlier = ruling.objections.keys().find_map(|(objection, file)| objection.earlier_file(passage, *file));
     HoldRequest { reason, earlier, repeats_step: true }
 }

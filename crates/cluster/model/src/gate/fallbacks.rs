@@ -3,7 +3,9 @@
 
 use super::copies::{DeliveryKey, DeliveryRecord};
 use super::objection::Objection;
-use super::passage::Passage;
+use super::passage::{Passage, Recipient};
+use super::ruling::Judge;
+use super::standing::Standing;
 use crate::ids::TransferId;
 use crate::queue::EventRecord;
 use crate::routes::Step;
@@ -56,6 +58,17 @@ impl Passage<'_> {
         record.is_fallback && self.step.kind() != "move" && !is_of_this_pass()
     }
 
+    /// Whether a failure step with this recipient is a `send` or a `publish`, and so may stand in for the step that has failed.
+    fn is_substitute(&self, recipient: &Recipient) -> bool {
+        let failure_steps = || self.run.route.steps.iter().skip_while(|step| **step != Step::OnFailure);
+        let has = |kind: &str| failure_steps().any(|step| step.kind() == kind && step.passes_file_on());
+        match recipient {
+            Recipient::Site(_) => true,
+            Recipient::Account(_) => has("publish") || !(has("copy") || has("move")),
+            Recipient::Links | Recipient::Webhook(_) | Recipient::Program(_) => false,
+        }
+    }
+
     /// Whether the step repeats a call with its idempotency key. The key may change once a run has files of its own.
     fn repeats_key(&self) -> bool {
         matches!(self.step, Step::Webhook(_) | Step::Command { .. })
@@ -84,5 +97,34 @@ impl Passage<'_> {
             self.own_fallbacks(parts[0]).filter(|(_, record)| record.step == self.index).count() >= parts.len()
         };
         !files.is_empty() && files.chunk_by(|one, next| one == next).all(is_delivered)
+    }
+}
+
+impl Judge<'_> {
+    /// Objects if failure steps have delivered the file or a twin elsewhere. Both destinations may lead to the same payment.
+    pub(super) fn examine_fallbacks(&mut self, position: u32, file: TransferId, standing: &Standing) {
+        let passage = self.passage;
+        let Passage { state, event, run, .. } = *passage;
+        if !standing.is_guarded || passage.handles_failure() {
+            return;
+        }
+        // The account that has got the file from a failure step must be able to send it on.
+        let is_open_at_sender = !standing.is_processed && standing.sender.as_ref() == Some(&run.account);
+        // A release has shown the copies at this recipient.
+        let is_known = |to: &Recipient| {
+            standing.consents.iter().any(|one| matches!(one, Objection::Copies { recipient, .. } if recipient == to))
+        };
+        let counts = |(key, record): &(&DeliveryKey, &DeliveryRecord)| {
+            record.is_fallback
+                && (record.run == run.id || (is_open_at_sender && !is_known(&key.recipient)))
+                && passage.is_substitute(&key.recipient)
+                && passage.recipient().as_ref() != Some(&key.recipient)
+        };
+        for other in state.gate.twins_of(file).into_iter().chain([file]) {
+            let count: u32 = state.gate.records_of(other).filter(counts).map(|(_, record)| record.times).sum();
+            if count > 0 && !crate::runs::is_side_delivery(state, event) {
+                self.object(position, file, Objection::Fallback { file: other, count });
+            }
+        }
     }
 }

@@ -200,6 +200,8 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
         received_ms,
         is_unasked,
         released_run,
+        lookalikes,
+        may_be_refetched,
     } = late;
     if is_guarded && (replaces_run || !own.is_guarded) {
         own = Standing { sender, since_ms, is_guarded, cut_offs_ms, is_processed, ..own };
@@ -211,6 +213,7 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
     own.bar = own.bar.or(bar);
     own.is_withdrawn |= is_withdrawn;
     own.families.extend(families);
+    own.lookalikes.extend(lookalikes);
     own.has_parts |= has_parts;
     own.is_split |= is_split;
     own.has_left |= has_left;
@@ -220,6 +223,7 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
     own.continues = own.continues.or(continues);
     own.received_ms = own.received_ms.or(received_ms);
     own.is_unasked |= is_unasked;
+    own.may_be_refetched |= may_be_refetched;
     own
 }
 

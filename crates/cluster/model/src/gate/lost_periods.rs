@@ -4,10 +4,11 @@ use super::objection::Objection;
 use super::passage::{Departure, Passage, Recipient};
 use super::ruling::Judge;
 use super::standing::Standing;
-use crate::ids::TransferId;
+use crate::formats::Feature;
+use crate::ids::{BlobId, TransferId};
 use crate::queue::EventRecord;
 use crate::recovery::{self, LostPeriod};
-use crate::routes::{Step, all_routes_of, passing_steps};
+use crate::routes::{ActionKind, Step, all_routes_of, passing_steps};
 use crate::state::State;
 
 /// Whether a guarded file was unfinished at a recovery, and has stayed so. Its records may then lack a delivery.
@@ -20,10 +21,44 @@ pub(super) fn is_unaccounted(state: &State, file: TransferId) -> bool {
 pub(crate) fn may_doubt_run(state: &State, event: &EventRecord) -> bool {
     let steps = event.route.steps.iter().take_while(|step| **step != Step::OnFailure);
     let mut ahead = steps.skip(event.next_step as usize).filter(|step| step.passes_file_on());
-    let asks = |step: &Step| event.route.has_guard() || (state.parameters.asks_when_in_doubt() && !has_key(step));
-    ahead.any(|step| !recovery::is_unsafe_to_repeat(step) && asks(step))
+    let is_passed_on = |step: &Step| match step {
+        Step::Publish { account, .. } => passes_files_on(state, Some(&Recipient::Account(account.to_string()))),
+        _ => false,
+    };
+    let asks = |step: &Step| {
+        event.route.has_guard() || (state.parameters.asks_when_in_doubt() && !has_key(step)) || is_passed_on(step)
+    };
+    super::is_active(state)
+        && ahead.any(|step| !recovery::is_unsafe_to_repeat(step) && asks(step))
         && state.runs.hold(event.id).is_none()
-        && recovery::lost_period(state).is_some_and(|period| period.had_event(event.id))
+        && recovery::lost_period(state).is_some_and(|period| {
+            let lacks_memory = event.route.has_guard() && recovery::lost_memory(state).is_some();
+            period.had_event(event.id) && (lacks_memory || event.file().is_none_or(|own| period.had_file(own.transfer)))
+        })
+}
+
+/// Marks a file that a former cluster may have fetched too. A step that removes its files would not find such a file again.
+pub(crate) fn note_fetched_file(
+    state: &mut State,
+    event: &EventRecord,
+    (file, blob): (TransferId, BlobId),
+    modified_ms: u64,
+) {
+    if recovery::lost_period(state).is_some_and(|period| period.may_have_fetched(modified_ms, state.clock_ms()))
+        && state.formats().has(Feature::SafeRecovery)
+        && event.route.steps.iter().any(leaves_fetched_files)
+    {
+        state.gate.change_standing(file, |row| {
+            row.may_be_refetched = true;
+            row.add_contents([blob]);
+        });
+    }
+}
+
+fn leaves_fetched_files(step: &Step) -> bool {
+    let Step::Action { kind: ActionKind::Fetch, settings } = step else { return false };
+    let settings: serde_json::Value = serde_json::from_str(settings).unwrap_or_default();
+    settings["deletes"] != true && settings["move_to"].is_null()
 }
 
 fn has_key(step: &Step) -> bool {
@@ -44,6 +79,21 @@ impl Standing {
     }
 }
 
+impl Passage<'_> {
+    /// Files that a program has made from nothing share one number, so their run or their folder shows their age.
+    fn predates(&self, period: LostPeriod, position: u32, file: TransferId) -> bool {
+        if file != TransferId(0) {
+            return period.had_file(file);
+        }
+        let is_old = |row: &crate::FileRecord| row.arrived_ms <= period.left_ms;
+        let own = &self.files[position as usize];
+        let originals = self.state.runs.originals(self.run);
+        period.had_event(self.run.id)
+            || self.state.file(&own.account, &own.file.path).is_some_and(is_old)
+            || originals.iter().any(|one| self.state.file(&self.run.account, &one.path).is_some_and(is_old))
+    }
+}
+
 impl Judge<'_> {
     pub(super) fn examine_lost_period(&mut self, departure: &Departure, file: TransferId, period: LostPeriod) {
         let Passage { state, run, step, .. } = *self.passage;
@@ -53,8 +103,11 @@ impl Judge<'_> {
             return;
         }
 
-        let guarded = state.gate.standings.get(&file).filter(|row| row.is_guarded);
-        if period.had_file(file) {
+        let standing = state.gate.standings.get(&file);
+        let guarded = standing.filter(|row| row.is_guarded);
+        if standing.is_some_and(|row| row.may_be_refetched && !row.is_processed) {
+            self.object(departure.position, file, Objection::LostPeriod { until_ms: period.continued_ms });
+        } else if self.passage.predates(period, departure.position, file) {
             // A person has ordered a new run of the file itself, and a receiver recognises the key of an old one.
             let is_own_run = run.is_resend() || run.file().is_some_and(|own| own.transfer == file);
             let is_harmless = if had_run { has_key(step) } else { is_own_run };

@@ -55,7 +55,7 @@ pub use fallbacks::is_finished_fallback;
 pub use flights::left_out;
 pub(crate) use flights::{doubt_flights, end_calls, forget_places, note_arrivals, note_send_state};
 pub(crate) use late::{LateFacts, LateStanding};
-pub(crate) use lost_periods::may_doubt_run;
+pub(crate) use lost_periods::{may_doubt_run, note_fetched_file};
 pub(crate) use places::note_places;
 pub(crate) use standing::{Bar, note_results, note_selection};
 pub use verdicts::is_withheld_from;

@@ -58,6 +58,11 @@ pub(super) enum Objection {
         from_ms: u64,
         until_ms: u64,
     },
+    /// Failure steps have delivered this twin, or the file itself, to other recipients this many times.
+    Fallback {
+        file: TransferId,
+        count: u32,
+    },
 }
 
 impl Objection {
@@ -69,6 +74,7 @@ impl Objection {
                 | Self::UnknownCopy { .. }
                 | Self::LaterVersion { .. }
                 | Self::Continues { .. }
+                | Self::Fallback { .. }
                 | Self::Refused
                 | Self::LostPeriod { .. }
                 | Self::LostMemory { .. }
@@ -85,7 +91,7 @@ impl Objection {
                 delivered.or_else(|| gate.families_of(held).next())
             }
             Self::UnknownCopy { file } | Self::LaterVersion { file } => Some(*file),
-            Self::Continues { file } => Some(*file),
+            Self::Continues { file } | Self::Fallback { file, .. } => Some(*file),
             Self::Refused | Self::LostPeriod { .. } | Self::LostMemory { .. } => Some(held),
             _ => None,
         }
@@ -95,6 +101,10 @@ impl Objection {
         let path = &passage.files[position as usize].file.path;
         match self {
             Self::Copies { recipient, .. } => match self.earlier_file(passage, held).filter(|file| *file != held) {
+                Some(twin) if passage.state.gate.are_lookalikes(held, twin) => format!(
+                    "{path} begins like {}, so one may be a truncated copy, and {recipient} would get both",
+                    twin.in_words()
+                ),
                 Some(twin) => {
                     format!("{path} repeats or continues {}, and {recipient} would get both", twin.in_words())
                 }
@@ -106,6 +116,10 @@ impl Objection {
             Self::LaterVersion { file } => {
                 format!("{path} would replace transfer {file}, which may be a later version")
             }
+            Self::Fallback { file, .. } => format!(
+                "{path} may arrive twice: a step after `on-failure` has passed {} to another destination",
+                file.in_words()
+            ),
             Self::UnknownVersion => format!("{path} has waited so long that it might replace a later version"),
             Self::Refused => format!("{path} was rejected or replaced"),
             Self::Unchecked => format!("{path} has not passed the checks of its route"),

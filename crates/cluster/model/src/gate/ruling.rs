@@ -189,6 +189,7 @@ impl Judge<'_> {
         if self.examined_origins.insert(file) {
             self.examine_growth(position, file, standing);
             self.examine_sender(position, file, standing);
+            self.examine_fallbacks(position, file, standing);
         }
     }
 

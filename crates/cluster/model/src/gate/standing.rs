@@ -79,6 +79,12 @@ pub(super) struct Standing {
     /// The last run in which a person has released the file.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) released_run: Option<EventId>,
+    /// The file was at its site during a lost period, so a former cluster may have fetched it too.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) may_be_refetched: bool,
+    /// The earlier twins of which a guard knows only that they begin like this file.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) lookalikes: BTreeSet<TransferId>,
 }
 
 /// The last fields count only if one is set, so that stored snapshots keep their digests.
@@ -89,6 +95,12 @@ impl Hash for Standing {
         (self.has_unknown_deliveries, &self.holds, &self.consents, &self.contents, self.kept_until_ms).hash(hasher);
         if self.has_facts_of_arrival() || self.released_run.is_some() {
             (self.continues, self.next_block_due_ms, self.received_ms, self.is_unasked, self.released_run).hash(hasher);
+        }
+        if self.may_be_refetched {
+            self.may_be_refetched.hash(hasher);
+        }
+        if !self.lookalikes.is_empty() {
+            self.lookalikes.hash(hasher);
         }
     }
 }
@@ -139,7 +151,11 @@ impl IndexedRow for Standing {
 
 impl Standing {
     pub(super) fn has_facts_of_arrival(&self) -> bool {
-        self.continues.is_some() || self.next_block_due_ms.is_some() || self.received_ms.is_some() || self.is_unasked
+        self.continues.is_some()
+            || self.next_block_due_ms.is_some()
+            || self.received_ms.is_some()
+            || self.is_unasked
+            || self.may_be_refetched
     }
 
     pub(super) fn add_contents(&mut self, blobs: impl IntoIterator<Item = BlobId>) {
@@ -185,6 +201,22 @@ impl Gate {
     pub(super) fn twins_of(&self, file: TransferId) -> BTreeSet<TransferId> {
         let with_members = |family| self.standings.with((family, true)).map(|(id, _)| *id).chain([family]);
         self.families_of(file).flat_map(with_members).filter(|other| *other != file).collect()
+    }
+
+    /// Like [`Self::join`], for a judged file that only begins like the earlier one.
+    pub(crate) fn join_lookalike(&mut self, file: TransferId, earlier: TransferId) {
+        if self.is_guarded(file) && !is_shared(earlier) {
+            self.join(file, earlier);
+            self.change_standing(file, |row| row.lookalikes.extend([earlier]));
+        }
+    }
+
+    /// Whether one of two twins only begins like the other, or both like a third.
+    pub(super) fn are_lookalikes(&self, one: TransferId, other: TransferId) -> bool {
+        let alike = |file: TransferId| {
+            self.standings.get(&file).into_iter().flat_map(|row| &row.lookalikes).copied().chain([file])
+        };
+        alike(one).any(|own| alike(other).any(|theirs| own == theirs))
     }
 
     /// Adds a file and its later twins to the families of an earlier file.

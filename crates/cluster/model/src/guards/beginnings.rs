@@ -152,7 +152,7 @@ impl Judgement<'_> {
     /// Makes each file a twin of the earlier files that it begins with.
     pub(super) fn find_beginnings(&mut self) {
         let check = self.check;
-        let since_ms = self.state.clock_ms().saturating_sub(check.period_ms);
+        let since_ms = self.state.certain_clock_ms().saturating_sub(check.period_ms);
         for (position, digest) in &check.beginnings {
             let fingerprint = Fingerprint::of(&self.memory, Likeness::Contents, &digest.0);
             self.earlier_files(*position as usize, fingerprint, since_ms);

@@ -154,7 +154,7 @@ impl<'a> Judgement<'a> {
         }
         self.judge_numbers();
         self.find_beginnings();
-        self.find_overlaps();
+        let lookalikes = self.lookalikes();
         let Self { memory, claimed, earlier_transfer, twins, mut reasons, mut series, .. } = self;
         let was_held = !reasons.is_empty();
         // Held files do not change the usual size, or a row of damaged files would become the norm.
@@ -194,7 +194,7 @@ impl<'a> Judgement<'a> {
             reasons.insert(0, reason);
             (files, series) = (Vec::new(), Vec::new());
         }
-        Verdict { reasons, earlier_transfer, twins, files, series, is_postponed: false }
+        Verdict { reasons, earlier_transfer, twins, lookalikes, files, series, is_postponed: false }
     }
 }
 
@@ -204,6 +204,7 @@ struct Verdict {
     /// The files could not be remembered, so they have not been judged.
     is_postponed: bool,
     twins: BTreeSet<(TransferId, TransferId)>,
+    lookalikes: BTreeSet<(TransferId, TransferId)>,
     reasons: Vec<String>,
     earlier_transfer: Option<TransferId>,
     files: Vec<RememberedFile>,
@@ -226,7 +227,7 @@ pub(crate) fn joined(reasons: &[String]) -> String {
 /// Remembers the run's files, and holds the run if there is a reason. The caller ends the step.
 pub(crate) fn decide(state: &mut State, event: &EventRecord, step: u32, check: &GuardCheck) -> Result<(), Rejection> {
     let (files, now_ms) = (state.runs.work_files(event), state.clock_ms());
-    state.guards.expire(now_ms, 2 * files.len());
+    state.guards.expire(state.certain_clock_ms(), 2 * files.len());
     let verdict = Judgement::new(state, event, check, &files).ok_or(Rejection::ConditionFailed)?.into_verdict();
     let request = HoldRequest {
         reason: joined(&verdict.reasons),
@@ -254,6 +255,9 @@ pub(crate) fn decide(state: &mut State, event: &EventRecord, step: u32, check: &
         super::prefixes::note_prefixes(state, event, check, &files);
     }
     gate::note_guard(state, event, &verdict.twins, kept_until_ms);
+    for (file, earlier) in verdict.lookalikes.difference(&verdict.twins) {
+        state.gate.join_lookalike(*file, *earlier);
+    }
     if !verdict.reasons.is_empty() {
         holds::hold_run(state, event, step, &request);
     }
@@ -291,7 +295,7 @@ pub fn blind_spots(state: &State, event: &EventRecord, check: &GuardCheck) -> Ve
         spots.push(format!("no number reveals a missing last file of a series: {remedy}"));
     }
     spots.extend(super::imported::blind_spot(state, event, check));
-    spots.extend(super::prefixes::blind_spot(state, event, check));
+    spots.extend(super::prefixes::blind_spot(state, check));
     if check.size_factor.is_some() && check.files.iter().any(lacks_size) {
         spots
             .push(format!("the size was not checked, because fewer than {} files have passed", GuardSeries::SIZES_MIN));

@@ -29,7 +29,7 @@ impl Judgement<'_> {
             (Likeness::Name, name.as_deref().map(str::as_bytes)),
             (Likeness::Id, id.map(str::as_bytes)),
         ];
-        let since_ms = self.state.clock_ms().saturating_sub(check.period_ms);
+        let since_ms = self.state.certain_clock_ms().saturating_sub(check.period_ms);
         // One earlier file often matches in several ways, and is then named once.
         let mut likenesses: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for (likeness, value) in values {

@@ -150,7 +150,7 @@ impl Judgement<'_> {
         let state = self.state;
         let one = &self.files[index];
         let prefix: [u8; 8] = sha256.0.first_chunk().copied().unwrap_or_default();
-        let since_ms = state.clock_ms().saturating_sub(self.check.period_ms);
+        let since_ms = state.certain_clock_ms().saturating_sub(self.check.period_ms);
         let is_compared = |account: &AccountName| {
             *account == self.event.account
                 || *account == state.owner_of(&one.account, one.file.path.as_str())

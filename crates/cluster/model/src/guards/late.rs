@@ -50,7 +50,7 @@ impl LateTraces {
                 }
                 LateTrace::Prefixes(memory, late) => {
                     let mut row = state.guards.recent_prefixes.get(memory).cloned().unwrap_or_default();
-                    row.merge(late).into_iter().for_each(|(own, twin)| state.gate.join_late_twin(own, twin));
+                    row.merge(late).into_iter().for_each(|(own, twin)| state.gate.join_lookalike(own, twin));
                     state.guards.recent_prefixes.insert(memory.clone(), row);
                 }
                 LateTrace::Import(key, row) if lacks_import(state, key, row) => {

@@ -2,6 +2,9 @@
 //!
 //! The other file may be deleted, and nobody knows in advance where it is cut. Workers therefore hash each file at fixed lengths.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 
 use super::GuardCheck;
@@ -33,7 +36,8 @@ pub(super) struct RecentPrefixes {
 struct HashedFile {
     transfer: TransferId,
     length: u64,
-    prefixes: Vec<u32>,
+    /// Shared, because each decision copies the row.
+    prefixes: Arc<[u32]>,
     judged_ms: u64,
     until_ms: u64,
 }
@@ -43,7 +47,7 @@ impl HashedFile {
     fn overlaps(&self, other: &Self) -> bool {
         self.transfer != other.transfer
             && self.length != other.length
-            && self.prefixes.iter().zip(&other.prefixes).all(|(own, theirs)| own == theirs)
+            && self.prefixes.iter().zip(other.prefixes.iter()).all(|(own, theirs)| own == theirs)
     }
 }
 
@@ -69,6 +73,14 @@ impl RecentPrefixes {
         twins
     }
 
+    /// Whether two delivered files begin with these prefixes, and then differ. Such a beginning tells nothing about a file.
+    fn is_header(&self, state: &State, beginning: &[u32]) -> bool {
+        let alike = self.files.iter().filter(|file| file.prefixes.starts_with(beginning));
+        let delivered: Vec<_> = alike.filter(|file| state.gate.has_records(file.transfer)).collect();
+        let longest = delivered.iter().max_by_key(|file| file.length);
+        longest.is_some_and(|longest| delivered.iter().any(|file| !longest.prefixes.starts_with(&file.prefixes)))
+    }
+
     pub(super) fn redate(&mut self, by: Correction) {
         for file in &mut self.files {
             by.redate_with(&mut file.judged_ms, Some(&mut file.until_ms));
@@ -90,33 +102,24 @@ fn prefix_lengths(file_bytes: u64) -> Vec<u64> {
     all.take(PREFIXES_MAX).take_while(|length| *length <= file_bytes).collect()
 }
 
+/// A match is no proof, so clusters that deliver when in doubt do not look for one.
+fn compares_prefixes(state: &State, check: &GuardCheck) -> bool {
+    check.compares_contents && gate::is_active(state) && state.parameters.asks_when_in_doubt()
+}
+
 /// The positions of the files to hash, each with ascending lengths. See [`GuardCheck::prefixes`].
 pub fn prefixes_to_hash(state: &State, check: &GuardCheck, files: &[WorkFile]) -> Vec<(u32, Vec<u64>)> {
-    // A match is no proof, so clusters that deliver when in doubt do not look for one.
-    if !check.compares_contents || !gate::is_active(state) || !state.parameters.asks_when_in_doubt() {
+    if !compares_prefixes(state, check) {
         return Vec::new();
     }
     let long = (0..).zip(files).filter(|(_, one)| one.file.length >= PREFIX_BYTES_MIN);
     long.take(FILES_MAX).map(|(position, one)| (position, prefix_lengths(one.file.length))).collect()
 }
 
-/// The remark for a run with a file that is not hashed.
-pub(super) fn blind_spot(state: &State, event: &EventRecord, check: &GuardCheck) -> Option<String> {
-    if !check.compares_contents || !gate::is_active(state) {
-        return None;
-    }
-    let mut files = state.runs.work_files(event);
-    files.retain(|one| one.file.length > 0);
-    let limit = if !state.parameters.asks_when_in_doubt() {
-        "unless Delivery.whenInDoubt is ask".to_owned()
-    } else if files.iter().any(|one| one.file.length < PREFIX_BYTES_MIN) {
-        format!("below {PREFIX_BYTES_MIN} bytes")
-    } else if files.len() > FILES_MAX {
-        format!("after the first {FILES_MAX} files of a run")
-    } else {
-        return None;
-    };
-    Some(format!("a truncated copy can pass {limit}"))
+/// The remark for a run with more files than are hashed.
+pub(super) fn blind_spot(state: &State, check: &GuardCheck) -> Option<String> {
+    (check.files.len() > FILES_MAX && compares_prefixes(state, check))
+        .then(|| format!("a truncated copy can pass after the first {FILES_MAX} files of a run"))
 }
 
 fn hashed_files(check: &GuardCheck, files: &[WorkFile], now_ms: u64) -> Vec<HashedFile> {
@@ -126,7 +129,7 @@ fn hashed_files(check: &GuardCheck, files: &[WorkFile], now_ms: u64) -> Vec<Hash
         Some(HashedFile {
             transfer: file.transfer,
             length: file.length,
-            prefixes: prefixes.clone(),
+            prefixes: prefixes.as_slice().into(),
             judged_ms: now_ms,
             until_ms: now_ms.saturating_add(check.period_ms.min(GuardCheck::PERIOD_MS_MAX)),
         })
@@ -148,21 +151,28 @@ pub(super) fn note_prefixes(state: &mut State, event: &EventRecord, check: &Guar
 }
 
 impl Judgement<'_> {
-    /// Makes each file a twin of the earlier files that it seems to truncate or to continue.
-    pub(super) fn find_overlaps(&mut self) {
+    /// Pairs each file with the earlier files that it seems to truncate or to continue.
+    pub(super) fn lookalikes(&self) -> BTreeSet<(TransferId, TransferId)> {
         let state = self.state;
-        let now_ms = state.clock_ms();
+        let now_ms = state.certain_clock_ms();
         let since_ms = now_ms.saturating_sub(self.check.period_ms);
         let stored = state.guards.recent_prefixes.get(&self.memory);
-        let in_run = hashed_files(self.check, self.files, now_ms);
+        let in_run = hashed_files(self.check, self.files, state.clock_ms());
+        let mut pairs = BTreeSet::new();
         for (index, own) in in_run.iter().enumerate() {
             for other in stored.into_iter().flat_map(|row| &row.files).chain(&in_run[..index]) {
                 let is_recent = other.judged_ms > since_ms && other.until_ms > now_ms;
-                if is_recent && own.overlaps(other) && !state.gate.is_continued(other.transfer) {
-                    self.twins.insert((own.transfer, other.transfer));
+                let shorter = if own.length < other.length { own } else { other };
+                if is_recent
+                    && own.overlaps(other)
+                    && !state.gate.is_continued(other.transfer)
+                    && !stored.is_some_and(|row| row.is_header(state, &shorter.prefixes))
+                {
+                    pairs.insert((own.transfer, other.transfer));
                 }
             }
         }
+        pairs
     }
 }
 

@@ -25,7 +25,7 @@ pub(crate) fn hold_run(state: &mut State, event: &EventRecord, step: u32, reques
         return;
     }
     let mut reason = one_line(&request.reason, Hold::REASON_BYTES_MAX);
-    if let Err(failure) = queue_hold_mail(state, event) {
+    if let Err(failure) = queue_hold_mail(state, event, step) {
         reason = format!("{reason} (no mail was sent: {failure})");
     }
     let hold = Hold {

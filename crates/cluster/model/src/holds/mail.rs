@@ -23,11 +23,15 @@ fn is_mail_about_holds(step: &Step) -> bool {
     matches!(settings["on"].as_str(), Some("hold" | "both"))
 }
 
-/// Queues the mail, if the event's route asks for one.
-pub(super) fn queue_hold_mail(state: &mut State, event: &EventRecord) -> Result<(), FailureText> {
+/// Queues the mail, if the event's route asks for one, or if a hold at the step `held_at` keeps back the mail about a failure.
+pub(super) fn queue_hold_mail(state: &mut State, event: &EventRecord, held_at: u32) -> Result<(), FailureText> {
     // The event for one of several destinations has no failure steps of its own.
     let run = state.queue.events().get(&event.run_id()).unwrap_or(event);
-    let steps: Vec<Step> = run.route.steps.iter().filter(|step| is_mail_about_holds(step)).cloned().collect();
+    let has_failed = state.runs.run_failure(event.id).is_some() && crate::gate::is_active(state);
+    let is_due = |(index, step): &(u32, &Step)| {
+        is_mail_about_holds(step) || (has_failed && *index > held_at && step.kind() == "notify")
+    };
+    let steps: Vec<Step> = (0..).zip(&run.route.steps).filter(is_due).map(|(_, step)| step.clone()).collect();
     if steps.is_empty() {
         return Ok(());
     }

@@ -40,6 +40,10 @@ impl Parameters {
 
     pub(crate) fn redate(&mut self, by: Correction) {
         self.rows.change_all(|row| by.redate(&mut row.changed_ms));
+        // A former cluster keeps its dates, and late files are found by them.
+        if by.is_forward() {
+            return;
+        }
         // Step reports are compared with these times.
         self.rows.update(&(parameter_names::FORMER_CLUSTERS.to_owned(), None), |row| {
             let redated = row.value.split_whitespace().filter_map(|text| {

@@ -93,7 +93,7 @@ pub fn remembers_keys_for_ms(state: &State, count: usize) -> u64 {
 /// The event that was published with this key within the window, if any.
 pub(super) fn remembered(state: &State, account: &AccountName, key: &EventKey) -> Option<EventId> {
     let row = state.queue.idempotency_keys.get(&(account.clone(), key.clone()))?;
-    let is_recent = row.at_ms.saturating_add(state.parameters.deduplication_window_ms()) > state.clock_ms();
+    let is_recent = row.at_ms.saturating_add(state.parameters.deduplication_window_ms()) > state.certain_clock_ms();
     let is_dropped = |job: &Job| matches!(job, Job::DropKeys { account: removed, up_to, .. } if removed == account && row.event <= *up_to);
     (is_recent && !state.backlog.jobs().values().any(is_dropped)).then_some(row.event)
 }
@@ -102,14 +102,12 @@ pub(super) fn remembered(state: &State, account: &AccountName, key: &EventKey) -
 pub(crate) fn forget_keys(state: &mut State) {
     let limit = state.parameters.deduplication_keys_max();
     let window_ms = state.parameters.deduplication_window_ms();
+    let now_ms = state.certain_clock_ms();
     for _ in 0..FORGOTTEN_MAX {
         let Some((event, key)) = state.queue.keys_by_age.first() else { return };
         let (event, key) = (*event, key.clone());
-        let is_old = state
-            .queue
-            .idempotency_keys
-            .get(&key)
-            .is_none_or(|row| row.at_ms.saturating_add(window_ms) <= state.header.clock_ms);
+        let is_old =
+            state.queue.idempotency_keys.get(&key).is_none_or(|row| row.at_ms.saturating_add(window_ms) <= now_ms);
         if !is_old && state.queue.idempotency_keys.len() <= limit {
             return;
         }

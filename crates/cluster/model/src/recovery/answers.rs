@@ -101,7 +101,7 @@ fn links(state: &mut State, gap: &Gap, report: &mut RecoveryReport) {
 }
 
 fn archive_numbers(state: &mut State, gap: &Gap, _: &mut RecoveryReport) {
-    if gap.is_unplanned() {
+    if gap.is_unplanned() && state.formats() >= crate::Release::PREVIOUS {
         state.archive.skip_numbers(|last| skipped_id(&state.header, gap, last));
     }
 }
@@ -181,7 +181,7 @@ pub(super) fn count_waiting_work(state: &State, report: &mut RecoveryReport) {
         "schedules",
         own + shared,
         "suspended schedules, which may send or fetch the files of the lost period again",
-        "flotilla schedule list; save each one to resume it",
+        "flotilla schedule list, then flotilla schedule resume",
     );
     held(
         "guards",

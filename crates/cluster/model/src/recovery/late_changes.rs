@@ -7,6 +7,7 @@ use super::late_files::{
     StageLateContents, digest_of_targets,
 };
 use super::late_runs::{doubt_steps, end_late_run, put_late_run, start_late_run};
+use super::lost_period::account_for_lost_period;
 use crate::contents::{self, BlobRecord};
 use crate::encryption::Conversion;
 use crate::files::{self, Arrival, Entry, WayIn};
@@ -183,6 +184,7 @@ fn take_late_effect(state: &mut State, origin: &LateOrigin, effect: &LateEffect)
             let grant: crate::grants::Grant = decode(grant).map_err(|_| Rejection::Unreadable)?;
             crate::grants::adopt_suspended(state, &grant)?;
         }
+        LateEffect::AccountForLostPeriod => account_for_lost_period(state, &origin.former),
         LateEffect::SuspendSchedules(account) => state.routes.suspend_schedules_of(account),
     }
     Ok(())

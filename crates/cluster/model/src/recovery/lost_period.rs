@@ -3,8 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::notes::{read_note, write_note};
+use super::numbers::LOST_ROUTES_RETURN_MS;
 use super::routine::Gap;
 use crate::ParameterChange;
+use crate::apply::Correction;
 use crate::command::Command;
 use crate::ids::{EventId, TransferId};
 use crate::parameter_names::{GUARDS_DOUBT, LOST_PERIOD};
@@ -20,12 +22,21 @@ pub(crate) struct LostPeriod {
     pub(crate) continued_ms: u64,
     pub(crate) last_transfer: TransferId,
     last_event: EventId,
+    /// The cluster's own transfers follow this id.
+    #[serde(default)]
+    last_skipped: u64,
 }
 
 impl LostPeriod {
     /// Whether the former cluster had this event too. That includes the events of late files.
     pub(crate) fn had_event(self, event: EventId) -> bool {
         event.0 <= super::former_cluster::end_of_skipped_ids(self.last_event.0)
+    }
+
+    /// Whether the former cluster may have fetched a file with this time. Long after the recovery, an older file belongs to a new source.
+    pub(crate) fn may_have_fetched(self, modified_ms: u64, now_ms: u64) -> bool {
+        let is_recent = now_ms < self.continued_ms.saturating_add(LOST_ROUTES_RETURN_MS);
+        modified_ms <= self.continued_ms && (is_recent || modified_ms >= self.left_ms)
     }
 
     /// The number of an imported file does not show its age.
@@ -57,6 +68,17 @@ pub fn guards_doubt(state: &State) -> Option<GuardsDoubt> {
     (state.clock_ms() < doubt.continued_ms.saturating_add(memory_ms) && guarded_routes(state) > 0).then_some(doubt)
 }
 
+/// The end of the doubt moves with the files that the gate compares with it.
+pub(crate) fn redate_guards_doubt(state: &mut State, by: Correction) {
+    if let Some(mut doubt) = lost_memory(state).filter(|doubt| by.covers(doubt.continued_ms)) {
+        by.redate(&mut doubt.continued_ms);
+        if !by.is_forward() {
+            by.redate(&mut doubt.left_ms);
+        }
+        write_note(state, GUARDS_DOUBT, &doubt);
+    }
+}
+
 /// The command that ends the doubt, if there is one.
 pub fn trust_guards(state: &State, changed_by: &str, now_ms: u64) -> Option<Command> {
     let expected_version = Some(state.parameters.effective(GUARDS_DOUBT, None)?.version);
@@ -76,7 +98,9 @@ pub(super) fn note_lost_period(state: &mut State, gap: &Gap) {
         let left_ms = state.header.clock_ms;
         let continued_ms = gap.now_ms.max(left_ms);
         let last_event = EventId(state.header.last_event);
-        let period = LostPeriod { left_ms, continued_ms, last_transfer: state.last_transfer(), last_event };
+        let last_skipped = super::numbers::skipped_id(&state.header, gap, state.header.last_transfer);
+        let period =
+            LostPeriod { last_skipped, left_ms, continued_ms, last_transfer: state.last_transfer(), last_event };
         write_note(state, LOST_PERIOD, &period);
 
         let left_ms = guards_doubt(state).map_or(left_ms, |earlier| earlier.left_ms);
@@ -85,4 +109,26 @@ pub(super) fn note_lost_period(state: &mut State, gap: &Gap) {
     if gap.waivers.trusts_guards {
         state.parameters.unset_without_history(GUARDS_DOUBT);
     }
+}
+
+/// The id after which the cluster has numbered its own transfers.
+pub fn last_skipped_transfer(state: &State) -> u64 {
+    let round = state.last_transfer().0 / super::ROUND_IDS * super::ROUND_IDS;
+    lost_period(state).map_or(round, |period| period.last_skipped.max(round))
+}
+
+/// Records that all deliveries of the `former` cluster are known. The files of earlier periods stay in doubt.
+pub(super) fn account_for_lost_period(state: &mut State, former: &super::FormerCluster) {
+    let Some(period) = lost_period(state) else { return };
+    let mut doubting: Vec<_> = super::former_cluster::former_clusters(state).filter(|one| one.holds_steps).collect();
+    if doubting.pop() != Some(*former) {
+        return;
+    }
+
+    let points = super::restore_points(state);
+    let last_transfer = doubting.last().map_or(TransferId(0), |earlier| {
+        let point = points.iter().find(|point| point.cluster == earlier.id);
+        point.map_or(period.last_transfer, |point| point.last_transfer)
+    });
+    write_note(state, LOST_PERIOD, &LostPeriod { last_transfer, ..period });
 }

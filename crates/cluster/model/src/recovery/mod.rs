@@ -45,8 +45,8 @@ pub use late_files::{
     LateRecord, LateRemark, LateTables, LateVerdict, OldSiteState, Parting, StageLateContents,
 };
 pub(crate) use late_files::{LateRun, LateTransfer};
-pub use lost_period::{GuardsDoubt, guards_doubt, trust_guards};
-pub(crate) use lost_period::{LostPeriod, lost_memory, lost_period};
+pub use lost_period::{GuardsDoubt, guards_doubt, last_skipped_transfer, trust_guards};
+pub(crate) use lost_period::{LostPeriod, lost_memory, lost_period, redate_guards_doubt};
 pub(crate) use numbers::start_of_new_counter;
 pub use numbers::{choose_counter_gap, highest_counter, usual_counter_gap};
 pub use pending_steps::waits_after_restore;

@@ -16,7 +16,7 @@ const LASTING_IDS_PER_MS: u64 = 10;
 /// Even a rarely used counter skips a tenth of its range, up to this limit.
 const USUAL_COUNTER_GAP: u64 = 10_000;
 /// A route that gets its first file this soon after a recovery may be one of the lost period that was set again.
-const LOST_ROUTES_RETURN_MS: u64 = 35 * 86_400_000;
+pub(super) const LOST_ROUTES_RETURN_MS: u64 = 35 * 86_400_000;
 
 pub(super) fn skip_ids(header: &mut Header, gap: &Gap) {
     header.last_event = skipped_id(header, gap, header.last_event);
@@ -66,7 +66,7 @@ pub(crate) fn start_of_new_counter(state: &State, pattern: &str) -> u64 {
     }
 
     // The former cluster may have skipped numbers too, after its own recovery.
-    let recent =
-        former_clusters(state).filter(|one| one.left_ms.saturating_add(2 * LOST_ROUTES_RETURN_MS) > period.left_ms);
+    let recent = former_clusters(state)
+        .filter(|one| one.holds_steps && one.left_ms.saturating_add(2 * LOST_ROUTES_RETURN_MS) > period.left_ms);
     read_note(state, COUNTER_GAP).unwrap_or_else(|| usual_counter_gap(highest_counter(pattern)) * recent.count() as u64)
 }

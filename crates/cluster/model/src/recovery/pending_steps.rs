@@ -54,7 +54,9 @@ pub(crate) fn doubt_other_steps(state: &mut State, event: &EventRecord, route: &
 /// Puts all unsafe steps in doubt, whatever was answered after an earlier recovery.
 pub(super) fn hold_pending_steps(state: &mut State, node: NodeId, left_ms: u64) {
     for event in state.queue.events().values() {
-        let steps: BTreeSet<u32> = unsafe_steps(&event.route).collect();
+        // Late files may have put further steps in doubt, such as a publication.
+        let open = state.recovery.late.doubts.get(&event.id).into_iter().flatten().copied();
+        let steps: BTreeSet<u32> = unsafe_steps(&event.route).chain(open).collect();
         if !steps.is_empty() {
             state.recovery.late.doubts.insert(event.id, steps);
         }

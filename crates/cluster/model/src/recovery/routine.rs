@@ -91,6 +91,7 @@ fn finish_upgrade_if_needed(state: &mut State, gap: &Gap, report: &mut RecoveryR
 
 /// Records that are written afterwards carry the present time.
 fn catch_up_with_the_time(state: &mut State, gap: &Gap, report: &mut RecoveryReport) -> Result<(), Rejection> {
+    state.trust_host_clock(gap.now_ms);
     let is_isolated = gap.way == Way::IsolatedCopy;
     let is_due = |event: &&crate::EventRecord| event.expires_ms().is_some_and(|at_ms| at_ms <= gap.now_ms);
     if !is_isolated {

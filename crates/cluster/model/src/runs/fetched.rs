@@ -6,7 +6,7 @@ use crate::audit::shortened_to;
 use crate::command::EncodedCommand;
 use crate::files::{self, Numbering, WayIn};
 use crate::ids::{BlobId, EventId, Sha256};
-use crate::outcome::Rejection;
+use crate::outcome::{Outcome, Rejection};
 use crate::queue::{EventRecord, EventState};
 use crate::state::State;
 use crate::table::Table;
@@ -94,7 +94,12 @@ pub(super) fn store_fetched(
     }
     let target = files::check_file(state, &command, (way, &wanted), 0, false)?;
     let modified_ms = modified_ms.filter(|time_ms| files::check_time(state, Some(*time_ms)).is_ok());
-    files::record_file(state, &command, target.modified_at(modified_ms));
+    let stored = files::record_file(state, &command, target.modified_at(modified_ms));
+    if let Outcome::FileStored { transfer, .. } = stored
+        && let Some(modified_ms) = modified_ms
+    {
+        crate::gate::note_fetched_file(state, event, (transfer, command.blob), modified_ms);
+    }
     Ok(())
 }
 

@@ -275,7 +275,7 @@ impl Runs {
     }
 
     /// Files that were fetched from a remote folder, by the hashes of their names.
-    pub fn fetched_from(&self, source: Sha256) -> impl Iterator<Item = (Sha256, FetchedFile)> {
+    pub fn fetched_from(&self, source: Sha256) -> impl Iterator<Item = (Sha256, super::FetchedFile)> {
         let rows = self.fetched.range((source, Sha256([0; 32]))..=(source, Sha256([u8::MAX; 32])));
         rows.map(|((_, name), row)| (*name, *row))
     }

@@ -150,6 +150,7 @@ pub(super) const PARTS: &[(RangeInclusive<u32>, usize, Part)] = &[
     (35..=VERSION, 102, crate::guards::snapshot::IMPORTED),
     (35..=VERSION, 102, crate::guards::snapshot::UNREAD_IMPORTS),
     (36..=VERSION, 103, crate::guards::snapshot::RECENT_PREFIXES),
+    (36..=VERSION, 103, contents::snapshot::UNREADABLE),
 ];
 const PLACES: usize = 104;
 /// A later place is skipped while its tables are empty, so that a release without them has the same digest until they are used.

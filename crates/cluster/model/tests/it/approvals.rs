@@ -5,6 +5,7 @@ mod identities;
 mod kinds;
 mod lock_outs;
 mod reasons;
+mod recoveries;
 mod resubmissions;
 
 use flotilla_model::*;

@@ -407,6 +407,12 @@ fn an_object_that_is_the_only_copy_of_a_file_cannot_be_dropped() {
     );
     assert_eq!(state.contents_short_of_copies(), 0);
     assert!(state.apply(&object(1, ObjectChange::Gone)).is_err());
+    state.apply(&state.use_formats(flotilla_model::Release::newest(), "ada", state.clock_ms())).unwrap();
+    for is_missing in [true, false] {
+        state.apply(&contents::record_object_probe(&state, BlobId(1), is_missing).unwrap()).unwrap();
+        assert_eq!(contents::is_available(&state, BlobId(1)), !is_missing);
+        assert!(contents::record_object_probe(&state, BlobId(1), is_missing).is_none());
+    }
     assert!(state.apply(&RemoveIntegration { name: name("site"), expected_version: None }.into()).is_err());
     assert_eq!(state.contents.objects_at("site"), contents::ObjectCounts { all: 1, kept: 1, only: 1 });
     apply(&mut state, [object(7, ObjectChange::Copied { site: name("site") })]);

@@ -213,3 +213,33 @@ fn a_failure_moves_to_the_month_of_its_new_date() {
     let failed = |at_ms| state.transfers.monthly_figures(&name("a"), Month::containing(at_ms)).failed.files;
     assert_eq!([CREATED_MS, now_ms].map(failed), [0, 1]);
 }
+
+#[test]
+fn a_guard_forgets_nothing_while_the_time_may_be_ahead() {
+    let mut state = guarded();
+    assert_eq!(judged(&mut state, ("a", "pay", 7), by_contents()), "");
+    apply(&mut state, [Command::SetClockDoubt { doubt: Some(ClockDoubt::Ahead), now_ms: CREATED_MS }]);
+    passes(&mut state, 2 * DAY_MS);
+    assert_ne!(judged(&mut state, ("a", "again", 7), by_contents()), "");
+}
+
+#[test]
+fn a_restore_moves_the_files_of_a_doubt_before_any_expires() {
+    let mut state = cluster(vec![action(ActionKind::Afterwards)]);
+    apply(&mut state, [DOUBT]);
+    let kept = arrives(&mut state, "kept", 1);
+    keep_for_a_day(&mut state, kept);
+    let left_ms = state.clock_ms();
+    state.settle(&NewHome { now_ms: WRONG_MS, ..crate::restored::home(false) }).unwrap();
+    assert_eq!(state.clock_doubt(), None);
+    assert!(state.file(&name("a"), &path("kept")).unwrap().arrived_ms < WRONG_MS);
+    assert_eq!(recovery::lost_periods(&state), [(left_ms, WRONG_MS)]);
+}
+
+#[test]
+fn the_doubt_of_guards_moves_back_after_a_restore_by_a_wrong_clock() {
+    let mut state = guarded();
+    state.settle(&NewHome { now_ms: WRONG_MS, ..crate::restored::home(false) }).unwrap();
+    apply(&mut state, [SET_BACK]);
+    assert_eq!(recovery::guards_doubt(&state).unwrap().continued_ms, RIGHT_MS);
+}

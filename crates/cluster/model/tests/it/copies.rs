@@ -260,3 +260,30 @@ fn a_lost_disk_leaves_sole_holders_until_the_repair() {
     state.apply(&ReplicaAdded { blob: BlobId(1), node: NodeId(2) }.into()).unwrap();
     assert!(state.sole_holders().is_empty());
 }
+
+/// Leaves a blob with an unreadable last copy.
+pub(crate) fn fill(state: &mut State) {
+    let held =
+        state.contents.iter().filter(|(blob, row)| !row.holders.is_empty() && !state.contents.carried().contains(blob));
+    let (blob, holders) =
+        held.map(|(blob, row)| (*blob, row.holders.to_vec())).min_by_key(|(_, nodes)| nodes.len()).unwrap();
+    for node in holders {
+        state.apply(&ReplicaLost { blob, node }.into()).unwrap();
+    }
+}
+
+#[test]
+fn an_unreadable_last_copy_is_unavailable_and_no_source_of_a_repair() {
+    let blob = BlobId(1);
+    let node = NodeId(1);
+    let mut state = cluster(3, 2, &[&[1]]);
+    for (release, is_marked) in [(Release::PREVIOUS, false), (Release::newest(), true)] {
+        state.apply(&state.use_formats(release, "ada", CREATED_MS)).unwrap();
+        state.apply(&ReplicaLost { blob, node }.into()).unwrap();
+        assert_eq!(contents::is_available(&state, blob), !is_marked);
+        assert_eq!(state.sole_holders().is_empty(), is_marked);
+    }
+    assert!(!contents::is_available(&crate::limits::reloaded(&state), blob));
+    state.apply(&ReplicaAdded { blob, node }.into()).unwrap();
+    assert!(contents::is_available(&state, blob));
+}

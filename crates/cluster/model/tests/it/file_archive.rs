@@ -305,3 +305,19 @@ fn a_file_that_has_got_a_number_is_archived_under_it() {
     let resend = started(&mut state, again(2, &[1]));
     assert_eq!(settings_of(&state, resend)["name"], "y");
 }
+
+#[test]
+fn nothing_expires_in_a_copy_until_its_isolation_ends() {
+    let mut state = cluster(vec![action(ActionKind::Send)]);
+    apply(&mut state, [keep("a", Some(1))]);
+    let run = arrives(&mut state, "x", 1);
+    ended(&mut state, run, WorkEnd::Done);
+    let home = NewHome { is_stopped: true, now_ms: CREATED_MS + 8 * DAY_MS, ..crate::restored::home(false) };
+    state.settle(&home).unwrap();
+    passes(&mut state, DAY_MS);
+    assert_eq!(listed(&state), ["x"]);
+
+    state.apply(&recovery::end_of_isolation(&state, "ada", state.clock_ms()).unwrap()).unwrap();
+    passes(&mut state, 1);
+    assert!(listed(&state).is_empty());
+}

@@ -140,6 +140,7 @@ pub(crate) fn samples() -> BTreeMap<String, Command> {
     samples.extend(crate::clock_correction::samples());
     samples.extend(crate::zones::samples());
     samples.extend(crate::reserve::samples().into_iter().chain(crate::late_files::samples()));
+    samples.push(crate::restored::from_copies(5));
     samples.extend(crate::expectations::samples());
     samples.extend(crate::file_archive::samples());
     samples.extend(crate::guards::samples());

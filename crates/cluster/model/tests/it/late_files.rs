@@ -428,7 +428,8 @@ fn a_scheduled_run_reserves_its_files_before_they_appear_and_keeps_each_files_st
     let run = run_of(&mut sites.old, 1..4);
     sends(&mut sites.old, run, &[(0, Delivered), (1, InDoubt)]);
     assert_eq!([1, 2, 3].map(|transfer| sites.deliveries(transfer)), [[Done], [OutcomeUnknown], [NotBegun]]);
-    let planned = sites.pending();
+    let mut planned = sites.pending();
+    planned.retain(|change| !matches!(change.key, LateKey::Standing(_)));
     assert_eq!(sites.make(&planned[1]), Some(Rejection::Recovery(LateRunMissing { event: run })));
     assert_eq!(sites.make(&planned[0]), None);
     assert_eq!((sites.run(run).0, runs::reserved_files(&sites.new, &name("a")).len()), ("waiting", 3));
@@ -788,6 +789,7 @@ fn the_files_of_a_restored_cluster_come_back_unless_their_numbers_were_reused() 
         }
         restore_backup(&mut sites.new);
         sites.promotion = recovery::Parting::of(&sites.new, 7).unwrap().promotion;
+        assert_eq!(recovery::last_skipped_transfer(&sites.new), sites.new.last_transfer().0);
         let point = recovery::restore_points(&sites.new)[0];
         assert!(point.has_assigned(TransferId(1)) && !point.has_assigned(TransferId(sites.new.last_transfer().0 + 1)));
         assert_eq!(sites.restore().omitted, Vec::from_iter(is_reused.then_some("late")));
@@ -822,4 +824,89 @@ fn a_file_that_both_sites_may_have_sent_is_named_after_its_row_has_left_the_log(
     apply(&mut sites.new, [set(parameter_names::MAX_TRANSFERS, 1)]);
     (30..50).for_each(|blob| upload(&mut sites.new, "b", "filler", blob, blob));
     assert_eq!(sites.restore().remarks, [("pay".to_owned(), LateRemark::DeliveryUnlogged)]);
+}
+
+#[test]
+fn an_open_doubt_of_the_old_site_itself_stays() {
+    let mut state = payments();
+    upload(&mut state, "a", "pay", 1, 1);
+    let promotion = Sites::parting_at(state.clone(), &[]).promotion;
+    restore_backup(&mut state);
+    let deliveries = OldSiteState::new(state, None, promotion, true).deliveries_of(TransferId(1));
+    assert_eq!(deliveries.iter().map(|one| one.state).collect::<Vec<_>>(), [OutcomeUnknown; 2]);
+}
+
+#[test]
+fn a_further_recovery_keeps_the_doubt_about_an_idempotent_step() {
+    let state = cluster(vec![action(ActionKind::Send), webhook(true)]);
+    let mut sites = Sites { is_complete: false, ..Sites::parting_at(state, &[]) };
+    upload(&mut sites.old, "a", "pay", 1, 1);
+    sites.restore();
+    restore_backup(&mut sites.new);
+    assert!(sites.run(EventId(1)).2.contains(&1));
+}
+
+#[test]
+fn only_a_complete_restore_lets_an_untouched_file_pass_the_gate() {
+    for is_complete in [true, false] {
+        let mut state = cluster(vec![Step::Publish { account: name("b"), folder: "in".to_owned(), replaces: false }]);
+        apply(&mut state, [route("b", "file.received", vec![action(ActionKind::Send)])]);
+        upload(&mut state, "a", "pay", 1, 1);
+        let mut sites = Sites { is_complete, ..Sites::parting_at(state, &[]) };
+        let is_stopped = |state: &State| gate::is_closed(state, state.queue.events().get(&EventId(1)).unwrap(), 0, 0);
+        assert!(is_stopped(&sites.new));
+        sites.restore();
+        assert_eq!(is_stopped(&sites.new), !is_complete);
+    }
+}
+
+#[test]
+fn a_resumed_schedule_is_named_if_the_old_log_lacks_a_waiting_file() {
+    let mut state = cluster(Vec::new());
+    let steps = [ActionKind::Schedule, ActionKind::Select, ActionKind::Send].map(action).to_vec();
+    apply(&mut state, [route("a", "file.scheduled.s", steps), set(parameter_names::MAX_TRANSFERS, 1)]);
+    (1..20).for_each(|blob| upload(&mut state, "a", &format!("pay{blob}"), blob, blob));
+    (30..50).for_each(|blob| upload(&mut state, "b", &format!("other{blob}"), blob, blob));
+    let sites = Sites::parting_at(state, &[]);
+    // The schedule still runs in the base, and is suspended at the new site.
+    assert_eq!([&sites.base, &sites.new].map(|new| sites.old_site().unverified_schedules(new)), [1, 0]);
+}
+
+/// A late file that has passed a guard and has a link, and another one in the archive.
+fn sites_with_guard_link_and_archive() -> Sites {
+    let state = crate::links::cluster(vec![action(ActionKind::Guard), action(ActionKind::Share)]);
+    let mut sites = Sites::parting_at(with_archive(state), &[]);
+    let event = arrives(&mut sites.old, "statement", 2);
+    change(&mut sites.old, event, RunChange::Guard(Box::new(crate::guards::by_contents())));
+    let recipients = vec!["ann@example.org".to_owned()];
+    change(&mut sites.old, event, RunChange::Share { recipients, terms: Box::new(crate::links::terms()) });
+    ended(&mut sites.old, event, WorkEnd::Done);
+    upload(&mut sites.old, "b", "archived", 3, 3);
+    delete(&mut sites.old, "b", "archived");
+    sites
+}
+
+#[test]
+fn the_changes_for_the_gate_links_and_the_archive_stay_readable() {
+    let file = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden/late-changes-v1.bin");
+    if std::env::var_os("UPDATE_GOLDEN").is_some() && !file.exists() {
+        let mut sites = sites_with_guard_link_and_archive();
+        let mut made = Vec::new();
+        while let Some(change) = sites.pending().into_iter().next() {
+            assert_eq!(sites.make(&change), None);
+            made.push(change);
+        }
+        std::fs::write(&file, LateChanges(made).to_bytes()).unwrap();
+    }
+
+    let bytes = std::fs::read(file).unwrap();
+    let changes = LateChanges::from_bytes(&bytes).unwrap();
+    assert_eq!(changes.to_bytes(), bytes);
+    for effect in ["RememberTraces(", "Gate(", "Archive(", "Link {", "AccountForLostPeriod"] {
+        assert!(format!("{changes:?}").contains(effect), "{effect}");
+    }
+
+    let mut sites = sites_with_guard_link_and_archive();
+    changes.0.iter().for_each(|change| assert_eq!(sites.make(change), None));
+    assert_eq!(sites.new.grants.suspended().count(), 1);
 }

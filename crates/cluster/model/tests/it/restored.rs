@@ -21,6 +21,13 @@ pub(crate) fn home(runs_pending_steps: bool) -> NewHome {
     }
 }
 
+/// Each term stands for a later start from copied disks.
+pub(crate) fn from_copies(term: u64) -> Command {
+    let counters = vec![recovery::SkippedCounter { account: name("a"), pattern: "{counter}".to_owned(), last: 70 }];
+    let lineage = 100 + u128::from(term);
+    ContinueFromCopies { term, node: NodeId(1), lineage, counters, now_ms: CREATED_MS + term }.into()
+}
+
 /// Three events: one in its webhook step, one in an earlier step, and one ready.
 pub(crate) fn at_work() -> State {
     let mut state = three_nodes();
@@ -167,4 +174,29 @@ fn a_stopped_copy_stays_isolated_until_a_command_or_another_restore() {
     let points: Vec<_> =
         recovery::restore_points(&again).iter().map(|point| (point.cluster, point.last_transfer.0)).collect();
     assert_eq!(points, [(7, 3), (8, 10_864_000_000)]);
+}
+
+#[test]
+fn a_second_restore_of_one_backup_begins_with_later_ids() {
+    let [first, second] = [0, 60_000].map(|later_ms| {
+        let mut state = at_work();
+        state.settle(&NewHome { now_ms: home(false).now_ms + later_ms, ..home(false) }).unwrap();
+        state.last_transfer().0
+    });
+    assert_eq!(second - first, 600_000);
+}
+
+#[test]
+fn copied_disks_keep_the_cluster_and_change_its_lineage_once_for_each_term() {
+    let mut state = crate::automation::cluster(Vec::new());
+    crate::automation::apply(&mut state, [from_copies(5)]);
+    assert_eq!((state.cluster().id, state.servers().len()), (7, 3));
+    assert_eq!((recovery::lineage(&state), recovery::copies_term(&state)), (105, 5));
+    assert_eq!(state.runs.counters().get(&(name("a"), "{counter}".to_owned())), Some(&70));
+
+    crate::automation::apply(&mut state, [from_copies(5), from_copies(4)]);
+    assert_eq!(recovery::restore_points(&state).len(), 1);
+
+    state.settle(&home(false)).unwrap();
+    assert_eq!((recovery::lineage(&state), recovery::copies_term(&state)), (8, 0));
 }

@@ -267,6 +267,7 @@ fn filled_completely() -> State {
     crate::sign_on::fill(&mut state);
     crate::backlog::fill(&mut state);
     crate::zones::fill(&mut state);
+    crate::copies::fill(&mut state);
     // The hand-over comes last, because it closes the site.
     crate::reserve::fill(&mut state);
     state

@@ -7,7 +7,7 @@
 //! | `rules` | the contents that are due |
 //! | `moving`, `deleting`, `requests` | the loops, and the requests of their batches |
 //! | `reading` | downloads |
-//! | `watching` | segments of the history that a store has lost |
+//! | `watching` | objects that a store has lost |
 
 mod deleting;
 mod moving;

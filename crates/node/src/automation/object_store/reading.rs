@@ -13,6 +13,7 @@ use futures::future::BoxFuture;
 use futures::{TryStreamExt, stream};
 
 use super::object_path;
+use super::watching::record_probe;
 
 pub(crate) struct ObjectReader {
     pub(crate) log: Arc<dyn ReplicatedLog>,
@@ -29,6 +30,7 @@ impl ObjectReader {
             match session.read_small_object(path, range.end).await {
                 Ok((_, bytes)) => {
                     ensure!(bytes.len() as u64 == range.end, "the object {path} has changed");
+                    record_probe(self.log.as_ref(), blob, false).await;
                     return Ok(Box::pin(stream::iter([Ok::<_, StreamError>(bytes)])));
                 }
                 // The general way resumes a broken download, and names a missing object.
@@ -36,7 +38,9 @@ impl ObjectReader {
                 Err(error) => return Err(error.into()),
             }
         }
-        let object = session.stat(path).await?.with_context(|| format!("the object {path} is missing"))?;
+        let object = session.stat(path).await?;
+        record_probe(self.log.as_ref(), blob, object.is_none()).await;
+        let object = object.with_context(|| format!("the object {path} is missing"))?;
         let verified = state.contents.objects().get(&blob).and_then(|row| row.version.as_ref());
         ensure!(is_whole || verified.is_none_or(|version| *version == object.version), "the object {path} has changed");
         Ok(Box::pin(session.read(&object, range).map_err(|error| StreamError::Aborted(error.to_string()))))

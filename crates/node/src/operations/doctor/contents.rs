@@ -76,14 +76,15 @@ fn find(node: NodeId, consensus: &Consensus, store: &BlobStore) -> ContentFacts 
     };
     // Looking up the contents of ten million files would take longer than the deadline, so the blobs are asked first.
     let is_held = |row: &BlobRecord| row.holders.iter().any(|node| state.members.is_member(*node));
-    let is_sound = state.contents.iter().all(|(blob, row)| is_held(row) || !is_nowhere(state, *blob))
+    let is_lost = |blob: BlobId| is_nowhere(state, blob) || state.contents.lacks_object(blob);
+    let is_sound = state.contents.iter().all(|(blob, row)| is_held(row) || !is_lost(*blob))
         && PassingReferences::of(state).add_up(state);
     let runs = |node: &NodeId| state.members.get(node).is_some_and(|member| member.is_up());
     let doubtful = state.contents.iter().filter(|(_, row)| is_held(row) && !row.holders.iter().any(runs));
     let stranded =
         doubtful.map(|(blob, _)| *blob).filter(|blob| !is_available(state, state.contents.contents_of(*blob)));
     ContentFacts {
-        nowhere: if is_sound { None } else { named(MissingFiles::find(state, |blob| is_nowhere(state, blob))) },
+        nowhere: if is_sound { None } else { named(MissingFiles::find(state, is_lost)) },
         only_copy_lost: files_of(only_copies),
         copy_lost: files_of(copies),
         on_stopped_nodes: files_of(stranded.collect()),

@@ -109,6 +109,8 @@ pub(crate) enum LateEffect {
         files: Vec<FileSubject>,
         grant: String,
     },
+    /// Lets the gate pass the files that the reserve had.
+    AccountForLostPeriod,
 }
 
 /// A row of the transfer log, with the AS2 messages that belong to it.
@@ -169,7 +171,12 @@ impl LateChanges {
     /// Whether a change has a key, an effect or a remark that release 0.10 cannot read.
     pub(crate) fn needs_safe_recovery(&self) -> bool {
         use LateEffect as E;
-        let is_new = |effect: &E| matches!(effect, E::RememberTraces(_) | E::Gate(_) | E::Archive(_) | E::Link { .. });
+        let is_new = |effect: &E| {
+            matches!(
+                effect,
+                E::RememberTraces(_) | E::Gate(_) | E::Archive(_) | E::Link { .. } | E::AccountForLostPeriod
+            )
+        };
         self.0.iter().any(|change| {
             change.key > LateKey::Guards(u64::MAX)
                 || change.effects.iter().any(is_new)
@@ -187,6 +194,7 @@ impl LateChanges {
             LateKey::Standing(id) => format!("the deliveries of {}", id.in_words()),
             LateKey::Archived(_) => "an archived file".to_owned(),
             LateKey::Link(_) => "a link".to_owned(),
+            LateKey::LostPeriod => "the deliveries of the lost period".to_owned(),
             LateKey::Contents(_) | LateKey::Origin(_) => "a record".to_owned(),
         };
         self.0.iter().map(in_words).collect::<Vec<_>>().join(", ")

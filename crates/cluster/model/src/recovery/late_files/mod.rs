@@ -13,6 +13,7 @@
 //! | `plan` | the comparison, and the change for each transfer |
 //! | `names`, `runs` | its parts: files and folders, and events |
 //! | `memory`, `holders`, `unscanned` | its further parts: guards and the gate, the archive and links, missed scans |
+//! | `proof` | whether the old site's records show all its deliveries |
 //! | `subjects` | the fate of each subject of the state |
 //! | `omission` | the reasons why an item is left out |
 //! | `change`, `tables` | the commands, and the rows that they leave |
@@ -28,6 +29,7 @@ mod omission;
 mod parting;
 mod plan;
 mod progress;
+mod proof;
 mod runs;
 mod subjects;
 mod tables;

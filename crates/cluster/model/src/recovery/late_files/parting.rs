@@ -34,7 +34,8 @@ fn partings(state: &State) -> Vec<Parting> {
         let recorded = promotions.iter().find(|one| one.last_transfer == point.last_transfer);
         let promotion = recorded.cloned().unwrap_or_else(|| Promotion {
             left_ms: former.left_ms,
-            promoted_ms: point.restored_ms.max(former.left_ms + 1),
+            // Copied disks continue by their old time until somebody confirms the clocks.
+            promoted_ms: (former.left_ms + 1).max(if point.is_in_place { 0 } else { point.restored_ms }),
             last_transfer: point.last_transfer,
             ..Promotion::before_everything()
         });

@@ -107,6 +107,7 @@ impl LatePlan {
         items.extend(ends.into_iter().chain(starts));
         let holders = planner.holders(&items);
         items.extend(holders);
+        items.extend(planner.proof(&items));
         Ok(Self { items, unavailable, has_whole_memory })
     }
 }

@@ -11,6 +11,7 @@ use serde::Serialize;
 use super::old_site::OldSiteState;
 use crate::ids::TransferId;
 use crate::queue::{EventRecord, EventState, StepReport, StepResult};
+use crate::recovery::waits_after_restore;
 use crate::routes::{ActionKind, Step};
 use crate::runs::DeliveryState;
 use crate::transfers::NameScope;
@@ -89,7 +90,10 @@ impl OldSiteState {
         }
         let has_doubt =
             |index| begun == Some(index) || self.state.runs.deliveries(event.id, index).in_doubt().next().is_some();
-        let mut doubts: BTreeSet<u32> = Some(step).filter(|step| has_doubt(*step)).into_iter().collect();
+        // The old site may have had open doubts from a recovery of its own.
+        let mut doubts = deliveries_from(event, step);
+        doubts.retain(|index| waits_after_restore(&self.state, event, *index));
+        doubts.extend(has_doubt(step).then_some(step));
         if !matches!(event.state, EventState::Leased(_)) {
             return OldProgress { step, doubts };
         }

@@ -31,6 +31,8 @@ pub enum LateKey {
     Contents(BlobId),
     /// No change: the other rows are about the cluster with this lineage. Without it, they are about the last forced promotion.
     Origin(u128),
+    /// The proof that the restored records show all deliveries of the lost period.
+    LostPeriod,
 }
 
 /// Something that the operator has to know about a change. Persisted: variants are only added, at the end.

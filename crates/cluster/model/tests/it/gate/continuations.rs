@@ -175,7 +175,26 @@ fn a_truncated_file_is_a_twin_under_any_name_and_in_either_order() {
             assert_eq!(guards::prefixes_to_hash(&state, &check, &files)[0].1.len(), prefixes.len());
             change(&mut state, id, RunChange::Guard(Box::new(check)));
             assert_eq!(deliver(&mut state, id), passes);
+            assert!(passes || reason(&state, id).starts_with("two begins like transfer 1, so one may be"));
         }
+    }
+}
+
+#[test]
+fn a_beginning_that_different_delivered_files_share_makes_no_twins() {
+    let mut state = cluster_that("ask", guarded_with(send()));
+    for (length, prefixes, passes) in [
+        (700, vec![1, 2], true),
+        (701, vec![1, 3], true),
+        (600, vec![1], true),
+        (702, vec![1, 4], true),
+        (650, vec![1, 4], false),
+    ] {
+        append_to(&mut state, &format!("pay{length}"), length, |_| PutCondition::Any);
+        let id = claimed(&mut state, 1, 1)[0];
+        let check = GuardCheck { prefixes: vec![(0, prefixes)], ..crate::guards::by_contents() };
+        change(&mut state, id, RunChange::Guard(Box::new(check)));
+        assert_eq!(deliver(&mut state, id), passes, "{length}");
     }
 }
 

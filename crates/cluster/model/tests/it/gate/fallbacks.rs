@@ -48,7 +48,7 @@ fn a_further_failure_repeats_only_a_call_with_the_same_key() {
 }
 
 #[test]
-fn a_retry_is_held_only_before_the_recipient_of_its_failure_step() {
+fn a_retry_after_a_program_is_held_only_before_that_program() {
     for (delivery, passes) in [(send(), true), (program(false), false)] {
         let mut state = cluster(route_with(delivery, program(false)));
         let id = payment(&mut state, 1);
@@ -57,4 +57,38 @@ fn a_retry_is_held_only_before_the_recipient_of_its_failure_step() {
         retry(&mut state, id);
         assert_eq!(deliver(&mut state, id), passes);
     }
+}
+
+#[test]
+fn a_retry_and_a_twin_need_a_consent_after_a_fallback_to_another_destination() {
+    let publish = Step::Publish { account: name("b"), folder: String::new(), replaces: false };
+    for (fallback, passes) in [(publish, false), (step(ActionKind::Copy, r#""account":"b""#), true)] {
+        let mut state = cluster(route_with(send(), fallback));
+        let first = payment(&mut state, 1);
+        let twin = payment(&mut state, 2);
+        assert!(release(&mut state, twin, 0));
+        fail(&mut state, first);
+        assert!(deliver(&mut state, first));
+        assert_eq!(deliver(&mut state.clone(), twin), passes);
+
+        retry(&mut state, first);
+        assert_eq!(deliver(&mut state, first), passes);
+        if !passes {
+            assert!(!release(&mut state, first, 0));
+            assert!(release(&mut state, first, 1) && deliver(&mut state, first));
+        }
+    }
+}
+
+#[test]
+fn a_held_failure_step_sends_the_mail_that_it_keeps_back() {
+    let mail = action(ActionKind::Notify);
+    let mut state = cluster([route_with(send(), send()), vec![mail.clone()]].concat());
+    let first = payment(&mut state, 1);
+    let twin = payment(&mut state, 2);
+    assert!(release(&mut state, twin, 0) && deliver(&mut state, twin));
+    fail(&mut state, first);
+    assert!(!deliver(&mut state, first));
+    assert!(reason(&state, first).contains("this step follows a failure"));
+    assert_eq!(state.queue.events().last().unwrap().route.steps, [mail]);
 }

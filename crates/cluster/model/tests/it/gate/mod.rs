@@ -2,6 +2,7 @@
 
 mod continuations;
 mod fallbacks;
+mod lost_periods;
 mod senders;
 
 use flotilla_model::*;

@@ -14,8 +14,8 @@ use flotilla_api::{LateContents, from_ms};
 use flotilla_client::{Client, ClientError};
 use flotilla_model::contents::{Holder, Reference, references};
 use flotilla_model::{
-    BlobId, LATE_CHANGES_MAX, LateChange, LateChanges, LateKey, LatePlan, LateVerdict, OldSiteState, Promotion,
-    ROUND_IDS, Sha256, State, TransferId, recovery,
+    BlobId, LATE_CHANGES_MAX, LateChange, LateChanges, LateKey, LatePlan, LateVerdict, OldSiteState, Promotion, Sha256,
+    State, TransferId, recovery,
 };
 use futures::{StreamExt, TryStreamExt, stream};
 use tokio::sync::mpsc;
@@ -75,11 +75,18 @@ pub async fn restore_late_files(
         move |_| folders.old_site(promotion)
     })
     .await?;
-    let has_dropped_transfers = has_dropped(&new, new.last_transfer().0 / ROUND_IDS * ROUND_IDS, &old.promotion);
+    let has_dropped_transfers = has_dropped(&new, recovery::last_skipped_transfer(&new), &old.promotion);
     old.is_complete &= !has_dropped_transfers && !has_later_gap;
     let (items, has_whole_memory) = restore.merge(&old, &mut new, keeps_both).await?;
     let mut report = recovery::report_after_late_files(&new, flotilla_clock::now_ms());
     old.report_unmerged(&mut report);
+    report.add(
+        recovery::Effect::Unprotected,
+        "late-schedules",
+        old.unverified_schedules(&new),
+        "resumed schedules that may have sent a file again whose row has left the old site's transfer log",
+        "if they ran before the first restore of late files, ask their receivers",
+    );
     let is_only_doubt = recovery::guards_doubt(&new).is_some_and(|doubt| doubt.left_ms >= old.promotion.left_ms);
     let restored = RestoredLateFiles {
         folder: folders.newest.root().to_owned(),
@@ -190,7 +197,9 @@ impl Restore<'_> {
             for item in &plan.items {
                 let refusal = self.refused.get(&item.key).map(|refusal| refusal.reason.as_str());
                 let shown = RestoredItem::of(item, (old, &*new), self.made.contains(&item.key), refusal);
-                if shown.result.is_open() || !matches!(item.key, LateKey::Start(_) | LateKey::Standing(_)) {
+                if shown.result.is_open()
+                    || !matches!(item.key, LateKey::Start(_) | LateKey::Standing(_) | LateKey::LostPeriod)
+                {
                     items.insert(item.key, shown);
                 } else {
                     items.remove(&item.key);

@@ -1,0 +1,125 @@
+//! Deliveries after a recovery.
+
+use super::*;
+use crate::promoted::{site, with_reserve};
+use crate::restored::{from_copies, home};
+
+fn asking() -> Command {
+    let value = Some("ask".to_owned());
+    let change = ParameterChange { name: "Delivery.whenInDoubt".to_owned(), node: None, value, expected_version: None };
+    Command::set_parameter(change, "test".to_owned(), CREATED_MS)
+}
+
+#[test]
+fn a_further_recovery_of_each_kind_asks_again() {
+    let mut answered = cluster(vec![send()]);
+    let id = arrives(&mut answered, "pay", 1);
+    let mut answered = with_reserve(answered);
+    apply(&mut answered, [from_copies(1), operate(id, EventAction::Resolve(ResolveAnswer::DoItAgain))]);
+    assert_eq!(state_name(&answered, id), "ready");
+
+    let [mut copied, mut promoted, mut restored, mut moved] = [(); 4].map(|()| answered.clone());
+    apply(&mut copied, [from_copies(2)]);
+    promoted.promote(&site(&answered, true, &[])).unwrap();
+    restored.settle(&home(false)).unwrap();
+    moved.settle(&home(true)).unwrap();
+    assert_eq!(state_name(&moved, id), "ready");
+    moved.settle(&NewHome { cluster_id: 9, way: recovery::Way::Recover, ..home(false) }).unwrap();
+    assert_eq!([copied, promoted, restored, moved].map(|state| state_name(&state, id)), ["outcome-unknown"; 4]);
+}
+
+#[test]
+fn a_schedule_asks_about_an_old_file_once_for_each_recovery() {
+    let mut state = cluster(Vec::new());
+    apply(&mut state, [asking(), stored("a", "pay1", 1, 1)]);
+    for term in [1, 2] {
+        apply(&mut state, [from_copies(term)]);
+        let id = batch(&mut state, send());
+        assert!(!deliver(&mut state, id));
+        assert!(reason(&state, id).contains("before the recovery"));
+        assert!(release(&mut state, id, 1) && deliver(&mut state, id));
+
+        let id = batch(&mut state, send());
+        assert!(deliver(&mut state, id));
+    }
+}
+
+#[test]
+fn a_new_guarded_file_needs_a_release_of_its_own_until_the_guards_are_trusted() {
+    let mut state = cluster(guarded_with(send()));
+    apply(&mut state, [from_copies(1)]);
+    let id = payment(&mut state, 1);
+    assert!(!deliver(&mut state, id));
+    assert!(reason(&state, id).contains("lost in a recovery"));
+    // A bulk release names no copies.
+    assert!(!release(&mut state, id, 0));
+
+    state.apply(&recovery::trust_guards(&state, "ada", CREATED_MS).unwrap()).unwrap();
+    assert!(release(&mut state, id, 0) && deliver(&mut state, id));
+    let next = arrives(&mut state, "next", 2);
+    change(&mut state, next, RunChange::Guard(Box::new(with_id("2"))));
+    assert!(deliver(&mut state, next));
+}
+
+#[test]
+fn a_restore_without_a_lost_period_keeps_an_earlier_doubt() {
+    let mut state = cluster(guarded_with(send()));
+    apply(&mut state, [from_copies(1)]);
+    state.settle(&home(true)).unwrap();
+    assert_eq!(recovery::guards_doubt(&state).unwrap().continued_ms, CREATED_MS + 1);
+}
+
+#[test]
+fn a_fetched_file_waits_if_the_former_cluster_would_have_left_it_at_the_site() {
+    for (settings, after_ms, may_pass) in [
+        (r#""deletes":false"#, 5, false),
+        (r#""deletes":false"#, 11, true),
+        (r#""deletes":true"#, 5, true),
+        (r#""move_to":"done""#, 5, true),
+    ] {
+        let mut state = cluster(vec![step(ActionKind::Fetch, settings)]);
+        apply(&mut state, [route("b", "file.received", vec![send()]), from_copies(10)]);
+        let run = arrives(&mut state, "start", 1);
+        let mut file = crate::automation::fetched(1, 2);
+        let RunChange::Fetched { modified_ms, .. } = &mut file else { unreachable!() };
+        *modified_ms = Some(CREATED_MS + after_ms);
+        change(&mut state, run, file);
+
+        let id = claimed(&mut state, 1, 1)[0];
+        assert_eq!(deliver(&mut state, id), may_pass, "{settings} after {after_ms} ms");
+        assert!(may_pass || (release(&mut state, id, 1) && deliver(&mut state, id)));
+    }
+}
+
+#[test]
+fn a_file_that_a_program_makes_after_the_recovery_is_new() {
+    let mut state = cluster(Vec::new());
+    let steps = vec![action(ActionKind::Schedule), crate::golden::command_step(true, true), send()];
+    apply(&mut state, [asking(), from_copies(1)]);
+    passes(&mut state, 1_000);
+    apply(&mut state, [route("a", "file.scheduled.s", steps), fire(Firing::Now)]);
+    let id = claimed(&mut state, 1, 1)[0];
+
+    let mut made = result("report", 1);
+    let RunChange::HoldResult { result: one, .. } = &mut made else { unreachable!() };
+    one.file.transfer = TransferId(0);
+    for one in [made, RunChange::ReleaseResults { inputs: Inputs::Removed }] {
+        let Command::Runs(ChangeRun(command)) = change_of(&state, id, one) else { unreachable!() };
+        let command = ChangeRun { step: 1, now_ms: state.clock_ms(), ..command };
+        apply(&mut state, [Command::Runs(ChangeRun(command))]);
+    }
+    assert!(deliver(&mut state, id));
+}
+
+#[test]
+fn a_new_counter_skips_numbers_only_soon_after_a_recovery() {
+    for (days, chosen, expected) in [(0, None, 1001), (0, Some(5), 6), (36, None, 1)] {
+        let mut state = cluster(vec![send()]);
+        apply(&mut state, [from_copies(1)]);
+        recovery::choose_counter_gap(&mut state, chosen);
+        passes(&mut state, days * DAY_MS);
+        let id = arrives(&mut state, "pay", 1);
+        change(&mut state, id, RunChange::TakeNumbers { pattern: "{counter:4}".to_owned(), count: 1 });
+        assert_eq!(state.runs.step_progress(id, 0).first_number, Some(expected));
+    }
+}
