@@ -11,6 +11,7 @@ pub(crate) enum Action {
     Partner(PartnerAction),
     Operator(OperatorAction),
     Administrator(Administration),
+    Recovery(Recovery),
     /// Two seconds pass, and the workers do everything that is due.
     Work,
     /// One worker makes some moves and then pauses, for example between a delivery and its report.
@@ -24,6 +25,41 @@ pub(crate) enum Action {
     NodeDies,
     /// The node has missed the answer to this upload's command, and proposes it again.
     AnswerLost(FileNumber),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Recovery {
+    /// A backup, a copy of the disks and the reserve's last entry. Workers may be in the middle of a delivery.
+    Save,
+    FromSaved(WayBack, Waiver),
+    /// The cluster stops and loses nothing, so `--run-pending-steps` is true.
+    FromPresent(WayBack),
+    /// Like `FromPresent`, but the file's contents are lost, and an operator removes their holders.
+    WithoutContents(FileNumber),
+    /// The old log may reach back to the saved state, and the folders of all nodes may be there.
+    LateFiles {
+        has_base: bool,
+        is_complete: bool,
+    },
+    TrustGuards,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum WayBack {
+    Restore,
+    /// An operator then starts the copy's processing.
+    IsolatedCopy,
+    Recover,
+    CopiedDisks,
+    PlannedSwitch,
+    ForcedPromotion,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Waiver {
+    Nothing,
+    Guards,
+    PendingSteps,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -121,6 +157,8 @@ pub(crate) enum Administration {
     Apply(Sender),
     /// An import removes the file, because the former server no longer has it.
     RemoveImported(FileNumber),
+    DoubtClock,
+    ConfirmClock,
     BeginHistory,
     EraseRecords(Sender),
 }

@@ -55,6 +55,8 @@ impl World {
                     EndImport { account: sender.account(), files: 0, bytes: 0, missing: 0, now_ms }.into(),
                 ]
             }
+            Administration::DoubtClock => vec![Command::SetClockDoubt { doubt: Some(ClockDoubt::Behind), now_ms }],
+            Administration::ConfirmClock => vec![Command::SetClockDoubt { doubt: None, now_ms }],
             Administration::BeginHistory => vec![BeginHistory { now_ms }.into()],
             Administration::EraseRecords(sender) => {
                 let mut commands = vec![EraseRecords { account: sender.account(), before_ms: None, now_ms }.into()];
@@ -84,7 +86,7 @@ impl World {
         })));
     }
 
-    fn parameter(&self, name: &str, value: Option<String>) -> Command {
+    pub(crate) fn parameter(&self, name: &str, value: Option<String>) -> Command {
         let change = ParameterChange { name: name.to_owned(), node: None, value, expected_version: None };
         Command::set_parameter(change, REQUESTER.to_owned(), self.now_ms)
     }

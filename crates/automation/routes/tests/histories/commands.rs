@@ -24,6 +24,7 @@ macro_rules! places {
 places! {
     drawn:
         Tick { .. },
+        SetClockDoubt { .. },
         Attributed { .. },
         Once { .. },
         ChangeApprovals(_),
@@ -45,6 +46,11 @@ places! {
         Grants(GrantCommand::RevokeGrant { .. }),
         Command::As2(As2Command::StoreAs2Message(_)),
         Members(NodeStarted(_)),
+        Members(SetTransactionManager { .. }),
+        Recovery(RecoveryCommand::ContinueFromCopies { .. }),
+        Recovery(StageLateContents(_)),
+        Recovery(RestoreLateFiles { .. }),
+        Contents(RemoveUnavailable { .. }),
         Partners(PutAccount(_)),
         Partners(PutPartnerGroup(_)),
         Partners(RemoveAccount { .. }),
@@ -96,9 +102,8 @@ places! {
     ;
     // These can affect a delivery, but no history has them. Do not add to this list.
     missing:
-        // Recovery and the clock.
-        SetClockBack { .. } | SetClockDoubt { .. },
-        Recovery(StageLateContents(_) | RestoreLateFiles { .. }),
+        // The ledger knows only the true time.
+        SetClockBack { .. },
         // Steps that no flow has, and the receipt for a file that was sent with AS2.
         Runs(PublishFile(_)),
         Runs(ChangeRun(ChangeRun { change: HoldResult { .. } | ReleaseResults { .. } | Delete | SkipSteps, .. })),
@@ -108,7 +113,7 @@ places! {
         // Work of the nodes that the stand-ins omit: temporary names, and the record of an outage.
         Runs(ChangeRun(ChangeRun { change: BeginUploads { .. }, .. })),
         Integrations(NoteSite { .. }),
-        // People: a guest who opens a link or a file request.
+        // People: a guest who opens a link or a file request, and the renewal of the link of a `share` step.
         Grants(GrantCommand::ActAsGuest { .. } | GrantCommand::RenewLinks { .. }),
     ;
     unrelated:

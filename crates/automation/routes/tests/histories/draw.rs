@@ -5,7 +5,10 @@ use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-use crate::action::{Action, Administration, Condition, FileNumber, OperatorAction, PartnerAction, Upload, Verb, Way};
+use crate::action::{
+    Action, Administration, Condition, FileNumber, OperatorAction, PartnerAction, Recovery, Upload, Verb, Waiver, Way,
+    WayBack,
+};
 use crate::flows::{Flow, Receiver, Sender};
 use crate::setup::Setup;
 use crate::world::{World, number_of};
@@ -75,6 +78,10 @@ impl Draw {
     }
 
     pub(crate) fn setup(&mut self, flow: Flow, formats: Release) -> Setup {
+        // A recovery would finish the upgrade.
+        if formats == Release::newest() && self.random.random() {
+            self.kinds.push((7, Draw::recovery));
+        }
         Setup {
             flow,
             formats,
@@ -128,12 +135,13 @@ impl Draw {
     fn change_of_file(&mut self, world: &World) -> Option<Action> {
         let file = self.file()?;
         Some(Action::Partner(match self.random.random_range(0..11) {
+            0..=5 if world.state.grants.values().any(|grant| grant.end.is_none()) => PartnerAction::RevokeLink,
             0 | 1 => PartnerAction::Append { file: self.new_file(), to: file },
             2..=4 => PartnerAction::Move { file, to: self.one_of(&PATHS) },
             5 => PartnerAction::Copy { file, to: self.one_of(&PATHS) },
             6 => PartnerAction::Delete(file),
             7 => PartnerAction::Touch(file),
-            8 => self.one_of(&[PartnerAction::Link(file), PartnerAction::RevokeLink]),
+            8 => PartnerAction::Link(file),
             9 => {
                 let imported = world.state.files.iter().find(|(.., row)| row.is_imported());
                 let file = imported.map_or(file, |(.., row)| number_of(row.blob));
@@ -146,6 +154,9 @@ impl Draw {
     fn receiver(&mut self, world: &World) -> Option<Action> {
         let receiver = self.one_of(world.setup.flow.receivers());
         if receiver == Receiver::Customer {
+            if let Some((_, file)) = world.ledger.arrivals.last().filter(|_| self.random.random_ratio(1, 3)) {
+                return Some(Action::Operator(OperatorAction::Resend(*file, receiver)));
+            }
             return Some(self.one_of(&[
                 Action::Partner(PartnerAction::Look),
                 Action::Partner(PartnerAction::Collect),
@@ -226,8 +237,29 @@ impl Draw {
             Administration::ShareRoutes(sender),
             Administration::Apply(sender),
             Administration::BeginHistory,
+            Administration::DoubtClock,
+            Administration::ConfirmClock,
             Administration::EraseRecords(sender),
         ])))
+    }
+
+    fn recovery(&mut self, world: &World) -> Option<Action> {
+        let way = self.one_of(&[WayBack::Restore, WayBack::IsolatedCopy, WayBack::Recover, WayBack::ForcedPromotion]);
+        Some(Action::Recovery(match self.random.random_range(0..16) {
+            _ if world.past.saved.is_none() => Recovery::Save,
+            0 | 1 => Recovery::Save,
+            2..=5 => Recovery::FromSaved(way, self.one_of(&[Waiver::Nothing, Waiver::Nothing, Waiver::Guards])),
+            6 => Recovery::FromSaved(WayBack::CopiedDisks, Waiver::Nothing),
+            7 => Recovery::FromPresent(way),
+            8 => Recovery::FromPresent(WayBack::PlannedSwitch),
+            9 => Recovery::WithoutContents(self.file()?),
+            _ if world.past.old_sites.is_empty() => return None,
+            10 | 11 => Recovery::TrustGuards,
+            _ => Recovery::LateFiles {
+                has_base: self.random.random_ratio(3, 4),
+                is_complete: self.random.random_ratio(3, 4),
+            },
+        }))
     }
 
     fn repetition(&mut self, world: &World) -> Option<Action> {

@@ -2,7 +2,9 @@
 
 use flotilla_model::{FilePath, Release};
 
-use crate::action::{Action, Condition, FileNumber, OperatorAction, PartnerAction, Target, Upload, Verb, Way};
+use crate::action::{
+    Action, Condition, FileNumber, OperatorAction, PartnerAction, Recovery, Target, Upload, Verb, Waiver, Way, WayBack,
+};
 use crate::flows::{Flow, Receiver, Sender};
 use crate::rules::Rule;
 use crate::setup::Setup;
@@ -79,4 +81,82 @@ fn a_consent_outlives_the_denial_of_an_earlier_copy() {
     world.finish();
     assert_eq!(world.ledger.arrivals, [1, 3, 2].map(|file| (Receiver::Host, file)));
     assert_eq!(world.ledger.violations, []);
+}
+
+#[test]
+fn an_untruthful_waiver_of_the_pending_steps_pays_twice() {
+    for (waiver, expected) in [(Waiver::Nothing, None), (Waiver::PendingSteps, Some(Rule::NoRepetition))] {
+        let mut world = world_of(Flow::OneSite);
+        world.act(twin(1));
+        world.act(Action::Recovery(Recovery::Save));
+        world.finish();
+        world.act(Action::Recovery(Recovery::FromSaved(WayBack::Restore, waiver)));
+        world.finish();
+        assert_eq!(world.ledger.violations.first().map(|one| one.rule), expected);
+    }
+}
+
+#[test]
+fn new_files_arrive_after_each_recovery_once_the_guards_are_trusted() {
+    for way in
+        [WayBack::Restore, WayBack::IsolatedCopy, WayBack::Recover, WayBack::CopiedDisks, WayBack::ForcedPromotion]
+    {
+        let mut world = world_of(Flow::OneSite);
+        world.act(Action::Recovery(Recovery::Save));
+        send(&mut world, 1, 1);
+        world.act(Action::Recovery(Recovery::FromSaved(way, Waiver::Nothing)));
+        send(&mut world, 2, 1);
+        world.act(Action::Recovery(Recovery::TrustGuards));
+        send(&mut world, 3, 3);
+        assert_eq!(world.ledger.arrivals, [(Receiver::Host, 1), (Receiver::Host, 3)], "{way:?}");
+        assert_eq!(world.ledger.violations, [], "{way:?}");
+    }
+}
+
+const SAVE: Action = Action::Recovery(Recovery::Save);
+const RESTORE: Action = Action::Recovery(Recovery::FromSaved(WayBack::Restore, Waiver::Nothing));
+const PROMOTE: Action = Action::Recovery(Recovery::FromSaved(WayBack::ForcedPromotion, Waiver::Nothing));
+const SWITCH: Action = Action::Recovery(Recovery::FromPresent(WayBack::PlannedSwitch));
+const LATE_FILES: Action = Action::Recovery(Recovery::LateFiles { has_base: true, is_complete: true });
+
+fn twin(file: FileNumber) -> Action {
+    Action::Partner(PartnerAction::Upload(Upload {
+        file,
+        sender: Sender::North,
+        path: PATH,
+        contents: 1,
+        way: Way::Direct,
+    }))
+}
+
+fn breaks_no_rule(flow: Flow, actions: &[Action]) {
+    let mut world = world_of(flow);
+    actions.iter().for_each(|action| world.act(*action));
+    world.finish();
+    assert_eq!(world.ledger.violations, []);
+}
+
+#[test]
+fn late_files_do_not_vouch_for_an_earlier_restore_of_the_same_backup() {
+    breaks_no_rule(Flow::OneSite, &[SAVE, twin(1), RESTORE, LATE_FILES, Action::Work, RESTORE, LATE_FILES]);
+}
+
+#[test]
+fn a_late_run_keeps_the_old_sites_doubt_about_its_guards() {
+    breaks_no_rule(Flow::OneSite, &[SAVE, twin(1), Action::Work, RESTORE, SAVE, twin(2), PROMOTE, LATE_FILES]);
+}
+
+#[test]
+fn a_file_that_is_late_twice_is_not_lost_in_silence() {
+    breaks_no_rule(Flow::OneSite, &[SAVE, twin(1), PROMOTE, SAVE, LATE_FILES, RESTORE, LATE_FILES]);
+}
+
+#[test]
+fn a_waiting_late_file_that_was_sent_again_does_not_read_as_processed() {
+    breaks_no_rule(Flow::Batch, &[SAVE, twin(1), Action::Work, PROMOTE, twin(2), LATE_FILES]);
+}
+
+#[test]
+fn promotions_after_two_restores_of_one_backup_use_different_numbers() {
+    breaks_no_rule(Flow::OneSite, &[SAVE, RESTORE, SWITCH, twin(1), RESTORE, SWITCH, twin(2)]);
 }

@@ -9,6 +9,7 @@
 //! | `world` | the state, the time and the faults |
 //! | `partners`, `uploads` | the commands of partners |
 //! | `operators`, `requests`, `administration` | decisions, their late approval, and changes of the configuration |
+//! | `recoveries`, `late_files` | saved states, and the ways back from them |
 //! | `worker`, `sending` | the commands of steps, and the sites |
 //! | `rules`, `ledger`, `reporting`, `states` | the rules, and their checks of arrivals, of missing files and of the transfer log |
 //! | `examples` | written histories with known arrivals |
@@ -23,9 +24,11 @@ mod draw;
 mod examples;
 mod flows;
 mod history;
+mod late_files;
 mod ledger;
 mod operators;
 mod partners;
+mod recoveries;
 mod reporting;
 mod requests;
 mod rules;

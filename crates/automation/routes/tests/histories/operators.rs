@@ -5,7 +5,7 @@ use flotilla_model::*;
 use crate::action::{FileNumber, OperatorAction, Verb};
 use crate::flows::{CUSTOMER_NUMBER, Flow, Receiver, SCHEDULE, Sender};
 use crate::rules::{Cause, Rule};
-use crate::world::{NODE, World, receiver_of};
+use crate::world::{World, receiver_of};
 
 /// The facts that an operator reads before a decision about an event.
 pub(crate) struct Question {
@@ -19,6 +19,8 @@ pub(crate) struct Question {
     is_repetition: bool,
     /// The delivery in doubt has reached its site, which the operator cannot see.
     has_arrived: bool,
+    /// For a question about the mail of a failure: the events that the mail reports.
+    mailed: Vec<EventId>,
 }
 
 impl Verb {
@@ -108,7 +110,7 @@ impl World {
             account: sender.account(),
             kind,
             firing: Firing::Now,
-            node: NODE,
+            node: self.node(),
             now_ms: self.now_ms,
         })
     }
@@ -171,6 +173,9 @@ impl World {
 
     pub(crate) fn note_answer(&mut self, event: EventId, verb: Verb, cause: Cause, question: &Question) {
         self.reported.remove(&event);
+        if verb == Verb::ItHappened {
+            self.reported.extend(&question.mailed);
+        }
         question.files.iter().for_each(|file| self.note_decision(*file, verb, cause, question));
     }
 
@@ -183,6 +188,7 @@ impl World {
             receivers: receiver_of(event).map_or_else(|| self.setup.flow.receivers().to_vec(), |one| vec![one]),
             earlier_copy: earlier_copy(event),
             has_arrived: false,
+            mailed: Vec::new(),
             is_repetition: event.delivery().is_some_and(|origin| origin.run.is_none()),
         };
         // The gate may hold a schedule's run for only some of its files.
@@ -198,6 +204,14 @@ impl World {
         }
         if self.setup.flow == Flow::Program {
             question.has_arrived = self.sites.traces.contains(&(event.id, 0));
+        }
+        if matches!(verb, Verb::ItHappened | Verb::DoItAgain)
+            && let EventState::OutcomeUnknown { step, .. } = event.state
+            && event.route.steps[step as usize].kind() == "notify"
+        {
+            question.files.clear();
+            question.mailed.push(event.id);
+            question.mailed.extend(self.state.runs.awaited_deliveries(event));
         }
         // An answer concerns only the first delivery in doubt, which may be a trigger.
         if matches!(verb, Verb::ItHappened | Verb::DoItAgain)
@@ -280,7 +294,7 @@ impl World {
             return;
         }
         let recorded = self.recorded(transfer).cloned().map(Box::new);
-        let command = ResubmitTransfer { transfer, archived, recorded, node: NODE, now_ms: self.now_ms };
+        let command = ResubmitTransfer { transfer, archived, recorded, node: self.node(), now_ms: self.now_ms };
         if self.propose_with_key(&command.into()).is_err() {
             return;
         }

@@ -6,7 +6,7 @@ use flotilla_model::*;
 use crate::action::{FileNumber, PartnerAction, Upload, Way};
 use crate::flows::{Flow, HOUR_MS, Sender};
 use crate::rules::{Cause, Rule};
-use crate::world::{NODE, World, number_of};
+use crate::world::{World, number_of};
 
 const FILE_BYTES: u64 = 100;
 const TEMPORARY: &str = ".part";
@@ -81,8 +81,8 @@ impl World {
             blob: BlobId(file.into()),
             length: FILE_BYTES,
             sha256: Sha256([contents; 32]),
-            holders: vec![NODE],
-            node: NODE,
+            holders: vec![self.node()],
+            node: self.node(),
             protocol: Protocol::Https,
             remote: "192.0.2.7".to_owned(),
             condition: PutCondition::Any,
@@ -131,6 +131,10 @@ impl World {
 
         let file = number_of(stored.blob);
         self.ledger.add_file(file, sender, stored.sha256.0[0], transfer);
+        // An imported file has no transfer.
+        if way != Way::Imported {
+            self.ledger.check_number(file);
+        }
         if matches!(way, Way::Cancelled | Way::Imported) {
             self.ledger.file_mut(file).bars.insert(Rule::NoUnsentFile);
         } else if is_for_delivery(&stored.path) {

@@ -26,6 +26,9 @@ impl World {
             }
             self.administer(Administration::ResumeSite(site));
         }
+        if self.state.clock_doubt().is_some() {
+            self.administer(Administration::ConfirmClock);
+        }
         while !self.requests.waiting.is_empty() {
             self.approve_oldest();
         }

@@ -28,6 +28,8 @@ pub(crate) enum Rule {
     /// A file that a worker has tried to send does not block the name for the next one.
     NameIsFree,
     FailureIsMailed,
+    /// No cluster gives a file the transfer number of another, even of one that it has lost.
+    NumberIsNew,
     /// In the end, each receiver has the file, unless a person has decided against that or is asked to decide.
     DeliveredOrListed,
     /// A file that was meant for delivery, and reads *Processed* without a mark, has reached all its receivers.
@@ -49,13 +51,15 @@ pub(crate) enum Cause {
     LostAnswer,
     /// A delivery has stalled for hours, or its attempt has ended while it was in flight.
     Interruption,
+    /// The file had an open run at a recovery.
+    Recovery,
     One(Verb),
     All(Verb),
     Resubmit,
     Resend,
 }
 
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Violation {
     pub(crate) rule: Rule,
     /// The file, or the broken invariant.

@@ -79,9 +79,11 @@ pub(crate) fn lowest_limits() -> impl Iterator<Item = (&'static str, String)> {
     limits.into_iter().map(|(name, value)| (name, value.to_string()))
 }
 
+pub(crate) fn authority(added_ms: u64) -> Authority {
+    Authority { fingerprint: format!("ca{added_ms}"), certificate_pem: "PEM".to_owned(), node: None, added_ms }
+}
+
 fn admission() -> Command {
-    let authority =
-        Authority { fingerprint: "ca".to_owned(), certificate_pem: "PEM".to_owned(), node: None, added_ms: START_MS };
     Command::Members(AdmitMember(AdmitMember {
         token: None,
         name: "node".to_owned(),
@@ -89,7 +91,7 @@ fn admission() -> Command {
         mesh_address: "node:1".to_owned(),
         admin_url: "https://node:2".to_owned(),
         transfer_url: "https://node:3".to_owned(),
-        authority,
+        authority: authority(START_MS),
         zone: None,
         now_ms: START_MS,
     }))

@@ -57,7 +57,10 @@ impl World {
             .standing()
             .failure
             .is_some_and(|reason| reason.contains("process died") || reason.contains("cancelled"));
+        // A recovery asks about each step that has not ended.
+        let is_asked = row.standing().state == TransferState::Paused && known.causes.contains(&Cause::Recovery);
         let has_failed_afterwards = is_given_up
+            || is_asked
             || row
                 .steps
                 .iter()

@@ -7,7 +7,7 @@ use crate::action::Target;
 use crate::flows::Receiver;
 use crate::rules::Rule;
 use crate::sending::InFlight;
-use crate::world::{NODE, World, number_of};
+use crate::world::{World, number_of};
 
 const WORKER: WorkerId = WorkerId(1);
 /// No history has this much work, unless a run never ends.
@@ -58,7 +58,8 @@ impl World {
     }
 
     fn claim(&mut self) {
-        let claim = Claim { node: NODE, session: self.session, count: 100, steal_after_ms: 0, now_ms: self.now_ms };
+        let claim =
+            Claim { node: self.node(), session: self.session, count: 100, steal_after_ms: 0, now_ms: self.now_ms };
         let Ok(Outcome::Claimed { leases, .. }) = self.propose(claim) else { panic!("the claim was rejected") };
         for (id, _) in leases {
             let event = self.state.queue.events().get(&id).unwrap().clone();
@@ -76,7 +77,7 @@ impl World {
         match self.next_move(&mut worker) {
             Ok(Advance::WithinStep) => {}
             Ok(Advance::EndsStep) => {
-                worker.report(StepResult::Succeeded { detail: String::new() }, self.now_ms);
+                worker.report(StepResult::Succeeded { detail: String::new() }, self.node(), self.now_ms);
                 worker.step += 1;
                 worker.has_begun_step = false;
             }
@@ -87,11 +88,12 @@ impl World {
 
     fn complete(&mut self, mut worker: Worker, end: WorkEnd) {
         if let WorkEnd::Failed { reason, .. } | WorkEnd::OutcomeUnknown { reason, .. } = &end {
-            worker.report(StepResult::Failed { message: reason.clone() }, self.now_ms);
+            worker.report(StepResult::Failed { message: reason.clone() }, self.node(), self.now_ms);
         }
         let Worker { event, reports, .. } = worker;
         let result = WorkResult { event: event.id, attempt: event.attempt, worker: WORKER, steps: reports, end };
-        let complete = Complete { node: NODE, session: self.session, results: vec![result], now_ms: self.now_ms };
+        let complete =
+            Complete { node: self.node(), session: self.session, results: vec![result], now_ms: self.now_ms };
         self.propose_as_worker(complete.into()).unwrap();
     }
 
@@ -108,6 +110,13 @@ impl World {
         let has_selected_nothing = self.state.runs.files().get(&event.id).is_some_and(Vec::is_empty);
         if has_selected_nothing && self.state.runs.run_failure(event.id).is_none() {
             return Err(WorkEnd::Done);
+        }
+        if !worker.has_begun_step
+            && step.is_delivery()
+            && recovery::waits_after_restore(&self.state, &event, worker.step)
+        {
+            let reason = recovery::reason_for_holding(&self.state, event.id).to_owned();
+            return Err(WorkEnd::OutcomeUnknown { step: worker.step, reason });
         }
         if !std::mem::replace(&mut worker.has_begun_step, true)
             && gate::is_closed(&self.state, &event, worker.step, self.now_ms)
@@ -200,7 +209,7 @@ impl World {
         let command = ChangeRun {
             event: worker.event.id,
             attempt: worker.event.attempt,
-            node: NODE,
+            node: self.node(),
             session: self.session,
             step: worker.step,
             change,
@@ -211,8 +220,14 @@ impl World {
 
     pub(crate) fn begin_step(&mut self, worker: &Worker) -> Result<(), WorkEnd> {
         let EventRecord { id: event, attempt, .. } = worker.event;
-        let begin =
-            BeginStep { event, attempt, node: NODE, session: self.session, step: worker.step, now_ms: self.now_ms };
+        let begin = BeginStep {
+            event,
+            attempt,
+            node: self.node(),
+            session: self.session,
+            step: worker.step,
+            now_ms: self.now_ms,
+        };
         self.propose_in_step(begin.into())
     }
 
@@ -237,12 +252,12 @@ impl World {
 }
 
 impl Worker {
-    fn report(&mut self, result: StepResult, now_ms: u64) {
+    fn report(&mut self, result: StepResult, node: NodeId, now_ms: u64) {
         self.reports.push(StepReport {
             step: self.step,
             kind: self.event.route.steps[self.step as usize].kind().to_owned(),
             attempt: self.event.attempt,
-            node: NODE,
+            node,
             worker: WORKER,
             started_ms: now_ms,
             duration_us: 0,

@@ -8,13 +8,13 @@ use crate::action::{Action, FileNumber, OperatorAction, Target};
 use crate::commands;
 use crate::flows::{HOUR_MS, Receiver, Sender};
 use crate::ledger::Ledger;
+use crate::recoveries::Past;
 use crate::requests::Requests;
 use crate::rules::Cause;
 use crate::sending::Sites;
 use crate::setup::{START_MS, Setup};
 use crate::worker::Worker;
 
-pub(crate) const NODE: NodeId = NodeId(1);
 /// A node repeats a proposal for this long.
 const COMMIT_TIMEOUT_MS: u64 = 10_000;
 
@@ -26,6 +26,7 @@ pub(crate) struct World {
     pub(crate) sites: Sites,
     pub(crate) requests: Requests,
     pub(crate) ledger: Ledger,
+    pub(crate) past: Past,
     pub(crate) workers: BTreeMap<EventId, Worker>,
     /// The commands of recent uploads, which the node may propose again, and their times.
     pub(crate) proposals: BTreeMap<FileNumber, (Command, u64)>,
@@ -54,6 +55,7 @@ impl World {
             sites: Sites::default(),
             requests: Requests::default(),
             ledger: Ledger::new(setup.flow),
+            past: Past::default(),
             workers: BTreeMap::new(),
             proposals: BTreeMap::new(),
             reported: BTreeSet::new(),
@@ -64,6 +66,11 @@ impl World {
         Sender::ALL.into_iter().for_each(|sender| world.add_sender(sender));
         world.accepted.clear();
         world
+    }
+
+    /// The only member. A restore gives it a new id.
+    pub(crate) fn node(&self) -> NodeId {
+        self.state.members.values().next().unwrap().id
     }
 
     pub(crate) fn propose(&mut self, command: impl Into<Command>) -> Result<Outcome, Rejection> {
@@ -85,6 +92,7 @@ impl World {
             Action::Partner(action) => self.act_as_partner(action),
             Action::Operator(action) => self.operate(action),
             Action::Administrator(action) => self.administer(action),
+            Action::Recovery(action) => self.recover(action),
             Action::Work => {
                 self.pass_time(2000);
                 self.amend_transfers();
@@ -180,11 +188,11 @@ impl World {
     }
 
     /// The state releases the leases of the former process.
-    fn start_node(&mut self) {
+    pub(crate) fn start_node(&mut self) {
         self.session.0 += 1;
         self.workers.clear();
         let started = NodeStarted {
-            node: NODE,
+            node: self.node(),
             session: self.session,
             version: env!("CARGO_PKG_VERSION").to_owned(),
             mesh_address: "node:1".to_owned(),

@@ -1,5 +1,7 @@
 //! Judges arrivals by what people have asked for and what receivers have got. The ledger never reads the cluster's state.
 
+mod lost_periods;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use flotilla_model::{FilePath, TransferId};
@@ -8,6 +10,7 @@ use crate::action::{FileNumber, Verb};
 use crate::flows::{CUT_OFF_HOUR, Flow, HOUR_MS, Receiver, Sender};
 use crate::rules::{Cause, Rule, Violation};
 
+#[derive(Clone)]
 pub(crate) struct KnownFile {
     pub(crate) sender: Sender,
     pub(crate) transfer: TransferId,
@@ -30,12 +33,16 @@ pub(crate) struct KnownFile {
     pub(crate) confirmed_by: BTreeSet<Receiver>,
     /// The receivers of which an operator has said that they have the file.
     pub(crate) said_to_be_at: BTreeSet<Receiver>,
+    /// The file came in a lost period. Nobody is owed it, but its arrivals count.
+    is_lost: bool,
     contents: u8,
     sender_generation: u32,
     /// A person has seen that the file would replace a later version.
     may_replace: bool,
     is_judged: bool,
     triggers: usize,
+    /// The number of all arrivals at the last consent.
+    seen_arrivals: usize,
     /// When the file came into the folder for deliveries.
     submitted_ms: u64,
     /// The customer of that moment.
@@ -47,12 +54,18 @@ pub(crate) struct KnownFile {
     orders: BTreeMap<Receiver, usize>,
 }
 
+#[derive(Clone)]
 pub(crate) struct Ledger {
     flow: Flow,
     files: BTreeMap<FileNumber, KnownFile>,
     pub(crate) arrivals: Vec<(Receiver, FileNumber)>,
     /// The arrivals of which an operator has said that they did not happen.
     denied: BTreeSet<usize>,
+    /// The arrivals of lost periods.
+    forgotten: BTreeSet<usize>,
+    /// Those of them that `guard trust` has covered.
+    waived: BTreeSet<usize>,
+    last_generation: u32,
     /// The file at each path of the host.
     versions: BTreeMap<FilePath, FileNumber>,
     sender_generations: BTreeMap<Sender, u32>,
@@ -67,6 +80,9 @@ impl Ledger {
             files: BTreeMap::new(),
             arrivals: Vec::new(),
             denied: BTreeSet::new(),
+            forgotten: BTreeSet::new(),
+            waived: BTreeSet::new(),
+            last_generation: 0,
             versions: BTreeMap::new(),
             sender_generations: BTreeMap::new(),
             customer_generation: 0,
@@ -75,7 +91,8 @@ impl Ledger {
     }
 
     pub(crate) fn add_sender(&mut self, sender: Sender) {
-        *self.sender_generations.entry(sender).or_default() += 1;
+        self.last_generation += 1;
+        self.sender_generations.insert(sender, self.last_generation);
     }
 
     pub(crate) fn add_file(&mut self, number: FileNumber, sender: Sender, contents: u8, transfer: TransferId) {
@@ -85,12 +102,14 @@ impl Ledger {
             causes: Vec::new(),
             owed_to: Vec::new(),
             is_reopened: false,
+            is_lost: false,
             is_submitted: false,
             is_erased: false,
             confirmed_by: BTreeSet::new(),
             said_to_be_at: BTreeSet::new(),
             submitted_ms: 0,
             triggers: 0,
+            seen_arrivals: 0,
             may_replace: false,
             is_judged: false,
             path_at_site: None,
@@ -106,8 +125,15 @@ impl Ledger {
         self.files.insert(number, file);
     }
 
+    pub(crate) fn check_number(&mut self, file: FileNumber) {
+        let sharing = self.files.values().filter(|other| other.transfer == self.file(file).transfer);
+        if sharing.count() > 1 {
+            self.violate(Rule::NumberIsNew, file);
+        }
+    }
+
     pub(crate) fn numbers(&self) -> Vec<FileNumber> {
-        self.files.keys().copied().collect()
+        self.files.keys().copied().filter(|number| !self.file(*number).is_lost).collect()
     }
 
     pub(crate) fn find(&self, number: FileNumber) -> Option<&KnownFile> {
@@ -199,6 +225,7 @@ impl Ledger {
             self.file_mut(file).consents.extend((copies..=copies + others).map(|copies| (*receiver, copies)));
         }
         self.file_mut(file).may_replace = true;
+        self.file_mut(file).seen_arrivals = self.arrivals.len();
     }
 
     /// A person says that a delivery has not arrived, and so wants one more of the file or of a twin.
@@ -229,6 +256,7 @@ impl Ledger {
         bars.iter().for_each(|rule| self.violate(*rule, file));
         if let Some(rule) = self.earlier_copies(file, receiver).into_iter().min()
             && !self.take_permission(file, receiver)
+            && !self.has_only_waived_copies(file, receiver)
         {
             self.violate(rule, file);
         }
@@ -247,9 +275,12 @@ impl Ledger {
     }
 
     pub(crate) fn note_trigger(&mut self, file: FileNumber, receiver: Receiver) {
-        let newest = self.arrivals.iter().rfind(|(at, _)| *at == receiver);
+        // Only the person who is asked after a recovery can know of a later file of the lost period.
+        let is_ordered = |index: usize| self.forgotten.contains(&index) && index < self.file(file).seen_arrivals;
+        let newest = self.arrivals.iter().rposition(|(at, _)| *at == receiver);
+        let is_overtaken = newest.is_some_and(|index| self.arrivals[index].1 != file && !is_ordered(index));
         // The file is missing if an operator has wrongly confirmed its delivery.
-        if self.arrivals.contains(&(receiver, file)) && newest != Some(&(receiver, file)) {
+        if self.arrivals.contains(&(receiver, file)) && is_overtaken {
             self.violate(Rule::TriggerFollowsItsFile, file);
         }
         let arrivals = self.arrivals.iter().filter(|arrival| **arrival == (receiver, file)).count();
@@ -281,8 +312,11 @@ impl Ledger {
     }
 
     pub(crate) fn missing_deliveries(&self) -> Vec<(Receiver, FileNumber)> {
-        let owed =
-            self.files.iter().flat_map(|(number, file)| file.owed_to.iter().map(|receiver| (*receiver, *number)));
+        let owed = self
+            .files
+            .iter()
+            .filter(|(_, file)| !file.is_lost)
+            .flat_map(|(number, file)| file.owed_to.iter().map(|receiver| (*receiver, *number)));
         owed.filter(|delivery| !self.arrivals.contains(delivery) && !self.is_outdated(delivery.1)).collect()
     }
 

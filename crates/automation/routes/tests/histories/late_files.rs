@@ -1,0 +1,74 @@
+//! The restore of the changes that only a former cluster has.
+
+use flotilla_model::*;
+
+use crate::recoveries::Moment;
+use crate::world::World;
+
+const PLANS_MAX: usize = 10;
+
+#[derive(Clone)]
+pub(crate) struct OldSite {
+    /// The moment from which its successor has continued.
+    pub(crate) base: Moment,
+    pub(crate) last: Moment,
+    pub(crate) promotion: Promotion,
+}
+
+impl World {
+    /// Uses the latest old site that the product accepts.
+    pub(crate) fn restore_late_files(&mut self, has_base: bool, is_complete: bool) {
+        let is_accepted =
+            |site: &&OldSite| recovery::Parting::of(&self.state, recovery::lineage(&site.last.state)).is_ok();
+        let Some(OldSite { base, last, promotion }) = self.past.old_sites.iter().rfind(is_accepted).cloned() else {
+            return;
+        };
+        let old = OldSiteState::new(last.state, has_base.then_some(base.state), promotion, is_complete);
+
+        let mut omitted = Vec::new();
+        let mut to_check = Vec::new();
+        for item in self.carry_out_plans(&old).items {
+            match (item.key, item.verdict) {
+                (LateKey::Transfer(id), LateVerdict::Done(record))
+                    if record.remarks.iter().any(|remark| *remark != LateRemark::Numbered) =>
+                {
+                    to_check.push(id)
+                }
+                (LateKey::Transfer(id), LateVerdict::Omitted(_) | LateVerdict::Pending(_)) => omitted.push(id),
+                _ => {}
+            }
+        }
+        self.ledger.note_late_files(&base.ledger, &last.ledger, &omitted, &to_check);
+        self.note_open_runs();
+        self.reported.extend(last.reported);
+    }
+
+    /// Returns the last plan, which is the operator's report.
+    fn carry_out_plans(&mut self, old: &OldSiteState) -> LatePlan {
+        for _ in 0..PLANS_MAX {
+            let plan = LatePlan::of(old, &self.state, true).unwrap();
+            let mut has_changed = false;
+            for item in &plan.items {
+                if let LateVerdict::Pending(change) = &item.verdict {
+                    has_changed |= self.make_late_change(recovery::lineage(&old.state), change);
+                }
+            }
+            if !has_changed {
+                return plan;
+            }
+        }
+        panic!("the restore of late files does not end");
+    }
+
+    fn make_late_change(&mut self, cluster: u128, change: &LateChange) -> bool {
+        let node = self.node();
+        let now_ms = self.now_ms;
+        for (contents, length, sha256) in change.contents() {
+            let staged = StageLateContents { contents, length, sha256, encrypted: None, holders: vec![node], now_ms };
+            self.propose(RecoveryCommand::StageLateContents(staged)).unwrap();
+        }
+        let outcome =
+            self.propose(RestoreLateFiles { cluster, node, changes: LateChanges(vec![change.clone()]), now_ms });
+        matches!(outcome, Ok(Outcome::LateFilesRestored { refused }) if refused.is_empty())
+    }
+}
