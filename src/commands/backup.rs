@@ -121,7 +121,10 @@ async fn back_up_to_disk(
 ) -> Result<BackupSummary> {
     let is_folder = out.is_dir() || out.as_os_str().as_encoded_bytes().ends_with(b"/");
     let folder = is_folder.then(|| BackupFolder::prepare(out, password.as_deref())).transpose()?;
-    let file = if is_folder { next_archive(out).await } else { out.to_owned() };
+    let file = match &folder {
+        Some(folder) => next_archive(out, folder.newest.as_deref()).await,
+        None => out.to_owned(),
+    };
     let whole = WholeFile::begin(&file)?;
     let client = connect(&arguments.connection)?;
     let (mut made, whole) = back_up(arguments, client.clone(), whole, folder.as_ref(), password.clone()).await?;
@@ -177,9 +180,17 @@ fn password_warnings(begun: &BackupPermission, has_password: bool, is_accepted: 
     }
 }
 
-/// Names sort chronologically, so the last one is the newest.
-async fn next_archive(folder: &Path) -> PathBuf {
-    let name = || folder.join(from_ms(now_ms()).strftime("%Y%m%dT%H%M%SZ.tar").to_string());
+/// A restore chooses the last name, so the new one must also follow a name that a wrong clock has made.
+fn archive_name(newest: Option<&Path>, at_ms: u64) -> String {
+    let time = from_ms(at_ms).strftime("%Y%m%dT%H%M%SZ").to_string();
+    match newest.and_then(|path| path.file_stem()?.to_str()?.split('~').next()) {
+        Some(later) if later > time.as_str() => format!("{later}~{time}.tar"),
+        _ => format!("{time}.tar"),
+    }
+}
+
+async fn next_archive(folder: &Path, newest: Option<&Path>) -> PathBuf {
+    let name = || folder.join(archive_name(newest, now_ms()));
     if name().exists() {
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
@@ -297,4 +308,21 @@ pub(super) fn told(archive: &Verified) -> String {
         text += &format!("\nwarning        {unopened} cannot be decrypted: set it again");
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_archive_sorts_after_one_with_a_future_date() {
+        for (newest, expected) in [
+            ("19700101T000001Z.tar", "19700101T000009Z.tar"),
+            ("20990101T000000Z.tar", "20990101T000000Z~19700101T000009Z.tar"),
+            ("20990101T000000Z~19700101T000001Z.tar", "20990101T000000Z~19700101T000009Z.tar"),
+        ] {
+            assert_eq!(archive_name(Some(Path::new(newest)), 9_000), expected);
+            assert!(expected > newest);
+        }
+    }
 }

@@ -10,9 +10,7 @@ use anyhow::{Context, Result};
 use flotilla_clock::machine_ms;
 use flotilla_consensus::{Consensus, Role, replay, stopped_term};
 use flotilla_mesh::Mesh;
-use flotilla_model::{
-    Command, Feature, NodeId, ParameterChange, Release, SetTransactionManager, State, parameter_names, recovery,
-};
+use flotilla_model::{Command, Feature, NodeId, Release, SetTransactionManager, State, recovery};
 use tokio::time::sleep;
 
 use crate::data_dir::DataDir;
@@ -99,9 +97,7 @@ impl CopyRecovery {
             tracing::warn!("finishing the upgrade, because a start from copies needs the new formats");
             return Ok(vec![state.use_formats(newest, AUTHOR, state.clock_ms())]);
         }
-        let name = parameter_names::STOPPED_FOR_COPIES.to_owned();
-        let note = ParameterChange { name, node: None, value: Some(term.to_string()), expected_version: None };
-        let mut commands = vec![Command::set_parameter(note, AUTHOR.to_owned(), state.clock_ms())];
+        let mut commands = recovery::postpone(state, term, AUTHOR);
         if can_repeat(state) {
             tracing::error!(
                 "processing is stopped, because the cluster continues from older data and could repeat deliveries: run \

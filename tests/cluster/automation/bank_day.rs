@@ -100,7 +100,8 @@ async fn check_statements(scene: &Scene, sshd: &Sshd) -> Result<()> {
     let place = |file: &Value| Some(format!("{}/{}", file["account"].as_str()?, file["path"].as_str()?));
     let places: BTreeSet<_> = files.iter().filter_map(place).filter(|place| place.contains("camt053")).collect();
     let expected = (2..=CUSTOMERS).map(|customer| format!("c{customer:03}/out/{}", statement(customer)));
-    assert_eq!(places, expected.chain([format!("core/{}", statement(999))]).collect());
+    let events = items(scene, "queue list").await?;
+    assert_eq!(places, expected.chain([format!("core/{}", statement(999))]).collect(), "{events:?}");
     assert_eq!(scene.get(0, "c002", &format!("out/{}", statement(2))).await?.1, b"statement 2");
     let failed = items(scene, "queue list --state failed").await?;
     assert!(failed.len() == 1 && failed[0].to_string().contains("number=470999"), "{failed:?}");

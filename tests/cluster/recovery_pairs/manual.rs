@@ -33,7 +33,7 @@ commands! {
     RESTORE_ISOLATED: "how-to/test-a-backup",
         "restore /backup/monday.tar --archive-password-file backup-password --stopped --dir /var/lib/flotilla-test \
          --name test.example.org";
-    END_ISOLATION: "how-to/test-a-backup", "processing start";
+    END_ISOLATION: "how-to/test-a-backup", "processing start --all";
     RECOVER: "runbooks/recover", "recover /var/lib/flotilla --dir /var/lib/flotilla-new --name ft1.example.org";
     VERIFY: "how-to/copy-data-folders", "sync verify";
     DOCTOR: "how-to/copy-data-folders", "doctor";

@@ -66,7 +66,7 @@ pub(super) async fn recover(company: &mut Company, way: Way) -> Result<Option<Pe
         Way::Restore => restore(company, manual::RESTORE, way).await.map(Some),
         Way::IsolatedCopy => {
             let period = restore(company, manual::RESTORE_ISOLATED, way).await?;
-            manual::END_ISOLATION.on_node(company, &[], &["--all"]).await?;
+            manual::END_ISOLATION.on_node(company, &[], &[]).await?;
             Ok(Some(period))
         }
         Way::Recover => recover_from_survivor(company).await.map(Some),

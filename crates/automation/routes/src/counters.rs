@@ -5,17 +5,15 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_model::recovery::{SkippedCounter, highest_counter, usual_counter_gap};
+use flotilla_model::recovery::{self, SkippedCounter, estimate_counter_gap, highest_counter};
 use flotilla_model::{AccountName, Command, NodeId, RecoveryCommand, State, routes};
 
 use crate::Naming;
 use crate::destinations::single_steps;
 
 const DAY_MS: u64 = 86_400_000;
-/// A nearly exhausted counter still skips this many, even if the numbers gain a digit.
-const LEAST_GAP: u64 = 10;
-/// The days after the backup are assumed to be at most this many times busier than the days before it.
-const PEAK_FACTOR: u64 = 4;
+/// The gap after copied disks grows this many times faster than its counter was used.
+const GROWTH_FACTOR: u64 = 4;
 
 /// One counter of a restored cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,6 +30,14 @@ pub struct CounterGap {
 
 /// Computes the gaps for all counters in a backup's state. `chosen` lets the operator override the estimate.
 pub fn counter_gaps(state: &State, now_ms: u64, chosen: Option<u64>) -> Vec<CounterGap> {
+    let elapsed_ms = now_ms.saturating_sub(state.clock_ms());
+    gaps(state, |last, highest, per_day| {
+        chosen.unwrap_or_else(|| estimate_counter_gap(last, highest, per_day, elapsed_ms))
+    })
+}
+
+/// `gap_of` gets a counter's last number, its highest one and its daily use.
+fn gaps(state: &State, gap_of: impl Fn(u64, Option<u64>, u64) -> u64) -> Vec<CounterGap> {
     let mut counters: BTreeMap<_, _> = state.runs.counters().iter().map(|(key, last)| (key.clone(), *last)).collect();
     // A counter may have been used for the first time after the backup.
     let routes = state
@@ -55,11 +61,10 @@ pub fn counter_gaps(state: &State, now_ms: u64, chosen: Option<u64>) -> Vec<Coun
         *last_day.entry(&transfer.account).or_default() += 1;
     }
     let age_days = state.clock_ms().saturating_sub(state.cluster().created_ms) / DAY_MS;
-    let elapsed_ms = now_ms.saturating_sub(state.clock_ms());
     let continued = |((account, pattern), last): ((AccountName, String), u64)| {
         let recent = last_day.get(&account).map_or(0, |files| last.min(*files));
         let (per_day, highest) = (recent.max(last.div_ceil(age_days.max(1))), highest_counter(&pattern));
-        let gap = chosen.unwrap_or_else(|| estimate(last, highest, per_day, elapsed_ms));
+        let gap = gap_of(last, highest, per_day);
         let skipped_until = last.saturating_add(gap);
         let exceeds_width = highest.is_some_and(|highest| skipped_until >= highest);
         CounterGap { account, pattern, last, skipped_until, exceeds_width }
@@ -67,28 +72,34 @@ pub fn counter_gaps(state: &State, now_ms: u64, chosen: Option<u64>) -> Vec<Coun
     counters.into_iter().map(continued).collect()
 }
 
+/// Copies keep no note of an earlier start, so their gap grows with the time, and faster than the counter is likely to be used.
+fn growing_gap(last: u64, highest: Option<u64>, per_day: u64, elapsed_ms: u64) -> u64 {
+    let gap = estimate_counter_gap(last, highest, per_day, elapsed_ms);
+    let daily = per_day.saturating_mul(GROWTH_FACTOR).max(recovery::usual_counter_gap(highest) / 10);
+    let room = highest.and_then(|highest| highest.checked_sub(last.saturating_add(gap)));
+    let growth = daily.saturating_mul(elapsed_ms) / DAY_MS;
+    gap.saturating_add(room.map_or(growth, |left| growth.min(left / 2)))
+}
+
 /// The command that continues a cluster whose nodes have started from copies. `lineage` is random.
 pub fn continue_from_copies(state: &State, term: u64, node: NodeId, lineage: u128, now_ms: u64) -> Command {
     let skipped =
         |gap: CounterGap| SkippedCounter { account: gap.account, pattern: gap.pattern, last: gap.skipped_until };
-    let counters = counter_gaps(state, now_ms, None).into_iter().map(skipped).collect();
+    let elapsed_ms = now_ms.saturating_sub(recovery::copied_ms(state));
+    let gap_of = |last, highest, per_day| growing_gap(last, highest, per_day, elapsed_ms);
+    let counters = gaps(state, gap_of).into_iter().map(skipped).collect();
     RecoveryCommand::ContinueFromCopies { term, node, lineage, counters, now_ms }.into()
-}
-
-fn estimate(last: u64, highest: Option<u64>, per_day: u64, elapsed_ms: u64) -> u64 {
-    let usual = usual_counter_gap(highest);
-    let at_peak = per_day.saturating_mul(PEAK_FACTOR);
-    let generous = usual.max(at_peak.saturating_mul(elapsed_ms.div_ceil(DAY_MS).max(1)));
-    // The safety margin uses at most half of the remaining numbers. Numbers that were probably used are always skipped, because a
-    // duplicate is worse than a longer name.
-    let room = highest.and_then(|highest| highest.checked_sub(last)).map_or(u64::MAX, |left| left / 2);
-    let likely = per_day.saturating_mul(2).saturating_mul(elapsed_ms).div_ceil(DAY_MS);
-    generous.min(room).max(likely).max(LEAST_GAP)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_later_start_from_the_same_copies_skips_further() {
+        let after = |days: u64| growing_gap(7, Some(9_999), 1, days * DAY_MS);
+        assert_eq!([0, 1, 2, 1_000].map(after), [1_000, 1_100, 1_200, 6_996]);
+    }
 
     #[test]
     fn the_gap_covers_the_estimated_usage_and_keeps_the_width_if_possible() {
@@ -106,7 +117,7 @@ mod tests {
             ("{counter:2}", 3, 1, 1, 10),
         ] {
             assert_eq!(
-                estimate(last, highest_counter(pattern), per_day, hours * 3_600_000),
+                estimate_counter_gap(last, highest_counter(pattern), per_day, hours * 3_600_000),
                 expected,
                 "{pattern} at {last}"
             );

@@ -46,6 +46,8 @@ pub const RESTORE_POINTS: &str = "Cluster.restorePoints";
 pub const RECOVERY_REPORT: &str = "Cluster.recoveryReport";
 /// The latest period in which a former cluster may have delivered files. Not in the catalogue.
 pub const LOST_PERIOD: &str = "Cluster.lostPeriod";
+/// The schedules that have completed a `fetch` since that period. Not in the catalogue.
+pub const RESUMED_FETCHES: &str = "Cluster.resumedFetches";
 /// See [`crate::recovery::GuardsDoubt`]. Not in the catalogue.
 pub const GUARDS_DOUBT: &str = "Guards.lostPeriod";
 /// The operator's `--counter-gap` at the last recovery. Not in the catalogue.
@@ -66,6 +68,8 @@ pub const CLOCK_DOUBT: &str = "Cluster.clockDoubt";
 pub const ISOLATED: &str = "Cluster.isolated";
 /// The term in which the recovery was postponed after a start from copied disks, because the upgrade was not finished. Not in the catalogue.
 pub const STOPPED_FOR_COPIES: &str = "Cluster.stoppedForCopies";
+/// The time and the last records of those copies. Not in the catalogue.
+pub const END_OF_COPIES: &str = "Cluster.endOfCopies";
 /// The [last verified backup](crate::backups). Not in the catalogue.
 pub const VERIFIED_BACKUP: &str = "Cluster.verifiedBackup";
 /// The release whose formats the cluster uses, such as `0.2`; see [`crate::Release`]. Set when an upgrade is finished. Not in the

@@ -389,6 +389,16 @@ fn repair_rate(consensus: Consensus, node: NodeId) -> Arc<dyn Fn() -> u64 + Send
     })
 }
 
+fn integration_metrics(core: &Core, logins: &Logins, edges: &Arc<Edges>) -> IntegrationMetrics {
+    IntegrationMetrics {
+        log: Arc::clone(&core.log),
+        directories: Arc::clone(&logins.directories),
+        sign_ons: Arc::clone(&logins.sign_ons),
+        edges: Arc::clone(edges),
+        services: Arc::clone(&core.services),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use flotilla_model::{Command, ParameterChange};
@@ -413,15 +423,5 @@ mod tests {
         );
         cluster.nodes[0].propose(set).await.unwrap().outcome.unwrap();
         wait_until("the new rate holds", || rate() == 65_536).await;
-    }
-}
-
-fn integration_metrics(core: &Core, logins: &Logins, edges: &Arc<Edges>) -> IntegrationMetrics {
-    IntegrationMetrics {
-        log: Arc::clone(&core.log),
-        directories: Arc::clone(&logins.directories),
-        sign_ons: Arc::clone(&logins.sign_ons),
-        edges: Arc::clone(edges),
-        services: Arc::clone(&core.services),
     }
 }

@@ -30,11 +30,15 @@ pub(crate) fn diverged_log(status: &NodeStatus) -> Option<Finding> {
     status.consensus.has_diverged_log.then(|| failed(status.node, "diverged", detail.to_owned(), Some(remedy)))
 }
 
-/// The cluster has started from copies, and its recovery waits for the end of the upgrade.
+/// The cluster has started from copies, and its recovery waits for the end of the upgrade, or has left processing stopped.
 pub(crate) fn postponed_recovery(state: &State, node: NodeId) -> Option<Finding> {
-    state.parameters.effective(parameter_names::STOPPED_FOR_COPIES, None)?;
+    let postponed_ms = state.parameters.effective(parameter_names::STOPPED_FOR_COPIES, None)?.changed_ms;
     if state.formats().has(Feature::SafeRecovery) {
-        return None;
+        let mut stops = state.members.values().filter(|member| member.is_full()).map(|member| member.stopped_tm);
+        let is_still_stopped = stops.all(|stop| stop.is_some_and(|stop| stop.since_ms <= postponed_ms));
+        let detail = "processing has been stopped since the start from copies, so nothing is delivered";
+        let remedy = "run 'flotilla processing start --all'; the recovery holds the deliveries that are in doubt";
+        return is_still_stopped.then(|| failed(node, "copied disks", detail.to_owned(), Some(remedy)));
     }
     if state.members.values().all(|member| member.stopped_tm.is_none()) {
         let detail = "the cluster continues from older data, and may reuse numbers until the upgrade is finished";

@@ -11,7 +11,13 @@ const WARNING_PERIOD_MS: u64 = 7 * 86_400_000;
 
 pub(crate) fn latest_recovery(state: &State, node: NodeId) -> Vec<Finding> {
     let report = recovery::latest_report(state);
+    let follows_copies = report.as_ref().is_some_and(|report| is_unseen(report, state.clock_ms()));
     let mut findings = report.map(|report| of_report(&report, node, state.clock_ms())).unwrap_or_default();
+    if follows_copies && !state.runs.counters().is_empty() {
+        let detail = "counters have skipped an estimate, and may repeat numbers if the same copies were started before";
+        let remedy = "compare the names of new deliveries with the last ones that your receivers have";
+        findings.push(warning(node, "recovery", detail.to_owned(), Some(remedy)));
+    }
     if let Some(doubt) = recovery::guards_doubt(state) {
         let detail = format!(
             "guards lack the files that arrived from {:.0} to {:.0}, so guarded files are held for a person",
@@ -24,8 +30,12 @@ pub(crate) fn latest_recovery(state: &State, node: NodeId) -> Vec<Finding> {
     findings
 }
 
+fn is_unseen(report: &RecoveryReport, now_ms: u64) -> bool {
+    report.way == Way::CopiedDisks && now_ms.saturating_sub(report.continued_ms) < WARNING_PERIOD_MS
+}
+
 fn of_report(report: &RecoveryReport, node: NodeId, now_ms: u64) -> Vec<Finding> {
-    let is_warning = report.way == Way::CopiedDisks && now_ms.saturating_sub(report.continued_ms) < WARNING_PERIOD_MS;
+    let is_warning = is_unseen(report, now_ms);
     let line = |detail: String, remedy: Option<&str>| {
         if is_warning { warning(node, "recovery", detail, remedy) } else { fine(node, "recovery", detail) }
     };

@@ -68,7 +68,8 @@ pub async fn examine(
     items.extend(findings_of_state(&state, query.node.unwrap_or(own)));
     items.extend(crate::doctor::reserves(&super::reserve::status(&admin, &state), query.node.unwrap_or(own)));
     items.extend(zone_findings(&super::zones::current(&admin).await, query.node.unwrap_or(own)));
-    let statuses = statuses::all(&admin).await;
+    let members: Vec<NodeId> = state.members.values().map(|member| member.id).collect();
+    let statuses = statuses::fresh(&admin, &members).await;
     let is_wanted = |status: &&NodeStatus| query.node.is_none_or(|only| only == status.node);
     items.extend(crate::doctor::history_findings(statuses.iter().filter(is_wanted)));
     for status in statuses {

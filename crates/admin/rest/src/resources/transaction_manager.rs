@@ -87,6 +87,13 @@ pub async fn start(
     Operate(caller): Operate,
     Body(operation): Body<ManagerOperation>,
 ) -> Result<web::Json<Done>, ApiError> {
+    // The lost period ends at the cluster's time, so a wrong time would cut it short.
+    let is_isolated = admin.fresh_view().await?.state.is_isolated();
+    if is_isolated && let Some(problem) = admin.parts().facts.status().clock.and_then(|clock| clock.problem()) {
+        return Err(ApiError::new(Code::WrongState, format!("the isolation cannot end while {problem}"))
+            .remedy("correct the clocks, or run 'flotilla clock confirm' if they are right"));
+    }
+
     let started = set(&admin, &caller, operation, false).await?;
     match recovery::end_of_isolation(&admin.fresh_view().await?.state, &caller.name, now_ms()) {
         Some(command) => Ok(done(&admin.change(&caller, command).await?)),

@@ -92,7 +92,7 @@ impl LogReader {
         }
     }
 
-    pub(super) fn read(&self, start: u64, end: u64, bytes_max: usize) -> io::Result<Vec<Entry>> {
+    pub(crate) fn read(&self, start: u64, end: u64, bytes_max: usize) -> io::Result<Vec<Entry>> {
         let found = self.shared.index().find(start, end, bytes_max);
         let entry = |found| match found {
             EntryLookup::Cached(entry) => Ok(entry),

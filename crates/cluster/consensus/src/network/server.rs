@@ -98,6 +98,7 @@ impl RaftServer {
         let mut incoming = Arc::clone(&self.incoming).lock_owned().await;
         let (disk, payloads) = (Arc::clone(&self.disk), self.payloads.clone());
         let (vote, view) = (piece.vote, self.history.published.view());
+        let history = self.history.clone();
         let work = move || {
             let received = incoming.take(disk.as_ref(), piece.id, piece.length, piece.offset, &piece.bytes)?;
             let checked = match received {
@@ -105,7 +106,7 @@ impl RaftServer {
                 Received::Complete(file) => {
                     let read = file.read_sharing(&payloads, &view.state);
                     let (meta, state) = read.map_err(|error| std::io::Error::other(error.reason()))?;
-                    if DivergenceDetector::is_left_out(&view.state, &state) {
+                    if history.would_lose_changes(&view, &state)? {
                         SnapshotProgress::Contradicting
                     } else {
                         SnapshotProgress::Complete(meta, file)
@@ -121,7 +122,7 @@ impl RaftServer {
             SnapshotProgress::Wanted(offset) => Ok(SnapshotPieceAnswer::Wanted(offset)),
             SnapshotProgress::Contradicting => {
                 self.history.suspect(&vote);
-                Err(Refusal("the snapshot lacks changes that this node has applied".to_owned()))
+                Err(Refusal("the snapshot lacks changes that this node has stored".to_owned()))
             }
             SnapshotProgress::Complete(meta, snapshot) => {
                 self.terms.check_snapshot(&vote, &meta).inspect_err(|_| self.history.suspect(&vote))?;

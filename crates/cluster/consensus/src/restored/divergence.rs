@@ -3,22 +3,24 @@
 //! Applied entries were committed, so no primary can lack them unless the other nodes were restored from older copies. In that case this
 //! node's state has diverged: it can neither follow the primary's log nor take part in elections.
 
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_model::{NodeId, State, recovery};
+use flotilla_replicated_log::View;
 use openraft::raft::AppendEntriesRequest;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 
 use super::VotingRight;
-use super::era::era_of;
+use super::era::{era_of, stopped_term};
 use crate::log::LogReader;
-use crate::read;
 use crate::state_machine::PublishedState;
 use crate::transport::Transport;
-use crate::types::{LogId, TypeConfig, Vote, term_of};
+use crate::types::{EntryPayload, LogId, TypeConfig, Vote, term_of};
+use crate::{batch, read};
 
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
 const PAUSE: Duration = Duration::from_millis(100);
@@ -104,8 +106,26 @@ impl DivergenceDetector {
         sent.take_while(|id| id.index <= last.index).find(|id| era_of(id) > era_of(&last))
     }
 
+    /// Whether the leader's snapshot lacks changes of this node. Entries from before a start from copies count even if they are not
+    /// applied, because they may have been acknowledged. This call blocks.
+    pub(crate) fn would_lose_changes(&self, view: &View, leaders: &State) -> io::Result<bool> {
+        let copies_term = recovery::copies_term(leaders).max(stopped_term(leaders));
+        let last = self.log.last_log_id().filter(|last| term_of(last) < copies_term);
+        let mut own = State::clone(&view.state);
+        for index in view.index + 1..=last.map_or(0, |last| last.index) {
+            let Some(entry) = self.log.read(index, index + 1, usize::MAX)?.pop() else { break };
+            if let EntryPayload::Normal(payload) = &entry.payload {
+                for command in batch::decode(payload).map_err(|error| io::Error::other(error.to_string()))? {
+                    // A rejected command changes nothing.
+                    drop(own.apply(&command));
+                }
+            }
+        }
+        Ok(recovery::is_past_postponed_copies(&own, leaders) || Self::is_left_out(&own, leaders))
+    }
+
     /// Whether the leader's state has continued from a point that this node had passed. Installing it would discard the difference.
-    pub(crate) fn is_left_out(own: &State, leaders: &State) -> bool {
+    fn is_left_out(own: &State, leaders: &State) -> bool {
         let lineage = recovery::lineage(own);
         let Some(point) = recovery::restore_points(leaders).into_iter().find(|point| point.cluster == lineage) else {
             // The leader does not know this node's recovery, so older copies were put back after it.

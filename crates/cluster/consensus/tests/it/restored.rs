@@ -9,7 +9,7 @@ use std::time::Duration;
 use flotilla_consensus::disk::Disk;
 use flotilla_consensus::sim::{DiskCopy, SimDisk};
 use flotilla_consensus::{Config, Consensus, ProposeError, Role, StartError};
-use flotilla_model::{Command, CreateCluster, NodeId, Release, parameter_names};
+use flotilla_model::{Command, CreateCluster, EncodedCommand, NodeId, Origin, Release, recovery};
 use tokio::time::{sleep, timeout};
 
 use crate::harness::{Cluster, NODES, address, set, snapshot_of, value, wait_until};
@@ -72,8 +72,8 @@ async fn recover(cluster: &Cluster) {
         assert!(node.linearizable_view().await.is_err());
     }
     let primary = &cluster.running[&cluster.wait_primary().await];
-    let stop = set(parameter_names::STOPPED_FOR_COPIES, primary.awaited_recovery().unwrap().term);
-    assert_eq!(primary.propose_recovery(&[stop]).await, Ok(None));
+    let view = primary.awaited_recovery().unwrap();
+    assert_eq!(primary.propose_recovery(&recovery::postpone(&view.state, view.term, "test")).await, Ok(None));
 }
 
 fn small_log(config: &mut Config) {
@@ -169,6 +169,45 @@ async fn a_returning_node_keeps_its_log_each_time_the_same_copies_are_put_back()
         timeout(Duration::from_secs(60), cluster.node(3).diverged()).await.expect("the loss went unnoticed");
         start_empty(&mut cluster, NodeId(3)).await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_snapshot_does_not_replace_an_acknowledged_entry_that_is_not_applied() {
+    let mut cluster = Cluster::formed(|config| {
+        config.needs_recovery = true;
+        config.kept_entries = 1;
+        config.kept_bytes = 0;
+    })
+    .await;
+    use_previous_formats(cluster.node(1)).await;
+    sleep(Duration::from_secs(1)).await;
+    let copies = [NodeId(1), NodeId(2)].map(|node| (node, cluster.disks[&node].copy()));
+    let audited = Command::Attributed {
+        origin: Origin { who: "ada".to_owned(), remote: String::new() },
+        credential: "password".to_owned(),
+        command: EncodedCommand::new(&set("acknowledged", 1)),
+        now_ms: 1,
+    };
+    cluster.node(1).propose(audited).await.unwrap().outcome.unwrap();
+    sleep(Duration::from_secs(1)).await;
+    for node in NODES {
+        cluster.crash(node).await;
+    }
+
+    for (node, copy) in &copies {
+        cluster.disks[node].restore(copy);
+        cluster.start(*node).await;
+    }
+    wait_until("both vote", || cluster.statuses().iter().all(|status| !status.is_restored)).await;
+    recover(&cluster).await;
+    for number in 0..5 {
+        write(&cluster, &format!("since-{number}")).await;
+    }
+    snapshot_of(&cluster, cluster.wait_primary().await).await;
+    sleep(Duration::from_secs(60)).await;
+
+    cluster.start(NodeId(3)).await;
+    timeout(Duration::from_secs(60), cluster.node(3).diverged()).await.expect("the loss went unnoticed");
 }
 
 fn delete_log(disk: &SimDisk) {

@@ -4,11 +4,10 @@ use super::objection::Objection;
 use super::passage::{Departure, Passage, Recipient};
 use super::ruling::Judge;
 use super::standing::Standing;
-use crate::formats::Feature;
 use crate::ids::{BlobId, TransferId};
 use crate::queue::EventRecord;
 use crate::recovery::{self, LostPeriod};
-use crate::routes::{ActionKind, Step, all_routes_of, passing_steps};
+use crate::routes::{Step, all_routes_of, passing_steps};
 use crate::state::State;
 
 /// Whether a guarded file was unfinished at a recovery, and has stayed so. Its records may then lack a delivery.
@@ -37,28 +36,19 @@ pub(crate) fn may_doubt_run(state: &State, event: &EventRecord) -> bool {
         })
 }
 
-/// Marks a file that a former cluster may have fetched too. A step that removes its files would not find such a file again.
+/// Marks a file that a former cluster may have fetched too.
 pub(crate) fn note_fetched_file(
     state: &mut State,
     event: &EventRecord,
     (file, blob): (TransferId, BlobId),
-    modified_ms: u64,
+    modified_ms: Option<u64>,
 ) {
-    if recovery::lost_period(state).is_some_and(|period| period.may_have_fetched(modified_ms, state.clock_ms()))
-        && state.formats().has(Feature::SafeRecovery)
-        && event.route.steps.iter().any(leaves_fetched_files)
-    {
+    if recovery::may_fetch_again(state, event, modified_ms) {
         state.gate.change_standing(file, |row| {
             row.may_be_refetched = true;
             row.add_contents([blob]);
         });
     }
-}
-
-fn leaves_fetched_files(step: &Step) -> bool {
-    let Step::Action { kind: ActionKind::Fetch, settings } = step else { return false };
-    let settings: serde_json::Value = serde_json::from_str(settings).unwrap_or_default();
-    settings["deletes"] != true && settings["move_to"].is_null()
 }
 
 fn has_key(step: &Step) -> bool {
@@ -112,7 +102,7 @@ impl Judge<'_> {
             let is_own_run = run.is_resend() || run.file().is_some_and(|own| own.transfer == file);
             let is_harmless = if had_run { has_key(step) } else { is_own_run };
             let asks = || state.parameters.asks_when_in_doubt() || passes_files_on(state, departure.recipient.as_ref());
-            if guarded.is_some() || (!is_harmless && asks()) {
+            if guarded.is_some() || (!is_harmless && (!had_run || asks())) {
                 self.object(departure.position, file, Objection::LostPeriod { until_ms: period.continued_ms });
             }
         } else if let Some(standing) = guarded.filter(|row| !row.is_processed)

@@ -112,10 +112,14 @@ pub(super) fn set_parameters(
         check_parameter(state, change)?;
     }
     state.advance_clock(now_ms);
+    let was_isolated = state.is_isolated();
     let mut version = state.header.last_version;
     for change in changes {
         version = state.next_version();
         state.parameters.put(change, version, changed_by, now_ms);
+    }
+    if was_isolated && !state.is_isolated() {
+        crate::recovery::extend_lost_period(state);
     }
     Ok(Outcome::Version(version))
 }

@@ -111,6 +111,7 @@ pub(crate) fn finish_event(state: &mut State, id: EventId, end: EventEnd, failur
     }
     if end == EventEnd::Completed {
         gate::note_checks(state, &event, u32::MAX);
+        crate::recovery::note_completed_fetch(state, &event);
     } else if failure.is_some() {
         gate::note_checks(state, &event, state.runs.open_step(&event));
         gate::note_cancellation(state, &event);

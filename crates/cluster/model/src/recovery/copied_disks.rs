@@ -50,7 +50,7 @@ pub(super) fn continue_from_copies(
     }
 
     let mut next = state.clone();
-    let before = format!("the state of {}", crate::guards::in_utc(state.clock_ms()));
+    let before = format!("the state of {}", crate::guards::in_utc(super::copied_ms(state)));
     let gap = Gap { way: Way::CopiedDisks, waivers: Waivers::default(), now_ms };
     continue_from_the_past(&mut next, &gap, |state| {
         write_note(state, COPIED_DISKS, &copies);

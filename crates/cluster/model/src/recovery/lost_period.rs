@@ -9,7 +9,7 @@ use crate::ParameterChange;
 use crate::apply::Correction;
 use crate::command::Command;
 use crate::ids::{EventId, TransferId};
-use crate::parameter_names::{GUARDS_DOUBT, LOST_PERIOD};
+use crate::parameter_names::{GUARDS_DOUBT, LOST_PERIOD, RESUMED_FETCHES};
 use crate::state::State;
 
 /// The period of a guard without `within`.
@@ -35,8 +35,11 @@ impl LostPeriod {
 
     /// Whether the former cluster may have fetched a file with this time. Long after the recovery, an older file belongs to a new source.
     pub(crate) fn may_have_fetched(self, modified_ms: u64, now_ms: u64) -> bool {
-        let is_recent = now_ms < self.continued_ms.saturating_add(LOST_ROUTES_RETURN_MS);
-        modified_ms <= self.continued_ms && (is_recent || modified_ms >= self.left_ms)
+        modified_ms <= self.continued_ms && (self.is_recent(now_ms) || modified_ms >= self.left_ms)
+    }
+
+    pub(super) fn is_recent(self, now_ms: u64) -> bool {
+        now_ms < self.continued_ms.saturating_add(LOST_ROUTES_RETURN_MS)
     }
 
     /// The number of an imported file does not show its age.
@@ -95,19 +98,38 @@ pub(super) fn guarded_routes(state: &State) -> usize {
 /// Call this before the ids and the time move on.
 pub(super) fn note_lost_period(state: &mut State, gap: &Gap) {
     if gap.holds_work() {
-        let left_ms = state.header.clock_ms;
-        let continued_ms = gap.now_ms.max(left_ms);
+        let left_ms = gap.start_ms(state);
+        let continued_ms = gap.now_ms.max(state.header.clock_ms);
         let last_event = EventId(state.header.last_event);
         let last_skipped = super::numbers::skipped_id(&state.header, gap, state.header.last_transfer);
         let period =
             LostPeriod { last_skipped, left_ms, continued_ms, last_transfer: state.last_transfer(), last_event };
         write_note(state, LOST_PERIOD, &period);
+        state.parameters.unset_without_history(RESUMED_FETCHES);
 
         let left_ms = guards_doubt(state).map_or(left_ms, |earlier| earlier.left_ms);
         write_note(state, GUARDS_DOUBT, &GuardsDoubt { left_ms, continued_ms });
     }
     if gap.waivers.trusts_guards {
         state.parameters.unset_without_history(GUARDS_DOUBT);
+    }
+}
+
+/// The original cluster may have worked for as long as its copy was isolated. Waivers stay in force.
+pub(crate) fn extend_lost_period(state: &mut State) {
+    let holds_work = super::former_cluster::former_clusters(state).last().is_some_and(|former| former.holds_steps);
+    let is_extended = holds_work && state.formats().has(crate::formats::Feature::SafeRecovery);
+    let Some(period) = lost_period(state).filter(|_| is_extended) else { return };
+
+    let now_ms = state.clock_ms();
+    super::numbers::skip_counters_again(state, period);
+    write_note(state, LOST_PERIOD, &LostPeriod { continued_ms: period.continued_ms.max(now_ms), ..period });
+    if let Some(doubt) = lost_memory(state) {
+        write_note(state, GUARDS_DOUBT, &GuardsDoubt { continued_ms: doubt.continued_ms.max(now_ms), ..doubt });
+    }
+    if let Some(mut report) = super::latest_report(state) {
+        report.continued_ms = now_ms;
+        report.store(state);
     }
 }
 

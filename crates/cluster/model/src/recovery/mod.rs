@@ -4,8 +4,8 @@
 //! |---|---|
 //! | `command`, `rejection` | the commands, and why they are rejected |
 //! | `routine`, `answers`, `report` | the routine of all ways, the answer of each subject, and the report |
-//! | `pending_steps`, `lost_period`, `numbers` | the steps, files and numbers that are in doubt afterwards |
-//! | `restored`, `isolation`, `copied_disks` | restoring a backup, or copies of the nodes' folders |
+//! | `pending_steps`, `lost_period`, `fetches`, `numbers` | the steps, files and numbers that are in doubt afterwards |
+//! | `restored`, `isolation`, `copied_disks`, `postponed` | restoring a backup, or copies of the nodes' folders |
 //! | `promoted`, `promotion` | promoting a reserve |
 //! | `former_cluster`, `restore_point`, `notes` | the clusters that this one descends from |
 //! | `late_files` | comparing an old site with its promoted reserve |
@@ -15,6 +15,7 @@
 mod answers;
 mod command;
 mod copied_disks;
+mod fetches;
 mod former_cluster;
 mod isolation;
 mod late_changes;
@@ -24,6 +25,7 @@ mod lost_period;
 mod notes;
 mod numbers;
 mod pending_steps;
+mod postponed;
 mod promoted;
 mod promotion;
 mod rejection;
@@ -35,6 +37,7 @@ pub(crate) mod snapshot;
 
 pub use command::RecoveryCommand;
 pub use copied_disks::{SkippedCounter, copies_term};
+pub(crate) use fetches::{may_fetch_again, note_completed_fetch};
 pub use former_cluster::{FormerCluster, ROUND_IDS, former_cluster_of, lineage};
 pub use isolation::{Isolated, check_contact, end_of_isolation, isolated_since_ms};
 pub use late_changes::RESTORE_KIND;
@@ -46,11 +49,12 @@ pub use late_files::{
 };
 pub(crate) use late_files::{LateRun, LateTransfer};
 pub use lost_period::{GuardsDoubt, guards_doubt, last_skipped_transfer, trust_guards};
-pub(crate) use lost_period::{LostPeriod, lost_memory, lost_period, redate_guards_doubt};
+pub(crate) use lost_period::{LostPeriod, extend_lost_period, lost_memory, lost_period, redate_guards_doubt};
 pub(crate) use numbers::start_of_new_counter;
-pub use numbers::{choose_counter_gap, highest_counter, usual_counter_gap};
+pub use numbers::{choose_counter_gap, estimate_counter_gap, highest_counter, usual_counter_gap};
 pub use pending_steps::waits_after_restore;
 pub(crate) use pending_steps::{doubt_other_steps, is_unsafe_to_repeat};
+pub use postponed::{copied_ms, is_past_postponed_copies, postpone};
 pub use promoted::NewMainSite;
 pub use promotion::{
     OldNode, Promotion, PromotionNotice, cluster_of_object, end_of_notices, is_only_successor_since,

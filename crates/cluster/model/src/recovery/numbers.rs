@@ -1,7 +1,9 @@
 //! The numbers that a recovery skips, because the former cluster may have used them.
 
+use std::collections::BTreeMap;
+
 use super::former_cluster::{ROUND_IDS, end_of_skipped_ids, former_clusters};
-use super::lost_period::lost_period;
+use super::lost_period::{LostPeriod, lost_period};
 use super::notes::{read_note, write_note};
 use super::report::Way;
 use super::routine::Gap;
@@ -9,6 +11,13 @@ use crate::formats::Feature;
 use crate::parameter_names::COUNTER_GAP;
 use crate::state::{Header, State};
 
+const DAY_MS: u64 = 86_400_000;
+/// A nearly exhausted counter still skips this many, even if the numbers gain a digit.
+const LEAST_GAP: u64 = 10;
+/// The days after the backup are assumed to be at most this many times busier than the days before it.
+const PEAK_FACTOR: u64 = 4;
+/// The margin of the first estimate covers an isolation of this length.
+const SHORT_ISOLATION_MS: u64 = 3_600_000;
 /// An upper bound on the number of ids of one kind that a cluster can assign per millisecond.
 const IDS_PER_MS: u64 = 100;
 /// The same bound, as an average over the whole life of a restored cluster.
@@ -28,7 +37,8 @@ pub(super) fn skip_ids(header: &mut Header, gap: &Gap) {
 pub(super) fn skipped_id(header: &Header, gap: &Gap, last: u64) -> u64 {
     let given_out = gap.now_ms.saturating_sub(header.clock_ms).saturating_mul(IDS_PER_MS);
     let round = end_of_skipped_ids(last.saturating_add(given_out));
-    if matches!(gap.way, Way::PlannedSwitch | Way::ForcedPromotion) {
+    // After an earlier recovery, another descendant of the same state may have promoted a reserve too.
+    if matches!(gap.way, Way::PlannedSwitch | Way::ForcedPromotion) && last < ROUND_IDS {
         return round;
     }
 
@@ -48,6 +58,42 @@ pub fn highest_counter(pattern: &str) -> Option<u64> {
 
 pub fn usual_counter_gap(highest: Option<u64>) -> u64 {
     highest.map_or(USUAL_COUNTER_GAP, |highest| highest.div_ceil(10).min(USUAL_COUNTER_GAP))
+}
+
+/// The numbers that a counter skips, if it was used `per_day` times a day.
+pub fn estimate_counter_gap(last: u64, highest: Option<u64>, per_day: u64, elapsed_ms: u64) -> u64 {
+    let usual = usual_counter_gap(highest);
+    let at_peak = per_day.saturating_mul(PEAK_FACTOR);
+    let generous = usual.max(at_peak.saturating_mul(elapsed_ms.div_ceil(DAY_MS).max(1)));
+    // The safety margin uses at most half of the remaining numbers. Numbers that were probably used are always skipped, because a
+    // duplicate is worse than a longer name.
+    let room = highest.and_then(|highest| highest.checked_sub(last)).map_or(u64::MAX, |left| left / 2);
+    let likely = per_day.saturating_mul(2).saturating_mul(elapsed_ms).div_ceil(DAY_MS);
+    generous.min(room).max(likely).max(LEAST_GAP)
+}
+
+/// Skips the numbers that the original cluster may have used since its copy was restored, unless the operator has chosen the gap.
+pub(super) fn skip_counters_again(state: &mut State, period: LostPeriod) {
+    let elapsed_ms = state.clock_ms().saturating_sub(period.continued_ms);
+    if elapsed_ms <= SHORT_ISOLATION_MS || read_note::<u64>(state, COUNTER_GAP).is_some() {
+        return;
+    }
+
+    // The counters include their first gap, so only the transfers of the last week show their use.
+    let mut weeks: BTreeMap<_, [u64; 7]> = BTreeMap::new();
+    for row in state.transfers.values() {
+        let day = period.left_ms.saturating_sub(row.stored_ms) / DAY_MS;
+        if let Some(files) = weeks.entry(row.account.clone()).or_default().get_mut(day as usize) {
+            *files += 1;
+        }
+    }
+
+    let counters: Vec<_> = state.runs.counters().iter().map(|(key, last)| (key.clone(), *last)).collect();
+    for ((account, pattern), last) in counters {
+        let busiest = weeks.get(&account).and_then(|week| week.iter().max().copied()).unwrap_or(0);
+        let gap = estimate_counter_gap(last, highest_counter(&pattern), busiest.min(last), elapsed_ms);
+        state.runs.continue_counter(&account, &pattern, last.saturating_add(gap));
+    }
 }
 
 /// Records the operator's gap for the counters that the state does not know. Call this only as part of a recovery.

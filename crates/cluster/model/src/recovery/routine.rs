@@ -32,6 +32,11 @@ pub(super) struct Gap {
 }
 
 impl Gap {
+    /// The start of the lost period. Call this before the lineage and the time move on.
+    pub(super) fn start_ms(&self, state: &State) -> u64 {
+        if self.way == Way::CopiedDisks { super::copied_ms(state) } else { state.header.clock_ms }
+    }
+
     /// Whether the former cluster may have changed its rows since. Only a planned switch proves that it has not.
     pub(super) fn is_unplanned(&self) -> bool {
         self.way != Way::PlannedSwitch
@@ -50,7 +55,7 @@ pub(super) fn continue_from_the_past(
     take_over: impl FnOnce(&mut State) -> Result<NodeId, Rejection>,
 ) -> Result<NodeId, Rejection> {
     let left_ms = state.header.clock_ms;
-    let mut report = RecoveryReport::new(gap.way, left_ms, gap.now_ms);
+    let mut report = RecoveryReport::new(gap.way, gap.start_ms(state), gap.now_ms);
     let last_event = EventId(state.header.last_event);
     let former = FormerCluster { id: lineage(state), last_event, left_ms, holds_steps: gap.holds_work() };
 

@@ -95,9 +95,7 @@ pub(super) fn store_fetched(
     let target = files::check_file(state, &command, (way, &wanted), 0, false)?;
     let modified_ms = modified_ms.filter(|time_ms| files::check_time(state, Some(*time_ms)).is_ok());
     let stored = files::record_file(state, &command, target.modified_at(modified_ms));
-    if let Outcome::FileStored { transfer, .. } = stored
-        && let Some(modified_ms) = modified_ms
-    {
+    if let Outcome::FileStored { transfer, .. } = stored {
         crate::gate::note_fetched_file(state, event, (transfer, command.blob), modified_ms);
     }
     Ok(())

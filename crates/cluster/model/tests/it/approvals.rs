@@ -1,4 +1,11 @@
 //! With four eyes, no administrator makes a chosen change alone.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `kinds`, `reasons` | the changes that wait, and their outlines |
+//! | `identities`, `lock_outs` | one person with two logins; a subject that obstructs its lock-out |
+//! | `held_files`, `resubmissions` | decisions about files |
+//! | `recoveries` | requests after a recovery |
 
 mod held_files;
 mod identities;

@@ -200,3 +200,26 @@ fn copied_disks_keep_the_cluster_and_change_its_lineage_once_for_each_term() {
     state.settle(&home(false)).unwrap();
     assert_eq!((recovery::lineage(&state), recovery::copies_term(&state)), (8, 0));
 }
+
+#[test]
+fn a_postponed_recovery_dates_its_lost_period_from_the_copies() {
+    let copy = three_nodes();
+    let mut ahead = copy.clone();
+    ahead.apply(&stored("a", "late", 1, 1)).unwrap();
+    let mut state = copy.clone();
+    for term in [1, 2] {
+        for command in recovery::postpone(&state, term, "test") {
+            state.apply(&command).unwrap();
+        }
+        state.apply(&Command::Tick { now_ms: state.clock_ms() + 100 }).unwrap();
+    }
+    state.apply(&stored("a", "meanwhile", 2, 1)).unwrap();
+    let follower = state.clone();
+
+    state.apply(&from_copies(1000)).unwrap();
+    assert_eq!(recovery::latest_report(&state).unwrap().left_ms, copy.clock_ms());
+    assert_eq!(recovery::copied_ms(&state), state.clock_ms());
+    for (own, is_past) in [(&ahead, true), (&copy, false), (&follower, false)] {
+        assert_eq!(recovery::is_past_postponed_copies(own, &state), is_past);
+    }
+}

@@ -83,6 +83,15 @@ impl<'a> Sites<'a> {
         event > self.former.last_event && !self.is_own_event(event)
     }
 
+    /// Whether only the old site has got the transfer or its run from a still older one. Their ids look as if the reserve had had them.
+    pub(super) fn is_restored_late(&self, old_row: &Transfer) -> bool {
+        let is_late_restore = |report: &StepReport| {
+            report.kind == crate::recovery::RESTORE_KIND && report.started_ms > self.old.promotion.left_ms
+        };
+        old_row.steps.iter().any(is_late_restore)
+            && self.new.transfers.get(&old_row.id).is_none_or(|own| own.event < old_row.event)
+    }
+
     /// Whether the reserve knew the transfer under its temporary name only.
     pub(super) fn is_named_late(&self, old_row: &Transfer) -> bool {
         let is_temporary = |row: &Transfer| files::temporary_names(&self.old.state).contain(row.path.file_name());

@@ -19,6 +19,8 @@ pub(super) enum Omission {
     Quarantined,
     #[error("the old site has released it from the quarantine: release it here too, and repeat the command")]
     ReleasedLate,
+    #[error("the old site had itself restored it as a late file: check its deliveries, and export it")]
+    RestoredLate,
     #[error("{folder} is a file at the new site: rename it, and repeat the command")]
     FolderIsFile { folder: String },
     #[error(

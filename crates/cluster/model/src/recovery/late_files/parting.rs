@@ -75,6 +75,11 @@ impl Parting {
         Ok(Self { has_later_gap: later.iter().any(|one| one.former.holds_steps), ..own })
     }
 
+    /// Whether a third cluster may have delivered the old one's files. A backup or a copy of the disks does not know of its earlier uses.
+    pub fn may_hide_deliveries(&self) -> bool {
+        self.has_later_gap || (!self.is_promotion && self.former.holds_steps)
+    }
+
     /// A forced promotion takes the record over immediately, and another recovery with its first restored change.
     fn has_taken_record(&self, state: &State) -> bool {
         (self.is_promotion && self.promotion.is_forced)

@@ -63,7 +63,7 @@ impl LatePlan {
     /// With `keeps_both`, a file whose name the new site has given to another file gets a number. Otherwise it is omitted.
     pub fn of(old: &OldSiteState, new: &State, keeps_both: bool) -> Result<Self, Rejection> {
         let parting = Parting::of(new, lineage(&old.state))?;
-        if parting.has_later_gap && old.is_complete {
+        if parting.may_hide_deliveries() && old.is_complete {
             let old = OldSiteState::new(old.state.clone(), old.base.clone(), old.promotion.clone(), false);
             return Self::of(&old, new, keeps_both);
         }
@@ -251,6 +251,9 @@ impl<'a> Planner<'a> {
         if old_row.is_some_and(|row| sites.is_released_late(row)) {
             return Err(Omission::ReleasedLate);
         }
+        if old_row.is_some_and(|row| sites.is_restored_late(row)) {
+            return Err(Omission::RestoredLate);
+        }
         let names = self.names.effects(sites, id, (successor.is_some(), self.keeps_both))?;
         let (mut effects, mut remarks) = (Vec::new(), names.remarks);
         let is_own = |event: &EventId, state: &State| {
@@ -406,7 +409,14 @@ impl<'a> Planner<'a> {
             None => return Ok(None),
         };
         let is_unfinished = old_row.event.is_some_and(|event| has_late_event && old.queue.events().contains(&event));
-        if let Some(again) = successor.filter(|again| *again != row.id && is_unfinished) {
+        // A guarded file may have finished its own route, and still wait for a schedule.
+        let is_waiting = || {
+            old_row.state == TransferState::Processed
+                && sites.judged.contains_key(&old_row.id)
+                && !sites.new.transfers.contains(&old_row.id)
+                && !sites.old.may_have_delivered(old_row.id)
+        };
+        if let Some(again) = successor.filter(|again| *again != row.id && (is_unfinished || is_waiting())) {
             (row.state, row.failure) =
                 (TransferState::FailedSubtransmission, Some(format!("not continued: sent again as transfer {again}")));
         }

@@ -11,6 +11,7 @@ use crate::ids::{EventId, TransferId};
 use crate::named::encode;
 use crate::names::{AccountName, FilePath, LaneName};
 use crate::queue::{EventEnd, EventKind, EventRecord, EventState};
+use crate::recovery::{guards_doubt, lost_period};
 use crate::routes::{ActionKind, Step};
 use crate::runs::DeliveryState;
 use crate::transfers::TransferState;
@@ -100,10 +101,20 @@ impl<'a> Sites<'a> {
                 || self.own_runs_of(id).next().is_some()
                 || (self.is_late_event(old.id) && self.is_delivered_at_new(id))
         };
-        if transfers_of_run(&self.old.state, old).into_iter().any(is_contested) {
+        if transfers_of_run(&self.old.state, old).into_iter().any(is_contested) || self.has_earlier_doubt(old) {
             progress.doubts = deliveries_from(old, progress.step);
         }
         progress
+    }
+
+    /// Whether the old site's gate could have held the run because of that site's own recovery. The new site's gate leaves the
+    /// unsafe steps of a former cluster's runs to their doubts.
+    fn has_earlier_doubt(&self, old: &EventRecord) -> bool {
+        let state = &self.old.state;
+        let Some(period) = lost_period(state).filter(|period| !period.had_event(old.run_id())) else { return false };
+        let is_guarded = old.route.has_guard() || crate::gate::has_guarded_file(state, old);
+        (is_guarded && guards_doubt(state).is_some())
+            || transfers_of_run(state, old).into_iter().any(|file| period.had_file(file))
     }
 
     /// The unfinished runs that the new site has started for a transfer's files.
@@ -139,6 +150,9 @@ impl<'a> Sites<'a> {
                 .to_owned();
         }
         if !self.old.progress_of(old).doubts.contains(&step) {
+            if self.has_earlier_doubt(old) {
+                return "the file or a twin may have been delivered before the old site's own recovery".to_owned();
+            }
             return "the new site has also received or selected a file of this run, and may have delivered it"
                 .to_owned();
         }
@@ -172,7 +186,7 @@ impl<'a> Sites<'a> {
         let progress = self.old.progress_of(old);
         let has_delivered = |step: u32| self.old.state.runs.deliveries(old.id, step).delivered().next().is_some();
         let mut steps = deliveries_from(new, new.next_step);
-        if old.route.steps == new.route.steps {
+        if old.route.steps == new.route.steps && !self.has_earlier_doubt(old) {
             steps.retain(|step| *step < progress.step || progress.doubts.contains(step) || has_delivered(*step));
         }
         let is_free = |step: &u32| !steps.contains(step) && *step == new.next_step && self.is_held_by_promotion(new);

@@ -123,3 +123,36 @@ fn a_new_counter_skips_numbers_only_soon_after_a_recovery() {
         assert_eq!(state.runs.step_progress(id, 0).first_number, Some(expected));
     }
 }
+
+#[test]
+fn a_fetched_file_without_a_time_waits_until_a_run_has_completed_since_the_last_recovery() {
+    for (has_completed, term, may_pass) in [(false, 1, false), (true, 1, true), (true, 2, false)] {
+        let mut state = cluster(vec![step(ActionKind::Fetch, r#""deletes":false"#)]);
+        apply(&mut state, [route("b", "file.received", vec![send()]), from_copies(1)]);
+        if has_completed {
+            let first = arrives(&mut state, "first", 3);
+            ended(&mut state, first, WorkEnd::Done);
+        }
+        apply(&mut state, [from_copies(term)]);
+
+        let run = arrives(&mut state, "start", 1);
+        change(&mut state, run, crate::automation::fetched(1, 2));
+        let id = claimed(&mut state, 1, 1)[0];
+        assert_eq!(deliver(&mut state, id), may_pass, "{has_completed} {term}");
+    }
+}
+
+#[test]
+fn the_lost_period_of_a_copy_lasts_until_its_isolation_ends() {
+    for (days, is_waived, last) in [(0, false, 7), (40, false, 1007), (40, true, 7)] {
+        let mut state = cluster(guarded_with(send()));
+        state.runs.continue_counter(&name("a"), "{counter:4}", 7);
+        state.settle(&NewHome { is_stopped: true, ..home(is_waived) }).unwrap();
+        passes(&mut state, days * DAY_MS);
+        state.apply(&recovery::end_of_isolation(&state, "ada", state.clock_ms()).unwrap()).unwrap();
+
+        let until_ms = recovery::guards_doubt(&state).map(|doubt| doubt.continued_ms);
+        assert_eq!(until_ms, (!is_waived).then_some(state.clock_ms()));
+        assert_eq!(state.runs.counters().get(&(name("a"), "{counter:4}".to_owned())), Some(&last));
+    }
+}

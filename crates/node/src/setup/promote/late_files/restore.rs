@@ -68,15 +68,16 @@ pub async fn restore_late_files(
     if !folders.homes.is_empty() && folders.state.cluster().id != new.cluster().id {
         return Err(PromoteError::SeveralLogs { folder: folders.newest.root().to_owned() }.into());
     }
-    let recovery::Parting { promotion, has_later_gap, .. } =
-        recovery::Parting::of(&new, lineage).map_err(PromoteError::failed)?;
+    let parting = recovery::Parting::of(&new, lineage).map_err(PromoteError::failed)?;
+    let may_hide_deliveries = parting.may_hide_deliveries();
+    let recovery::Parting { promotion, has_later_gap, .. } = parting;
     let mut old = blocking({
         let folders = Arc::clone(&folders);
         move |_| folders.old_site(promotion)
     })
     .await?;
     let has_dropped_transfers = has_dropped(&new, recovery::last_skipped_transfer(&new), &old.promotion);
-    old.is_complete &= !has_dropped_transfers && !has_later_gap;
+    old.is_complete &= !has_dropped_transfers && !may_hide_deliveries;
     let (items, has_whole_memory) = restore.merge(&old, &mut new, keeps_both).await?;
     let mut report = recovery::report_after_late_files(&new, flotilla_clock::now_ms());
     old.report_unmerged(&mut report);
