@@ -239,11 +239,13 @@ async fn back_up<W: Write + Send + 'static>(
         warnings.extend(archive.has_discards().then(|| HAS_DISCARDS.to_owned()));
         let lost_keys = rounds.complete_secrets(&mut secrets, &state.state)?;
         warnings.extend(lost_keys.iter().copied().map(lost_key_warning));
+        let missing = end.missing_contents();
+        let saved = || state.state.contents.iter().filter(|(blob, _)| !missing.contains(*blob));
         let made = BackupSummary {
             archive: None,
             log_index: end.log_index,
-            contents: end.contents,
-            content_bytes: end.content_bytes,
+            contents: saved().count() as u64,
+            content_bytes: saved().map(|(_, row)| row.length).sum(),
             missing: end.missing.clone(),
             files_without_contents,
             is_whole: end.missing.is_empty() && lost_keys.is_empty(),

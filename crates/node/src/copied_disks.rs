@@ -116,6 +116,6 @@ fn can_repeat(state: &State) -> bool {
     let own = routes.file_routes().values().chain(routes.kind_routes().values());
     let mut steps = own.chain(routes.shared_routes().values().map(|row| &row.route)).flat_map(|route| &route.steps);
     !state.queue.events().is_empty()
-        || steps.any(|step| matches!(step.kind(), "guard" | "schedule" | "select" | "wait-for"))
+        || steps.any(|step| matches!(step.kind(), "guard" | "schedule" | "select" | "wait-for" | "webhook" | "command"))
         || !flotilla_routes::counter_gaps(state, state.clock_ms(), None).is_empty()
 }

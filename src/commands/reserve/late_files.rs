@@ -69,6 +69,9 @@ fn restored_in_words(restored: &RestoredLateFiles) -> String {
     if restored.is_log_behind {
         lines.push("This log ends before that time, so it only supplies contents.".to_owned());
     }
+    if restored.has_other_receiver {
+        lines.push("These folders were also restored into another cluster, so every open delivery is held.".to_owned());
+    }
     if restored.has_later_recovery {
         lines.push("The new site has itself been recovered since, so every open delivery is held.".to_owned());
     }

@@ -11,6 +11,7 @@
 //! promoting       a promotion is decided, and the next start finishes it
 //! promotion.json  what a promotion found
 //! superseded.json the reserve has replaced this node's cluster
+//! late-files.json the clusters that have received this folder's late files
 //! raft.diverged/  logs that contradicted the cluster's
 //! passes.json     how far the background work on stored files has come
 //! reserve.json    how far a reserve has come
@@ -122,6 +123,10 @@ impl DataDir {
     /// Marks a node whose cluster was replaced by its reserve.
     pub fn superseded_file(&self) -> PathBuf {
         self.root.join("superseded.json")
+    }
+
+    pub fn late_receivers_file(&self) -> PathBuf {
+        self.root.join("late-files.json")
     }
 
     /// Marks a promotion that is decided but not finished, and holds the node's new identity.

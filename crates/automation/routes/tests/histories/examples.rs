@@ -160,3 +160,13 @@ fn a_waiting_late_file_that_was_sent_again_does_not_read_as_processed() {
 fn promotions_after_two_restores_of_one_backup_use_different_numbers() {
     breaks_no_rule(Flow::OneSite, &[SAVE, RESTORE, SWITCH, twin(1), RESTORE, SWITCH, twin(2)]);
 }
+
+#[test]
+fn a_doubted_late_file_that_is_deleted_does_not_read_as_processed() {
+    let mut world = world_of(Flow::Batch);
+    for action in [SAVE, twin(1), Action::Work, RESTORE, LATE_FILES, Action::Partner(PartnerAction::Delete(1))] {
+        world.act(action);
+    }
+    let mark = world.row_of(1).unwrap().undelivered().unwrap();
+    assert!(mark.reason.contains("ask the receiver"), "{mark:?}");
+}

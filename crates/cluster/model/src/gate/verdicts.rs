@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::lost_periods::is_unaccounted;
 use super::standing::{Bar, is_shared, track};
 use super::{is_active, short_digest_of};
 use crate::files::{FileRecord, Folder, Walk};
@@ -12,7 +13,7 @@ use crate::queue::{EventKind, EventRecord};
 use crate::routes::{ActionKind, Route, Step, all_routes_of, passing_steps};
 use crate::state::State;
 use crate::transfers::Undelivered;
-use crate::{FolderNotEmpty, Transfer, holds, runs, transfers};
+use crate::{Feature, FolderNotEmpty, Transfer, holds, runs, transfers};
 
 /// A digest of a route's checks and of their conditions; `None` if it has no checks.
 pub(crate) fn checks_of(route: &Route) -> Option<u64> {
@@ -156,6 +157,13 @@ pub(crate) fn note_lost_name(state: &mut State, account: &AccountName, path: &Fi
     mark_if_awaited(state, account, &[(path.clone(), file)], &Undelivered::Gone);
 }
 
+/// Whether a guarded file is unfinished, and may have been delivered without a record.
+fn is_in_doubt(state: &State, file: TransferId) -> bool {
+    let open = state.gate.standings.get(&file).filter(|row| row.is_guarded && !row.is_processed);
+    open.is_some_and(|row| (row.has_left && row.has_unknown_deliveries) || is_unaccounted(state, file))
+        && state.formats().has(Feature::SafeRecovery)
+}
+
 /// Marks those files that are guarded, and that only a later selection under these paths would have delivered.
 pub(super) fn mark_if_awaited(
     state: &mut State,
@@ -165,7 +173,9 @@ pub(super) fn mark_if_awaited(
 ) {
     let is_awaited = |(path, file): &&(FilePath, &FileRecord)| {
         let runs = || state.queue.events_of_contents(file.blob).filter(|event| event.account == *account);
-        let is_guarded = state.gate.is_unsent(file.transfer) || runs().any(|event| event.route.has_guard());
+        let is_guarded = state.gate.is_unsent(file.transfer)
+            || (*mark == Undelivered::Gone && is_in_doubt(state, file.transfer))
+            || runs().any(|event| event.route.has_guard());
         is_guarded
             && !state.gate.has_records(file.transfer)
             && file.length > 0
@@ -182,7 +192,11 @@ pub(super) fn mark_if_awaited(
         awaited.remove(&blob);
     }
     for file in awaited.into_values() {
-        transfers::change_mark(state, file, transfers::MarkChange::Set(mark.clone()));
+        let mark = match mark {
+            Undelivered::Gone if is_in_doubt(state, file) => Undelivered::GoneInDoubt,
+            _ => mark.clone(),
+        };
+        transfers::change_mark(state, file, transfers::MarkChange::Set(mark));
     }
 }
 

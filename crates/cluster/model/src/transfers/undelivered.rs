@@ -88,6 +88,8 @@ pub(crate) enum Undelivered {
     LinkWithdrawn,
     /// The contents were lost before the recipient of a link had downloaded them.
     LinkedFileLost,
+    /// Like `Gone`, for a file whose records may lack a delivery.
+    GoneInDoubt,
 }
 
 /// Why a file is not delivered, as shown to users. Partners may read the reason, so it names no site, route or other account.
@@ -110,6 +112,7 @@ impl Undelivered {
             | Self::LinkWithdrawn
             | Self::LinkedFileLost
             | Self::Replaced
+            | Self::GoneInDoubt
             | Self::Gone => Some(UndeliveredKind::DeliverySkipped),
             Self::AwaitsRun { .. } | Self::AwaitsNextRun | Self::ContinuedBy(_) => None,
         }
@@ -125,6 +128,9 @@ impl Undelivered {
             Self::NothingLeft => "a step has found nothing to deliver in the file, as in an empty archive".to_owned(),
             Self::Replaced => "the file was withdrawn in favour of a later copy".to_owned(),
             Self::Gone => "the file was overwritten or deleted before a schedule took it".to_owned(),
+            Self::GoneInDoubt => "the file was overwritten or deleted with no delivery on record; \
+                the records are incomplete, so ask the receiver before sending it again"
+                .to_owned(),
             Self::LinkSuspended => "a recovery has suspended a link to the file, with no download on record; \
                 an administrator can renew the link, and other deliveries are not affected"
                 .to_owned(),

@@ -43,7 +43,8 @@ pub(crate) fn at_work() -> State {
 
 #[test]
 fn a_restored_state_has_one_new_member_and_keeps_all_user_data() {
-    let former = at_work();
+    let mut former = at_work();
+    former.apply(&former.use_formats(Release::PREVIOUS, "ada", CREATED_MS)).unwrap();
     let mut state = former.clone();
     let node = state.settle(&home(false)).unwrap();
     state.check_invariants().unwrap();

@@ -92,6 +92,15 @@ impl<'a> Sites<'a> {
             && self.new.transfers.get(&old_row.id).is_none_or(|own| own.event < old_row.event)
     }
 
+    /// Whether the file was deleted, overwritten or continued at the old site before a schedule of either site took it.
+    pub(super) fn has_lost_its_name(&self, old_row: &Transfer) -> bool {
+        use crate::transfers::Undelivered::{ContinuedBy, Gone, GoneInDoubt};
+        let mut runs = self.new_runs.get(old_row.id).iter().filter_map(|event| self.new.queue.events().get(event));
+        matches!(old_row.mark(), Some(Gone | GoneInDoubt | ContinuedBy(_)))
+            && !self.new.gate.has_records(old_row.id)
+            && runs.all(|run| run.file().is_some())
+    }
+
     /// Whether the reserve knew the transfer under its temporary name only.
     pub(super) fn is_named_late(&self, old_row: &Transfer) -> bool {
         let is_temporary = |row: &Transfer| files::temporary_names(&self.old.state).contain(row.path.file_name());

@@ -396,7 +396,10 @@ impl<'a> Planner<'a> {
         let mut row = match sites.new.transfers.get(&old_row.id) {
             Some(new_row) => {
                 let is_continued = successor != Some(old_row.id) && (has_late_event || sites.is_named_late(old_row));
-                let row = merged(new_row, old_row, is_continued);
+                let mut row = merged(new_row, old_row, is_continued);
+                if row.mark().is_none() && sites.has_lost_its_name(old_row) {
+                    row.set_mark(old_row.mark().cloned());
+                }
                 if row == *new_row {
                     return Ok(None);
                 }

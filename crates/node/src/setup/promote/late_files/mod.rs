@@ -1,15 +1,17 @@
-//! The files that an old site acknowledged and its promoted reserve may lack. The old folders are only read.
+//! The files that an old site acknowledged and its promoted reserve may lack. The old folders only gain a note.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `set_aside` | the logs of nodes that have returned with entries which their cluster lacks |
 //! | `listing` | the late files and their deliveries |
 //! | `contents` | their bytes, and the export |
+//! | `receivers` | the note of the clusters that have received them |
 //! | `records` | their transfers, if these have left the old site's log |
 //! | `restore`, `report` | brings them back to the new site, and says what became of each |
 
 mod contents;
 mod listing;
+mod receivers;
 mod records;
 mod report;
 mod restore;

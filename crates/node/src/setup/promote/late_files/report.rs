@@ -30,6 +30,8 @@ pub struct RestoredLateFiles {
     pub lacks_late_transfers: bool,
     /// The new site has itself been recovered since, so every open delivery is held.
     pub has_later_recovery: bool,
+    /// The same folders were restored into another cluster, so every open delivery is held.
+    pub has_other_receiver: bool,
     /// The guards have all of the old site's memory back, and still hold files for the lack of it.
     pub can_trust_guards: bool,
     pub items: Vec<RestoredItem>,

@@ -21,6 +21,7 @@ use futures::{StreamExt, TryStreamExt, stream};
 use tokio::sync::mpsc;
 
 use super::contents::OldContents;
+use super::receivers::note_receiver;
 use super::{OldFolders, PromoteError, RestoreResult, RestoredItem, RestoredLateFiles};
 use crate::setup::promote::blocking;
 
@@ -71,23 +72,15 @@ pub async fn restore_late_files(
     let parting = recovery::Parting::of(&new, lineage).map_err(PromoteError::failed)?;
     let may_hide_deliveries = parting.may_hide_deliveries();
     let recovery::Parting { promotion, has_later_gap, .. } = parting;
-    let mut old = blocking({
+    let new_lineage = recovery::lineage(&new);
+    let (mut old, receivers) = blocking({
         let folders = Arc::clone(&folders);
-        move |_| folders.old_site(promotion)
+        move |_| Ok((folders.old_site(promotion)?, note_receiver(&folders.dirs, lineage, new_lineage)?))
     })
     .await?;
     let has_dropped_transfers = has_dropped(&new, recovery::last_skipped_transfer(&new), &old.promotion);
-    old.is_complete &= !has_dropped_transfers && !may_hide_deliveries;
+    old.is_complete &= !has_dropped_transfers && !may_hide_deliveries && !receivers.has_other;
     let (items, has_whole_memory) = restore.merge(&old, &mut new, keeps_both).await?;
-    let mut report = recovery::report_after_late_files(&new, flotilla_clock::now_ms());
-    old.report_unmerged(&mut report);
-    report.add(
-        recovery::Effect::Unprotected,
-        "late-schedules",
-        old.unverified_schedules(&new),
-        "resumed schedules that may have sent a file again whose row has left the old site's transfer log",
-        "if they ran before the first restore of late files, ask their receivers",
-    );
     let is_only_doubt = recovery::guards_doubt(&new).is_some_and(|doubt| doubt.left_ms >= old.promotion.left_ms);
     let restored = RestoredLateFiles {
         folder: folders.newest.root().to_owned(),
@@ -99,11 +92,32 @@ pub async fn restore_late_files(
         lacks_late_transfers: has_dropped(&folders.state, old.promotion.last_transfer.0, &old.promotion)
             && has_gap(&old.state, old.promotion.last_transfer.0),
         has_later_recovery: has_later_gap,
+        has_other_receiver: receivers.has_other,
         can_trust_guards: has_whole_memory && is_only_doubt,
         items,
-        recovery: report,
+        recovery: report_of(&old, &new, receivers.unnoted_folders),
     };
     Ok(restored.with_losses())
+}
+
+fn report_of(old: &OldSiteState, new: &State, unnoted_folders: usize) -> recovery::RecoveryReport {
+    let mut report = recovery::report_after_late_files(new, flotilla_clock::now_ms());
+    old.report_unmerged(&mut report);
+    report.add(
+        recovery::Effect::Unprotected,
+        "late-schedules",
+        old.unverified_schedules(new),
+        "resumed schedules that may have sent a file again whose row has left the old site's transfer log",
+        "if they ran before the first restore of late files, ask their receivers",
+    );
+    report.add(
+        recovery::Effect::Unprotected,
+        "late-folders",
+        unnoted_folders,
+        "old folders in which this restore could not be noted, so that another cluster could deliver their files again",
+        "make them writable and repeat the command, or restore them into no other cluster",
+    );
+    report
 }
 
 fn open(folders: &[PathBuf]) -> Result<(Arc<OldFolders>, Arc<OldContents>), PromoteError> {

@@ -1,0 +1,63 @@
+//! The note in an old folder that names the clusters which have received its late files. These clusters may not know of each other.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::PromoteError;
+use crate::data_dir::DataDir;
+
+const FORMAT_VERSION: u32 = 1;
+
+#[derive(Default, Serialize, Deserialize)]
+struct Note {
+    restores: BTreeSet<NotedRestore>,
+}
+
+/// Two lineages. The first is needed because a folder may later serve another cluster.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct NotedRestore {
+    from: String,
+    into: String,
+}
+
+#[derive(Default)]
+pub(super) struct Receivers {
+    /// Another cluster has received the files, and may have delivered them.
+    pub(super) has_other: bool,
+    /// The number of folders in which the note could not be written.
+    pub(super) unnoted_folders: usize,
+}
+
+/// Notes a restore between two lineages. Call this before the first change, because an interrupted restore delivers files too.
+pub(super) fn note_receiver(dirs: &[DataDir], from: u128, into: u128) -> Result<Receivers, PromoteError> {
+    let mut receivers = Receivers::default();
+    for dir in dirs {
+        let own = NotedRestore { from: format!("{from:032x}"), into: format!("{into:032x}") };
+        let path = dir.late_receivers_file();
+        let mut note: Note = dir.read_versioned(&path, FORMAT_VERSION)?.unwrap_or_default();
+        receivers.has_other |= note.restores.iter().any(|one| one.from == own.from && one.into != own.into);
+        if note.restores.insert(own) && dir.write_versioned(&path, FORMAT_VERSION, &note).is_err() {
+            receivers.unnoted_folders += 1;
+        }
+    }
+    Ok(receivers)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SAMPLE_V1: &str = r#"{"format_version": 1, "restores": [
+        {"from": "00000000000000000000000000000001", "into": "00000000000000000000000000000002"}]}"#;
+
+    #[test]
+    fn only_another_receiver_of_the_same_files_counts() {
+        let folder = tempfile::tempdir().unwrap();
+        let dirs = [DataDir::new(folder.path())];
+        std::fs::write(dirs[0].late_receivers_file(), SAMPLE_V1).unwrap();
+        for (from, into, has_other) in [(1, 2, false), (4, 5, false), (1, 3, true), (1, 3, true), (1, 2, true)] {
+            assert_eq!(note_receiver(&dirs, from, into).unwrap().has_other, has_other, "{from} into {into}");
+        }
+    }
+}
