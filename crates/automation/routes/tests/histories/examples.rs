@@ -170,3 +170,8 @@ fn a_doubted_late_file_that_is_deleted_does_not_read_as_processed() {
     let mark = world.row_of(1).unwrap().undelivered().unwrap();
     assert!(mark.reason.contains("ask the receiver"), "{mark:?}");
 }
+
+#[test]
+fn a_waiting_file_that_was_overwritten_in_the_lost_period_does_not_read_as_processed() {
+    breaks_no_rule(Flow::Batch, &[twin(1), SAVE, Action::Work, twin(2), RESTORE, LATE_FILES]);
+}

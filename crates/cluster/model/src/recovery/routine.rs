@@ -87,7 +87,12 @@ fn finish_upgrade_if_needed(state: &mut State, gap: &Gap, report: &mut RecoveryR
         || (gap.holds_work() && guarded_routes(state) > 0)
         || (gap.is_unplanned() && !state.grants.is_empty());
     if is_needed && !state.formats().has(Feature::SafeRecovery) {
-        state.dispatch(&state.use_formats(Release::newest(), "restore", state.header.clock_ms))?;
+        // Records from before a switch are recognised by its time.
+        let now_ms = state.header.clock_ms + 1;
+        for command in state.raising_commands(now_ms) {
+            state.dispatch(&command)?;
+        }
+        state.dispatch(&state.use_formats(Release::newest(), "restore", now_ms))?;
         let text = format!("way back to release {}: the safeguards need a finished upgrade", Release::PREVIOUS);
         report.add(Effect::Cancelled, "rollback", 1, &text, "run this release on all nodes");
     }
