@@ -175,3 +175,48 @@ fn a_doubted_late_file_that_is_deleted_does_not_read_as_processed() {
 fn a_waiting_file_that_was_overwritten_in_the_lost_period_does_not_read_as_processed() {
     breaks_no_rule(Flow::Batch, &[twin(1), SAVE, Action::Work, twin(2), RESTORE, LATE_FILES]);
 }
+
+const TRUST: Action = Action::Recovery(Recovery::TrustGuards);
+
+fn twin_with_other_name(file: FileNumber) -> Action {
+    let upload = Upload { file, sender: Sender::North, path: "in/b_7_x", contents: 1, way: Way::Direct };
+    Action::Partner(PartnerAction::Upload(upload))
+}
+
+#[test]
+fn a_late_file_that_awaited_its_guard_may_have_been_paid_by_a_schedule() {
+    let run = Action::Operator(OperatorAction::RunSchedule(Sender::North));
+    let release = Action::Operator(OperatorAction::One(Verb::Release, Target::Delivery(1, Receiver::Host)));
+    let back = [RESTORE, TRUST, LATE_FILES, run, Action::Work];
+    breaks_no_rule(Flow::Batch, &[&[SAVE, twin(1)][..], &back, &[release, Action::Work], &back].concat());
+}
+
+#[test]
+fn a_new_file_that_overtakes_its_twin_from_before_the_recovery_is_held() {
+    let overtake = Action::WorkPartly { on: Target::Run(2), moves: 6 };
+    breaks_no_rule(Flow::TwoSites, &[twin_with_other_name(1), SAVE, Action::Work, RESTORE, twin(2), TRUST, overtake]);
+}
+
+#[test]
+fn a_resend_does_not_replace_a_version_of_the_lost_period() {
+    let resend = Action::Operator(OperatorAction::Resend(1, Receiver::Host));
+    breaks_no_rule(Flow::Versions, &[twin(1), Action::Work, SAVE, twin(2), Action::Work, RESTORE, resend]);
+}
+
+#[test]
+fn a_new_failure_of_a_late_run_is_mailed() {
+    let again = Action::Operator(OperatorAction::One(Verb::DoItAgain, Target::Run(1)));
+    let refuse = Action::AllSites(Condition::Refusing);
+    breaks_no_rule(Flow::TwoSites, &[SAVE, twin(1), RESTORE, LATE_FILES, Action::Work, again, refuse, Action::Work]);
+}
+
+#[test]
+fn a_doubted_late_file_that_is_replaced_does_not_read_as_processed() {
+    let replace = Action::Operator(OperatorAction::One(Verb::Replace, Target::Run(2)));
+    let mut world = world_of(Flow::Batch);
+    for action in [SAVE, twin_with_other_name(1), Action::Work, RESTORE, LATE_FILES, twin(2), Action::Work, replace] {
+        world.act(action);
+    }
+    let mark = world.row_of(1).unwrap().undelivered().unwrap();
+    assert!(mark.reason.contains("withdrawn"), "{mark:?}");
+}

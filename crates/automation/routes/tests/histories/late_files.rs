@@ -2,6 +2,8 @@
 
 use flotilla_model::*;
 
+use crate::action::Target;
+use crate::ledger::Ledger;
 use crate::recoveries::Moment;
 use crate::world::World;
 
@@ -25,6 +27,7 @@ impl World {
         };
         let old = OldSiteState::new(last.state, has_base.then_some(base.state), promotion, is_complete);
 
+        let open: Vec<_> = self.targets().into_iter().map(|(target, _)| target).collect();
         let mut omitted = Vec::new();
         let mut to_check = Vec::new();
         for item in self.carry_out_plans(&old).items {
@@ -35,12 +38,30 @@ impl World {
                     to_check.push(id)
                 }
                 (LateKey::Transfer(id), LateVerdict::Omitted(_) | LateVerdict::Pending(_)) => omitted.push(id),
+                // The report names a file without a row by its contents.
+                (LateKey::Contents(blob), LateVerdict::Omitted(_)) => {
+                    let file = blob.0.try_into().ok().and_then(|number| last.ledger.find(number));
+                    omitted.extend(file.map(|file| file.transfer).filter(|id| old.state.transfer(*id).is_none()));
+                }
                 _ => {}
             }
         }
         self.ledger.note_late_files(&base.ledger, &last.ledger, &omitted, &to_check);
+        self.note_restored_ends(&open, &last.ledger);
         self.note_open_runs();
         self.reported.extend(last.reported);
+    }
+
+    /// A person's decision to give up a delivery is restored even if its file is omitted.
+    fn note_restored_ends(&mut self, formerly_open: &[Target], old: &Ledger) {
+        for target in formerly_open {
+            if let Target::Delivery(file, receiver) = *target
+                && self.event_of(*target).is_none()
+                && old.find(file).is_some_and(|late| !late.owed_to.contains(&receiver))
+            {
+                self.ledger.file_mut(file).owed_to.retain(|other| *other != receiver);
+            }
+        }
     }
 
     /// Returns the last plan, which is the operator's report.

@@ -58,7 +58,12 @@ impl World {
             .failure
             .is_some_and(|reason| reason.contains("process died") || reason.contains("cancelled"));
         // A recovery asks about each step that has not ended.
-        let is_asked = row.standing().state == TransferState::Paused && known.causes.contains(&Cause::Recovery);
+        let is_question_discarded = row
+            .standing()
+            .failure
+            .is_some_and(|reason| reason.starts_with("discarded") && reason.contains("may have been carried out"));
+        let is_asked = (row.standing().state == TransferState::Paused || is_question_discarded)
+            && known.causes.contains(&Cause::Recovery);
         let has_failed_afterwards = is_given_up
             || is_asked
             || row

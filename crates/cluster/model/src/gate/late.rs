@@ -13,7 +13,7 @@ use super::flights::{Flight, FlightKey, FlightStage};
 use super::places::LatestVersion;
 use super::standing::{Bar, Standing, is_shared};
 use crate::guards::JudgedFile;
-use crate::ids::{EventId, Sha256, TransferId};
+use crate::ids::{BlobId, EventId, Sha256, TransferId};
 use crate::names::AccountName;
 use crate::outcome::Rejection;
 use crate::state::State;
@@ -121,6 +121,13 @@ impl LateStanding {
             ..Standing::default()
         };
         Self { file: judged.transfer, row, records: Vec::new(), replaces_run: false }
+    }
+
+    /// For a file that may have passed its guard, and left, after the old site's last known state.
+    pub(crate) fn in_doubt(file: TransferId, blob: BlobId) -> Self {
+        let row =
+            Standing { has_left: true, has_unknown_deliveries: true, contents: vec![blob], ..Standing::default() };
+        Self { file, row, records: Vec::new(), replaces_run: false }
     }
 
     fn add_records(&mut self, records: impl Iterator<Item = (DeliveryKey, DeliveryRecord)>) {

@@ -70,6 +70,10 @@ impl Standing {
 }
 
 impl Passage<'_> {
+    pub(super) fn replaces_at_site(&self) -> bool {
+        self.terms.as_ref().is_some_and(|terms| terms.replaces)
+    }
+
     /// Files that a program has made from nothing share one number, so their run or their folder shows their age.
     fn predates(&self, period: LostPeriod, position: u32, file: TransferId) -> bool {
         if file != TransferId(0) {
@@ -95,12 +99,20 @@ impl Judge<'_> {
 
         let standing = state.gate.standings.get(&file);
         let guarded = standing.filter(|row| row.is_guarded);
+        // A new file may have overtaken its older twin on the way to the guard.
+        if guarded.is_some() && !period.had_file(file) {
+            for twin in state.gate.members(file).filter(|twin| is_unaccounted(state, *twin)) {
+                self.object(departure.position, file, Objection::UnknownCopy { file: twin });
+            }
+        }
+
         if standing.is_some_and(|row| row.may_be_refetched && !row.is_processed) {
             self.object(departure.position, file, Objection::LostPeriod { until_ms: period.continued_ms });
         } else if self.passage.predates(period, departure.position, file) {
             // A person has ordered a new run of the file itself, and a receiver recognises the key of an old one.
             let is_own_run = run.is_resend() || run.file().is_some_and(|own| own.transfer == file);
-            let is_harmless = if had_run { has_key(step) } else { is_own_run };
+            let risks_version = self.passage.replaces_at_site() && state.parameters.asks_when_in_doubt();
+            let is_harmless = if had_run { has_key(step) } else { is_own_run && !risks_version };
             let asks = || state.parameters.asks_when_in_doubt() || passes_files_on(state, departure.recipient.as_ref());
             if guarded.is_some() || (!is_harmless && (!had_run || asks())) {
                 self.object(departure.position, file, Objection::LostPeriod { until_ms: period.continued_ms });

@@ -139,7 +139,8 @@ impl Objection {
                 format!("{path} continues transfer {file}, whose contents it would deliver again")
             }
             Self::LostPeriod { until_ms } => {
-                format!("{path} may have been delivered before the recovery of {}", in_utc(*until_ms))
+                let version = if passage.replaces_at_site() { ", and may replace a later version" } else { "" };
+                format!("{path} may have been delivered before the recovery of {}{version}", in_utc(*until_ms))
             }
             Self::LostMemory { from_ms, until_ms } => format!(
                 "{path} may repeat a file from {} to {}, which the guards have lost in a recovery",

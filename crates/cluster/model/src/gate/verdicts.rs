@@ -164,6 +164,11 @@ fn is_in_doubt(state: &State, file: TransferId) -> bool {
         && state.formats().has(Feature::SafeRecovery)
 }
 
+/// Whether only a doubt suggests that a guarded file has left.
+pub(crate) fn is_only_doubted(state: &State, file: TransferId) -> bool {
+    is_in_doubt(state, file) && !state.gate.has_records(file) && state.gate.flights_of_file(file).next().is_none()
+}
+
 /// Marks those files that are guarded, and that only a later selection under these paths would have delivered.
 pub(super) fn mark_if_awaited(
     state: &mut State,

@@ -134,7 +134,7 @@ fn withdraw(state: &mut State, earlier: TransferId, event: &EventRecord, decisio
     let Some(by) = super::transfers_held_by(state, event).first().copied() else { return };
     let failure = format!("withdrawn by {} in favour of transfer {by}", decision.by);
     let runs = gate::replace_file(state, earlier, by);
-    if state.gate.is_unsent(earlier) {
+    if state.gate.is_unsent(earlier) || (runs.is_empty() && gate::is_only_doubted(state, earlier)) {
         transfers::change_mark(state, earlier, transfers::MarkChange::Set(transfers::Undelivered::Replaced));
     }
     end_runs(state, &runs, Some(decision), &failure);

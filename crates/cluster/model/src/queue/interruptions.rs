@@ -3,13 +3,15 @@
 
 use super::ends::give_up;
 use super::event::{EventOptions, EventRecord, EventState};
-use super::work::{StepResult, WorkResult};
+use super::work::{StepReport, StepResult, WorkResult};
 use crate::formats::Feature;
 use crate::parameter_names;
 use crate::state::State;
 
-/// An event survives a few elections even if `EventQueue.maxRetryCount` is 0.
+/// Each repetition of a mail may arrive. It still survives a few elections even if `EventQueue.maxRetryCount` is 0.
 const REPETITIONS_MIN: u64 = 5;
+/// Other steps record their deliveries or carry a key. An overloaded cluster interrupts them often, and must not fail them for that.
+const HARMLESS_REPETITIONS_MIN: u64 = 100;
 
 impl EventRecord {
     /// How often a running node has interrupted the current step.
@@ -29,14 +31,17 @@ impl EventRecord {
 
 /// Puts a returned event back into the queue, unless its step has been interrupted too often.
 pub(super) fn return_event(state: &mut State, result: &WorkResult) {
-    if let Some(StepResult::Failed { message }) = result.steps.last().map(|report| &report.result)
+    if let Some(StepReport { kind, result: StepResult::Failed { message }, .. }) = result.steps.last()
         && state.formats().has(Feature::SafeRecovery)
     {
         let count = state.queue.events.get(&result.event).map_or(0, |event| event.interruptions()) + 1;
         state.queue.set_event_state(result.event, |event| event.set_interruptions(count));
-        let limit = state.parameters.number(parameter_names::MAX_RETRY_COUNT, 5).max(REPETITIONS_MIN);
+        let is_mail = matches!(kind.as_str(), "notify" | "product-mail");
+        let least = if is_mail { REPETITIONS_MIN } else { HARMLESS_REPETITIONS_MIN };
+        let limit = state.parameters.number(parameter_names::MAX_RETRY_COUNT, 5).max(least);
         if u64::from(count) > limit {
-            let reason = format!("given up after {count} attempts, each of which may have taken effect; {message}");
+            let doubt = if is_mail { ", each of which may have sent the mail" } else { "" };
+            let reason = format!("given up after {count} attempts{doubt}; {message}");
             return give_up(state, result.event, &reason);
         }
     }

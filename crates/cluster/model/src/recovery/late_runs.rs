@@ -13,9 +13,9 @@ use crate::interned::Shared;
 use crate::named::decode;
 use crate::outcome::Rejection;
 use crate::queue::{self, EventEnd, EventHeader, EventKind, EventRecord, EventState, Subject};
-use crate::routes::{self, Route};
+use crate::routes::{self, Route, Step};
 use crate::state::State;
-use crate::{NoSuchEvent, WrongEventState, runs};
+use crate::{Feature, NoSuchEvent, WrongEventState, runs};
 
 /// The state of a restored run until all its files are in place.
 const AWAITS_FILES: EventState = EventState::Waiting { not_before_ms: TIME_MAX_MS };
@@ -128,6 +128,15 @@ fn add_late_event(state: &mut State, origin: &LateOrigin, late: &LateRun) -> Res
     Ok(())
 }
 
+/// Whether the step mails a failure that has not happened yet, and that the old site therefore cannot have reported.
+fn mails_new_failure(state: &State, event: &EventRecord, index: u32) -> bool {
+    let steps = &event.route.steps;
+    state.formats().has(Feature::SafeRecovery)
+        && state.runs.run_failure(event.id).is_none()
+        && steps.get(index as usize).is_some_and(|step| step.kind() == "notify")
+        && steps.iter().take(index as usize).any(|step| *step == Step::OnFailure)
+}
+
 /// An operator has already been asked about the step at which the event is held.
 pub(super) fn doubt_steps(state: &mut State, id: EventId, steps: &BTreeSet<u32>) {
     let Some(event) = state.queue.events().get(&id).filter(|event| !matches!(event.kind, EventKind::Own(_))) else {
@@ -135,7 +144,7 @@ pub(super) fn doubt_steps(state: &mut State, id: EventId, steps: &BTreeSet<u32>)
     };
     let is_asked = |index: u32| matches!(event.state, EventState::OutcomeUnknown { step, .. } if step == index);
     let is_open = |step: &u32| (*step as usize) < event.route.steps.len() && !is_asked(*step);
-    let steps = steps.iter().copied().filter(is_open).collect();
+    let steps = steps.iter().copied().filter(|step| is_open(step) && !mails_new_failure(state, event, *step)).collect();
     state.recovery.late.doubts.insert(id, steps);
 }
 

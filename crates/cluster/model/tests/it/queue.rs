@@ -326,9 +326,14 @@ fn a_full_queue_rejects_a_file_and_keeps_nothing() {
 
 #[test]
 fn interruptions_are_counted_apart_from_failures_and_limited() {
-    let mut state = crate::automation::cluster(vec![Step::CHECKSUM]);
+    fails_after_interruptions(&crate::automation::action(ActionKind::Notify), 6);
+    fails_after_interruptions(&crate::automation::action(ActionKind::Send), 101);
+}
+
+fn fails_after_interruptions(step: &Step, limit: u32) {
+    let mut state = crate::automation::cluster(vec![step.clone()]);
     let event = crate::automation::arrives(&mut state, "pay", 1);
-    for count in 1..=6 {
+    for count in 1..=limit {
         let EventState::Leased(Lease { node, session, attempt, .. }) = state.queue.events().get(&event).unwrap().state
         else {
             panic!("the event was not repeated")
@@ -337,7 +342,7 @@ fn interruptions_are_counted_apart_from_failures_and_limited() {
         let result = StepResult::Failed { message: "interrupted".to_owned() };
         let report = StepReport {
             step: 0,
-            kind: "checksum".to_owned(),
+            kind: step.kind().to_owned(),
             attempt,
             node,
             worker,

@@ -10,6 +10,7 @@ use crate::gate::{LateFacts, LateStanding};
 use crate::ids::{EventId, TransferId};
 use crate::named::encode;
 use crate::names::AccountName;
+use crate::routes::passing_steps;
 use crate::table::row_digest;
 
 fn effect_of(facts: &LateFacts) -> Result<LateEffect, Omission> {
@@ -65,6 +66,16 @@ impl Sites<'_> {
         let is_replaced = |id: &EventId| matches!(self.merge_of(*id), Some(RunMerge::Take(_) | RunMerge::End(_)));
         let replaces_run = !merges.is_empty() && self.new_runs.get(file).iter().all(is_replaced);
         self.late_standing(file, replaces_run).map(|one| effect_of(&LateFacts::Standing(one))).transpose()
+    }
+
+    /// The doubt about a late file whose run only checks it for a schedule, and so has no step that could be in doubt.
+    pub(super) fn selection_doubt(&self, merge: &RunMerge<'_>) -> Result<Option<LateEffect>, Omission> {
+        let RunMerge::Take(run) = merge else { return Ok(None) };
+        let only_checks = run.route.has_guard() && passing_steps(&run.route.steps).next().is_none();
+        let is_in_doubt = only_checks && !self.old.is_complete && self.accepts_all_changes();
+        let file = run.file().filter(|file| is_in_doubt && self.old.is_late(file.transfer));
+        let standing = file.map(|file| Box::new(LateStanding::in_doubt(file.transfer, file.blob)));
+        standing.map(|one| effect_of(&LateFacts::Standing(one))).transpose()
     }
 
     pub(super) fn flights_effect(&self, event: EventId) -> Result<Option<LateEffect>, Omission> {

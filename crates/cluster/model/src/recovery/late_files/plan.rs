@@ -297,6 +297,9 @@ impl<'a> Planner<'a> {
         }
         if !effects.is_empty() {
             effects.extend(sites.standing_effect(id, &merges)?);
+            for merge in &merges {
+                effects.extend(sites.selection_doubt(merge)?);
+            }
             let is_taken = |event: &&EventId| {
                 let has_no_file = sites.old.state.queue.events().get(event).is_some_and(|event| event.file().is_none());
                 has_no_file && matches!(sites.merge_of(**event), Some(RunMerge::Take(_)))
