@@ -75,7 +75,8 @@ async fn a_new_node_waits_for_the_certificate(scene: &mut Scene, file: &str) -> 
 
 #[tokio::test]
 async fn a_public_ca_certificate_for_partners_can_be_renewed_without_a_restart() -> Result<()> {
-    let (mut scene, files) = (Scene::start(1).await?, CertificateFiles::new()?);
+    let mut scene = Scene::start(1).await?;
+    let files = CertificateFiles::new()?;
     files.make_company()?;
     let names = format!("DNS:{SITE}");
     let first = issue(&files, "first", &names)?;
@@ -115,7 +116,8 @@ async fn a_public_ca_certificate_for_partners_can_be_renewed_without_a_restart()
 
 #[tokio::test]
 async fn the_cli_reaches_its_node_regardless_of_the_admin_port_certificate() -> Result<()> {
-    let (mut scene, files) = (Scene::start(1).await?, CertificateFiles::new()?);
+    let mut scene = Scene::start(1).await?;
+    let files = CertificateFiles::new()?;
     files.make_company()?;
     let elsewhere = issue(&files, "elsewhere", &format!("DNS:{SITE}"))?;
     run(&scene, 0, &["cert", "import", "--alias", "elsewhere", "--no-password", &elsewhere]).await?;

@@ -63,7 +63,8 @@ fn gaps(state: &State, gap_of: impl Fn(u64, Option<u64>, u64) -> u64) -> Vec<Cou
     let age_days = state.clock_ms().saturating_sub(state.cluster().created_ms) / DAY_MS;
     let continued = |((account, pattern), last): ((AccountName, String), u64)| {
         let recent = last_day.get(&account).map_or(0, |files| last.min(*files));
-        let (per_day, highest) = (recent.max(last.div_ceil(age_days.max(1))), highest_counter(&pattern));
+        let per_day = recent.max(last.div_ceil(age_days.max(1)));
+        let highest = highest_counter(&pattern);
         let gap = gap_of(last, highest, per_day);
         let skipped_until = last.saturating_add(gap);
         let exceeds_width = highest.is_some_and(|highest| skipped_until >= highest);

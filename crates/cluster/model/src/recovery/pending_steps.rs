@@ -76,7 +76,8 @@ fn hold_next_steps(state: &mut State, node: NodeId, left_ms: u64) {
             _ => return None,
         };
         let kind = event.route.steps.get(step as usize).filter(|_| waits_after_restore(state, event, step))?.kind();
-        let (attempt, worker) = (event.attempt, WorkerId(0));
+        let attempt = event.attempt;
+        let worker = WorkerId(0);
         let result = StepResult::Failed { message: doubt.to_owned() };
         let report =
             StepReport { step, kind: kind.to_owned(), attempt, node, worker, started_ms, duration_us: 0, result };

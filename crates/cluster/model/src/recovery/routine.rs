@@ -37,7 +37,7 @@ impl Gap {
         if self.way == Way::CopiedDisks { super::copied_ms(state) } else { state.header.clock_ms }
     }
 
-    /// Whether the former cluster may have changed its rows since. Only a planned switch proves that it has not.
+    /// Whether the former cluster may have changed its rows since. Only a planned switch rules that out.
     pub(super) fn is_unplanned(&self) -> bool {
         self.way != Way::PlannedSwitch
     }
