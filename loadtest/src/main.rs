@@ -2,13 +2,14 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `driver` | the control of nodes that scenarios, random rounds, drills and histories share |
 //! | `run`, `scenario`, `report`, `chaos` | scenarios with faults, their reports, and random rounds |
 //! | `drill` | the loss of a zone, with a report for auditors |
 //! | `ageing` | a cluster with millions of files and years of records, under load |
 //! | `histories` | the model-based test of puts, appends and resumes |
 //! | `figures`, `events`, `encryption`, `growth`, `scaling`, `partners`, `statements`, `file_import`, `slow_uploads`, `flames`, `compare` | measurements |
 //! | `testbed`, `clients`, `partner`, `publisher`, `sink`, `daemon` | the cluster under test, its clients, and other servers |
-//! | `arguments`, `collector`, `meter`, `statistics`, `terminal` | flags, runs, figures and their output |
+//! | `arguments`, `collector`, `meter`, `process`, `statistics`, `terminal` | flags, runs, figures and their output |
 
 mod ageing;
 mod arguments;
@@ -18,6 +19,7 @@ mod collector;
 mod compare;
 mod daemon;
 mod drill;
+mod driver;
 mod encryption;
 mod events;
 mod figures;
@@ -28,6 +30,7 @@ mod histories;
 mod meter;
 mod partner;
 mod partners;
+mod process;
 mod publisher;
 mod report;
 mod run;

@@ -12,7 +12,9 @@ use flotilla_local_cluster::{
 };
 
 use crate::clients::share_out;
+use crate::driver::agreed_status;
 use crate::meter::process_cpu_s;
+use crate::process::{StatusFile, reset_peak_memory};
 use crate::statistics::Figure;
 
 pub(crate) const ACCOUNT: &str = "load";
@@ -113,22 +115,7 @@ impl Testbed {
     pub(crate) async fn settled(&self) -> Result<ClusterStatus> {
         let running = (0..self.cluster.nodes.len()).filter(|index| self.cluster.nodes[*index].process_id().is_some());
         let clients = running.map(|index| self.administrator(index)).collect::<Result<Vec<_>>>()?;
-        wait_until("all nodes are full members", DEADLINE, async || {
-            let mut last: Option<ClusterStatus> = None;
-            for client in &clients {
-                let status = client.cluster().await?;
-                let whole = |role| matches!(role, NodeRole::Primary | NodeRole::Secondary);
-                let all = status.nodes.iter().all(|node| node.is_up && whole(node.role));
-                let agrees =
-                    last.as_ref().is_none_or(|last| (last.term, last.primary) == (status.term, status.primary));
-                if !all || status.primary.is_none() || !agrees {
-                    return Ok(None);
-                }
-                last = Some(status);
-            }
-            Ok(last)
-        })
-        .await
+        wait_until("all nodes are full members", DEADLINE, async || agreed_status(&clients).await).await
     }
 
     /// Index of the primary among the local nodes.
@@ -208,15 +195,12 @@ impl Testbed {
     /// Sets a node's peak to its resident memory, and returns it.
     pub(crate) fn reset_peak_mib(&self, index: usize) -> Result<f64> {
         let id = self.node(index).process_id().context("the node is not running")?;
-        std::fs::write(format!("/proc/{id}/clear_refs"), "5").context("cannot reset the peak of a node's memory")?;
+        reset_peak_memory(id)?;
         self.peak_mib(index)
     }
 
     fn memory_mib(&self, index: usize, field: &str) -> Result<f64> {
         let id = self.node(index).process_id().context("the node is not running")?;
-        let status = std::fs::read_to_string(format!("/proc/{id}/status"))?;
-        let line = status.lines().find(|line| line.starts_with(field)).with_context(|| format!("no {field}"))?;
-        let kib: f64 = line.split_whitespace().nth(1).with_context(|| format!("no {field}"))?.parse()?;
-        Ok(kib / 1024.0)
+        StatusFile::read(id)?.mib(field)
     }
 }

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use super::archive::{self, BankArchive};
 use super::goals::{Goals, Limit};
 use crate::collector::progress;
-use crate::run::Target;
+use crate::driver::Target;
 use crate::testbed::{PASSWORD, Testbed, password_hash};
 
 pub(super) const NODES: u16 = 3;

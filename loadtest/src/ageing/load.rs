@@ -9,8 +9,10 @@ use futures::future::Either;
 
 use super::cluster::{REPAIR_GOAL, repair, repaired, running_nodes};
 use super::goals::{Goals, Limit};
+use crate::driver::Target;
+use crate::process::state_and_memory;
 use crate::report::run::{Check, Latency, NodeRecord, Run, Sample};
-use crate::run::{RunCluster, Target, state_and_memory, trial};
+use crate::run::{RunCluster, trial};
 use crate::scenario::Scenario;
 use crate::statistics::Figure;
 

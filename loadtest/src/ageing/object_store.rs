@@ -11,8 +11,8 @@ use flotilla_test_servers::habits::{HabitServer, ServerKind};
 use super::goals::{Goals, Limit};
 use super::verify::download;
 use crate::collector::progress;
+use crate::driver::Target;
 use crate::report::run::Check;
-use crate::run::Target;
 
 pub(super) const NAME: &str = "moving small files to a store 30 ms away";
 const DELAY: Duration = Duration::from_millis(30);

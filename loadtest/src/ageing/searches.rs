@@ -10,8 +10,9 @@ use flotilla_client::Client;
 use super::cluster::{histories, running_nodes};
 use super::goals::{Goals, Limit};
 use super::verify::first_kept_file;
+use crate::driver::Target;
 use crate::report::run::Check;
-use crate::run::{Target, examples};
+use crate::run::examples;
 use crate::statistics::Figure;
 
 /// The number of files that are looked up in each way, unless the bank is tiny.

@@ -10,8 +10,9 @@ use futures::{StreamExt, TryStreamExt, stream};
 
 use super::cluster::{histories, running_nodes};
 use crate::collector::progress;
+use crate::driver::Target;
 use crate::report::run::Check;
-use crate::run::{Target, transfers_of};
+use crate::run::transfers_of;
 use crate::testbed::PASSWORD;
 
 /// The number of accounts whose files and records are all read.

@@ -37,14 +37,7 @@ pub(super) fn keep(
         write("histories.txt", &histories.join("\n"))?;
     }
     let Some(own) = &ground.site.cluster else { return Ok(()) };
-    let logs = own.with(|cluster| cluster.nodes.iter().map(|node| (node.number, node.log_file())).collect::<Vec<_>>());
-    for (node, log) in logs {
-        // A node that never started has no log.
-        if log.exists() {
-            std::fs::copy(&log, folder.join(format!("node-{node}.log")))?;
-        }
-    }
-    Ok(())
+    own.keep_logs(folder)
 }
 
 fn story(repeat: &str, plan: &Plan, rounds: u32, round: &Round, breaches: &[Check]) -> String {

@@ -9,8 +9,10 @@ use flotilla_local_cluster::wait_until;
 
 use super::generator::Plan;
 use super::server_logs::ServerLogs;
+use crate::driver::{OwnCluster, settled};
+use crate::process::state_and_memory;
 use crate::report::run::Check;
-use crate::run::{OwnCluster, RunCluster, settled, state_and_memory};
+use crate::run::RunCluster;
 
 /// How long to wait for the cluster to repair itself.
 const PATIENCE: Duration = Duration::from_secs(60);

@@ -4,14 +4,14 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use flotilla_api::{ClusterStatus, NodeRole, UploadOutlook};
 use flotilla_client::{Client, ClientError};
 use flotilla_local_cluster::{LocalCluster, LocalNode, Namespaces, NodeNetwork, Packets, Place, Role, wait_until};
 use serde_json::Value;
 
 use super::plan::{FULL_NODES, Fault, RESERVE, RoundPlan, VOTERS, WITNESS, Zone};
-use crate::run::{OwnCluster, Target};
+use crate::driver::{OwnCluster, Target};
 
 /// Any port is free, because each node has its own namespace.
 const BASE_PORT: u16 = 8440;
@@ -61,10 +61,8 @@ impl DrillCluster {
         let outside = nodes.outside();
         let cluster = LocalCluster::start_in_places(nodes, binary, dir, places, BASE_PORT, &[], |_| {}).await?;
         let own = OwnCluster::new(cluster, Arc::default());
-        let mut target = Target::new(&own.authorities())?;
-        target.outside = outside;
-        (1..=count).try_for_each(|number| own.open(number, &target))?;
-        Ok(Self { own, target: Arc::new(target), network, has_reserve: count == RESERVE })
+        let target = own.connect(outside)?;
+        Ok(Self { own, target, network, has_reserve: count == RESERVE })
     }
 
     /// Runs a command of the program on a node.
@@ -129,7 +127,7 @@ impl DrillCluster {
     pub(super) fn begin_fault(&self, plan: RoundPlan) -> Result<()> {
         let (zone, other) = (plan.zone.nodes(), plan.zone.other().nodes());
         match plan.fault {
-            Fault::Killed => self.kill(&zone),
+            Fault::Killed => self.own.kill_together(&zone),
             Fault::Cut(packets) => {
                 let others: Vec<u16> =
                     other.into_iter().chain([WITNESS]).chain(self.has_reserve.then_some(RESERVE)).collect();
@@ -162,12 +160,6 @@ impl DrillCluster {
         Ok(serde_json::from_slice(&output.stdout)?)
     }
 
-    /// Kills the nodes. They are frozen first, so that none outlives another by the time that a process needs to exit.
-    pub(super) fn kill(&self, nodes: &[u16]) -> Result<()> {
-        nodes.iter().try_for_each(|node| self.own.node(*node, |node| node.pause()))?;
-        nodes.iter().try_for_each(|node| self.own.node(*node, LocalNode::kill))
-    }
-
     pub(super) fn end_fault(&self, plan: RoundPlan) -> Result<()> {
         match plan.fault {
             Fault::Killed => plan.zone.nodes().into_iter().try_for_each(|node| self.own.start(node, &[])),
@@ -178,7 +170,7 @@ impl DrillCluster {
     /// Waits until all five nodes vote, the full nodes serve partners, and every file has copies in both zones.
     pub(super) async fn recovered(&self) -> Result<()> {
         wait_until("all nodes vote and serve", RECOVERY_DEADLINE, async || {
-            if let Err(error) = self.check_processes() {
+            if let Err(error) = self.own.check_processes() {
                 return Ok(Some(Err(error)));
             }
             for node in FULL_NODES {
@@ -221,32 +213,5 @@ impl DrillCluster {
             ensure!(is_back, "node {asked} does not have node {node} as a connected voter (role {})", row.role.name());
         }
         Ok(())
-    }
-
-    /// Fails if a node has exited by itself.
-    fn check_processes(&self) -> Result<()> {
-        self.own.with(|cluster| {
-            for node in &mut cluster.nodes {
-                if let Some(status) = node.has_ended()? {
-                    bail!(
-                        "node {} exited with {status}; the last lines of its log:\n{}",
-                        node.number,
-                        node.log_tail(5)
-                    );
-                }
-            }
-            Ok(())
-        })
-    }
-
-    /// Copies the nodes' logs into `dir`.
-    pub(super) fn keep_logs(&self, dir: &Path) -> Result<()> {
-        self.own.with(|cluster| {
-            for node in &cluster.nodes {
-                let copy = dir.join(format!("node-{}.log", node.number));
-                std::fs::copy(node.log_file(), &copy).with_context(|| format!("cannot write {}", copy.display()))?;
-            }
-            Ok(())
-        })
     }
 }

@@ -54,7 +54,7 @@ pub(super) async fn promote_and_restore(
         load.continued(&[Zone::East], Instant::now() + cut_for, RECOVERY_DEADLINE).await?;
     }
     site.inbox.next_send().await?;
-    cluster.kill(&MAIN_SITE)?;
+    cluster.own.kill_together(&MAIN_SITE)?;
     load.stop().await;
     reserve::take_over(cluster, RESERVE).await?;
 

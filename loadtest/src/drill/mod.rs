@@ -85,7 +85,7 @@ pub(crate) async fn run(arguments: &DrillArguments) -> Result<()> {
             let round_trip = Duration::from_millis(arguments.round_trip_ms);
             let cluster = unless_ended(DrillCluster::start(&binary, &dir, round_trip, reserve_round_trip)).await?;
             let outcome = unless_ended(perform(arguments, &cluster, &mut record)).await;
-            outcome.and(cluster.keep_logs(&report_dir))
+            outcome.and(cluster.own.keep_logs(&report_dir))
         }
     };
     record.failure = outcome.err().map(|error| format!("{error:#}"));
@@ -116,7 +116,7 @@ async fn promote_repeatedly(
         progress(restore.in_words());
         let has_passed = restore.has_passed();
         record.restores.push(restore);
-        outcome.and(cluster.keep_logs(report_dir))?;
+        outcome.and(cluster.own.keep_logs(report_dir))?;
         ensure!(has_passed, "the drill stopped after promotion {number}");
     }
     Ok(())

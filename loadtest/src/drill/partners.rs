@@ -10,8 +10,9 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use super::plan::{FULL_NODES, Zone};
+use crate::driver::Target;
 use crate::histories::clients::{AccessPath, Client, ClientResult, Failure, OpenMode, Protocol};
-use crate::run::{Contents, Target};
+use crate::run::Contents;
 use crate::scenario::Size;
 
 /// The account whose files stay in the cluster.

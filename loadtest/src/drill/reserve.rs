@@ -56,7 +56,7 @@ pub(super) async fn promote(
     inbox: &mut Inbox,
 ) -> Result<PromotionRecord> {
     let (lost_at, lost_at_time) = (Instant::now(), jiff::Timestamp::now());
-    cluster.kill(&VOTERS)?;
+    cluster.own.kill_together(&VOTERS)?;
     load.stop().await;
     let answer = take_over(cluster, RESERVE).await?;
     let complete_until = answer["findings"]["complete_until"].as_str();

@@ -10,9 +10,9 @@ use futures::{StreamExt, stream};
 
 use super::partners::{PAYMENTS, Upload};
 use super::site::{Inbox, SEND_DEADLINE};
+use crate::driver::Target;
 use crate::histories::clients::{AccessPath, Client, Protocol};
 use crate::report::drill::Verified;
-use crate::run::Target;
 
 /// Few, because the partners' waits are measured meanwhile.
 const CONCURRENT_READS: usize = 4;

@@ -1,19 +1,16 @@
 //! The node failures of a run. A failure affects all histories in progress.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use anyhow::Result;
-use flotilla_api::NodeRole;
-use flotilla_local_cluster::wait_until;
 use rand::seq::SliceRandom;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use super::partner::Period;
-use crate::run::{RunCluster, Target};
+use crate::driver::recovered;
+use crate::run::RunCluster;
 use crate::scenario::{NodeSelector, Role, TimedAction, TimelineAction};
-
-const RECOVERY_DEADLINE: Duration = Duration::from_secs(120);
 
 /// The overlapping actions that make up one failure. Each kind occurs once in every five failures.
 fn draw(seed: u64, number: u64) -> Vec<TimelineAction> {
@@ -45,23 +42,4 @@ pub(super) async fn cause(site: &RunCluster, period: &Period, seed: u64, number:
     recovered(&site.target).await?;
     period.end(Instant::now());
     Ok(marks.into_iter().map(|mark| mark.text).collect::<Vec<_>>().join(", "))
-}
-
-/// Waits until all nodes are serving, see each other, and agree on the primary.
-pub(super) async fn recovered(target: &Target) -> Result<()> {
-    wait_until("all nodes have recovered", RECOVERY_DEADLINE, async || {
-        let mut primaries = Vec::new();
-        for entrance in target.entrances() {
-            let (ready, status) = (entrance.administrator.ready().await?, entrance.administrator.cluster().await?);
-            let votes = |role| matches!(role, NodeRole::Primary | NodeRole::Secondary);
-            let is_whole = status.nodes.iter().all(|node| node.is_up && votes(node.role));
-            if !ready.is_ready || !is_whole || status.primary.is_none() {
-                return Ok(None);
-            }
-            primaries.push((status.term, status.primary));
-        }
-        primaries.dedup();
-        Ok((primaries.len() == 1).then_some(()))
-    })
-    .await
 }

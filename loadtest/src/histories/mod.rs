@@ -33,6 +33,7 @@ use tokio::sync::watch;
 
 use crate::arguments::Binary;
 use crate::collector::progress;
+use crate::driver::recovered;
 use crate::run::RunCluster;
 use crate::terminal;
 pub(crate) use history::{History, Verdict};
@@ -104,7 +105,7 @@ pub(crate) async fn run(arguments: &HistoriesArguments) -> Result<()> {
         partner.create_account().await?;
         partners.push(Arc::new(partner));
     }
-    faults::recovered(&site.target).await?;
+    recovered(&site.target).await?;
     let begun = Instant::now();
     let playing = try_join_all(partners.iter().map(|partner| campaign.play(partner)));
     let (_, node_failures) = tokio::try_join!(playing, campaign.disturb(&site))?;

@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 
 use super::clients::{AccessPath, Client, ClientResult, Failure};
 use super::generator::Choice;
-use crate::run::Target;
+use crate::driver::Target;
 
 /// A healthy cluster responds within this time, even on a busy machine.
 const HEALTHY_PATIENCE: Duration = Duration::from_secs(60);

@@ -3,24 +3,20 @@
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use anyhow::{Context, Result};
 use flotilla_api::NodeRole;
 use flotilla_client::{Client, Login};
-use flotilla_local_cluster::{LocalCluster, NodeNetwork, free_base_port, tls_client_config, wait_until};
+use flotilla_local_cluster::{LocalCluster, NodeNetwork, free_base_port, tls_client_config};
 use tokio::sync::watch;
 
 use super::RunScenarioArguments;
 use super::actions::ActionRunner;
-use super::own_cluster::OwnCluster;
-use super::sampler::Processes;
-use super::target::Target;
 use crate::collector::progress;
+use crate::driver::{OwnCluster, Processes, Target, settled};
 use crate::report::run::Mark;
 use crate::scenario::{Scenario, TimedAction, TimelineAction};
-
-const SETTLE_DEADLINE: Duration = Duration::from_secs(60);
 
 pub(crate) struct RunCluster {
     pub(crate) target: Arc<Target>,
@@ -111,13 +107,9 @@ impl RunCluster {
 
     /// Takes over running nodes, which reach this machine at `outside`, and waits until all are full members.
     pub(crate) async fn adopt(cluster: LocalCluster, outside: IpAddr) -> Result<Self> {
-        let nodes = u16::try_from(cluster.nodes.len())?;
         let processes = Processes::default();
         let own = OwnCluster::new(cluster, Arc::clone(&processes));
-        let mut target = Target::new(&own.authorities())?;
-        target.outside = outside;
-        (1..=nodes).try_for_each(|number| own.open(number, &target))?;
-        let target = Arc::new(target);
+        let target = own.connect(outside)?;
         settled(&target).await?;
         Ok(Self {
             target,
@@ -170,15 +162,4 @@ impl RunCluster {
         }
         Ok(())
     }
-}
-
-/// Waits until every node is a voter and one of them is the primary.
-pub(crate) async fn settled(target: &Target) -> Result<()> {
-    wait_until("all nodes are full members", SETTLE_DEADLINE, async || {
-        let status = target.ask(Client::cluster).await?;
-        let whole = |role| matches!(role, NodeRole::Primary | NodeRole::Secondary);
-        let all = status.nodes.iter().all(|node| node.is_up && whole(node.role));
-        Ok((all && status.primary.is_some()).then_some(()))
-    })
-    .await
 }

@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `arguments`, `cluster`, `own_cluster`, `target`, `test_accounts` | the cluster of a run |
+//! | `arguments`, `cluster`, `test_accounts` | the cluster of a run |
 //! | `generator`, `client`, `contents`, `webhooks`, `actions`, `unknown_outcomes` | the load and the faults |
 //! | `recorder`, `sampler`, `progress` | figures during the run |
 //! | `verify` | checks after the run |
@@ -13,11 +13,9 @@ mod client;
 mod cluster;
 mod contents;
 mod generator;
-mod own_cluster;
 mod progress;
 mod recorder;
 mod sampler;
-mod target;
 mod test_accounts;
 mod unknown_outcomes;
 mod verify;
@@ -37,15 +35,13 @@ use actions::ActionRunner;
 pub(crate) use actions::ENDED_BY_ITSELF;
 pub(crate) use arguments::{RunScenarioArguments, list};
 use client::{LoadClient, LoadIdentity};
-pub(crate) use cluster::{RunCluster, settled};
+pub(crate) use cluster::RunCluster;
 pub(crate) use contents::Contents;
-pub(crate) use own_cluster::OwnCluster;
 use recorder::Recorder;
-pub(crate) use sampler::state_and_memory;
-pub(crate) use target::Target;
 pub(crate) use verify::{digests, examples, transfers_of};
 
 use crate::collector;
+use crate::driver::Target;
 use crate::histories::Tally;
 use crate::report::run::{Check, Machine, Mark, NodeRecord, Run, VERSION};
 use crate::report::{files, summary};

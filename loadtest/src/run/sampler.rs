@@ -7,12 +7,12 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use flotilla_client::Client;
 use futures::future::join_all;
-use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
 
-use super::target::Target;
+use crate::driver::{Processes, Target};
 use crate::meter::process_cpu_s;
+use crate::process::state_and_memory;
 use crate::report::run::{NodeRecord, Sample};
 
 /// A frozen node must not delay the samples of the other nodes.
@@ -24,9 +24,6 @@ const NETWORK: [&str; 4] = [
     "flotilla_mesh_received_bytes_total",
 ];
 const MIB: f64 = (1 << 20) as f64;
-
-/// The nodes' process ids, in node order; `None` while a node is not running. The code that starts and stops nodes keeps it up to date.
-pub(crate) type Processes = Arc<Mutex<Vec<Option<u32>>>>;
 
 /// Counters of a process since it was started.
 #[derive(Clone, Copy)]
@@ -120,17 +117,10 @@ async fn network_bytes(client: &Client) -> Option<f64> {
     Some(counted.filter_map(|line| line.rsplit(' ').next()?.parse::<f64>().ok()).sum())
 }
 
-/// The process state (`T` for stopped, as in proc(5)) and its resident memory in MiB.
-pub(crate) fn state_and_memory(process: u32) -> Result<(char, f64)> {
-    let status = std::fs::read_to_string(format!("/proc/{process}/status"))?;
-    let value = |name: &str| status.lines().find_map(|line| line.strip_prefix(name)).map(str::trim);
-    let state = value("State:").and_then(|text| text.chars().next()).context("no state")?;
-    let kib: f64 = value("VmRSS:").and_then(|text| text.split(' ').next()).map_or(Ok(0.0), str::parse)?;
-    Ok((state, kib / 1024.0))
-}
-
 #[cfg(test)]
 mod tests {
+    use parking_lot::Mutex;
+
     use super::*;
 
     #[tokio::test(start_paused = true)]

@@ -7,9 +7,9 @@ use flotilla_api::{AccountChange, ChecksumStep, LogStep, RouteChange, StepChange
 use futures::{StreamExt, TryStreamExt, stream};
 
 use super::client::{EVENT_KIND, LoadClient};
-use super::target::Target;
 use super::webhooks::WebhookReceiver;
 use crate::collector::progress;
+use crate::driver::Target;
 use crate::scenario::{LoadKind, Work};
 use crate::sink::Sink;
 

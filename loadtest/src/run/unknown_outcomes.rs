@@ -7,8 +7,8 @@ use anyhow::Result;
 use flotilla_api::{EventQuery, Resolution};
 
 use super::client::LoadClient;
-use super::target::Target;
 use super::verify::examples;
+use crate::driver::Target;
 use crate::report::run::Check;
 use crate::scenario::Work;
 

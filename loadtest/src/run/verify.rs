@@ -11,8 +11,8 @@ use futures::{StreamExt, stream};
 
 use super::client::LoadClient;
 use super::recorder::Recorder;
-use super::target::Target;
 use crate::collector::progress;
+use crate::driver::Target;
 use crate::report::run::Check;
 use crate::scenario::LoadKind;
 

@@ -29,6 +29,7 @@ use self::client::{Entrance, UPLOADS_PER_ACCOUNT, UploadWay};
 use crate::arguments::ClusterArguments;
 use crate::collector::{Collector, progress};
 use crate::partner::contents;
+use crate::process::{StatusFile, reset_peak_memory};
 use crate::statistics::Figure;
 use crate::testbed::Testbed;
 
@@ -75,14 +76,11 @@ struct Footprint {
 
 impl Footprint {
     fn of(process: u32) -> Result<Self> {
-        let status = std::fs::read_to_string(format!("/proc/{process}/status"))?;
-        let field = |name: &str| {
-            let number = status.lines().find_map(|line| line.strip_prefix(name)?.split_whitespace().next());
-            anyhow::Ok(number.with_context(|| format!("no {name}"))?.parse::<f64>()?)
-        };
-        let (resident_mib, peak_mib) = (field("VmRSS:")? / 1024.0, field("VmHWM:")? / 1024.0);
+        let status = StatusFile::read(process)?;
+        let resident_mib = status.mib("VmRSS:")?;
+        let peak_mib = status.mib("VmHWM:")?;
         let open_files = std::fs::read_dir(format!("/proc/{process}/fd"))?.count() as f64;
-        Ok(Self { resident_mib, peak_mib, threads: field("Threads:")?, open_files })
+        Ok(Self { resident_mib, peak_mib, threads: status.number("Threads:")?, open_files })
     }
 
     fn of_all(processes: &[(String, u32)]) -> Result<Vec<Self>> {
@@ -131,7 +129,7 @@ async fn measure(
     }
     let alone = time_quick_uploads(entrance, "alone").await?;
     for (_, process) in processes {
-        std::fs::write(format!("/proc/{process}/clear_refs"), "5").context("cannot reset the peak of memory")?;
+        reset_peak_memory(*process)?;
     }
     let before = Footprint::of_all(processes)?;
     progress(format!("{way}: starting {} slow uploads", arguments.uploads));

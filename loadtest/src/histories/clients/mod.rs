@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use crate::run::Target;
+use crate::driver::Target;
 use ftps::FtpsClient;
 use https::HttpsClient;
 use sftp::SftpClient;

@@ -9,8 +9,8 @@ use flotilla_local_cluster::LocalNode;
 
 use super::processes::STOP_DEADLINE;
 use super::{ActionRunner, LockedNode};
+use crate::driver::stays_ended;
 use crate::run::client::LedgerMark;
-use crate::run::own_cluster::stays_ended;
 use crate::run::webhooks::WebhookReceiver;
 use crate::scenario::NodeSelector;
 

@@ -10,7 +10,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use flotilla_local_cluster::{LocalNode, wait_until};
 
 use super::ActionRunner;
-use crate::run::own_cluster::stays_ended;
+use crate::driver::stays_ended;
 use crate::scenario::{Damage, NodeSelector};
 
 /// Time for a node to read its log and reject it.

@@ -34,8 +34,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedMutexGuard, watch};
 
 use super::client::LoadClient;
-use super::own_cluster::OwnCluster;
-use super::target::Target;
+use crate::driver::{OwnCluster, Target};
 use crate::scenario::{NodeSelector, Role, TimedAction, TimelineAction};
 use copies::Copies;
 use marks::Marks;

@@ -29,8 +29,8 @@ use outcome::AttemptOutcome;
 
 use super::contents::Contents;
 use super::recorder::End;
-use super::target::Target;
 use super::webhooks::WebhookReceiver;
+use crate::driver::Target;
 use crate::scenario::{Load, LoadKind};
 
 /// How long an operation is retried before its outcome counts as unknown.

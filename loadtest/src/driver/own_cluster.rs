@@ -1,6 +1,7 @@
 //! The cluster that the harness started, shared by overlapping actions. Its lock is held only briefly, never during a wait.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use std::sync::Arc;
@@ -11,11 +12,13 @@ use flotilla_client::{Client, LocalToken, Login};
 use flotilla_local_cluster::{LocalCluster, LocalNode, tls_client_config, wait_until};
 use parking_lot::Mutex;
 
-use super::sampler::Processes;
 use super::target::{FilePorts, Target};
 
 /// The manual's systemd unit, which lists the exit codes that prevent a restart.
 const UNIT: &str = include_str!("../../../docs/examples/flotilla.service");
+
+/// The nodes' process ids, in node order; `None` while a node is not running.
+pub(crate) type Processes = Arc<Mutex<Vec<Option<u32>>>>;
 
 #[derive(Clone)]
 pub(crate) struct OwnCluster {
@@ -72,6 +75,40 @@ impl OwnCluster {
         Ok(())
     }
 
+    /// Kills the nodes. They are frozen first, so that none outlives another by the time that a process needs to exit.
+    pub(crate) fn kill_together(&self, nodes: &[u16]) -> Result<()> {
+        nodes.iter().try_for_each(|node| self.node(*node, |node| node.pause()))?;
+        nodes.iter().try_for_each(|node| self.node(*node, LocalNode::kill))
+    }
+
+    /// Fails if a node has exited by itself.
+    pub(crate) fn check_processes(&self) -> Result<()> {
+        self.with(|cluster| {
+            for node in &mut cluster.nodes {
+                if let Some(status) = node.has_ended()? {
+                    bail!(
+                        "node {} exited with {status}; the last lines of its log:\n{}",
+                        node.number,
+                        node.log_tail(5)
+                    );
+                }
+            }
+            Ok(())
+        })
+    }
+
+    /// Copies the nodes' logs into `dir`.
+    pub(crate) fn keep_logs(&self, dir: &Path) -> Result<()> {
+        self.with(|cluster| {
+            // A node that never started has no log.
+            for node in cluster.nodes.iter().filter(|node| node.log_file().exists()) {
+                let copy = dir.join(format!("node-{}.log", node.number));
+                std::fs::copy(node.log_file(), &copy).with_context(|| format!("cannot write {}", copy.display()))?;
+            }
+            Ok(())
+        })
+    }
+
     /// Restarts a node that exited on its own, as the service manager would, and returns its exit status. Fails if the service manager
     /// would not restart it.
     pub(crate) fn revive(&self, number: u16) -> Result<Option<ExitStatus>> {
@@ -95,6 +132,15 @@ impl OwnCluster {
         };
         let own = folders.iter().map(|folder| folder.join("ca.pem")).filter(|file| file.exists());
         own.chain(folders.iter().flat_map(trusted)).collect()
+    }
+
+    /// Makes all nodes available to clients. The nodes reach this machine at `outside`.
+    pub(crate) fn connect(&self, outside: IpAddr) -> Result<Arc<Target>> {
+        let count = u16::try_from(self.with(|cluster| cluster.nodes.len()))?;
+        let mut target = Target::new(&self.authorities())?;
+        target.outside = outside;
+        (1..=count).try_for_each(|number| self.open(number, &target))?;
+        Ok(Arc::new(target))
     }
 
     /// Makes a node available to clients, with the CAs that the cluster currently trusts.
