@@ -67,14 +67,12 @@ fn subject_in_words(subject: &str) -> String {
 
 /// `is_whole` is set if the subject is added or removed, so that its fields have only one side.
 fn sentence(change: &FieldChange, is_whole: bool) -> String {
-    let place = change.field.strip_prefix("steps[").and_then(|rest| rest.split_once(']'));
-    let place = place.and_then(|(index, setting)| Some((index.parse::<u32>().ok()?, setting.trim_start_matches('.'))));
-    let Some((kind, (index, setting))) = change.step.as_deref().zip(place) else {
+    let Some((kind, ("", number, setting))) = change.step.as_deref().zip(change.place_of_step()) else {
         let words = |value: &str| field_value_in_words(&change.field, value);
         let sentence = about(&name_in_words(&change.field), change, is_whole, &words);
         return if is_whole { sentence } else { sentence + lifted_limit(change) };
     };
-    let (number, step) = (u64::from(index) + 1, |text: &str| step_in_words(text, index == 0));
+    let step = |text: &str| step_in_words(text, number == 1);
     match (setting, change.old.as_deref(), change.new.as_deref()) {
         ("", Some(text), None) | ("", None, Some(text)) if is_whole => format!("Step {number}: {}.", step(text)),
         ("", None, Some(new)) => format!("Step {number} is added: {}.", step(new)),

@@ -60,7 +60,7 @@ impl FieldChange {
     }
 
     /// Splits `OWNER.steps[N].SETTING`. People count steps from 1.
-    fn place_of_step(&self) -> Option<(&str, usize, &str)> {
+    pub fn place_of_step(&self) -> Option<(&str, usize, &str)> {
         let (owner, rest) = self.field.split_once("steps[")?;
         let (index, setting) = rest.split_once(']')?;
         let number = index.parse::<usize>().ok()?.checked_add(1)?;

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use askama::Template;
-use flotilla_api::{RouteVersionView, StepView};
+use flotilla_api::RouteVersionView;
+use flotilla_model::aligned;
 
 use super::labels::first_few;
 use super::sentence::Sentence;
@@ -41,17 +42,14 @@ impl Difference {
     pub(super) fn new(old: &RouteVersionView, new: &RouteVersionView) -> Self {
         let removed = settings_only_in(old, new).map(|sentence| ("removed", sentence));
         let mut lines: Vec<_> = removed.chain(settings_only_in(new, old).map(|sentence| ("added", sentence))).collect();
-        // The alignment of the steps is that of `flotilla route diff`: one line for each step, which begins with its mark.
-        let only_steps = |steps: &[StepView]| RouteVersionView { steps: steps.to_vec(), ..RouteVersionView::default() };
-        let (mut old_steps, mut new_steps) = (old.steps.iter(), new.steps.iter());
-        for line in only_steps(&old.steps).difference(&only_steps(&new.steps)) {
-            let (change, step) = match line.chars().next() {
-                Some('-') => ("removed", old_steps.next()),
-                Some('+') => ("added", new_steps.next()),
-                _ => ("same", old_steps.next().and(new_steps.next())),
+        for pair in aligned(&old.steps, &new.steps) {
+            let (change, steps, position) = match pair {
+                (Some(position), None) => ("removed", &old.steps, position),
+                (None, Some(position)) => ("added", &new.steps, position),
+                (Some(_), Some(position)) => ("same", &new.steps, position),
+                (None, None) => continue,
             };
-            let is_first = |step: &StepView| [old, new].iter().any(|route| std::ptr::eq(route.steps.as_ptr(), step));
-            lines.extend(step.map(|step| (change, Sentence::of_view(step, is_first(step)))));
+            lines.push((change, Sentence::of_view(&steps[position], position == 0)));
         }
         Self { lines }
     }
