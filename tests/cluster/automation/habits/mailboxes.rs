@@ -93,6 +93,20 @@ async fn no_message_is_removed_unread_and_a_folder_is_proven_once() -> Result<()
 }
 
 #[tokio::test]
+async fn identical_messages_are_named_before_the_folder_is_known_as_a_mailbox() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    let mailbox = monitor(&scene, "a1", &[Habit::FrozenTime, Habit::VanishesAtClosing]).await?;
+    (0..2).for_each(|_| mailbox.queue("box/a1", "a1"));
+    scene.run("integration change a1 ignore_times=true").await?;
+    scene.run("schedule set alice a1 --every 1m --paused --step 'fetch site=a1 stable_for=0s'").await?;
+    for expected in ["fetched a1", "unchanged: 1 (a1)", "how many were sent"] {
+        let result = run(&scene, "a1").await?;
+        assert!(result.contains(expected), "{result}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_message_behind_identical_ones_is_not_removed_unread() -> Result<()> {
     let scene = Scene::automated(1, &[]).await?;
     let mailbox = monitor(&scene, "a1", &[Habit::FrozenTime, Habit::VanishesAtClosing]).await?;

@@ -218,6 +218,7 @@ impl Fetching<'_> {
         if has_contents {
             self.set_passed_tests(&path, PASSES_NEEDED.min(self.passed_tests(&path) + 1)).await?;
         }
+        tally.reread.push(path);
         Ok(latest)
     }
 

@@ -26,7 +26,7 @@ const FORMER: &str = "the account has fetched the same file from a former site o
                       so it stays at the site; if you need it again, upload it to the account";
 const TWO_MESSAGES: &str = "stored as two messages of a mailbox; only the second has the server's checksum";
 const REPEATED: &str =
-    "same contents as the last message of this mailbox, so not stored: ask the partner how many were sent";
+    "same contents as the last download, so not stored. If this is a mailbox, ask the partner how many were sent";
 const PAUSED: &str =
     "just written, and the site cannot show whether its writer had finished: set `marker` or `stable_for`";
 const CONVERTED: &str = "it was fetched with another `as_text` or `before`, so its contents do not show whether it is new: \
@@ -225,15 +225,15 @@ impl Fetching<'_> {
                 return None;
             }
             Novelty::Stored { row, .. } if tally.is_second_read => row.blob,
-            Novelty::Stored { row, by_contents: true } => {
-                tally.unchanged += 1;
-                if self.is_in_mailbox(path) {
-                    tally.remark(path, REPEATED);
+            Novelty::Stored { row, by_contents } => {
+                if *by_contents {
+                    tally.unchanged.push(path.clone());
+                } else {
+                    tally.remark(path, "its contents are already stored");
                 }
-                row.blob
-            }
-            Novelty::Stored { row, by_contents: false } => {
-                tally.remark(path, "its contents are already stored");
+                if matches!(download.after, After::Gone) || self.is_in_mailbox(path) {
+                    tally.doubt(path, REPEATED);
+                }
                 row.blob
             }
             Novelty::New { .. } if self.row(file).is_none_or(|row| row.blob != download.blob) => {

@@ -60,7 +60,9 @@ pub(super) struct Tally {
     /// The paths of all notes, failures and losses.
     pub left_out: BTreeSet<String>,
     /// Files without a usable time whose contents have not changed.
-    pub unchanged: usize,
+    pub unchanged: Vec<String>,
+    /// Files whose test downloads were all equal. A mailbox with identical messages gives the same answers.
+    pub reread: Vec<String>,
     /// Listed files that the server did not find. They become notes or failures at the end.
     pub not_found: Vec<String>,
     /// A deletion or move has failed in a way that too many simultaneous requests could explain.
@@ -164,8 +166,10 @@ impl Tally {
         if !self.doubts.0.is_empty() {
             remarks += &format!("; check: {}", self.doubts.in_words(DOUBTS_BYTES_MAX));
         }
-        if self.unchanged > 0 {
-            remarks += &format!("; files without a usable time whose contents are unchanged: {}", self.unchanged);
+        if !self.unchanged.is_empty() {
+            let count = self.unchanged.len();
+            let names = listed(self.unchanged.iter().map(|path| readable(path)));
+            remarks += &format!("; files without a usable time whose contents are unchanged: {count} ({names})");
         }
         if !self.remarks.0.is_empty() {
             remarks += &format!("; note: {}", self.remarks.in_words(REMARKS_BYTES_MAX));
@@ -175,6 +179,10 @@ impl Tally {
         }
         if !self.ignored.0.is_empty() {
             remarks += &format!("; ignored: {}", self.ignored.in_words(IGNORED_BYTES_MAX));
+        }
+        if !self.reread.is_empty() {
+            let names = listed(self.reread.iter().map(|path| readable(path)));
+            remarks += &format!("; several equal downloads count as one file: {names}");
         }
         remarks
     }
