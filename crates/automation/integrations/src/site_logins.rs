@@ -1,4 +1,4 @@
-//! Logins to sites. Nodes take turns until a login succeeds. After a rejected login, the site is held back and no node logs in.
+//! Logins to sites. Nodes take turns to log in. After a rejected login, the site is held back and no node logs in.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -6,12 +6,12 @@ use std::time::Duration;
 use flotilla_clock::now_ms;
 use flotilla_model::{Command, Integration, IntegrationName, NoteSite, OutageNews, Rejection, SiteNews, SiteState};
 use flotilla_replicated_log::ProposalError;
-use flotilla_sites::SiteError;
+use flotilla_sites::{Site, SiteError};
 
 use crate::availability::{OutageSettings, time_in_words};
 use crate::{ConnectError, LoginPurpose, Services};
 
-/// For this long after a success, nodes may log in without taking turns.
+/// For this long after a success, [`LoginTurns`] decides whether a login waits for a turn.
 const TRUSTED_MS: u64 = 10_000;
 /// An unchanged failure is recorded again after this time.
 const REPEAT_MS: u64 = 60_000;
@@ -21,6 +21,25 @@ const TURN_POLL: Duration = Duration::from_millis(20);
 /// The end of a turn is reported again after a failure, since steps are often interrupted because the node has lost its majority.
 const REPORT_ATTEMPTS: u32 = 10;
 const REPORT_PAUSE: Duration = Duration::from_secs(1);
+
+/// The logins that wait for a turn.
+#[derive(Clone, Copy)]
+pub(crate) enum LoginTurns {
+    /// A password can expire directly after a success. The wait is limited while others succeed, since turns have no order.
+    AlsoAfterSuccess,
+    /// The site has no password, or gets it in every step, so that turns would limit its throughput.
+    UntilSuccess,
+}
+
+impl LoginTurns {
+    pub(crate) fn of(site: &Site) -> Self {
+        if site.pools_password_logins() { Self::AlsoAfterSuccess } else { Self::UntilSuccess }
+    }
+
+    fn trusts_success(self, waited_ms: u64) -> bool {
+        matches!(self, Self::UntilSuccess) || waited_ms >= SiteState::TURN_MS
+    }
+}
 
 pub(crate) fn is_held_back(row: &SiteState) -> bool {
     row.held_until_ms().is_some_and(|until_ms| until_ms > now_ms())
@@ -56,6 +75,7 @@ impl Services {
         name: IntegrationName,
         site: &Integration,
         caller: LoginPurpose,
+        turns: LoginTurns,
         asked_ms: u64,
     ) -> Result<Login<'_>, ConnectError> {
         let (mut login, began_ms) = (Login::new(self, name, site.version), now_ms());
@@ -73,7 +93,9 @@ impl Services {
                     _ => trouble(&login.name, &row).unwrap_or_default(),
                 }));
             }
-            let is_trusted = row.failure.is_none() && row.answered_ms + TRUSTED_MS > now_ms();
+            let is_trusted = row.failure.is_none()
+                && row.answered_ms + TRUSTED_MS > now_ms()
+                && turns.trusts_success(now_ms().saturating_sub(began_ms));
             // If the site is down, each waiting login would otherwise time out, one after another.
             let is_down = row.rejected_logins == 0 && row.failure.is_some_and(|failure| failure.at_ms >= began_ms);
             if is_trusted || is_down || (site.secret.is_none() && row.rejected_logins == 0) {

@@ -7,7 +7,7 @@ use flotilla_model::{Integration, IntegrationName};
 use flotilla_settings::{Service, SiteHabits};
 use flotilla_sites::{Session, SiteError, Slot};
 
-use crate::site_logins::{Login, is_held_back, trouble};
+use crate::site_logins::{Login, LoginTurns, is_held_back, trouble};
 use crate::site_pools::{LONG_WAIT, SWEEP_EVERY};
 use crate::site_uses::uses_of_site;
 use crate::{ServiceError, Services, SiteAvailability};
@@ -91,7 +91,7 @@ impl Services {
             return Err(ConnectError::Busy(name.to_owned()));
         }
         slot.close_connection();
-        let login = self.begin_login(key, &row, caller, asked_ms).await?;
+        let login = self.begin_login(key, &row, caller, LoginTurns::of(&site), asked_ms).await?;
         let session = match site.connect_in(slot).await {
             Ok(session) if caller == LoginPurpose::Probe => match session.probe().await {
                 // Any answer about the folder shows that the server works.
@@ -142,7 +142,7 @@ impl Services {
     pub(crate) async fn test_site(&self, name: &str, url: &str) -> Result<String, ConnectError> {
         let (asked_ms, slot) = (now_ms(), self.slot(name, LoginPurpose::Operator).await?);
         let ((key, row), site) = (self.row(Integration::SITE, name)?, self.site(name)?);
-        let login = self.begin_login(key, &row, LoginPurpose::Operator, asked_ms).await?;
+        let login = self.begin_login(key, &row, LoginPurpose::Operator, LoginTurns::of(&site), asked_ms).await?;
         let uses = uses_of_site(&self.log.view().state, name);
         let tested = site.test_for_uses(slot, url, &uses).await;
         // One address that fails is no outage while another may work.

@@ -15,6 +15,7 @@ use crate::address::{SiteAddress, check_site};
 use crate::error::{NO_PROGRESS, Result, SiteError};
 use crate::ftps::FtpsQuirks;
 use crate::http::Http;
+use crate::kinds::SiteTransport;
 use crate::pool::{ConnectionPool, Slot};
 use crate::protocol::SiteLink;
 use crate::s3::UnfinishedUploads;
@@ -112,6 +113,15 @@ impl Site {
 
     pub fn timeout(&self) -> Duration {
         self.context.timeout
+    }
+
+    /// Whether the site gets a password once for each connection, and connections are kept for later steps.
+    pub fn pools_password_logins(&self) -> bool {
+        let config = &self.context.config;
+        let mut addresses = config.urls.iter().filter_map(|url| SiteAddress::parse(url).ok());
+        !config.secret.is_empty()
+            && config.settings.idle_timeout.as_ref().is_none_or(|time| !time.duration().is_zero())
+            && addresses.any(|address| matches!(address.kind.transport, SiteTransport::Tcp { .. }))
     }
 
     /// The connections that each of these nodes may use to move contents. A quarter of the limit is left to downloads.

@@ -21,8 +21,7 @@ fn services(log: Arc<MemoryLog>) -> Services {
     Services::new(NodeId(1), log, secrets, ReceiverTrust::new(CredentialsHandle::new(credentials)), None)
 }
 
-#[tokio::test]
-async fn an_interrupted_login_gives_its_turn_back() {
+fn log_with_site() -> (Arc<MemoryLog>, IntegrationName) {
     let (log, name) = (Arc::new(MemoryLog::new(View::default())), IntegrationName::parse("bank").unwrap());
     log.apply(Command::Members(CreateCluster {
         id: 1,
@@ -39,9 +38,34 @@ async fn an_interrupted_login_gives_its_turn_back() {
         expected_version: None,
         now_ms: now_ms(),
     }));
+    (log, name)
+}
+
+#[tokio::test]
+async fn a_password_that_expires_after_a_success_is_sent_once() {
+    let (log, name) = log_with_site();
+    let services = services(Arc::clone(&log));
+    let site = log.state().integrations.get(&name).cloned().unwrap();
+    let begin =
+        || services.begin_login(name.clone(), &site, LoginPurpose::Step, LoginTurns::AlsoAfterSuccess, now_ms());
+    begin().await.unwrap().end(None).await;
+
+    let login = begin().await.unwrap();
+    assert!(login.has_turn);
+    let rejection = SiteError::LoginRejected("expired".to_owned());
+    let (waiting, ()) = tokio::join!(begin(), login.end(Some(&rejection)));
+    assert!(matches!(waiting, Err(ConnectError::HeldBack(_))));
+}
+
+#[tokio::test]
+async fn an_interrupted_login_gives_its_turn_back() {
+    let (log, name) = log_with_site();
     let (services, site) = (services(Arc::clone(&log)), log.state().integrations.get(&name).cloned().unwrap());
 
-    let login = services.begin_login(name.clone(), &site, LoginPurpose::Step, now_ms()).await.unwrap();
+    let login = services
+        .begin_login(name.clone(), &site, LoginPurpose::Step, LoginTurns::UntilSuccess, now_ms())
+        .await
+        .unwrap();
     assert!(login.has_turn);
     drop(login);
     let is_free = |view: &View| view.state.integrations.site_states().get(&name) == Some(&SiteState::default());
