@@ -11,6 +11,7 @@
 //! | `csv`, `records` | the rows of these formats |
 //! | `csv_totals`, `csv_outliers`, `line_layout` | the rows that would make a sum wrong |
 //! | `remarks` | doubtful rows that do not fail the file |
+//! | `summed_rows` | the rows that went into each sum |
 //! | `error` | failures, and their positions |
 
 mod csv;
@@ -23,6 +24,7 @@ mod payments;
 mod records;
 mod remarks;
 mod rows;
+mod summed_rows;
 mod text;
 mod wanted;
 mod xml;
@@ -40,6 +42,7 @@ pub use decimal::{Decimal, NotANumber};
 pub use error::{InvalidValue, ReadError, ReadPosition, ReadProblem};
 pub use remarks::RowRemarks;
 use rows::{RowChecks, RowSource};
+pub use summed_rows::SummedRows;
 use wanted::{Function, Wanted};
 use xml_path::XmlPath;
 

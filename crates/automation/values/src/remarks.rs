@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::ReadPosition;
 use crate::csv_totals::RowRole;
+use crate::{ReadPosition, SummedRows};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum RowRemark {
@@ -20,6 +20,8 @@ pub(crate) enum RowRemark {
 pub struct RowRemarks {
     rows: BTreeMap<RowRemark, (ReadPosition, ReadPosition)>,
     pub(crate) is_lenient: bool,
+    /// The rows of each sum, if the caller sets this before the reading.
+    pub summed: Option<SummedRows>,
 }
 
 impl RowRemarks {

@@ -282,6 +282,9 @@ pub(crate) fn read(
             if is_kept {
                 source.add_match(rows, &row, wanted, tally);
                 wanted.check(tally)?;
+                if let Some(summed) = remarks.summed.as_mut().filter(|_| wanted.function == Function::Sum) {
+                    summed.add(&wanted.name, row.position);
+                }
             }
             is_settled &= source.wants_only_first() || wanted.is_settled(tally);
         }

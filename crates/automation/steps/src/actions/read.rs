@@ -7,7 +7,7 @@ use flotilla_routes::{
     KEPT_UNDELIVERED, Naming, ReadStep, ValueReader, WhenStep, values_in_names, values_in_words, values_with_results,
     would_lose_files,
 };
-use flotilla_values::{ReadError, Reading, RowRemarks};
+use flotilla_values::{ReadError, Reading, RowRemarks, SummedRows};
 
 use super::faults::Classified;
 use super::{Report, StepFailure, StepRun, settings_of};
@@ -48,18 +48,24 @@ impl StepRun<'_> {
     /// Also returns the remarks of each file that has any.
     async fn values_in_contents(&self, reading: Reading) -> Result<(Vec<NamedValues>, Vec<String>), StepFailure> {
         let is_strict = self.state().parameters.asks_when_in_doubt();
+        let is_test = self.steps.test_store.is_some();
         self.make(move |files, _| {
             let mut found = Vec::new();
             let mut remarks = Vec::new();
             for mut input in files {
                 let mut of_file = if is_strict { RowRemarks::default() } else { RowRemarks::lenient() };
+                of_file.summed = is_test.then(SummedRows::default);
                 let values = reading.read_with_remarks(&mut input, &mut of_file).map_err(|error| {
                     let fault = (!matches!(error, ReadError::Io(_))).then_some(FileFault::UnexpectedContents);
                     // The name comes last, because long reports are truncated.
                     Classified::new(format!("{error} (in {})", input.file.path.file_name()), fault)
                 });
                 found.push(values?);
-                remarks.extend(of_file.in_words().map(|words| format!("{words} (in {})", input.file.path.file_name())));
+                let summed = of_file.summed.as_ref().and_then(SummedRows::in_words);
+                let parts: Vec<_> = of_file.in_words().into_iter().chain(summed).collect();
+                if !parts.is_empty() {
+                    remarks.push(format!("{} (in {})", parts.join("; "), input.file.path.file_name()));
+                }
             }
             Ok((found, remarks))
         })

@@ -1,7 +1,7 @@
 //! A sum is complete, or the file fails.
 
 use flotilla_values::FileFormat::{self, Xml};
-use flotilla_values::RowRemarks;
+use flotilla_values::{RowRemarks, SummedRows};
 
 use crate::{CSV, LINES, check, ebcdic, outcome, reading};
 
@@ -129,6 +129,15 @@ fn a_doubtful_row_is_named() {
         assert_eq!(found["a"], value, "{file}");
         assert_eq!(remarks.in_words().as_deref(), remark, "{file}");
     }
+}
+
+#[test]
+fn the_rows_of_a_sum_are_named_on_request() {
+    let file = "a;b\nx;1\ny;2\nq;4\nz;9";
+    let mut remarks = RowRemarks::lenient();
+    remarks.summed = Some(SummedRows::default());
+    reading(CSV, "", "a=sum(b[a!=q])").read_with_remarks(&mut file.as_bytes(), &mut remarks).unwrap();
+    assert_eq!(remarks.summed.unwrap().in_words().unwrap(), "a adds up line 2 to line 3, line 5");
 }
 
 #[test]
