@@ -39,6 +39,10 @@ pub struct Listing {
     pub marks: BTreeMap<String, EntryMark>,
     /// The subfolders that were not entered, by path.
     pub skipped_folders: BTreeMap<String, EntryMark>,
+    /// The folders that are either empty or unreadable.
+    pub possibly_unreadable: Vec<String>,
+    /// Files with the same name, size and time in several folders, at a server that may list a link as a folder.
+    pub possibly_linked: BTreeSet<String>,
 }
 
 /// An entry that cannot be read.
@@ -77,6 +81,7 @@ impl Listing {
     /// Adds the entries of one folder, and returns its subfolders if they are wanted.
     fn add(&mut self, folder: &str, entries: FolderEntries, recursive: bool) -> Vec<String> {
         self.add_marks(folder, &entries);
+        self.possibly_unreadable.extend(entries.may_be_unreadable.then(|| folder.to_owned()));
         for (name, is_folder, why) in entries.unusable {
             if recursive || !is_folder {
                 self.leave_out(&join(folder, &name), is_folder, SiteError::Refused(why));
@@ -135,6 +140,16 @@ impl Listing {
 
     fn leave_out(&mut self, path: &str, is_folder: bool, cause: SiteError) {
         self.left_out.push(LeftOut { path: path.chars().take(SHOWN_CHARACTERS_MAX).collect(), is_folder, cause });
+    }
+
+    fn find_possible_links(&mut self) {
+        let mut first_paths = BTreeMap::new();
+        for file in self.files.iter().filter(|file| file.length > 0) {
+            let first = *first_paths.entry((split(&file.path).1, file.length, file.modified_ms)).or_insert(&file.path);
+            if *first != file.path {
+                self.possibly_linked.extend([first.clone(), file.path.clone()]);
+            }
+        }
     }
 
     fn sort(&mut self) {
@@ -207,6 +222,9 @@ impl Session {
                     },
                 }
             }
+        }
+        if recursive && self.is_ftp_tree() {
+            listing.find_possible_links();
         }
         listing.files.iter_mut().for_each(|file| self.drop_ignored_time(file));
         listing.sort();

@@ -33,6 +33,8 @@ pub(crate) struct FolderEntries {
     pub hard_links: std::collections::BTreeMap<String, crate::FileOwnership>,
     /// The names that the server describes as something other than a finished file or a plain folder.
     pub marks: Vec<(String, EntryMark)>,
+    /// The listing is empty, and the server might list an unreadable folder in the same way.
+    pub may_be_unreadable: bool,
 }
 
 impl FolderEntries {

@@ -39,7 +39,9 @@ impl FtpControl {
         }
         let mut lines = self.listed(folder).await?;
         self.add_times(folder, &mut lines).await?;
-        let mut entries = FolderEntries::default();
+        // Any line shows that the folder is readable, even the one for the folder itself.
+        let may_be_unreadable = lines.is_empty() && !self.dialect.has_mlst;
+        let mut entries = FolderEntries { may_be_unreadable, ..FolderEntries::default() };
         for line in lines {
             let is_folder = line.kind == LineKind::Folder;
             let why = match line.kind {
@@ -59,12 +61,8 @@ impl FtpControl {
         Ok(entries)
     }
 
-    /// Any line of a listing shows that the folder is readable, even the one for the folder itself.
     pub(super) async fn check_readable(&mut self, folder: &str) -> Result<Untested> {
-        if self.read_folder(folder).await?.count() > 0 || self.dialect.has_mlst || self.has_data_sets() {
-            return Ok(None);
-        }
-        Ok(self.listed(folder).await?.is_empty().then_some(READING_UNTESTED))
+        Ok(self.read_folder(folder).await?.may_be_unreadable.then_some(READING_UNTESTED))
     }
 
     /// A name without a type counts as a folder.

@@ -186,7 +186,11 @@ async fn an_empty_listing_without_mlsd_does_not_prove_that_the_folder_is_readabl
     let usage = flotilla_sites::SiteUse::Fetch("empty".into());
     fs::create_dir(server.root.join("empty"))?;
     assert!(session.check_use(&usage).await?.is_some_and(|text| text.contains("whether the folder is readable")));
+    assert_eq!(session.listing("empty", false).await?.possibly_unreadable, ["empty"]);
     fs::write(server.root.join("empty/a"), "1")?;
     assert_eq!(session.check_use(&usage).await?, None);
+
+    fs::hard_link(server.root.join("empty/a"), server.root.join("a"))?;
+    assert!(session.listing("", true).await?.possibly_linked.contains("empty/a"));
     Ok(())
 }

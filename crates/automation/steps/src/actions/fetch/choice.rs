@@ -10,6 +10,10 @@ use super::known::FetchedFiles;
 use super::tally::Tally;
 
 pub(super) const HELD_BACK: &str = "the site has `in_order`, and an earlier file was not fetched";
+const POSSIBLY_UNREADABLE: &str =
+    "listed as empty, as an unreadable folder can be without MLSD; if you expect files, ask the partner";
+const POSSIBLY_LINKED: &str =
+    "another folder lists the same name, size and time; if one is a link, add it to `exclude`";
 
 /// A file to download, or one that is already stored and still has to be deleted or moved at the site.
 #[derive(Clone)]
@@ -82,6 +86,9 @@ impl Choice<'_> {
     /// Returns the files oldest first, and adds the skipped ones to the tally.
     pub(super) fn among(&self, listing: &Listing, tally: &mut Tally) -> Vec<Chosen> {
         self.name_ignored(listing, tally);
+        for folder in listing.possibly_unreadable.iter().filter(|folder| self.is_wanted(folder, true)) {
+            tally.ignore(&format!("{folder}/"), POSSIBLY_UNREADABLE);
+        }
         let is_kept =
             |path: &str| self.reason_to_ignore(listing, path).is_none_or(|mark| mark == EntryMark::FolderMark);
         for entry in listing.left_out.iter().filter(|entry| is_kept(&entry.path)) {
@@ -115,6 +122,9 @@ impl Choice<'_> {
             } else if marker.is_some() && present.is_none() && !is_stored {
                 tally.note(&file.path, "its marker is not there yet");
             } else if disposes || !is_stored {
+                if !is_stored && listing.possibly_linked.contains(&file.path) {
+                    tally.doubt(&file.path, POSSIBLY_LINKED);
+                }
                 let is_repeated = listing.repeated.contains(&file.path);
                 let is_locked = listing.marks.get(&file.path) == Some(&EntryMark::Locked);
                 chosen.push(Chosen { file: file.clone(), marker: present, is_repeated, is_locked });
