@@ -231,6 +231,7 @@ impl SiteProtocol for WebDavClient {
                 folders: all.folders.iter().filter_map(|path| name_of(path)).collect(),
                 unusable: all.unusable,
                 links: Vec::new(),
+                may_be_unreadable: false,
                 hard_links: Default::default(),
                 marks: all.marks.iter().filter_map(|(path, mark)| Some((name_of(path)?, *mark))).collect(),
             })
