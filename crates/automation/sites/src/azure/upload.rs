@@ -12,7 +12,7 @@ use ring::digest::{SHA256, digest};
 
 use super::AzureClient;
 use crate::error::{IN_USE, Result, SiteError, found, printable};
-use crate::http::{header, if_match};
+use crate::http::{encode, header, if_match};
 use crate::names::tag;
 use crate::payload::PayloadReader;
 use crate::protocol::{ObjectSite, SiteProtocol, StagedParts};
@@ -46,6 +46,16 @@ fn check_name(path: &str) -> Result<()> {
 }
 
 impl AzureClient {
+    /// Aborts a pending copy, and deletes the empty blob that Azure keeps. Azure refuses the abort if the blob is no longer that copy.
+    async fn cancel_copy(&self, path: &str, copy_id: &str) -> Result<()> {
+        let request = self.request(Method::PUT, path, &format!("comp=copy&copyid={}", encode(copy_id)));
+        self.send(request.header("content-length", 0).header("x-ms-copy-action", "abort"), path).await?;
+        match self.stat(path).await? {
+            Some(blob) if blob.length == 0 => self.remove_version(path, &blob.version).await,
+            _ => Ok(()),
+        }
+    }
+
     /// The blocks of an unfinished upload, such as an earlier attempt on any node.
     pub(super) async fn uncommitted_blocks(&self, path: &str) -> Result<BTreeSet<String>> {
         let response =
@@ -167,6 +177,7 @@ impl ObjectSite for AzureClient {
                 .header("x-ms-copy-source", self.url(from, ""))
                 .header("x-ms-source-if-match", format!("\"{version}\""));
             let mut copy = self.exchange(&request, None, to, false).await?;
+            let copy_id = header(&copy, "x-ms-copy-id").to_owned();
             let finishing = async {
                 while header(&copy, "x-ms-copy-status") == "pending" {
                     tokio::time::sleep(COPY_POLL).await;
@@ -174,13 +185,16 @@ impl ObjectSite for AzureClient {
                 }
                 Ok::<_, SiteError>(printable(header(&copy, "x-ms-copy-status")))
             };
-            let unfinished = |_| {
-                SiteError::Failed(format!(
-                    "Azure is still copying to {to:?}, and the next attempt makes another copy: \
-                     delete one of them, and raise the site's `timeout`"
-                ))
+            let Ok(status) = within(self.site.timeout, finishing).await else {
+                let fate = match self.cancel_copy(to, &copy_id).await {
+                    Ok(()) => "was cancelled:",
+                    Err(_) => "the next attempt makes another: delete one of them, and",
+                };
+                return Err(SiteError::Failed(format!(
+                    "the copy to {to:?} took too long, and {fate} raise the site's `timeout`"
+                )));
             };
-            match within(self.site.timeout, finishing).await.map_err(unfinished)??.as_str() {
+            match status?.as_str() {
                 "success" => self.remove_version(from, &version).await,
                 status => Err(SiteError::Failed(format!(
                     "the copy to {to:?} has the status {status:?}, so the original stays"
