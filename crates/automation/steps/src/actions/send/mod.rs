@@ -157,7 +157,21 @@ impl StepRun<'_> {
                 *message += ". A discard leaves delivered files without their trigger";
             }
         }
+        if let Err(StepFailure::Failed { message, .. }) = &mut report
+            && self.has_unfinished_upload()
+        {
+            *message += ". If you discard this run, ask the partner to delete any temporary file that it has left";
+        }
         report
+    }
+
+    fn has_unfinished_upload(&self) -> bool {
+        let state = self.state();
+        let known = self.deliveries();
+        (0..self.files.len() as u32).any(|position| {
+            known.state_of(position) == DeliveryState::NotDelivered
+                && flotilla_model::gate::begun_upload(&state, self.work.event.id, self.index, position).is_some()
+        })
     }
 
     /// Whether the site may have a file of a lost period at this path. A trigger, whose position follows the files, counts as the last file.
