@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `checksum`, `publish`, `log_line`, `command`, `webhook` | the step of that name |
+//! | `checksum`, `log_line`, `command`, `webhook` | the step of that name |
 //! | `actions` | steps that select, change and move files |
 //! | `subject`, `later_accounts`, `dates`, `failure`, `restored`, `plain_text`, `echoes` | what a step works on, and how it ends |
 //! | `route_test` | the test of a route on a copy |
@@ -24,7 +24,6 @@ mod later_accounts;
 mod log_line;
 mod metrics;
 mod plain_text;
-mod publish;
 mod restored;
 mod route_test;
 mod scratch;
@@ -250,7 +249,8 @@ impl Steps {
             Step::Checksum { reads_file: false } => self.known_checksum(&work.event),
             Step::Checksum { reads_file: true } => Box::pin(self.checksum_of_file(&work.event, progress)).await,
             Step::Publish { account, folder, .. } => {
-                Box::pin(self.publish(work, index, progress, account, folder)).await
+                Box::pin(async { StepRun::new(self, work, index, progress).publish_upload(account, folder).await })
+                    .await
             }
             Step::Command { program, arguments, timeout_ms, idempotent, returns_files: false } => {
                 let timeout = Duration::from_millis(*timeout_ms);

@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `file_space` | `select`, `wait-for`, `copy`, `move`, `rename` |
-//! | `publish` | `publish` with a receiver for each file |
+//! | `publish` | `publish`, to a fixed receiver or to one for each file |
 //! | `receivers` | the checks before a file appears in a folder |
 //! | `afterwards` | `afterwards` and `delete` |
 //! | `results` | new contents: created on a blocking thread, held, released together |
@@ -68,7 +68,7 @@ use flotilla_model::{
     ActionKind, EventRecord, FilePath, RunChange, State, Step, StepProgress, Subject, WorkFile, WorkItem, runs,
 };
 use flotilla_routes::{
-    CopyStep, Lookups, MoveStep, Naming, NamingError, PlaceStep, Placeholders, RenameStep, StepChange, StepKind,
+    CopyStep, Lookups, MoveStep, Naming, NamingError, Placeholders, RenameStep, StepChange, StepKind,
 };
 
 pub(crate) use self::tested::{Tested, reads_contents};
@@ -138,20 +138,16 @@ impl<'a> StepRun<'a> {
 
     /// Runs a step that handles one file at a time.
     async fn run_basic(&self, step: &Step, seen: &StepWatch<'_>) -> Report {
-        match step {
-            _ if self.files.is_empty()
-                || !(self.state().runs.files().contains(&self.work.event.id) || self.publishes_onto_itself(step)) =>
-            {
-                self.steps.run_step(self.work, self.index, step, self.progress, seen).await
-            }
-            Step::Publish { account, folder, replaces } => {
-                let (account, folder) = (Some(account.to_string()), Some(folder.replace('{', "{{")));
-                let place = PlaceStep { account, folder, name: None, replaces: *replaces };
-                let paths = self.paths(&StepChange::Copy(CopyStep(place.clone()))).await?;
-                self.place(&place, paths, false).await
-            }
-            _ => self.for_each_file(step, seen).await,
+        if self.has_own_files() {
+            self.for_each_file(step, seen).await
+        } else {
+            self.steps.run_step(self.work, self.index, step, self.progress, seen).await
         }
+    }
+
+    /// Whether earlier steps have selected or created the run's files.
+    fn has_own_files(&self) -> bool {
+        !self.files.is_empty() && self.state().runs.files().contains(&self.work.event.id)
     }
 
     /// Returns the step's report if it must not run because a file is held for a scanner.
@@ -162,14 +158,6 @@ impl<'a> StepRun<'a> {
         // Later failure-handling steps, such as a mail, still have to run.
         let is_for_failures = self.state().runs.run_failure(self.work.event.id).is_some();
         Some(if is_for_failures { Ok(format!("skipped: {reason}")) } else { Err(StepFailure::permanent(reason)) })
-    }
-
-    /// Such a step runs as a copy, which the run remembers, so that a later step does not delete the published file.
-    fn publishes_onto_itself(&self, step: &Step) -> bool {
-        let (Step::Publish { account, folder, .. }, [one]) = (step, self.files.as_slice()) else { return false };
-        let state = self.state();
-        let is_same = |path: FilePath| runs::is_same_place(&state, (&one.account, &one.file.path), (account, &path));
-        one.file.path.inside(folder).is_ok_and(is_same)
     }
 
     /// Reserves the values of `{counter}`, if the step's names use it.
@@ -246,17 +234,15 @@ impl<'a> StepRun<'a> {
             StepChange::Answer(step) => Box::pin(self.write_answer(step)).await,
             StepChange::Hold(step) => self.hold(step).await,
             StepChange::Fail(step) => self.fail(step).await,
-            StepChange::Publish(step) if stored.is_automation() => self.publish(step).await,
+            StepChange::Publish(step) => self.publish(stored, step).await,
             StepChange::Scan(step) => self.scan(&step.scanner).await,
             StepChange::Notify(step) => self.notify_with_operators(step).await,
             StepChange::Command(step) if step.returns_files => {
                 self.command_with_files(&step.program, &step.arguments, step.timeout_ms).await
             }
-            StepChange::Checksum(_)
-            | StepChange::Publish(_)
-            | StepChange::Webhook(_)
-            | StepChange::Command(_)
-            | StepChange::Log(_) => self.run_basic(stored, seen).await,
+            StepChange::Checksum(_) | StepChange::Webhook(_) | StepChange::Command(_) | StepChange::Log(_) => {
+                self.run_basic(stored, seen).await
+            }
         }
     }
 

@@ -1,10 +1,14 @@
-//! A `publish` step that finds a receiver for each file. A file without one holds back no other file, and a retry skips those that are
-//! delivered.
+//! The `publish` step: makes files appear in other accounts, without copying any bytes.
+//!
+//! An upload for a fixed receiver has its own command, which needs no row for the run and also ends the step.
 
 use flotilla_actors::ports::ProposalError;
 use flotilla_clock::now_ms;
-use flotilla_model::{DELIVERIES_MAX, DeliveryState, PublishedFile, RunChange, State, WorkFile};
-use flotilla_routes::{PublishStep, started_route, unpublished_in_words};
+use flotilla_model::{
+    AccountName, Command, DELIVERIES_MAX, DeliveryState, FilePath, FileSubject, Outcome, PublishFile, PublishedFile,
+    RunChange, State, Step, WorkFile, runs,
+};
+use flotilla_routes::{CopyStep, PlaceStep, PublishStep, StepChange, started_route, unpublished_in_words};
 
 use super::file_space::{at, with_remark};
 use super::{Report, StepFailure, StepRun};
@@ -17,7 +21,55 @@ struct Unpublished {
 }
 
 impl StepRun<'_> {
-    pub(super) async fn publish(&self, step: &PublishStep) -> Report {
+    /// `step` holds the settings of `stored`, with the partner's values.
+    pub(super) async fn publish(&self, stored: &Step, step: &PublishStep) -> Report {
+        let Step::Publish { account, folder, replaces } = stored else { return self.publish_each(step).await };
+        if !self.has_own_files() && !self.publishes_onto_itself(stored) {
+            return Box::pin(self.publish_upload(account, folder)).await;
+        }
+        let place = PlaceStep {
+            account: Some(account.to_string()),
+            folder: Some(folder.replace('{', "{{")),
+            name: None,
+            replaces: *replaces,
+        };
+        let paths = self.paths(&StepChange::Copy(CopyStep(place.clone()))).await?;
+        self.place(&place, paths, false).await
+    }
+
+    /// Such a step runs as a copy, which the run remembers, so that a later step does not delete the published file.
+    fn publishes_onto_itself(&self, step: &Step) -> bool {
+        let (Step::Publish { account, folder, .. }, [one]) = (step, self.files.as_slice()) else { return false };
+        let state = self.state();
+        let is_same = |path: FilePath| runs::is_same_place(&state, (&one.account, &one.file.path), (account, &path));
+        one.file.path.inside(folder).is_ok_and(is_same)
+    }
+
+    /// Publishes the event's own file.
+    pub(crate) async fn publish_upload(&self, account: &AccountName, folder: &str) -> Report {
+        let work = self.work;
+        let file = self.steps.need_file(&work.event)?;
+        let target_path = file.path.inside(folder).map_err(StepFailure::permanent)?;
+        let target = WorkFile { account: account.clone(), file: FileSubject { path: target_path.clone(), ..*file } };
+        self.check_receiver(&target).await?;
+        let command = Command::Runs(PublishFile(PublishFile {
+            event: work.event.id,
+            attempt: work.lease.attempt,
+            node: work.lease.node,
+            session: work.lease.session,
+            target_account: account.clone(),
+            target_path: target_path.clone(),
+            now_ms: now_ms(),
+        }));
+        let path = match self.steps.propose(work, command).await.map_err(|failure| failure.in_account(Some(account)))? {
+            Outcome::PublishedAs { path } => path,
+            _ => target_path,
+        };
+        Ok(format!("published as {path} of {account}"))
+    }
+
+    /// Finds a receiver for each file. A file without one holds back no other file, and a retry skips those that are delivered.
+    async fn publish_each(&self, step: &PublishStep) -> Report {
         let state = self.state();
         let places = if self.files.len() == 1 {
             step.places(&state, &self.values())

@@ -35,7 +35,7 @@ pub(super) fn check_fetch_into_share(state: &State, account: &AccountName, path:
 
 impl StepRun<'_> {
     /// Fails unless one of the run's files may appear at `target`.
-    pub(crate) async fn check_receiver(&self, target: &WorkFile) -> Result<(), StepFailure> {
+    pub(super) async fn check_receiver(&self, target: &WorkFile) -> Result<(), StepFailure> {
         let mut scanners = self.required_scanners(target);
         scanners.retain(|name| !end_scanned(runs::finished_steps(&self.state(), &self.work.event, self.index), name));
         self.pass_scanners(target, scanners).await
