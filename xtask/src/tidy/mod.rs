@@ -11,6 +11,7 @@
 //! | `shortcuts` | strings as errors, and `cfg!(test)`, in product code |
 //! | `skipped_tests` | unit tests and examples that never run |
 //! | `source` | the tokens of a Rust file |
+//! | `tuples` | tuples that join bindings or parameters |
 
 mod claims;
 mod comments;
@@ -21,6 +22,7 @@ mod layers;
 mod shortcuts;
 mod skipped_tests;
 mod source;
+mod tuples;
 
 use std::ops::Range;
 use std::path::Path;
@@ -80,6 +82,8 @@ pub(crate) fn check() -> Result<()> {
         shortcuts::in_product(&files),
         skipped_tests::examples(&files),
         skipped_tests::never_run(&files, |path| std::fs::read_to_string(path))?,
+        tuples::joined_bindings(&files),
+        tuples::in_parameters(&files),
     ];
     let lines: Vec<_> =
         findings.iter().flatten().map(|Finding { path, line, text }| format!("{path}:{line}: {text}")).collect();
