@@ -194,6 +194,8 @@ async fn an_outdated_backup_is_restored_in_the_formats_of_the_previous_release()
     arguments.extend(options.iter().map(String::as_str));
     let output = flotilla(&arguments)?;
     ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    // The ports of the backup's members belong to another test.
+    std::fs::remove_file(Layout::node_dir(&restored, 1).join("original.json"))?;
     let cluster = start(&restored, 1, base_port).await?;
     check_data(&cluster).await?;
     finish(cluster).await

@@ -57,6 +57,17 @@ impl Backup {
 
     /// Returns a running single-node cluster next to the original one, and the report of `restore`.
     pub(crate) async fn restore(&self, flags: &[&str], environment: &[(String, String)]) -> Result<(Scene, Value)> {
+        let (mut scene, report) = self.restore_folder(flags, environment).await?;
+        // The original stands for a cluster that is cut off from this node.
+        if !flags.contains(&"--stopped") {
+            std::fs::remove_file(scene.cluster.nodes[0].dir.join("original.json"))?;
+        }
+        scene.cluster.start_node(0)?;
+        scene.cluster.wait_ready(0).await?;
+        Ok((scene, report))
+    }
+
+    async fn restore_folder(&self, flags: &[&str], environment: &[(String, String)]) -> Result<(Scene, Value)> {
         // The scene of a new cluster supplies the folder and the ports.
         let mut scene = Scene::start_with(1, environment).await?;
         scene.cluster.nodes[0].kill()?;
@@ -72,8 +83,6 @@ impl Backup {
         let made = flotilla(&arguments)?;
         ensure!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
         scene.cluster.trust_all()?;
-        scene.cluster.start_node(0)?;
-        scene.cluster.wait_ready(0).await?;
         Ok((scene, serde_json::from_slice(&made.stdout)?))
     }
 }
@@ -204,5 +213,23 @@ async fn a_stopped_copy_contacts_no_other_system_until_it_is_started() -> Result
     })
     .await?;
     assert_eq!((copy.status_of(0).await?.isolated_since, former_node.count()), (None, 0));
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_restored_node_starts_only_after_its_original_has_stopped() -> Result<()> {
+    let mut original = Scene::start_with(1, &[]).await?;
+    let (mut copy, _) = Backup::of(&original).await?.restore_folder(&[], &[]).await?;
+    let config = copy.cluster.nodes[0].config_file().display().to_string();
+    let refused = flotilla(&["run", "--config", &config])?;
+    ensure!(
+        !refused.status.success() && String::from_utf8_lossy(&refused.stderr).contains("still works at"),
+        "{refused:?}"
+    );
+
+    original.cluster.nodes[0].kill()?;
+    copy.cluster.start_node(0)?;
+    copy.cluster.wait_ready(0).await?;
+    ensure!(!copy.cluster.nodes[0].dir.join("original.json").exists());
     Ok(())
 }

@@ -8,7 +8,9 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_model::{Command, Member, MemberRole, NodeId, NodeStarted, SessionId, State, members};
+use flotilla_model::{
+    Command, Feature, Member, MemberRole, NodeId, NodeStarted, RenameMember, SessionId, State, members,
+};
 
 use super::status::MembershipStatus;
 use super::voters::{VoterFacts, desired_voters};
@@ -18,6 +20,8 @@ use crate::ports::{Now, Peer, ProposalError, RaftFailure, RaftStatus, View};
 /// The details that this node announces about its process.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Announcement {
+    /// The name in the node file.
+    pub name: String,
     /// The software version.
     pub version: String,
     /// The `host:port` at which other nodes reach the cluster listener.
@@ -170,10 +174,16 @@ impl MembershipCore {
             return;
         };
         self.status.announced = member.session == Some(*session);
-        if self.status.announced || self.announcing || now.monotonic_ms < self.announce_not_before_ms {
+        let is_renamed = member.name != announcement.name && view.state.formats().has(Feature::SafeRecovery);
+        if (self.status.announced && !is_renamed) || self.announcing || now.monotonic_ms < self.announce_not_before_ms {
             return;
         }
         self.announcing = true;
+        if self.status.announced {
+            let rename = RenameMember { node: *node, name: announcement.name.clone() };
+            effects.push(Effect::Announce(Box::new(Command::Members(rename))));
+            return;
+        }
         effects.push(Effect::Announce(Box::new(Command::Members(NodeStarted(NodeStarted {
             node: *node,
             session: *session,

@@ -13,6 +13,7 @@ use crate::testing::{ChangeCluster, Cluster, FakeLinks, FakeRaft, within};
 
 fn config(node: u64) -> MembershipConfig {
     let announcement = Announcement {
+        name: format!("n{node}"),
         version: "1".to_owned(),
         mesh_address: format!("n{node}:44431"),
         admin_url: format!("https://n{node}:8444"),
@@ -84,6 +85,20 @@ fn a_process_missing_from_the_log_is_announced() {
     core.on_announced(Err(ProposalError::NotDone { reason: "no quorum".to_owned() }), at(20));
     assert_eq!(core.decide(&cluster.view, &RaftStatus::default(), at(1_019)), [], "a pause");
     assert_eq!(core.decide(&cluster.view, &RaftStatus::default(), at(1_020)).len(), 1);
+}
+
+#[test]
+fn a_node_announces_its_new_name_once() {
+    let mut cluster = Cluster::in_zones("ab");
+    let mut renamed = config(1);
+    renamed.announcement.name = "other".to_owned();
+    let mut core = MembershipCore::new(renamed);
+    let effect = core.decide(&cluster.view, &RaftStatus::default(), at(0)).pop();
+    let Some(Effect::Announce(command)) = effect else { panic!("{effect:?}") };
+    cluster.apply(*command).unwrap();
+    core.on_announced(Ok(()), at(1));
+    assert_eq!(cluster.state().members.get(&NodeId(1)).unwrap().name, "other");
+    assert_eq!(core.decide(&cluster.view, &RaftStatus::default(), at(2)), []);
 }
 
 #[test]

@@ -22,9 +22,6 @@ use crate::descriptors;
 const UNKNOWN_RESTORES: &str = "a snapshot of a volume looks like the original, but lacks the record of a later restore: \
     if these folders are such snapshots, first delete raft/origin in each";
 
-const LATER_REPETITIONS: &str = "an upload that a partner repeats after this restore is a new file, and only a guard stops its delivery: \
-    if you have asked partners to repeat uploads, withdraw that request";
-
 pub(crate) async fn run(arguments: &LateFilesArguments, format: Format) -> Result<()> {
     descriptors::raise_limit();
     if arguments.restore {
@@ -56,7 +53,6 @@ async fn restore(arguments: &LateFilesArguments, format: Format) -> Result<()> {
     let client = connect(&arguments.connection)?;
     if format != Format::Json {
         remark(UNKNOWN_RESTORES);
-        remark(LATER_REPETITIONS);
         if !arguments.yes && is_interactive() {
             confirm("Restore the late files?")?;
         }

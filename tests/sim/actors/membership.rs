@@ -21,6 +21,7 @@ enum Answer {
 pub(super) async fn run(process: Arc<Process>) {
     let node = process.node;
     let announcement = Announcement {
+        name: address(node).name,
         version: "0.1.0".to_owned(),
         mesh_address: address(node).address,
         admin_url: format!("https://node-{node}:8444"),

@@ -115,6 +115,7 @@ pub(super) fn start_actors(
 
 fn announcement(ground: &Ground) -> Announcement {
     Announcement {
+        name: ground.config.node.name.clone(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
         mesh_address: ground.config.cluster.advertise.to_string(),
         admin_url: ground.config.admin.url.clone(),

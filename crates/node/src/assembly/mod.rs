@@ -93,6 +93,7 @@ impl Node {
     ) -> Result<Self> {
         let (started, started_ms) = (Instant::now(), now_ms());
         let ground = Ground::read(config, node_file)?;
+        crate::setup::restore::OriginalCluster::check_stopped(&ground.dir, &ground.pki).await?;
         let id = ground.identity.node;
         let dialler = addresses::dialler(&ground.dir);
         let is_outdated = ground.check_peers(&dialler).await?;

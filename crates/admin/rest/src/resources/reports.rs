@@ -189,7 +189,8 @@ fn gaps(state: &State, month: Month, now_ms: u64) -> Vec<ReportNote> {
     for (left_ms, restored_ms) in transfers::restore_gaps_ms(state) {
         if left_ms < until_ms && restored_ms > since_ms {
             let (left, restored) = (time(left_ms), time(restored_ms));
-            let text = format!("The cluster was restored from a backup: nothing is counted from {left} to {restored}.");
+            let text =
+                format!("The cluster was restored to an earlier state: nothing is counted from {left} to {restored}.");
             note("restored", text);
         }
     }

@@ -224,6 +224,7 @@ pub fn effects_of(state: &State, command: &Command) -> Vec<StaffEffect> {
             | MemberCommand::SetMemberZone { .. }
             | MemberCommand::ChangeReserve { .. }
             | MemberCommand::RecordFailover { .. }
+            | MemberCommand::RenameMember { .. }
             | MemberCommand::MemberFilled { .. },
         )
         | C::Migration(

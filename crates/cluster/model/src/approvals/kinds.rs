@@ -390,7 +390,7 @@ fn kinds_of_subject(state: &State, command: &Command, author: Option<&str>) -> V
         | C::SetClockBack { .. }
         | C::SetClockDoubt { .. }
         | C::Members(CreateCluster { .. } | NodeStarted(_) | NodeLost { .. } | MemberFilled { .. })
-        | C::Members(crate::RecordFailover { .. })
+        | C::Members(crate::RecordFailover { .. } | crate::RenameMember { .. })
         | C::Files(
             MoveFile { .. }
             | StoreFile(_)

@@ -36,6 +36,7 @@ numbered! {
         ChangeReserve = 113,
         MemberFilled = 115,
         RecordFailover = 164,
+        RenameMember = 166,
     }
     Trust(TrustCommand) {
         TrustAuthority = 27,

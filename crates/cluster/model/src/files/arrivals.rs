@@ -79,6 +79,7 @@ pub(super) fn arrive_moved(state: &mut State, arrival: &Arrival<'_>, routing: Ro
     uploads::end_attempts(state, account, path);
     let is_new = matches!(routing, Routing::NewTransfer { .. });
     let event = routes::start_route(state, arrival, routing);
+    crate::recovery::note_repeated_upload(state, arrival);
     if matches!(arrival.way, WayIn::Rename | WayIn::Copy) {
         let place = WorkFile { account: arrival.account.clone(), file: file.subject(arrival.path.clone()) };
         crate::outcomes::note_place(state, &place);

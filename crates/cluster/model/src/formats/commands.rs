@@ -48,6 +48,7 @@ impl Command {
             {
                 Some(Feature::FirstDay)
             }
+            Self::Members(crate::RenameMember { .. }) => Some(Feature::SafeRecovery),
             Self::SetClockDoubt { .. } => Some(Feature::SafeRecovery),
             Self::Contents(
                 crate::RemoveUnavailable { .. }

@@ -216,6 +216,7 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
         may_be_refetched,
         may_repeat_old_fetch,
         is_uncertain_download,
+        late_twin,
         is_quarantined_late,
         repeated_parts,
         // The other site may have delivered the file in the same event.
@@ -241,6 +242,7 @@ fn merged(mut own: Standing, late: Standing, replaces_run: bool) -> Standing {
     own.continues = own.continues.or(continues);
     own.received_ms = own.received_ms.or(received_ms);
     own.is_unasked |= is_unasked;
+    own.late_twin = own.late_twin.or(late_twin);
     own.is_quarantined_late |= is_quarantined_late;
     own.may_be_refetched |= may_be_refetched;
     own.may_repeat_old_fetch |= may_repeat_old_fetch;

@@ -41,6 +41,16 @@ pub(crate) fn note_refetched_file(state: &mut State, file: TransferId, blob: Blo
     });
 }
 
+/// Marks an upload that has the bytes of a restored late file.
+pub(crate) fn note_late_twin(state: &mut State, file: &crate::FileRecord, late: TransferId) {
+    if !super::standing::is_shared(file.transfer) {
+        state.gate.change_standing(file.transfer, |row| {
+            row.late_twin = Some(late);
+            row.add_contents([file.blob]);
+        });
+    }
+}
+
 /// Marks an earlier file whose new name has started a route. Its sender may have given it such a name in the lost period too.
 pub(crate) fn note_run_by_name(state: &mut State, file: TransferId, blob: BlobId) {
     let is_in_doubt = recovery::lost_period(state).is_some_and(|period| period.may_hide_run_of(state, file));

@@ -85,7 +85,9 @@ pub use fallbacks::is_finished_fallback;
 pub use flights::left_out;
 pub(crate) use flights::{doubt_flights, end_calls, forget_places, note_arrivals, note_send_state};
 pub(crate) use late::{LateFacts, LateStanding};
-pub(crate) use lost_periods::{may_doubt_run, note_abandoned_run, note_refetched_file, note_run_by_name};
+pub(crate) use lost_periods::{
+    may_doubt_run, note_abandoned_run, note_late_twin, note_refetched_file, note_run_by_name,
+};
 pub(crate) use old_fetches::{may_repeat_old_fetch, note_old_fetch, note_uncertain_download};
 pub(crate) use places::note_places;
 pub(crate) use refusals::has_failed_to_send;

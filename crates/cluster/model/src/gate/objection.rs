@@ -86,6 +86,10 @@ pub(super) enum Objection {
     RefusedArchive {
         archive: TransferId,
     },
+    /// The upload has the bytes of this restored late file.
+    LateTwin {
+        file: TransferId,
+    },
 }
 
 impl Objection {
@@ -103,6 +107,7 @@ impl Objection {
                 | Self::UncertainDownload
                 | Self::OldFetch
                 | Self::Refused
+                | Self::LateTwin { .. }
                 | Self::LateFollowUp { .. }
                 | Self::LostPeriod { .. }
                 | Self::LostMemory { .. }
@@ -114,6 +119,7 @@ impl Objection {
         matches!(
             self,
             Self::UnknownCopy { .. }
+                | Self::LateTwin { .. }
                 | Self::Continues { .. }
                 | Self::UncertainDownload
                 | Self::OldFetch
@@ -133,7 +139,9 @@ impl Objection {
             }
             Self::UnknownCopy { file } if *file == held => Some(Hold::UNKNOWN_FILE),
             Self::UnknownCopy { file } | Self::LaterVersion { file } => Some(*file),
-            Self::OldFetch | Self::UncertainDownload | Self::Unjudged => Some(Hold::UNKNOWN_FILE),
+            Self::OldFetch | Self::LateTwin { .. } | Self::UncertainDownload | Self::Unjudged => {
+                Some(Hold::UNKNOWN_FILE)
+            }
             Self::Continues { file } | Self::Fallback { file, .. } | Self::BeforeFallback { file, .. } => Some(*file),
             Self::Refused => Some(held),
             Self::LostPeriod { .. } | Self::LostMemory { .. } | Self::LateFollowUp { .. } => Some(Hold::UNKNOWN_FILE),
@@ -201,6 +209,10 @@ impl Objection {
             ),
             Self::Unjudged => format!(
                 "{path} has failed before its guard: if this step pays it, an earlier or later copy is paid too"
+            ),
+            Self::LateTwin { file } => format!(
+                "{path} has the contents of transfer {file}, which was restored from the old site: \
+                 reject it if it is a repetition and that transfer was or will be delivered"
             ),
             Self::LateQuarantine => format!("{path} comes from a file that the old site has quarantined"),
             Self::UnknownVersion => format!("{path} has waited so long that it might replace a later version"),

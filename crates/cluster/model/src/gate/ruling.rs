@@ -200,6 +200,11 @@ impl Judge<'_> {
         if standing.may_repeat_old_fetch && !standing.is_processed {
             self.object(position, file, Objection::OldFetch);
         }
+        // A guard that remembers files has compared the two itself.
+        let is_compared = standing.is_guarded && standing.kept_until_ms > standing.since_ms;
+        if let Some(twin) = standing.late_twin.filter(|_| !is_compared && !standing.is_processed) {
+            self.object(position, file, Objection::LateTwin { file: twin });
+        }
         if standing.is_withdrawn {
             self.object(position, file, Objection::Withdrawn);
         }

@@ -97,6 +97,9 @@ pub(super) struct Standing {
     /// The fetched file may be another form of an earlier download, or incomplete.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) is_uncertain_download: bool,
+    /// The restored late file that this upload may repeat.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) late_twin: Option<TransferId>,
     /// Kept for as long as the consents.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) repeated_parts: Option<Box<super::archives::RepeatedParts>>,
@@ -122,6 +125,9 @@ impl Hash for Standing {
         }
         if self.may_repeat_old_fetch {
             "old fetch".hash(hasher);
+        }
+        if let Some(twin) = self.late_twin {
+            ("late twin", twin).hash(hasher);
         }
         if self.is_quarantined_late {
             "late quarantine".hash(hasher);
@@ -188,6 +194,7 @@ impl Standing {
             || self.may_repeat_old_fetch
             || self.is_uncertain_download
             || self.may_be_refetched
+            || self.late_twin.is_some()
     }
 
     pub(super) fn add_contents(&mut self, blobs: impl IntoIterator<Item = BlobId>) {

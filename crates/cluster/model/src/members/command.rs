@@ -80,6 +80,11 @@ pub enum MemberCommand {
     RecordFailover {
         failover: FailoverRecord,
     },
+    /// A node reports that its node file has another name.
+    RenameMember {
+        node: NodeId,
+        name: String,
+    },
 }
 
 impl MemberCommand {
@@ -98,6 +103,7 @@ impl MemberCommand {
             Self::NodeStarted(command) => node_started(state, command),
             Self::NodeLost { node, session, now_ms, .. } => node_lost(state, *node, *session, *now_ms),
             Self::RecordFailover { failover } => Ok(state.members.record_failover(*failover)),
+            Self::RenameMember { node, name } => state.members.rename(*node, name),
             Self::MemberFilled { node } => state.members.member_filled(*node),
             Self::SetTransactionManager { node, is_stopped, now_ms } => {
                 set_transaction_manager(state, *node, *is_stopped, *now_ms)

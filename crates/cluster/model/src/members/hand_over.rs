@@ -121,7 +121,9 @@ impl HandOver {
             // The nodes keep running, and may restart.
             C::Tick { .. }
             | C::SetClockDoubt { .. }
-            | C::Members(NodeStarted(_) | NodeLost { .. } | crate::RecordFailover { .. })
+            | C::Members(
+                NodeStarted(_) | NodeLost { .. } | crate::RecordFailover { .. } | crate::RenameMember { .. },
+            )
             | C::Trust(ReportCertificates { .. } | SecretAdopted { .. })
             | C::Contents(ReplicaAdded { .. } | ReplicaLost { .. } | ContentsWritten { .. })
             | C::Encryption(ChangeErasure { change: ErasureChange::Report { .. }, .. }) => true,

@@ -38,6 +38,12 @@ impl Members {
         Ok(())
     }
 
+    pub(super) fn rename(&mut self, node: NodeId, name: &str) -> Result<Outcome, Rejection> {
+        self.check_member(node)?;
+        self.rows.update(&node, |member| name.clone_into(&mut member.name));
+        Ok(Outcome::Done)
+    }
+
     /// Checks that this is the node's current session.
     pub(crate) fn check_session(&self, node: NodeId, session: SessionId) -> Result<(), Rejection> {
         let member = self.rows.get(&node).ok_or(NoSuchMember { node })?;

@@ -146,7 +146,7 @@ fn runs(state: &mut State, gap: &Gap, _: &mut RecoveryReport) {
 
 fn late_files(state: &mut State, gap: &Gap, _: &mut RecoveryReport) {
     if gap.way == super::Way::ForcedPromotion {
-        state.recovery.late.restored = Table::default();
+        super::repeated_uploads::forget_restored_changes(state);
     }
 }
 

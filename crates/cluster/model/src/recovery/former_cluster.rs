@@ -44,6 +44,9 @@ impl fmt::Display for FormerCluster {
 impl FormerCluster {
     /// The reason given when a step waits for an operator after a restore.
     pub const DOUBT: &str =
+        "the cluster continues from an earlier state: the step may have been carried out by the original cluster";
+    /// The same reason, as releases up to 0.10 have stored it.
+    pub(super) const DOUBT_OF_0_10: &str =
         "the cluster was restored from a backup: the step may have been carried out after the backup was taken";
 }
 

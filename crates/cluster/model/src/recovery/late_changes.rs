@@ -92,8 +92,13 @@ pub(super) fn restore_late_files(
     state.advance_clock(now_ms);
     parting.take_record(state);
     let last_transfer = TransferId(end_of_skipped_ids(parting.promotion.last_transfer.0));
-    let origin =
-        LateOrigin { former: parting.former, last_transfer, continued_ms: parting.promotion.promoted_ms, node };
+    let origin = LateOrigin {
+        former: parting.former,
+        last_shared: parting.promotion.last_transfer,
+        last_transfer,
+        continued_ms: parting.promotion.promoted_ms,
+        node,
+    };
     let mut refused = Vec::new();
     for (position, change) in (0..).zip(changes) {
         // Whether an effect is possible depends on those before it.
@@ -114,6 +119,7 @@ fn make_late_change(state: &mut State, origin: &LateOrigin, change: &LateChange)
     if digest_of_targets(state, &change.effects) != change.targets {
         return Err(Rejection::ConditionFailed);
     }
+    super::repeated_uploads::remember_uploads(state, change, origin.last_shared);
     let contents = change.contents();
     for (blob, length, sha256) in &contents {
         if state.contents.clear_digest(*blob) != Some((*length, *sha256)) {
@@ -200,6 +206,7 @@ fn take_late_effect(state: &mut State, origin: &LateOrigin, effect: &LateEffect)
             let grant: crate::grants::Grant = decode(grant).map_err(|_| Rejection::Unreadable)?;
             crate::grants::adopt_suspended(state, &grant)?;
         }
+        LateEffect::Metadata(late) => late.restore(state)?,
         LateEffect::DoubtFiles(files) => super::late_runs::doubt_files(state, files),
         LateEffect::AccountForLostPeriod => account_for_lost_period(state, &origin.former),
         LateEffect::SuspendSchedules(account) => super::late_runs::hold_selections(state, account),
@@ -297,6 +304,8 @@ fn settle_late_transfer(state: &mut State, id: TransferId) -> Result<(), Rejecti
 /// The site whose changes are restored.
 pub(super) struct LateOrigin {
     pub(super) former: FormerCluster,
+    /// The newest transfer that both sites had.
+    last_shared: TransferId,
     /// The old site cannot have assigned a higher id.
     last_transfer: TransferId,
     /// The time from which the new site has worked.

@@ -11,6 +11,7 @@
 //! | `former_cluster`, `restore_point`, `notes` | the clusters that this one descends from |
 //! | `late_files` | comparing an old site with its promoted reserve |
 //! | `late_changes`, `late_runs` | restoring the changes that the reserve lacks |
+//! | `repeated_uploads` | late uploads that their partners repeat after that restore |
 //! | `snapshot` | the tables in a snapshot, and their digests |
 
 mod answers;
@@ -32,6 +33,7 @@ mod postponed;
 mod promoted;
 mod promotion;
 mod rejection;
+mod repeated_uploads;
 mod report;
 mod restore_point;
 mod restored;
@@ -72,6 +74,7 @@ pub use promotion::{
     reason_for_holding,
 };
 pub use rejection::RecoveryRejection;
+pub(crate) use repeated_uploads::note_repeated_upload;
 pub use report::{Consequence, Effect, RecoveryReport, Way, latest_report};
 pub use restore_point::{RestorePoint, lost_periods, restore_points};
 pub use restored::NewHome;

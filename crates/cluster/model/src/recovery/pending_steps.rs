@@ -93,7 +93,8 @@ fn hold_next_steps(state: &mut State, node: NodeId, left_ms: u64) {
 /// Ends the attempts of the former cluster's workers.
 pub(super) fn release_leases(state: &mut State, way: Way) {
     let reason = match way {
-        Way::Restore | Way::IsolatedCopy | Way::Recover => "the step had begun when the backup was taken",
+        Way::Restore => "the step had begun when the backup was taken",
+        Way::IsolatedCopy | Way::Recover => "the step had begun in the original cluster",
         Way::CopiedDisks => "the step had begun when the disks were copied",
         Way::PlannedSwitch | Way::ForcedPromotion | Way::LateFiles => {
             "the step had begun when the reserve last heard from the old site"

@@ -140,6 +140,7 @@ pub(crate) fn samples() -> BTreeMap<String, Command> {
     samples.extend(crate::as2_outbox::samples());
     samples.extend(crate::rebalancing::samples());
     samples.extend(crate::failovers::samples());
+    samples.push(Command::Members(RenameMember { node: NodeId(2), name: "x".to_owned() }));
     samples.extend(crate::sites::samples());
     samples.extend(crate::site_outages::samples());
     samples.extend(crate::site_slots::samples());

@@ -7,6 +7,7 @@
 //! | `follow_up` | counters, Edges, objects and zones that the operator has to check |
 //! | `counter_note` | keeps a second restore from using the same numbers |
 //! | `new_state` | the state of the new cluster |
+//! | `original` | whether the original cluster still works |
 //! | `safeguards` | the choices and the report that promotions share |
 //! | `sealed` | whether the archive's secrets decrypt the sealed values in its state |
 //! | `verify` | proves that an archive can be restored, without creating a folder |
@@ -16,6 +17,7 @@ mod counter_note;
 mod folder;
 mod follow_up;
 mod new_state;
+mod original;
 mod safeguards;
 mod sealed;
 mod verify;
@@ -51,6 +53,7 @@ pub(crate) use folder::check_finished;
 pub(super) use folder::{Unfinished, bytes_below};
 pub use follow_up::{ContinuedCounter, FollowUp};
 pub(super) use follow_up::{guard_warning, skip_counters};
+pub(crate) use original::OriginalCluster;
 pub use safeguards::SafeguardOptions;
 pub(super) use safeguards::{add_unrecorded_losses, report_of};
 pub(super) use sealed::unopened;
@@ -190,6 +193,9 @@ fn fill(
     let log_index = restorable.end.log_index;
     let state = restorable.state.state;
     absent.retain(|blob| state.contents.get(blob).is_some());
+    if !options.is_stopped {
+        OriginalCluster::of(&state).leave_note(dir)?;
+    }
     let inheritance = Inheritance { way: Way::Restore, state, log_index, secrets, audit_row: None, absent };
     let mut made = settle(options, dir, store, inheritance)?;
     add_unrecorded_losses(&mut made.recovery, archive.files_without_contents.count as usize);

@@ -122,6 +122,7 @@ pub(crate) enum LateEffect {
     Watch(String),
     /// Makes each later run that selects one of these files wait for an operator.
     DoubtFiles(BTreeSet<crate::TransferId>),
+    Metadata(super::metadata::LateMetadata),
 }
 
 /// A row of the transfer log, with the AS2 messages that belong to it.
@@ -191,6 +192,7 @@ impl LateChanges {
                     | E::Link { .. }
                     | E::AccountForLostPeriod
                     | E::AbandonRun { .. }
+                    | E::Metadata(_)
             )
         };
         self.0.iter().any(|change| {
@@ -198,6 +200,7 @@ impl LateChanges {
                 || change.effects.iter().any(is_new)
                 || change.remarks.contains(&LateRemark::DeliveryUnlogged)
                 || change.remarks.contains(&LateRemark::EndUnknown)
+                || change.remarks.contains(&LateRemark::DownloadedAtBothSites)
                 || change.remarks.contains(&LateRemark::QuarantinedAtOldSite)
         })
     }
@@ -218,7 +221,10 @@ impl LateChanges {
             LateKey::Archived(_) => "an archived file".to_owned(),
             LateKey::Link(_) => "a link".to_owned(),
             LateKey::LostPeriod => "the deliveries of the lost period".to_owned(),
-            LateKey::Contents(_) | LateKey::Origin(_) | LateKey::DoubtedFile(_) => "a record".to_owned(),
+            LateKey::Contents(_) | LateKey::Origin(_) | LateKey::DoubtedFile(_) | LateKey::Repeatable(..) => {
+                "a record".to_owned()
+            }
+            LateKey::Metadata(_) => "a download or properties".to_owned(),
         };
         self.0.iter().map(in_words).collect::<Vec<_>>().join(", ")
     }
@@ -230,6 +236,7 @@ impl LateChanges {
             LateEffect::Remove { account, path, .. } => Some(("remove", account, path)),
             LateEffect::MakeFolder { account, path } => Some(("make the folder", account, path)),
             LateEffect::RemoveFolder { account, path } => Some(("remove the folder", account, path)),
+            LateEffect::Metadata(late) => Some(("update", &late.account, &late.path)),
             LateEffect::Archive(row) => Some(("archive", &row.account, &row.path)),
             LateEffect::Link { account, files, .. } => {
                 files.first().map(|file| ("keep a link to", account, &file.path))
@@ -270,6 +277,7 @@ impl LateChange {
                 E::Remove { account, path, .. } => named("remove", account, path),
                 E::MakeFolder { account, path } => named("make the folder", account, path),
                 E::RemoveFolder { account, path } => named("remove the folder", account, path),
+                E::Metadata(late) => named("restore the download, time or properties of", &late.account, &late.path),
                 E::Archive(row) => hashed("archive", &row.account, &row.path, row.sha256),
                 E::Quarantine(row) => {
                     hashed("quarantine", &row.original.account, &row.original.file.path, row.original.file.sha256)

@@ -14,6 +14,7 @@
 //! | `transfers`, `log_rows`, `scanning` | the change for each transfer, its row in the log, and its scanner's verdict |
 //! | `names`, `runs`, `ends` | its parts: files and folders, open events, and ended ones |
 //! | `memory`, `holders`, `unscanned` | its further parts: guards and the gate, the archive and links, missed scans |
+//! | `metadata` | downloads, times and properties of the files that both sites have |
 //! | `outcomes` | answers and closing mails that are still owed |
 //! | `marks` | whether a merged row marks its file as undelivered |
 //! | `lone_deliveries` | deliveries that are restored without their run |
@@ -31,6 +32,7 @@ mod log_rows;
 mod lone_deliveries;
 mod marks;
 mod memory;
+mod metadata;
 mod names;
 mod new_site;
 mod old_site;

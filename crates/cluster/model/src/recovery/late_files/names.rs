@@ -207,6 +207,12 @@ impl<'a> Names<'a> {
             replaces: outdated.filter(|(_, is_overwritten)| *is_overwritten).map(|(blob, _)| *blob),
             expiry: self.expiries.get(&(file.blob, file.arrived_ms)).copied(),
         };
+        // The receiver may have downloaded the file here, under its former name.
+        for former in self.by_transfer.get(&file.transfer).into_iter().flat_map(|names| &names.outdated) {
+            if former.owner == *owner && former.file.blob == file.blob && former.file.arrived_ms == file.arrived_ms {
+                placed.file.fetched_ms = placed.file.fetched_ms.max(former.file.fetched_ms);
+            }
+        }
         if outdated.is_none() && sites.new.entry(owner, path.as_str()).is_some() {
             if !keeps_both {
                 let other = if has_folder(sites.new, owner, path.as_str()) { "a folder" } else { "another file" };

@@ -205,15 +205,20 @@ impl<'a> Sites<'a> {
             .is_some_and(|row| row.steps.iter().any(is_delivery) || row.names().iter().any(is_sent))
     }
 
+    fn is_reason_for_holding(&self, text: &str, event: EventId) -> bool {
+        let reason = reason_for_holding(self.new, event);
+        text == reason || (reason == FormerCluster::DOUBT && text == FormerCluster::DOUBT_OF_0_10)
+    }
+
     /// Whether the event waits for an operator only because of the promotion.
     pub(super) fn is_held_by_promotion(&self, event: &EventRecord) -> bool {
         matches!(&event.state, EventState::OutcomeUnknown { since_ms, reason, .. }
-            if *since_ms <= self.promoted_ms() || reason == reason_for_holding(self.new, event.id))
+            if *since_ms <= self.promoted_ms() || self.is_reason_for_holding(reason, event.id))
     }
 
     /// Whether the report only says that the promotion has held the step.
     pub(super) fn is_holding(&self, report: &StepReport, event: EventId) -> bool {
-        matches!(&report.result, StepResult::Failed { message } if message == reason_for_holding(self.new, event))
+        matches!(&report.result, StepResult::Failed { message } if self.is_reason_for_holding(message, event))
     }
 
     /// Whether the new site has tried one of the event's deliveries from this step onwards.

@@ -9,6 +9,8 @@ use crate::outcome::Rejection;
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Omission {
+    #[error("its late download, time or properties need 'flotilla upgrade finish': then repeat the command")]
+    MetadataNeedsUpgrade,
     #[error("the new site has no account {0}: create it, and repeat the command")]
     AccountMissing(AccountName),
     #[error("the old site has removed the account {0}")]

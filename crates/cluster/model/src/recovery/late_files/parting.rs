@@ -12,7 +12,6 @@ use crate::recovery::former_cluster::{FormerCluster, former_clusters};
 use crate::recovery::promotion::{Promotion, promotions};
 use crate::recovery::restore_point::restore_points;
 use crate::state::State;
-use crate::table::Table;
 
 /// The recovery that has left an old cluster behind.
 pub struct Parting {
@@ -94,7 +93,7 @@ impl Parting {
     pub(crate) fn take_record(&self, state: &mut State) {
         if !self.has_taken_record(state) {
             let record = LateRecord { source: 0, placed: 0, removed: 0, remarks: Vec::new() };
-            state.recovery.late.restored = Table::default();
+            crate::recovery::repeated_uploads::forget_restored_changes(state);
             state.recovery.late.restored.insert(LateKey::Origin(self.former.id), record);
         }
     }

@@ -100,6 +100,8 @@ impl LatePlan {
         items.extend(runs);
         items.extend(planner.transfers().into_iter().filter_map(|id| planner.transfer(id)));
         items.extend(planner.folders());
+        items.extend(planner.file_metadata());
+        items.extend(planner.folder_metadata());
         let starts = planner.starts(&items);
         items.extend(ends.into_iter().chain(starts));
         let holders = planner.holders(&items);

@@ -56,6 +56,10 @@ impl Planner<'_> {
     }
 
     fn is_settled(&self, item: &LateItem) -> bool {
+        // The gate does not judge downloads.
+        if matches!(item.key, LateKey::Metadata(_)) {
+            return true;
+        }
         // Contents that are only named belong to no file of the new site.
         let LateVerdict::Done(record) = &item.verdict else { return matches!(item.key, LateKey::Contents(_)) };
         let is_unlogged = matches!(item.key, LateKey::Transfer(id) if !self.sites.old.state.transfers.contains(&id));

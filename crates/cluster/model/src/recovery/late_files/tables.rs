@@ -35,6 +35,11 @@ pub enum LateKey {
     LostPeriod,
     /// No change: a run that selects this file waits for an operator.
     DoubtedFile(TransferId),
+    /// The download, time and properties of a file or folder, by the digest of the old site's record.
+    Metadata(u64),
+    /// No change: the partner may still repeat this upload. The digest is that of its account and checksum, and the record's `source` is
+    /// the time of the restore. Later recoveries keep the row.
+    Repeatable(u64, TransferId),
 }
 
 /// Something that the operator has to know about a change. Persisted: variants are only added, at the end.
@@ -66,6 +71,8 @@ pub enum LateRemark {
     EndUnknown,
     /// The old site has quarantined a file that the new site has worked on.
     QuarantinedAtOldSite,
+    /// The receiver has downloaded the file from both sites.
+    DownloadedAtBothSites,
 }
 
 /// A change that has been made. The row outlives the transfer and its files, so that a second restore does not bring them back.

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `formats` | the stored forms of a restore |
 //! | `names` | the names of late files, and files that cannot get one |
+//! | `metadata` | late downloads, times and properties |
 //! | `deliveries` | the point at which each run continues |
 //! | `both_sites` | files and steps that both sites have handled |
 //! | `guarded` | guards, holds and the gate |
@@ -17,6 +18,7 @@ mod deliveries;
 mod formats;
 mod guarded;
 mod holders;
+mod metadata;
 mod names;
 mod recoveries;
 

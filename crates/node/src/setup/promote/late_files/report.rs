@@ -120,6 +120,9 @@ fn in_words(remark: LateRemark) -> (Option<RestoreResult>, String) {
         LateRemark::DeliveredAtBothSites => {
             check("the new site has delivered it too, so the receiver may have it twice")
         }
+        LateRemark::DownloadedAtBothSites => {
+            check("it was downloaded from both sites, so ask the partner whether it was processed twice")
+        }
         LateRemark::CopyNotHeld => {
             check("the old site may have delivered it, so keep schedules from sending the new site's copy")
         }
@@ -157,6 +160,7 @@ fn summary(key: LateKey, record: &LateRecord, is_quarantined: bool) -> &'static 
     match (key, record.placed > 0, record.removed > 0) {
         (LateKey::Run(_) | LateKey::Start(_), ..) => "the run is where the old site left it",
         (LateKey::Folder(_) | LateKey::Guards(_) | LateKey::Standing(_), ..) => "as the old site left it",
+        (LateKey::Metadata(_), ..) => "its downloads, time and properties are merged",
         (LateKey::Archived(_), ..) => "in the archive",
         (LateKey::Link(_), ..) => "kept for its link",
         _ if is_quarantined => "in the quarantine",

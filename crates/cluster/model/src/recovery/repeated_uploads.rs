@@ -1,0 +1,72 @@
+//! Recognises a late upload that its partner repeats after the restore. The plan of the restore finds the earlier repetitions.
+//!
+//! Each restored upload stands for one repetition, so a partner who always sends the same bytes is not held again and again.
+
+use super::late_files::{LateChange, LateEffect, LateKey, LateRecord, LateRemark};
+use crate::files::{self, Arrival, WayIn};
+use crate::formats::Feature;
+use crate::ids::TransferId;
+use crate::names::FilePath;
+use crate::state::State;
+use crate::table::{Table, row_digest};
+
+/// Long enough for a partner who was away, and shorter than the interval of a monthly standing order.
+const REMEMBERED_MS: u64 = 21 * 86_400_000;
+
+fn is_temporary(state: &State, path: &FilePath) -> bool {
+    files::temporary_names(state).contain(path.file_name())
+}
+
+fn is_current(state: &State, record: &LateRecord) -> bool {
+    state.header.clock_ms < record.source.saturating_add(REMEMBERED_MS)
+}
+
+/// Call this before the change's effects. `last_shared` is the newest transfer that both sites had.
+pub(super) fn remember_uploads(state: &mut State, change: &LateChange, last_shared: TransferId) {
+    let is_repeated = change.remarks.iter().any(|remark| matches!(remark, LateRemark::SentAgain(_)));
+    if is_repeated || !state.formats().has(Feature::SafeRecovery) {
+        return;
+    }
+    for effect in &change.effects {
+        let LateEffect::Log(transfer) = effect else { continue };
+        let row = &transfer.row;
+        let is_late = row.id > last_shared || state.transfer(row.id).is_some_and(|own| is_temporary(state, &own.path));
+        if is_late && row.length > 0 && row.brought_contents() && !is_temporary(state, &row.path) {
+            let key = LateKey::Repeatable(row_digest(&row.account, &row.sha256), row.id);
+            let record = LateRecord { source: state.header.clock_ms, placed: 0, removed: 0, remarks: Vec::new() };
+            state.recovery.late.restored.insert(key, record);
+        }
+    }
+}
+
+/// Makes the gate hold an upload that has the account and the bytes of a restored one.
+pub(crate) fn note_repeated_upload(state: &mut State, arrival: &Arrival<'_>) {
+    use WayIn::{Append, As2, FinalName, Link, Put, Resumable, Resume, Upload};
+    let is_upload = matches!(arrival.way, Upload | Resumable | Append | Resume | As2 | Link | Put | FinalName);
+    let restored = &state.recovery.late.restored;
+    let file = &arrival.file;
+    if restored.is_empty() || !is_upload || restored.contains(&LateKey::Transfer(file.transfer)) {
+        return;
+    }
+
+    let digest = row_digest(arrival.account, &file.sha256);
+    let earlier = LateKey::Repeatable(digest, TransferId(0))..LateKey::Repeatable(digest, file.transfer);
+    let found = restored.range(earlier).find(|(_, record)| is_current(state, record)).map(|(key, _)| *key);
+    if let Some(LateKey::Repeatable(_, late)) = found {
+        crate::gate::note_late_twin(state, file, late);
+        // An upload that still has its temporary name may be abandoned, and begin again.
+        if !is_temporary(state, arrival.path) {
+            state.recovery.late.restored.remove(&LateKey::Repeatable(digest, late));
+        }
+    }
+}
+
+/// Empties the record of a restore, except for the uploads that partners may still repeat.
+pub(super) fn forget_restored_changes(state: &mut State) {
+    let former: Table<LateKey, LateRecord> = std::mem::take(&mut state.recovery.late.restored);
+    for (key, record) in former.iter() {
+        if matches!(key, LateKey::Repeatable(..)) && is_current(state, record) {
+            state.recovery.late.restored.insert(*key, record.clone());
+        }
+    }
+}

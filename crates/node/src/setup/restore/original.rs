@@ -1,0 +1,77 @@
+//! Asks the members of the original cluster whether it still works, because a second cluster would deliver its files again.
+//!
+//! A restored node asks at its first start, so that a restore can be prepared or tested beside the original. This is no fence: a cluster
+//! that is cut off from this host does not answer.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use flotilla_mesh::PlainAnswer;
+use flotilla_model::{NodeId, State};
+use flotilla_pki::{SecretSet, Store};
+use futures::future::join_all;
+use serde::{Deserialize, Serialize};
+
+use crate::addresses;
+use crate::data_dir::{DataDir, DataDirError};
+use crate::succession::{Proofs, ask};
+
+/// Generous, because a primary that is only slow must not count as lost.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+const FORMAT_VERSION: u32 = 1;
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct OriginalCluster {
+    cluster_id: String,
+    members: Vec<(NodeId, String)>,
+}
+
+fn note_file(dir: &DataDir) -> PathBuf {
+    dir.root().join("original.json")
+}
+
+impl OriginalCluster {
+    pub(in crate::setup) fn of(state: &State) -> Self {
+        let members = state.members.values().map(|member| (member.id, member.mesh_address.clone())).collect();
+        Self { cluster_id: format!("{:032x}", state.cluster().id), members }
+    }
+
+    /// The address of a member that has a primary, or that knows of a promoted reserve. `dir` may have saved addresses.
+    pub(in crate::setup) async fn working_address(&self, dir: &DataDir, secrets: &SecretSet) -> Option<String> {
+        let dialler = addresses::dialler(dir);
+        let proofs = Proofs::new(secrets, &self.cluster_id);
+        let inquiries: Vec<_> =
+            self.members.iter().map(|(node, address)| (address.clone(), proofs.inquiry_for(*node))).collect();
+        let asking: Vec<_> =
+            inquiries.iter().map(|(address, inquiry)| ask(&dialler, address, inquiry, ANSWER_TIMEOUT)).collect();
+        let answers = join_all(asking).await;
+        for ((address, _), answer) in inquiries.iter().zip(answers) {
+            let is_working = match answer {
+                Ok(PlainAnswer::Member { has_primary, .. }) => has_primary,
+                Ok(PlainAnswer::Replaced { sealed }) => proofs.open_notice(&sealed).is_some(),
+                _ => false,
+            };
+            if is_working {
+                return Some(address.clone());
+            }
+        }
+        None
+    }
+
+    pub(super) fn leave_note(&self, dir: &DataDir) -> Result<(), DataDirError> {
+        dir.write_versioned(&note_file(dir), FORMAT_VERSION, self)
+    }
+
+    /// Refuses the first start of a restored node while the original works.
+    pub(crate) async fn check_stopped(dir: &DataDir, pki: &Store) -> anyhow::Result<()> {
+        let Some(original) = dir.read_versioned::<Self>(&note_file(dir), FORMAT_VERSION)? else { return Ok(()) };
+        let secrets = pki.load_secrets()?;
+        if let Some(address) = original.working_address(dir, &secrets).await {
+            anyhow::bail!(
+                "the original cluster, or its promoted reserve, still works at {address}, and this restored node would deliver \
+                 files twice: stop all its nodes, or restore with --stopped for an isolated copy"
+            );
+        }
+        Ok(dir.remove(&note_file(dir))?)
+    }
+}
