@@ -4,7 +4,7 @@ use super::difference::replay;
 use super::doubts::doubts_about_approval;
 use super::failed_operations::{give_back, resume};
 use super::gate::{approved_credential, audit_request, is_requester, set_approval_policy};
-use super::held_change::{Deviations, approvable_change};
+use super::held_change::{Deviations, approvable_change_with};
 use super::keyholders::{
     CERTIFICATE, Keyholders, common_holder, creation_of, keyholders, name_of, note_sharing, traced,
 };
@@ -163,11 +163,12 @@ pub fn approvals_needed(state: &State, row: &ApprovalRequest) -> usize {
 
 fn approve(state: &mut State, by: Author<'_>, request: u64, now_ms: u64) -> Result<Outcome, Rejection> {
     let mut row = state.approvals.open_request(request, state.header.clock_ms)?.clone();
-    let (change, Deviations { remarks, is_reduced }) = approvable_change(state, request, &row)?;
     let (needed, requester) = (approvals_needed(state, &row), keyholders_of_request(state, &row));
+    row.approved_by.push(by.0.who.clone());
+    let credential = approved_credential(&row.credential, request, &row);
+    let (change, Deviations { remarks, is_reduced }) = approvable_change_with(state, request, &row, &credential)?;
     let mut next = state.clone();
     next.advance_clock(now_ms);
-    row.approved_by.push(by.0.who.clone());
     if legacy::compares_keyholders(state) {
         let holders = keyholders(state, by).names;
         row.notes.safeguards.change(|safeguards| safeguards.approvers.insert(by.0.who.clone(), holders));
@@ -185,7 +186,6 @@ fn approve(state: &mut State, by: Author<'_>, request: u64, now_ms: u64) -> Resu
     audit_request(&mut next, by, "approval.approve", request, [None, Some(after)]);
     if is_complete && !row.needs_repeat {
         next.approvals.end_request(request, ApprovalStatus::Applied, note, next.header.clock_ms);
-        let credential = approved_credential(&row.credential, request, &row);
         for ending in credentials_at_reset(state, &row, &change.command).0 {
             audit::carried_out(&mut next, (&row.origin, &credential), &ending, now_ms)?;
         }

@@ -3,6 +3,7 @@
 //! The values that are described are also hashed to detect a stale request, so the approver sees what will be applied.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use ring::digest::{SHA256, digest};
 use serde::Serialize;
@@ -85,10 +86,29 @@ impl Comparison {
     }
 }
 
+/// The comparison of consecutive commands of a large batch.
+pub(crate) struct ComparedCommands {
+    count: usize,
+    target: Sha256,
+    intent: Sha256,
+    /// Each description with its hash.
+    changes: Vec<(Sha256, ChangeDescription)>,
+}
+
+impl ComparedCommands {
+    pub(crate) fn of(state: &State, next: &State, commands: &[Command]) -> Self {
+        let target = hash_of(&guarded_values(state, commands));
+        let changes = differences(state, next, commands).into_iter().map(|one| (hash_of(&one.change), one.change));
+        Self { count: commands.len(), target, intent: intent_of(target, next, commands), changes: changes.collect() }
+    }
+}
+
 /// Divides the descriptions of a request among its audit rows. `before` and `after` of these rows have only the values that change.
-fn request_rows(differences: Vec<Difference>) -> Vec<([Option<String>; 2], Vec<ChangeDescription>)> {
+fn request_rows(
+    descriptions: impl Iterator<Item = ChangeDescription>,
+) -> Vec<([Option<String>; 2], Vec<ChangeDescription>)> {
     let (mut rows, mut row, mut bytes) = (Vec::new(), Vec::new(), 0);
-    for Difference { change, .. } in differences {
+    for change in descriptions {
         if bytes >= REQUEST_ROW_BYTES {
             rows.push(std::mem::take(&mut row));
             bytes = 0;
@@ -202,11 +222,38 @@ pub(super) fn compare(state: &State, next: &State, by: Author<'_>, change: &Held
         return old_comparison(state, next, by, change);
     }
     let commands = change.commands();
-    let titles: Vec<_> = commands.iter().map(title_of).collect();
     let target = target_now(state, by, &commands);
+    let intent = intent_of(target, next, &commands);
+    let descriptions = differences(state, next, &commands).into_iter().map(|difference| difference.change);
+    Comparison { target, intent, rows: request_rows(descriptions) }
+}
+
+/// Like [`compare`], for a batch whose draft has compared its first commands.
+pub(super) fn compare_rest(
+    state: &State,
+    next: &State,
+    by: Author<'_>,
+    change: &HeldChange,
+    mut parts: Vec<Arc<ComparedCommands>>,
+) -> Comparison {
+    let drafted: usize = parts.iter().map(|part| part.count).sum();
+    let rest: Vec<Command> = change.commands().into_iter().skip(drafted).collect();
+    parts.push(Arc::new(ComparedCommands::of(state, next, &rest)));
+
+    let targets: Vec<Sha256> = parts.iter().map(|part| part.target).collect();
+    let intents: Vec<Sha256> = parts.iter().map(|part| part.intent).collect();
+    let target = target_of(state, by, &targets);
+    let mut seen = BTreeSet::new();
+    let distinct = parts.iter().flat_map(|part| &part.changes).filter(|(hash, _)| seen.insert(*hash));
+    let rows = request_rows(distinct.map(|(_, description)| description.clone()));
+    Comparison { target, intent: hash_of(&(target, intents)), rows }
+}
+
+/// The hash that reveals a repeated request.
+fn intent_of(target: Sha256, next: &State, commands: &[Command]) -> Sha256 {
+    let titles: Vec<_> = commands.iter().map(title_of).collect();
     let details: Vec<_> = commands.iter().map(|command| Value::Object(details_of(command)).to_string()).collect();
-    let intent = hash_of(&(target, titles, guarded_values(next, &commands), details));
-    Comparison { target, intent, rows: request_rows(differences(state, next, &commands)) }
+    hash_of(&(target, titles, guarded_values(next, commands), details))
 }
 
 /// Like [`compare`], in the formats of release 0.9.

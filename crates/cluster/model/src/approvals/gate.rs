@@ -2,7 +2,7 @@
 
 use std::cell::LazyCell;
 
-use super::difference::{Comparison, HeldChange, audit_held_change, compare, old_comparison};
+use super::difference::{Comparison, HeldChange, audit_held_change, compare, compare_rest, old_comparison};
 use super::edge_keys::{is_without_edge_keys, without_edge_keys};
 use super::file_decisions::with_files;
 use super::held_change::{guarded_target, safeguards_for};
@@ -18,7 +18,7 @@ use crate::change::ChangeDescriber;
 use crate::command::{Command, EncodedCommand};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
-use crate::{ConfigurationChanged, legacy, members};
+use crate::{ConfigurationChanged, configuration, legacy, members};
 
 impl From<ApprovalRefusal> for Rejection {
     fn from(refusal: ApprovalRefusal) -> Self {
@@ -111,9 +111,14 @@ pub(crate) fn gated(state: &mut State, by: Author<'_>, command: &Command, now_ms
         return Ok(outcome);
     }
     let mut after = state.clone();
+    let drafted = configuration::drafted_comparison(&mut after, by, &change.command);
     // A command that would be rejected is not worth an approver's time.
     audit::carried_out(&mut after, by, &change.command, now_ms)?;
-    let comparison = compare(state, &after, by, &change);
+    let comparison = if drafted.is_empty() {
+        compare(state, &after, by, &change)
+    } else {
+        compare_rest(state, &after, by, &change, drafted)
+    };
     let Some((request, row)) = open_request_for(state, by, &comparison, || old_comparison(state, &after, by, &change))
     else {
         return hold(state, by, kind, &change, comparison, now_ms);
@@ -187,7 +192,9 @@ fn hold(
 ) -> Result<Outcome, Rejection> {
     let commands: Vec<_> = change.parts.iter().chain([&change.command]).map(EncodedCommand::new).collect();
     let (target, safeguards) = if legacy::compares_keyholders(state) {
-        (guarded_target(state, by, change.commands()), safeguards_for(state, by, &change.commands()))
+        let requested = change.commands();
+        let safeguards = safeguards_for(state, by, &requested);
+        (guarded_target(state, by, requested), safeguards)
     } else {
         (comparison.target, Safeguards::default())
     };

@@ -157,6 +157,16 @@ pub(super) fn approvable_change(
     request: u64,
     row: &ApprovalRequest,
 ) -> Result<(HeldChange, Deviations), Rejection> {
+    approvable_change_with(state, request, row, &row.credential)
+}
+
+/// Like [`approvable_change`]. The trial of a batch with a lock-out uses the draft that was made for `drafted_credential`.
+pub(super) fn approvable_change_with(
+    state: &State,
+    request: u64,
+    row: &ApprovalRequest,
+    drafted_credential: &str,
+) -> Result<(HeldChange, Deviations), Rejection> {
     let (change, by) = (state.approvals.stored_change(request, row)?, (&row.origin, row.credential.as_str()));
     let (requested, safeguards) = (change.commands(), row.safeguards().filter(|one| one.requester.is_some()));
     let is_stale = match safeguards {
@@ -182,7 +192,8 @@ pub(super) fn approvable_change(
     if !safeguards.is_lock_out {
         return Ok((with_commands(&change, commands, &remarks), Deviations { remarks, is_reduced: false }));
     }
-    Ok(with_secure_lock_outs(state, by, &change, commands, remarks))
+    let credential = if state.formats().has(crate::Feature::DraftedBatches) { drafted_credential } else { by.1 };
+    Ok(with_secure_lock_outs(state, (by.0, credential), &change, commands, remarks))
 }
 
 /// Whether the command replaces a password that an administrator has set after the request, perhaps because the requested one leaked.

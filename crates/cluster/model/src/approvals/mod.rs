@@ -55,7 +55,7 @@ use crate::table::Table;
 
 pub use decisions::approvals_needed;
 pub(crate) use decisions::{change_approvals, forget_approvals_of};
-pub(crate) use difference::hash_of;
+pub(crate) use difference::{ComparedCommands, hash_of};
 pub use difference::{approvable_count, difference_of, state_after_request};
 pub use doubts::{are_approvers_one_person, depends_on_replaced_passwords, doubts_about_login, doubts_about_policy};
 pub use drafts::{ApprovalDraft, draft_of_approval};

@@ -26,7 +26,9 @@ pub use access::AccessDeclaration;
 pub use batches::batch_of;
 pub(crate) use batches::{commit_batch, configuration_digest};
 pub use command::ConfigurationCommand;
-pub(crate) use draft::{FollowUpEffect, SMALL_BATCH_MAX, adopt_import, forget_abandoned_draft, forget_draft_of};
+pub(crate) use draft::{
+    FollowUpEffect, SMALL_BATCH_MAX, adopt_import, drafted_comparison, forget_abandoned_draft, forget_draft_of,
+};
 pub use draft::{draft_position, next_draft_step, order_for_draft, upload_wait_of_request, upload_waits};
 use manual::ManualChanges;
 pub use manual::{ConfigurationItem, FileItem, ManualReview, OverwrittenChange, Stated, settlement, undone_by_request};

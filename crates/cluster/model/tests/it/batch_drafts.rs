@@ -126,6 +126,33 @@ fn a_rejection_after_the_draft_changes_nothing() {
 }
 
 #[test]
+fn a_pruning_file_is_settled_in_steps_and_notices_a_change_by_hand() {
+    let mut state = upgraded();
+    let mut commands = large_batch();
+    commands.push(RemoveAccount { name: name("a") }.into());
+    let mut after = state.clone();
+    for command in &commands {
+        after.apply(command).unwrap();
+    }
+    let settlement = configuration::settlement(&state, &after, &commands, Default::default());
+    commands.extend(settlement);
+
+    let mut changed = state.clone();
+    changed.apply(&attributed("password", &put_key("a", "one", "label"))).unwrap();
+    let commit = stage(&mut changed, &commands, 1);
+    draft(&mut changed, &commit);
+    assert!(matches!(changed.apply(&commit), Err(Rejection::Configuration(BatchRefused { .. }))));
+
+    let commit = stage(&mut state, &commands, 1);
+    draft(&mut state, &commit);
+    assert!(configuration::draft_position(&state) > 510 + 340 + 510, "the commands, the items and the audit rows");
+    let mut restarted = reloaded(&state);
+    state.apply(&commit).unwrap();
+    restarted.apply(&commit).unwrap();
+    assert_eq!(state.digest(), restarted.digest());
+}
+
+#[test]
 fn a_file_that_arrives_during_the_draft_does_not_reach_the_successor() {
     let mut state = upgraded();
     state.apply(&number("a", "number=1")).unwrap();
@@ -141,7 +168,7 @@ fn a_file_that_arrives_during_the_draft_does_not_reach_the_successor() {
     assert!(receiver(CREATED_MS + 1001).is_ok());
 }
 
-fn share_of_a() -> Command {
+pub(crate) fn share_of_a() -> Command {
     group("dealers", vec![StoredSetting::SharedFolders(vec![crate::shared_folders::shared("box", "a", "prices")])])
 }
 

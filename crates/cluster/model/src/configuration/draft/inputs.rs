@@ -1,11 +1,13 @@
 //! The part of the state that a draft sees, and the commands that need nothing else. Transfers and logins leave this part unchanged.
 
+use std::collections::BTreeSet;
+
 use crate::parameter_names::{AUDIT_RETENTION, AUDIT_WHEN_FULL, CLUSTER_MODE, FORMATS, ISOLATED, MAX_AUDIT_RECORDS};
 use crate::routes::SharedRouteChange;
 use crate::{
-    ChangeSharedRoutes, ChangeSshAccess, Command, ConfigurationItem, FileItem, Integration, LaneName, PutAccount,
-    PutExpectation, PutIntegration, PutKindRoute, PutPartnerGroup, RemoveExpectation, RemoveIntegration,
-    RemovePartnerGroup, SetParameters, State,
+    ChangeSharedRoutes, ChangeSshAccess, Command, ConfigurationItem, ExpectationOwner, FileItem, Integration, Invite,
+    LaneName, PutAccount, PutExpectation, PutIntegration, PutKindRoute, PutPartnerGroup, RemoveAccount,
+    RemoveExpectation, RemoveIntegration, RemoveLogin, RemovePartnerGroup, SetParameters, State,
 };
 
 /// The parameters whose change reads or writes other subjects.
@@ -84,6 +86,29 @@ pub(super) fn lane_of(command: &Command) -> Option<&LaneName> {
         Command::Routes(ChangeSharedRoutes { change: SharedRouteChange::Put { route, .. }, .. }) => route.lane.as_ref(),
         _ => None,
     }
+}
+
+/// The items, apart from routes, that the undrafted rest of a batch changes. `None` unless the rest only prunes and invites.
+pub(super) fn items_of_rest(state: &State, rest: &[Command]) -> Option<BTreeSet<ConfigurationItem>> {
+    let mut items = BTreeSet::new();
+    for command in rest {
+        items.extend(command.configuration_items());
+        let owner = match command {
+            Command::Partners(RemoveAccount { name }) => {
+                items.extend(state.logins_of(name).map(|login| ConfigurationItem::Account(login.row.name.clone())));
+                ExpectationOwner::Account(name.clone())
+            }
+            Command::Partners(RemovePartnerGroup { name, .. }) => ExpectationOwner::Group(name.clone()),
+            Command::Partners(RemoveLogin { .. }) | Command::Grants(Invite { .. }) => continue,
+            Command::Integrations(RemoveIntegration { .. }) | Command::Parameters(_) if can_apply(state, command) => {
+                continue;
+            }
+            _ => return None,
+        };
+        let expectations = state.expectations.expectations_of(owner);
+        items.extend(expectations.map(|(key, _)| ConfigurationItem::Expectation(key.clone())));
+    }
+    Some(items)
 }
 
 /// The pauses of lanes and schedules are not among the inputs.

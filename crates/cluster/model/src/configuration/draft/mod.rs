@@ -5,19 +5,23 @@
 
 mod follow_ups;
 mod inputs;
+mod request;
 mod waits;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::batches::{BatchContents, read_batch};
 use super::manual::settle_item;
+use crate::approvals::ComparedCommands;
 use crate::audit::{Author, DraftedRows, Origin};
 use crate::{
-    ChangeDescriber, Command, CommitBatch, DraftBatch, EncodedCommand, Feature, FileItem, ImportAccounts, NewAccount,
-    State, partners,
+    ChangeDescriber, Command, CommitBatch, ConfigurationItem, DraftBatch, EncodedCommand, Feature, FileItem,
+    ImportAccounts, NewAccount, State, partners,
 };
 
 pub(crate) use follow_ups::FollowUpEffect;
+pub(crate) use request::drafted_comparison;
 pub use waits::{order_for_draft, upload_wait_of_request, upload_waits};
 
 /// A batch of up to this many commands has no draft. The number is part of the log's meaning.
@@ -66,16 +70,22 @@ impl DraftKey {
 }
 
 /// The numbers of commands, items and imported accounts, from the start of the batch, that a draft has passed.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Default)]
 pub(super) struct DraftProgress {
     pub(super) commands: usize,
     items: usize,
     accounts: usize,
+    /// The items that must be settled after the undrafted commands. `None` while commands are drafted, or if these items are unknown.
+    items_of_rest: Option<Arc<BTreeSet<ConfigurationItem>>>,
 }
 
 impl DraftProgress {
-    pub(super) fn has_settled(self, position: usize, item: &FileItem) -> bool {
-        position < self.items && inputs::can_settle(item)
+    pub(super) fn has_settled(&self, position: usize, item: &FileItem) -> bool {
+        position < self.items && self.can_settle(item)
+    }
+
+    fn can_settle(&self, item: &FileItem) -> bool {
+        inputs::can_settle(item) && self.items_of_rest.as_ref().is_none_or(|rest| !rest.contains(&item.item))
     }
 }
 
@@ -93,6 +103,8 @@ pub(super) struct BatchDraft {
     /// One list for each step.
     follow_ups: Vec<Arc<Vec<FollowUpEffect>>>,
     rows: DraftedRows,
+    /// One for each step of the comparison for four eyes.
+    compared: Vec<Arc<ComparedCommands>>,
 }
 
 impl BatchDraft {
@@ -123,6 +135,7 @@ impl BatchDraft {
             has_ended: false,
             follow_ups: Vec::new(),
             rows: DraftedRows::default(),
+            compared: Vec::new(),
         })
     }
 
@@ -131,9 +144,11 @@ impl BatchDraft {
     }
 
     fn step(&mut self, state: &State) {
+        let has_commands =
+            self.progress.commands < self.contents.commands.len() && self.progress.items_of_rest.is_none();
         if self.has_ended {
             self.rows.chain_some(&state.audit, &self.after);
-        } else if self.key.is_import || self.progress.commands < self.contents.commands.len() {
+        } else if self.key.is_import || has_commands {
             let former = self.clone();
             if self.key.is_import {
                 self.add_accounts(state);
@@ -156,10 +171,14 @@ impl BatchDraft {
         let mut describer = ChangeDescriber::default();
         let mut follow_ups = Vec::new();
         for command in self.contents.commands.iter().skip(self.progress.commands).take(STEP_LENGTH) {
+            if !inputs::can_apply(after, command) {
+                let rest = &self.contents.commands[self.progress.commands..];
+                self.progress.items_of_rest = inputs::items_of_rest(after, rest).map(Arc::new);
+                self.has_ended = self.progress.items_of_rest.is_none();
+                break;
+            }
             after.configuration.postponed = Some(Vec::new());
-            if !inputs::can_apply(after, command)
-                || self.contents.apply(after, &mut describer, by, command, self.key.staged_ms).is_err()
-            {
+            if self.contents.apply(after, &mut describer, by, command, self.key.staged_ms).is_err() {
                 self.has_ended = true;
                 break;
             }
@@ -197,7 +216,7 @@ impl BatchDraft {
     fn settle_items(&mut self) {
         let after = Arc::make_mut(&mut self.after);
         for item in self.contents.settled.iter().skip(self.progress.items).take(STEP_LENGTH) {
-            if inputs::can_settle(item) && settle_item(after, &self.before, item).is_err() {
+            if self.progress.can_settle(item) && settle_item(after, &self.before, item).is_err() {
                 self.has_ended = true;
                 return;
             }
@@ -237,7 +256,7 @@ impl BatchDraft {
 pub(super) fn continue_draft(state: &mut State, by: Author<'_>, batch: u128, parts: u32) {
     let key = DraftKey::of(state, by, batch, parts);
     if let Some(mut draft) = key.and_then(|key| BatchDraft::kept_or_new(state, key)) {
-        draft.step(state);
+        draft.step_with_comparison(state);
         state.configuration.draft = Some(Arc::new(draft));
     }
 }
@@ -262,8 +281,9 @@ pub(crate) fn forget_abandoned_draft(state: &mut State) {
 /// A number that grows with each step, unless another change has restarted the draft.
 pub fn draft_position(state: &State) -> usize {
     state.configuration.draft.as_deref().map_or(0, |draft| {
-        let DraftProgress { commands, items, accounts } = draft.progress;
-        commands + items + accounts + usize::from(draft.has_ended) + draft.rows.chained()
+        let DraftProgress { commands, items, accounts, .. } = draft.progress;
+        let stages = usize::from(draft.progress.items_of_rest.is_some()) + usize::from(draft.has_ended);
+        commands + items + accounts + stages + draft.compared.len() + draft.rows.chained()
     })
 }
 
@@ -275,7 +295,7 @@ pub fn next_draft_step(state: &State, commit: &Command, origin: &Origin, credent
         return None;
     };
     let key = DraftKey::of(state, (origin, credential), *batch, *parts)?;
-    if BatchDraft::kept(state, &key).is_some_and(|draft| draft.is_complete(state)) {
+    if BatchDraft::kept(state, &key).is_some_and(|draft| draft.is_complete(state) && draft.uncompared().is_none()) {
         return None;
     }
     let DraftKey { batch, parts, origin, credential, .. } = key;

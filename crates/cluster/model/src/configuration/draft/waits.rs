@@ -53,7 +53,7 @@ pub fn upload_wait_of_request(changes: usize) -> Option<String> {
     })
 }
 
-fn changes_suspended_schedule(state: &State, command: &Command) -> bool {
+pub(super) fn changes_suspended_schedule(state: &State, command: &Command) -> bool {
     let Command::Routes(crate::PutKindRoute { account, kind, .. }) = command else { return false };
     state.routes.schedules().get(&(account.clone(), kind.clone())).is_some_and(|row| row.is_suspended)
 }

@@ -1,19 +1,24 @@
-//! The draft of a large approval changes neither its result nor its checks.
+//! The draft of a large request or approval changes neither its result nor its checks.
 
 use flotilla_model::*;
 use flotilla_model::{approvals, configuration};
 
 use super::{approve, guarded, held, restarted};
-use crate::batch_drafts::large_batch;
-use crate::common::{CREATED_MS, account, name};
+use crate::batch_drafts::{large_batch, share_of_a};
+use crate::common::{CREATED_MS, account, name, stored};
 
 fn origin(who: &str) -> Origin {
     Origin { who: who.to_owned(), remote: String::new() }
 }
 
-fn request_large_batch(state: &mut State) -> u64 {
-    let (parts, commit) = configuration::batch_of(state, &large_batch(), 1, CREATED_MS).expect("the batch fits");
+fn stage(state: &mut State, commands: &[Command]) -> Command {
+    let (parts, commit) = configuration::batch_of(state, commands, 1, CREATED_MS).expect("the batch fits");
     parts.iter().for_each(|part| assert_eq!(state.apply(part), Ok(Outcome::Done)));
+    commit
+}
+
+fn request_large_batch(state: &mut State) -> u64 {
+    let commit = stage(state, &large_batch());
     held(state, "ada", &commit)
 }
 
@@ -23,6 +28,46 @@ fn prepare(state: &mut State, request: u64) {
     draft.parts.iter().for_each(|part| assert_eq!(state.apply(part), Ok(Outcome::Done)));
     while let Some(step) = configuration::next_draft_step(state, &draft.commit, &draft.origin, &draft.credential) {
         assert_eq!(state.apply(&step), Ok(Outcome::Done));
+    }
+}
+
+#[test]
+fn a_drafted_request_records_what_the_approver_sees() {
+    let mut state = guarded(&[ChangeKind::Accounts]);
+    let commit = stage(&mut state, &large_batch());
+    while let Some(step) = configuration::next_draft_step(&state, &commit, &origin("ada"), "password") {
+        state.apply(&step).unwrap();
+    }
+    let mut without_cache = restarted(&state);
+    let request = held(&mut state, "ada", &commit);
+    held(&mut without_cache, "ada", &commit);
+    assert_eq!(state.digest(), without_cache.digest());
+
+    let rows = state.audit.values().filter(|row| row.operation == "approval.request");
+    let shown = approvals::difference_of(&state, request).unwrap();
+    assert!(rows.flat_map(|row| &row.changes).eq(shown.iter().map(|difference| &difference.change)));
+
+    assert_eq!(request_large_batch(&mut state), request, "a repetition");
+    let other = stage(&mut state, &large_batch()[..507]);
+    assert_ne!(held(&mut state, "ada", &other), request);
+}
+
+#[test]
+fn a_drafted_lock_out_outlasts_an_obstructed_batch() {
+    let mut state = guarded(&[ChangeKind::Accounts]);
+    let lock_out = PutAccount { enabled: Some(false), ..PutAccount::new(name("a"), CREATED_MS) };
+    let mut commands = large_batch();
+    commands.extend([share_of_a(), Command::Partners(PutAccount(lock_out))]);
+    let commit = stage(&mut state, &commands);
+    let request = held(&mut state, "ada", &commit);
+    prepare(&mut state, request);
+    let mut obstructed = state.clone();
+    obstructed.apply(&stored("a", "prices", 1, 1)).unwrap();
+
+    for (mut state, is_whole) in [(state, true), (obstructed, false)] {
+        approve(&mut state, "bob", request).unwrap();
+        assert!(!state.partners.accounts().get(&name("a")).unwrap().enabled);
+        assert_eq!(state.partners.accounts().contains(&name("p1")), is_whole);
     }
 }
 
