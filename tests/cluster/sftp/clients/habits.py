@@ -77,6 +77,8 @@ def broken():
     leaving.get_channel().get_transport().close()
     wait_until("the part is kept", lambda: [row.st_size for row in shell.listdir_attr("d")] == [1999])
     assert "was interrupted" in refusal(lambda: send(client, "APPE d/f", b"line"))
+    with shell.open("d/f", "a", bufsize=0) as appended:
+        assert "could mix two files" in refusal(lambda: appended.write(b"line"))
     assert client.size("d/f") == 1999
     assert "whole file" in refusal(lambda: send(client, "APPE d/f", b""))
     client.rename("d", "moved")

@@ -3,7 +3,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use flotilla_model::AccountName;
@@ -45,6 +45,8 @@ struct Receiving {
 pub struct LiveAttributes {
     pub length: AtomicU64,
     pub modified_ms: AtomicU64,
+    /// Whether the client has asked its handle for the size before its first write.
+    pub was_asked: AtomicBool,
 }
 
 impl LiveAttributes {

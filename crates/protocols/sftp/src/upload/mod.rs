@@ -112,6 +112,9 @@ impl Upload {
     }
 
     pub(crate) async fn stat(&self, id: u32) {
+        if !self.is_changed() {
+            self.live_attributes.was_asked.store(true, Ordering::Relaxed);
+        }
         let room = self.room_for(REQUEST_BYTES).await;
         self.send(Message::Stat(id, room));
     }

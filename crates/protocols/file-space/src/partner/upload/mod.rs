@@ -15,6 +15,7 @@ mod receiving;
 mod rewriting;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use flotilla_files::StoredBlob;
@@ -190,6 +191,11 @@ impl Upload {
         let (permit, start) = (&self.permit, Start::decide(self.mode, self.reported, &self.former, offset)?);
         let attempt = match &start {
             Start::Replace => Some(UploadAttempt::new(permit)),
+            Start::Resume(..) if self.may_be_plain_append() => {
+                let detail = "an upload with this name was interrupted, and an append could mix two files: \
+                              send the whole file, or resume it without append mode ('r+' and a seek)";
+                return Err(Problem::new(&codes::PARTIAL_PUT, detail));
+            }
             Start::Resume(part, _) => Some(UploadAttempt::resumed(permit, part)),
             Start::Append(_) if uploads::is_being_replaced(permit.state(), permit.account(), permit.target()?) => {
                 let detail = "an earlier upload to replace this file has not finished: send the whole file";
@@ -210,6 +216,14 @@ impl Upload {
             self.entry.claim(attempt);
         }
         Ok(self.start.insert(start).length())
+    }
+
+    /// Whether the offset may come from a library that finds the end of each file in append mode, as paramiko does. An earlier request
+    /// for the size suggests a resumption, but may only have tested whether the file exists.
+    fn may_be_plain_append(&self) -> bool {
+        self.mode.is_append
+            && self.live_attributes().was_asked.load(Ordering::Relaxed)
+            && (self.reported.is_none() || self.permit.state().parameters.asks_when_in_doubt())
     }
 
     /// Truncates the current file to `length` bytes, for a client that writes no data.
