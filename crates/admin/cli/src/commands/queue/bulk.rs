@@ -159,6 +159,9 @@ pub(super) async fn run(
     let found = select::ids(client, query, selection.limit.unwrap_or(usize::MAX), say).await;
     progress.finish_and_clear();
     let mut ids = found?;
+    if matches!(operation, Operation::Retry { .. } | Operation::RetryWithCurrentRoute) {
+        remark_on_unknown_outcomes(client, selection).await;
+    }
     if let Operation::Release { attempts, .. } = &mut operation {
         let shown = reasons::review(client, ids, selection.filter.reason.as_deref()).await?;
         ids = shown.iter().map(|(id, _)| *id).collect();
@@ -173,6 +176,25 @@ pub(super) async fn run(
         confirm(&format!("{} events would be {}. Continue?", ids.len(), operation.in_words()))?;
     }
     change(client, &operation, &ids, format).await
+}
+
+/// The outage that has failed the selected events may also have left unknown outcomes, whose reasons differ.
+async fn remark_on_unknown_outcomes(client: &Client, selection: &SelectionArguments) {
+    let mut query = select::query(&selection.filter);
+    let selected = query.state.replace("outcome-unknown".to_owned());
+    if selected == query.state {
+        return;
+    }
+    query.reason = None;
+    let events = match select::ids(client, query, usize::MAX, |_| {}).await.unwrap_or_default().len() {
+        0 => return,
+        1 => "1 event with an unknown outcome is".to_owned(),
+        count => format!("{count} events with an unknown outcome are"),
+    };
+    remark(&format!(
+        "{events} not retried: see 'flotilla queue list --state outcome-unknown', ask the receiver, \
+         and run 'flotilla queue resolve'"
+    ));
 }
 
 async fn release_one(client: &Client, id: u64, request: &DecideRequest) -> Result<EventsChanged, ClientError> {
