@@ -19,6 +19,10 @@ fn closing_words(mail: &ClosingMail, language: Language) -> [String; 2] {
         (Some(AnswerEnd::GivenUp), _) => {
             ("answer-given-up", "The answer to this file was given up. Tell the sender the outcome in another way.")
         }
+        (Some(AnswerEnd::Corrected), _) => (
+            "stopped",
+            "This file was answered as accepted, but a late AS2 receipt has refused it. A route sends a correction. Ask the receiver whether it has the file.",
+        ),
         (Some(AnswerEnd::Disproved), _) => (
             "stopped",
             "This file was answered as accepted, but a late AS2 receipt has refused it. No route sends a correction: tell the sender.",

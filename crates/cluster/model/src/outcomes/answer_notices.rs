@@ -19,6 +19,8 @@ pub enum AnswerEnd {
     GivenUp,
     /// A late receipt has disproved the answer, and no route corrects it.
     Disproved,
+    /// A late receipt has disproved the answer, and a route corrects it.
+    Corrected,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -86,21 +88,21 @@ pub(super) fn note_answer_end(state: &mut State, key: &OutcomeKey, end: EventEnd
     state.runs.watches.update(key, |row| {
         let outcome = row.answers.last_started();
         for notice in row.answers.notices.0.iter_mut().filter(|notice| Some(notice.outcome) == outcome) {
-            notice.end = Some(end);
+            notice.end = notice.end.filter(|known| *known == AnswerEnd::Corrected).or(Some(end));
         }
     });
 }
 
-/// Tells the operators if the sender was answered `accepted`, and no route answers the `correction`.
+/// Tells the operators if the sender was answered `accepted`, and whether a route answers the `correction`.
 pub(super) fn note_disproved_answer(state: &State, row: &mut OutcomeWatch, correction: FileOutcome) {
     let is_answered = |outcome| route_for(state, &row.account, &row.answers.routes, outcome).is_some();
-    if !is_answered(FileOutcome::Accepted) || is_answered(correction) {
+    if !is_answered(FileOutcome::Accepted) {
         return;
     }
+    let end = Some(if is_answered(correction) { AnswerEnd::Corrected } else { AnswerEnd::Disproved });
     let Some(server) = grants::mail_server(state) else { return };
     for address in grants::operator_addresses(state) {
         let to = NotifiedPerson { server: server.to_owned(), address: address.to_owned(), is_partner: false };
-        let end = Some(AnswerEnd::Disproved);
         row.answers.notices.add(AnswerNotice { to, outcome: correction, mail: EventId(0), end });
     }
 }

@@ -413,23 +413,28 @@ fn the_twin_of_a_refused_file_is_no_repetition() {
 }
 
 #[test]
-fn the_operators_learn_of_a_wrong_answer_that_no_route_corrects() {
+fn the_operators_learn_of_a_wrong_answer() {
     use flotilla_model::outcomes::{AnswerEnd, ClosingMail, FileOutcome};
-    let mut state = guarded_cluster();
-    let step = Step::Action { kind: ActionKind::Answer, settings: r#"{"type":"answer","on":["accepted"]}"#.to_owned() };
-    apply(&mut state, [route("a", "file.received.answers", vec![step]), crate::automation::service(Integration::MAIL)]);
-    for (name, value) in [("Mail.server", Integration::MAIL), ("Mail.operators", "ann@example.org")] {
-        let value = Some(value.to_owned());
-        let setting = ParameterChange { name: name.to_owned(), node: None, value, expected_version: None };
-        apply(&mut state, [Command::set_parameter(setting, String::new(), CREATED_MS)]);
-    }
-    let event = payment(&mut state, 1);
-    vouch(&mut state, event, 0);
-    assert_eq!(crate::outcomes::answered(&mut state), [FileOutcome::Accepted]);
+    for (on, end) in [(r#""accepted""#, AnswerEnd::Disproved), ("", AnswerEnd::Corrected)] {
+        let mut state = guarded_cluster();
+        let step = Step::Action { kind: ActionKind::Answer, settings: format!(r#"{{"type":"answer","on":[{on}]}}"#) };
+        apply(
+            &mut state,
+            [route("a", "file.received.answers", vec![step]), crate::automation::service(Integration::MAIL)],
+        );
+        for (name, value) in [("Mail.server", Integration::MAIL), ("Mail.operators", "ann@example.org")] {
+            let value = Some(value.to_owned());
+            let setting = ParameterChange { name: name.to_owned(), node: None, value, expected_version: None };
+            apply(&mut state, [Command::set_parameter(setting, String::new(), CREATED_MS)]);
+        }
+        let event = payment(&mut state, 1);
+        vouch(&mut state, event, 0);
+        assert_eq!(crate::outcomes::answered(&mut state), [FileOutcome::Accepted]);
 
-    apply(&mut state, [receipt(FIRST, refused("no")), receipt(FIRST, refused("no"))]);
-    let mails = state.queue.events().values().filter_map(ClosingMail::of);
-    assert_eq!(mails.map(|mail| mail.answer_end).collect::<Vec<_>>(), [Some(AnswerEnd::Disproved)]);
+        apply(&mut state, [receipt(FIRST, refused("no")), receipt(FIRST, refused("no"))]);
+        let mails = state.queue.events().values().filter_map(ClosingMail::of);
+        assert_eq!(mails.map(|mail| mail.answer_end).collect::<Vec<_>>(), [Some(end)]);
+    }
 }
 
 #[test]
