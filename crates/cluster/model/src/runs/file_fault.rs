@@ -100,7 +100,7 @@ pub fn fails_after_delivery(state: &State, run: &EventRecord, index: u32) -> boo
     let end = steps.iter().position(|step| *step == Step::OnFailure).unwrap_or(steps.len());
     let passed = steps.iter().enumerate().take(end.min(index as usize));
     let earlier: Vec<_> = passed.filter(|(_, step)| step.passes_file_on()).collect();
-    let is_certain = earlier.iter().any(|(at, _)| super::condition_of(steps, *at).is_none());
+    let is_certain = earlier.iter().any(|(at, _)| !state.runs.is_excluded(run, *at));
     let is_sent = |place: &NameScope| match place {
         NameScope::Site { delivery, sent_ms, .. } => {
             sent_ms.is_some() && !(end..steps.len()).contains(&(delivery.step() as usize))

@@ -169,3 +169,12 @@ fn only_a_step_behind_a_send_fails_after_a_delivery() {
     let run = state.queue.events().get(&event).unwrap();
     assert_eq!([0, 1, 2].map(|index| runs::fails_after_delivery(&state, run, index)), [false, false, true]);
 }
+
+#[test]
+fn a_webhook_whose_condition_was_met_counts_as_a_delivery() {
+    let when = Step::When { selector: Box::default(), settings: "{}".to_owned() };
+    let webhook = Step::Webhook(Webhook { url: "http://erp/".to_owned(), ..Webhook::default() });
+    let mut state = cluster(vec![action(ActionKind::Read), when, webhook, Step::CHECKSUM]);
+    let event = arrives(&mut state, "pay", 1);
+    assert!(runs::fails_after_delivery(&state, state.queue.events().get(&event).unwrap(), 3));
+}
