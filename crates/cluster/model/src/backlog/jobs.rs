@@ -44,6 +44,8 @@ pub(crate) enum Job {
     DropArchived(crate::file_archive::ArchiveRemoval),
     /// Like `DropNames`, within the account that received the blobs. Leaves blobs that have further names to `DropNames`.
     DropOwnNames { blobs: Arc<Vec<BlobId>>, account: AccountName, after: Option<String> },
+    /// Gives the transfers of a large folder's waiting files their new paths.
+    FollowFolder(crate::files::MovedFolder),
 }
 
 impl State {
@@ -64,8 +66,10 @@ impl Backlog {
 /// would reach [`JOBS_MAX`] and make one command finish it. Logs from before the history replay in the strict order.
 fn next_job(state: &State) -> Option<u64> {
     let jobs = || state.backlog.jobs.iter().filter(|(_, job)| !matches!(job, Job::ImportPart(_) | Job::BatchPart(_)));
-    let comes_last =
-        |job: &Job| state.history.is_begun() && matches!(job, Job::DropHolders { .. } | Job::DropNames { .. });
+    let comes_last = |job: &Job| {
+        state.history.is_begun()
+            && matches!(job, Job::DropHolders { .. } | Job::DropNames { .. } | Job::FollowFolder(_))
+    };
     jobs().find(|(_, job)| !comes_last(job)).or_else(|| jobs().next()).map(|(number, _)| *number)
 }
 
@@ -99,6 +103,7 @@ fn work_on_jobs(state: &mut State, mut items: usize) {
             Job::DropNames { blobs, after } => drop_names(state, blobs, after, &mut items),
             Job::DropOwnNames { blobs, account, after } => drop_own_names(state, blobs, (account, after), &mut items),
             Job::DropKeys { account, up_to, after } => state.queue.drop_keys(account, up_to, after, &mut items),
+            Job::FollowFolder(moved) => crate::files::follow_folder(state, moved, &mut items),
             Job::Notes(notes) => transfers::work_on_notes(state, notes, &mut items),
             Job::DropArchived(removal) => crate::file_archive::work_on_removal(state, removal, &mut items),
             part @ (Job::ImportPart(_) | Job::BatchPart(_)) => Some(part),

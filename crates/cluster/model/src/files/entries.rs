@@ -14,6 +14,7 @@ use super::implied_folders::{check_new_name, occupant};
 use super::leftovers::Leftover;
 use super::moved_folders::{Relocation, is_small};
 use super::shared_folder::{OwnedPath, check_unshared};
+use crate::backlog::{self, Job};
 use crate::contents::{self, Change};
 use crate::history::{self, Amendment};
 use crate::ids::{BlobId, TransferId};
@@ -276,6 +277,11 @@ fn put_folder(
         let_go_of(state, &former);
     }
     uploads::end_attempts(state, account, to);
+    let is_large = entry.folder().is_some_and(|folder| !is_small(folder));
+    if is_large && way == WayIn::Rename && state.formats().has(crate::Feature::BalancedDays) {
+        let moved = super::MovedFolder { account: account.clone(), path: to.clone(), after: None };
+        backlog::queue_job(state, Job::FollowFolder(moved));
+    }
     let Some(folder) = entry.folder().filter(|folder| is_small(folder) && legacy::has_arrivals(state)) else { return };
     let now_ms = state.header.clock_ms;
     for (rest, file) in Walk::of(folder).files() {

@@ -7,6 +7,7 @@
 //! | `implied_folders` | folders that the settings name, and the names that they accept |
 //! | `storing`, `entries` | storing, renaming, copying and removing |
 //! | `moved_folders` | folders that are moved or copied to a place which a route serves |
+//! | `moved_transfers` | the paths of transfers after a large folder has moved |
 //! | `arrival`, `arrivals` | the one way in for files, and its record |
 //! | `temporary_names`, `numbering`, `unicode_names` | names during an upload; unused names; equivalent names |
 //! | `budget` | limits on an account's share of the state |
@@ -28,6 +29,7 @@ mod implied_folders;
 mod leftovers;
 mod lock;
 mod moved_folders;
+mod moved_transfers;
 mod numbering;
 mod quarantine;
 mod rejection;
@@ -67,6 +69,7 @@ pub use implied_folders::check_name;
 pub(crate) use implied_folders::{name_limits, occupant};
 pub(crate) use lock::forget_locks;
 pub use lock::{Lock, LockToken, Locks};
+pub(crate) use moved_transfers::{MovedFolder, follow_folder};
 pub use numbering::free_name;
 pub(crate) use numbering::{NUMBERED_MAX, Numbering, free_number, unused_name};
 pub use quarantine::QuarantinedFile;

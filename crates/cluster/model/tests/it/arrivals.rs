@@ -173,6 +173,10 @@ fn a_large_folder_cannot_bring_files_into_the_folder_of_a_route() {
         assert!(matches!(answer, Err(Rejection::Routes(NotRouted { .. }))), "{to}: {answer:?}");
     }
     apply(&mut state, [moved("day/pay", "in"), moved("in", "old")]);
+    while state.has_backlog() {
+        passes(&mut state, 1);
+    }
+    assert!(state.transfers.values().all(|row| row.path.as_str().starts_with("old/")));
 }
 
 #[test]
