@@ -1,4 +1,4 @@
-//! Finds a guard that cannot see an account's earlier files, as after a change of its `memory`.
+//! Finds a guard that cannot fully compare an account's earlier files, as after a change of its `memory`.
 
 use flotilla_model::{AccountName, GuardMemory, State, Step};
 
@@ -20,7 +20,7 @@ pub fn other_memory_warning(state: &State, steps: &[Step], accounts: &[AccountNa
         state.guards.has_files_outside(account, &memory)
     })?;
     Some(format!(
-        "earlier files of {account} are in another memory, so this guard lets their repetitions pass: \
+        "earlier files of {account} are in another memory, so this guard finds their exact copies, but may miss altered ones: \
          if you have changed memory, keep a second guard with the former one for the period within"
     ))
 }

@@ -52,6 +52,8 @@ pub const LOST_PERIOD: &str = "Cluster.lostPeriod";
 pub const RESUMED_FETCHES: &str = "Cluster.resumedFetches";
 /// See [`crate::recovery::GuardsDoubt`]. Not in the catalogue.
 pub const GUARDS_DOUBT: &str = "Guards.lostPeriod";
+/// The wrong time by which the guards have forgotten files. Not in the catalogue.
+pub const GUARDS_EARLY_EXPIRY: &str = "Guards.earlyExpiry";
 /// The operator's `--counter-gap` at the last recovery. Not in the catalogue.
 pub const COUNTER_GAP: &str = "Cluster.counterGap";
 /// The term and the lineage of the last start from copied disks. Not in the catalogue.

@@ -49,7 +49,7 @@ pub(crate) enum GuardCommand {
         #[arg(long)]
         create: bool,
     },
-    /// After a recovery, stop holding guarded files for the period that the guards lack. Held files stay held.
+    /// After a recovery or a wrong clock, stop holding guarded files for the period that the guards lack. Held files stay held.
     Trust {
         #[command(flatten)]
         connection: ConnectionArguments,

@@ -200,6 +200,7 @@ impl State {
         let correction = Correction::new(from_ms, from_ms - by_ms, self.compared_dates());
         self.parameters.unset_without_history(parameter_names::CLOCK_DOUBT);
         self.correct_clock(correction);
+        crate::guards::note_early_expiry(self, from_ms);
         Ok(Outcome::Done)
     }
 

@@ -312,6 +312,10 @@ pub(crate) fn note_release(state: &mut State, event: &EventRecord, hold: &crate:
         _ => names_copies,
     };
     let held = BTreeSet::from_iter(transfers_held_by(state, event));
+    let mut unjudged = transfers_of_run(state, event);
+    unjudged.retain(|file| objections_to(state, *file, event.id).any(|one| *one == Objection::Unjudged));
+    crate::guards::remember_unjudged(state, event, &unjudged);
+
     for file in transfers_of_run(state, event) {
         if !state.gate.standings.contains(&file) {
             continue;

@@ -153,6 +153,16 @@ pub fn unjudged_beginning(state: &State, event: &EventRecord, check: &GuardCheck
 }
 
 impl Judgement<'_> {
+    /// Whether only its name can show that the file repeats an unread one. If the guard has judged that name after the transfer
+    /// `unread`, the sender reuses it, or the memory now has the contents.
+    pub(super) fn is_name_suspect(&self, index: usize, unread: TransferId) -> bool {
+        let file = &self.files[index].file;
+        let name = name_of(&self.memory, file);
+        let mut known = self.state.guards.recent_lengths.get(&self.memory).into_iter().flat_map(|row| &row.lengths);
+        let is_reused = known.any(|one| one.name == name && one.file > unread && one.file != file.transfer);
+        self.check.compares_names || (self.check.compares_contents && file.length > 0 && !is_reused)
+    }
+
     /// Makes each file a twin of the earlier files that it begins with.
     pub(super) fn find_beginnings(&mut self) {
         let check = self.check;

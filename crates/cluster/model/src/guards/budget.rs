@@ -50,10 +50,14 @@ impl Guards {
 
     /// Whether another memory has files of the account.
     pub fn has_files_outside(&self, account: &AccountName, memory: &GuardMemory) -> bool {
+        self.memories_with_files_of(account).any(|other| other != memory)
+    }
+
+    pub(super) fn memories_with_files_of(&self, account: &AccountName) -> impl Iterator<Item = &GuardMemory> {
         // The account's own memory sorts before the shared ones.
         let first = (account.clone(), GuardMemory::Account(account.clone()));
         let keys = self.files_of_accounts.range(first..).map(|(key, _)| key);
-        keys.take_while(|(owner, _)| owner == account).any(|(_, other)| other != memory)
+        keys.take_while(move |(owner, _)| owner == account).map(|(_, memory)| memory)
     }
 
     pub(super) fn count(&mut self, account: Option<&AccountName>, memory: GuardMemory, (files, series): (i64, i64)) {

@@ -82,6 +82,15 @@ impl<'a> Judgement<'a> {
         self.reasons.push(format!("{} {finding}", self.files[index].file.path));
     }
 
+    /// Like [`Self::object`], for a duplicate that several checks may find.
+    pub(super) fn object_once(&mut self, index: usize, finding: &str) {
+        self.duplicates.entry(index).or_default();
+        let reason = format!("{} {finding}", self.files[index].file.path);
+        if self.reasons.last() != Some(&reason) {
+            self.reasons.push(reason);
+        }
+    }
+
     fn judge_size(&mut self, index: usize) {
         let series = self.check.files[index].series.as_deref().and_then(|name| self.series.get(name));
         let Some((factor, usual)) = self.check.size_factor.zip(series.and_then(GuardSeries::usual_size)) else {
@@ -161,6 +170,11 @@ impl<'a> Judgement<'a> {
         for index in 0..files.len() {
             self.find_duplicates(index);
             self.find_import(index);
+            if state.formats().has(crate::Feature::BalancedDays) {
+                self.find_encrypted_import(index);
+                self.find_unjudged(index);
+                self.judge_early_expiry(index);
+            }
             self.judge_size(index);
         }
         self.judge_numbers();

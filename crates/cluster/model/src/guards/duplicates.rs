@@ -52,9 +52,10 @@ impl Judgement<'_> {
             };
             let earlier = self.earlier_files(index, fingerprint, since_ms);
             self.claim(fingerprint, index);
+            self.find_in_other_memories(index, likeness, value, since_ms);
             let Some(earlier) = earlier else { continue };
             likenesses.entry(earlier).or_default().push(match likeness {
-                Likeness::Contents => "contents".to_owned(),
+                Likeness::Contents | Likeness::Unjudged => "contents".to_owned(),
                 Likeness::Name => "name".to_owned(),
                 Likeness::Id | Likeness::Number => format!("id {:?}", id.unwrap_or_default()),
             });

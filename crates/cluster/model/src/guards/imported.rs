@@ -49,12 +49,18 @@ impl RememberedImport {
     }
 }
 
+/// The first term is the expiry, and the second the name.
 impl IndexedRow for RememberedImport {
     type Term = u64;
 
     fn terms(&self) -> impl Iterator<Item = u64> {
-        std::iter::once(self.at_ms.saturating_add(KEPT_MS))
+        [self.at_ms.saturating_add(KEPT_MS), name_term(&self.account, &self.name)].into_iter()
     }
+}
+
+/// The highest bit puts a name behind all times of expiry.
+fn name_term(account: &AccountName, name: &str) -> u64 {
+    crate::gate::short_digest_of(&format!("{account}/{}", super::duplicates::comparable(name))) | (1 << 63)
 }
 
 fn key_of(account: &AccountName, sha256: Sha256) -> ImportKey {
@@ -167,6 +173,35 @@ impl Judgement<'_> {
         self.twins.insert((own, TransferId::IMPORTED));
         self.earlier_transfer.get_or_insert(TransferId::IMPORTED);
         self.object(index, &finding);
+    }
+
+    /// Each encryption has other bytes, so only the name can show that an upload repeats an import.
+    pub(super) fn find_encrypted_import(&mut self, index: usize) {
+        let Self { state, event, check, files, .. } = *self;
+        let own = files[index].file.transfer;
+        if state.guards.imported.is_empty()
+            || own.is_imported()
+            || self.twins.contains(&(own, TransferId::IMPORTED))
+            || !state.parameters.asks_when_in_doubt()
+            || !event.route.steps.iter().any(|step| step.kind() == "decrypt")
+        {
+            return;
+        }
+        let upload = event.file().unwrap_or(&files[index].file);
+        let path = state.transfer(own).map_or(&upload.path, |row| &row.path);
+        let since_ms = state.certain_clock_ms().saturating_sub(check.period_ms);
+        let has_namesake = |account: &AccountName| {
+            state.guards.imported.with(name_term(account, path.file_name())).any(|(_, row)| row.at_ms > since_ms)
+        };
+        let is_known = has_namesake(&event.account) || has_namesake(&state.owner_of(&event.account, path.as_str()));
+        if is_known && self.is_name_suspect(index, TransferId(0)) {
+            self.twins.insert((own, TransferId::IMPORTED));
+            self.earlier_transfer.get_or_insert(TransferId::IMPORTED);
+            self.object(
+                index,
+                "has the name of an imported file, and may be that file encrypted again: ask the sender",
+            );
+        }
     }
 
     /// Reads at most one row for each account.

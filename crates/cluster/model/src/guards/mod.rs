@@ -11,6 +11,9 @@
 //! | `openings` | the beginnings of files that are too short for a prefix |
 //! | `exact` | the comparison of contents where prefixes cannot decide |
 //! | `imported` | the contents that came from the old server |
+//! | `other_memories` | the files from before a change of `memory` |
+//! | `unjudged` | the files that were released without reaching their guard |
+//! | `early_expiry` | the files that a wrong clock has made the guards forget |
 //! | `series`, `sequence` | usual sizes and sequence numbers |
 //! | `successor` | the next file that waits for its turn in a sequence |
 //! | `budget` | the counts, their limits, and expiry |
@@ -26,11 +29,13 @@ mod command;
 mod cut_offs;
 mod decision;
 mod duplicates;
+mod early_expiry;
 mod exact;
 mod first_lines;
 mod imported;
 mod late;
 mod openings;
+mod other_memories;
 mod prefixes;
 mod privacy;
 mod remembered;
@@ -38,6 +43,7 @@ mod sequence;
 mod series;
 pub(crate) mod snapshot;
 mod successor;
+mod unjudged;
 
 use crate::apply::Correction;
 use crate::indexed_table::IndexedTable;
@@ -55,6 +61,7 @@ pub(crate) use cut_offs::{hold_after_cut_off, missed_cut_off};
 
 pub use decision::{blind_spots, may_be_early};
 pub(crate) use decision::{decide, joined};
+pub(crate) use early_expiry::note_early_expiry;
 pub use exact::{ExactComparison, ExactSearch, LongerFiles, Lookalikes};
 pub use first_lines::{HEAD_BYTES, line_prefixes};
 pub use imported::awaits_imports;
@@ -65,6 +72,7 @@ pub use prefixes::{prefixes_to_hash, unhashed_remark};
 pub(crate) use privacy::{erase_imported_names, erase_judged_names, forget_series_of, has_names_to_erase};
 pub(crate) use remembered::JudgedFile;
 pub use series::{GuardSeries, SeriesKey};
+pub(crate) use unjudged::remember_unjudged;
 
 /// The memory of all guards.
 #[derive(Clone, Default)]

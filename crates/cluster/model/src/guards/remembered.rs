@@ -34,6 +34,8 @@ pub(super) enum Likeness {
     Name = 2,
     Id = 3,
     Number = 4,
+    /// The contents or the name of an upload that has not reached its guard.
+    Unjudged = 5,
 }
 
 /// The first 64 bits of a SHA-256. A collision holds a file that could have passed, and never passes a duplicate.

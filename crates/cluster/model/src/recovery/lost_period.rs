@@ -7,13 +7,13 @@ use serde::{Deserialize, Serialize};
 use super::notes::{read_note, write_note};
 use super::numbers::LOST_ROUTES_RETURN_MS;
 use super::routine::Gap;
-use crate::ParameterChange;
 use crate::apply::Correction;
 use crate::command::Command;
 use crate::ids::{EventId, TransferId};
 use crate::names::AccountName;
-use crate::parameter_names::{GUARDS_DOUBT, LOST_PERIOD, RESUMED_FETCHES};
+use crate::parameter_names::{GUARDS_DOUBT, GUARDS_EARLY_EXPIRY, LOST_PERIOD, RESUMED_FETCHES};
 use crate::state::State;
+use crate::{ParameterChange, ParameterChanges, SetParameters};
 
 /// The period of a guard without `within`.
 const USUAL_MEMORY_MS: u64 = 30 * 86_400_000;
@@ -122,14 +122,20 @@ pub(crate) fn redate_guards_doubt(state: &mut State, by: Correction) {
     }
 }
 
-/// The command that ends the doubt, if there is one.
+/// The command that ends the doubts after a recovery and after a wrong clock, if there is one.
 pub fn trust_guards(state: &State, changed_by: &str, now_ms: u64) -> Option<Command> {
-    let expected_version = Some(state.parameters.effective(GUARDS_DOUBT, None)?.version);
-    let change = ParameterChange { name: GUARDS_DOUBT.to_owned(), node: None, value: None, expected_version };
-    Some(Command::set_parameter(change, changed_by.to_owned(), now_ms))
+    let end_of = |name: &str| {
+        let expected_version = Some(state.parameters.effective(name, None)?.version);
+        Some(ParameterChange { name: name.to_owned(), node: None, value: None, expected_version })
+    };
+    let changes = match (end_of(GUARDS_DOUBT), end_of(GUARDS_EARLY_EXPIRY)) {
+        (Some(lost), Some(expired)) => ParameterChanges::Import(vec![lost, expired]),
+        (lost, expired) => ParameterChanges::One(lost.or(expired)?),
+    };
+    Some(Command::Parameters(SetParameters { changes, changed_by: changed_by.to_owned(), now_ms }))
 }
 
-pub(super) fn guarded_routes(state: &State) -> usize {
+pub(crate) fn guarded_routes(state: &State) -> usize {
     let own = state.routes.file_routes().values().chain(state.routes.kind_routes().values());
     let shared = state.routes.shared_routes().values().map(|row| &row.route);
     own.chain(shared).filter(|route| route.has_guard()).count()

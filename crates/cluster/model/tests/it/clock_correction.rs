@@ -260,3 +260,18 @@ fn a_further_login_stays_younger_than_earlier_records_whose_dates_merge() {
     let created_ms = state.login(&name("erp")).unwrap().row.created_ms;
     assert!(state.transfers.values().all(|row| row.stored_ms < created_ms));
 }
+
+#[test]
+fn files_are_held_while_a_twin_may_have_expired_too_early() {
+    let mut state = guarded();
+    assert_eq!(judged(&mut state, ("a", "pay", 7), by_contents()), "");
+    apply(&mut state, [Command::Tick { now_ms: WRONG_MS }, SET_BACK]);
+    assert!(judged(&mut state.clone(), ("a", "again", 7), by_contents()).contains("time was ahead"));
+
+    let mut trusted = state.clone();
+    apply(&mut trusted, [recovery::trust_guards(&state, "test", RIGHT_MS).unwrap()]);
+    passes(&mut state, DAY_MS);
+    for mut state in [trusted, state] {
+        assert_eq!(judged(&mut state, ("a", "next", 8), by_contents()), "");
+    }
+}

@@ -464,3 +464,12 @@ fn an_erasure_of_records_takes_the_names_but_still_holds_a_repetition() {
     assert!(judged(&mut state, ("a", "again", 10), by_contents()).contains("as an erased file ("));
     assert!(judged(&mut state, ("b", "again", 10), by_contents()).contains("as salaries ("));
 }
+
+#[test]
+fn a_duplicate_is_held_after_a_change_of_memory() {
+    let mut state = guarded();
+    let former = GuardCheck { shared_memory: Some("old".to_owned()), ..with_id("M1") };
+    assert_eq!(judged(&mut state, ("a", "pay", 10), former), "");
+    assert_eq!(judged(&mut state, ("a", "other", 11), with_id("M2")), "");
+    assert!(judged(&mut state, ("a", "again", 12), with_id("M1")).starts_with("again repeats pay (transfer 1,"));
+}

@@ -377,3 +377,15 @@ fn an_import_records_its_files_until_it_removes_them_or_the_account_ends() {
     apply(&mut state, [RemoveAccount { name: name("c") }.into(), learning("c")]);
     assert!(!has_copies(&state, &name("c")), "a later account inherits the record");
 }
+
+#[test]
+fn an_encrypted_namesake_of_an_import_is_held_once() {
+    let mut state = cluster(vec![action(ActionKind::Guard), action(ActionKind::Decrypt)]);
+    let name = parameter_names::WHEN_IN_DOUBT.to_owned();
+    let asking = ParameterChange { name, node: None, value: Some("ask".to_owned()), expected_version: None };
+    apply(&mut state, [Command::set_parameter(asking, String::new(), CREATED_MS)]);
+    apply(&mut state, [begin_import("a"), imported("a", "in/pay.pgp", 70)]);
+    assert_eq!(judged(&mut state, ("a", "other.pgp", 71), by_contents()), "");
+    assert!(judged(&mut state, ("a", "pay.pgp", 72), by_contents()).contains("encrypted again"));
+    assert_eq!(judged(&mut state, ("a", "next/pay.pgp", 73), by_contents()), "");
+}

@@ -172,3 +172,20 @@ fn a_successful_retry_drops_the_held_failure_steps() {
         assert_eq!(state.transfer(TransferId(1)).unwrap().standing().state, TransferState::Processed);
     }
 }
+
+#[test]
+fn a_file_that_was_released_before_its_guard_is_remembered() {
+    let mut state = cluster(route_with(send(), program(false)));
+    let id = arrives(&mut state, "pay", 1);
+    fail(&mut state, id);
+    assert!(!deliver(&mut state, id));
+    assert!(release(&mut state, id, 1) && deliver(&mut state, id));
+
+    // The blobs 1 and 257 have the same digest.
+    for (file, blob, is_held) in [("copy", 257, true), ("again/pay", 2, true), ("other", 2, false)] {
+        let mut state = state.clone();
+        let later = arrives(&mut state, file, blob);
+        change(&mut state, later, RunChange::Guard(Box::new(crate::guards::by_contents())));
+        assert_eq!(state.runs.hold(later).is_some(), is_held, "{file}");
+    }
+}

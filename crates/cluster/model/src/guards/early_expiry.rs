@@ -1,0 +1,40 @@
+//! Holds the files whose twins may have expired while the cluster's time was ahead. The doubt ends when they would have expired anyway.
+
+use super::decision::Judgement;
+use super::in_utc;
+use crate::parameter_names::GUARDS_EARLY_EXPIRY;
+use crate::state::State;
+use crate::{parameters, recovery};
+
+/// The latest time by which the guards have forgotten files, and the time of its correction.
+fn wrong_and_true_ms(state: &State) -> Option<(u64, u64)> {
+    let row = state.parameters.effective(GUARDS_EARLY_EXPIRY, None)?;
+    Some((row.value.parse().ok()?, row.changed_ms))
+}
+
+/// Call this after the time was set back from `from_ms`.
+pub(crate) fn note_early_expiry(state: &mut State, from_ms: u64) {
+    if state.formats().has(crate::Feature::BalancedDays) && recovery::guarded_routes(state) > 0 {
+        let wrong_ms = wrong_and_true_ms(state).map_or(from_ms, |(earlier_ms, _)| earlier_ms.max(from_ms));
+        let now_ms = state.clock_ms();
+        parameters::set_without_history(state, GUARDS_EARLY_EXPIRY, wrong_ms.to_string(), "cluster", now_ms);
+    }
+}
+
+impl Judgement<'_> {
+    pub(super) fn judge_early_expiry(&mut self, index: usize) {
+        let Some((wrong_ms, true_ms)) = wrong_and_true_ms(self.state) else { return };
+        let period_ms = self.check.period_ms;
+        let from_ms = self.state.clock_ms().saturating_sub(period_ms).max(self.state.header.cluster.created_ms);
+        let until_ms = wrong_ms.saturating_sub(period_ms).min(true_ms);
+        if from_ms < until_ms && self.check.compares_files() {
+            let finding = format!(
+                "may repeat a file from {} to {}, which the guards forgot while the cluster's time was ahead: \
+                 ask the sender, or end these holds with `flotilla guard trust`",
+                in_utc(from_ms),
+                in_utc(until_ms)
+            );
+            self.object(index, &finding);
+        }
+    }
+}
