@@ -1,6 +1,7 @@
 //! The company's rules for logins: how long a password is valid, which passwords may not be used again, and whether administrators need a
 //! second factor. The state keeps the dates and the hashes; the servers compare passwords and refuse logins.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -36,6 +37,9 @@ pub struct PasswordRecord {
     /// The administrator or delegate who has set a partner's password.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) maker: Option<Box<CredentialMaker>>,
+    /// The maker of the password with which the partner has added an SSH key, by fingerprint. It outlasts that password.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) key_makers: BTreeMap<String, CredentialMaker>,
 }
 
 impl fmt::Debug for PasswordRecord {
@@ -102,9 +106,14 @@ impl PasswordPolicy {
     ) -> PasswordRecord {
         let set_ms = (self.age_max_ms > 0 && new.hash().is_some()).then_some(now_ms);
         let mut record = match old {
-            None => PasswordRecord { set_ms, former: Vec::new(), maker: None },
+            None => PasswordRecord { set_ms, ..PasswordRecord::default() },
             Some((password, record)) if password == new => record.clone(),
-            Some((password, record)) => PasswordRecord { set_ms, former: self.recent(password, record), maker: None },
+            Some((password, record)) => PasswordRecord {
+                set_ms,
+                former: self.recent(password, record),
+                maker: None,
+                key_makers: record.key_makers.clone(),
+            },
         };
         record.former.truncate(self.history.saturating_sub(1));
         record

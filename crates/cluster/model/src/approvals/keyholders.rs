@@ -60,6 +60,10 @@ pub(crate) struct Sharing {
     /// The tokens and certificates that were created with a shared credential, by their names in the audit log.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     credentials: BTreeMap<String, Keyholders>,
+    /// The people with whom such a credential ends, if they are not all of its keyholders. The author of a password that was replaced
+    /// earlier is only a keyholder.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    makers: BTreeMap<String, BTreeSet<String>>,
 }
 
 /// The last password that somebody else has set. It stays after the owner has replaced it, so that nobody can return to it.
@@ -92,9 +96,26 @@ impl Administrator {
         self.password == Password::None && self.sharing.password.is_some()
     }
 
-    /// Whether the password that has ended with a leaver was already set at this time.
-    pub(crate) fn had_ended_password_at(&self, at_ms: u64) -> bool {
-        self.needs_new_password() && self.sharing.password.as_ref().is_some_and(|given| given.set_ms <= at_ms)
+    pub(crate) fn token_makers(&self, token: &crate::ApiToken) -> Vec<CredentialMaker> {
+        self.makers_of(&format!("{TOKEN}{}", token.name), &token.created_by, token.created_ms)
+    }
+
+    pub(crate) fn certificate_makers(
+        &self,
+        hash: &Sha256,
+        row: &crate::AdministratorCertificate,
+    ) -> Vec<CredentialMaker> {
+        self.makers_of(&certificate_name(hash), &row.created_by, row.created_ms)
+    }
+
+    /// The other people who may have made a token or certificate: its creator, and the makers of the credential that the creator used.
+    fn makers_of(&self, credential: &str, creator: &str, created_ms: u64) -> Vec<CredentialMaker> {
+        let holders = self.sharing.credentials.get(credential).map(|holders| &holders.names);
+        let recorded = self.sharing.makers.get(credential).or(holders);
+        let mut names: BTreeSet<&str> = recorded.into_iter().flatten().map(String::as_str).collect();
+        names.insert(creator);
+        names.remove(self.name.as_str());
+        names.into_iter().map(|name| CredentialMaker::at(name, created_ms)).collect()
     }
 
     /// The last other author of a local password, as the end of a sentence. That author may also have chosen its replacement.
@@ -232,6 +253,19 @@ pub(super) fn traced(state: &State, mut holders: Keyholders, owner: &str, since_
     holders
 }
 
+/// The caller, and the people who may have made the caller's credential.
+fn makers_behind(state: &State, caller: &str, credential: &str) -> BTreeSet<String> {
+    let Some(row) = administrator_named(state, caller) else { return BTreeSet::new() };
+    let makers = if let Some((creator, created_ms)) = creation_of(state, caller, credential) {
+        row.makers_of(credential, creator, created_ms)
+    } else {
+        // A password ends with its authors, so one that still works was set after any of them had left.
+        let is_earlier = |maker: &CredentialMaker| keeps_password_authors(state) && maker.has_left(state, None);
+        row.password_makers().into_iter().filter(|maker| !is_earlier(maker)).collect()
+    };
+    makers.into_iter().map(|maker| maker.name).chain([caller.to_owned()]).collect()
+}
+
 /// Records who has seen the password, token or certificate that a command has just stored. `recorded` has the author's keyholders from
 /// before the command.
 pub(super) fn note_sharing(state: &mut State, by: (&Origin, &str), recorded: Option<Keyholders>, command: &Command) {
@@ -267,7 +301,12 @@ pub(super) fn note_sharing(state: &mut State, by: (&Origin, &str), recorded: Opt
         Some(credential) => {
             let stays = |other: &str| other != credential && creation_of(state, owner.as_str(), other).is_some();
             sharing.credentials.retain(|other, _| stays(other));
+            sharing.makers.retain(|other, _| stays(other));
             if holders.is_shared() {
+                let makers = makers_behind(state, &by.0.who, by.1);
+                if makers != holders.names && state.formats().has(crate::Feature::StaffPermits) {
+                    sharing.makers.insert(credential.clone(), makers);
+                }
                 sharing.credentials.insert(credential, holders);
             }
         }

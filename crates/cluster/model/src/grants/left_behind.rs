@@ -9,7 +9,7 @@ use super::owned_credentials::{OwnedCredential, OwnedKind, names_in_words};
 use crate::approvals::{LOCAL_CREATOR, administrator_named};
 use crate::parameter_names::{KEEP_LEAVER_CREDENTIALS, REFUSE_LEAVER_CREDENTIALS};
 use crate::reviews::LoginName;
-use crate::{AccountName, Feature, State, Step};
+use crate::{AccountName, ApiToken, Feature, Sha256, State, Step};
 
 /// The person who has set a credential.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,8 +63,9 @@ fn password_and_keys(state: &State, name: &AccountName) -> Vec<LeftCredential> {
         });
     }
     for key in state.partners.ssh_keys_of(name) {
-        if CredentialMaker::at(&key.added_by, key.added_ms).has_left(state, Some(account)) {
-            found.push(LeftCredential { maker: key.added_by.clone(), credential: OwnedCredential::of_key(key) });
+        let maker = state.partners.key_maker(name, key);
+        if maker.has_left(state, Some(account)) {
+            found.push(LeftCredential { maker: maker.name, credential: OwnedCredential::of_key(key) });
         }
     }
     found
@@ -132,55 +133,46 @@ pub(crate) fn is_closed_after_leaver(state: &State, login: &AccountName) -> bool
     refuses_left_credentials(state) && password_and_keys(state, login).iter().any(|left| left.closes(state, login))
 }
 
-/// Whether an API token or a client certificate is refused because a leaver has made it for a colleague, or may have made it with the
-/// colleague's password.
-pub fn is_refused_after_leaver(state: &State, owner: &AccountName, created_by: &str, created_ms: u64) -> bool {
-    let is_from_leaver = if created_by == owner.as_str() {
-        state.administrators.get(owner).is_some_and(|row| row.had_ended_password_at(created_ms))
-    } else {
-        CredentialMaker::at(created_by, created_ms).has_left(state, None)
-    };
-    is_from_leaver && refuses_left_credentials(state)
+/// Whether the token is refused because a leaver has made it, or had set the credential with which it was made.
+pub fn is_token_of_leaver(state: &State, token: &ApiToken) -> bool {
+    state.administrators.get(&token.owner).is_some_and(|owner| refuses_any(state, &owner.token_makers(token)))
 }
 
-/// The remedy for the tokens and certificates that were made with a password that has ended.
-fn suspended_with_password(state: &State, owner: &AccountName) -> Option<String> {
-    let is_suspended = |holder: &AccountName, created_by: &str, created_ms: u64| {
-        holder == owner && created_by == owner.as_str() && is_refused_after_leaver(state, owner, created_by, created_ms)
+/// Like [`is_token_of_leaver`], for a client certificate.
+pub fn is_certificate_of_leaver(state: &State, hash: &Sha256) -> bool {
+    let Some(row) = state.administrators.certificates().get(hash) else { return false };
+    state.administrators.get(&row.owner).is_some_and(|owner| refuses_any(state, &owner.certificate_makers(hash, row)))
+}
+
+fn refuses_any(state: &State, makers: &[CredentialMaker]) -> bool {
+    makers.iter().any(|maker| maker.has_left(state, None)) && refuses_left_credentials(state)
+}
+
+/// The owner's credentials that do not work because they come from leavers.
+pub(crate) fn refused_with(state: &State, owner: &LoginName) -> Vec<OwnedCredential> {
+    let is_refused = |left: &LeftCredential| match owner {
+        LoginName::Partner(name) => left.closes(state, name),
+        LoginName::Administrator(_) => left.credential.kind != OwnedKind::Password && refuses_left_credentials(state),
     };
-    let mut suspended = Vec::new();
-    for row in state.administrators.api_tokens().values() {
-        if is_suspended(&row.owner, &row.created_by, row.created_ms) {
-            suspended.push(OwnedCredential::new(OwnedKind::ApiToken, &row.name));
-        }
-    }
-    let certificates = state.administrators.certificates().iter();
-    for (hash, _) in certificates.filter(|(_, row)| is_suspended(&row.owner, &row.created_by, row.created_ms)) {
-        suspended.push(OwnedCredential::new(OwnedKind::Certificate, hash));
-    }
-    let names = names_in_words(&suspended)?;
-    Some(format!(
-        "these credentials are refused until {owner} has a new password; first remove those that the leaver may hold: {names}"
-    ))
+    left_with(state, owner).into_iter().filter(is_refused).map(|left| left.credential).collect()
 }
 
 fn of_administrator(state: &State, name: &AccountName) -> Vec<LeftCredential> {
     let all = &state.administrators;
+    let Some(owner) = all.get(name) else { return Vec::new() };
     let mut made = Vec::new();
-    for maker in all.get(name).into_iter().flat_map(crate::Administrator::password_makers) {
+    for maker in owner.password_makers() {
         made.push((maker, OwnedCredential::new(OwnedKind::Password, "")));
     }
     for (hash, row) in all.certificates().iter().filter(|(_, row)| row.owner == *name) {
-        made.push((
-            CredentialMaker::at(&row.created_by, row.created_ms),
-            OwnedCredential::new(OwnedKind::Certificate, hash),
-        ));
+        for maker in owner.certificate_makers(hash, row) {
+            made.push((maker, OwnedCredential::new(OwnedKind::Certificate, hash)));
+        }
     }
     for row in all.api_tokens().values().filter(|row| row.owner == *name) {
-        made.push((
-            CredentialMaker::at(&row.created_by, row.created_ms),
-            OwnedCredential::new(OwnedKind::ApiToken, &row.name),
-        ));
+        for maker in owner.token_makers(row) {
+            made.push((maker, OwnedCredential::new(OwnedKind::ApiToken, &row.name)));
+        }
     }
     made.retain(|(maker, _)| maker.name != name.as_str() && maker.has_left(state, None));
     made.into_iter().map(|(maker, credential)| LeftCredential { maker: maker.name, credential }).collect()
@@ -234,7 +226,10 @@ pub fn dormant_makers(state: &State) -> Vec<String> {
     let has_set_any = |name: &String| {
         state.all_logins().filter(|login| login.is_enabled()).any(|login| {
             login.row.password_record.maker.as_ref().is_some_and(|maker| maker.name == *name)
-                || state.partners.ssh_keys_of(login.name()).any(|key| key.added_by == *name)
+                || state
+                    .partners
+                    .ssh_keys_of(login.name())
+                    .any(|key| state.partners.key_maker(login.name(), key).name == *name)
         })
     };
     let dormant = state.administrators.values().filter(|row| row.is_dormant);
@@ -252,14 +247,15 @@ pub fn remedies_after(state: &State, leaver: &str) -> Vec<String> {
         let reset = format!("run 'flotilla admin set {name} --new-password'");
         if row.needs_new_password() {
             remedies.push(format!("the password of {name} ends with the leaver who has set it: {reset}"));
-            remedies.extend(suspended_with_password(state, name));
         } else if has(&of_administrator(state, name), OwnedKind::Password) {
             remedies.push(format!("{leaver} may still know the password of {name}: {reset}"));
         }
-        let left = of_administrator(state, name);
-        if refuses_left_credentials(state) && (has(&left, OwnedKind::ApiToken) || has(&left, OwnedKind::Certificate)) {
+        let mut left = of_administrator(state, name);
+        left.retain(|one| one.maker == leaver && one.credential.kind != OwnedKind::Password);
+        let left: Vec<_> = left.into_iter().map(|one| one.credential).collect();
+        if let Some(names) = names_in_words(&left).filter(|_| refuses_left_credentials(state)) {
             remedies.push(format!(
-                "the tokens and certificates that {leaver} has made for {name} are refused: replace them"
+                "replace these credentials of {name}, which are refused because {leaver} may hold them: {names}"
             ));
         }
     }

@@ -109,6 +109,8 @@ pub(super) fn held_by(state: &State, owner: &LoginName) -> Vec<OwnedCredential> 
 /// The credentials that outlast a new password. Programs and partners depend on them, so a person decides which ones to end.
 pub fn kept_credentials(state: &State, owner: &LoginName) -> Vec<OwnedCredential> {
     let mut found = held_by(state, owner);
+    let refused = super::refused_with(state, owner);
+    found.retain(|credential| !refused.contains(credential));
     if let LoginName::Administrator(name) = owner {
         let open = state.grants.iter().filter(|(_, grant)| {
             grant.invitation().is_some()

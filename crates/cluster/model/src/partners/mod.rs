@@ -14,6 +14,7 @@
 //! | `receivers`, `vacancies` | the account that has a name or a variable; the names and variables that accounts have given up |
 //! | `session` | logins with a browser |
 //! | `ssh` | keys and second factors |
+//! | `key_makers` | the person behind an SSH key |
 //! | `directory_refusals` | wrong passwords of directory users |
 //! | `delegate_locks` | the lock-outs that a delegate may lift |
 //! | `draft_inputs` | the tables that the draft of a batch sees |
@@ -32,6 +33,7 @@ mod directory_refusals;
 mod draft_inputs;
 mod folder_rights;
 mod group;
+mod key_makers;
 mod login;
 mod login_changes;
 mod login_use;

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use flotilla_config::HostPort;
-use flotilla_model::grants::is_refused_after_leaver;
+use flotilla_model::grants::is_token_of_leaver;
 use flotilla_model::{
     AccountName, Administrator, AdministratorRole, EMERGENCY_CREDENTIAL, FactorProof, LOCAL_CREDENTIAL, LoginSessionId,
     NodeId, Sha256, State,
@@ -215,7 +215,7 @@ impl Caller {
             Credential::ApiToken(name) => state
                 .administrators
                 .api_token(name)
-                .filter(|token| !is_refused_after_leaver(state, &token.owner, &token.created_by, token.created_ms))
+                .filter(|token| !is_token_of_leaver(state, token))
                 .is_some_and(|token| token.owner == row.name && !token.has_expired(now_ms)),
             Credential::Certificate(fingerprint) => certificate::is_of(state, fingerprint, &row.name),
             Credential::Session(id) => {

@@ -2,7 +2,7 @@
 
 use actix_web::HttpRequest;
 use actix_web::http::header::{HOST, ORIGIN};
-use flotilla_model::grants::is_refused_after_leaver;
+use flotilla_model::grants::is_certificate_of_leaver;
 use flotilla_model::{AccountName, Sha256, State};
 
 use super::{Caller, Credential, MADE_BY_LEAVER, SIGN_ON_DUE, lacks_sign_on, remote_address, sign_on_due};
@@ -34,7 +34,7 @@ pub(super) fn by_certificate(admin: &Admin, request: &HttpRequest) -> Option<Res
     if !row.is_valid_at(now_ms()) {
         return Some(Err(refuse("the client certificate is not valid at this time")));
     }
-    if is_refused_after_leaver(&state, &row.owner, &row.created_by, row.created_ms) {
+    if is_certificate_of_leaver(&state, fingerprint) {
         return Some(Err(refuse(MADE_BY_LEAVER)));
     }
     if lacks_sign_on(&state, &owner.name, now_ms()) {
@@ -84,6 +84,6 @@ pub(super) fn short(fingerprint: &Sha256) -> String {
 /// Whether the certificate is still registered to `owner` and valid.
 pub(super) fn is_of(state: &State, fingerprint: &Sha256, owner: &AccountName) -> bool {
     let row = state.administrators.certificates().get(fingerprint);
-    row.filter(|row| !is_refused_after_leaver(state, owner, &row.created_by, row.created_ms))
+    row.filter(|_| !is_certificate_of_leaver(state, fingerprint))
         .is_some_and(|row| row.owner == *owner && row.is_valid_at(now_ms()))
 }

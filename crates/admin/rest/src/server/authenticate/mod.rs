@@ -36,7 +36,7 @@ use actix_web::http::header::{self, HeaderValue};
 use actix_web::{HttpRequest, web};
 use flotilla_api::SYSTEM_USER_HEADER;
 use flotilla_model::ApiToken;
-use flotilla_model::grants::is_refused_after_leaver;
+use flotilla_model::grants::is_token_of_leaver;
 use flotilla_model::reviews::{LoginName, needs_sign_on};
 use flotilla_sessions::{SITE_HEADER, is_from_other_site};
 
@@ -142,9 +142,11 @@ fn bearer(admin: &Admin, token: &str, user: Option<&str>, remote: String) -> Res
     if !state.administrators.get(&row.owner).is_some_and(|owner| owner.enabled) {
         return Err(refuse(Some(row), DISABLED));
     }
-    if is_refused_after_leaver(&state, &row.owner, &row.created_by, row.created_ms) {
+    if is_token_of_leaver(&state, row) {
         let refusal = refuse(Some(row), MADE_BY_LEAVER);
-        return Err(refusal.remedy("create a new token: former staff have made this one"));
+        return Err(
+            refusal.remedy("create a new token: former staff have made this one, or knew the password that made it")
+        );
     }
     if lacks_sign_on(&state, &row.owner, now_ms) {
         let shown = format!("token {}", row.name);

@@ -221,11 +221,15 @@ fn a_login_can_be_closed_until_a_leavers_credentials_are_replaced() {
 #[test]
 fn a_token_that_a_leaver_has_made_for_a_colleague_can_be_refused() {
     let mut state = team(false);
-    let refused_makers = |state: &State| {
-        ["ada", "bob", "cy"].map(|maker| grants::is_refused_after_leaver(state, &name("bob"), maker, state.clock_ms()))
-    };
+    for (number, maker) in [(1, "ada"), (2, "bob"), (3, "cy")] {
+        let mut command = bobs_token(number);
+        if let Command::Administrators(CreateApiToken(token)) = &mut command {
+            maker.clone_into(&mut token.created_by);
+        }
+        apply(&mut state, [command]);
+    }
     apply(&mut state, [removal("ada")]);
-    assert_eq!(refused_makers(&state), [false; 3]);
+    assert_eq!(refused_tokens(&state), [false; 3]);
 
     let change = ParameterChange {
         name: parameter_names::REFUSE_LEAVER_CREDENTIALS.to_owned(),
@@ -234,24 +238,67 @@ fn a_token_that_a_leaver_has_made_for_a_colleague_can_be_refused() {
         expected_version: None,
     };
     apply(&mut state, [Command::set_parameter(change, String::new(), CREATED_MS)]);
-    assert_eq!(refused_makers(&state), [true, false, false]);
+    assert_eq!(refused_tokens(&state), [true, false, false]);
+}
+
+fn bobs_token(number: u8) -> Command {
+    crate::common::api_token(number, "bob", AdministratorRole::Administrator, None)
+}
+
+fn refused_tokens(state: &State) -> Vec<bool> {
+    state.administrators.api_tokens().values().map(|token| grants::is_token_of_leaver(state, token)).collect()
+}
+
+fn made_by(who: &str, credential: &str, command: &Command) -> Command {
+    Command::Attributed {
+        origin: Origin { who: who.to_owned(), remote: String::new() },
+        credential: credential.to_owned(),
+        command: EncodedCommand::new(command),
+        now_ms: CREATED_MS,
+    }
 }
 
 #[test]
-fn a_token_from_a_leavers_password_is_refused_until_the_reset() {
-    let mut state = team(true);
-    let created_ms = state.clock_ms();
-    let is_refused = |state: &State| grants::is_refused_after_leaver(state, &name("bob"), "bob", created_ms);
-    apply(&mut state, [set_text(parameter_names::REFUSE_LEAVER_CREDENTIALS, "true")]);
-    apply(&mut state, [administrator("dee", AdministratorRole::Administrator)]);
-    assert!(!is_refused(&state));
+fn no_reset_revives_a_token_from_a_leavers_password() {
+    let mut renewal = administrator("bob", AdministratorRole::Administrator);
+    if let Command::Administrators(PutAdministrator { password: own, .. }) = &mut renewal {
+        *own = Some(Password::Hash("own".to_owned()));
+    }
+    let disabling = Command::from(SetAdministratorEnabled { name: name("ada"), is_enabled: false, now_ms: CREATED_MS });
+    let later = made_by("bob", "password", &bobs_token(3));
+    for order in [[&renewal, &later, &disabling], [&disabling, &renewal, &later]] {
+        let mut state = team(true);
+        apply(&mut state, [set_text(parameter_names::REFUSE_LEAVER_CREDENTIALS, "true")]);
+        apply(&mut state, [administrator("dee", AdministratorRole::Administrator)]);
+        apply(&mut state, [made_by("bob", "password", &bobs_token(1)), made_by("bob", "token token1", &bobs_token(2))]);
+        assert_eq!(refused_tokens(&state), [false; 2]);
 
-    let disabling = SetAdministratorEnabled { name: name("ada"), is_enabled: false, now_ms: CREATED_MS };
-    apply(&mut state, [Command::from(disabling)]);
-    assert!(is_refused(&state));
+        apply(&mut state, order.map(Command::clone));
+        assert_eq!(refused_tokens(&state), [true, true, false]);
+        let mut bytes = Vec::new();
+        state.encode_snapshot(&mut bytes).unwrap();
+        assert!(String::from_utf8_lossy(&bytes).contains(r#""makers":{"token token3":["bob"]}"#));
+    }
+}
 
-    apply(&mut state, [administrator("bob", AdministratorRole::Administrator)]);
-    assert!(!is_refused(&state));
+#[test]
+fn a_partners_key_remembers_the_maker_of_the_password_that_added_it() {
+    let put = |hash: &str| {
+        let password = Some(Password::Hash(hash.to_owned()));
+        Command::Partners(PutAccount(PutAccount { password, ..PutAccount::new(name("a"), CREATED_MS) }))
+    };
+    let add = |fingerprint: &str, credential: &str| {
+        let key = SshKey { added_by: "partner a".to_owned(), ..crate::ssh::key(fingerprint, "") };
+        made_by("partner a", credential, &crate::ssh::change("a", SshAccessChange::PutKey(key)))
+    };
+    let mut state = cluster();
+    apply(&mut state, ["ada", "bob"].map(|who| administrator(who, AdministratorRole::Administrator)));
+    apply(&mut state, [attributed("password", &put("given")), add("early", "password"), add("guest", "invitation 1")]);
+    apply(&mut state, [put("own"), add("late", "password"), removal("ada")]);
+    assert_eq!(grants::left_by(&state, "ada"), ["SSH key early of a"]);
+    let mut bytes = Vec::new();
+    state.encode_snapshot(&mut bytes).unwrap();
+    assert!(String::from_utf8_lossy(&bytes).contains(r#""key_makers":{"early":{"name":"ada","known_ms":"#));
 }
 
 #[test]
