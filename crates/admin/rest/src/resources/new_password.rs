@@ -29,7 +29,8 @@ pub(super) async fn recent_hashes(
     recent: impl FnOnce(&State) -> Option<Vec<String>>,
 ) -> Result<Vec<String>, ApiError> {
     if !administrators::remembers_passwords(&admin.view().state) {
-        return Ok(Vec::new());
+        // A leaver's password is forbidden even without a history.
+        return Ok(recent(&admin.view().state).unwrap_or_default());
     }
     Ok(recent(&admin.fresh_view().await?.state).unwrap_or_default())
 }

@@ -111,6 +111,8 @@ async fn a_login_that_a_leaver_closes_is_reported_until_an_administrator_decides
     for done in [demotion, removal] {
         assert!(done.still_valid.is_empty() && done.remedies.concat().contains("password of ann"), "{done:?}");
     }
+    let repeated = root.put_account("ann", &document(json!({"password": "violet tractor marmalade"})), None).await;
+    assert!(repeated.unwrap_err().to_string().contains("is the current one"));
     let account = root.account("ann").await.unwrap();
     assert_eq!(account.login_state(), LoginState::Closed);
     assert!(account.login_refusals.concat().starts_with("ann cannot log in"));

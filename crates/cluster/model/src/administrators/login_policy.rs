@@ -7,7 +7,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::administrator::Administrator;
-use crate::grants::CredentialMaker;
+use crate::grants::{CredentialMaker, OwnedKind, refused_with};
 use crate::legacy;
 use crate::named::is_default;
 use crate::parameter_names::{
@@ -17,6 +17,7 @@ use crate::parameter_names::{
 use crate::parameters::Parameters;
 use crate::partners::Account;
 use crate::password::Password;
+use crate::reviews::LoginName;
 use crate::state::State;
 
 /// Bounds the size of a row, and the number of hashes that are computed for one new password.
@@ -168,15 +169,23 @@ pub fn password_expiry(state: &State, row: &Administrator) -> Option<PasswordExp
 
 /// The hashes that the account's next password must not match.
 pub fn recent_account_passwords(state: &State, row: &Account) -> Vec<String> {
-    partner_password_policy(state).recent(&row.password, &row.password_record)
+    let mut hashes = partner_password_policy(state).recent(&row.password, &row.password_record);
+    let refused = refused_with(state, &LoginName::Partner(row.name.clone()));
+    // The leaver would still know the password, although another person had entered it.
+    if hashes.is_empty() && refused.iter().any(|credential| credential.kind == OwnedKind::Password) {
+        hashes.extend(row.password.hash().map(str::to_owned));
+    }
+    hashes
 }
 
 /// The hashes that the administrator's next password must not match.
 pub fn recent_administrator_passwords(state: &State, row: &Administrator) -> Vec<String> {
-    administrator_password_policy(state).recent(&row.password, &row.password_record)
+    let mut hashes = administrator_password_policy(state).recent(&row.password, &row.password_record);
+    hashes.extend(row.given_password().filter(|_| row.needs_new_password()).map(str::to_owned));
+    hashes
 }
 
-/// Whether any rule forbids using a password again.
+/// Whether the rules for passwords keep a history.
 pub fn remembers_passwords(state: &State) -> bool {
     partner_password_policy(state).history > 0 || administrator_password_policy(state).history > 0
 }
