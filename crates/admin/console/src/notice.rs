@@ -1,7 +1,9 @@
 //! Notices shown after a successful form submission. The URL holds only the notice's name, so a link cannot inject text into the page.
 
 use flotilla_api::ClusterStatus;
-use flotilla_model::grants::{administers, kept_credentials, kept_in_words, left_by, remedies_after};
+use flotilla_model::grants::{
+    administers, credentials_left_by, kept_credentials, kept_in_words, left_by, remedies_after,
+};
 use flotilla_model::reviews::LoginName;
 use flotilla_model::{AccountName, LaneName, NodeId, State};
 
@@ -141,7 +143,7 @@ pub(super) fn with_kept(name: &str, state: &State, reader: &str) -> Option<Strin
     let kept = match name {
         _ if is_partner => kept_in_words(&kept_credentials(state, &LoginName::Partner(subject))),
         "password-reset" => kept_in_words(&kept_credentials(state, &LoginName::Administrator(subject))),
-        "administrator-saved" => None,
+        "administrator-saved" => kept_in_words(&credentials_left_by(state, subject.as_str())),
         _ if is_leaver => kept_in_words(&left_by(state, subject.as_str())),
         _ => return None,
     };

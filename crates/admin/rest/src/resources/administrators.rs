@@ -101,7 +101,7 @@ pub async fn change(
     let command = command(&state, &name, &change, password_hash)?;
     let command = if_version(VersionedRow::Administrator(name.clone()), expected_version, command);
     let response = changed(&admin.change(&caller, command).await?);
-    Ok(super::new_password::with_kept(&admin, reset, with_remedies(&admin, &name, &change, response)))
+    Ok(super::new_password::with_kept(&admin, reset, with_remedies(&admin, &state, &name, &change, response)))
 }
 
 async fn patch(
@@ -135,18 +135,23 @@ async fn change_row(
         let make: MakeCommand = Box::new(move |version| if_version(row, Some(version), command));
         Ok((version, make))
     };
+    let former = admin.view().state;
     let response = changed(&amend(admin, caller, expected_version, make).await?);
-    Ok(super::new_password::with_kept(admin, reset, with_remedies(admin, name, change, response)))
+    Ok(super::new_password::with_kept(admin, reset, with_remedies(admin, &former, name, change, response)))
 }
 
-/// Adds the logins that a lost role, group or account has closed to the response.
+/// Adds the logins that a lost role, group or account has closed to the response, and the credentials that it leaves behind.
 fn with_remedies(
     admin: &Admin,
+    former: &State,
     name: &AccountName,
     change: &AdministratorChange,
     mut response: Versioned<Done>,
 ) -> Versioned<Done> {
     if change.role.is_some() || change.accounts.is_some() || change.groups.is_some() {
+        let earlier = std::collections::BTreeSet::from_iter(flotilla_model::grants::left_by(former, name.as_str()));
+        response.document.still_valid = flotilla_model::grants::left_by(&admin.view().state, name.as_str());
+        response.document.still_valid.retain(|left| !earlier.contains(left));
         response.document.remedies = flotilla_model::grants::remedies_after(&admin.view().state, name.as_str());
     }
     response

@@ -68,6 +68,6 @@ pub(super) fn require_readable_list(search: Result<(), CredentialError>) -> Resu
 /// Adds the credentials that outlast a new password to the response. `reset` is `None` if the change has set no password.
 pub(super) fn with_kept(admin: &Admin, reset: Option<LoginName>, mut response: Versioned<Done>) -> Versioned<Done> {
     let kept = reset.map(|owner| grants::kept_credentials(&admin.view().state, &owner));
-    response.document.still_valid = kept.iter().flatten().map(ToString::to_string).collect();
+    response.document.still_valid.extend(kept.iter().flatten().map(ToString::to_string));
     response
 }

@@ -123,3 +123,18 @@ async fn a_login_that_a_leaver_closes_is_reported_until_an_administrator_decides
     assert_eq!(reported().await, None);
     harness.stop().await;
 }
+
+#[actix_web::test]
+async fn a_demotion_lists_what_stays_valid() {
+    let harness = upgraded().await;
+    let root = harness.local();
+    root.set_parameter("Access.refuseLeaverCredentials", Some("false"), None).await.unwrap();
+    root.put_administrator("dora", &document(json!({"password": PASSWORD, "role": "administrator"}))).await.unwrap();
+    let dora = harness.with_password("dora", PASSWORD);
+    dora.put_account("ann", &document(json!({"password": PASSWORD})), None).await.unwrap();
+    root.put_administrator("erin", &document(json!({"password": PASSWORD, "role": "administrator"}))).await.unwrap();
+
+    let demotion = root.put_administrator("dora", &document(json!({"role": "auditor"}))).await.unwrap();
+    assert_eq!(demotion.still_valid, ["password of ann"]);
+    harness.stop().await;
+}

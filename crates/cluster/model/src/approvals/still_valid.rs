@@ -3,7 +3,10 @@
 use super::lock_outs::credentials_at_reset;
 use crate::grants::{kept_credentials, kept_in_words, left_by, remedies_after};
 use crate::reviews::LoginName;
-use crate::{AccountName, Command, PutAccount, PutAdministrator, RemoveAdministrator, SetAdministratorEnabled, State};
+use crate::{
+    AccountName, AdministratorRole, Command, PutAccount, PutAdministrator, RemoveAdministrator,
+    SetAdministratorEnabled, State,
+};
 
 fn reset_owner(state: &State, command: &Command) -> Option<LoginName> {
     match command {
@@ -17,11 +20,17 @@ fn reset_owner(state: &State, command: &Command) -> Option<LoginName> {
     }
 }
 
-fn leaver_in(command: &Command) -> Option<&AccountName> {
+fn leaver_in<'a>(state: &State, command: &'a Command) -> Option<&'a AccountName> {
     match command {
         Command::Administrators(
             RemoveAdministrator { name } | SetAdministratorEnabled { name, is_enabled: false, .. },
         ) => Some(name),
+        Command::Administrators(PutAdministrator { name, role, accounts, .. }) => {
+            let former = state.administrators.get(name)?.role;
+            let sets_credentials = matches!(former, AdministratorRole::Administrator | AdministratorRole::Delegate);
+            let may_lose = accounts.is_some() || role.is_some_and(|role| role != AdministratorRole::Administrator);
+            (sets_credentials && may_lose).then_some(name)
+        }
         _ => None,
     }
 }
@@ -31,7 +40,7 @@ pub fn kept_by_request(state: &State, request: u64) -> Option<Vec<String>> {
     let row = state.approvals.requests().get(&request)?;
     let change = state.approvals.stored_change(request, row).ok()?;
     let owners: Vec<_> = change.commands().iter().filter_map(|command| reset_owner(state, command)).collect();
-    let leaver = leaver_in(&change.command);
+    let leaver = leaver_in(state, &change.command);
     if owners.is_empty() && leaver.is_none() {
         return None;
     }

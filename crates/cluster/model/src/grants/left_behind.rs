@@ -188,6 +188,16 @@ pub fn left_with(state: &State, owner: &LoginName) -> Vec<LeftCredential> {
 
 /// Everything that one leaver has set for others and that is not refused, in words. Reads all logins.
 pub fn left_by(state: &State, maker: &str) -> Vec<String> {
+    let mut found = credentials_left_by(state, maker);
+    if !administers(state, maker, None) {
+        let recipients = link_recipients(state).into_iter();
+        found.extend(recipients.map(|to| format!("recipient {to} of a share step (its author is in the audit log)")));
+    }
+    found
+}
+
+/// The part of [`left_by`] whose maker is recorded. It is empty for a person who has lost no right.
+pub fn credentials_left_by(state: &State, maker: &str) -> Vec<String> {
     let providers = state.integrations.iter().filter(|(_, row)| row.scim_leaver(state) == Some(maker));
     let mut found: Vec<_> =
         providers.map(|(name, _)| format!("any SCIM token of {name} (can now only withdraw access)")).collect();
@@ -200,10 +210,6 @@ pub fn left_by(state: &State, maker: &str) -> Vec<String> {
         let own = of_login(state, &row.name).into_iter().filter(|left| left.maker == maker);
         let own = own.filter(|left| !left.closes(state, &row.name));
         found.extend(own.map(|left| format!("{} of {}", left.credential, row.name)));
-    }
-    if !administers(state, maker, None) {
-        let recipients = link_recipients(state).into_iter();
-        found.extend(recipients.map(|to| format!("recipient {to} of a share step (its author is in the audit log)")));
     }
     found
 }

@@ -51,8 +51,8 @@ pub use guests::{GuestAction, guest_grant};
 pub use invitations::{Invitation, TestFile, may_reset, offers_reset};
 pub(crate) use invitations::{address_of, cancel_links_to_former, note_test_file, review_logins};
 pub use left_behind::{
-    CredentialMaker, LeftCredential, dormant_makers, is_certificate_of_leaver, is_token_of_leaver, left_by, left_with,
-    remedies_after, unmatched_kept_entries,
+    CredentialMaker, LeftCredential, credentials_left_by, dormant_makers, is_certificate_of_leaver, is_token_of_leaver,
+    left_by, left_with, remedies_after, unmatched_kept_entries,
 };
 pub(crate) use left_behind::{is_closed_after_leaver, refused_with};
 pub use lifecycle::check_available;
