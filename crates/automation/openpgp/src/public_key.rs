@@ -72,6 +72,25 @@ impl PublicKey {
         self.validity.primary.revoked_ms != NEVER
     }
 
+    /// The subkeys, revocations and extensions that another export of this key lacks, in words. Empty for a different key.
+    pub fn missing_from(&self, export: &Self) -> Vec<String> {
+        let mut missing = Vec::new();
+        if self.fingerprint() != export.fingerprint() {
+            return missing;
+        }
+        for own in self.validity.components() {
+            let kind = if own.subkey.is_some() { "subkey" } else { "key" };
+            let name = format!("the {kind} {:X}", own.fingerprint);
+            match export.validity.components().find(|other| other.fingerprint == own.fingerprint) {
+                None => missing.push(name),
+                Some(other) if other.revoked_ms > own.revoked_ms => missing.push(format!("the revocation of {name}")),
+                Some(other) if other.expires_ms < own.expires_ms => missing.push(format!("the later expiry of {name}")),
+                Some(_) => {}
+            }
+        }
+        missing
+    }
+
     /// Encrypts an empty file, because only the library knows which curves and sizes it supports.
     pub fn check_encrypts(&self, now_ms: u64) -> Result<(), PgpError> {
         encrypt(&mut io::empty(), &mut io::sink(), "", slice::from_ref(self), None, false, now_ms)

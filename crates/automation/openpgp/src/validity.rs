@@ -130,8 +130,12 @@ impl Validity {
         format!("{:X}", self.primary.fingerprint)
     }
 
+    pub(crate) fn components(&self) -> impl Iterator<Item = &Component> {
+        [&self.primary].into_iter().chain(&self.subkeys)
+    }
+
     pub(crate) fn serving(&self, purpose: KeyUsage) -> impl Iterator<Item = &Component> {
-        [&self.primary].into_iter().chain(&self.subkeys).filter(move |component| component.serves(purpose))
+        self.components().filter(move |component| component.serves(purpose))
     }
 
     /// Chooses the newest usable component, as GnuPG does, or reports why the last candidate was rejected.

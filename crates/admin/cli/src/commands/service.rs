@@ -163,6 +163,11 @@ pub(super) async fn store(
         return saving.answer(&format!("{} {name:?}", noun.thing()), &noun.change_command(), result);
     }
     let former = dropped::stored(client.integration(name).await)?;
+    let missing = former.as_ref().map(|row| lost_by_export(row, request)).unwrap_or_default();
+    if !missing.is_empty() {
+        let loss = Dropped::ask(name, missing, "the file may be an older export of this key: import the latest one")?;
+        return loss.report(call(client.put_integration(name, request).await));
+    }
     let advice = match former.as_ref().map(|row| (&row.service, row.has_secret)) {
         // The node refuses to replace a private OpenPGP key with another key, so there is nothing to confirm.
         Some((Some(Service::PgpKey(_)), true)) if matches!(request.service, Some(Service::PgpKey(_))) => {
@@ -178,6 +183,16 @@ pub(super) async fn store(
     let parts = dropped::of_settings(&former, &settings_of(&with_certificate(request)));
     let loss = Dropped::ask(name, parts, advice)?;
     loss.report(call(client.put_integration(name, request).await))
+}
+
+/// The parts of a stored OpenPGP key that another export of the same key lacks.
+fn lost_by_export(view: &IntegrationView, request: &IntegrationRequest) -> Vec<String> {
+    let key_of = |service: Option<&Service>| match service {
+        Some(Service::PgpKey(key)) => flotilla_openpgp::PublicKey::parse(key.public_key.as_bytes()).ok(),
+        _ => None,
+    };
+    let keys = key_of(view.service.as_ref()).zip(key_of(request.service.as_ref()));
+    keys.map(|(stored, export)| stored.missing_from(&export)).unwrap_or_default()
 }
 
 /// Completes an AS2 identity with the certificate in its key file, as the node will.

@@ -59,13 +59,15 @@ fn expiry_considers_subkeys_and_renewals() {
     let late = gpg.run("-s", TEXT);
     assert_error!(verified(&late, &old), Expired(_));
     verified(&late, &gpg.public()).unwrap();
+    assert!(old.missing_from(&gpg.public()).is_empty());
+    assert_eq!(gpg.public().missing_from(&old), [format!("the later expiry of the key {}", old.fingerprint())]);
 }
 
 #[test]
 fn revocation_voids_earlier_signatures_unless_the_key_was_only_superseded() {
     for (reason, superseded) in [(1, false), (2, true)] {
         let mut gpg = Gnupg::new();
-        gpg.generate("ed25519 sign never", &["cv25519 encr never"]);
+        let old = gpg.generate("ed25519 sign never", &["cv25519 encr never"]);
         let early = gpg.run("-s", TEXT);
         gpg.now_ms += DAY_MS;
         let late = gpg.run("-s", TEXT);
@@ -75,6 +77,7 @@ fn revocation_voids_earlier_signatures_unless_the_key_was_only_superseded() {
         gpg.run("--command-fd 0 --edit-key partner", format!("revkey\ny\n{reason}\n\ny\nsave\n").as_bytes());
         let key = PublicKey::parse(gpg.public().armored().unwrap().as_bytes()).unwrap();
         assert!(key.is_revoked());
+        assert!(key.missing_from(&old).concat().starts_with("the revocation of the key"));
         assert_eq!(verified(&early, &key).is_ok(), superseded);
         assert_error!(verified(&late, &key), Revoked(_));
         assert_error!(signed(&gpg.private(), true, false, gpg.now_ms), Revoked(_));
@@ -92,6 +95,7 @@ fn elgamal_keys_get_a_specific_error_but_dsa_signatures_verify() {
     assert_error!(gpg.private().check_usable(NOW_MS), ElGamal(_));
     let signing_part = PublicKey::parse(&gpg.run(&format!("--export {}!", key.fingerprint()), b"")).unwrap();
     signing_part.check_usable(NOW_MS).unwrap();
+    assert!(key.missing_from(&signing_part).concat().starts_with("the subkey"));
     assert_error!(signing_part.check_encrypts(NOW_MS), Unfit { .. });
     verified(&gpg.run("-s", TEXT), &signing_part).unwrap();
 }
