@@ -36,6 +36,7 @@
 //! | `snapshot`, `formats`, `legacy`, `named`, `numbered`, `added` | encodings, and the formats of earlier releases |
 //! | `table`, `indexed_table`, `ordered_map`, `interned` | collections that are cheap to clone |
 //! | `ids`, `names`, `parameter_names`, `password`, `sealed`, `failure_text` | identifiers, validated names, and other small values |
+//! | `second_factors` | the rules for one-time codes and recovery codes, of staff and partners |
 //! | `mix`, `planted` | hash mixing; planted bugs for the simulation |
 
 mod added;
@@ -92,6 +93,7 @@ pub mod reviews;
 pub mod routes;
 pub mod runs;
 mod sealed;
+mod second_factors;
 mod snapshot;
 mod state;
 mod table;

@@ -2,8 +2,8 @@
 
 use flotilla_credentials::{CODE_SECRET_BYTES, code_step, random_bytes, random_recovery_codes, recovery_code_hash};
 use flotilla_model::{
-    AccountName, ChangeSshAccess, CodeUsed, Command, EncodedCommand, NoSecondFactor, Origin, PartnerFactor, Rejection,
-    Sealed, SecondFactorExists, Sha256, SshAccessChange, State,
+    AccountName, ChangeSshAccess, CodeUsed, Command, EncodedCommand, FactorProof, NoSecondFactor, Origin,
+    PartnerFactor, Rejection, Sealed, SecondFactorExists, Sha256, SshAccessChange, State,
 };
 use flotilla_pki::Purpose;
 use flotilla_ssh_keys::partner_factor_context;
@@ -52,16 +52,19 @@ async fn spend_code(
     code: &str,
 ) -> Result<bool, Problem> {
     let hash = Sha256(recovery_code_hash(code));
-    let command = if factor.recovery_codes.contains(&hash) {
-        attributed((login, client), SshAccessChange::SpendRecoveryCode { hash })
-    } else {
-        let Some(secret) = secret_of(partners, login, factor) else { return Ok(false) };
-        let Some(step) = code_step(&secret, code, now_ms()) else { return Ok(false) };
-        let change = SshAccessChange::SpendCode { secret: factor.secret.clone(), step };
-        if factor.is_confirmed() {
-            Command::Partners(ChangeSshAccess { account: login.clone(), change, now_ms: now_ms() })
-        } else {
-            attributed((login, client), change)
+    let step = || secret_of(partners, login, factor).and_then(|secret| code_step(&secret, code, now_ms()));
+    let command = match FactorProof::of_code(&factor.recovery_codes, hash, step) {
+        None => return Ok(false),
+        Some(FactorProof::RecoveryCode { hash }) => {
+            attributed((login, client), SshAccessChange::SpendRecoveryCode { hash })
+        }
+        Some(FactorProof::Code { step }) => {
+            let change = SshAccessChange::SpendCode { secret: factor.secret.clone(), step };
+            if factor.is_confirmed() {
+                Command::Partners(ChangeSshAccess { account: login.clone(), change, now_ms: now_ms() })
+            } else {
+                attributed((login, client), change)
+            }
         }
     };
     match commit(partners, command, Repeat::Never).await {

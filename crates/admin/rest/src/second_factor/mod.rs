@@ -34,10 +34,7 @@ pub(crate) fn proof_of(
     now_ms: u64,
 ) -> Option<FactorProof> {
     let hash = Sha256(recovery_code_hash(code));
-    if factor.recovery_codes.contains(&hash) {
-        return Some(FactorProof::RecoveryCode { hash });
-    }
-    step_of(name, &factor.secret, code, secrets, now_ms).map(|step| FactorProof::Code { step })
+    FactorProof::of_code(&factor.recovery_codes, hash, || step_of(name, &factor.secret, code, secrets, now_ms))
 }
 
 #[cfg(test)]

@@ -2,8 +2,7 @@
 
 use super::Administrators;
 use super::login::{
-    FactorProof, FailedLogins, LoginFailures, LoginSession, LoginSessionId, RECOVERY_CODES_MAX, SESSIONS_MAX,
-    SecondFactor, USER_AGENT_MAX_BYTES,
+    FailedLogins, LoginFailures, LoginSession, LoginSessionId, SESSIONS_MAX, SecondFactor, USER_AGENT_MAX_BYTES,
 };
 use crate::audit::{self, Origin, audit_action, shortened, shortened_to};
 use crate::ids::Sha256;
@@ -11,10 +10,10 @@ use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::partners::check_version;
 use crate::sealed::Sealed;
+use crate::second_factors::{self, FactorProof};
 use crate::state::State;
 use crate::{
-    CodeUsed, LoginLocked, NoSecondFactor, NoSuchAdministrator, NoSuchLoginSession, OpenLoginSession,
-    SecondFactorExists, SecondFactorMissing, TooManyRecoveryCodes, parameter_names,
+    LoginLocked, NoSuchAdministrator, NoSuchLoginSession, OpenLoginSession, SecondFactorMissing, parameter_names,
 };
 
 /// The actor recorded in the audit log for changes that no user requested.
@@ -39,23 +38,13 @@ impl Administrators {
         }
     }
 
-    /// Checks that the proof, if one is required, belongs to the second factor and has not been used before.
-    fn check_proof(&self, administrator: &AccountName, proof: Option<FactorProof>) -> Result<bool, Rejection> {
-        let Some(factor) = self.second_factor(administrator) else { return Ok(false) };
-        match proof {
-            None => Err(SecondFactorMissing { name: administrator.clone() }.into()),
-            Some(FactorProof::Code { step }) if step <= factor.last_step => Err(CodeUsed.into()),
-            Some(FactorProof::RecoveryCode { hash }) if !factor.recovery_codes.contains(&hash) => Err(CodeUsed.into()),
-            Some(_) => Ok(true),
-        }
-    }
-
-    fn spend_proof(&mut self, administrator: &AccountName, proof: Option<FactorProof>) {
-        self.second_factors.update(administrator, |factor| match proof {
-            Some(FactorProof::Code { step }) => factor.last_step = factor.last_step.max(step),
-            Some(FactorProof::RecoveryCode { hash }) => factor.recovery_codes.retain(|code| *code != hash),
-            None => {}
-        });
+    /// Uses the proof up, and returns whether one was required.
+    fn spend_proof(&mut self, name: &AccountName, proof: Option<FactorProof>) -> Result<bool, Rejection> {
+        let spent = match proof {
+            Some(proof) => second_factors::spend(&mut self.second_factors, name, proof),
+            None => Err(SecondFactorMissing { name: name.clone() }.into()),
+        };
+        if self.second_factor(name).is_some() { spent.map(|()| true) } else { Ok(false) }
     }
 
     pub(super) fn unlock(&mut self, name: &AccountName) -> Result<Outcome, Rejection> {
@@ -72,8 +61,7 @@ impl Administrators {
     }
 
     pub(super) fn remove_second_factor(&mut self, name: &AccountName) -> Result<Outcome, Rejection> {
-        let removed = self.second_factors.remove(name);
-        removed.map(|_| Outcome::Done).ok_or_else(|| Rejection::Administrators(NoSecondFactor { name: name.clone() }))
+        second_factors::remove(&mut self.second_factors, name).map(|()| Outcome::Done)
     }
 
     /// Reseals the secret under a new key, unless it has changed in the meantime.
@@ -83,15 +71,12 @@ impl Administrators {
         former: &Sealed,
         secret: &Sealed,
     ) -> Result<Outcome, Rejection> {
-        let factor = self.second_factors.get(name).filter(|factor| factor.secret == *former);
-        factor.ok_or_else(|| NoSecondFactor { name: name.clone() })?;
-        self.second_factors.update(name, |factor| factor.secret = secret.clone());
-        Ok(Outcome::Done)
+        second_factors::reseal(&mut self.second_factors, name, former, secret).map(|()| Outcome::Done)
     }
 
     /// The second factor that an administrator must present.
     pub fn second_factor(&self, name: &AccountName) -> Option<&SecondFactor> {
-        self.second_factors.get(name).filter(|factor| factor.confirmed_ms.is_some())
+        second_factors::required(&self.second_factors, name)
     }
 }
 
@@ -105,9 +90,8 @@ pub(super) fn open_login_session(state: &mut State, command: &OpenLoginSession) 
     if state.administrators.locked_until(administrator, (*now_ms).max(state.header.clock_ms)).is_some() {
         return Err(LoginLocked { name: administrator.clone() }.into());
     }
-    let has_second_factor = state.administrators.check_proof(administrator, *proof)?;
+    let has_second_factor = state.administrators.spend_proof(administrator, *proof)?;
     state.advance_clock(*now_ms);
-    state.administrators.spend_proof(administrator, *proof);
     state.administrators.login_failures.remove(administrator);
     let own = state.administrators.login_sessions.iter().filter(|(_, session)| session.administrator == *administrator);
     let own: Vec<LoginSessionId> = own.map(|(id, _)| *id).collect();
@@ -196,13 +180,6 @@ pub(super) fn enrol_second_factor(
     if !state.administrators.contains(name) {
         return Err(NoSuchAdministrator { name: name.clone() }.into());
     }
-    if state.administrators.second_factor(name).is_some() {
-        return Err(SecondFactorExists { name: name.clone() }.into());
-    }
-    if recovery_codes.len() > RECOVERY_CODES_MAX {
-        return Err(TooManyRecoveryCodes { limit: RECOVERY_CODES_MAX as u64 }.into());
-    }
-    state.advance_clock(now_ms);
     let factor = SecondFactor {
         secret: secret.clone(),
         created_ms: now_ms,
@@ -210,7 +187,8 @@ pub(super) fn enrol_second_factor(
         last_step: 0,
         recovery_codes: recovery_codes.to_vec(),
     };
-    state.administrators.second_factors.insert(name.clone(), factor);
+    second_factors::enrol(&mut state.administrators.second_factors, name, factor)?;
+    state.advance_clock(now_ms);
     Ok(Outcome::Done)
 }
 
@@ -222,16 +200,8 @@ pub(super) fn confirm_second_factor(
     step: u64,
     now_ms: u64,
 ) -> Result<Outcome, Rejection> {
-    let no_factor = || Rejection::Administrators(NoSecondFactor { name: name.clone() });
-    let factor = state
-        .administrators
-        .second_factors
-        .get(name)
-        .filter(|factor| factor.secret == *secret)
-        .ok_or_else(no_factor)?;
-    if factor.confirmed_ms.is_some() {
-        return Err(SecondFactorExists { name: name.clone() }.into());
-    }
+    second_factors::check_secret(&state.administrators.second_factors, name, secret)?;
+    second_factors::check_unconfirmed(&state.administrators.second_factors, name)?;
     state.advance_clock(now_ms);
     state.administrators.second_factors.update(name, |factor| {
         factor.confirmed_ms = Some(now_ms);

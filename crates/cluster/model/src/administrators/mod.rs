@@ -32,12 +32,13 @@ use crate::indexed_table::IndexedTable;
 use crate::names::AccountName;
 use crate::table::Table;
 
+pub use crate::second_factors::FactorProof;
 pub use access::{AdministratorCertificate, ApiToken, Delegation};
 pub use administrator::{Administrator, AdministratorRole};
 pub use command::{AddAdministratorCertificate, AdministratorCommand, CreateApiToken, OpenLoginSession};
 pub(crate) use issued::has_set_last_passwords;
-pub use login::{FactorProof, FailedLogins, LoginFailures, LoginSession, LoginSessionId, SecondFactor};
-pub(crate) use login::{RECOVERY_CODES_MAX, SESSIONS_MAX, USER_AGENT_MAX_BYTES};
+pub use login::{FailedLogins, LoginFailures, LoginSession, LoginSessionId, SecondFactor};
+pub(crate) use login::{SESSIONS_MAX, USER_AGENT_MAX_BYTES};
 pub(crate) use login_changes::forget_logins;
 pub use login_policy::{
     PasswordExpiry, PasswordRecord, account_password_expiry, password_expiry, recent_account_passwords,

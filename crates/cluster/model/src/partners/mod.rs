@@ -13,7 +13,8 @@
 //! | `group` | groups |
 //! | `receivers`, `vacancies` | the account that has a name or a variable; the names and variables that accounts have given up |
 //! | `session` | logins with a browser |
-//! | `ssh` | keys and second factors |
+//! | `ssh` | SSH keys |
+//! | `second_factor` | second factors and recovery codes |
 //! | `key_makers` | the person behind an SSH key |
 //! | `directory_refusals` | wrong passwords of directory users |
 //! | `delegate_locks` | the lock-outs that a delegate may lift |
@@ -39,6 +40,7 @@ mod login_changes;
 mod login_use;
 mod receivers;
 mod rejection;
+mod second_factor;
 mod session;
 pub(crate) mod snapshot;
 mod ssh;
@@ -74,9 +76,10 @@ pub(crate) use login_use::note_login;
 pub use login_use::{LoginMeans, LoginUse};
 pub use receivers::{ReceiverError, ReceiverKey};
 pub use rejection::PartnerRejection;
+pub use second_factor::PartnerFactor;
 pub use session::{PartnerSession, PartnerSessions};
 pub(crate) use ssh::action_for_access;
-pub use ssh::{PartnerFactor, SshAccessChange, SshKey};
+pub use ssh::{SshAccessChange, SshKey};
 
 /// The partners' accounts, groups, keys and sessions.
 #[derive(Clone, Default)]

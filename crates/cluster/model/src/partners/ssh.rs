@@ -1,6 +1,4 @@
-//! Partners' SSH keys and second factors.
-
-use std::hash::{Hash, Hasher};
+//! Partners' SSH keys, and the stored command that changes a key or a second factor.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,9 +9,7 @@ use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::sealed::Sealed;
 use crate::state::State;
-use crate::{
-    CodeUsed, NoSecondFactor, NoSuchAccount, NoSuchSshKey, SecondFactorExists, SshKeyTooLong, TooManySshKeys, legacy,
-};
+use crate::{NoSuchAccount, NoSuchSshKey, SshKeyTooLong, TooManySshKeys};
 
 /// The maximum number of public keys per account.
 pub(crate) const SSH_KEYS_MAX: usize = 100;
@@ -41,39 +37,6 @@ impl SshKey {
     pub(crate) fn text_bytes(&self) -> usize {
         let networks: usize = self.networks.iter().map(String::len).sum();
         self.fingerprint.len() + self.public.len() + self.label.len() + self.added_by.len() + networks
-    }
-}
-
-/// The secret for generating a partner's one-time codes (RFC 6238).
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct PartnerFactor {
-    /// Encrypted under a key derived from the cluster secret.
-    pub secret: Sealed,
-    pub created_ms: u64,
-    /// The time step of the last accepted code. 0 if no code has been entered yet, in which case none is required.
-    pub last_step: u64,
-    /// Hashes of the unused recovery codes.
-    #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
-    pub recovery_codes: Vec<Sha256>,
-    /// The partner has switched the factor on. It then guards the password on every protocol, and leaves SSH keys alone.
-    #[serde(default, skip_serializing_if = "crate::named::is_default", with = "crate::named::only")]
-    pub is_own: bool,
-}
-
-/// Unused later fields leave the digest as release 0.9 computes it.
-impl Hash for PartnerFactor {
-    fn hash<H: Hasher>(&self, hasher: &mut H) {
-        (&self.secret, self.created_ms, self.last_step).hash(hasher);
-        if self.is_own || !self.recovery_codes.is_empty() {
-            (&self.recovery_codes, self.is_own).hash(hasher);
-        }
-    }
-}
-
-impl PartnerFactor {
-    pub fn is_confirmed(&self) -> bool {
-        self.last_step > 0
     }
 }
 
@@ -116,25 +79,11 @@ pub enum SshAccessChange {
     },
 }
 
-fn checked_codes(codes: &[Sha256]) -> Result<Vec<Sha256>, Rejection> {
-    let limit = crate::administrators::RECOVERY_CODES_MAX;
-    if codes.len() > limit {
-        Err(crate::TooManyRecoveryCodes { limit: limit as u64 }.into())
-    } else {
-        Ok(codes.to_vec())
-    }
-}
-
 impl Partners {
     /// An account's keys, sorted by fingerprint.
     pub fn ssh_keys_of<'a>(&'a self, account: &'a AccountName) -> impl Iterator<Item = &'a SshKey> + 'a {
         let first = (account.clone(), String::new());
         self.ssh_keys.range(first..).take_while(move |((owner, _), _)| owner == account).map(|(_, key)| key)
-    }
-
-    /// The second factor that a partner must present.
-    pub fn second_factor(&self, account: &AccountName) -> Option<&PartnerFactor> {
-        self.second_factors.get(account).filter(|factor| factor.is_confirmed())
     }
 
     pub(super) fn forget_ssh_access_of(&mut self, account: &AccountName) {
@@ -145,18 +94,11 @@ impl Partners {
         self.second_factors.remove(account);
     }
 
-    pub(crate) fn drop_unconfirmed_factor(&mut self, login: &AccountName) {
-        if self.second_factor(login).is_none() {
-            self.second_factors.remove(login);
-        }
-    }
-
     pub(crate) fn note_key_use(&mut self, account: &AccountName, fingerprint: &str, at_ms: u64) {
         self.ssh_keys.update(&(account.clone(), fingerprint.to_owned()), |key| key.used_ms = Some(at_ms));
     }
 }
 
-/// One match.
 pub(super) fn change_ssh_access(
     state: &mut State,
     account: &AccountName,
@@ -166,68 +108,13 @@ pub(super) fn change_ssh_access(
     if state.partners.login_row(account).is_none() {
         return Err(NoSuchAccount { name: account.clone() }.into());
     }
-    let no_factor = || Rejection::Administrators(NoSecondFactor { name: account.clone() });
     match change {
         SshAccessChange::PutKey(key) => return put_ssh_key(state, account, key, now_ms),
         SshAccessChange::RemoveKey { fingerprint } => {
             let removed = state.partners.ssh_keys.remove(&(account.clone(), fingerprint.clone()));
             removed.ok_or_else(|| NoSuchSshKey { fingerprint: fingerprint.clone() })?;
         }
-        SshAccessChange::EnrolFactor { secret } => {
-            if state.partners.second_factor(account).is_some() {
-                return Err(SecondFactorExists { name: account.clone() }.into());
-            }
-            state.advance_clock(now_ms);
-            let factor = PartnerFactor {
-                secret: secret.clone(),
-                created_ms: now_ms,
-                last_step: 0,
-                recovery_codes: Vec::new(),
-                is_own: false,
-            };
-            state.partners.second_factors.insert(account.clone(), factor);
-        }
-        SshAccessChange::SpendCode { secret, step } => {
-            let factor = state.partners.second_factors.get(account).filter(|factor| factor.secret == *secret);
-            if factor.ok_or_else(no_factor)?.last_step >= *step {
-                return Err(CodeUsed.into());
-            }
-            state.advance_clock(now_ms);
-            state.partners.second_factors.update(account, |factor| factor.last_step = *step);
-        }
-        SshAccessChange::SwitchOnFactor { secret, step, recovery_codes } => {
-            if state.partners.second_factor(account).is_some() {
-                return Err(SecondFactorExists { name: account.clone() }.into());
-            }
-            let (secret, recovery_codes) = (secret.clone(), checked_codes(recovery_codes)?);
-            state.advance_clock(now_ms);
-            let factor = PartnerFactor { secret, created_ms: now_ms, last_step: *step, recovery_codes, is_own: true };
-            state.partners.second_factors.insert(account.clone(), factor);
-        }
-        SshAccessChange::SetRecoveryCodes { secret, recovery_codes } => {
-            state.partners.second_factor(account).filter(|factor| factor.secret == *secret).ok_or_else(no_factor)?;
-            let recovery_codes = checked_codes(recovery_codes)?;
-            state.partners.second_factors.update(account, |factor| factor.recovery_codes = recovery_codes);
-        }
-        SshAccessChange::SpendRecoveryCode { hash } => {
-            if !state.partners.second_factor(account).ok_or_else(no_factor)?.recovery_codes.contains(hash) {
-                return Err(CodeUsed.into());
-            }
-            state.partners.second_factors.update(account, |factor| factor.recovery_codes.retain(|code| code != hash));
-        }
-        SshAccessChange::RemoveFactor => {
-            let was_in_use = state.partners.second_factor(account).is_some();
-            state.partners.second_factors.remove(account).ok_or_else(no_factor)?;
-            // A lost device may still be logged in.
-            if was_in_use && legacy::ends_sessions_with_factor(state) {
-                state.partners.end_sessions(account);
-            }
-        }
-        SshAccessChange::SealFactor { former, secret } => {
-            let factor = state.partners.second_factors.get(account).filter(|factor| factor.secret == *former);
-            factor.ok_or_else(no_factor)?;
-            state.partners.second_factors.update(account, |factor| factor.secret = secret.clone());
-        }
+        _ => super::second_factor::change_factor(state, account, change, now_ms)?,
     }
     Ok(Outcome::Done)
 }
