@@ -23,7 +23,7 @@
 //! | `grants` | mailed secrets for invitations, password resets and links; the cluster's own mail |
 //! | `links` | links to files, and file requests |
 //! | `file_archive` | received and sent files that are kept for a time |
-//! | `reviews` | reminders of what expires; unused logins |
+//! | `reviews` | reminders of what expires; the last use of logins, and unused ones |
 //! | `migration` | imported files, passwords that are learned from an old server, and flows that are still there |
 //! | `backups` | the record of the last verified backup |
 //! | `recovery`, `backlog` | restores and promotions; work that is spread over several commands |
@@ -242,7 +242,7 @@ pub use partners::{
     PartnerSession, PartnerSessions, Partners, PutAccount, PutPartnerGroup, ReceiverError, ReceiverKey, Right,
     SshAccessChange, SshKey, StoredSetting,
 };
-pub use partners::{Login, LoginKind, LoginMeans, LoginOf, LoginUse};
+pub use partners::{Login, LoginKind, LoginOf};
 pub use password::{DirectoryPerson, Password};
 #[cfg(feature = "planted-bugs")]
 pub use planted::PlantedBug;
@@ -258,7 +258,7 @@ pub use recovery::{
     Promotion, PromotionNotice, RESTORE_KIND, ROUND_IDS, RecoveryCommand, RecoveryRejection, RestorePoint,
     StageLateContents,
 };
-pub use reviews::{ReviewCommand, Reviews};
+pub use reviews::{LoginMeans, LoginUse, ReviewCommand, Reviews};
 pub use routes::{
     ActionKind, DESTINATIONS_MAX, Destination, Firing, NameRegex, NameRegexError, REMOVED_ROUTES_MAX,
     ROUTE_VERSIONS_MAX, Route, RouteCommand, RouteInput, RouteRejection, RouteVersion, RouteVersionKey, Routes,

@@ -197,7 +197,7 @@ pub(crate) fn record_file(state: &mut State, command: &FileStored, target: FileT
             row.arrival.change(|notes| (notes.kept_bytes, notes.sent_as) = (kept_bytes, numbered));
         }
     }
-    state.partners.note_session_use(login.as_ref().unwrap_or(account), command.protocol, *now_ms);
+    state.reviews.note_session_use(login.as_ref().unwrap_or(account), command.protocol, *now_ms);
     if login.is_some() {
         row.arrival.change(|notes| notes.login.change(|stored| *stored = login));
     }

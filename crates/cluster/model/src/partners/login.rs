@@ -3,13 +3,13 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::Partners;
 use super::account::Account;
 use super::account_settings::{AccountSettings, StoredSetting};
 use super::command::PutAccount;
 use super::folder_rights::{FolderRule, Right};
-use super::{LoginUse, Partners};
 use crate::names::AccountName;
-use crate::reviews::{self, LoginName};
+use crate::reviews::{self, LoginName, LoginUse};
 use crate::state::State;
 use crate::transfers::Protocol;
 
@@ -158,7 +158,7 @@ impl<'a> Login<'a> {
 
     /// `None` if the login was not used since the cluster began to record that.
     pub fn last_use(self) -> Option<&'a LoginUse> {
-        self.state.partners.login_uses.get(self.name())
+        self.state.reviews.last_partner_use(self.name())
     }
 
     /// The change that switches off this login, and no other.

@@ -72,7 +72,7 @@ impl Partners {
 /// Drops everything that is stored under a login's name, so that a later login with that name inherits nothing.
 pub(super) fn forget_login(state: &mut State, name: &AccountName) {
     state.partners.logins.remove(name);
-    state.partners.login_uses.remove(name);
+    state.reviews.forget_partner_use(name);
     crate::migration::record_rest_of_import(state, name);
     state.migration.forget(name);
     state.partners.end_sessions(name);

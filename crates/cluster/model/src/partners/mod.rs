@@ -7,7 +7,7 @@
 //! | `account_import` | many new accounts in one step |
 //! | `account_settings`, `folder_rights` | settings, and how an account inherits them |
 //! | `declared_folders` | folders with a title, a direction and accepted names |
-//! | `login`, `login_changes`, `login_use` | the logins of an account; the rules for further ones; their last use |
+//! | `login`, `login_changes` | the logins of an account; the rules for further ones |
 //! | `access` | login restrictions: addresses, expiry and protocols |
 //! | `aliases` | further names of a login |
 //! | `group` | groups |
@@ -37,7 +37,6 @@ mod group;
 mod key_makers;
 mod login;
 mod login_changes;
-mod login_use;
 mod receivers;
 mod rejection;
 mod second_factor;
@@ -72,8 +71,6 @@ pub use group::PartnerGroup;
 pub(crate) use group::{check_shared_folder, make_shared_folder};
 pub use login::{Login, LoginKind, LoginOf};
 pub use login_changes::LOGINS_MAX;
-pub(crate) use login_use::note_login;
-pub use login_use::{LoginMeans, LoginUse};
 pub use receivers::{ReceiverError, ReceiverKey};
 pub use rejection::PartnerRejection;
 pub use second_factor::PartnerFactor;
@@ -87,7 +84,6 @@ pub struct Partners {
     accounts: Accounts,
     /// Further logins. Sessions, keys, second factors and uses are stored under a login's name.
     logins: Accounts,
-    login_uses: Table<AccountName, LoginUse>,
     groups: IndexedTable<GroupName, PartnerGroup>,
     sessions: PartnerSessions,
     ssh_keys: Table<(AccountName, String), SshKey>,
@@ -140,7 +136,6 @@ impl Partners {
                 table.insert(row);
             }
         }
-        self.login_uses.change_all(|row| by.redate(&mut row.at_ms));
         let mut sessions = Table::clone(&self.sessions);
         sessions.change_all(|row| by.redate_with(&mut row.created_ms, Some(&mut row.expires_ms)));
         self.sessions = sessions.into();

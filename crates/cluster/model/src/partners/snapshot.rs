@@ -21,7 +21,6 @@ pub(crate) const GROUPS: Part = table_part!(edited, |state| state.partners.group
 pub(crate) const DIRECTORY_REFUSALS: Part = table_part!(named, |state| state.partners.directory_refusals);
 pub(crate) const VACANCIES: Part = table_part!(always_named, |state| state.partners.vacancies);
 pub(crate) const LOGINS: Part = table_part!(always_named, |state| state.partners.logins, read: read_logins);
-pub(crate) const LOGIN_USES: Part = table_part!(always_named, |state| state.partners.login_uses);
 
 fn read_logins(state: &mut State, reader: &mut Reader<'_, '_>) -> Result<(), SnapshotError> {
     for _ in 0..reader.count()? {

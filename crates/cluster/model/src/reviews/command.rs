@@ -2,9 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::last_use::note_administrator_use;
 use super::reminders::send_reminders;
 use super::sign_ons::note_sign_on;
-use super::unused_logins::{continue_use_records, disable_unused, note_administrator_use};
+use super::unused_logins::{continue_use_records, disable_unused};
 use super::{AdministratorUse, AlertChange, LoginName, Reminder, StableId};
 use crate::{AccountName, Outcome, Rejection, State};
 

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `alerts` | the problems that the operators know of, and their unsent mails |
 //! | `command` | the commands |
+//! | `last_use` | the last use of each partner's and administrator's login |
 //! | `reminders` | the mails that have announced an expiry |
 //! | `sign_ons` | each person's last sign-on, on which their other credentials depend |
 //! | `unused_logins` | how long a login has been unused, and the rule that disables it |
@@ -11,6 +12,7 @@
 
 mod alerts;
 mod command;
+mod last_use;
 mod reminders;
 mod sign_ons;
 pub(crate) mod snapshot;
@@ -21,10 +23,12 @@ use crate::table::Table;
 
 pub use alerts::{AlertChange, AlertMail, AlertRecords, OpenAlert, has_alerts};
 pub use command::ReviewCommand;
+pub use last_use::{AdministratorUse, LoginMeans, LoginUse};
+pub(crate) use last_use::{note_login, restart_clock};
 pub use reminders::{REMINDED_AFTERWARDS_MS, REMINDERS_MAX, Reminder, WARNING_DAYS};
 pub use sign_ons::{StableId, VouchedLogin, needs_sign_on, requires_stable_ids, sign_on_days};
-pub use unused_logins::{AdministratorUse, LoginName, UnusedRule};
-pub(crate) use unused_logins::{restart_clock, restarting_clocks};
+pub(crate) use unused_logins::restarting_clocks;
+pub use unused_logins::{LoginName, UnusedRule};
 
 const DAY_MS: u64 = 86_400_000;
 
@@ -33,9 +37,7 @@ pub struct Reviews {
     /// The lowest threshold that was announced, by [`Reminder::expires_ms`] and [`Reminder::id`].
     reminders: Table<(u64, u64), u64>,
     use_records: Table<(), unused_logins::UseRecords>,
-    administrator_uses: Table<crate::AccountName, AdministratorUse>,
-    /// When each login was last enabled again.
-    enabled_ms: Table<LoginName, u64>,
+    last_uses: last_use::LastUses,
     sign_ons: Table<LoginName, sign_ons::LastSignOn>,
     alerts: Table<(), AlertRecords>,
 }
@@ -46,8 +48,7 @@ impl Reviews {
             by.redate(&mut row.since_ms);
             by.redate(&mut row.continued_ms);
         });
-        self.administrator_uses.change_all(|row| by.redate(&mut row.at_ms));
         self.sign_ons.change_all(|row| by.redate(&mut row.at_ms));
-        self.enabled_ms.change_all(|at_ms| by.redate(at_ms));
+        self.last_uses.redate(by);
     }
 }

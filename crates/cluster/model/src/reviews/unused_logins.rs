@@ -4,11 +4,11 @@
 use serde::{Deserialize, Serialize};
 
 use super::{DAY_MS, Reviews};
-use crate::audit::{self, Origin, shortened};
+use crate::audit::{self, Origin};
 use crate::parameter_names::{KEEP_UNUSED, UNUSED_ADMINISTRATOR_DAYS, UNUSED_PARTNER_DAYS};
 use crate::{
-    AccountName, Administrator, AdministratorRole, Command, Feature, Login, NoSuchAdministrator, Outcome, PutAccount,
-    Rejection, SetAdministratorEnabled, State, approvals, grants, legacy,
+    AccountName, Administrator, AdministratorRole, Command, Feature, Login, Outcome, PutAccount, Rejection,
+    SetAdministratorEnabled, State, approvals, grants,
 };
 
 /// How often the primary continues the records.
@@ -24,17 +24,6 @@ const FORGOTTEN_MAX: usize = 1000;
 pub(super) struct UseRecords {
     pub(super) since_ms: u64,
     pub(super) continued_ms: u64,
-}
-
-/// An administrator's latest request, with any of their credentials.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct AdministratorUse {
-    /// Up to an hour earlier than the last request.
-    pub at_ms: u64,
-    /// Such as `password` or `token backup`.
-    pub credential: String,
-    pub remote: String,
 }
 
 /// Partners and administrators may have the same name. Persisted: variants are only added, at the end.
@@ -54,11 +43,6 @@ impl Reviews {
     /// Whether [`crate::ReviewCommand::ContinueUseRecords`] is due.
     pub fn are_use_records_due(&self, now_ms: u64) -> bool {
         self.use_records.get(&()).is_none_or(|row| row.continued_ms.saturating_add(CONTINUED_EVERY_MS) <= now_ms)
-    }
-
-    /// Ignores the row of a removed administrator who had the same name.
-    pub fn last_use_of(&self, administrator: &Administrator) -> Option<&AdministratorUse> {
-        self.administrator_uses.get(&administrator.name).filter(|used| used.at_ms >= administrator.created_ms)
     }
 
     /// For a restored state, which lacks the uses since its backup.
@@ -108,17 +92,16 @@ impl<'a> UnusedRule<'a> {
         self.kept.iter().copied().filter(|word| !is_known(word)).collect()
     }
 
-    fn due_ms(&self, days: u64, login: LoginName, created_ms: u64, used_ms: Option<u64>) -> Option<u64> {
+    fn due_ms(&self, days: u64, login: &LoginName, created_ms: u64) -> Option<u64> {
         let records_ms = self.since_ms.filter(|_| days > 0)?;
-        let enabled_ms = self.state.reviews.enabled_ms.get(&login).copied();
-        let since_ms = records_ms.max(created_ms).max(enabled_ms.max(used_ms).unwrap_or(0));
+        let since_ms = records_ms.max(self.state.reviews.last_uses.idle_since_ms(login, created_ms));
         Some(since_ms.saturating_add(days.saturating_mul(DAY_MS)))
     }
 
     /// When the rule disables the login, unless somebody uses it before.
     pub fn disables_partner_ms(&self, login: Login<'_>) -> Option<u64> {
-        let (name, used_ms) = (LoginName::Partner(login.name().clone()), login.last_use().map(|used| used.at_ms));
-        let due_ms = self.due_ms(self.partner_days, name, login.row.created_ms, used_ms)?;
+        let name = LoginName::Partner(login.name().clone());
+        let due_ms = self.due_ms(self.partner_days, &name, login.row.created_ms)?;
         let is_kept = [login.name(), &login.account.name].iter().any(|name| self.keeps("", name.as_str()))
             || self
                 .state
@@ -131,9 +114,8 @@ impl<'a> UnusedRule<'a> {
 
     /// Like [`Self::disables_partner_ms`]. The cluster keeps its last administrator, and the two that four eyes needs.
     pub fn disables_administrator_ms(&self, row: &Administrator) -> Option<u64> {
-        let used_ms = self.state.reviews.last_use_of(row).map(|used| used.at_ms);
         let name = LoginName::Administrator(row.name.clone());
-        let due_ms = self.due_ms(self.administrator_days, name, row.created_ms, used_ms)?;
+        let due_ms = self.due_ms(self.administrator_days, &name, row.created_ms)?;
         let is_approver = row.role == AdministratorRole::Administrator && self.state.approvals.policy().is_some();
         let is_needed = self.state.administrators.is_last_administrator(row)
             || crate::administrators::has_set_last_passwords(self.state, row)
@@ -220,41 +202,11 @@ pub(super) fn continue_use_records(state: &mut State, now_ms: u64) -> Result<Out
         LoginName::Partner(name) => former.login(name).is_none(),
         LoginName::Administrator(name) => !former.administrators.contains(name),
     };
-    for login in former.reviews.enabled_ms.iter().map(|(login, _)| login).filter(is_gone).take(FORGOTTEN_MAX) {
-        state.reviews.enabled_ms.remove(login);
-    }
+    state.reviews.last_uses.forget_removed(|login| is_gone(&login), FORGOTTEN_MAX);
     for login in former.reviews.sign_ons.iter().map(|(login, _)| login).filter(is_gone).take(FORGOTTEN_MAX) {
         state.reviews.sign_ons.remove(login);
     }
-    for (name, _) in former.reviews.administrator_uses.iter().filter(|(name, _)| !former.administrators.contains(name))
-    {
-        state.reviews.administrator_uses.remove(name);
-    }
     Ok(Outcome::Done)
-}
-
-pub(super) fn note_administrator_use(
-    state: &mut State,
-    name: &AccountName,
-    used: &AdministratorUse,
-) -> Result<Outcome, Rejection> {
-    if !state.administrators.contains(name) {
-        return Err(NoSuchAdministrator { name: name.clone() }.into());
-    }
-    state.advance_clock(used.at_ms);
-    let at_ms = used.at_ms.min(state.header.clock_ms);
-    if state.reviews.administrator_uses.get(name).is_none_or(|last| last.at_ms <= at_ms) {
-        let (credential, remote) = (shortened(used.credential.clone()), shortened(used.remote.clone()));
-        state.reviews.administrator_uses.insert(name.clone(), AdministratorUse { at_ms, credential, remote });
-    }
-    Ok(Outcome::Done)
-}
-
-/// Gives a login that was enabled again the full time to be used.
-pub(crate) fn restart_clock(state: &mut State, login: LoginName) {
-    if legacy::records_login_uses(state) {
-        state.reviews.enabled_ms.insert(login, state.header.clock_ms);
-    }
 }
 
 /// Runs `apply`, which changes the login `name`, and restarts the clock of each of its account's logins that can log in again.

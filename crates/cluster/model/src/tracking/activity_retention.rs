@@ -6,7 +6,7 @@ use super::feed::add_to_feed;
 use crate::history::{self, Record, Stream};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
-use crate::{expectations, files, legacy, parameter_names, partners};
+use crate::{expectations, files, legacy, parameter_names, reviews};
 
 pub(crate) const ACTIVITY_RETENTION_DEFAULT_S: u64 = 90 * 86_400;
 
@@ -25,8 +25,8 @@ pub(crate) fn record_activity(state: &mut State, rows: &[Activity], now_ms: u64)
             files::note_download(state, &row.account, &row.path, blob, row.at_ms);
         }
         match (row.kind, &row.failure) {
-            (ActivityKind::Login, None) => partners::note_login(state, &row),
-            (_, None) => state.partners.note_session_use(row.login().unwrap_or(&row.account), row.protocol, row.at_ms),
+            (ActivityKind::Login, None) => reviews::note_login(state, &row),
+            (_, None) => state.reviews.note_session_use(row.login().unwrap_or(&row.account), row.protocol, row.at_ms),
             (_, Some(_)) => {}
         }
         add_activity(state, if has_limits { row.shortened() } else { row });
