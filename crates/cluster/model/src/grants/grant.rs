@@ -139,8 +139,8 @@ impl Grant {
             Some((GrantEnd::Suspended, _)) => GrantStatus::Suspended,
             Some((GrantEnd::Renewed(_), _)) => GrantStatus::Renewed,
             // The guest of a link may still have been inside. The credential of a used invitation stays.
-            Some((GrantEnd::Revoked, _)) if self.purpose.is_used_by_entering() => GrantStatus::Revoked,
-            _ if self.uses_max.is_some_and(|most| self.uses >= most) => GrantStatus::Used,
+            Some((GrantEnd::Revoked, _)) if self.is_used_by_entering() => GrantStatus::Revoked,
+            _ if self.uses_left() == Some(0) => GrantStatus::Used,
             Some((GrantEnd::Revoked, _)) => GrantStatus::Revoked,
             Some((GrantEnd::Cancelled, _)) => GrantStatus::Cancelled,
             None if now_ms < self.expires_ms => GrantStatus::Open,

@@ -1,4 +1,4 @@
-//! How the recipient of a link becomes a guest. Tries and uses are counted here, so that no two nodes can both allow the last one.
+//! How the recipient of a link becomes a guest. Tries are counted here, so that no two nodes can both allow the last one.
 
 use serde::{Deserialize, Serialize};
 
@@ -165,7 +165,7 @@ fn enter(
     let entered_ms = state.header.clock_ms;
     state.grants.update(id, |grant| {
         grant.code = None;
-        grant.uses = grant.uses.saturating_add(grant.purpose.is_used_by_entering().into());
+        grant.count_entry();
         grant.guests.drain(..(grant.guests.len() + 1).saturating_sub(GUESTS_MAX));
         grant.guests.push(GuestSession { id: session, entered_ms });
     });

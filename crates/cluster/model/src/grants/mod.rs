@@ -10,7 +10,7 @@
 //! | `makers` | grants that end with the rights of their makers |
 //! | `left_behind` | the credentials that outlast their makers |
 //! | `suspension` | links that keep their files after a recovery, until a person renews them |
-//! | `guests` | codes, sessions and uses |
+//! | `guests` | codes and sessions |
 //! | `invitations`, `credentials` | invitations and password resets; the passwords and keys that their guests give |
 //! | `mail`, `mail_limits` | the cluster's own mail, and its limits |
 //! | `operators` | the operators' addresses, and links to the console |

@@ -46,11 +46,6 @@ impl GrantPurpose {
         }
     }
 
-    /// Whether each guest's session counts as a use. Otherwise a mail scanner that clicks could use the grant up.
-    pub(super) fn is_used_by_entering(&self) -> bool {
-        self.needs_code()
-    }
-
     /// How long a guest's session lasts, unless the grant ends earlier.
     pub(super) fn session_ms(&self) -> u64 {
         match self {

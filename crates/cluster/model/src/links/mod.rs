@@ -6,6 +6,7 @@
 //! | `refusal` | why a link cannot be made or used |
 //! | `access` | the checks of each use: a link never gives more than its maker has now |
 //! | `making` | new links, by a person or by a `share` step |
+//! | `uses` | the count of a link's uses, and its last one |
 //! | `downloads` | the record of downloads, including resumed ones |
 //! | `uploads` | the files that answer a request, and the routes that take them |
 //! | `withdrawal` | the links of a run that is held or fails after its `share` step |
@@ -16,6 +17,7 @@ mod link;
 mod making;
 mod refusal;
 mod uploads;
+mod uses;
 mod withdrawal;
 
 pub use access::{check_download, check_open, check_upload, is_enabled, may_make, obstacle};

@@ -115,7 +115,7 @@ fn show(
         sender: link.login().map_or_else(|| frame.company.clone(), ToString::to_string),
         note: &link.note,
         expires_ms: grant.expires_ms,
-        uses_left: grant.uses_max.unwrap_or(0).saturating_sub(grant.uses),
+        uses_left: grant.uses_left().unwrap_or(0),
         files: link.files().iter().map(line).collect(),
         request: link.request(),
         names: folder.map(|folder| folder.names.join(", ")).unwrap_or_default(),
