@@ -33,6 +33,7 @@ async fn zones_are_set_at_set_up_and_changed_while_the_nodes_run() -> Result<()>
     let third = scene.cluster.place_node()?;
     let refusal = scene.cluster.join_through(third, 0).await.err().context("a node joined without a zone")?.to_string();
     assert!(refusal.contains("repeat the join with --zone") && refusal.contains("east, west"), "{refusal}");
+    assert!(!scene.cluster.nodes[third].dir.join("pki/ca.key").exists(), "a refused join leaves no key");
     scene.cluster.nodes[third].place = Place::in_zone(WEST);
     scene.cluster.join_through(third, 0).await?;
     assert_eq!(zones(&scene, 0).await?, [EAST, WEST, WEST], "the zone is known before the node starts");

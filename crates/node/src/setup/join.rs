@@ -106,15 +106,16 @@ pub async fn join(options: &JoinOptions) -> Result<JoinReport, JoinError> {
     };
     let has_admin_port = matches!(permit, Permit::OfPeer(_));
     let place = &preflight::look(place, has_admin_port, &options.primary, &tls).await?;
+    let client = Client::new(&options.primary, tls, Login::None)?;
     let dir = DataDir::create(&place.dir)?;
-    let protection = Protection::of_new_node(&dir, place.root_key.as_ref())?;
-    let authority = load_or_make_authority(&protection.store, place)?;
+    let store = Protection::of_new_node(&dir, place.root_key.as_ref())?.apply()?;
+    let is_authority_new = store.load_authority()?.is_none();
+    let authority = load_or_make_authority(&store, place)?;
     let permit = match permit {
         Permit::Known(secret) => secret,
         Permit::OfPeer(peers) => peers.permit(&place.admin_url(), &authority.certificate_pem()),
     };
 
-    let client = Client::new(&options.primary, tls, Login::None)?;
     let request = JoinRequest {
         secret: permit.to_text(),
         name: place.name.clone(),
@@ -126,11 +127,14 @@ pub async fn join(options: &JoinOptions) -> Result<JoinReport, JoinError> {
         secret_fingerprint,
         zone: place.zone.as_ref().map(ToString::to_string),
     };
-    let answer = client.join(&request).await.map_err(refusal)?;
+    let answer = client.join(&request).await;
+    // Without the cluster secret, the CA's key cannot be sealed.
+    if is_authority_new && answer.as_ref().is_err_and(has_left_no_trace) {
+        store.discard_authority()?;
+    }
+    let answer = answer.map_err(refusal)?;
     let secret = open_secret(&permit, &answer.sealed_secret)?;
     let node = answer.node;
-    // Until now, a refused join has left a folder that the manual steps can correct without the root key.
-    let store = protection.apply()?;
     store_trust(&store, &secret, &authority, place, node.0, &answer.certificate_alias, &answer.authorities_pem)?;
     LocalToken::load_or_create(dir.root())?;
     let others = answer.members.iter().filter(|member| member.node != node);
@@ -155,6 +159,14 @@ pub async fn join(options: &JoinOptions) -> Result<JoinReport, JoinError> {
         admin_url: place.admin_url(),
         transfer_url: place.transfer_url(),
     })
+}
+
+/// Whether the cluster has certainly not recorded the node's CA, either for a member or in a request for approval.
+fn has_left_no_trace(error: &ClientError) -> bool {
+    match error {
+        ClientError::Refused { problem, .. } => (400..500).contains(&problem.status) && !error.awaits_approval(),
+        other => matches!(other, ClientError::Unreachable { .. } | ClientError::Unfound { .. }),
+    }
 }
 
 /// A member from before release 0.9 refuses the zone as an unknown field, before it admits the node.

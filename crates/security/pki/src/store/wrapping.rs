@@ -81,6 +81,15 @@ impl Store {
         self.rewrite_secrets(self.local_keys.as_deref())
     }
 
+    /// Removes an internal CA that nothing has used, and overwrites its key.
+    pub fn discard_authority(&self) -> Result<(), StoreError> {
+        let _turn = self.turn();
+        // A certificate without its key would stop the next join.
+        remove_if_present(&self.folder.join("ca.pem"))?;
+        let key = self.folder.join("ca.key");
+        erasing(&key, || remove_if_present(&key))
+    }
+
     /// Writes every secret in clear text. No other process may use the folder.
     pub fn unwrap_secrets(&self) -> Result<(), StoreError> {
         let _turn = self.turn();
