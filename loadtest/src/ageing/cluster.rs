@@ -122,6 +122,11 @@ pub(super) fn restore(
         bail!("{own}'flotilla restore' failed: {}", std::fs::read_to_string(errors.path())?.trim());
     }
     written?;
+    // The archive's members have never existed, so the node must not ask them.
+    let note = Layout::node_dir(dir, 1).join("original.json");
+    if note.exists() {
+        std::fs::remove_file(note)?;
+    }
     layout.save(dir)
 }
 
