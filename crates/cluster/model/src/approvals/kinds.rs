@@ -158,8 +158,8 @@ impl ChangeKind {
 /// Whether the command lets a guarded file be delivered again. Such a command waits whichever kinds the policy lists.
 pub(super) fn is_consent(state: &State, command: &Command) -> bool {
     if let Command::Parameters(SetParameters { changes, .. }) = command {
-        return crate::gate::is_active(state)
-            && changes.iter().any(|change| change.name == crate::parameter_names::GUARDS_DOUBT);
+        let doubts = [crate::parameter_names::GUARDS_DOUBT, crate::parameter_names::GUARDS_EARLY_EXPIRY];
+        return crate::gate::is_active(state) && changes.iter().any(|change| doubts.contains(&change.name.as_str()));
     }
     let Command::Queue(ChangeEvents { events, action, .. }) = command else { return false };
     let consents = match action {

@@ -208,7 +208,7 @@ impl Objection {
                 "{path} may be incomplete, or repeat the previous download of its name: ask the partner what was sent"
             ),
             Self::Unjudged => format!(
-                "{path} has failed before its guard: if this step pays it, an earlier or later copy is paid too"
+                "{path} has failed before its guard: if this step pays it, an earlier or altered copy may be paid too"
             ),
             Self::LateTwin { file } => format!(
                 "{path} has the contents of transfer {file}, which was restored from the old site: \

@@ -61,7 +61,7 @@ pub(crate) use late_files::{LateRun, LateTransfer};
 pub(crate) use late_runs::doubt_selected_copies;
 pub use lost_period::{GuardsDoubt, doubted_senders, guards_doubt, last_skipped_transfer, trust_guards};
 pub(crate) use lost_period::{
-    LostPeriod, extend_lost_period, lost_memory, lost_memory_of, lost_period, redate_guards_doubt, renew_guards_doubt,
+    LostPeriod, extend_lost_period, guarded_routes, lost_memory, lost_memory_of, lost_period, redate_guards_doubt, renew_guards_doubt,
 };
 pub use numbers::{choose_counter_gap, estimate_counter_gap, highest_counter, usual_counter_gap};
 pub use pending_steps::waits_after_restore;
