@@ -115,7 +115,7 @@ pub struct LossOutlook {
     pub has_room: Prediction,
     /// The size of those copies.
     pub repair_bytes: u64,
-    /// The free space of the remaining nodes, less `Files.diskHeadroom`. Absent if one of them does not report its disk.
+    /// The free space of the remaining nodes, less `Files.diskHeadroom` if copies must span zones. Absent if one of them does not report its disk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub free_bytes: Option<u64>,
     /// Why `survives` is not `yes`.

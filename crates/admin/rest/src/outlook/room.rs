@@ -56,7 +56,7 @@ impl<'a> Repair<'a> {
     }
 
     pub(super) fn free_bytes(&self) -> Option<u64> {
-        self.free_bytes_of(&self.all_stores(), |node| node.headroom_bytes)
+        self.free_bytes_of(&self.all_stores())
     }
 
     pub(super) fn unknown_disks(&self) -> Vec<NodeId> {
@@ -71,8 +71,7 @@ impl<'a> Repair<'a> {
         let mut sets: BTreeSet<BTreeSet<NodeId>> = self.demands.keys().map(|demand| demand.targets.clone()).collect();
         sets.extend(self.stores.iter().map(|node| BTreeSet::from([node.id])));
         sets.insert(self.all_stores());
-        let kept_bytes = |node: &SituatedNode| if self.rebuilds_zone { node.headroom_bytes } else { 0 };
-        let fits = |nodes: &BTreeSet<NodeId>| match self.free_bytes_of(nodes, kept_bytes) {
+        let fits = |nodes: &BTreeSet<NodeId>| match self.free_bytes_of(nodes) {
             Some(free_bytes) => Prediction::of(self.bytes_bound_to(nodes) <= free_bytes),
             None => Prediction::Unknown,
         };
@@ -91,7 +90,8 @@ impl<'a> Repair<'a> {
         self.demands.iter().map(bound).fold(0, u64::saturating_add)
     }
 
-    fn free_bytes_of(&self, nodes: &BTreeSet<NodeId>, kept_bytes: impl Fn(&SituatedNode) -> u64) -> Option<u64> {
+    fn free_bytes_of(&self, nodes: &BTreeSet<NodeId>) -> Option<u64> {
+        let kept_bytes = |node: &SituatedNode| if self.rebuilds_zone { node.headroom_bytes } else { 0 };
         let mut chosen = self.stores.iter().filter(|node| nodes.contains(&node.id));
         chosen.try_fold(0_u64, |sum, node| Some(sum.saturating_add(node.free_bytes?.saturating_sub(kept_bytes(node)))))
     }

@@ -175,6 +175,7 @@ fn the_repair_of_one_node_may_use_the_headroom() {
         }
         let found = Remainder::without(&tight, &BTreeSet::from([NodeId(1)])).outlook_with(None);
         assert_eq!(found.survives, survives, "{nodes}");
+        assert_eq!(found.free_bytes >= Some(found.repair_bytes), found.has_room == Yes, "{nodes}");
     }
 }
 

@@ -7,8 +7,8 @@ use flotilla_api::{TransferQuery, to_ms};
 use flotilla_history::{Coverage, Hint, Order, Query, folded, has_value};
 use flotilla_model::administrators::UnitView;
 use flotilla_model::{
-    AccountName, KnownName, NameScope, State, StepReport, StepResult, Stream, Transfer, TransferState, UndeliveredKind,
-    transfers,
+    AccountName, KnownName, NameScope, Record, State, StepReport, StepResult, Stream, Transfer, TransferState,
+    UndeliveredKind, transfers,
 };
 
 use crate::error::ApiError;
@@ -20,8 +20,8 @@ const HASH_DIGITS_MIN: usize = 8;
 /// Shorter words are matched only against names, because almost every failure text would contain them.
 const DETAIL_WORD_MIN: usize = 3;
 /// A delegate sees a received file under the time of its receipt, and the history orders it by the time of its upload. A search for a
-/// period finds the file if the two are no further apart.
-const RECEIPT_DELAY_MAX_MS: u64 = 31 * 86_400_000;
+/// period always reads the uploads of this time before it.
+const RECEIPT_MARGIN_MS: u64 = 31 * 86_400_000;
 const PGP_KINDS: [&str; 4] = ["encrypt", "decrypt", "sign", "verify"];
 
 /// All conditions of the query must hold.
@@ -136,8 +136,7 @@ impl TransferFilter {
         search: &RecordSearch<'_>,
         mut visit: impl FnMut(&VisibleTransfer<'_>) -> ControlFlow<()>,
     ) -> Coverage {
-        let delay_ms = if self.scope.is_of_delegate() && self.directions.1 { RECEIPT_DELAY_MAX_MS } else { 0 };
-        let since_ms = search.query.since_ms.map(|since_ms| since_ms.saturating_sub(delay_ms));
+        let since_ms = search.query.since_ms.map(|since_ms| self.earliest_upload_ms(state, since_ms));
         let kind_of = transfers::undelivered_kinds(state);
         history.transfers(state, &Query { since_ms, ..search.query.clone() }, |row| {
             match VisibleTransfer::of(state, row, &self.scope, self.query.account.as_deref()) {
@@ -145,6 +144,28 @@ impl TransferFilter {
                 _ => ControlFlow::Continue(()),
             }
         })
+    }
+
+    /// A lower bound for the upload time of the files that the caller sees under `since_ms` or a later time.
+    fn earliest_upload_ms(&self, state: &State, since_ms: u64) -> u64 {
+        let (_, as_receiver) = self.directions;
+        if !self.scope.is_of_delegate() || !as_receiver {
+            return since_ms;
+        }
+        let unwritten = state.history.unwritten(Stream::Transfers).filter_map(|record| match record {
+            Record::Transfer(row) => self.upload_if_received(row, since_ms),
+            _ => None,
+        });
+        let logged = state.transfers.values().filter_map(|row| self.upload_if_received(row, since_ms));
+        let segments = state.history.segments(Stream::Transfers).filter(|segment| segment.last_touched_ms >= since_ms);
+        let uploads = logged.chain(unwritten).chain(segments.map(|segment| segment.oldest_ms));
+        uploads.fold(since_ms.saturating_sub(RECEIPT_MARGIN_MS), u64::min)
+    }
+
+    /// The file's upload time, if one of the caller's accounts has received it since `since_ms`.
+    fn upload_if_received(&self, row: &Transfer, since_ms: u64) -> Option<u64> {
+        let is_received = row.receivers().iter().any(|one| one.at_ms >= since_ms && self.scope.covers(&one.account));
+        is_received.then_some(row.stored_ms)
     }
 
     /// The properties of every matching row, so that the index can skip the others.

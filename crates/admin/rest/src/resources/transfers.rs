@@ -128,6 +128,8 @@ pub async fn search_part(
 pub struct WaitingFiles {
     pub kind: UndeliveredKind,
     pub count: u64,
+    /// The account has reached the limit beyond which waiting files are not counted.
+    pub may_be_more: bool,
     /// The oldest of the files.
     pub oldest: TransferView,
 }
@@ -154,6 +156,7 @@ pub async fn waiting(
             WaitingFiles {
                 kind,
                 count,
+                may_be_more: transfers::accounts_with_too_many_waiting_files(&state).any(|name| *name == row.account),
                 oldest: describe(&state, &VisibleTransfer::Whole(scope.view(&state).transfer(row)), &scope),
             }
         })

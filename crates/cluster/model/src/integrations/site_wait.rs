@@ -12,9 +12,6 @@ use crate::queue::{EventOptions, EventRecord, EventState, Queue};
 use crate::state::State;
 use crate::{ActionKind, Step};
 
-/// The running and delayed events among which retries are sought.
-const RETRIES_MAX: usize = 100_000;
-
 /// The mark of an event that has had to wait for a site. Only an operator's retry removes it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct SiteWait {
@@ -141,11 +138,9 @@ impl Queue {
 impl State {
     /// The events outside the lines that are being retried at a `send` step, by the name of its site.
     pub fn retried_sends(&self) -> BTreeMap<String, Vec<EventId>> {
-        let ids = self.queue.leased_events().chain(self.queue.waiting_events()).take(RETRIES_MAX);
-        let events = ids.filter_map(|id| self.queue.events().get(&id));
         let mut parsed = BTreeMap::new();
         let mut by_site: BTreeMap<String, Vec<EventId>> = BTreeMap::new();
-        for event in events.filter(|event| event.failures > 0 && event.awaited_site().is_none()) {
+        for event in self.queue.retried_events().filter(|event| event.awaited_site().is_none()) {
             let Some(step) = event.route.steps.get(event.next_step as usize) else { continue };
             let Step::Action { kind: ActionKind::Send, settings } = step else { continue };
             // Each of several destinations has an event of its own.

@@ -158,4 +158,7 @@ fn an_event_that_awaits_its_retry_is_listed_under_its_site() {
     assert!(state.retried_sends().is_empty());
     end(&mut state, event, WorkEnd::Failed { reason: "down".to_owned(), retryable: true });
     assert_eq!(state.retried_sends()["site"], [event]);
+    passes(&mut state, 3_600_000);
+    assert_eq!(state.queue_statistics().ready, 1);
+    assert_eq!(state.retried_sends()["site"], [event]);
 }

@@ -65,6 +65,8 @@ pub(crate) struct QueueIndex {
     held: OrderedSet<EventId>,
     /// Held events, by the time of their hold.
     held_since: OrderedSet<(u64, EventId)>,
+    /// The ready, waiting and leased events that have failed before.
+    retried: OrderedSet<EventId>,
     /// Events with an ordering key, in order.
     pub(crate) ordered: OrderedSet<(AccountName, EventKey, EventId)>,
     pub(crate) site_lines: crate::integrations::SiteLines,
@@ -105,6 +107,7 @@ impl QueueIndex {
         if !matches!(event.state, EventState::Ready { .. })
             || event.expires_ms().is_some()
             || event.site_wait().is_some()
+            || is_retried(event)
         {
             return self.place(event);
         }
@@ -125,9 +128,12 @@ impl QueueIndex {
         }
     }
 
-    /// Stops counting the data of an event that leaves the queue.
+    /// Stops counting the data and the retry of an event that leaves the queue.
     pub(crate) fn release_data(&mut self, event: &EventRecord) {
         self.bytes -= event.counted_bytes();
+        if is_retried(event) {
+            self.retried.remove(&event.id);
+        }
         if let Some(file) = event.file() {
             self.by_contents.remove(&(file.blob, event.id));
         }
@@ -147,6 +153,9 @@ impl QueueIndex {
     /// Adds an event to the index for its state.
     fn place(&mut self, event: &EventRecord) {
         self.site_lines.add(event);
+        if is_retried(event) {
+            self.retried.insert(event.id);
+        }
         if let Some(expires_ms) = expiry(event) {
             self.expiries.insert((expires_ms, event.id));
         }
@@ -185,6 +194,9 @@ impl QueueIndex {
     /// Removes an event from the index for its state.
     fn displace(&mut self, event: &EventRecord) {
         self.site_lines.remove(event);
+        if is_retried(event) {
+            self.retried.remove(&event.id);
+        }
         if let Some(expires_ms) = expiry(event) {
             self.expiries.remove(&(expires_ms, event.id));
         }
@@ -306,6 +318,11 @@ impl QueueIndex {
 
 fn ready_key(event: &EventRecord) -> ReadyKey {
     (event.lane, event.origin, event.priority.rank())
+}
+
+fn is_retried(event: &EventRecord) -> bool {
+    event.failures > 0
+        && matches!(event.state, EventState::Ready { .. } | EventState::Waiting { .. } | EventState::Leased(_))
 }
 
 /// When the event expires. It cannot expire while it is leased or waiting for an operator.

@@ -123,6 +123,11 @@ impl Queue {
         self.index.held.range(from..).filter_map(|id| self.events.get(id))
     }
 
+    /// The ready, waiting and leased events that have failed before, in id order.
+    pub(crate) fn retried_events(&self) -> impl Iterator<Item = &EventRecord> {
+        self.index.retried.iter().filter_map(|id| self.events.get(id))
+    }
+
     /// Leased events, by node.
     pub fn leased_events(&self) -> impl Iterator<Item = EventId> {
         self.index.leased.ids()

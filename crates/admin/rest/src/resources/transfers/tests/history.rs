@@ -91,6 +91,17 @@ fn a_receiver_learns_that_the_transfers_of_an_erased_sender_are_missing() {
 }
 
 #[test]
+fn a_delegate_finds_a_file_that_was_received_long_after_its_upload() {
+    let mut scene = Scene::new(vec![super::scene::publish()]);
+    let id = scene.upload("pay.csv");
+    scene.pass(40 * 24 * HOUR_MS);
+    let since = flotilla_api::from_ms(scene.now_ms() - HOUR_MS);
+    scene.publish_next();
+    assert_eq!(found(&scene, delegate("bob"), json!({"since": since}), 9).0, [id.0]);
+    assert!(found(&scene, delegate("ann"), json!({"since": since}), 9).0.is_empty());
+}
+
+#[test]
 fn a_transfer_in_a_segment_that_cannot_be_read_is_not_denied() {
     let mut scene = with_history();
     let draft = next_job(&scene.state, true).unwrap().build(&MemoryStore::default(), &scene.state).unwrap();
