@@ -5,17 +5,17 @@ const EVERY_MS = 2000;
 const SLOW_MS = 400;
 
 // Times are shown in the browser's zone, those of today without the date; UTC when the pointer rests on them.
-const zoned = new Intl.DateTimeFormat(undefined, { year: "numeric", month: "2-digit", day: "2-digit", hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23" });
-const clock = new Intl.DateTimeFormat(undefined, { hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23" });
+// Dates have the format that reports and messages use, whatever the browser's language.
 function localTimes(root) {
   const today = new Date().toDateString();
   for (const time of root.querySelectorAll("time:not([title])")) {
     const at = new Date(time.dateTime);
     time.title = time.textContent;
-    const format = at.toDateString() === today ? clock : zoned;
+    const [date, clock] = new Date(at - at.getTimezoneOffset() * 60000).toISOString().split("T");
+    const day = at.toDateString() === today ? "" : `${date} `;
     // A time that is known only to the minute gets no seconds.
     const isMinute = / \d\d:\d\d UTC$/.test(time.title);
-    time.textContent = isMinute ? at.toLocaleString(undefined, { ...format.resolvedOptions(), hour12: undefined, second: undefined }) : format.format(at);
+    time.textContent = day + clock.slice(0, isMinute ? 5 : 8);
   }
 }
 
@@ -354,6 +354,9 @@ async function refresh(part) {
     if (seen.get(part) === text || isInUse(part)) return;
     seen.set(part, text);
     replace(part, text);
+    // A slower part that counts the same files would contradict this one until its own turn.
+    const follower = [...document.querySelectorAll("[data-follows]")].find((one) => one.dataset.follows === part.dataset.live);
+    if (follower) await refresh(follower.closest("[data-live]"));
   } catch {
     failures.set(part, explanation);
     showFailures();

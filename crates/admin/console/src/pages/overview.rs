@@ -29,6 +29,8 @@ use crate::{
 
 const CAUSES_SHOWN: usize = 4;
 const ROWS_SHOWN: usize = 6;
+/// The day's files up to which every change of the warnings has them counted again. A larger count shows its time instead.
+const RECOUNTED_MAX: u64 = 20_000;
 /// The browser remembers that *First steps* is hidden, so other administrators still see their own steps.
 const FIRST_STEPS_HIDDEN: &str = "flotilla-first-steps=hidden";
 
@@ -88,6 +90,13 @@ struct Load {
     arrivals: Chart,
     gaps: Vec<flotilla_api::RecordGap>,
     ships: Vec<NodeTile>,
+    counted_at: Timestamp,
+}
+
+impl Load {
+    fn is_cheap(&self) -> bool {
+        self.sum.files() <= RECOUNTED_MAX
+    }
 }
 
 /// One entry in the row of nodes.
@@ -203,6 +212,7 @@ async fn load(visitor: &Visitor) -> Result<Load, ApiError> {
     let subject = Subject { title: "Files", unit: Unit::Count, period, now };
     let samples = history::of_nodes(admin, admin.named_nodes(None), HistoryRange::Samples { since_ms: None }).await;
     Ok(Load {
+        counted_at: now,
         gaps,
         sum,
         arrivals: Chart::bars(subject, arrival_lines(&arrivals)),

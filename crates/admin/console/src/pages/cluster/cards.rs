@@ -4,7 +4,7 @@ use askama::Template;
 use flotilla_api::{ClusterNode, ClusterStatus, GmpStatus, NodeRole, NodeStatus, ReserveView};
 use flotilla_model::Member;
 
-use super::state_of;
+use super::{is_down, state_of};
 use crate::filters::{self, grouped};
 
 /// The five actors: their names in a node's status, and on a card.
@@ -85,7 +85,7 @@ impl MachineCard {
         };
         if let Some(status) = status {
             card.add_status(member, status);
-        } else if node.is_up {
+        } else if !is_down(node) {
             card.look = "silent";
             card.warnings.push("no answer, so its figures are unknown".to_owned());
         } else {
@@ -161,7 +161,7 @@ impl MachineCard {
             None if reserve.missing_files > 0 => {
                 self.facts.push(format!("{} still to copy", counted(reserve.missing_files, "file")));
             }
-            None => self.facts.push("follows the main site".to_owned()),
+            None => self.facts.push("follows the main cluster".to_owned()),
         }
     }
 }
@@ -173,7 +173,7 @@ fn role(node: &ClusterNode, member: &Member, status: Option<&NodeStatus>) -> &'s
         _ if member.is_witness() => "witness",
         Some(NodeRole::Learner) => "stand-by",
         Some(role) => role.name(),
-        None if node.is_up => "unknown",
+        None if !is_down(node) => "unknown",
         None => "down",
     }
 }

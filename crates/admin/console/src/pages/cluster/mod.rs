@@ -114,9 +114,14 @@ fn can_become_primary(node: &ClusterNode, primary: &PrimaryView, statuses: &[Nod
         && statuses.iter().all(|status| !status.consensus.has_lost_quorum())
 }
 
+/// Without a majority, the log cannot mark a node as lost, and only the role shows it.
+fn is_down(node: &ClusterNode) -> bool {
+    !node.is_up || node.role == NodeRole::Down
+}
+
 /// Describes a node's state, and explains roles that are not self-explanatory.
 fn state_of(node: &ClusterNode) -> String {
-    if !node.is_up || node.role == NodeRole::Down {
+    if is_down(node) {
         let since = node.changed_at.filter(|_| !node.is_up);
         return match since {
             _ if node.version.is_empty() => "never started".to_owned(),

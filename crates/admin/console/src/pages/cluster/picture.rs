@@ -57,7 +57,7 @@ impl MachinePlace {
             Self::Unplaced if state.members.has_zones() => "Without a zone".to_owned(),
             Self::Unplaced => "Nodes".to_owned(),
             Self::Witness => "Witness".to_owned(),
-            Self::Reserve => "Reserve site".to_owned(),
+            Self::Reserve => "Reserve".to_owned(),
         }
     }
 }
@@ -89,7 +89,7 @@ impl ClusterPicture {
         let headline = if !is_current {
             "This node is catching up, or no primary with a majority has answered it.".to_owned()
         } else if is_closed {
-            "This site is closed for a switch to its reserve.".to_owned()
+            "This cluster is closed for a switch to its reserve.".to_owned()
         } else {
             [attendance(cluster, &missing), service(&survival, &missing, is_serving(&state, statuses))].concat()
         };
@@ -108,7 +108,7 @@ impl ClusterPicture {
 }
 
 fn attendance(cluster: &ClusterStatus, missing: &[&ClusterNode]) -> String {
-    let condition = if missing.iter().any(|node| node.is_up) { "not answering" } else { "down" };
+    let condition = if missing.iter().all(|node| super::is_down(node)) { "down" } else { "not answering" };
     match (missing, cluster.nodes.len()) {
         ([], 1) => "The only node is running.".to_owned(),
         ([], 2) => "Both nodes are running.".to_owned(),
