@@ -25,7 +25,7 @@ async fn both_of_two_running_sites_fail_their_checks() -> Result<()> {
         let config = scene.cluster.nodes[index].config_file().display().to_string();
         wait_until("the doctor reports the other site", DEADLINE, async || {
             let output = flotilla(&["doctor", "--config", &config])?;
-            let is_named = String::from_utf8_lossy(&output.stdout).contains("a second site is running");
+            let is_named = String::from_utf8_lossy(&output.stdout).contains("a second cluster is running");
             Ok((is_named && !output.status.success()).then_some(()))
         })
         .await?;

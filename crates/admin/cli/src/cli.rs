@@ -275,7 +275,7 @@ pub(crate) enum Command {
     /// The primary: show it, or hand the role over to another node.
     #[command(subcommand)]
     Primary(PrimaryCommand),
-    /// The reserve site: its possible loss, and the switch to it.
+    /// The reserve: its possible loss, and the switch to it.
     #[command(subcommand)]
     Reserve(ReserveCommand),
     /// Check and finish an upgrade to a new release.

@@ -74,7 +74,7 @@ fn old_site(admin: &Admin) -> Option<Alert> {
         recovery::old_nodes(&admin.view().state).into_iter().map(|old| old.mesh_address).collect();
     (!addresses.is_empty()).then(|| Alert {
         level: FindingLevel::Warning,
-        text: format!("These nodes of the old site may still be running: {}.", addresses.join(", ")),
+        text: format!("These nodes of the old cluster may still be running: {}.", addresses.join(", ")),
         effect: "A running node may deliver files a second time. See 'flotilla reserve old-site'.".to_owned(),
         page: "cluster".to_owned(),
         runbook: "/manual/runbooks/old-site-returns.html",

@@ -71,7 +71,7 @@ const MENU: &[Entry] = &[
         Tab(Section::Quarantine, "/console/quarantine", "Quarantine", Audience::Administrators),
     ]),
     Entry("", "Files", &[
-        Tab(Section::Files, "/console/files", "File tracking", Audience::Everybody),
+        Tab(Section::Files, "/console/files", "Transfer log", Audience::Everybody),
         Tab(Section::Archive, "/console/archive", "Archive", Audience::Everybody),
         Tab(Section::Queue, QUEUE_PATH, "Event queue", Audience::Staff),
         Tab(Section::Queue, DELEGATES_QUEUE_PATH, "Events", Audience::Delegates),

@@ -19,7 +19,7 @@ fn openssl(folder: &Path, arguments: &str) -> Result<String> {
 }
 
 async fn generate_shared(list: &WebPage, alias: &str) -> WebPage {
-    let page = list.form("Generate").fill("Alias", alias).choose("Node", "shared").submit().await;
+    let page = list.form("Generate").fill("Certificate name", alias).choose("Node", "shared").submit().await;
     page.is_at(&format!("/console/certificates/1/{alias}"));
     page.reads("[role=status]", "The certificate was issued");
     page
@@ -123,7 +123,7 @@ async fn a_request_is_signed_by_an_external_ca_and_the_reply_is_imported() -> Re
     openssl(folder, &format!("req -x509 {key} -out company.pem -subj /CN=company -days 30"))?;
     scene.cluster.command(0, &["ca", "import", &folder.join("company.pem").display().to_string()]).await?;
     let form = logged_in(&scene, 0).await?.open("certificates/requests").await.form("Create request");
-    let requests = form.fill("Alias", "asked").submit().await;
+    let requests = form.fill("Certificate name", "asked").submit().await;
     requests.reads("[role=status]", "send it to the CA");
     let request = requests.follow("Download the request").await.download("asked.csr");
 

@@ -5,7 +5,7 @@ use clap::Arg;
 /// The top-level command, the argument's id, and its description.
 const DESCRIPTIONS: &[(&str, &str, &str)] = &[
     ("account", "name", "The account's name"),
-    ("acme", "alias", "The certificate's alias, as shown by `list`"),
+    ("acme", "alias", "The certificate name, as shown by `list`"),
     ("admin", "name", "The administrator's name"),
     ("api-token", "name", "The token's name"),
     ("as2", "name", "The name of the partner or identity in Flotilla"),

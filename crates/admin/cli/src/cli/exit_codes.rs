@@ -6,7 +6,7 @@ pub(crate) const SYNC_VERIFY: &str =
     "Exit codes: 0 if the states of all nodes are equal, 1 if a node's state differs or a node returned no digest.";
 pub(crate) const AUDIT_VERIFY: &str = "Exit codes: 0 if all rows are intact, 1 if one was changed, inserted or removed, if the signature or its key is wrong, or if the cluster removed rows before their time.";
 pub(crate) const ERASE: &str = "Exit codes: 1 if a node or an object store has not finished; the erasure continues.";
-pub(crate) const HAND_OVER: &str = "Exit codes: 1 if the reserve has not answered in time; the site stays closed.";
+pub(crate) const HAND_OVER: &str = "Exit codes: 1 if the reserve has not answered in time; the cluster stays closed.";
 pub(crate) const PROMOTE: &str = "Exit codes: 0 also if the node was already promoted, 1 if the promotion is refused, 2 if it needs a confirmation, without a terminal and without --yes, 5 if the node was promoted but something is lost or unprotected.";
 pub(crate) const LATE_FILES: &str = "Exit codes: with --restore, 5 if an item was not restored or needs a check, and 1 if the restore failed and must be repeated. With --export, 1 if a file could not be exported; quarantined files are left out and do not count.";
 pub(crate) const WHO: &str = "Exit codes: 1 if a node did not respond; the other connections are still listed.";

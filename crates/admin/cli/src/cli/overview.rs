@@ -147,7 +147,7 @@ pub(super) const HEADINGS: &[(&str, &[Entry])] = &[
             ("restore", "Create a cluster from a backup"),
             ("recover", "Create a cluster from a surviving node's folder"),
             ("zones", "Show what the loss of a zone would mean"),
-            ("reserve", "Check the reserve site, and switch to it"),
+            ("reserve", "Check the reserve, and switch to it"),
         ],
     ),
     (

@@ -23,7 +23,7 @@ pub(crate) enum AcmeCommand {
     /// Order a certificate from a public CA and renew it automatically. By ordering, you agree to the CA's terms of service.
     #[command(alias = "set")]
     Order(AcmeOrderArguments),
-    /// Like `order`, but refuses an alias that has already been ordered.
+    /// Like `order`, but refuses a certificate name that has already been ordered.
     Add(AcmeOrderArguments),
     /// Show the certificates ordered from public CAs, and their status.
     List {
@@ -57,7 +57,7 @@ pub(crate) enum AcmeCommand {
 pub(crate) struct AcmeOrderArguments {
     #[command(flatten)]
     pub(crate) connection: ConnectionArguments,
-    /// The alias under which each node stores the certificate.
+    /// The name under which each node stores the certificate.
     #[arg(long)]
     pub(crate) alias: String,
     /// The CA's directory, such as https://acme-v02.api.letsencrypt.org/directory.

@@ -53,7 +53,7 @@ pub(crate) enum AdministratorCommand {
         /// The password is valid for one login, at which it must be changed.
         #[arg(long)]
         must_change: bool,
-        /// Grant the right to import, put, get and move partners' files.
+        /// Give the right to import, put, get and move partners' files.
         #[arg(long)]
         handle_files: bool,
     },
@@ -83,7 +83,7 @@ pub(crate) enum AdministratorCommand {
         /// The password is valid for one login, at which it must be changed.
         #[arg(long)]
         must_change: bool,
-        /// Grant the right to import, put, get and move partners' files.
+        /// Give the right to import, put, get and move partners' files.
         #[arg(long)]
         handle_files: bool,
         /// Withdraw that right.

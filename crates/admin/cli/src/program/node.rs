@@ -90,7 +90,7 @@ pub struct JoinArguments {
 
 #[derive(Debug, Args)]
 pub struct RoleArguments {
-    /// `full`: serves partners, holds files, runs workers; `witness`: votes only, so that two full nodes survive the loss of one.
+    /// `full`: serves partners, stores files, runs workers; `witness`: votes only, so that two full nodes survive the loss of one.
     #[arg(long, default_value = "full", value_parser = ["full", "witness"])]
     pub role: String,
     /// Join as a reserve in another place: the node keeps a copy of everything, and never votes or serves partners until it is promoted.

@@ -21,10 +21,10 @@ pub struct ReserveNodeArguments {
 pub struct PromoteArguments {
     #[command(flatten)]
     pub reserve: ReserveNodeArguments,
-    /// Promote without a hand-over, because the main site is lost. Recent files may be lost, and pending steps wait for an operator.
+    /// Promote without a hand-over, because the main cluster is lost. Recent files may be lost, and pending steps wait for an operator.
     #[arg(long)]
     pub force: bool,
-    /// Confirm that all nodes of the old site are stopped, or that the site has stayed closed, without being asked.
+    /// Confirm that all nodes of the old cluster are stopped, or that the cluster has stayed closed, without being asked.
     #[arg(long)]
     pub yes: bool,
 }
@@ -39,15 +39,15 @@ pub struct RehearseArguments {
 
 #[derive(Debug, Args)]
 pub struct LateFilesArguments {
-    /// The data folders of stopped nodes of the old site, or of nodes with a diverged log.
+    /// The data folders of stopped nodes of the old cluster, or of nodes with a diverged log.
     /// The newest log counts, and all folders supply contents.
     #[arg(required = true, value_name = "FOLDER")]
     pub folders: Vec<PathBuf>,
-    /// Bring the files back to the new site, with their names, transfers and runs. No delivery is repeated. Needs an administrator's
+    /// Bring the files back to the new cluster, with their names, transfers and runs. No delivery is repeated. Needs an administrator's
     /// login there, and is safe to repeat.
     #[arg(long, conflicts_with_all = ["export", "all", "files"])]
     pub restore: bool,
-    /// With --restore: if the new site has another file under the same name, restore the late one under a numbered name.
+    /// With --restore: if the new cluster has another file under the same name, restore the late one under a numbered name.
     #[arg(long, requires = "restore")]
     pub keep_both: bool,
     /// With --restore: do not ask for confirmation at a terminal.
@@ -62,7 +62,7 @@ pub struct LateFilesArguments {
     /// A copy of the promoted node's promotion.json, if none of these nodes has received the notice. --restore does not need it.
     #[arg(long, value_name = "FILE")]
     pub promotion: Option<PathBuf>,
-    /// List all files that the old site stores, including those that the reserve had.
+    /// List all files that the old cluster stores, including those that the reserve had.
     #[arg(long)]
     pub all: bool,
     /// List only this file, even if the reserve had it; may be repeated.

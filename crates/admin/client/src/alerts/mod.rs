@@ -181,7 +181,7 @@ fn of_reserves(cluster: &ClusterStatus, now: Timestamp) -> Vec<Alert> {
         Some(alert(Warning, text, effect, "cluster", RESERVE_BEHIND))
     });
     let closed = status.hand_over.iter().map(|row| {
-        let text = format!("This site is closed for a hand-over to {}.", cluster.label(row.to));
+        let text = format!("This cluster is closed for a hand-over to {}.", cluster.label(row.to));
         alert(
             Failed,
             text,
@@ -259,8 +259,8 @@ fn of_status(cluster: &ClusterStatus, status: &NodeStatus, now: Timestamp) -> Ve
     let page = format!("cluster/nodes/{}", status.node);
     alerts.extend(of_background_work(&name, &page, &status.files));
     for address in &status.rival_nodes {
-        let effect = "Both sites may accept and deliver files. Stop one of them.";
-        alerts.push(alert(Failed, format!("{name} hears a second site at {address}."), effect, &page, TWO_SITES));
+        let effect = "Both clusters may accept and deliver files. Stop one of them.";
+        alerts.push(alert(Failed, format!("{name} hears a second cluster at {address}."), effect, &page, TWO_SITES));
     }
     if status.consensus.has_diverged_log {
         let text = format!("{name} has acknowledged changes that the cluster lacks.");

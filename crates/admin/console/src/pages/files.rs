@@ -1,4 +1,4 @@
-//! *File tracking*: the transfer log.
+//! *Transfer log*: the list of files.
 
 use actix_web::web;
 use askama::Template;
@@ -125,7 +125,7 @@ async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -
         |state: &TransferState| *state != TransferState::FailedSubtransmission || state.name() == filter.state;
     let states = TransferState::ALL.into_iter().filter(is_offered).collect();
     Ok(page(&FilesPage {
-        frame: visitor.frame("File tracking", Section::Files),
+        frame: visitor.frame("Transfer log", Section::Files),
         pager: list.pager(PATH, "-time", found.total).with_more(has_more),
         gaps,
         states,

@@ -110,7 +110,7 @@ async fn log_in(admin: web::Data<Admin>, request: HttpRequest, payload: web::Pay
         Err(mut error) => {
             let is_reserve = admin.view().state.members.is_reserve(admin.parts().facts.status().node);
             if is_reserve && error.status == StatusCode::SERVICE_UNAVAILABLE {
-                error.detail = "this node is a reserve, and a login needs its main site; run 'flotilla reserve status' on its host".to_owned();
+                error.detail = "this node is a reserve, and a login needs its main cluster; run 'flotilla reserve status' on its host".to_owned();
             }
             Ok(form(&admin, error.status, &next, &name, Some(&error)))
         }

@@ -59,7 +59,7 @@ const OTHER_NAMES: &[(&str, &str, &str)] = &[
     ("taeh, shared secret, cluster secret", "/console/secret", "Cluster secret"),
     ("Dead letters, failures, resubmit, retry", "/console/attention", "Needs attention"),
     ("Resend, send again, retention", "/console/archive", "Archive"),
-    ("Transfer log, track, monitor", "/console/files", "File tracking"),
+    ("Transfer log, file tracking, monitor", "/console/files", "Transfer log"),
     ("Users, accounts, virtual users", "/console/accounts", "Partners"),
     ("Who is connected, online, sessions, disconnect", "/console/connections", "Connections"),
     ("Backups, back up, restore, dump", "/console/backup", "Backup"),

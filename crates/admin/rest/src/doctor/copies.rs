@@ -1,4 +1,4 @@
-//! Findings about restored and promoted clusters: whether a copy is isolated, whether the old site has stopped, and whether two clusters connect to the same Edge.
+//! Findings about restored and promoted clusters: whether a copy is isolated, whether the old cluster has stopped, and whether two clusters connect to the same Edge.
 
 use flotilla_api::{Finding, IntegrationProblem, NodeStatus};
 use flotilla_model::{NodeId, OldNode, State, parameter_names, recovery};
@@ -16,8 +16,10 @@ pub(crate) fn isolation(state: &State, node: NodeId) -> Option<Finding> {
 pub(crate) fn old_nodes(state: &State, node: NodeId) -> Vec<Finding> {
     let remedy = "make sure that it is stopped; if it is gone for good, run 'flotilla reserve old-site --end-notices'";
     let unconfirmed = |old: OldNode| {
-        let detail =
-            format!("node {} of the old site ({}) has not confirmed that it has stopped", old.node, old.mesh_address);
+        let detail = format!(
+            "node {} of the old cluster ({}) has not confirmed that it has stopped",
+            old.node, old.mesh_address
+        );
         warning(node, "old-site", detail, Some(remedy))
     };
     recovery::old_nodes(state).into_iter().map(unconfirmed).collect()
@@ -48,7 +50,7 @@ pub(crate) fn postponed_recovery(state: &State, node: NodeId) -> Option<Finding>
 pub(crate) fn rival_nodes(status: &NodeStatus) -> Vec<Finding> {
     let remedy = "stop one of the two sites by hand; then list its files with 'flotilla reserve late-files'";
     let running = |address| {
-        let detail = format!("a second site is running at {address}, and both may accept and deliver files");
+        let detail = format!("a second cluster is running at {address}, and both may accept and deliver files");
         failed(status.node, "two-sites", detail, Some(remedy))
     };
     status.rival_nodes.iter().map(running).collect()

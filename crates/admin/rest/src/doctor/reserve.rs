@@ -18,7 +18,7 @@ pub(crate) fn reserves(status: &ReserveStatus, node: NodeId) -> Vec<Finding> {
         }
     };
     let closed = status.hand_over.iter().map(|row| {
-        let detail = format!("this site is closed for a hand-over to node {}: {}", row.to, row.phase.description());
+        let detail = format!("this cluster is closed for a hand-over to node {}: {}", row.to, row.phase.description());
         let remedy = match row.phase {
             SiteHandOverPhase::Draining => "wait with 'flotilla reserve hand-over', or add --cancel",
             SiteHandOverPhase::Ready => {

@@ -91,12 +91,12 @@ fn page_of(command: &str) -> Option<AdvicePart> {
         ["account", "set", name, "--links"] if is_name(name) => {
             page(&format!("the settings of {name}"), &format!("accounts/{name}"))
         }
-        ["transfer", "list"] => page("File tracking", "files"),
+        ["transfer", "list"] => page("Transfer log", "files"),
         ["transfer", "list", "--state", state] if is_name(state) => {
-            page("File tracking", &format!("files?state={state}"))
+            page("Transfer log", &format!("files?state={state}"))
         }
         ["transfer", "list", "--account", account, "--state", state] if is_name(account) && is_name(state) => {
-            page("File tracking", &format!("files?account={account}&state={state}"))
+            page("Transfer log", &format!("files?account={account}&state={state}"))
         }
         ["sync", "repair", node] => page(&format!("Synchronisation (repair node {node})"), "cluster/sync"),
         ["cert", "renew", "--node", node, "--alias", alias] => {

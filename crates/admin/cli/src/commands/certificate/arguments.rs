@@ -23,7 +23,7 @@ pub(crate) enum CertificateCommand {
         /// Validity period, such as 397d, 12h, 30m or 90s.
         #[arg(long)]
         lifetime: Option<Lifetime>,
-        /// Replace an existing certificate with this alias.
+        /// Replace an existing certificate with this name.
         #[arg(long)]
         replace: bool,
     },
@@ -65,7 +65,7 @@ pub(crate) enum CertificateCommand {
         key_store: KeyStoreArguments,
         /// The file; `-` reads standard input.
         file: PathBuf,
-        /// Alias of the certificate. [default: the name in the file]
+        /// The certificate name. [default: the name in the file]
         #[arg(long)]
         alias: Option<String>,
         #[command(flatten)]
@@ -73,7 +73,7 @@ pub(crate) enum CertificateCommand {
         /// The file is PEM with a key that is not encrypted, or PKCS#12 with an empty password.
         #[arg(long, conflicts_with = "file_password")]
         no_password: bool,
-        /// Replace an existing certificate with this alias.
+        /// Replace an existing certificate with this name.
         #[arg(long)]
         replace: bool,
     },
@@ -91,7 +91,7 @@ pub(crate) enum CertificateCommand {
         /// Serial number, in hexadecimal.
         #[arg(long, required_unless_present = "alias", conflicts_with = "alias")]
         serial: Option<String>,
-        /// Alias of the certificate, on the node named by --node.
+        /// The certificate name, on the node named by --node.
         #[arg(long)]
         alias: Option<String>,
         /// The reason to record.
@@ -147,7 +147,7 @@ pub(crate) enum CertificateCommand {
 
 #[derive(Debug, Args)]
 pub(crate) struct AliasArgument {
-    /// Alias of the certificate.
+    /// The certificate name.
     #[arg(long)]
     pub(crate) alias: String,
 }
@@ -155,10 +155,10 @@ pub(crate) struct AliasArgument {
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false)]
 pub(crate) struct AliasWordOrOption {
-    /// Alias of the certificate.
+    /// The certificate name.
     #[arg(value_name = "ALIAS")]
     alias_word: Option<String>,
-    /// The alias, as an option.
+    /// The certificate name, as an option.
     #[arg(long)]
     alias: Option<String>,
 }

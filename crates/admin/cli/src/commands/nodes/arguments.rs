@@ -64,7 +64,7 @@ pub(crate) enum NodeCommand {
         /// The node's id or host name.
         node: NodeName,
         /// Wait until the node's contents are copied and its work has finished, then remove it. Without this option, other nodes restart
-        /// its work, and a node that holds the only copy of any contents is not removed.
+        /// its work, and a node that stores the only copy of any contents is not removed.
         #[arg(long)]
         wait: bool,
         /// How long to wait, in seconds or with a unit, such as 30m. After a timeout the removal continues: repeat the command, or cancel

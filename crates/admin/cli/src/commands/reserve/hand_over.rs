@@ -25,10 +25,10 @@ pub(crate) struct HandOverArguments {
     /// The reserve's id or host name, if the cluster has several reserves.
     #[arg(conflicts_with = "cancel")]
     node: Option<NodeName>,
-    /// Open the main site again. The reserve must be running, to confirm that it has not been promoted.
+    /// Open the main cluster again. The reserve must be running, to confirm that it has not been promoted.
     #[arg(long)]
     cancel: bool,
-    /// How long to wait for the reserve, in seconds or with a unit. The site stays closed afterwards.
+    /// How long to wait for the reserve, in seconds or with a unit. The cluster stays closed afterwards.
     #[arg(long, default_value = "15m", value_parser = units::seconds::<0, 86_400>)]
     wait: u64,
 }
@@ -53,7 +53,7 @@ pub(super) async fn run(arguments: &HandOverArguments, format: Format) -> Result
             return answer(format, &status, |status| next_steps(status, row));
         }
         Some(row) if row.phase == SiteHandOverPhase::Draining => format!(
-            "this site is closed, but the hand-over is not finished: {}; repeat the command to keep waiting, or add --cancel",
+            "this cluster is closed, but the hand-over is not finished: {}; repeat the command to keep waiting, or add --cancel",
             awaited(&status, row)
         ),
         _ => "the hand-over was cancelled in the meantime: do not promote the reserve".to_owned(),
@@ -66,13 +66,15 @@ async fn cancel(client: &Client, patience: Duration, format: Format) -> Result<(
     let status = wait_while(client, status, SiteHandOverPhase::Cancelling, patience).await?;
     let failure = match &status.hand_over {
         None => {
-            return answer(format, &status, |_| "the hand-over is cancelled, and this site is open again".to_owned());
+            return answer(format, &status, |_| {
+                "the hand-over is cancelled, and this cluster is open again".to_owned()
+            });
         }
         Some(SiteHandOver { to, phase: SiteHandOverPhase::Cancelling, .. }) => format!(
-            "this site stays closed until the reserve, node {to}, confirms that it has not been promoted: start the reserve; if you are \
+            "this cluster stays closed until the reserve, node {to}, confirms that it has not been promoted: start the reserve; if you are \
              certain that it was not promoted and never will be, 'flotilla node remove {to}' opens this site"
         ),
-        Some(_) => "the hand-over was started again in the meantime, so this site stays closed".to_owned(),
+        Some(_) => "the hand-over was started again in the meantime, so this cluster stays closed".to_owned(),
     };
     Err(coded(CHECK_FAILED, failure))
 }
@@ -122,7 +124,7 @@ fn awaited(status: &ReserveStatus, row: &SiteHandOver) -> String {
 fn next_steps(status: &ReserveStatus, row: &SiteHandOver) -> String {
     let host = status.reserves.iter().find(|reserve| reserve.node == row.to).map_or("", |reserve| &reserve.name);
     format!(
-        "This site is closed, and the reserve, node {}, has everything.\n\n\
+        "This cluster is closed, and the reserve, node {}, has everything.\n\n\
          Next, on {host}:\n  \
          1. Stop the node.\n  \
          2. flotilla reserve promote\n  \

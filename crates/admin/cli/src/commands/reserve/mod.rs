@@ -17,19 +17,19 @@ use crate::program::{LateFilesArguments, PromoteArguments, RehearseArguments};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ReserveCommand {
-    /// Show how much would be lost if a reserve had to take over now. Works on either site while the other is gone.
+    /// Show how much would be lost if a reserve had to take over now. Works on either cluster while the other is gone.
     Status(ReserveStatusArguments),
-    /// Close the main site and wait until the reserve has everything, so that it can be promoted without loss.
+    /// Close the main cluster and wait until the reserve has everything, so that it can be promoted without loss.
     #[command(alias = "handover", after_help = exit_codes::HAND_OVER)]
     HandOver(HandOverArguments),
-    /// Make the stopped reserve on this host the first node of a new main site.
+    /// Make the stopped reserve on this host the first node of a new main cluster.
     #[command(after_help = exit_codes::PROMOTE)]
     Promote(PromoteArguments),
     /// Report what a promotion would lose, and create an isolated copy of the reserve on this host. The reserve may keep running.
     Rehearse(RehearseArguments),
-    /// After a promotion, show the nodes of the old site that have not confirmed that they have stopped.
+    /// After a promotion, show the nodes of the old cluster that have not confirmed that they have stopped.
     OldSite(OldSiteArguments),
-    /// List, restore or export the files that an old site acknowledged and its promoted reserve lacks.
+    /// List, restore or export the files that an old cluster acknowledged and its promoted reserve lacks.
     #[command(after_help = exit_codes::LATE_FILES)]
     LateFiles(LateFilesArguments),
 }

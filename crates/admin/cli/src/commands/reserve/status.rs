@@ -39,7 +39,7 @@ pub(super) fn missing(reserve: &ReserveView) -> String {
 
 fn closure(status: &ReserveStatus) -> Option<String> {
     let row = status.hand_over.as_ref()?;
-    Some(format!("CLOSED: the main site is being handed over to node {}: {}", row.to, row.phase.description()))
+    Some(format!("CLOSED: the main cluster is being handed over to node {}: {}", row.to, row.phase.description()))
 }
 
 fn shown(status: &ReserveStatus) -> String {
@@ -55,7 +55,7 @@ fn shown(status: &ReserveStatus) -> String {
              last contact   {}",
             reserve.node,
             reserve.name,
-            reserve.problem().unwrap_or_else(|| "follows the main site".to_owned()),
+            reserve.problem().unwrap_or_else(|| "follows the main cluster".to_owned()),
             loss(reserve),
             reserve.complete_at,
             missing(reserve),

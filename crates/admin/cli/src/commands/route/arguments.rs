@@ -139,10 +139,10 @@ pub(crate) struct StepArguments {
     /// Webhook timeout, in milliseconds or with a unit, such as 10s.
     #[arg(long, default_value_t = WebhookStep::default_timeout_ms(), value_parser = units::milliseconds::<1, 300_000>)]
     pub(crate) webhook_timeout: u64,
-    /// The receiver ignores duplicates by their idempotency key, so deliveries with an unknown outcome are repeated.
+    /// The endpoint ignores duplicates by their idempotency key, so deliveries with an unknown outcome are repeated.
     #[arg(long, requires = "steps")]
     pub(crate) webhook_idempotent: bool,
-    /// File with CA certificates (PEM or DER) to trust for webhook receivers, in addition to the CAs of the cluster and of the nodes'
+    /// File with CA certificates (PEM or DER) to trust for webhook endpoints, in addition to the CAs of the cluster and of the nodes'
     /// operating systems.
     #[arg(long, value_name = "FILE", requires = "steps")]
     pub(crate) webhook_ca: Option<PathBuf>,

@@ -192,7 +192,7 @@ fn certificate(facts: &Facts) -> Step {
                 ),
             )
         }
-        None => (Tone::Failed, format!("No node has a certificate with the alias {alias}.")),
+        None => (Tone::Failed, format!("No node has a certificate named {alias}.")),
     };
     let title = "A local certificate for cluster traffic";
     Step { number: "14", title, tone, finding, page: ("/console/certificates#generate", "Certificates") }
