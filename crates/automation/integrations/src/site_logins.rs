@@ -13,6 +13,8 @@ use crate::{ConnectError, LoginPurpose, Services};
 
 /// For this long after a success, [`LoginTurns`] decides whether a login waits for a turn.
 const TRUSTED_MS: u64 = 10_000;
+/// The longest wait for a turn after a success. Servers delay a rejection by up to about 3 s, and a login that hangs must not stop others.
+const TRUSTED_WAIT_MS: u64 = 5000;
 /// An unchanged failure is recorded again after this time.
 const REPEAT_MS: u64 = 60_000;
 /// A test runs on all nodes at the same time, so a login rejected within this interval counts for the other nodes too.
@@ -25,7 +27,7 @@ const REPORT_PAUSE: Duration = Duration::from_secs(1);
 /// The logins that wait for a turn.
 #[derive(Clone, Copy)]
 pub(crate) enum LoginTurns {
-    /// A password can expire directly after a success. The wait is limited while others succeed, since turns have no order.
+    /// A password can expire directly after a success. Logins then wait for up to [`TRUSTED_WAIT_MS`].
     AlsoAfterSuccess,
     /// The site has no password, or gets it in every step, so that turns would limit its throughput.
     UntilSuccess,
@@ -36,8 +38,11 @@ impl LoginTurns {
         if site.pools_password_logins() { Self::AlsoAfterSuccess } else { Self::UntilSuccess }
     }
 
-    fn trusts_success(self, waited_ms: u64) -> bool {
-        matches!(self, Self::UntilSuccess) || waited_ms >= SiteState::TURN_MS
+    /// Whether a login that has waited since `began_ms` needs no turn. A success does not expire during the wait.
+    fn trusts_success(self, row: &SiteState, began_ms: u64, now_ms: u64) -> bool {
+        row.failure.is_none()
+            && row.answered_ms + TRUSTED_MS > began_ms
+            && (matches!(self, Self::UntilSuccess) || now_ms >= began_ms + TRUSTED_WAIT_MS)
     }
 }
 
@@ -93,9 +98,7 @@ impl Services {
                     _ => trouble(&login.name, &row).unwrap_or_default(),
                 }));
             }
-            let is_trusted = row.failure.is_none()
-                && row.answered_ms + TRUSTED_MS > now_ms()
-                && turns.trusts_success(now_ms().saturating_sub(began_ms));
+            let is_trusted = turns.trusts_success(&row, began_ms, now_ms());
             // If the site is down, each waiting login would otherwise time out, one after another.
             let is_down = row.rejected_logins == 0 && row.failure.is_some_and(|failure| failure.at_ms >= began_ms);
             if is_trusted || is_down || (site.secret.is_none() && row.rejected_logins == 0) {

@@ -57,6 +57,15 @@ async fn a_password_that_expires_after_a_success_is_sent_once() {
     assert!(matches!(waiting, Err(ConnectError::HeldBack(_))));
 }
 
+#[test]
+fn a_login_that_hangs_delays_the_others_only_briefly() {
+    let row = SiteState { answered_ms: 100_000, turn_until_ms: 124_000, ..SiteState::default() };
+    let turns = LoginTurns::AlsoAfterSuccess;
+    assert!(!turns.trusts_success(&row, 109_000, 113_000));
+    assert!(turns.trusts_success(&row, 109_000, 114_000));
+    assert!(!turns.trusts_success(&row, 110_000, 120_000));
+}
+
 #[tokio::test]
 async fn an_interrupted_login_gives_its_turn_back() {
     let (log, name) = log_with_site();
