@@ -1,6 +1,7 @@
-//! A site over FTPS, from the command line through to vsftpd.
+//! A site over FTPS, from the command line through to a real server.
 
 use anyhow::Result;
+use flotilla_test_servers::pyftpdlib::Pyftpdlib;
 use flotilla_test_servers::vsftpd::Vsftpd;
 use serde_json::json;
 
@@ -37,5 +38,30 @@ async fn files_are_sent_to_vsftpd_and_fetched_from_it() -> Result<()> {
     let metrics = scene.metrics(0).await?;
     let logins = metrics.lines().find(|line| line.starts_with("flotilla_integration_logins_total{"));
     assert!(logins.is_some_and(|line| !line.ends_with(" 0")), "{logins:?}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_link_that_is_listed_as_a_folder_repeats_no_file() -> Result<()> {
+    let (scene, server) = tokio::try_join!(Scene::automated(1, &[]), Pyftpdlib::start("", &[]))?;
+    let authority = server.root.join("ca.pem");
+    std::fs::write(&authority, &server.authority)?;
+    let site = format!("--server ftpes://127.0.0.1:{} user={}", server.port, Pyftpdlib::USER);
+    let command = format!("integration set site bank {site} --server-ca {} --secret-stdin", authority.display());
+    scene.run_with_secret(&command, Pyftpdlib::PASSWORD).await?;
+    // Equal files in real folders are healthy, and so is a link to other contents.
+    let tree = "mkdir -p out/real out/twin far; echo 1 > out/real/a; echo 1 > out/twin/a; echo 2 > far/a; \
+                touch -r far/a out/*/a; ln -s real out/alias; ln -s ../far out/other";
+    shell(&server.root, tree).await?;
+
+    let step = "fetch site=bank folder=out recursive stable_for=0s";
+    scene.run(&format!("schedule set alice job --every 1h --paused --step '{step}'")).await?;
+    for _ in 0..2 {
+        scene.run("schedule run alice job").await?;
+        scene.drained(0).await?;
+        assert_eq!(scene.paths("alice").await?, ["other/a", "real/a", "twin/a"]);
+    }
+    let dead = scene.run("queue list --state dead").await?.to_string();
+    assert!(dead.contains("add the link's name to `exclude`"), "{dead}");
     Ok(())
 }

@@ -43,6 +43,8 @@ pub struct Listing {
     pub possibly_unreadable: Vec<String>,
     /// Files with the same name, size and time in several folders, at a server that may list a link as a folder.
     pub possibly_linked: BTreeSet<String>,
+    /// The links that another kind of listing reveals in the folders above those files.
+    pub folder_links: BTreeSet<String>,
 }
 
 /// An entry that cannot be read.
@@ -152,6 +154,22 @@ impl Listing {
         }
     }
 
+    /// The innermost of [`Self::folder_links`] in this path.
+    pub fn link_above<'p>(&self, path: &'p str) -> Option<&'p str> {
+        path.rmatch_indices('/').map(|(end, _)| &path[..end]).find(|folder| self.folder_links.contains(*folder))
+    }
+
+    /// The listed folders in which a link could lead to one of [`Self::possibly_linked`].
+    fn parents_of_possible_links(&self, top: &str) -> BTreeSet<String> {
+        let mut parents = BTreeSet::new();
+        for path in &self.possibly_linked {
+            for (end, _) in path.match_indices('/').filter(|(end, _)| *end > top.len()) {
+                parents.insert(path[..end].rsplit_once('/').unwrap_or_default().0.to_owned());
+            }
+        }
+        parents
+    }
+
     fn sort(&mut self) {
         self.folders.sort_unstable();
         self.files.sort_unstable_by(|left, right| left.path.cmp(&right.path));
@@ -225,6 +243,16 @@ impl Session {
         }
         if recursive && self.is_ftp_tree() {
             listing.find_possible_links();
+            for parent in listing.parents_of_possible_links(folder) {
+                match self.link().await?.protocol().links_and_folders(&parent).await {
+                    Ok(shown) => listing.folder_links.extend(shown.links.iter().map(|name| join(&parent, name))),
+                    Err(error) if error.concerns_site() || matches!(error, SiteError::Interrupted(_)) => {
+                        return Err(error);
+                    }
+                    // A server that answers only `MLSD` must keep working.
+                    Err(_) => {}
+                }
+            }
         }
         listing.files.iter_mut().for_each(|file| self.drop_ignored_time(file));
         listing.sort();

@@ -107,6 +107,28 @@ async fn identical_messages_are_named_before_the_folder_is_known_as_a_mailbox() 
 }
 
 #[tokio::test]
+async fn an_identical_message_that_a_download_consumes_is_stored_and_held() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    let bank = monitor(&scene, "bank", &[]).await?;
+    scene.run("route set alice --step 'send site=bank name={counter}'").await?;
+    let mailbox = monitor(&scene, "a1", &[Habit::FrozenTime, Habit::VanishesAtClosing]).await?;
+    mailbox.queue("box/a1", "a1");
+    run(&scene, "a1").await?;
+    assert!(dead_letters(&scene).await?.contains("its delivery is held"));
+
+    scene.run("integration change a1 ignore_times=true").await?;
+    scene.run("schedule set alice a1 --every 1m --paused --step 'fetch site=a1 stable_for=0s'").await?;
+    mailbox.put("box/b", "b1");
+    mailbox.queue("box/b", "b1");
+    for _ in 0..2 {
+        run(&scene, "a1").await?;
+    }
+    assert_eq!(contents(&scene).await?, ["a1", "a1", "b1", "b1"]);
+    assert_eq!(bank.ledger().renamed.len(), 2);
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_message_behind_identical_ones_is_not_removed_unread() -> Result<()> {
     let scene = Scene::automated(1, &[]).await?;
     let mailbox = monitor(&scene, "a1", &[Habit::FrozenTime, Habit::VanishesAtClosing]).await?;

@@ -139,7 +139,10 @@ pub(super) const NEEDS: &[Need<'static>] = &[
     Need {
         name: "pyftpdlib",
         source: pip("target/tools/ftp-server", &["pyftpdlib==2.2.0", "pyopenssl==26.5.1"]),
-        tests: &[Tests::of("flotilla-sites", &["ftps_habits::"])],
+        tests: &[
+            Tests::of("flotilla-sites", &["ftps_habits::"]),
+            cluster(&["automation::ftps_sites::a_link_that_is_listed_as_a_folder_repeats_no_file"]),
+        ],
     },
     Need {
         name: "ICU's uconv",

@@ -130,7 +130,11 @@ impl Choice<'_> {
                 chosen.push(Chosen { file: file.clone(), marker: present, is_repeated, is_locked });
             }
         }
-        chosen.sort_by(|a, b| (a.file.modified_ms, &a.file.path).cmp(&(b.file.modified_ms, &b.file.path)));
+        // A file's own path comes before that through a link, so that excluding the link solves the problem.
+        let rank = |file: &RemoteFile| {
+            (file.modified_ms, listing.possibly_linked.contains(&file.path) && listing.link_above(&file.path).is_some())
+        };
+        chosen.sort_by(|a, b| (rank(&a.file), &a.file.path).cmp(&(rank(&b.file), &b.file.path)));
         chosen
     }
 }

@@ -18,6 +18,11 @@ pub(super) fn archive_mark(folder: &str) -> Sha256 {
     hash(&format!("archive {}", folder.to_lowercase()))
 }
 
+fn copy_mark(download: &Downloaded<'_>) -> Sha256 {
+    let version = version_of(download.file, download.stored.sha256);
+    hash(&format!("copy {:?} {}", version.0, download.file.path))
+}
+
 fn conversion_mark(path: &str) -> Sha256 {
     hash(&format!("conversion {path}"))
 }
@@ -55,8 +60,7 @@ impl Fetching<'_> {
         }
         let path = &download.file.path;
         let version = version_of(download.file, download.stored.sha256);
-        let mark = hash(&format!("copy {:?} {path}", version.0));
-        if self.known.mark(mark) == Some(download.stored.sha256) {
+        if self.known.mark(copy_mark(download)) == Some(download.stored.sha256) {
             return Ok(true);
         }
         let Some(twins) = self.known.paths_with(version, download.stored.sha256) else { return Ok(false) };
@@ -74,9 +78,14 @@ impl Fetching<'_> {
             twins.contains(&hash(&origin)) && self.had_left(&origin) && !is_daily()
         });
         if is_copy {
-            self.set_mark(mark, download.stored.sha256).await?;
+            self.mark_copy(download).await?;
         }
         Ok(is_copy)
+    }
+
+    /// Keeps later runs from storing this version from this path.
+    pub(super) async fn mark_copy(&self, download: &Downloaded<'_>) -> Result<(), StepFailure> {
+        self.set_mark(copy_mark(download), download.stored.sha256).await
     }
 
     /// Whether a fetched file was gone when the folder was listed.

@@ -28,6 +28,8 @@ const DIFFERS: &str = "not removed: two downloads of one name in this folder hav
 const READ_TWICE: &str = "fetched; it disappeared after a second download with the same contents, which was not stored. \
                           In a mailbox, that was a second message: ask the partner how many were sent, \
                           and upload the stored file again if it is due twice";
+pub(super) const REPEAT_HELD: &str = "same contents as the last message, so its delivery is held: \
+                                      ask the partner how many were sent, then release or reject it";
 const EQUAL_MESSAGES: &str = "other contents followed several equal downloads, of which one was stored. \
                               In a mailbox, each was a message: ask the partner how many were sent";
 
@@ -180,7 +182,35 @@ impl Fetching<'_> {
                 self.note_habit(FolderHabit::VariesContents, &file.path).await?;
             }
         }
+        self.hold_download(download).await
+    }
+
+    /// Makes the gate hold the next file that is stored with these contents.
+    pub(super) async fn hold_download(&self, download: &Downloaded<'_>) -> Result<(), StepFailure> {
+        let name = download.stored.sha256;
         self.run.change(RunChange::MarkAtSite { source: FetchedFile::UNCERTAIN_DOWNLOADS, name, value: SET }).await
+    }
+
+    /// Whether a download with the stored contents has consumed a further message, and the gate can hold it.
+    ///
+    /// A disappearance proves nothing after a request to remove the file, or if another step or a partner may have removed it.
+    pub(super) fn keeps_repeated_message(
+        &self,
+        download: &Downloaded<'_>,
+        round: &[Downloaded<'_>],
+        tally: &Tally,
+    ) -> bool {
+        let path = &download.file.path;
+        let shares_mark =
+            |other: &Downloaded<'_>| other.file.path != *path && other.stored.sha256 == download.stored.sha256;
+        matches!(download.after, After::Gone)
+            && download.stored.length > 0
+            && ((tally.is_second_read && tally.fetched.contains(path)) || (!self.removes() && self.is_in_mailbox(path)))
+            && FetchPlace::of(self.step).removers(&self.run.state(), &self.run.work.event)
+                <= usize::from(self.removes())
+            && !self.run.work.event.route.passes_on()
+            && self.run.state().formats().has(Feature::OutsideServers)
+            && !round.iter().any(shares_mark)
     }
 
     /// Returns what may be removed. Leaving that to the next run would keep markers, and the files of dated folders, at the site.
@@ -245,6 +275,7 @@ impl Fetching<'_> {
                 return Ok(RepeatedRead::Decided(Taken { blob: taken.blob, removal: Removal::Needless }));
             }
         };
+        let checksum = self.latest_row(&file.path).and_then(|row| row.checksum);
         tally.is_second_read = true;
         let next = self.read(session, file, seen, tally).await;
         tally.is_second_read = false;
@@ -256,7 +287,10 @@ impl Fetching<'_> {
         }
         let Some(mut next) = next? else { return Ok(postponed) };
         let is_same = next.blob == taken.blob;
-        if !is_same && equal_downloads > 1 {
+        let is_equal = checksum.is_some() && checksum == self.latest_row(&file.path).and_then(|row| row.checksum);
+        if !is_same && is_equal {
+            tally.fail_without_retry(&file.path, REPEAT_HELD);
+        } else if !is_same && equal_downloads > 1 {
             tally.fail_without_retry(&file.path, EQUAL_MESSAGES);
         }
         let is_gone = matches!(next.removal, Removal::Needless);

@@ -7,6 +7,7 @@
 //! | `known`, `choice` | the files that were fetched before, and those to fetch now |
 //! | `unfinished` | files that a writer still has |
 //! | `copies` | fetched files that appear again elsewhere, or in another form |
+//! | `folder_links` | files that a link makes appear twice |
 //! | `former_addresses` | fetched files after a change of the site or its address |
 //! | `lost_period` | files that a former cluster may have fetched from changing folders |
 //! | `other_steps` | steps of the account whose folders overlap |
@@ -21,6 +22,7 @@
 
 mod choice;
 mod copies;
+mod folder_links;
 mod former_addresses;
 mod known;
 mod losses;
@@ -50,6 +52,7 @@ use parking_lot::Mutex;
 
 use self::choice::{Choice, Chosen, HELD_BACK, count_by_marker, is_excluded, keep_stable};
 use self::copies::archive_mark;
+use self::folder_links::LinkedFiles;
 use self::former_addresses::FormerAddresses;
 use self::known::{FetchedFiles, FolderSources, hash};
 use self::one_file::Setback;
@@ -76,6 +79,7 @@ struct Fetching<'a> {
     known: Arc<FetchedFiles>,
     /// The folders of the first listing.
     listed_folders: OnceLock<Vec<String>>,
+    linked_files: OnceLock<LinkedFiles>,
     former_addresses: OnceLock<FormerAddresses>,
     other_steps: Vec<FetchPlace>,
     pace: Mutex<Pace>,
@@ -120,6 +124,7 @@ impl StepRun<'_> {
             options,
             known,
             listed_folders: OnceLock::new(),
+            linked_files: OnceLock::new(),
             former_addresses: OnceLock::new(),
             other_steps,
             pace: Mutex::new(Pace::new()),
@@ -160,6 +165,7 @@ impl Fetching<'_> {
             self.mark_mailbox(&session, path).await?;
         }
         self.listed_folders.get_or_init(|| listing.folders.iter().chain([&self.folder]).cloned().collect());
+        self.linked_files.get_or_init(|| LinkedFiles::of(&listing));
         let unlisted: Vec<_> =
             listing.left_out.iter().filter(|one| one.is_folder).map(|one| one.path.clone()).collect();
         let mut chosen = self.choose(listing, tally).await?;

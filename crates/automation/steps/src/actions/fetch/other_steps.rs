@@ -59,6 +59,18 @@ impl FetchPlace {
             .collect()
     }
 
+    /// The number of the account's steps that delete or move files in this place.
+    pub(super) fn removers(&self, state: &State, event: &EventRecord) -> usize {
+        let mut count = 0;
+        for step in routes::all_routes_of(state, &event.account).flat_map(|route| route.steps.iter()) {
+            let Some(StepChange::Fetch(fetch)) = StepChange::of(step) else { continue };
+            let other = Self::of(&fetch);
+            let overlaps = other.folder == self.folder || other.reaches(self) || self.reaches(&other);
+            count += usize::from(other.site == self.site && overlaps && (fetch.deletes || fetch.move_to.is_some()));
+        }
+        count
+    }
+
     pub(super) fn origin(&self) -> String {
         format!("{} {} {}", self.site, self.is_recursive, self.folder)
     }

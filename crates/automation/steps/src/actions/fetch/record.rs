@@ -7,12 +7,13 @@ use flotilla_model::{
     BlobId, Command, EncodedCommand, FetchedFile, FileStored, Protocol, PutCondition, Rejection, RemoteFate, RunChange,
     Sha256,
 };
-use flotilla_sites::{Presence, RemoteFile, Session};
+use flotilla_sites::{Presence, RemoteFile, Session, readable};
 
 use super::super::StepFailure;
 use super::Fetching;
 use super::known::{hash, listed_version, version_of};
 use super::losses::{FETCHED_ELSEWHERE, OpenDownload};
+use super::mailboxes::REPEAT_HELD;
 use super::one_file::{After, Downloaded, Removal, Taken, refusal};
 use super::tally::Tally;
 
@@ -24,6 +25,8 @@ const MOVED: &str = "the same file was fetched from another folder: if this fold
                      add it to `exclude`; if the file is new, rename it at the site";
 const FORMER: &str = "the account has fetched the same file from a former site or address, a former folder or a paused schedule, \
                       so it stays at the site; if you need it again, upload it to the account";
+const LINKED: &str = "the same file was fetched under another path: add the link's name to `exclude`; \
+                      if the file is new, rename it at the site";
 const TWO_MESSAGES: &str = "stored as two messages of a mailbox; only the second has the server's checksum";
 const REPEATED: &str =
     "same contents as the last download, so not stored. If this is a mailbox, ask the partner how many were sent";
@@ -43,6 +46,10 @@ enum Novelty {
         version: Sha256,
         may_be_duplicate: bool,
     },
+    /// The download has consumed a message with the stored contents. A person decides whether it is due twice.
+    RepeatedMessage,
+    /// This link makes the server list a stored file again.
+    Linked(String),
     /// Storing the file could repeat it, and removing it could lose it.
     Undecided(&'static str),
 }
@@ -85,12 +92,29 @@ impl Fetching<'_> {
             return Ok(Vec::new());
         }
         let (mut novelties, mut commands) = (Vec::new(), Vec::new());
+        let mut new_files = Vec::new();
         for download in downloads {
-            let novelty = self.compare(session, download).await?;
-            if let Novelty::New { version, .. } = novelty {
-                self.mark_conversion(session, &download.file.path).await?;
-                self.hold_if_uncertain(session, download, tally).await?;
-                commands.push(self.storing(download, version));
+            let mut novelty = self.compare(session, download).await?;
+            if !matches!(novelty, Novelty::Stored { .. })
+                && let Some(link) = Box::pin(self.repeating_link(download, &new_files)).await?
+            {
+                novelty = Novelty::Linked(link);
+            }
+            match novelty {
+                Novelty::New { version, .. } => {
+                    self.mark_conversion(session, &download.file.path).await?;
+                    self.hold_if_uncertain(session, download, tally).await?;
+                    commands.push(self.storing(download, version));
+                    new_files.push(download);
+                }
+                Novelty::Stored { row, .. } if self.keeps_repeated_message(download, downloads, tally) => {
+                    self.hold_download(download).await?;
+                    // The cluster would ignore a second file with the row's version.
+                    let version = hash(&format!("after {}", row.blob));
+                    commands.push(self.storing(download, version));
+                    novelty = Novelty::RepeatedMessage;
+                }
+                _ => {}
             }
             novelties.push(novelty);
         }
@@ -98,7 +122,7 @@ impl Fetching<'_> {
         let mut answers = self.propose_in_order(commands, self.downloading(tally, downloads)).await?.into_iter();
         let (mut outcomes, mut dropped) = (Vec::new(), Vec::new());
         for (download, novelty) in downloads.iter().zip(novelties) {
-            if matches!(novelty, Novelty::New { .. })
+            if matches!(novelty, Novelty::New { .. } | Novelty::RepeatedMessage)
                 && let Some(Err(rejection)) = answers.next()
             {
                 outcomes.push(Err(refusal(rejection)));
@@ -224,6 +248,10 @@ impl Fetching<'_> {
                 tally.fail(path, why, false);
                 return None;
             }
+            Novelty::Linked(link) => {
+                tally.fail(path, format!("{:?} is a link, and {LINKED}", readable(link)), false);
+                return None;
+            }
             Novelty::Stored { row, .. } if tally.is_second_read => row.blob,
             Novelty::Stored { row, by_contents } => {
                 if *by_contents {
@@ -236,9 +264,16 @@ impl Fetching<'_> {
                 }
                 row.blob
             }
-            Novelty::New { .. } if self.row(file).is_none_or(|row| row.blob != download.blob) => {
+            Novelty::New { .. } | Novelty::RepeatedMessage
+                if self.row(file).is_none_or(|row| row.blob != download.blob) =>
+            {
                 tally.note(path, FETCHED_ELSEWHERE);
                 return None;
+            }
+            Novelty::RepeatedMessage => {
+                tally.fetched.push(path.clone());
+                tally.doubt(path, REPEAT_HELD);
+                download.blob
             }
             Novelty::New { may_be_duplicate, .. } => {
                 tally.fetched.push(path.clone());
@@ -274,7 +309,7 @@ impl Fetching<'_> {
     }
 
     /// A row from before release 0.11 has no checksum. The stored file or the transfer log may still have it.
-    async fn checksum_of(&self, row: FetchedFile) -> Result<Option<Sha256>, StepFailure> {
+    pub(super) async fn checksum_of(&self, row: FetchedFile) -> Result<Option<Sha256>, StepFailure> {
         if row.checksum.is_some() {
             return Ok(row.checksum);
         }
