@@ -78,7 +78,8 @@ fn untouched_by(state: &State, command: &Command) -> Option<Untouched> {
 
 /// The hash of everything that must be unchanged at the approval. It leaves out what a subject can change alone.
 pub(super) fn guarded_target(state: &State, by: Author<'_>, commands: Vec<Command>) -> Sha256 {
-    let lacks_right = super::rights::exceeds_file_right(state, by, &commands);
+    let (origin, credential) = by;
+    let lacks_right = super::rights::exceeds_file_right(state, origin, credential, &commands);
     let (mut complete, mut owners, mut others) = (Vec::new(), Vec::new(), Vec::new());
     for command in commands {
         match facts_for(state, &command) {

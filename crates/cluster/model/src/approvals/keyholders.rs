@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{EMERGENCY_CREDENTIAL, LOCAL_CREDENTIAL, scim_holders};
 use crate::administrators::{Administrator, AdministratorRole};
-use crate::audit::Origin;
+use crate::audit::Author;
 use crate::command::Command;
 use crate::grants::CredentialMaker;
 use crate::ids::Sha256;
@@ -135,7 +135,8 @@ impl Administrator {
 }
 
 /// The administrator's name; `None` for a caller with a node's folder.
-pub(crate) fn name_of<'a>((origin, credential): (&'a Origin, &str)) -> Option<&'a str> {
+pub(crate) fn name_of(by: Author<'_>) -> Option<&str> {
+    let (origin, credential) = by;
     let is_local = credential.starts_with(LOCAL_CREDENTIAL) || credential.starts_with(EMERGENCY_CREDENTIAL);
     (!is_local).then_some(origin.who.as_str())
 }
@@ -149,7 +150,7 @@ pub(crate) fn administrator_named<'a>(state: &'a State, name: &str) -> Option<&'
 }
 
 /// The people who may hold the credential of this caller.
-pub(super) fn keyholders(state: &State, by: (&Origin, &str)) -> Keyholders {
+pub(super) fn keyholders(state: &State, by: Author<'_>) -> Keyholders {
     name_of(by).map_or_else(Keyholders::unknown, |owner| keyholders_of(state, owner, by.1))
 }
 
@@ -268,7 +269,7 @@ fn makers_behind(state: &State, caller: &str, credential: &str) -> BTreeSet<Stri
 
 /// Records who has seen the password, token or certificate that a command has just stored. `recorded` has the author's keyholders from
 /// before the command.
-pub(super) fn note_sharing(state: &mut State, by: (&Origin, &str), recorded: Option<Keyholders>, command: &Command) {
+pub(super) fn note_sharing(state: &mut State, by: Author<'_>, recorded: Option<Keyholders>, command: &Command) {
     use Command as C;
     let (owner, credential) = match command {
         C::Administrators(PutAdministrator { name, password: Some(Password::Hash(_)), .. })

@@ -45,7 +45,7 @@ pub fn lacks_file_right(state: &State, origin: &Origin, credential: &str) -> boo
 }
 
 /// Whether one of the commands needs the right to handle files, and their author lacks it.
-pub(super) fn exceeds_file_right(state: &State, (origin, credential): (&Origin, &str), commands: &[Command]) -> bool {
+pub(super) fn exceeds_file_right(state: &State, origin: &Origin, credential: &str, commands: &[Command]) -> bool {
     let needs_right = |command: &Command| match command {
         Command::Audit(RecordOperation { operation, .. }) => matches!(
             operation.as_str(),

@@ -143,8 +143,9 @@ fn announce_receipt(state: &mut State, account: &AccountName, node: NodeId, even
     let ReceiptEvent { kind, lane, data } = event;
     let steps = vec![Step::Action { kind: ActionKind::As2Receipt, settings: "{}".to_owned() }];
     let kind = EventKind::Scheduled { kind, due_ms: state.header.clock_ms };
-    let subject = (kind, Subject::Data(bytes::Bytes::from(data).into()));
-    queue::announce(state, account, subject, (node, None), Arc::new(Route { steps, ..Route::default() }), &lane);
+    let subject = Subject::Data(bytes::Bytes::from(data).into());
+    let route = Arc::new(Route { steps, ..Route::default() });
+    queue::announce(state, account, kind, subject, queue::EventStart::immediate(node), route, &lane);
 }
 
 /// Removes up to `most` rows from each table, if they are too old or over their limit.

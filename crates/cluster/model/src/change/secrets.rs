@@ -44,7 +44,10 @@ pub fn without_secrets(text: &str) -> Cow<'_, str> {
     for piece in text.split_inclusive(char::is_whitespace) {
         let (word, space) = piece.split_at(piece.trim_end().len());
         match word.find("://") {
-            Some(at) => hide_in_url(word.split_at(at + "://".len()), &mut shown),
+            Some(at) => {
+                let (scheme, rest) = word.split_at(at + "://".len());
+                hide_in_url(scheme, rest, &mut shown);
+            }
             None => shown.push_str(word),
         }
         shown.push_str(space);
@@ -122,7 +125,7 @@ fn hide_in_line(line: &str, mut hiding: Hiding, shown: &mut String) {
     }
 }
 
-fn hide_in_url((scheme, rest): (&str, &str), shown: &mut String) {
+fn hide_in_url(scheme: &str, rest: &str, shown: &mut String) {
     let is_web = ["http://", "https://"].iter().any(|web| scheme.to_ascii_lowercase().ends_with(web));
     // Web clients also end the host at a backslash.
     let (authority, rest) = rest.split_at(rest.find(['/', '\\', '?', '#']).unwrap_or(rest.len()));

@@ -118,8 +118,7 @@ pub(super) fn advance_deadlines(
     }
     let mut report = |deadline: &mut Deadline, former: DeadlineState, had_result: Option<bool>| {
         if let Some(had_result) = had_result {
-            let at = (&key.0, deadline.times.due_ms);
-            record_deadline_result(state, at, had_result.then_some(former), deadline.state);
+            record_deadline_result(state, &key.0, deadline.times.due_ms, had_result.then_some(former), deadline.state);
         }
         if deadline.state != former {
             report_deadline(state, &key, &expectation, deadline, node);

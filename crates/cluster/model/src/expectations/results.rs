@@ -68,7 +68,8 @@ pub fn deadline_counts(state: &State, account: &AccountName, from_ms: u64, until
 /// Records a deadline's result, in place of its `former` one.
 pub(super) fn record_deadline_result(
     state: &mut State,
-    (account, due_ms): (&AccountName, u64),
+    account: &AccountName,
+    due_ms: u64,
     former: Option<DeadlineState>,
     deadline_state: DeadlineState,
 ) {

@@ -220,15 +220,16 @@ pub(crate) fn keep_sent(state: &mut State, event: &EventRecord, step: u32, posit
         rows.map(|(key, row)| (*key, row.clone())).collect::<Vec<_>>()
     {
         state.archive.outgoing.remove(&key);
+        let (run, step_index, position) = key;
         let file = match state.runs.files().get(&event.id) {
-            Some(files) => files.get(key.2 as usize).map(|one| &one.file),
-            None => event.file().filter(|_| key.2 == 0),
+            Some(files) => files.get(position as usize).map(|one| &one.file),
+            None => event.file().filter(|_| position == 0),
         };
         if let Some(file) = file.filter(|_| days > 0).map(|file| FileSubject { path, ..file.clone() }) {
             let settings = event.route.steps.get(step as usize).and_then(settings_to_repeat);
             let text = settings.as_deref().unwrap_or_default();
-            let mut values = values_to_repeat(state, event, key.2 as usize, text);
-            values.extend(counter_to_repeat(state, key, text));
+            let mut values = values_to_repeat(state, event, position as usize, text);
+            values.extend(counter_to_repeat(state, run, step_index, position, text));
             let delivery = delivery_by(event, Destination::site(&site));
             keep_delivery(state, event, ArchivedDelivery { requested_path, settings, values, ..delivery }, file, days);
         }

@@ -52,7 +52,9 @@ pub(super) fn values_to_repeat(state: &State, event: &EventRecord, position: usi
 /// The `{counter}` of the run's file at `position`, as one more value, if the settings mention it.
 pub(super) fn counter_to_repeat(
     state: &State,
-    (event, step, position): (EventId, u32, u32),
+    event: EventId,
+    step: u32,
+    position: u32,
     settings: &str,
 ) -> Option<(String, String)> {
     let first = state.runs.step_progress(event, step).first_number.filter(|_| settings.contains("{counter"))?;
@@ -120,7 +122,9 @@ pub(crate) fn resend(
     let values = RunValues::new(NamedValues::new(), values.collect());
     let files: Vec<_> = rows.into_iter().map(work_file).collect();
     check_not_under_way(state, transfer, &delivery.destination, &files)?;
-    let (account, way) = (first.account.clone(), (delivery.destination.clone(), step_for(delivery, &files)));
+    let account = first.account.clone();
+    let destination = delivery.destination.clone();
+    let step = step_for(delivery, &files);
     // The new event has to be dated now, but a rejected command must not move the time.
     let mut next = state.clone();
     next.advance_clock(now_ms);
@@ -128,7 +132,7 @@ pub(crate) fn resend(
     if recorded.is_some() {
         crate::history::recall(&mut next, transfer, recorded);
     }
-    let event = runs::start_resend(&mut next, &account, way, files, node)?;
+    let event = runs::start_resend(&mut next, &account, destination, step, files, node)?;
     if !values.own().is_empty() {
         next.runs.set_values(event, values);
     }

@@ -195,10 +195,11 @@ pub(super) fn move_entry(state: &mut State, command: &MoveEntry) -> Result<Outco
     if old.owner != new.owner {
         check_room_of(state, &new, &entry)?;
     }
-    Relocation { way: WayIn::Rename, account, from, to }.check_folder(state, &entry, *now_ms)?;
+    let relocation = Relocation { way: WayIn::Rename, account, from, to };
+    relocation.check_folder(state, &entry, *now_ms)?;
     let routing = entry
         .file()
-        .map(|file| routes::plan_new_name(state, (WayIn::Rename, account), (from, to), file, *now_ms))
+        .map(|file| routes::plan_new_name(state, WayIn::Rename, account, from, to, file, *now_ms))
         .transpose()?;
     state.advance_clock(*now_ms);
     if let Some(leftover) = leftover {
@@ -209,10 +210,10 @@ pub(super) fn move_entry(state: &mut State, command: &MoveEntry) -> Result<Outco
     match entry.file().cloned().zip(routing) {
         Some((file, routing)) => {
             route_later(state, file.transfer, account, (from, to));
-            routes::note_new_name(state, account, (from, to), &file, &routing);
-            arrive_renamed(state, WayIn::Rename, (account, &old.owner, to), file, routing, *now_ms)
+            routes::note_new_name(state, account, from, to, &file, &routing);
+            arrive_renamed(state, Arrival::new(WayIn::Rename, account, to, file, *now_ms), &old.owner, routing)
         }
-        None => put_folder(state, (WayIn::Rename, account), (from, to), (&old, &new), entry),
+        None => put_folder(state, &relocation, &old, &new, entry),
     }
     state.files.drop_locks_within(&new);
     Ok(Outcome::Placed { replaced })
@@ -240,10 +241,11 @@ pub(super) fn copy_entry(state: &mut State, command: &CopyEntry) -> Result<Outco
     check_extent(state, account, to, entry.folder(), None)?;
     check_room_of(state, &new, &entry)?;
     entry.folder().map_or(Ok(()), |folder| contents::check_backlog(state, folder))?;
-    Relocation { way: WayIn::Copy, account, from, to }.check_folder(state, &entry, *now_ms)?;
+    let relocation = Relocation { way: WayIn::Copy, account, from, to };
+    relocation.check_folder(state, &entry, *now_ms)?;
     let routing = match entry.file() {
         Some(file) if legacy::has_arrivals(state) => {
-            routes::plan_new_name(state, (WayIn::Copy, account), (from, to), file, *now_ms)?
+            routes::plan_new_name(state, WayIn::Copy, account, from, to, file, *now_ms)?
         }
         _ => Routing::None,
     };
@@ -251,13 +253,14 @@ pub(super) fn copy_entry(state: &mut State, command: &CopyEntry) -> Result<Outco
     // The contents must not lose their last reference between the two updates.
     match &entry {
         Entry::File(file) => {
-            routes::note_new_name(state, account, (from, to), file, &routing);
+            routes::note_new_name(state, account, from, to, file, &routing);
             state.contents.refer_to(file.blob);
-            arrive_renamed(state, WayIn::Copy, (account, &old.owner, to), FileRecord::clone(file), routing, *now_ms);
+            let arrival = Arrival::new(WayIn::Copy, account, to, FileRecord::clone(file), *now_ms);
+            arrive_renamed(state, arrival, &old.owner, routing);
         }
         Entry::Folder(folder) => {
             contents::count_folder(state, Change::Added, folder);
-            put_folder(state, (WayIn::Copy, account), (from, to), (&old, &new), entry.clone());
+            put_folder(state, &relocation, &old, &new, entry.clone());
         }
     }
     state.files.drop_locks_within(&new);
@@ -266,13 +269,8 @@ pub(super) fn copy_entry(state: &mut State, command: &CopyEntry) -> Result<Outco
 
 /// Inserts a folder that a partner has moved or copied. A command cannot do work for each file of a large folder, so only the
 /// files of a small one arrive one by one.
-fn put_folder(
-    state: &mut State,
-    (way, account): (WayIn, &AccountName),
-    (from, to): (&FilePath, &FilePath),
-    (old, new): (&OwnedPath<'_>, &OwnedPath<'_>),
-    entry: Entry,
-) {
+fn put_folder(state: &mut State, relocation: &Relocation<'_>, old: &OwnedPath<'_>, new: &OwnedPath<'_>, entry: Entry) {
+    let Relocation { way, account, from, to } = *relocation;
     if let Some(former) = replace(state, new, Some(entry.clone())) {
         let_go_of(state, &former);
     }
@@ -292,11 +290,11 @@ fn put_folder(
         if way == WayIn::Rename {
             route_later(state, file.transfer, account, (&from, &to));
         }
-        let routing = Routing::in_moved_folder(state, (way, account), (&from, &to), file);
-        routes::note_new_name(state, account, (&from, &to), file, &routing);
+        let routing = Routing::in_moved_folder(state, way, account, &from, &to, file);
+        routes::note_new_name(state, account, &from, &to, file, &routing);
         if old.owner != new.owner || !matches!(routing, Routing::None) {
             state.contents.refer_to(file.blob);
-            arrive_renamed(state, way, (account, &old.owner, &to), file.clone(), routing, now_ms);
+            arrive_renamed(state, Arrival::new(way, account, &to, file.clone(), now_ms), &old.owner, routing);
         }
     }
 }
@@ -323,23 +321,18 @@ pub(crate) fn route_renamed(
 ) {
     let Some(file) = state.file(account, to).filter(|file| file.transfer == id).cloned() else { return };
     let (owner, now_ms) = (state.owner_of(account, to.as_str()), state.header.clock_ms);
-    let planned = routes::plan_new_name(state, (WayIn::Rename, account), (from, to), &file, now_ms);
+    let planned = routes::plan_new_name(state, WayIn::Rename, account, from, to, &file, now_ms);
     if let Ok(routing @ Routing::FinalName { .. }) = planned {
         state.contents.refer_to(file.blob);
-        arrive_renamed(state, WayIn::Rename, (account, &owner, to), file, routing, now_ms);
+        arrive_renamed(state, Arrival::new(WayIn::Rename, account, to, file, now_ms), &owner, routing);
     }
 }
 
-/// Gives a file the name `to`, which a partner has chosen for it. The caller provides the reference to the contents.
-pub(super) fn arrive_renamed(
-    state: &mut State,
-    way: WayIn,
-    (account, former_owner, to): (&AccountName, &AccountName, &FilePath),
-    file: FileRecord,
-    routing: Routing,
-    now_ms: u64,
-) {
-    let (id, is_final) = (file.transfer, matches!(routing, Routing::FinalName { .. }));
+/// Gives a file the name that a partner has chosen for it. The caller provides the reference to the contents.
+pub(super) fn arrive_renamed(state: &mut State, arrival: Arrival<'_>, former_owner: &AccountName, routing: Routing) {
+    let Arrival { way, account, path: to, .. } = arrival;
+    let id = arrival.file.transfer;
+    let is_final = matches!(routing, Routing::FinalName { .. });
     let sender = match state.transfer(id) {
         Some(row) if is_final => row.account.clone(),
         // A file that stays with its owner is not received again.
@@ -347,7 +340,7 @@ pub(super) fn arrive_renamed(
         _ => account.clone(),
     };
     let way = if is_final { WayIn::FinalName } else { way };
-    arrive_moved(state, &Arrival { sender: &sender, ..Arrival::new(way, account, to, file, now_ms) }, routing);
+    arrive_moved(state, &Arrival { way, sender: &sender, ..arrival }, routing);
     if !is_final {
         transfers::note_name(state, id, account, to, NameBound::OF_PARTNERS);
     }

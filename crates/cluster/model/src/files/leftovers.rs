@@ -4,6 +4,7 @@
 //! day's file would not be delivered. The earlier file gets a number instead.
 
 use super::arrival::WayIn;
+use super::arrivals::Arrival;
 use super::entries::{arrive_renamed, replace};
 use super::{FileRecord, Numbering, temporary_names, unused_name};
 use crate::names::{AccountName, FilePath};
@@ -27,7 +28,7 @@ impl Leftover {
         if !is_own || !temporary_names(state).contain(from.file_name()) {
             return None;
         }
-        let routing = routes::plan_new_name(state, (WayIn::Rename, account), (from, to), upload, *now_ms).ok()?;
+        let routing = routes::plan_new_name(state, WayIn::Rename, account, from, to, upload, *now_ms).ok()?;
         let is_selected = runs::reserved_by_others(state, account, to, file);
         routing.route().filter(|route| route.has_work_area() && !is_selected)?;
         // A schedule may look for the earlier file by its name.
@@ -48,6 +49,7 @@ impl Leftover {
         }
         replace(state, &state.place(account, from.as_str()), None);
         let arrived_ms = self.file.arrived_ms;
-        arrive_renamed(state, WayIn::Rename, (account, account, &self.numbered), self.file, Routing::None, arrived_ms);
+        let arrival = Arrival::new(WayIn::Rename, account, &self.numbered, self.file, arrived_ms);
+        arrive_renamed(state, arrival, account, Routing::None);
     }
 }

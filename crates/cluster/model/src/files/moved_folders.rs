@@ -46,7 +46,7 @@ impl Relocation<'_> {
         for (rest, file) in Walk::of(folder).files() {
             let Ok(from) = FilePath::parse(&format!("{}/{rest}", self.from)) else { continue };
             let Ok(to) = FilePath::parse(&format!("{}/{rest}", self.to)) else { continue };
-            match routes::plan_new_name(state, (self.way, self.account), (&from, &to), file, now_ms) {
+            match routes::plan_new_name(state, self.way, self.account, &from, &to, file, now_ms) {
                 Err(rejection @ (Rejection::Routes(_) | Rejection::Queue(_))) => return Err(rejection),
                 Ok(routing) if routing.route().is_some() => {
                     state.queue.check_room(state.parameters.queue_bounds(), new_events, 0)?;

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::arrival::WayIn;
+use super::arrivals::Arrival;
 use super::entries::arrive_renamed;
 use super::folder::Walk;
 use crate::backlog::Job;
@@ -48,11 +49,11 @@ fn follow_file(state: &mut State, account: &AccountName, to: &FilePath) {
     let Some(file) = state.file(account, to).cloned() else { return };
     let Some(row) = state.transfer(file.transfer).filter(|row| row.path != *to) else { return };
     let now_ms = state.clock_ms();
-    match routes::plan_new_name(state, (WayIn::Rename, account), (&row.path, to), &file, now_ms) {
+    match routes::plan_new_name(state, WayIn::Rename, account, &row.path, to, &file, now_ms) {
         Ok(routing @ Routing::FinalName { .. }) if routing.route().is_none() => {
             let owner = state.owner_of(account, to.as_str());
             state.contents.refer_to(file.blob);
-            arrive_renamed(state, WayIn::Rename, (account, &owner, to), file, routing, now_ms);
+            arrive_renamed(state, Arrival::new(WayIn::Rename, account, to, file, now_ms), &owner, routing);
         }
         _ => transfers::note_name(state, file.transfer, account, to, NameBound::OF_PARTNERS),
     }

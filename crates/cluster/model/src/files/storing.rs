@@ -400,12 +400,12 @@ pub(super) fn move_file(
     if old.owner != new.owner {
         check_room_of(state, &new, &entry)?;
     }
-    let routing = routes::plan_new_name(state, (WayIn::Rename, account), (from, to), &record, now_ms)?;
+    let routing = routes::plan_new_name(state, WayIn::Rename, account, from, to, &record, now_ms)?;
     state.advance_clock(now_ms);
     route_later(state, record.transfer, account, (from, to));
     // Add the new name before removing the old one, so that the contents never lose their last reference.
     state.contents.refer_to(record.blob);
-    arrive_renamed(state, WayIn::Rename, (account, &old.owner, to), record, routing, now_ms);
+    arrive_renamed(state, Arrival::new(WayIn::Rename, account, to, record, now_ms), &old.owner, routing);
     drop_file(state, account, from);
     Ok(outcome)
 }

@@ -142,8 +142,9 @@ pub(crate) fn amend_later(state: &mut State, id: TransferId, amendment: impl FnO
         return;
     }
     // Only the row knows the transfer's time.
-    let (limit, period) =
-        (unwritten_max(state, Stream::Transfers), (state.header.cluster.created_ms, state.header.clock_ms));
+    let limit = unwritten_max(state, Stream::Transfers);
+    let oldest_ms = state.header.cluster.created_ms;
+    let newest_ms = state.header.clock_ms;
     let history = &mut state.history;
     let number = history.amendments_of(id).next_back().map_or(1, |(key, _)| key.1 + 1);
     let oldest = history.amendments_of(id).next().map_or(number, |(key, _)| key.1);
@@ -151,7 +152,7 @@ pub(crate) fn amend_later(state: &mut State, id: TransferId, amendment: impl FnO
     // The oldest change is given up, because the newest ones decide the transfer's state.
     if history.amendments.len() as u64 > limit || number - oldest >= APPLIED_MAX as u64 {
         history.amendments.remove(&(id, oldest));
-        history.note_overflow(Stream::Transfers, history.stream_head(Stream::Transfers).last, period);
+        history.note_overflow(Stream::Transfers, history.stream_head(Stream::Transfers).last, oldest_ms, newest_ms);
     }
 }
 

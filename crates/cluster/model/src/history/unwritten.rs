@@ -154,7 +154,7 @@ impl HistoryTables {
     }
 
     /// Records the loss of one record from this period. The losses of one outage share a row.
-    pub(crate) fn note_overflow(&mut self, stream: Stream, sequence: u64, (oldest_ms, newest_ms): (u64, u64)) {
+    pub(crate) fn note_overflow(&mut self, stream: Stream, sequence: u64, oldest_ms: u64, newest_ms: u64) {
         let written = self.written(stream);
         let newest = self.losses.range((stream, 0)..=(stream, u64::MAX)).next_back();
         let ongoing = newest.filter(|(_, row)| row.cause == LossCause::Overflow && row.last >= written);
@@ -202,7 +202,7 @@ pub(crate) fn keep(state: &mut State, record: Record) {
     // Two at a time, so that the table shrinks gradually under a lowered limit.
     for _ in 0..history.totals(stream).unwritten.saturating_sub(limit).min(2) {
         if let Some((sequence, row)) = state.history.take_oldest(stream, u64::MAX) {
-            state.history.note_overflow(stream, sequence, (row.record.at_ms(), row.record.at_ms()));
+            state.history.note_overflow(stream, sequence, row.record.at_ms(), row.record.at_ms());
             if stream == Stream::Transfers {
                 note_flaw(state, RecordFlaw::Lost, None, row.record.at_ms()..=row.record.touched_ms());
             }

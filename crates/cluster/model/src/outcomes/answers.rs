@@ -197,7 +197,7 @@ fn queue_answer(state: &mut State, row: &OutcomeWatch, facts: &AnswerFacts, rout
     state.queue.check_lane(&lane).ok()?;
     let kind = EventKind::Scheduled { kind: KindPattern::parse(KIND).ok()?, due_ms: state.clock_ms() };
     let subject = Subject::Data(bytes::Bytes::from(data).into());
-    Some(queue::announce(state, &row.account, (kind, subject), (row.node, None), route, &lane))
+    Some(queue::announce(state, &row.account, kind, subject, queue::EventStart::immediate(row.node), route, &lane))
 }
 
 /// The sender does not know the number that a taken name has got.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::event::{EventKind, Subject};
-use super::publish::announce;
+use super::publish::{EventStart, announce};
 use crate::failure_text::FailureText;
 use crate::ids::{EventId, NodeId};
 use crate::names::{AccountName, KindPattern, LaneName};
@@ -43,6 +43,7 @@ pub(crate) fn queue_mail(
     }
     let room = state.queue.check_room(bounds, 0, data.len() as u64).and_then(|()| state.queue.check_lane(&lane));
     room.map_err(FailureText::of)?;
-    let subject = (EventKind::Scheduled { kind, due_ms }, Subject::Data(bytes::Bytes::from(data).into()));
-    Ok(announce(state, account, subject, (node, None), Arc::new(route), &lane))
+    let event_kind = EventKind::Scheduled { kind, due_ms };
+    let subject = Subject::Data(bytes::Bytes::from(data).into());
+    Ok(announce(state, account, event_kind, subject, EventStart::immediate(node), Arc::new(route), &lane))
 }

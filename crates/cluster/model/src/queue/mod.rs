@@ -66,7 +66,7 @@ pub(crate) use mail::{MailKind, queue_mail};
 pub use new_event::NewEvent;
 pub(crate) use operations::{change_events, revive_event};
 pub use payload::{Payload, PayloadFile, WeakPayload};
-pub(crate) use publish::{add_event, announce, announce_file};
+pub(crate) use publish::{EventStart, add_event, announce, announce_file};
 pub use rejection::QueueRejection;
 pub(crate) use timers::{expire_events, run_timers};
 pub use work::{StepReport, StepResult, WorkEnd, WorkItem, WorkResult};

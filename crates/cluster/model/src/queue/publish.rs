@@ -188,27 +188,42 @@ fn publish_one(
     Ok(Publication::New(id))
 }
 
+/// The node on which an event originates, and the earliest time at which it may run.
+#[derive(Clone, Copy)]
+pub(crate) struct EventStart {
+    pub(crate) origin: NodeId,
+    pub(crate) not_before_ms: Option<u64>,
+}
+
+impl EventStart {
+    pub(crate) fn immediate(origin: NodeId) -> Self {
+        Self { origin, not_before_ms: None }
+    }
+}
+
 pub(crate) fn announce_file(
     state: &mut State,
     account: &AccountName,
     file: FileSubject,
-    start: (NodeId, Option<u64>),
+    start: EventStart,
     route: Arc<Route>,
     lane: &LaneName,
 ) -> EventId {
     state.contents.refer_to(file.blob);
-    announce(state, account, (EventKind::FileReceived, Subject::File(Box::new(file))), start, route, lane)
+    announce(state, account, EventKind::FileReceived, Subject::File(Box::new(file)), start, route, lane)
 }
 
 /// Queues an event that the cluster itself generates.
 pub(crate) fn announce(
     state: &mut State,
     account: &AccountName,
-    (kind, subject): (EventKind, Subject),
-    (origin, not_before_ms): (NodeId, Option<u64>),
+    kind: EventKind,
+    subject: Subject,
+    start: EventStart,
     route: Arc<Route>,
     lane: &LaneName,
 ) -> EventId {
+    let EventStart { origin, not_before_ms } = start;
     state.header.last_event += 1;
     let id = EventId(state.header.last_event);
     let now_ms = state.header.clock_ms;

@@ -3,7 +3,7 @@
 use super::ends::finish_event;
 use super::event::{EventKind, EventRecord, EventState, FileSubject};
 use super::journal::EventEnd;
-use super::publish::announce_file;
+use super::publish::{EventStart, announce_file};
 use crate::ids::{EventId, NodeId, TransferId};
 use crate::names::LaneName;
 use crate::outcome::{Outcome, Rejection};
@@ -64,7 +64,7 @@ pub(super) fn resubmit_transfer(
     let may_be_held = gate::is_active(state) || route.steps.iter().any(|step| matches!(step.kind(), "guard" | "hold"));
     let file = FileSubject { path: row.path, blob: row.blob, length: row.length, sha256: row.sha256, transfer: id };
     gate::note_resubmission(state, id, &route);
-    let event = announce_file(state, &row.account, file, (node, None), route, &lane);
+    let event = announce_file(state, &row.account, file, EventStart::immediate(node), route, &lane);
     if was_processed && may_be_held {
         state.runs.change_notes(event, |notes| notes.additions.change(|added| added.repeats_processed = true));
     }

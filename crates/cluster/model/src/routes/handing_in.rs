@@ -39,7 +39,8 @@ fn route_at<'a>(
 fn other_route<'a>(
     state: &'a State,
     account: &'a AccountName,
-    (from, to): (&FilePath, &FilePath),
+    from: &FilePath,
+    to: &FilePath,
     file: &FileRecord,
 ) -> Option<&'a Arc<Route>> {
     let route = route_at(state, account, to, file).filter(|_| gate::is_active(state))?;
@@ -51,10 +52,11 @@ pub(super) fn is_handed_in(
     state: &State,
     account: &AccountName,
     row: &Transfer,
-    names: (&FilePath, &FilePath),
+    from: &FilePath,
+    to: &FilePath,
     file: &FileRecord,
 ) -> bool {
-    let Some(route) = other_route(state, account, names, file).filter(|route| guards_or_delivers(route)) else {
+    let Some(route) = other_route(state, account, from, to, file).filter(|route| guards_or_delivers(route)) else {
         return false;
     };
     // The new route would take the place of checks that have not passed.
@@ -72,22 +74,22 @@ pub(super) fn is_handed_in(
 pub(crate) fn note_new_name(
     state: &mut State,
     account: &AccountName,
-    names: (&FilePath, &FilePath),
+    from: &FilePath,
+    to: &FilePath,
     file: &FileRecord,
     routing: &Routing,
 ) {
     if routing.route().is_none()
-        && let Some(route) = other_route(state, account, names, file).cloned()
+        && let Some(route) = other_route(state, account, from, to, file).cloned()
     {
         gate::note_unchecked_name(state, file, &route);
     }
-    let (from, to) = names;
     let is_temporary = |path: &FilePath| files::temporary_names(state).contain(path.file_name());
     if routing.route().is_none() && !is_temporary(from) && gate::is_active(state) {
         let former = if is_temporary(to) {
             route_at(state, account, from, file)
         } else {
-            other_route(state, account, (to, from), file)
+            other_route(state, account, to, from, file)
         };
         if let Some(route) = former.cloned() {
             gate::note_detour(state, file, &route);
@@ -109,11 +111,13 @@ fn is_settled_or_open(state: &State, row: &Transfer) -> bool {
 /// Refuses a new name that starts no route, if the file would look handed in although nothing delivers or lists it.
 pub(super) fn check_not_stranded(
     state: &State,
-    (way, account): (WayIn, &AccountName),
-    (from, to): (&FilePath, &FilePath),
+    way: WayIn,
+    account: &AccountName,
+    from: &FilePath,
+    to: &FilePath,
     file: &FileRecord,
 ) -> Result<(), Rejection> {
-    let route = other_route(state, account, (from, to), file);
+    let route = other_route(state, account, from, to, file);
     let Some(route) = route.filter(|route| route.selector().is_some() && guards_or_delivers(route)) else {
         return Ok(());
     };
@@ -134,7 +138,7 @@ pub(super) fn check_not_stranded(
         None => {
             way == WayIn::Rename
                 && (files::temporary_names(state).contain(from.file_name())
-                    || other_route(state, account, (to, from), file).is_none())
+                    || other_route(state, account, to, from, file).is_none())
                 && crate::history::may_recall(state, account, file)
         }
     };

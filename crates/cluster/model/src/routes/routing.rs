@@ -7,7 +7,7 @@ use super::route::Route;
 use super::selector::{RouteInput, is_routed_by_time, matching_route};
 use super::unrouted::{UnroutedFiles, wait_for_run, why_unrouted};
 use crate::files::{self, Arrival, FileRecord, TemporaryNames, WayIn};
-use crate::ids::{EventId, NodeId, TransferId};
+use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath, IntegrationName, LaneName};
 use crate::outcome::Rejection;
 use crate::queue::{self, EventEnd, EventState};
@@ -43,12 +43,14 @@ impl Routing {
     /// again. Before release 0.11, a file that met a full queue kept waiting.
     pub(crate) fn in_moved_folder(
         state: &State,
-        by: (WayIn, &AccountName),
-        names: (&FilePath, &FilePath),
+        way: WayIn,
+        account: &AccountName,
+        from: &FilePath,
+        to: &FilePath,
         file: &FileRecord,
     ) -> Self {
         let plan = if crate::gate::is_active(state) { routing_of_new_name } else { plan_new_name };
-        plan(state, by, names, file, state.header.clock_ms).unwrap_or(Self::None)
+        plan(state, way, account, from, to, file, state.header.clock_ms).unwrap_or(Self::None)
     }
 
     pub(crate) fn route(&self) -> Option<&Route> {
@@ -104,14 +106,16 @@ pub(crate) fn check_plan(state: &State, plan: &RoutePlan) -> Result<(), Rejectio
 /// Decides whether a partner's rename or copy gives a waiting upload its final name.
 pub(crate) fn plan_new_name(
     state: &State,
-    by: (WayIn, &AccountName),
-    names: (&FilePath, &FilePath),
+    way: WayIn,
+    account: &AccountName,
+    from: &FilePath,
+    to: &FilePath,
     file: &FileRecord,
     now_ms: u64,
 ) -> Result<Routing, Rejection> {
-    let routing = routing_of_new_name(state, by, names, file, now_ms)?;
+    let routing = routing_of_new_name(state, way, account, from, to, file, now_ms)?;
     match &routing {
-        Routing::None => check_not_stranded(state, by, names, file)?,
+        Routing::None => check_not_stranded(state, way, account, from, to, file)?,
         Routing::FinalName { plan, .. } if state.contents.has_contents(file.blob) => check_plan(state, plan)?,
         _ => {}
     }
@@ -120,8 +124,10 @@ pub(crate) fn plan_new_name(
 
 fn routing_of_new_name(
     state: &State,
-    (way, account): (WayIn, &AccountName),
-    (from, to): (&FilePath, &FilePath),
+    way: WayIn,
+    account: &AccountName,
+    from: &FilePath,
+    to: &FilePath,
     file: &FileRecord,
     now_ms: u64,
 ) -> Result<Routing, Rejection> {
@@ -144,7 +150,7 @@ fn routing_of_new_name(
         legacy::has_arrivals(state) && transfers::undelivered_kinds(state)(row) == Some(UndeliveredKind::NoRoute);
     if !legacy::has_folders(state)
         || names.contain(to.file_name())
-        || !(is_named || is_unrouted || awaits_run || is_handed_in(state, account, row, (from, to), file))
+        || !(is_named || is_unrouted || awaits_run || is_handed_in(state, account, row, from, to, file))
         || (!is_upload && legacy::has_arrivals(state))
     {
         return Ok(Routing::None);
@@ -179,10 +185,11 @@ pub(crate) fn start_route(state: &mut State, arrival: &Arrival<'_>, routing: Rou
 fn announce_arrival(
     state: &mut State,
     arrival: &Arrival<'_>,
-    (route, lane): (Arc<Route>, LaneName),
-    start: (NodeId, Option<u64>),
+    route: Arc<Route>,
+    lane: &LaneName,
+    start: queue::EventStart,
 ) -> EventId {
-    queue::announce_file(state, arrival.account, arrival.file.subject(arrival.path.clone()), start, route, &lane)
+    queue::announce_file(state, arrival.account, arrival.file.subject(arrival.path.clone()), start, route, lane)
 }
 
 fn begin_transfer(
@@ -193,7 +200,8 @@ fn begin_transfer(
     not_before_ms: Option<u64>,
 ) -> Option<EventId> {
     let id = row.id;
-    let event = plan.route.map(|route| announce_arrival(state, arrival, route, (row.node, not_before_ms)));
+    let start = queue::EventStart { origin: row.node, not_before_ms };
+    let event = plan.route.map(|(route, lane)| announce_arrival(state, arrival, route, &lane, start));
     if event.is_some() {
         (row.event, row.state, row.ended_ms) = (event, TransferState::InProgress, None);
     }
@@ -218,7 +226,8 @@ fn begin_transfer(
 fn name_finally(state: &mut State, arrival: &Arrival<'_>, from: &FilePath, plan: RoutePlan) -> Option<EventId> {
     let id = arrival.file.transfer;
     let (origin, scan) = state.transfers.get(&id).map(|row| (row.node, row.event))?;
-    let event = plan.route.map(|route| announce_arrival(state, arrival, route, (origin, None)));
+    let start = queue::EventStart::immediate(origin);
+    let event = plan.route.map(|(route, lane)| announce_arrival(state, arrival, route, &lane, start));
     state.transfers.change(id, |row| {
         row.path = arrival.path.clone();
         row.arrival.change(|notes| (notes.sent_as, notes.undelivered) = (None, plan.undelivered));

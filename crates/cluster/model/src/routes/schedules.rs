@@ -133,8 +133,9 @@ pub(super) fn fire_schedule(
     state.queue.check_room(state.parameters.queue_bounds(), 0, data.len() as u64)?;
     state.queue.check_lane(&lane)?;
     state.advance_clock(now_ms);
-    let subject = (EventKind::Scheduled { kind: kind.clone(), due_ms }, Subject::Data(bytes::Bytes::from(data).into()));
-    let event = queue::announce(state, account, subject, (node, None), route, &lane);
+    let event_kind = EventKind::Scheduled { kind: kind.clone(), due_ms };
+    let subject = Subject::Data(bytes::Bytes::from(data).into());
+    let event = queue::announce(state, account, event_kind, subject, queue::EventStart::immediate(node), route, &lane);
     row.runs_total += 1;
     row.last_run = Some(ScheduleRun { event, due_ms, end: None, steps: Vec::new() });
     state.routes.schedules.insert(key, row);

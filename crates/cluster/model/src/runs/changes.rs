@@ -198,7 +198,8 @@ fn apply_run_change(
             rename_in_work_area(state, event, paths)?
         }
         RunChange::Place { account, paths, moves, replaces } => {
-            place_files(state, (event, step), account.as_ref(), paths, (*moves, *replaces), naming)?;
+            let options = PlaceOptions { moves: *moves, replaces: *replaces };
+            place_files(state, event, step, account.as_ref(), paths, options, naming)?;
         }
         RunChange::Delete => {
             state.runs.work_files(event).iter().for_each(|one| remove_unless_copy(state, event.id, one))
@@ -279,14 +280,22 @@ fn way_of_placing(event: &EventRecord, step: u32, account: Option<&AccountName>)
     if publishes { WayIn::Publish } else { WayIn::Step }
 }
 
+#[derive(Clone, Copy)]
+struct PlaceOptions {
+    moves: bool,
+    replaces: bool,
+}
+
 fn place_files(
     state: &mut State,
-    (event, step): (&EventRecord, u32),
+    event: &EventRecord,
+    step: u32,
     account: Option<&AccountName>,
     paths: &[FilePath],
-    (moves, replaces): (bool, bool),
+    options: PlaceOptions,
     naming: &mut Naming,
 ) -> Result<(), Rejection> {
+    let PlaceOptions { moves, replaces } = options;
     let files = state.runs.work_files(event);
     if files.len() != paths.len() {
         return Err(Rejection::ConditionFailed);

@@ -85,7 +85,8 @@ pub(super) fn add_delivery(
 pub(crate) fn start_resend(
     state: &mut State,
     account: &AccountName,
-    (destination, step): (Destination, Step),
+    destination: Destination,
+    step: Step,
     files: Vec<WorkFile>,
     node: NodeId,
 ) -> Result<EventId, Rejection> {

@@ -34,7 +34,7 @@ impl State {
     ) -> Result<WorkItem, Rejection> {
         self.header.clock_ms = self.header.clock_ms.max(now_ms);
         self.gate.is_bypassed = true;
-        let (lane, start) = (LaneName::of(account), (node, None));
+        let (lane, start) = (LaneName::of(account), queue::EventStart::immediate(node));
         let id = match subject {
             TestSubject::File(file) => queue::announce_file(self, account, file, start, route, &lane),
             TestSubject::Sample(file) => {
@@ -43,14 +43,7 @@ impl State {
             }
             TestSubject::Schedule(kind) => {
                 let data = Subject::Data(bytes::Bytes::from_static(b"{}").into());
-                queue::announce(
-                    self,
-                    account,
-                    (EventKind::Scheduled { kind, due_ms: now_ms }, data),
-                    start,
-                    route,
-                    &lane,
-                )
+                queue::announce(self, account, EventKind::Scheduled { kind, due_ms: now_ms }, data, start, route, &lane)
             }
         };
         self.queue.write_tally();

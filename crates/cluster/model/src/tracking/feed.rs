@@ -155,7 +155,7 @@ pub(crate) fn trim_feed(state: &mut State) {
     }
     for position in first..=until.min(first + TRIMMED_MAX) {
         if let Some(entry) = state.tracking.feed.remove(&position).filter(|_| position > written) {
-            state.history.note_overflow(Stream::Feed, position, (entry.at_ms, entry.at_ms));
+            state.history.note_overflow(Stream::Feed, position, entry.at_ms, entry.at_ms);
         }
     }
 }

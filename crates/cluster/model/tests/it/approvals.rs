@@ -34,7 +34,7 @@ pub(crate) fn samples() -> Vec<Command> {
     vec![Command::ChangeApprovals(ApprovalChange::Approve { request: 7 })]
 }
 
-fn with(state: &mut State, (who, credential): (&str, &str), command: &Command) -> Result<Outcome, Rejection> {
+fn with(state: &mut State, who: &str, credential: &str, command: &Command) -> Result<Outcome, Rejection> {
     let origin = Origin { who: who.to_owned(), remote: String::new() };
     let (credential, command) = (credential.to_owned(), EncodedCommand::new(command));
     let before = state.digest();
@@ -45,7 +45,8 @@ fn with(state: &mut State, (who, credential): (&str, &str), command: &Command) -
 }
 
 fn by(state: &mut State, who: &str, command: &Command) -> Result<Outcome, Rejection> {
-    with(state, login_of(who), command)
+    let (who, credential) = login_of(who);
+    with(state, who, credential, command)
 }
 
 fn login_of(who: &str) -> (&str, &str) {
@@ -59,7 +60,8 @@ fn held(state: &mut State, who: &str, command: &Command) -> u64 {
 
 #[track_caller]
 fn held_with(state: &mut State, login: (&str, &str), command: &Command) -> u64 {
-    match with(state, login, command) {
+    let (who, credential) = login;
+    match with(state, who, credential, command) {
         Ok(Outcome::AwaitsApproval { request, .. }) => request,
         other => panic!("{command:?} was not held: {other:?}"),
     }
@@ -196,7 +198,7 @@ fn a_change_waits_with_its_difference_until_another_administrator_approves() {
     );
 
     let approval = Command::ChangeApprovals(ApprovalChange::Approve { request });
-    assert_eq!(with(&mut state, ("ada", "token ci"), &approval), refused(ApprovalRefusal::SamePerson { request }));
+    assert_eq!(with(&mut state, "ada", "token ci", &approval), refused(ApprovalRefusal::SamePerson { request }));
     for who in ["olga", "local", "nobody"] {
         assert_eq!(approve(&mut state, who, request), refused(ApprovalRefusal::NotAnApprover));
     }
@@ -404,7 +406,7 @@ fn a_request_without_a_name_needs_two_approvers_and_an_emergency_is_recorded() {
     assert_eq!(state.partners.accounts().len(), 3);
 
     let credential = format!("{EMERGENCY_CREDENTIAL} (bob is ill), local token");
-    with(&mut state, ("local", &credential), &account("d")).unwrap();
+    with(&mut state, "local", &credential, &account("d")).unwrap();
     assert_eq!((state.partners.accounts().len(), state.approvals.emergencies()), (4, 1));
     assert_eq!(operations(&state, 1), ["local four-eyes.emergency"]);
     assert_eq!(state.approvals.last_emergency().unwrap().credential, credential);

@@ -435,7 +435,7 @@ fn an_object_store_takes_no_contents_that_only_a_run_refers_to() {
 }
 
 /// Generates a command that is usually valid for the state.
-fn drawn_command(state: &State, (kind, pick): (u8, usize), new: u128) -> Option<Command> {
+fn drawn_command(state: &State, kind: u8, pick: usize, new: u128) -> Option<Command> {
     let file = ["x", "y", "x/z", "x.part"][pick % 4];
     let event = state.queue.events().values().nth(pick % state.queue.events().len().max(1));
     let blob = state.contents.iter().nth(pick % state.contents.len().max(1)).map_or(0, |(blob, _)| blob.0);
@@ -499,8 +499,8 @@ proptest! {
     fn any_sequence_of_changes_preserves_the_invariants(draws in prop::collection::vec((0..18_u8, 0..840_usize), 150)) {
         let scan = Step::Scan { scanner: name("scanner") };
         let mut state = cluster(vec![action(ActionKind::Decompress), scan, Step::OnFailure, action(ActionKind::Move)]);
-        for (draw, new) in draws.into_iter().zip(10..) {
-            let (Some(command), digest) = (drawn_command(&state, draw, new), state.digest()) else { continue };
+        for ((kind, pick), new) in draws.into_iter().zip(10..) {
+            let (Some(command), digest) = (drawn_command(&state, kind, pick, new), state.digest()) else { continue };
             prop_assert!(state.apply(&command).is_ok() || state.digest() == digest, "{command:?}");
             prop_assert_eq!(state.check_invariants(), Ok(()), "{:?}", command);
         }

@@ -78,8 +78,9 @@ impl Queue {
         self.go_on(&mut open, is_wanted).then_some(open)
     }
 
-    fn ready_from(&self, (lane, origin, rank): ReadyKey) -> Box<dyn Iterator<Item = (ReadyKey, Run)> + '_> {
-        Box::new(self.index.ready.range((lane, origin, rank)..=(lane, origin, u8::MAX)))
+    fn ready_from(&self, first: ReadyKey) -> Box<dyn Iterator<Item = (ReadyKey, Run)> + '_> {
+        let (lane, origin, _) = first;
+        Box::new(self.index.ready.range(first..=(lane, origin, u8::MAX)))
     }
 
     /// Advances to the lane's next wanted event, if there is one.

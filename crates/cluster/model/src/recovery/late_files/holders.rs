@@ -160,7 +160,7 @@ impl Planner<'_> {
             effects.push(LateEffect::Archive(Box::new(ArchivedFile { at_ms, ..row.clone() })));
             Ok((effects, Vec::new()))
         };
-        self.item((LateKey::Archived(number), 0), (&row.account, row.path.as_str()), draft)
+        self.item(LateKey::Archived(number), 0, &row.account, row.path.as_str(), draft)
     }
 
     fn link(&self, id: GrantId, planned: &PlannedKeys) -> Option<LateItem> {
@@ -176,7 +176,7 @@ impl Planner<'_> {
             effects.push(LateEffect::Link { account: grant.account.clone(), files, grant: encode(grant)? });
             Ok((effects, Vec::new()))
         };
-        self.item((LateKey::Link(id), 0), (&grant.account, files.first()?.file.path.as_str()), draft)
+        self.item(LateKey::Link(id), 0, &grant.account, files.first()?.file.path.as_str(), draft)
     }
 
     /// Names a link that an operator of the new site could renew, although a person has revoked it at the old site.
@@ -184,6 +184,6 @@ impl Planner<'_> {
         let is_revoked = matches!(grant.end, Some((GrantEnd::Revoked, _)));
         let own = self.sites.new.grants.get(&id).filter(|own| is_revoked && own.keeps_contents())?;
         let path = own.link()?.files().first()?.file.path.as_str();
-        self.item((LateKey::Link(id), 0), (&own.account, path), || Err(Omission::RevokedLate(id)))
+        self.item(LateKey::Link(id), 0, &own.account, path, || Err(Omission::RevokedLate(id)))
     }
 }

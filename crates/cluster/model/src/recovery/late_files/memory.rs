@@ -119,7 +119,7 @@ impl Planner<'_> {
 
     fn part(&self, digest: u64, effect: Result<LateEffect, Omission>) -> Option<LateItem> {
         let draft = || effect.map(|effect| (vec![effect], Vec::new()));
-        self.item((LateKey::Guards(digest), 0), (&AccountName::lowest(), "the memory of guards"), draft)
+        self.item(LateKey::Guards(digest), 0, &AccountName::lowest(), "the memory of guards", draft)
     }
 
     /// This change is made even if the file itself cannot be restored.
@@ -129,6 +129,6 @@ impl Planner<'_> {
         standing.add_flights(old, self.sites.new);
         let draft = || effect_of(&LateFacts::Standing(standing)).map(|effect| (vec![effect], Vec::new()));
         let subject = format!("the deliveries of {}", file.in_words());
-        self.item((LateKey::Standing(file), old.gate.digest_of_file(file)), (&AccountName::lowest(), &subject), draft)
+        self.item(LateKey::Standing(file), old.gate.digest_of_file(file), &AccountName::lowest(), &subject, draft)
     }
 }

@@ -157,7 +157,7 @@ impl Planner<'_> {
         if !has_news && remark.is_none() {
             return None;
         }
-        self.item((LateKey::Metadata(digest), 0), (&late.account, late.path.as_str()), || {
+        self.item(LateKey::Metadata(digest), 0, &late.account, late.path.as_str(), || {
             self.sites.check_account(&late.account)?;
             if !self.sites.accepts_all_changes() {
                 return Err(super::omission::Omission::MetadataNeedsUpgrade);

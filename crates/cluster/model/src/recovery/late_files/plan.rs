@@ -116,8 +116,10 @@ impl Planner<'_> {
     /// `None` if there is nothing to do.
     pub(super) fn item(
         &self,
-        (key, source): (LateKey, u64),
-        (account, path): (&AccountName, &str),
+        key: LateKey,
+        source: u64,
+        account: &AccountName,
+        path: &str,
         draft: impl FnOnce() -> Result<Draft, Omission>,
     ) -> Option<LateItem> {
         let verdict = match self.sites.new.recovery.late.restored.get(&key) {
@@ -163,7 +165,7 @@ impl Planner<'_> {
                 None => Ok(Draft::default()),
             };
             let source = row_digest(&id, &sites.old.state.queue.events().get(&id));
-            let item = self.item((LateKey::Run(id), source), (&event.account, event.kind.name()), draft);
+            let item = self.item(LateKey::Run(id), source, &event.account, event.kind.name(), draft);
             if matches!(merge, Some(RunMerge::End(_))) { ends.extend(item) } else { runs.extend(item) }
         }
         (runs, ends)
@@ -188,7 +190,7 @@ impl Planner<'_> {
     fn folders(&self) -> Vec<LateItem> {
         let item = |(account, path, effect): (AccountName, FilePath, LateEffect)| {
             let key = LateKey::Folder(row_digest(&account, &path));
-            self.item((key, 0), (&account, path.as_str()), || Ok((vec![effect], Vec::new())))
+            self.item(key, 0, &account, path.as_str(), || Ok((vec![effect], Vec::new())))
         };
         self.sites.folder_effects().into_iter().filter_map(item).collect()
     }
@@ -206,7 +208,7 @@ impl Planner<'_> {
                 Some(transfer) => Err(Omission::AwaitsTransfer { run: event.id, transfer }),
                 None => Ok((vec![self.sites.start_of(event)], Vec::new())),
             };
-            self.item((LateKey::Start(event.id), 0), (&event.account, event.kind.name()), draft)
+            self.item(LateKey::Start(event.id), 0, &event.account, event.kind.name(), draft)
         };
         let waiting = old
             .state

@@ -52,7 +52,7 @@ impl Planner<'_> {
         }
 
         let draft = || Ok((vec![LateEffect::AccountForLostPeriod], Vec::new()));
-        self.item((LateKey::LostPeriod, 0), (&AccountName::lowest(), "the deliveries of the lost period"), draft)
+        self.item(LateKey::LostPeriod, 0, &AccountName::lowest(), "the deliveries of the lost period", draft)
     }
 
     fn is_settled(&self, item: &LateItem) -> bool {

@@ -57,7 +57,7 @@ impl Planner<'_> {
         let in_run = late_runs.filter_map(|event| old.state.queue.events().get(event)).find_map(|event| {
             event.file().filter(|file| file.transfer == id).map(|file| (&event.account, file.path.as_str()))
         });
-        let subject = row
+        let (account, path) = row
             .map(|row| (&row.account, self.names.last_name(&old.state, row).as_str()))
             .or(named.map(|one| (one.owner, one.path.as_str())))
             .or(self.unlogged.get(&id).map(|(account, path)| (account, path.as_str())))
@@ -65,7 +65,7 @@ impl Planner<'_> {
             .or(in_run)
             .or_else(|| crate::outcomes::watches_of(&old.state, id).next().map(|row| row.subject()))?;
         let source = row_digest(&old_row, &old_row.and_then(|row| old.state.queue.events().get(&row.event?)));
-        self.item((LateKey::Transfer(id), source), subject, || self.draft(id, old_row))
+        self.item(LateKey::Transfer(id), source, account, path, || self.draft(id, old_row))
     }
 
     /// The transfer of the new site that has taken over the file: a repetition, or the same transfer with an event of the new site.

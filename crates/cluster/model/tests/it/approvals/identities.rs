@@ -23,15 +23,16 @@ fn certificate(owner: &str, creator: &str) -> Command {
 /// Makes these changes before four eyes is switched on.
 fn guarded_after(earlier: &[((&str, &str), Command)]) -> State {
     let mut state = unguarded();
-    for (author, command) in earlier {
-        with(&mut state, *author, command).unwrap();
+    for ((who, credential), command) in earlier {
+        with(&mut state, who, credential, command).unwrap();
     }
     made(&mut state, "local", &policy(&ChangeKind::ALL, 3600));
     state
 }
 
 fn approve_with(state: &mut State, login: (&str, &str), request: u64) -> Result<Outcome, Rejection> {
-    with(state, login, &Command::ChangeApprovals(ApprovalChange::Approve { request }))
+    let (who, credential) = login;
+    with(state, who, credential, &Command::ChangeApprovals(ApprovalChange::Approve { request }))
 }
 
 /// Whether `holder` alone gets a change through with the own password and this second login, in either order.
@@ -260,7 +261,7 @@ fn the_author_of_a_password_stays_its_holder_if_the_cluster_keeps_authors() {
             pair.apply(&RemoveAdministrator { name: other.name.clone() }.into()).unwrap();
         }
         assert_eq!(approvals::has_two_people(&pair), !keeps);
-        with(&mut pair, ("local", EMERGENCY_CREDENTIAL), &password("bob", "from a host")).unwrap();
+        with(&mut pair, "local", EMERGENCY_CREDENTIAL, &password("bob", "from a host")).unwrap();
         assert!(approvals::has_two_people(&pair));
 
         let mut returned = state;
@@ -305,6 +306,6 @@ fn the_author_of_a_password_from_before_the_policy_is_no_second_person() {
         assert!(!is_second_identity(&state, "ada", second), "{second:?}");
     }
     assert!(approvals::are_approvers_one_person(&state));
-    with(&mut state, ("local", EMERGENCY_CREDENTIAL), &password("cy", "from a host")).unwrap();
+    with(&mut state, "local", EMERGENCY_CREDENTIAL, &password("cy", "from a host")).unwrap();
     assert!(is_second_identity(&state, "ada", cy) && !approvals::are_approvers_one_person(&state));
 }

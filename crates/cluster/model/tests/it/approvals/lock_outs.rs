@@ -171,9 +171,11 @@ fn nothing_that_an_administrator_can_do_prevents_their_lock_out() {
 
         let rejection = Command::ChangeApprovals(ApprovalChange::Reject { request, reason: String::new() });
         let withdrawal = Command::ChangeApprovals(ApprovalChange::Withdraw { request });
-        for (login, command) in [(("cy", "password"), &rejection), (planted, &rejection), (planted, &withdrawal)] {
+        for ((who, credential), command) in
+            [(("cy", "password"), &rejection), (planted, &rejection), (planted, &withdrawal)]
+        {
             let refusal = ApprovalRefusal::OwnLockOut { request, subject: name("cy") };
-            assert_eq!(with(&mut state, login, command), refused(refusal), "{lock_out:?}");
+            assert_eq!(with(&mut state, who, credential, command), refused(refusal), "{lock_out:?}");
         }
         for (who, command) in [("bob", &rejection), ("ada", &withdrawal)] {
             made(&mut state.clone(), who, command);

@@ -63,9 +63,9 @@ fn a_log_that_ends_before_the_reserves_changes_nothing_but_supplies_contents() {
     let plan = sites.plan();
     let mut new = sites.new.clone();
     assert_eq!((plan.items.len(), plan.unavailable), (0, vec![BlobId(1)]));
-    let wrong = stage_command((BlobId(1), 11, Sha256([9; 32])), vec![RESERVE]);
+    let wrong = stage_command(BlobId(1), 11, Sha256([9; 32]), vec![RESERVE]);
     assert_eq!(new.apply(&wrong), Err(BlobTaken { blob: BlobId(1) }.into()));
-    apply(&mut new, [stage_command((BlobId(1), 11, Sha256([1; 32])), vec![RESERVE])]);
+    apply(&mut new, [stage_command(BlobId(1), 11, Sha256([1; 32]), vec![RESERVE])]);
     assert!(!new.contents.lacks_contents(BlobId(1)));
 }
 

@@ -8,7 +8,7 @@ fn the_rows_of_a_restore_stay_readable() {
     if std::env::var_os("UPDATE_GOLDEN").is_some() && !file.exists() {
         let mut sites = busy_sites();
         sites.restore();
-        apply(&mut sites.new, [stage_command((BlobId(99), 2, Sha256([3; 32])), vec![RESERVE])]);
+        apply(&mut sites.new, [stage_command(BlobId(99), 2, Sha256([3; 32]), vec![RESERVE])]);
         std::fs::write(&file, crate::snapshots::encoded(&sites.new)).unwrap();
     }
     let new = State::decode_snapshot(&mut std::fs::read(file).unwrap().as_slice()).unwrap();

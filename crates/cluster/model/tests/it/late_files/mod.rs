@@ -125,7 +125,7 @@ fn restore_command(changes: Vec<LateChange>) -> Command {
     Command::Recovery(RestoreLateFiles { cluster: 7, node: RESERVE, changes: LateChanges(changes), now_ms: CREATED_MS })
 }
 
-fn stage_command((contents, length, sha256): (BlobId, u64, Sha256), holders: Vec<NodeId>) -> Command {
+fn stage_command(contents: BlobId, length: u64, sha256: Sha256, holders: Vec<NodeId>) -> Command {
     Command::Recovery(RecoveryCommand::StageLateContents(StageLateContents {
         contents,
         length,
@@ -176,7 +176,10 @@ impl Sites {
     /// Returns the rejection, if any.
     fn make(&mut self, change: &LateChange) -> Option<Rejection> {
         let node = self.new.servers()[0];
-        apply(&mut self.new, change.contents().into_iter().map(|contents| stage_command(contents, vec![node])));
+        apply(
+            &mut self.new,
+            change.contents().into_iter().map(|(blob, length, sha256)| stage_command(blob, length, sha256, vec![node])),
+        );
         let cluster = recovery::lineage(&self.old);
         let restore =
             RestoreLateFiles { cluster, node, changes: LateChanges(vec![change.clone()]), now_ms: CREATED_MS };
@@ -232,7 +235,7 @@ fn busy_sites() -> Sites {
 }
 
 pub(crate) fn samples() -> [Command; 2] {
-    [stage_command((BlobId(1), 2, Sha256([3; 32])), vec![RESERVE]), restore_command(busy_sites().pending())]
+    [stage_command(BlobId(1), 2, Sha256([3; 32]), vec![RESERVE]), restore_command(busy_sites().pending())]
 }
 
 fn with_archive(mut state: State) -> State {

@@ -6,7 +6,7 @@ use super::*;
 fn only_a_former_cluster_is_restored_and_unused_contents_expire() {
     let mut sites = Sites::parting_at(payments(), &[]);
     assert_eq!(sites.old.apply(&restore_command(Vec::new())), Err(NotTheOldSite.into()));
-    apply(&mut sites.new, [stage_command((BlobId(1), 2, Sha256([3; 32])), vec![RESERVE])]);
+    apply(&mut sites.new, [stage_command(BlobId(1), 2, Sha256([3; 32]), vec![RESERVE])]);
     for (after_ms, is_kept) in [(86_000_000, true), (400_000, false)] {
         passes(&mut sites.new, after_ms);
         assert_eq!(sites.new.contents.has_contents(BlobId(1)), is_kept);
