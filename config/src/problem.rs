@@ -70,12 +70,13 @@ pub(crate) fn nearest<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> O
     known
         .map(|candidate| (similarity(&lower, &candidate.to_lowercase()), candidate))
         .filter(|(similarity, _)| *similarity >= 0.7)
-        .max_by(|left, right| rank(&lower, left).total_cmp(&rank(&lower, right)))
+        .map(|(similarity, candidate)| (rank(&lower, similarity, candidate), candidate))
+        .max_by(|(left, _), (right, _)| left.total_cmp(right))
         .map(|(_, candidate)| candidate)
 }
 
 /// Ranks a similar name higher if it shares a prefix with `name`: people remember how a word begins.
-fn rank(name: &str, (similarity, candidate): &(f64, &str)) -> f64 {
+fn rank(name: &str, similarity: f64, candidate: &str) -> f64 {
     let candidate = candidate.to_lowercase();
     let begins = match candidate.rsplit_once('.') {
         Some((_, last)) if !name.contains('.') => last,

@@ -70,7 +70,7 @@ fn customer(index: u64) -> String {
 }
 
 /// The name and the receiver of a statement.
-fn statement(sender: &str, (run, file): (u64, u64), partners: u64) -> (String, String) {
+fn statement(sender: &str, run: u64, file: u64, partners: u64) -> (String, String) {
     let index = file % partners;
     let receiver = if sender == ROUTES[0].0 { PLAIN_ACCOUNT.to_owned() } else { customer(index) };
     (format!("camt053_{}_{sender}-{run}-{file}.xml", FIRST_NUMBER + index), receiver)
@@ -136,7 +136,7 @@ async fn measure(
     let (mut meter, mut begun) = start()?;
     let clients = clients.iter().map(|client| Ok(client.with_account(sender.to_owned())));
     share_out("statements", count, clients, move |client: Arc<Partner>, file| async move {
-        let (name, _) = statement(sender, (run, file), partners);
+        let (name, _) = statement(sender, run, file, partners);
         client.put(&format!("in/{name}"), Bytes::from(format!("{name:<1024}"))).await
     })
     .await?;
@@ -164,8 +164,10 @@ async fn verify(testbed: &Testbed, arguments: &StatementsArguments) -> Result<u6
     }
     let mut verified = 0;
     for (sender, _) in ROUTES {
-        for place in (0..=arguments.runs).flat_map(|run| (0..arguments.files_of(run)).map(move |file| (run, file))) {
-            let (name, receiver) = statement(sender, place, arguments.partners);
+        for (run, file) in
+            (0..=arguments.runs).flat_map(|run| (0..arguments.files_of(run)).map(move |file| (run, file)))
+        {
+            let (name, receiver) = statement(sender, run, file, arguments.partners);
             let sent = found.remove(&(sender.to_owned(), format!("in/{name}")));
             let got = found.remove(&(receiver.clone(), format!("out/{name}")));
             ensure!(

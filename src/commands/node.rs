@@ -175,7 +175,12 @@ pub(super) fn run(arguments: &RunArguments) -> Result<()> {
     let file = arguments.config.clone().map_or_else(node_file, Ok)?;
     let config = load(&file)?;
     flotilla_node::check_proxy_variables().map_err(|error| coded(USAGE, error))?;
-    if arguments.check { check(&config) } else { run_node(config, file, prepare_process()?) }
+    if arguments.check {
+        check(&config)
+    } else {
+        let (runtime, signals) = prepare_process()?;
+        run_node(config, file, runtime, signals)
+    }
 }
 
 /// Reads the node file of a node that is about to run.
@@ -215,7 +220,7 @@ pub(super) fn prepare_process() -> Result<(Runtime, NodeSignals)> {
     Ok((runtime, signals))
 }
 
-pub(super) fn run_node(config: NodeConfig, file: PathBuf, (runtime, signals): (Runtime, NodeSignals)) -> Result<()> {
+pub(super) fn run_node(config: NodeConfig, file: PathBuf, runtime: Runtime, signals: NodeSignals) -> Result<()> {
     let log = logging::start(config.log.format, &config.log.level)?;
     descriptors::raise_limit();
     let loops = Loops::default();

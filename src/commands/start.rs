@@ -48,7 +48,7 @@ pub(super) fn run(arguments: &StartArguments) -> Result<()> {
     let mut config = node::load(&file)?;
     compare(&options.init.place, &config)?;
     config.cluster.peers = Some(settings);
-    node::run_node(config, file, (runtime, signals))
+    node::run_node(config, file, runtime, signals)
 }
 
 /// Returns `false` if a signal has ended the wait.

@@ -309,7 +309,10 @@ impl Supervised for Pool {
     fn status(&self) -> PoolStatus {
         let queue = &self.parts.queue;
         let mishap = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
-        let (workers, busy) = (queue.workers.lock().len() as u32, queue.busy());
+        let threads = queue.workers.lock();
+        let workers = threads.len() as u32;
+        let busy = queue.busy();
+        drop(threads);
         let core = self.parts.core.lock();
         PoolStatus {
             target: self.target,

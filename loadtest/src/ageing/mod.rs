@@ -121,9 +121,8 @@ pub(crate) async fn run(arguments: &AgeArguments) -> Result<()> {
         ));
     }
     let scenario = load::scenario(&bank, arguments.rate, arguments.seconds)?;
-    let folders = (dir.as_path(), temporary.path());
     let is_disposable = arguments.dir.is_none() || arguments.discard;
-    let run = measure(&binary, folders, (bank, is_disposable), &scenario, &mut goals).await?;
+    let run = measure(&binary, &dir, temporary.path(), bank, is_disposable, &scenario, &mut goals).await?;
     let report = AgeReport::new(&bank, goals, &run);
     report.write(&run, &report_folder)?;
     if arguments.json { terminal::print_json(&report) } else { terminal::print(&report.text(&run, &report_folder)) }?;
@@ -137,8 +136,10 @@ pub(crate) async fn run(arguments: &AgeArguments) -> Result<()> {
 
 async fn measure(
     binary: &Path,
-    (dir, scratch): (&Path, &Path),
-    (bank, is_disposable): (Bank, bool),
+    dir: &Path,
+    scratch: &Path,
+    bank: Bank,
+    is_disposable: bool,
     scenario: &Scenario,
     goals: &mut Goals,
 ) -> Result<Run> {

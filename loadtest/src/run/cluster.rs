@@ -143,9 +143,16 @@ impl RunCluster {
 
     /// Performs a timeline without a scenario's loads, and returns what was done.
     pub(crate) async fn perform(&self, timeline: &[TimedAction]) -> Result<Vec<Mark>> {
-        let programs = (self.binary.clone(), self.previous.clone());
-        let action_runner =
-            ActionRunner::new(Arc::clone(&self.target), self.cluster.clone(), programs, Vec::new(), Instant::now());
+        let binary = self.binary.clone();
+        let previous = self.previous.clone();
+        let action_runner = ActionRunner::new(
+            Arc::clone(&self.target),
+            self.cluster.clone(),
+            binary,
+            previous,
+            Vec::new(),
+            Instant::now(),
+        );
         let (_never_stopped, stop) = watch::channel(false);
         let (marks, done) = action_runner.run(timeline, stop).await;
         done.map(|()| marks)

@@ -212,8 +212,10 @@ async fn drive(site: &RunCluster, scenario: &Scenario, loads: &[RunningLoad]) ->
         generators.spawn(generator::generate(arrivals, client, recorder, begun, issue.clone()));
     }
     let clients = loads.iter().map(|load| Arc::clone(&load.client)).collect();
-    let programs = (site.binary.clone(), site.previous.clone());
-    let action_runner = ActionRunner::new(Arc::clone(&site.target), site.cluster.clone(), programs, clients, begun);
+    let binary = site.binary.clone();
+    let previous = site.previous.clone();
+    let action_runner =
+        ActionRunner::new(Arc::clone(&site.target), site.cluster.clone(), binary, previous, clients, begun);
     let (stop_waiting, mut done) = watch::channel(!scenario.until_done);
     let timeline = async {
         let timeline = action_runner.run(&scenario.timeline, issue).await;

@@ -114,15 +114,15 @@ impl Entrance {
             }
         };
         let length = start.len() + length + end.len();
-        let mut request = HttpRequest::begin(&self.tls, (from, self.https), (&head, &headers), length).await?;
+        let mut request = HttpRequest::begin(&self.tls, from, self.https, &head, &headers, length).await?;
         request.send(start.as_bytes()).await?;
         Ok(RunningUpload::Http(Box::new(request), end))
     }
 
     async fn begin_in_session(&self, account: &str, name: &str) -> Result<RunningUpload, Failure> {
         let mut client = match self.way {
-            UploadWay::Sftp => Client::over_sftp(self.sftp, (account, PASSWORD)).await?,
-            _ => Client::over_ftps(self.ftps, Arc::clone(&self.tls), (account, PASSWORD)).await?,
+            UploadWay::Sftp => Client::over_sftp(self.sftp, account, PASSWORD).await?,
+            _ => Client::over_ftps(self.ftps, Arc::clone(&self.tls), account, PASSWORD).await?,
         };
         client.open(name, OpenMode::Truncate, 0).await?;
         Ok(RunningUpload::Session(client))

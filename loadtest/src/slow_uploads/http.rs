@@ -21,8 +21,10 @@ impl HttpRequest {
     /// `head` is the request line without its version, and `headers` are lines with their ends.
     pub(super) async fn begin(
         tls: &Arc<rustls::ClientConfig>,
-        (from, to): (IpAddr, SocketAddr),
-        (head, headers): (&str, &str),
+        from: IpAddr,
+        to: SocketAddr,
+        head: &str,
+        headers: &str,
         length: usize,
     ) -> Result<Self> {
         let socket = TcpSocket::new_v4()?;

@@ -111,8 +111,8 @@ async fn mailed(smtp: &SmtpServer, index: u32, digits: usize) -> Result<String> 
 /// Follows the mailed link, and enters the mailed code.
 async fn enter_request(entrance: &Entrance, smtp: &SmtpServer, index: u32) -> Result<GuestSession> {
     let ask = async |head: &str, headers: &str, body: &str| {
-        let way = (client_address(index), entrance.https);
-        let mut request = HttpRequest::begin(&entrance.tls, way, (head, headers), body.len()).await?;
+        let from = client_address(index);
+        let mut request = HttpRequest::begin(&entrance.tls, from, entrance.https, head, headers, body.len()).await?;
         request.send(body.as_bytes()).await?;
         request.answer().await
     };

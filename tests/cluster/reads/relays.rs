@@ -81,9 +81,11 @@ impl Relays {
 }
 
 async fn relay(near: TcpStream, server: usize, port: u16, process_ids: Arc<[u32]>, stall: StallWatch) -> Result<()> {
-    let ports = (near.peer_addr()?.port(), near.local_addr()?.port());
-    let client =
-        tokio::task::spawn_blocking(move || owner(ports, &process_ids)).await?.context("no node has connected")?;
+    let peer_port = near.peer_addr()?.port();
+    let local_port = near.local_addr()?.port();
+    let client = tokio::task::spawn_blocking(move || owner(peer_port, local_port, &process_ids))
+        .await?
+        .context("no node has connected")?;
     let far = TcpStream::connect(("127.0.0.1", port)).await?;
     near.set_nodelay(true).and(far.set_nodelay(true))?;
     let ((from_client, to_client), (from_server, to_server)) = (near.into_split(), far.into_split());
@@ -111,7 +113,7 @@ async fn copy(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, flow: Flow, mut s
 }
 
 /// The index of the process that has connected from one port to the other. All nodes have the same address.
-fn owner((from, to): (u16, u16), process_ids: &[u32]) -> Option<usize> {
+fn owner(from: u16, to: u16, process_ids: &[u32]) -> Option<usize> {
     let (sockets, from, to) = (fs::read_to_string("/proc/net/tcp").ok()?, format!(":{from:04X}"), format!(":{to:04X}"));
     let mut rows = sockets.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
     let socket = format!("socket:[{}]", rows.find(|row| row[1].ends_with(&from) && row[2].ends_with(&to))?[9]);

@@ -73,7 +73,7 @@ fn brief(outcome: &Outcome) -> String {
     }
 }
 
-async fn run_cell(server: &Server, number: usize, (rule, source, way): (Rule, Source, Way)) -> Option<Findings> {
+async fn run_cell(server: &Server, number: usize, rule: Rule, source: Source, way: Way) -> Option<Findings> {
     let mut findings = Findings::default();
     let status = match table::expected(rule, source, way) {
         Expected::Refusal(status) => Some(status),
@@ -111,7 +111,10 @@ async fn every_rule_holds_for_every_access_method() -> Result<()> {
     // An AS2 partner has no login of its own.
     let cells = cells.filter(|(_, source, way)| !source.has_further_login() || *way != Way::As2);
     let cells = cells.filter(|cell| name(*cell).contains(&filter)).enumerate();
-    let runs = cells.map(async |(number, cell)| Some((name(cell), run_cell(server, number, cell).await?)));
+    let runs = cells.map(async |(number, cell)| {
+        let (rule, source, way) = cell;
+        Some((name(cell), run_cell(server, number, rule, source, way).await?))
+    });
     let results: Vec<_> = stream::iter(runs).buffer_unordered(CELLS_AT_A_TIME).collect().await;
     let mut results: Vec<_> = results.into_iter().flatten().collect();
     ensure!(!results.is_empty(), "no cell that applies has {filter:?} in its name");

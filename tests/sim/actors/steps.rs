@@ -64,7 +64,8 @@ impl Run {
     }
 
     pub(super) async fn carry_out(&self, process: Arc<Process>, work: Arc<WorkItem>) -> Option<WorkResult> {
-        tokio::spawn(repeat_former_report(Arc::clone(&process), self.lease));
+        let (event, attempt) = self.lease;
+        tokio::spawn(repeat_former_report(Arc::clone(&process), event, attempt));
         let end = tokio::select! {
             biased;
             () = self.revoked.cancelled() => return None,
@@ -109,7 +110,7 @@ impl Run {
 }
 
 /// Delivers an earlier attempt's result to the log late, as a frozen process would, while another attempt holds the lease.
-async fn repeat_former_report(process: Arc<Process>, (event, attempt): (EventId, u32)) {
+async fn repeat_former_report(process: Arc<Process>, event: EventId, attempt: u32) {
     let former = process.world.oracles.completions.reports.lock().remove(&event);
     let Some((former, report)) = former.filter(|(former, _)| *former < attempt) else { return };
     let Ok(applied) = process.log.propose_many(&[report]).await else { return };

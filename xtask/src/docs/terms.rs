@@ -80,7 +80,8 @@ pub(super) fn missing() -> Result<Vec<String>> {
     for Rule { sources, around, page, shown } in RULES {
         let text = std::fs::read_to_string(page).with_context(|| format!("cannot read {page}"))?;
         let source = one_line(&read(Path::new(sources))?);
-        let words = words(&source, *around);
+        let (before, after) = *around;
+        let words = words(&source, before, after);
         anyhow::ensure!(!words.is_empty(), "{sources} has no words between {around:?}: fix the rule");
         let lacking = words.into_iter().filter(|word| !text.contains(&[shown.0, word, shown.1].concat()));
         problems
@@ -150,7 +151,7 @@ fn one_line(text: &str) -> String {
 }
 
 /// The single words found between `before` and `after`.
-fn words<'a>(text: &'a str, (before, after): (&str, &str)) -> Vec<&'a str> {
+fn words<'a>(text: &'a str, before: &str, after: &str) -> Vec<&'a str> {
     let rests = text.match_indices(before).map(|(start, _)| &text[start + before.len()..]);
     rests
         .filter_map(|rest| rest.split_once('"').filter(|_| rest.contains(after)))
@@ -180,8 +181,8 @@ mod tests {
         let source = one_line(
             "gauge(\n  registry,\n  \"members_up\",\n  \"Members that run\");\ngauge(registry, \"files\", \"a b\")",
         );
-        assert_eq!(words(&source, ("gauge(registry, \"", "\"")), ["members_up", "files"]);
+        assert_eq!(words(&source, "gauge(registry, \"", "\""), ["members_up", "files"]);
         let arms = one_line("match code {\n  \"no-name\" => \"There is no name\",\n  _ => \"The rest\",\n}");
-        assert_eq!(words(&arms, (" \"", "\" => \"")), ["no-name"]);
+        assert_eq!(words(&arms, " \"", "\" => \""), ["no-name"]);
     }
 }

@@ -33,7 +33,7 @@ impl Scene {
         Now { unix_ms: self.now_ms, monotonic_ms: self.now_ms }
     }
 
-    fn commit(&mut self, (id, commands): (u64, Arc<[Command]>)) {
+    fn commit(&mut self, id: u64, commands: Arc<[Command]>) {
         let answers = commands.iter().map(|command| self.cluster.apply(command.clone())).collect();
         self.pool.on_answer(id, Ok(Applied { index: self.cluster.view.index, answers }), self.now());
     }
@@ -41,7 +41,7 @@ impl Scene {
     fn upload(&mut self) -> EventId {
         let joined = self.pool.join_upload(&self.cluster.view, true, self.now());
         let event = self.cluster.upload(1, self.now_ms);
-        joined.into_iter().for_each(|round| self.commit(round));
+        joined.into_iter().for_each(|(id, commands)| self.commit(id, commands));
         self.decide();
         event
     }
@@ -57,7 +57,7 @@ impl Scene {
                 }
                 Effect::Propose(id, commands) => {
                     self.own_entries_ms.push(self.now_ms);
-                    self.commit((id, commands));
+                    self.commit(id, commands);
                 }
                 Effect::Revoke(..) | Effect::DecideAfter(_) => {}
             }
@@ -126,8 +126,8 @@ fn a_result_waits_for_an_upload_only_if_nothing_depends_on_it() {
 #[test]
 fn a_claim_for_an_upload_without_an_event_delays_no_later_claim() {
     let mut scene = Scene::new(4);
-    let needless = scene.pool.join_upload(&scene.cluster.view, true, scene.now()).unwrap();
-    scene.commit(needless);
+    let (needless, commands) = scene.pool.join_upload(&scene.cluster.view, true, scene.now()).unwrap();
+    scene.commit(needless, commands);
     scene.cluster.upload(1, 0);
     scene.decide();
     assert_eq!(scene.own_entries_ms, [0]);

@@ -72,7 +72,7 @@ mod tests {
 
     use super::*;
 
-    fn share((held, wanted): (u32, u32)) -> SlotShare {
+    fn share(held: u32, wanted: u32) -> SlotShare {
         SlotShare { node: NodeId(1), session: SessionId(1), number: 1, held, wanted }
     }
 
@@ -84,7 +84,16 @@ mod tests {
     #[test]
     fn a_node_gives_up_spare_slots_and_more_than_its_share() {
         // The limit; held and wanted slots of this node and of another; needed and useful slots; whether the turn is over.
-        for (case, limit, own, other, (needed, useful), is_turn_over, capacity, needs_request) in [
+        for (
+            case,
+            limit,
+            (held, wanted),
+            (other_held, other_wanted),
+            (needed, useful),
+            is_turn_over,
+            capacity,
+            needs_request,
+        ) in [
             ("idle, and no node waits", 4, (2, 2), (2, 2), (0, 2), false, 2, false),
             ("unused for a long time", 4, (2, 2), (0, 0), (0, 0), false, 0, true),
             ("idle, and a node waits", 4, (3, 3), (1, 2), (0, 3), false, 2, true),
@@ -97,7 +106,7 @@ mod tests {
             ("the demand falls, but is not met", 4, (2, 4), (2, 2), (3, 4), false, 2, false),
             ("the node no longer waits", 1, (0, 1), (1, 1), (0, 1), false, 0, true),
         ] {
-            let (own, other) = (share(own), share(other));
+            let (own, other) = (share(held, wanted), share(other_held, other_wanted));
             let situation = SlotSituation { limit, own: Some(&own), others: vec![&other], needed, useful };
             let planned = situation.capacity(is_turn_over);
             assert_eq!((planned, situation.needs_request(planned)), (capacity, needs_request), "{case}");

@@ -39,7 +39,7 @@ impl Visit<'_> {
 
     fn title(&self, state: &State) -> String {
         let account = if let Runner::Account(account) = &self.runner { Some(account) } else { None };
-        title_of(state, account, (self.kind.as_str(), self.route))
+        title_of(state, account, self.kind.as_str(), self.route)
     }
 }
 

@@ -163,7 +163,7 @@ pub fn receiver_warnings(steps: &[Step]) -> Vec<String> {
 }
 
 /// Names a route that an account has, which may be a shared one.
-pub(crate) fn title_of(state: &State, account: Option<&AccountName>, (kind, route): (&str, &Arc<Route>)) -> String {
+pub(crate) fn title_of(state: &State, account: Option<&AccountName>, kind: &str, route: &Arc<Route>) -> String {
     let kind = KindPattern::parse(kind).ok();
     let shared = kind.as_ref().and_then(|kind| state.routes.shared_routes().get(kind));
     let is_shared = shared.is_some_and(|row| row.route.version == route.version);
@@ -182,7 +182,7 @@ fn route_of<'a>(
 /// The route that a published file starts, as the object of "starts".
 pub fn started_route(state: &State, file: &PublishedFile, length: u64, at_ms: u64) -> String {
     match route_of(state, file, length, at_ms) {
-        Some(found) => title_of(state, Some(&file.account), found),
+        Some((kind, route)) => title_of(state, Some(&file.account), kind, route),
         None => format!("no route, because {} has none that takes the file", file.account),
     }
 }

@@ -78,14 +78,14 @@ pub(crate) async fn upload(
     let Some(key) = files.config.keyring.current()? else {
         let _counted = files.config.keyring.count_clear_upload();
         let Written { digest, nodes, gathered } =
-            store(files, &request, (Chunker::new(buffers), HashAlgorithm::Sha256), source).await?;
+            store(files, &request, Chunker::new(buffers), HashAlgorithm::Sha256, source).await?;
         return Ok(StoredBlob { gathered, ..StoredBlob::plain(Sha256(digest.hash.0), digest.length, nodes) });
     };
     let mut sealer = Sealer::new(files, &request, &key)?;
-    let form = (Chunker::for_ciphertext(buffers), HashAlgorithm::Blake3);
+    let chunker = Chunker::for_ciphertext(buffers);
     // Boxed, so that the future of an upload is not twice as large.
     let Written { digest, nodes, gathered } =
-        Box::pin(store(files, &request.encrypted(), form, sealer.seal(source))).await?;
+        Box::pin(store(files, &request.encrypted(), chunker, HashAlgorithm::Blake3, sealer.seal(source))).await?;
     let clear = sealer.digest().ok_or(StoreError::Closed)?;
     let ciphertext = Ciphertext { key: key.number(), length: digest.length, hash: digest.hash };
     let encryption = Some(Encryption { ciphertext, _key: key });
@@ -102,7 +102,8 @@ struct Written {
 async fn store(
     files: &Files,
     request: &UploadRequest,
-    (chunker, algorithm): (Chunker, HashAlgorithm),
+    chunker: Chunker,
+    algorithm: HashAlgorithm,
     source: impl Stream<Item = Result<Bytes, UploadError>>,
 ) -> Result<Written, UploadError> {
     let mut candidates = candidates_of(files, request);

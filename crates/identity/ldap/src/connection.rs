@@ -131,7 +131,8 @@ impl Connection {
     /// Fetches all entries, page by page. Referrals are ignored.
     pub(crate) async fn search(
         &mut self,
-        (base, scope): (&str, LdapSearchScope),
+        base: &str,
+        scope: LdapSearchScope,
         filter: LdapFilter,
         attributes: &[&str],
     ) -> Result<Vec<LdapSearchResultEntry>, ConnectionError> {

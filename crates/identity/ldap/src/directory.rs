@@ -170,26 +170,26 @@ impl Directory {
         let kind = self.settings.kind;
         let equals = |attribute: &str, value: &str| LdapFilter::Equality(attribute.to_owned(), value.to_owned());
         let guid_base;
-        let (place, filter) = match (who, kind) {
+        let (base, scope, filter) = match (who, kind) {
             (PersonQuery::Named(name), DirectoryKind::Ldap) => {
-                ((self.settings.base_dn.as_str(), LdapSearchScope::Subtree), equals(self.name_attribute(), name))
+                (self.settings.base_dn.as_str(), LdapSearchScope::Subtree, equals(self.name_attribute(), name))
             }
             (PersonQuery::Named(name), DirectoryKind::ActiveDirectory) => {
                 let named = [equals(self.name_attribute(), name), equals("userPrincipalName", name)];
                 let is_person = equals("objectCategory", "person");
                 let filter = LdapFilter::And(vec![is_person, LdapFilter::Or(named.to_vec())]);
-                ((self.settings.base_dn.as_str(), LdapSearchScope::Subtree), filter)
+                (self.settings.base_dn.as_str(), LdapSearchScope::Subtree, filter)
             }
             (PersonQuery::Identified(id), DirectoryKind::Ldap) => {
-                ((self.settings.base_dn.as_str(), LdapSearchScope::Subtree), equals("entryUUID", id))
+                (self.settings.base_dn.as_str(), LdapSearchScope::Subtree, equals("entryUUID", id))
             }
             (PersonQuery::Identified(id), DirectoryKind::ActiveDirectory) => {
                 guid_base = format!("<GUID={id}>");
-                ((guid_base.as_str(), LdapSearchScope::Base), LdapFilter::Present("objectClass".to_owned()))
+                (guid_base.as_str(), LdapSearchScope::Base, LdapFilter::Present("objectClass".to_owned()))
             }
         };
         let wanted = [&[self.name_attribute(), self.key_attribute()], attributes(kind)].concat();
-        let found = match connection.search(place, filter, &wanted).await {
+        let found = match connection.search(base, scope, filter, &wanted).await {
             Err(ConnectionError::Refused { code: NO_SUCH_OBJECT, .. }) if matches!(who, PersonQuery::Identified(_)) => {
                 return Ok(None);
             }
@@ -250,7 +250,7 @@ impl Directory {
     async fn own_groups(&self, server: &Server) -> Result<usize, ConnectionError> {
         let (mut connection, dn) = (self.enter(server).await?, &self.settings.bind_dn);
         let any = LdapFilter::Present("objectClass".to_owned());
-        let own = match connection.search((dn, LdapSearchScope::Base), any, attributes(self.settings.kind)).await {
+        let own = match connection.search(dn, LdapSearchScope::Base, any, attributes(self.settings.kind)).await {
             // The root DN (manager) of an OpenLDAP server has no entry.
             Err(ConnectionError::Refused { .. }) => None,
             found => found?.pop(),
@@ -276,8 +276,10 @@ impl Directory {
             let started = Instant::now();
             let asking = async {
                 let mut connection = self.enter(server).await?;
-                let place = (self.settings.base_dn.as_str(), LdapSearchScope::Base);
-                connection.search(place, LdapFilter::Present("objectClass".to_owned()), &["1.1"]).await
+                let base = self.settings.base_dn.as_str();
+                connection
+                    .search(base, LdapSearchScope::Base, LdapFilter::Present("objectClass".to_owned()), &["1.1"])
+                    .await
             };
             let result = match timeout(WHOLE_TIMEOUT, asking).await {
                 Ok(Ok(found)) if found.is_empty() => Err(format!("there is no {}", self.settings.base_dn).into()),

@@ -45,9 +45,8 @@ pub(crate) async fn groups_of(
         for attribute in attributes {
             filters.extend(members.iter().map(|member| LdapFilter::Equality((*attribute).to_owned(), member.clone())));
         }
-        let groups = connection
-            .search((base.as_str(), LdapSearchScope::Subtree), LdapFilter::Or(filters), &NO_ATTRIBUTES)
-            .await?;
+        let groups =
+            connection.search(base.as_str(), LdapSearchScope::Subtree, LdapFilter::Or(filters), &NO_ATTRIBUTES).await?;
         waiting.extend(groups.into_iter().map(|group| group.dn).filter(|group| known.insert(group.clone())));
         if known.len() > GROUPS_MAX {
             let message = format!("{} is in more than {GROUPS_MAX} groups", entry.0.dn);
@@ -61,7 +60,7 @@ pub(crate) async fn groups_of(
 async fn primary_group(connection: &mut Connection, entry: &Entry<'_>) -> Result<Option<String>, ConnectionError> {
     let Some(sid) = entry.primary_group_sid() else { return Ok(None) };
     let base = format!("<SID={sid}>");
-    match connection.search((base.as_str(), LdapSearchScope::Base), present("objectClass"), &NO_ATTRIBUTES).await {
+    match connection.search(base.as_str(), LdapSearchScope::Base, present("objectClass"), &NO_ATTRIBUTES).await {
         Err(ConnectionError::Refused { code: NO_SUCH_OBJECT, .. }) => {
             tracing::warn!(dn = entry.0.dn, sid, "the directory does not return the primary group of a person");
             Ok(None)
@@ -76,8 +75,7 @@ pub(crate) async fn problem_of_group(
     settings: &DirectorySettings,
     dn: &str,
 ) -> Result<Option<String>, ConnectionError> {
-    let place = || (dn, LdapSearchScope::Base);
-    match connection.search(place(), present("objectClass"), &NO_ATTRIBUTES).await {
+    match connection.search(dn, LdapSearchScope::Base, present("objectClass"), &NO_ATTRIBUTES).await {
         Ok(found) if !found.is_empty() => {}
         Ok(_) | Err(ConnectionError::Refused { code: NO_SUCH_OBJECT, .. }) => {
             return Ok(Some("does not exist in the directory".to_owned()));
@@ -91,7 +89,7 @@ pub(crate) async fn problem_of_group(
     }
     let by_dn = LdapFilter::Or(vec![present("member"), present("uniqueMember")]);
     let only_by_name = LdapFilter::And(vec![present("memberUid"), LdapFilter::Not(Box::new(by_dn))]);
-    let found = connection.search(place(), only_by_name, &NO_ATTRIBUTES).await?;
+    let found = connection.search(dn, LdapSearchScope::Base, only_by_name, &NO_ATTRIBUTES).await?;
     Ok((!found.is_empty())
         .then(|| "lists its members in memberUid, but only member and uniqueMember are supported".to_owned()))
 }

@@ -111,11 +111,8 @@ pub(crate) fn field<'a>(message: &'a Value, name: &str) -> &'a Value {
 }
 
 /// Gives a value its stored form, in which everything empty is `null`. Adds the names of unknown attributes to `ignored`.
-pub(crate) fn normalised(
-    (name, shape): Attribute,
-    value: &Value,
-    ignored: &mut Vec<String>,
-) -> Result<Value, ScimError> {
+pub(crate) fn normalised(attribute: Attribute, value: &Value, ignored: &mut Vec<String>) -> Result<Value, ScimError> {
+    let (name, shape) = attribute;
     Ok(match (shape, value) {
         (_, Value::Null) | (Text, Value::String(_)) | (Switch, Value::Bool(_)) => value.clone(),
         // Entra ID sends "False", and a manager as a bare id.
@@ -124,7 +121,7 @@ pub(crate) fn normalised(
         }
         (Object(_), Value::String(_)) if name == "manager" => json!({"value": value}),
         (Object(_), Value::Array(items)) if name == "manager" && items.len() == 1 => {
-            normalised((name, shape), &items[0], ignored)?
+            normalised(attribute, &items[0], ignored)?
         }
         (Object(known), Value::Object(given)) => {
             let mut object = Map::new();
@@ -138,7 +135,7 @@ pub(crate) fn normalised(
             object.retain(|_, value| !value.is_null());
             if object.is_empty() { Value::Null } else { object.into() }
         }
-        (List(_), Value::Object(_)) => normalised((name, shape), &json!([value]), ignored)?,
+        (List(_), Value::Object(_)) => normalised(attribute, &json!([value]), ignored)?,
         (List(known), Value::Array(given)) => {
             let mut items = given
                 .iter()

@@ -36,7 +36,7 @@ use tokio::task::JoinHandle;
 pub(crate) use self::actors::Actors;
 use self::administration::{AdminServer, ConsoleRoutes};
 use self::ground::{Core, Ground};
-use self::parts::Parts;
+use self::parts::{Parts, StartTime};
 use crate::bootstrap::make_cluster;
 use crate::credentials::follow_clock;
 use crate::facts::Facts;
@@ -91,7 +91,7 @@ impl Node {
         loops: Loops,
         console: Box<ConsoleRoutes>,
     ) -> Result<Self> {
-        let (started, started_ms) = (Instant::now(), now_ms());
+        let started = StartTime { instant: Instant::now(), unix_ms: now_ms() };
         let ground = Ground::read(config, node_file)?;
         crate::setup::restore::OriginalCluster::check_stopped(&ground.dir, &ground.pki).await?;
         let id = ground.identity.node;
@@ -105,7 +105,7 @@ impl Node {
         let core = Core::start(&ground, &dialler, &loops).await?;
         let log = Arc::clone(&core.log);
         telemetry.ask_before_export(move || recovery::check_contact(&log.view().state));
-        let parts = Parts::new(ground, core, dialler, &telemetry, process_log, (started, started_ms), &loops)?;
+        let parts = Parts::new(ground, core, dialler, &telemetry, process_log, started, &loops)?;
         let (ground, consensus) = (&parts.ground, &parts.core.consensus);
         let mut background = parts.start_loops();
 
@@ -131,7 +131,7 @@ impl Node {
         parts.start_partner_ports(partners).await?;
         let http_answers =
             acme_listener.map(|listener| HttpAnswers::start(listener, http_answers(consensus.clone()))).transpose()?;
-        tracing::info!(node = %id, after_ms = started.elapsed().as_millis() as u64, "the node is serving");
+        tracing::info!(node = %id, after_ms = started.instant.elapsed().as_millis() as u64, "the node is serving");
         Ok(Self {
             id,
             session: parts.ground.session,

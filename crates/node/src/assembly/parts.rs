@@ -43,6 +43,13 @@ use crate::wiring::{As2Partners, Replicas};
 use crate::{directories, upgrade};
 use flotilla_steps::Watch;
 
+/// The moment of the node's start, on the monotonic clock and on the cluster's.
+#[derive(Clone, Copy)]
+pub(super) struct StartTime {
+    pub(super) instant: Instant,
+    pub(super) unix_ms: u64,
+}
+
 /// A node that has opened only its mesh port so far.
 pub(super) struct Parts {
     pub(super) actors: Actors,
@@ -87,7 +94,7 @@ impl Parts {
         dialler: Dialler,
         telemetry: &Telemetry,
         process_log: ProcessLog,
-        (started, started_ms): (Instant, u64),
+        started: StartTime,
         loops: &Loops,
     ) -> Result<Self> {
         let node = ground.identity.node;
@@ -111,8 +118,8 @@ impl Parts {
             node,
             session: ground.session,
             name: ground.config.node.name.clone(),
-            started,
-            started_ms,
+            started: started.instant,
+            started_ms: started.unix_ms,
             consensus: core.consensus.clone(),
             links,
             supervisor,

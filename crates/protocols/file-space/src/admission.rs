@@ -32,7 +32,8 @@ impl SizeLimit {
     pub fn check(
         partners: &Partners,
         state: &State,
-        (account, path): (&AccountName, &FilePath),
+        account: &AccountName,
+        path: &FilePath,
         length: Option<u64>,
         replaced_bytes: u64,
     ) -> Result<Self, Problem> {

@@ -29,7 +29,8 @@ fn secret_of(partners: &Partners, account: &AccountName, factor: &PartnerFactor)
 /// with wrong passwords, and every refusal is recorded.
 pub async fn check_code(
     partners: &Partners,
-    (account, client): (&AccountName, Client),
+    account: &AccountName,
+    client: Client,
     factor: Option<&PartnerFactor>,
     code: &str,
 ) -> Result<bool, Problem> {
@@ -56,14 +57,14 @@ async fn spend_code(
     let command = match FactorProof::of_code(&factor.recovery_codes, hash, step) {
         None => return Ok(false),
         Some(FactorProof::RecoveryCode { hash }) => {
-            attributed((login, client), SshAccessChange::SpendRecoveryCode { hash })
+            attributed(login, client, SshAccessChange::SpendRecoveryCode { hash })
         }
         Some(FactorProof::Code { step }) => {
             let change = SshAccessChange::SpendCode { secret: factor.secret.clone(), step };
             if factor.is_confirmed() {
                 Command::Partners(ChangeSshAccess { account: login.clone(), change, now_ms: now_ms() })
             } else {
-                attributed((login, client), change)
+                attributed(login, client, change)
             }
         }
     };
@@ -81,7 +82,7 @@ fn internal(error: impl std::fmt::Display) -> Problem {
 }
 
 /// A partner's change of its own factor, which the audit log records.
-fn attributed((login, client): (&AccountName, Client), change: SshAccessChange) -> Command {
+fn attributed(login: &AccountName, client: Client, change: SshAccessChange) -> Command {
     let change = Command::Partners(ChangeSshAccess { account: login.clone(), change, now_ms: now_ms() });
     Command::Attributed {
         // The prefix keeps this name distinct from any administrator's.
@@ -94,10 +95,11 @@ fn attributed((login, client): (&AccountName, Client), change: SshAccessChange) 
 
 async fn change_factor(
     partners: &Partners,
-    by: (&AccountName, Client),
+    login: &AccountName,
+    client: Client,
     change: SshAccessChange,
 ) -> Result<(), Problem> {
-    match commit(partners, attributed(by, change), Repeat::Never).await {
+    match commit(partners, attributed(login, client, change), Repeat::Never).await {
         Ok(_) => Ok(()),
         Err(CommitError::Rejected {
             rejection: Rejection::Administrators(SecondFactorExists { .. } | NoSecondFactor { .. }),
@@ -133,36 +135,38 @@ pub async fn enrol(
     }
     let secret = Zeroizing::new(random_bytes::<CODE_SECRET_BYTES>().map_err(internal)?.to_vec());
     let change = SshAccessChange::EnrolFactor { secret: seal(partners, login, &secret)? };
-    change_factor(partners, (login, client), change).await?;
+    change_factor(partners, login, client, change).await?;
     Ok(secret)
 }
 
 /// Switches on a factor that the partner has set up, and returns its recovery codes. `None` if the code does not match the secret.
 pub async fn switch_on(
     partners: &Partners,
-    by: (&AccountName, Client),
+    login: &AccountName,
+    client: Client,
     secret: &[u8; CODE_SECRET_BYTES],
     code: &str,
 ) -> Result<Option<Vec<String>>, Problem> {
     let Some(step) = code_step(secret, code, now_ms()) else { return Ok(None) };
     let (shown, recovery_codes) = draw_recovery_codes()?;
-    let change = SshAccessChange::SwitchOnFactor { secret: seal(partners, by.0, secret)?, step, recovery_codes };
-    change_factor(partners, by, change).await?;
+    let change = SshAccessChange::SwitchOnFactor { secret: seal(partners, login, secret)?, step, recovery_codes };
+    change_factor(partners, login, client, change).await?;
     Ok(Some(shown))
 }
 
 /// Replaces all recovery codes of a confirmed factor, and returns the new ones.
 pub async fn renew_recovery_codes(
     partners: &Partners,
-    by: (&AccountName, Client),
+    login: &AccountName,
+    client: Client,
     factor: &PartnerFactor,
 ) -> Result<Vec<String>, Problem> {
     let (shown, recovery_codes) = draw_recovery_codes()?;
-    change_factor(partners, by, SshAccessChange::SetRecoveryCodes { secret: factor.secret.clone(), recovery_codes })
-        .await?;
+    let change = SshAccessChange::SetRecoveryCodes { secret: factor.secret.clone(), recovery_codes };
+    change_factor(partners, login, client, change).await?;
     Ok(shown)
 }
 
-pub async fn switch_off(partners: &Partners, by: (&AccountName, Client)) -> Result<(), Problem> {
-    change_factor(partners, by, SshAccessChange::RemoveFactor).await
+pub async fn switch_off(partners: &Partners, login: &AccountName, client: Client) -> Result<(), Problem> {
+    change_factor(partners, login, client, SshAccessChange::RemoveFactor).await
 }

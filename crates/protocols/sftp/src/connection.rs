@@ -222,7 +222,7 @@ impl Connection {
         let Some(half) = self.half.take() else { return self.refused() };
         self.offers.code(&half.account);
         let factor = half.state.partners.second_factor(&half.account);
-        match check_code(&self.shared.partners, (&half.account, self.client()), factor, code).await {
+        match check_code(&self.shared.partners, &half.account, self.client(), factor, code).await {
             Ok(true) => {
                 self.enter(half);
                 Auth::Accept

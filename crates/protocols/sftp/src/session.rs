@@ -479,9 +479,11 @@ impl Session {
             if flags & (open::READ | open::TRUNCATE) == open::READ {
                 open.download = self.open_for_reading(&path).await.ok();
             }
-            let begun = self.open_for_writing(&self.partner.home.resolve(file_argument(raw)?)?, flags, wanted).await?;
+            let (upload, mode) =
+                self.open_for_writing(&self.partner.home.resolve(file_argument(raw)?)?, flags, wanted).await?;
             let readable = open.download.as_ref().map(|download| &download.record);
-            open.upload = Some(Upload::begin(&self.partner, &self.answers, begun, flags & open::READ != 0, readable));
+            open.upload =
+                Some(Upload::begin(&self.partner, &self.answers, upload, mode, flags & open::READ != 0, readable));
         }
         self.add(id, open);
         Ok(())

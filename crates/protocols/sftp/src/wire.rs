@@ -64,7 +64,8 @@ impl Packets {
         }
         let mut head = Fields::new(self.take(HEAD_BYTES));
         let (id, handle, offset) = (head.u32()?, read_handle(&mut head)?, head.u64()?);
-        let (length, rest) = (head.u32()? as usize, length - 1 - HEAD_BYTES);
+        let rest = length - 1 - HEAD_BYTES;
+        let length = head.u32()? as usize;
         if length > rest {
             return Err(Malformed);
         }

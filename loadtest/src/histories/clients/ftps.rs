@@ -56,7 +56,8 @@ impl FtpsClient {
     pub(super) async fn log_in(
         address: SocketAddr,
         tls: Arc<ClientConfig>,
-        (account, password): (&str, &str),
+        account: &str,
+        password: &str,
     ) -> ClientResult<Self> {
         let mut plain = BufReader::new(dial(address).await?);
         reply(&mut plain).await?;

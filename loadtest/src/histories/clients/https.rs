@@ -46,7 +46,7 @@ async fn answer(request: RequestBuilder) -> ClientResult<Bytes> {
 }
 
 impl HttpsClient {
-    pub(super) fn new(http: reqwest::Client, gateway: &str, (account, password): (&str, &str)) -> Self {
+    pub(super) fn new(http: reqwest::Client, gateway: &str, account: &str, password: &str) -> Self {
         Self {
             http,
             gateway: gateway.to_owned(),

@@ -101,24 +101,25 @@ impl Client {
     pub(crate) async fn log_in(target: &Target, way: AccessPath, account: &str) -> ClientResult<Self> {
         let entrance = target.entrance(way.node).map_err(no_answer)?;
         let ports = entrance.file_ports.ok_or_else(|| no_answer("the SFTP and FTPS ports are unknown"))?;
-        let login = (account, target.password.as_str());
+        let password = target.password.as_str();
         Ok(match way.protocol {
-            Protocol::Sftp => Self::over_sftp(ports.sftp, login).await?,
-            Protocol::Ftps => Self::over_ftps(ports.ftps, target.tls(), login).await?,
-            Protocol::Https => Self::Https(HttpsClient::new(target.http(), &entrance.gateway, login)),
+            Protocol::Sftp => Self::over_sftp(ports.sftp, account, password).await?,
+            Protocol::Ftps => Self::over_ftps(ports.ftps, target.tls(), account, password).await?,
+            Protocol::Https => Self::Https(HttpsClient::new(target.http(), &entrance.gateway, account, password)),
         })
     }
 
-    pub(crate) async fn over_sftp(address: SocketAddr, login: (&str, &str)) -> ClientResult<Self> {
-        Ok(Self::Sftp(Box::new(SftpClient::log_in(address, login).await?)))
+    pub(crate) async fn over_sftp(address: SocketAddr, account: &str, password: &str) -> ClientResult<Self> {
+        Ok(Self::Sftp(Box::new(SftpClient::log_in(address, account, password).await?)))
     }
 
     pub(crate) async fn over_ftps(
         address: SocketAddr,
         tls: Arc<rustls::ClientConfig>,
-        login: (&str, &str),
+        account: &str,
+        password: &str,
     ) -> ClientResult<Self> {
-        Ok(Self::Ftps(Box::new(FtpsClient::log_in(address, tls, login).await?)))
+        Ok(Self::Ftps(Box::new(FtpsClient::log_in(address, tls, account, password).await?)))
     }
 
     pub(super) async fn size(&mut self, name: &str) -> ClientResult<u64> {

@@ -72,7 +72,7 @@ fn string(bytes: impl AsRef<[u8]>) -> Vec<u8> {
 }
 
 impl SftpClient {
-    pub(super) async fn log_in(address: SocketAddr, (account, password): (&str, &str)) -> ClientResult<Self> {
+    pub(super) async fn log_in(address: SocketAddr, account: &str, password: &str) -> ClientResult<Self> {
         let socket = TcpStream::connect(address).await.map_err(no_answer)?;
         socket.set_nodelay(true).map_err(no_answer)?;
         let breaker = Breaker(socket.as_fd().try_clone_to_owned().map_err(no_answer)?.into());

@@ -72,7 +72,8 @@ impl ActionRunner {
     pub(crate) fn new(
         target: Arc<Target>,
         cluster: Option<OwnCluster>,
-        (binary, previous): (Option<PathBuf>, Option<PathBuf>),
+        binary: Option<PathBuf>,
+        previous: Option<PathBuf>,
         loads: Vec<Arc<LoadClient>>,
         begun: Instant,
     ) -> Self {

@@ -181,8 +181,8 @@ async fn ids(visitor: &Visitor, selection: &Selection) -> Result<Vec<u64>, ApiEr
         return route_failures::ids(&visitor.admin, visitor.read_of()?, account.as_deref(), &selection.route).await;
     }
     if !selection.cause.is_empty() {
-        let cause = (selection.account.as_str(), selection.state.as_str(), selection.cause.as_str());
-        return causes::ids(&visitor.admin, visitor.read_of()?, cause).await;
+        return causes::ids(&visitor.admin, visitor.read_of()?, &selection.account, &selection.state, &selection.cause)
+            .await;
     }
     let (mut found, mut cursor) = (Vec::new(), None);
     loop {

@@ -39,7 +39,7 @@ struct IntegrationsPage {
 }
 
 async fn list(visitor: Visitor, list: ListRequest) -> Answer {
-    let found = integration_search::search(&visitor.admin, visitor.read()?, (None, ""), list.part()).await?;
+    let found = integration_search::search(&visitor.admin, visitor.read()?, None, "", list.part()).await?;
     let frame = visitor.frame("Integrations", Section::Integrations);
     Ok(page(&IntegrationsPage { frame, pager: list.pager(PATH, "", found.total), integrations: found.items }))
 }

@@ -127,8 +127,7 @@ async fn form(visitor: Visitor, filter: web::Query<Filter>) -> Answer {
     form.filter.account = row.name.to_string();
     let part = Part { sort: "-time".to_owned(), ..Part::first(Link::FILES_MAX as usize) };
     let contains = if form.filter.file.is_empty() { &form.filter.contains } else { &form.filter.file };
-    let wanted = (row.name.as_str(), contains.as_str());
-    let found = files::search(&visitor.admin, visitor.read_of()?, wanted, part).await?;
+    let found = files::search(&visitor.admin, visitor.read_of()?, row.name.as_str(), contains.as_str(), part).await?;
     (form.files, form.total_files) = (found.items, found.total);
     if partners::scanner_of(&state, &row.name).is_some() {
         let named = partners::folders_of(&state, &row.name, &|_, _| true).into_iter().map(|folder| folder.path);

@@ -203,8 +203,9 @@ async fn load(visitor: &Visitor) -> Result<Load, ApiError> {
     let (admin, now) = (&visitor.admin, from_ms(now_ms()));
     visitor.read()?;
     let period = Period::DAY;
-    let steps = (period.since_ms(now), period.step_ms, super::statistics::GLANCED_MAX);
-    let (arrivals, gaps) = statistics::arrivals(admin, visitor.read_of()?, None, steps).await?;
+    let most = super::statistics::GLANCED_MAX;
+    let (arrivals, gaps) =
+        statistics::arrivals(admin, visitor.read_of()?, None, period.since_ms(now), period.step_ms, most).await?;
     let mut sum = flotilla_api::TransferStatistics::default();
     for (_, step) in &arrivals {
         sum += *step;

@@ -170,8 +170,9 @@ pub(super) async fn of_files(
     most: usize,
 ) -> Result<([Chart; 2], Vec<flotilla_api::RecordGap>), ApiError> {
     let now = from_ms(now_ms());
-    let steps = (period.since_ms(now), period.step_ms, most);
-    let (found, gaps) = statistics::arrivals(&visitor.admin, visitor.read_of()?, account, steps).await?;
+    let (found, gaps) =
+        statistics::arrivals(&visitor.admin, visitor.read_of()?, account, period.since_ms(now), period.step_ms, most)
+            .await?;
     let subject = |title, unit| Subject { title, unit, period, now };
     let bytes = found.iter().map(|(at_ms, one)| Point { at_ms: *at_ms, value: one.bytes as f64 });
     let bytes = vec![Line { name: "received".to_owned(), points: bytes.collect() }];

@@ -172,7 +172,7 @@ async fn the_pages_stay_small_with_10_000_listed_partners() {
 }
 
 /// Presses a button of the test panel with a sample, and returns the page.
-async fn press_with_sample(console: &Console, page: &str, button: &str, (subject, contents): (&str, &str)) -> String {
+async fn press_with_sample(console: &Console, page: &str, button: &str, subject: &str, contents: &str) -> String {
     let shown = fields_of(page);
     let kept = shown.iter().map(|(name, text)| (name.as_str(), text.as_str())).filter(|(name, _)| *name != "subject");
     let added = [("subject", subject), ("file\"; filename=\"a b.csv", contents), ("do", button)];
@@ -191,17 +191,17 @@ async fn the_test_panel_takes_a_sample() {
     let (harness, root) = start().await;
     put(&harness, "file.received", json!({"steps": [{"type": "when", "folder": "out"}, {"type": "checksum"}]})).await;
     let (page, largest) = (root.read(&format!("{EDITOR}?account=ann")).await, "x".repeat(128 << 10));
-    for (sample, expected) in [
+    for ((subject, contents), expected) in [
         (("", largest.as_str()), "unsaved steps (when, checksum) with a sample of 131072 bytes as out/a b.csv"),
         (("in/b.csv", ""), "with a sample of 0 bytes as in/b.csv"),
     ] {
-        let tested = press_with_sample(&root, &page, "test", sample).await;
+        let tested = press_with_sample(&root, &page, "test", subject, contents).await;
         assert!(tested.contains("id=\"tested\"") && !tested.contains(" data-changed"), "{tested}");
         assert!(last_test(&harness).contains(expected), "{}", last_test(&harness));
     }
-    let refused = press_with_sample(&root, &page, "test", ("", &format!("{largest}x"))).await;
+    let refused = press_with_sample(&root, &page, "test", "", &format!("{largest}x")).await;
     assert!(refused.contains("the sample has 131073 bytes") && refused.contains(" data-draft"), "{refused}");
-    assert!(press_with_sample(&root, &page, "try", ("", "abc")).await.contains("for out/a b.csv, 3"));
+    assert!(press_with_sample(&root, &page, "try", "", "abc").await.contains("for out/a b.csv, 3"));
     harness.stop().await;
 }
 
@@ -213,7 +213,7 @@ async fn an_operator_tests_only_the_saved_steps_and_an_auditor_none() {
         let console = Console::of(&harness, name).await;
         let page = console.read(&format!("{EDITOR}?account=ann")).await;
         assert_eq!(page.contains("value=\"test\""), may_test, "{name}");
-        let tested = press_with_sample(&console, &page, "test", ("", "abc")).await;
+        let tested = press_with_sample(&console, &page, "test", "", "abc").await;
         assert_eq!(tested.contains("id=\"tested\""), may_test, "{name}");
     }
     assert!(last_test(&harness).contains("file.received with a sample of 3 bytes"), "{}", last_test(&harness));

@@ -176,7 +176,8 @@ pub(crate) fn unreadable_record(what: &str, reason: &str) -> ApiError {
 /// The error for a record that was not found, or that the caller may not see. `what` is a noun with its id.
 pub(crate) fn missing(
     records: Records<'_>,
-    (stream, id): (Stream, u64),
+    stream: Stream,
+    id: u64,
     scope: &Scope,
     coverage: &Coverage,
     what: &str,

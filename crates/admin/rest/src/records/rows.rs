@@ -74,7 +74,7 @@ impl<T> CountedRows<T> {
         !["", "time", "-time"].contains(&self.part.sort.as_str())
     }
 
-    pub(crate) fn add(&mut self, (id, at_ms): (u64, u64), describe: impl FnOnce() -> T) -> ControlFlow<()> {
+    pub(crate) fn add(&mut self, id: u64, at_ms: u64, describe: impl FnOnce() -> T) -> ControlFlow<()> {
         let shown = self.part.skip..self.part.skip.saturating_add(self.part.take);
         self.has_more =
             self.total >= if self.is_sorted() { SORTED_MAX } else { COUNTED_MAX.max(shown.end.saturating_add(1)) };

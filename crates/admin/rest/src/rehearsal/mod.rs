@@ -63,7 +63,8 @@ struct Findings(BTreeMap<FindingKey, (u64, u64, String)>);
 impl Findings {
     fn add(
         &mut self,
-        (account, login): (&AccountName, Option<&AccountName>),
+        account: &AccountName,
+        login: Option<&AccountName>,
         (kind, effect): Difference,
         at_ms: u64,
         example: impl FnOnce() -> String,
@@ -123,15 +124,14 @@ pub fn rehearse(records: Records<'_>, after: &State, since_ms: u64, patience: Du
             if row.failure.is_some() || !row.kind.is_of_account() || !is_meant(&row.account, row.at_ms) {
                 return ControlFlow::Continue(());
             }
-            let who = (&row.account, row.login());
             if row.kind == ActivityKind::Login {
                 report.logins += 1;
                 without_algorithms += u64::from(logins::lacks_algorithms(row));
                 if let Some(difference) = logins::difference(&rules, row) {
-                    findings.add(who, difference, row.at_ms, || logins::client_in_words(row));
+                    findings.add(&row.account, row.login(), difference, row.at_ms, || logins::client_in_words(row));
                 }
             } else if let Some(difference) = files::of_action(sides, row).inspect(|_| report.actions += 1).flatten() {
-                findings.add(who, difference, row.at_ms, || format!("/{}", row.path));
+                findings.add(&row.account, row.login(), difference, row.at_ms, || format!("/{}", row.path));
             }
             ControlFlow::Continue(())
         })
@@ -143,7 +143,7 @@ pub fn rehearse(records: Records<'_>, after: &State, since_ms: u64, patience: Du
                 report.transfers += 1;
                 if let Some(difference) = files::of_transfer(sides, row) {
                     findings
-                        .add((&row.account, row.login()), difference, row.stored_ms, || format!("/{}", row.sent_as()));
+                        .add(&row.account, row.login(), difference, row.stored_ms, || format!("/{}", row.sent_as()));
                 }
             }
             ControlFlow::Continue(())

@@ -73,8 +73,8 @@ async fn create(
             account.password_hash = Some(admin.parts().passwords.hash(&password).await?);
         }
     }
-    let import = NewAccount::commands(&accounts, u128::from_le_bytes(random_bytes()?), now_ms())?;
-    staging::commit(admin, caller, import, "either all accounts were created or none; import the file again").await
+    let (parts, last) = NewAccount::commands(&accounts, u128::from_le_bytes(random_bytes()?), now_ms())?;
+    staging::commit(admin, caller, parts, last, "either all accounts were created or none; import the file again").await
 }
 
 fn plan(state: &State, given: &[AccountToImport], author: &str, allow_undo: &[String]) -> Result<Plan, ApiError> {

@@ -117,7 +117,7 @@ pub async fn change_members(
         batch_of(&state, &Scope::All, &commands)
     });
     match planning.await.map_err(|error| ApiError::internal(error.to_string()))?? {
-        Some(batch) => staging::commit(admin, &caller, batch, UNKNOWN_OUTCOME).await,
+        Some((parts, last)) => staging::commit(admin, &caller, parts, last, UNKNOWN_OUTCOME).await,
         None => Ok(()),
     }
 }

@@ -69,7 +69,7 @@ pub async fn search(
         let mut rows = CountedRows::new(part);
         let search = wanted.search(rows.order());
         let coverage = wanted.find(records, &search, |id, row| {
-            rows.add((id, row.at_ms), || wanted.scope.shown(records.state, describe(id, row)))
+            rows.add(id, row.at_ms, || wanted.scope.shown(records.state, describe(id, row)))
         });
         rows.found((records, &search, &coverage), |row, column| match column {
             "account" => SortKey::Text(&row.account),

@@ -70,8 +70,8 @@ pub async fn policy(admin: web::Data<Admin>, _: Read) -> web::Json<FourEyesView>
 
 fn policy_view(state: &State) -> FourEyesView {
     let policy = state.approvals.policy();
-    let join_tokens = members::usable_join_tokens(state).map(|entry| {
-        let (token, until) = (join_token_in_words(entry), from_ms(entry.1.expires_ms));
+    let join_tokens = members::usable_join_tokens(state).map(|(hash, row)| {
+        let (token, until) = (join_token_in_words(hash, row), from_ms(row.expires_ms));
         format!("{token} is unused: until {until:.0}, a node can join with it and get the cluster secret")
     });
     let lacks_address =
@@ -91,7 +91,7 @@ fn policy_view(state: &State) -> FourEyesView {
     }
 }
 
-fn join_token_in_words((hash, row): (&Sha256, &JoinToken)) -> String {
+fn join_token_in_words(hash: &Sha256, row: &JoinToken) -> String {
     format!("the join token {:.12} of {}", hash.to_string(), row.created_by)
 }
 
@@ -131,8 +131,9 @@ pub async fn set_policy(
     let is_cancelled =
         |hash: &Sha256| now.members.join_tokens().get(hash).is_none_or(|row| row.expires_ms <= now.clock_ms());
     let cancelled = members::usable_join_tokens(&state).filter(|(hash, _)| is_cancelled(hash));
-    view.warnings
-        .extend(cancelled.map(|entry| format!("{} was unused, and is no longer valid", join_token_in_words(entry))));
+    view.warnings.extend(
+        cancelled.map(|(hash, row)| format!("{} was unused, and is no longer valid", join_token_in_words(hash, row))),
+    );
     Ok(web::Json(view))
 }
 

@@ -77,7 +77,9 @@ pub async fn all(admin: &Admin, ReadOf(scope): ReadOf) -> Result<Vec<Group>, Api
 pub async fn ids(
     admin: &Admin,
     ReadOf(scope): ReadOf,
-    (account, state_name, reason): (&str, &str, &str),
+    account: &str,
+    state_name: &str,
+    reason: &str,
 ) -> Result<Vec<u64>, ApiError> {
     let state = admin.fresh_view().await?.state;
     let wanted = (account.to_owned(), state_name.to_owned(), cause(reason));

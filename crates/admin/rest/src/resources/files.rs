@@ -76,7 +76,8 @@ pub(crate) async fn list(
 pub async fn search(
     admin: &Admin,
     guard: ReadOf,
-    (account, part_of_path): (&str, &str),
+    account: &str,
+    part_of_path: &str,
     part: Part,
 ) -> Result<Found<FileView>, ApiError> {
     search_below(admin, guard, account, "", part_of_path, part).await

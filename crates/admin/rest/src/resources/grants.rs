@@ -118,8 +118,8 @@ async fn invite(
         // A rejection inside a batch would lose its kind.
         let mut trial = State::clone(&state);
         commands.iter().try_for_each(|command| trial.apply(command).map(drop))?;
-        let batch = configuration::batch_of(&state, &commands, u128::from_le_bytes(random_bytes()?), now_ms())?;
-        staging::commit(&admin, &caller, batch, "see 'flotilla grant list' before you invite again").await?;
+        let (parts, last) = configuration::batch_of(&state, &commands, u128::from_le_bytes(random_bytes()?), now_ms())?;
+        staging::commit(&admin, &caller, parts, last, "see 'flotilla grant list' before you invite again").await?;
     } else {
         admin.change(&caller, invitation).await?;
     }

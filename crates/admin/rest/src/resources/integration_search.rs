@@ -19,7 +19,8 @@ use crate::server::Read;
 pub async fn search(
     admin: &Admin,
     _: Read,
-    (kind, text): (Option<&'static str>, &str),
+    kind: Option<&'static str>,
+    text: &str,
     part: Part,
 ) -> Result<Found<IntegrationView>, ApiError> {
     let (state, secrets, text) = (admin.view().state, admin.parts().secrets.current(), text.trim().to_lowercase());

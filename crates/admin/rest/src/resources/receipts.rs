@@ -75,7 +75,8 @@ pub async fn of_as2_message(
             }
             missing(
                 records,
-                (Stream::Transfers, id),
+                Stream::Transfers,
+                id,
                 &scope,
                 &coverage,
                 &format!("AS2 receipt {name:.64?} of transfer {id}"),
@@ -106,13 +107,13 @@ pub(super) fn as2_messages(records: Records<'_>, transfer: u64, scope: &Scope) -
 /// Reads the latest state, because a node that is cut off must not sign an outdated record.
 async fn signed(admin: &Admin, scope: Scope, record: Record) -> Result<HttpResponse, ApiError> {
     let (state, secrets) = (admin.fresh_view().await?.state, admin.parts().secrets.current());
-    let (key, what) = match record {
-        Record::Transfer(id) => ((Stream::Transfers, id), format!("transfer {id} with a file")),
-        Record::Activity(id) => ((Stream::Activity, id), format!("download or failed upload {id}")),
+    let (stream, id, what) = match record {
+        Record::Transfer(id) => (Stream::Transfers, id, format!("transfer {id} with a file")),
+        Record::Activity(id) => (Stream::Activity, id, format!("download or failed upload {id}")),
     };
     let sign = move |records: Records<'_>| {
         let statement = Statement::of(records, record, &reader(&scope), now_ms());
-        let statement = statement.map_err(|coverage| missing(records, key, &scope, &coverage, &what))?;
+        let statement = statement.map_err(|coverage| missing(records, stream, id, &scope, &coverage, &what))?;
         secrets.receipt_signer(records.state).and_then(|signer| signer.sign(&statement)).map_err(refusal)
     };
     Ok(attachment(&record.file_name(), RECEIPT_MEDIA_TYPE, admin.read_records(state, sign).await??))

@@ -85,7 +85,8 @@ fn plan(
     if !coverage.gaps.is_empty() || (row.is_none() && state.archive.of_transfer(transfer).next().is_none()) {
         return Err(missing(
             records,
-            (Stream::Transfers, transfer.0),
+            Stream::Transfers,
+            transfer.0,
             &Scope::All,
             &coverage,
             &format!("transfer {transfer}"),

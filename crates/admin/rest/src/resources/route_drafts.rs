@@ -38,7 +38,8 @@ fn kind_of(is_shared: bool, kind: &str) -> Result<KindPattern, ApiError> {
 pub fn find(
     state: &State,
     ReadOf(scope): &ReadOf,
-    (account, kind): (Option<&str>, &str),
+    account: Option<&str>,
+    kind: &str,
     version: Option<u64>,
 ) -> Result<Option<SavedRoute>, ApiError> {
     let account: Option<AccountName> = account.map(|name| name_at("account", name)).transpose()?;
@@ -229,7 +230,8 @@ impl CheckedRoute {
         expected_version: u64,
     ) -> Result<(), ApiError> {
         let state = admin.fresh_view().await?.state;
-        shared_routes::save(admin, &caller, state, self.key, self.wanted, Some(expected_version)).await.map(drop)
+        let (account, kind) = self.key;
+        shared_routes::save(admin, &caller, state, account, kind, self.wanted, Some(expected_version)).await.map(drop)
     }
 }
 

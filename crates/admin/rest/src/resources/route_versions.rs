@@ -62,7 +62,7 @@ async fn restore(
         return Err(error.remedy("if it is the same partner, set the route with these steps"));
     }
     let left_out = leave_out_removed(&state, &mut wanted);
-    let saved = save(&admin, &caller, state, (account, kind), wanted, expected_version).await?;
+    let saved = save(&admin, &caller, state, account, kind, wanted, expected_version).await?;
     Ok(web::Json(RouteSaved { left_out, ..saved }))
 }
 

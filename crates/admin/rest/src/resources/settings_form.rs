@@ -53,8 +53,8 @@ pub async fn save(
     for command in &commands {
         after.apply(command)?;
     }
-    let Some(batch) = batch_of(&state, &Scope::All, &commands)? else { return Ok(false) };
-    staging::commit(admin, &caller, batch, UNKNOWN_OUTCOME).await?;
+    let Some((parts, last)) = batch_of(&state, &Scope::All, &commands)? else { return Ok(false) };
+    staging::commit(admin, &caller, parts, last, UNKNOWN_OUTCOME).await?;
     Ok(true)
 }
 

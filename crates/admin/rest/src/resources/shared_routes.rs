@@ -109,7 +109,7 @@ async fn change(
         accounts: request.accounts.iter().map(|name| name_at("accounts", name)).collect::<Result<_, _>>()?,
         ..RouteVersion::default()
     };
-    let document = save(&admin, &caller, state, (None, kind), wanted, expected_version).await?;
+    let document = save(&admin, &caller, state, None, kind, wanted, expected_version).await?;
     Ok(Versioned { version: Some(document.version), document })
 }
 
@@ -118,7 +118,8 @@ pub(super) async fn save(
     admin: &Admin,
     caller: &Caller,
     state: Arc<State>,
-    (account, kind): (Option<AccountName>, KindPattern),
+    account: Option<AccountName>,
+    kind: KindPattern,
     wanted: RouteVersion,
     expected_version: Option<u64>,
 ) -> Result<RouteSaved, ApiError> {

@@ -26,7 +26,8 @@ const OUTCOME_PAUSE: Duration = Duration::from_millis(500);
 pub(super) async fn commit(
     admin: &Admin,
     caller: &Caller,
-    (parts, last): (Vec<Command>, Command),
+    parts: Vec<Command>,
+    last: Command,
     remedy: &str,
 ) -> Result<(), ApiError> {
     // The final command does not show the effects of its parts.

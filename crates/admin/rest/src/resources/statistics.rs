@@ -59,7 +59,9 @@ pub async fn arrivals(
     admin: &Admin,
     ReadOf(scope): ReadOf,
     account: Option<&str>,
-    (since_ms, step_ms, most): (u64, u64, usize),
+    since_ms: u64,
+    step_ms: u64,
+    most: usize,
 ) -> Result<(Vec<(u64, TransferStatistics)>, Vec<RecordGap>), ApiError> {
     let account = account.map(name_in_path).transpose()?;
     let found = admin.read_records(admin.view().state, move |records| {

@@ -92,7 +92,7 @@ pub async fn search(
         let search = wanted.search(rows.order());
         let coverage = wanted.find(records, &search, |visible| {
             let row = visible.row();
-            rows.add((row.id.0, row.stored_ms), || describe_found(records.state, visible, &wanted))?;
+            rows.add(row.id.0, row.stored_ms, || describe_found(records.state, visible, &wanted))?;
             failed += usize::from(row.standing().state.is_failure());
             ControlFlow::Continue(())
         });
@@ -183,7 +183,7 @@ fn story(records: Records<'_>, id: TransferId, scope: &Scope) -> Result<Transfer
     let (found, mut coverage) = records.history.transfer(state, id);
     // A transfer outside a delegate's accounts is reported as not found.
     let Some(visible) = found.as_ref().and_then(|row| VisibleTransfer::of(state, row, scope, None)) else {
-        return Err(missing(records, (Stream::Transfers, id.0), scope, &coverage, &format!("transfer {id}")));
+        return Err(missing(records, Stream::Transfers, id.0, scope, &coverage, &format!("transfer {id}")));
     };
     let row = visible.row();
     let (downloads, has_more_downloads, of_downloads) = records.downloads_of(row, RELATED_MAX);

@@ -43,7 +43,7 @@ impl From<SiteError> for StoreFailure {
 }
 
 impl StoreFailure {
-    fn new(status: StatusCode, path: &str, (code, message): (String, String)) -> Self {
+    fn new(status: StatusCode, path: &str, code: String, message: String) -> Self {
         let detail = match (code.as_str(), message.as_str()) {
             ("", _) => String::new(),
             (code, "") => format!(" ({code})"),
@@ -143,7 +143,8 @@ impl S3Client {
             return Ok(response);
         }
         let told = self.site.http.xml(response, "Error", |root| Ok(code_and_message(root))).await;
-        Err(StoreFailure { pause, ..StoreFailure::new(status, path, told.unwrap_or_default()) })
+        let (code, message) = told.unwrap_or_default();
+        Err(StoreFailure { pause, ..StoreFailure::new(status, path, code, message) })
     }
 
     /// Reads the result of a long operation. Its status is sent before the work is done, so only the body shows success.
@@ -157,6 +158,6 @@ impl S3Client {
             name if name == result => Ok(None),
             _ => Err(SiteError::malformed(&format!("XML with the root <{result}>"))),
         });
-        parsing.await?.map_or(Ok(()), |told| Err(StoreFailure::new(status, path, told)))
+        parsing.await?.map_or(Ok(()), |(code, message)| Err(StoreFailure::new(status, path, code, message)))
     }
 }

@@ -67,7 +67,7 @@ impl<'a> Output<'a> {
         Ok(records.find(|read| !read.as_ref().is_ok_and(stays)).transpose()?.is_some())
     }
 
-    fn finish(self, (first, last): (u64, u64), replaced: &[Segment]) -> Result<Draft, SegmentError> {
+    fn finish(self, first: u64, last: u64, replaced: &[Segment]) -> Result<Draft, SegmentError> {
         let Self { state, stream, writer, expired_ms, .. } = self;
         let (Written { bytes, segment }, erasure) = (writer.finish()?, state.history.last_erasure());
         let replaced = replaced.iter().map(|row| row.contents).collect();
@@ -99,10 +99,14 @@ fn write(state: &State, stream: Stream) -> Result<Draft, SegmentError> {
         Some((*position, Record::Feed { position: *position, entry: Arc::clone(feed.shared(position)?) }))
     });
     let unwritten = state.history.numbered_unwritten(stream).map(|(sequence, record)| (sequence, record.clone()));
-    let (mut records, mut range, mut bytes) = (BTreeMap::new(), (u64::MAX, 0), 0);
+    let mut records = BTreeMap::new();
+    let mut first = u64::MAX;
+    let mut last = 0;
+    let mut bytes = 0;
     for (sequence, record) in entries.chain(unwritten).take(WRITTEN_MAX) {
         bytes += postcard::to_stdvec(&record).map_or(0, |encoded| encoded.len());
-        range = (sequence.min(range.0), sequence);
+        first = sequence.min(first);
+        last = sequence;
         records.insert(record.identity(), record);
         if bytes >= WRITTEN_BYTES {
             break;
@@ -110,7 +114,7 @@ fn write(state: &State, stream: Stream) -> Result<Draft, SegmentError> {
     }
     let mut output = Output::new(state, stream);
     records.values().for_each(|record| output.push(record));
-    output.finish(range, &[])
+    output.finish(first, last, &[])
 }
 
 fn rewrite(store: &dyn SegmentStore, state: &State, segments: &[Segment]) -> Result<Draft, SegmentError> {
@@ -123,7 +127,7 @@ fn rewrite(store: &dyn SegmentStore, state: &State, segments: &[Segment]) -> Res
     match changes
         .and_then(|changes| if changes { merge(store, state, segments, &mut output).map(|()| true) } else { Ok(false) })
     {
-        Ok(true) => output.finish((oldest.first, newest.last), segments),
+        Ok(true) => output.finish(oldest.first, newest.last, segments),
         Ok(false) => Ok(Draft::examined(oldest, SegmentFinding::Sound { erasure: state.history.last_erasure() })),
         Err((at, SegmentError::Unreachable(error))) => {
             let named = format!("segment {}: {error}", segments[at].contents);

@@ -107,7 +107,8 @@ impl EventSpan {
     }
 
     pub fn end(self, end: RunEnd<'_>) {
-        finish(self.0, end.told());
+        let (result, reason) = end.told();
+        finish(self.0, result, reason);
     }
 }
 
@@ -122,11 +123,12 @@ impl StepSpan {
     }
 
     pub fn end(self, end: StepEnd<'_>) {
-        finish(self.0, end.told());
+        let (result, reason) = end.told();
+        finish(self.0, result, reason);
     }
 }
 
-fn finish(mut span: Span, (result, reason): (&'static str, Option<&str>)) {
+fn finish(mut span: Span, result: &'static str, reason: Option<&str>) {
     span.set("flotilla.result", result);
     match reason {
         None => span.end(),

@@ -29,12 +29,17 @@ const REASON_BYTES_MAX: usize = 1024;
 pub struct Span(Option<Box<OpenSpan>>);
 
 #[derive(Debug)]
+struct ParentSpan {
+    id: SpanId,
+    is_remote: bool,
+}
+
+#[derive(Debug)]
 struct OpenSpan {
     shared: Arc<Shared>,
     trace: TraceId,
     id: SpanId,
-    parent: SpanId,
-    parent_is_remote: bool,
+    parent: ParentSpan,
     kind: SpanKind,
     name: &'static str,
     started: SystemTime,
@@ -45,33 +50,35 @@ struct OpenSpan {
 impl Span {
     /// The root span of a trace.
     fn root(shared: &Arc<Shared>, trace: Trace, name: &'static str, kind: SpanKind, started: SystemTime) -> Self {
-        Self::open(shared, trace.id(), trace.root(), (SpanId::INVALID, false), name, kind, started)
+        let parent = ParentSpan { id: SpanId::INVALID, is_remote: false };
+        Self::open(shared, trace.id(), trace.root(), parent, name, kind, started)
     }
 
     /// A child of a trace's root span, which may have been created on another node.
     fn below_root(shared: &Arc<Shared>, trace: Trace, is_remote: bool, name: &'static str, kind: SpanKind) -> Self {
-        let (id, parent) = (shared.new_span_id(), (trace.root(), is_remote));
+        let (id, parent) = (shared.new_span_id(), ParentSpan { id: trace.root(), is_remote });
         Self::open(shared, trace.id(), id, parent, name, kind, flotilla_clock::now())
     }
 
     fn child(&self, name: &'static str) -> Self {
         let Some(above) = &self.0 else { return Self(None) };
         let id = above.shared.new_span_id();
-        Self::open(&above.shared, above.trace, id, (above.id, false), name, SpanKind::Internal, flotilla_clock::now())
+        let parent = ParentSpan { id: above.id, is_remote: false };
+        Self::open(&above.shared, above.trace, id, parent, name, SpanKind::Internal, flotilla_clock::now())
     }
 
     fn open(
         shared: &Arc<Shared>,
         trace: TraceId,
         id: SpanId,
-        (parent, parent_is_remote): (SpanId, bool),
+        parent: ParentSpan,
         name: &'static str,
         kind: SpanKind,
         started: SystemTime,
     ) -> Self {
         let attributes = shared.common_attributes();
         let (shared, links) = (Arc::clone(shared), SpanLinks::default());
-        let open = OpenSpan { shared, trace, id, parent, parent_is_remote, kind, name, started, attributes, links };
+        let open = OpenSpan { shared, trace, id, parent, kind, name, started, attributes, links };
         Self(Some(Box::new(open)))
     }
 
@@ -114,8 +121,8 @@ impl Span {
         let Some(open) = self.0.take() else { return };
         let span = SpanData {
             span_context: open.shared.context(open.trace, open.id),
-            parent_span_id: open.parent,
-            parent_span_is_remote: open.parent_is_remote,
+            parent_span_id: open.parent.id,
+            parent_span_is_remote: open.parent.is_remote,
             span_kind: open.kind,
             name: Cow::Borrowed(open.name),
             start_time: open.started,

@@ -52,10 +52,10 @@ impl UploadAttempt {
 
     /// Whether the name has not been claimed by a newer attempt or file.
     pub(super) fn is_current(&self, state: &State, account: &AccountName, path: &str) -> bool {
-        self.is_current_by(&self.rows(), state, (account, path))
+        self.is_current_by(&self.rows(), state, account, path)
     }
 
-    fn is_current_by(&self, rows: &[UploadId], state: &State, (account, path): (&AccountName, &str)) -> bool {
+    fn is_current_by(&self, rows: &[UploadId], state: &State, account: &AccountName, path: &str) -> bool {
         let is_newer = |row: &PartialUpload| row.path.as_str() == path && row.created_ms > self.began_ms;
         // A route may have moved the newer file away already.
         let is_untouched = || match rows {
@@ -77,9 +77,10 @@ impl UploadAttempt {
 
     /// Writes or renews a row. Returns `false`, and leaves no row, if the attempt is not the current one.
     pub(super) async fn note(&self, permit: &Permit, id: UploadId) -> Result<bool, Problem> {
-        let (partners, name, before) = (&permit.caller().partners, (permit.account(), permit.path()), self.rows());
+        let partners = &permit.caller().partners;
+        let before = self.rows();
         let state = partners.state();
-        if !self.is_current_by(&before, &state, name) {
+        if !self.is_current_by(&before, &state, permit.account(), permit.path()) {
             return Ok(false);
         }
         let condition = PutCondition::Attempt(self.replaced);
@@ -87,7 +88,7 @@ impl UploadAttempt {
             .open_upload(NewUpload { id, length: LENGTH_UNKNOWN, sha256: None, condition, created_ms: self.began_ms })
             .await?;
         // This node has now applied every entry before the row.
-        if !self.is_current_by(&before, &partners.state(), name) {
+        if !self.is_current_by(&before, &partners.state(), permit.account(), permit.path()) {
             drop_rows(permit, [id]).await?;
             return Ok(false);
         }

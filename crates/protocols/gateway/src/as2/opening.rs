@@ -247,7 +247,8 @@ mod tests {
 
     /// `read` counts the bytes that were taken from the body.
     fn opening<'a>(
-        (headers, body): &'a (Headers, Vec<u8>),
+        headers: &'a Headers,
+        body: &'a [u8],
         read: &'a Cell<usize>,
         body_max_bytes: u64,
     ) -> Opening<impl Stream<Item = Result<Bytes, BoxError>> + Unpin + use<'a>> {
@@ -263,8 +264,8 @@ mod tests {
     async fn the_file_comes_out_whole_in_bounded_pieces() {
         for (length, compression) in [(0, None), (3 << 20, None), (8 << 20, Some(Compression::BeforeSigning))] {
             let (file, read) = (vec![7; length], Cell::new(0));
-            let message = sealed(&file, compression);
-            let mut opening = opening(&message, &read, u64::MAX);
+            let (headers, body) = sealed(&file, compression);
+            let mut opening = opening(&headers, &body, &read, u64::MAX);
             assert_eq!(opening.file_name().await.as_deref(), Some("a.edi"));
             assert!(read.get() <= 2 * UNOPENED_BYTES_MAX, "{} bytes were read ahead", read.get());
             let pieces: Vec<Bytes> = opening.file().try_collect().await.unwrap();
@@ -276,19 +277,19 @@ mod tests {
 
     #[tokio::test]
     async fn a_damaged_message_ends_its_file_with_an_error_and_is_read_to_its_end() {
-        let (mut message, read) = (sealed(&vec![7; 4 << 20], Some(Compression::BeforeSigning)), Cell::new(0));
-        message.1.truncate(message.1.len() / 2);
-        message.1.resize(2 << 20, 0xff);
-        let mut opening = opening(&message, &read, u64::MAX);
+        let ((headers, mut body), read) = (sealed(&vec![7; 4 << 20], Some(Compression::BeforeSigning)), Cell::new(0));
+        body.truncate(body.len() / 2);
+        body.resize(2 << 20, 0xff);
+        let mut opening = opening(&headers, &body, &read, u64::MAX);
         assert!(opening.file().try_collect::<Vec<_>>().await.is_err());
         assert!(matches!(opening.end().await, Ending::Failed(_)));
-        assert_eq!(read.get(), message.1.len());
+        assert_eq!(read.get(), body.len());
     }
 
     #[tokio::test]
     async fn a_body_beyond_the_limit_is_interrupted() {
-        let (message, read) = (sealed(&[7; 5000], None), Cell::new(0));
-        let ending = opening(&message, &read, 4999).end().await;
+        let ((headers, body), read) = (sealed(&[7; 5000], None), Cell::new(0));
+        let ending = opening(&headers, &body, &read, 4999).end().await;
         assert!(matches!(ending, Ending::Interrupted(problem) if problem.is_of(&codes::TOO_LARGE)));
     }
 }

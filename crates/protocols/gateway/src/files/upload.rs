@@ -139,7 +139,7 @@ pub(crate) fn new_file(permit: &Permit, length: Option<u64>) -> Result<NewFile, 
     let (partners, state, account) = (&permit.caller().partners, permit.state(), permit.account());
     pressure::check_upload(state, account)?;
     let replaced_bytes = replaced(permit).map_or(0, |old| old.length);
-    let size_limit = SizeLimit::check(partners, state, (account, permit.target()?), length, replaced_bytes)?;
+    let size_limit = SizeLimit::check(partners, state, account, permit.target()?, length, replaced_bytes)?;
     ReplicaPlan::check(state, partners.node)?;
     Ok(NewFile { length, sha256: None, size_limit })
 }

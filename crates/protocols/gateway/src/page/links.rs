@@ -76,7 +76,7 @@ fn visible<'a>(session: &Session, grant: &'a Grant) -> Option<&'a Link> {
     (own.is_first() || (*name == session.login && own.row.created_ms <= grant.created_ms)).then_some(link)
 }
 
-fn line(state: &State, language: Language, (id, grant, link): (GrantId, &Grant, &Link)) -> LinkLine {
+fn line(state: &State, language: Language, id: GrantId, grant: &Grant, link: &Link) -> LinkLine {
     let (status, is_running) = (grant.status(now_ms()), grant.is_running(now_ms()));
     let is_blocked = status == GrantStatus::Open && links::obstacle(state, &grant.account, link, now_ms()).is_some();
     let is_unmailed = status == GrantStatus::Open && grant.mailed_ms.is_none() && grant.uses == 0;
@@ -127,7 +127,11 @@ fn page(head: RequestHead<'_>, session: &Session, mut draft: LinkDraft, problem:
         days_max: (links::lifetime_max_ms(state) / DAY_MS).max(1),
         folders: folders.filter(|folder| has_scanner && folder.can_send()).map(|folder| folder.path).collect(),
         has_more: own.len() > SHOWN_MAX,
-        lines: own.into_iter().take(SHOWN_MAX).map(|one| line(state, frame.language, one)).collect(),
+        lines: own
+            .into_iter()
+            .take(SHOWN_MAX)
+            .map(|(id, grant, link)| line(state, frame.language, id, grant, link))
+            .collect(),
         frame,
     };
     html(problem.map_or(StatusCode::OK, |problem| problem.code().status), &page)

@@ -167,7 +167,8 @@ async fn carry_out(
     }
     let credentials = BasicCredentials { name: login.to_string(), password: Zeroizing::new(fields.password.clone()) };
     check_password_of_any_age(context, &credentials, head.client()).await?;
-    let (state, by) = (context.latest_or_refuse().await?, (login, head.client()));
+    let state = context.latest_or_refuse().await?;
+    let client = head.client();
     let shown = |codes| recovery_codes_page(Frame::of(session, head), codes, SECOND_FACTOR);
     let factor = match (&fields.deed, state.partners.second_factor(login)) {
         (Deed::On, None) => {
@@ -175,7 +176,7 @@ async fn carry_out(
             // From now on, the login's sessions count only if they have shown a code. This one just has.
             let cookie = COOKIE_AFTER_CODE.set(&session.cookie, &context.secrets.current()).map_err(internal)?;
             let cookie = header::HeaderValue::from_str(&cookie).map_err(internal)?;
-            let Some(codes) = switch_on(context, by, &secret, &fields.code).await? else { return Ok(None) };
+            let Some(codes) = switch_on(context, login, client, &secret, &fields.code).await? else { return Ok(None) };
             let mut answer = shown(codes);
             answer.headers_mut().insert(header::SET_COOKIE, cookie);
             return Ok(Some(answer));
@@ -187,12 +188,12 @@ async fn carry_out(
         // The form was sent twice, or is older than a change.
         _ => return Ok(Some(see_other(SECOND_FACTOR))),
     };
-    if !check_code(context, by, Some(factor), &fields.code).await? {
+    if !check_code(context, login, client, Some(factor), &fields.code).await? {
         return Ok(None);
     }
     if matches!(fields.deed, Deed::Codes) {
-        return Ok(Some(shown(renew_recovery_codes(context, by, factor).await?)));
+        return Ok(Some(shown(renew_recovery_codes(context, login, client, factor).await?)));
     }
-    switch_off(context, by).await?;
+    switch_off(context, login, client).await?;
     Ok(Some(super::login::left("factor-off")))
 }

@@ -120,7 +120,7 @@ pub(super) async fn check(context: &Context, head: RequestHead<'_>, payload: Pay
     }
     let factor = state.partners.second_factors().get(&half.account);
     let language = language::of(&state, head);
-    match check_code(context, (&half.account, head.client()), factor, &fields.code).await {
+    match check_code(context, &half.account, head.client(), factor, &fields.code).await {
         Ok(true) => {}
         Ok(false) => {
             let error = language.text("code.wrong").to_string();
@@ -138,7 +138,7 @@ pub(super) async fn check(context: &Context, head: RequestHead<'_>, payload: Pay
     let cookie = open_session(context, head, (half.account.clone(), half.sent_name.as_deref()), None, &state).await?;
     let mut answer = see_other(local(&half.next));
     if let Some(new) = factor.filter(|factor| !factor.is_confirmed()) {
-        answer = match renew_recovery_codes(context, (&half.account, head.client()), new).await {
+        answer = match renew_recovery_codes(context, &half.account, head.client(), new).await {
             Ok(codes) => recovery_codes_page(Frame::of_anybody(context, head), codes, local(&half.next)),
             // That page shows that there are no recovery codes, and offers to make them.
             Err(_) => see_other(SECOND_FACTOR),

@@ -89,9 +89,12 @@ impl Part {
         progress: &mut Progress,
     ) -> Result<(), Problem> {
         let context = &*self.context;
-        let (blob, offset, target) = (BlobId(new_id()), progress.offset, (self.permit.account(), &self.upload.path));
-        let replaced_bytes = self.permit.state().file(target.0, target.1).map_or(0, |file| file.length);
-        let size_limit = SizeLimit::check(context, self.permit.state(), target, None, replaced_bytes)?;
+        let blob = BlobId(new_id());
+        let offset = progress.offset;
+        let account = self.permit.account();
+        let path = &self.upload.path;
+        let replaced_bytes = self.permit.state().file(account, path).map_or(0, |file| file.length);
+        let size_limit = SizeLimit::check(context, self.permit.state(), account, path, None, replaced_bytes)?;
         let is_known = self.upload.length != LENGTH_UNKNOWN;
         let size_max = check_size(context, self.permit.state(), None)?;
         let rest = if is_known { self.upload.length - offset } else { size_max.saturating_sub(offset) };

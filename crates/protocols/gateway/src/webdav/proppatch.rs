@@ -38,7 +38,7 @@ where
         permit.entry()?;
     }
     let (refused, taken): (Vec<&PropertyUpdate>, Vec<&PropertyUpdate>) =
-        changes.iter().partition(|(name, _)| is_protected(name));
+        changes.iter().partition(|((namespace, name), _)| is_protected(namespace, name));
     let mut text = FIRST.to_owned();
     text.push_str(&format!("<D:response><D:href>/files/{}{slash}</D:href>", encode(permit.path())));
     let names = |changes: &[&PropertyUpdate]| {
@@ -92,8 +92,8 @@ fn values_too_long() -> Problem {
 }
 
 /// Whether only the server may set the property. Clients may set the modification time.
-fn is_protected((namespace, name): &Name) -> bool {
-    namespace == DAV && name != "getlastmodified" && LIVE.contains(&name.as_str())
+fn is_protected(namespace: &str, name: &str) -> bool {
+    namespace == DAV && name != "getlastmodified" && LIVE.contains(&name)
 }
 
 /// The file's modification time, from any of the properties that different clients use for it.

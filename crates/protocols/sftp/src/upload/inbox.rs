@@ -68,7 +68,8 @@ impl Inbox {
         messages: mpsc::UnboundedReceiver<Message>,
         answers: ResponseQueue,
         stop: CancellationToken,
-        (counters, memory): (Arc<Counters>, Arc<UploadMemory>),
+        counters: Arc<Counters>,
+        memory: Arc<UploadMemory>,
         extent: Extent,
     ) -> Self {
         Self {

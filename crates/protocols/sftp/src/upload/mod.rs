@@ -61,7 +61,8 @@ impl Upload {
     pub(crate) fn begin(
         partner: &Partner,
         answers: &ResponseQueue,
-        (upload, mode): (partner::Upload, Mode),
+        upload: partner::Upload,
+        mode: Mode,
         is_readable: bool,
         readable: Option<&FileRecord>,
     ) -> Self {
@@ -74,7 +75,7 @@ impl Upload {
         );
         let extent = Extent::new(Arc::clone(&live_attributes), mode.is_append, may_read_former);
         let memory = Arc::clone(partner.shared.partners.files.store().buffers().uploads());
-        let inbox = Inbox::new(receiver, answers.clone(), upload.stop(), (counters, Arc::clone(&memory)), extent);
+        let inbox = Inbox::new(receiver, answers.clone(), upload.stop(), counters, Arc::clone(&memory), extent);
         let receiving = Receiving { upload, mode, inbox };
         // The task ends on the file's CLOSE or after the connection closes. The server waits for it at shutdown.
         let task = partner.shared.port.tasks.spawn(receiving.run());

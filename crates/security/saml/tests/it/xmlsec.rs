@@ -15,7 +15,6 @@ const LOGIN: ExpectedLogin<'_> = ExpectedLogin {
     now_ms: 1_798_761_600_000,
 };
 const IDS: &str = "--id-attr:ID Assertion --id-attr:ID Response --enabled-reference-uris same-doc,empty";
-const UNCHANGED: (&str, &str) = ("", "");
 
 struct Signer(TempDir);
 
@@ -45,8 +44,12 @@ impl Signer {
             .replace("{certificate}", &STANDARD.encode(fs::read(self.0.path().join("cert")).unwrap()))
     }
 
+    fn sign(&self, ids: &[&str]) -> String {
+        self.sign_edited(ids, "", "")
+    }
+
     /// Signs the elements with these ids, after a replacement in the templates.
-    fn sign(&self, ids: &[&str], (old, new): (&str, &str)) -> String {
+    fn sign_edited(&self, ids: &[&str], old: &str, new: &str) -> String {
         let mut document = include_str!("response.xml").replace(old, new);
         for id in ["_a", "_r"] {
             let signature = include_str!("signature.xml").replace(old, new).replace("{id}", id);
@@ -96,7 +99,7 @@ fn element<'a>(document: &'a str, name: &str) -> &'a str {
 fn altered_documents_get_the_verdict_of_xmlsec() {
     let signer = Signer::new("rsa:2048");
     for ids in [&["_a"][..], &["_r"], &["_a", "_r"]] {
-        let signed = signer.sign(ids, UNCHANGED);
+        let signed = signer.sign(ids);
         assert_eq!(signer.verify(&signed), Ok(ann()));
         for (old, new) in [
             ("ann@", "eve@"),
@@ -125,7 +128,7 @@ fn altered_documents_get_the_verdict_of_xmlsec() {
 #[test]
 fn wrapped_documents_are_refused_although_their_signatures_are_valid() {
     let signer = Signer::new("rsa:2048");
-    let (signed, whole) = (signer.sign(&["_a"], UNCHANGED), signer.sign(&["_r"], UNCHANGED));
+    let (signed, whole) = (signer.sign(&["_a"]), signer.sign(&["_r"]));
     let (genuine, signature) = (element(&signed, "Assertion"), element(&signed, "ds:Signature"));
     let bare = genuine.replace(signature, "");
     let forged = bare.replace("ann@", "eve@").replace("\"_a\"", "\"_f\"");
@@ -176,7 +179,7 @@ fn a_signed_response_for_another_login_is_refused_with_its_reason() {
         ("2001/10/xml-exc-c14n#\"/>", "2006/12/xml-c14n11\"/>", "exclusive"),
         ("ops", &"o".repeat(100_000), "send fewer groups"),
     ] {
-        let refusal = signer.verify(&signer.sign(&["_a"], (old, new))).unwrap_err().to_string();
+        let refusal = signer.verify(&signer.sign_edited(&["_a"], old, new)).unwrap_err().to_string();
         assert!(refusal.contains(reason), "{reason}: {refusal}");
     }
 }
@@ -184,7 +187,7 @@ fn a_signed_response_for_another_login_is_refused_with_its_reason() {
 #[test]
 fn only_the_signing_keys_of_the_metadata_count() {
     let [old, new] = [(); 2].map(|()| Signer::new("ec -pkeyopt ec_paramgen_curve:P-256"));
-    let signed = new.sign(&["_a"], ("rsa-sha256", "ecdsa-sha256"));
+    let signed = new.sign_edited(&["_a"], "rsa-sha256", "ecdsa-sha256");
     let signed = signed.replace("</ds:Signature>", &format!("{}</ds:Signature>", element(&new.metadata(), "KeyInfo")));
     for (purpose, expected) in [("signing", Some(ann())), ("encryption", None)] {
         let key = element(&new.metadata(), "KeyDescriptor").replace("signing", purpose);
@@ -199,7 +202,7 @@ fn the_earliest_end_of_the_session_counts() {
     let signer = Signer::new("rsa:2048");
     let ends = [9, 1].map(|minute| format!("<AuthnStatement SessionNotOnOrAfter=\"2027-01-01T00:0{minute}:00Z\"/>"));
     let endless = "<AuthnStatement SessionNotOnOrAfter=\"9999-12-31T23:59:59.9999999Z\"/>";
-    let signed = signer.sign(&["_a"], ("<AuthnStatement/>", &format!("{endless}{}", ends.concat())));
+    let signed = signer.sign_edited(&["_a"], "<AuthnStatement/>", &format!("{endless}{}", ends.concat()));
     assert_eq!(signer.verify(&signed).unwrap().session_end_ms, Some(LOGIN.now_ms + 60_000));
 }
 

@@ -102,7 +102,7 @@ async fn routes_of(visitor: &Visitor, account: &str) -> Result<Vec<RouteView>, A
 async fn show(visitor: Visitor, account: web::Path<String>) -> Answer {
     let account = account.into_inner();
     let rules = routes_of(&visitor, &account).await?.iter().filter_map(Rule::of).collect();
-    let found = files::search(&visitor.admin, visitor.read_of()?, (&account, ""), Part::first(FILES_READ)).await?;
+    let found = files::search(&visitor.admin, visitor.read_of()?, &account, "", Part::first(FILES_READ)).await?;
     let parents = found.items.iter().flat_map(|file| file.path.match_indices('/').map(|(end, _)| &file.path[..end]));
     let mut folders: Vec<_> = parents.map(|folder| format!("/{}", folder.trim_start_matches('/'))).collect();
     folders.push("/".to_owned());

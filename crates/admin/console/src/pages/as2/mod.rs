@@ -49,8 +49,8 @@ struct As2Filter {
 async fn list_of(visitor: &Visitor, kind: &'static str, list: &ListRequest, filter: As2Filter) -> Answer {
     let shows_partners = kind == Integration::AS2_PARTNER;
     let path = if shows_partners { "/console/as2" } else { "/console/as2/identities" };
-    let wanted = (Some(kind), filter.text.as_str());
-    let found = integration_search::search(&visitor.admin, visitor.read()?, wanted, list.part()).await?;
+    let found =
+        integration_search::search(&visitor.admin, visitor.read()?, Some(kind), &filter.text, list.part()).await?;
     let (frame, pager) = (visitor.frame("AS2", Section::As2), list.pager(path, "", found.total));
     Ok(page(&As2Page { frame, shows_partners, filter, rows: found.items, pager }))
 }

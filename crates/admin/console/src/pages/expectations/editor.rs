@@ -114,7 +114,7 @@ impl ExpectationPage {
 async fn form(visitor: &Visitor, which: WhichExpectation, draft: ExpectationDraft) -> Answer {
     let mut folders = BTreeSet::new();
     for account in which.accounts(visitor).await?.iter().take(ACCOUNTS_READ) {
-        let found = files::search(&visitor.admin, visitor.read_of()?, (account, ""), Part::first(FILES_READ)).await?;
+        let found = files::search(&visitor.admin, visitor.read_of()?, account, "", Part::first(FILES_READ)).await?;
         let parents =
             found.items.iter().flat_map(|file| file.path.match_indices('/').map(|(end, _)| &file.path[..end]));
         folders.extend(parents.map(|folder| format!("/{}", folder.trim_start_matches('/'))));

@@ -60,14 +60,15 @@ impl Editing {
     pub(super) fn new(visitor: Visitor, draft: Draft) -> Result<Self, ApiError> {
         let (state, guard) = (visitor.admin.view().state, visitor.read_of()?);
         // An invalid name is reported when the draft is checked.
-        let find = |key: (Option<&str>, &str), version| match route_drafts::find(&state, &guard, key, version) {
-            Err(error) if error.code == Code::InvalidValue => Ok(None),
-            found => found,
-        };
+        let find =
+            |owner: Option<&str>, kind: &str, version| match route_drafts::find(&state, &guard, owner, kind, version) {
+                Err(error) if error.code == Code::InvalidValue => Ok(None),
+                found => found,
+            };
         let (from, kind) = (&draft.origin, draft.kind());
         let owner = Some(from.account.as_str()).filter(|name| !name.is_empty());
-        let origin = if from.version == 0 { None } else { find((owner, from.kind.as_str()), Some(from.version))? };
-        let in_use = find((draft.owner(), kind.as_str()), None)?;
+        let origin = if from.version == 0 { None } else { find(owner, from.kind.as_str(), Some(from.version))? };
+        let in_use = find(draft.owner(), kind.as_str(), None)?;
         Ok(Self { visitor, draft, origin, in_use })
     }
 

@@ -57,7 +57,7 @@ async fn open(visitor: Visitor, which: web::Query<Which>) -> Answer {
     let is_new = !template.is_empty() && editing.draft.has_names();
     let (state, guard) = (editing.visitor.admin.view().state, editing.visitor.read_of()?);
     if restore.is_some() || (editing.in_use.is_some() && !is_new) {
-        let saved = route_drafts::find(&state, &guard, (editing.draft.owner(), kind.as_str()), restore)?;
+        let saved = route_drafts::find(&state, &guard, editing.draft.owner(), kind.as_str(), restore)?;
         let saved = saved.ok_or_else(|| ApiError::not_found("this version is no longer kept"))?;
         editing.draft = Draft { version: version_in_use, ..Draft::of_view(account, &kind, &saved.view) };
         editing.origin = Some(saved);
@@ -86,7 +86,7 @@ fn choose_free_name(editing: &mut Editing, stem: &str) -> Result<(), ApiError> {
     for number in 1..=TRIES_MAX {
         editing.draft.name = if number == 1 { stem.to_owned() } else { format!("{stem}-{number}") };
         let kind = editing.draft.kind();
-        if !matches!(route_drafts::find(&state, &guard, (editing.draft.owner(), kind.as_str()), None), Ok(Some(_))) {
+        if !matches!(route_drafts::find(&state, &guard, editing.draft.owner(), kind.as_str(), None), Ok(Some(_))) {
             break;
         }
     }

@@ -63,7 +63,7 @@ async fn list_of(visitor: &Visitor, shows_keys: bool, list: &ListRequest, filter
         (Integration::SITE, "/console/sites", visitor.frame("Sites", Section::Sites))
     };
     let found =
-        integration_search::search(&visitor.admin, visitor.read()?, (Some(kind), &filter.text), list.part()).await?;
+        integration_search::search(&visitor.admin, visitor.read()?, Some(kind), &filter.text, list.part()).await?;
     Ok(page(&SitesPage { frame, filter, shows_keys, pager: list.pager(path, "", found.total), rows: found.items }))
 }
 

@@ -104,9 +104,9 @@ async fn apply(
         drop(turn);
         report.rehearsal = Some(admin.rehearse(&caller, (before, after), period_s, crate::rehearsal::PATIENCE).await?);
     }
-    if let Some(batch) = batch.filter(|_| !dry_run) {
-        super::staging::commit(&admin, &caller, batch, "either all changes were made or none; apply the file again")
-            .await?;
+    if let Some((parts, last)) = batch.filter(|_| !dry_run) {
+        let remedy = "either all changes were made or none; apply the file again";
+        super::staging::commit(&admin, &caller, parts, last, remedy).await?;
         report.is_applied = !report.changes.is_empty();
     }
     Ok(web::Json(report))

@@ -160,8 +160,8 @@ pub async fn save(
         Ok::<_, Vec<ApiError>>((batch, scope.shown(&state, report)))
     });
     let (batch, mut report) = planning.await.map_err(|error| vec![ApiError::internal(error.to_string())])??;
-    if let Some(batch) = batch.filter(|_| !dry_run) {
-        staging::commit(&admin, &caller, batch, UNKNOWN_OUTCOME).await.map_err(|error| vec![error])?;
+    if let Some((parts, last)) = batch.filter(|_| !dry_run) {
+        staging::commit(&admin, &caller, parts, last, UNKNOWN_OUTCOME).await.map_err(|error| vec![error])?;
         report.is_applied = true;
     }
     Ok(report)

@@ -433,14 +433,13 @@ impl Sending<'_> {
 /// The part of a failure's message that names the files in doubt.
 fn describe_doubts(paths: &[&FilePath]) -> String {
     let Some((first, others)) = paths.split_first() else { return String::new() };
-    let (mut names, mut named) = (first.to_string(), 0);
-    for path in others {
+    let mut names = first.to_string();
+    for (named, path) in others.iter().enumerate() {
         if names.len() + path.as_str().len() > IN_DOUBT_BYTES_MAX {
             names += &format!(" and {} more, which the server log names", others.len() - named);
             break;
         }
         names += &format!(", {path}");
-        named += 1;
     }
     match others {
         [] => format!("; outcome unknown: {names}"),

@@ -372,8 +372,8 @@ impl Restore<'_> {
 
     async fn supply(&mut self, contents: Vec<(BlobId, u64, Sha256)>) -> Result<(), ClientError> {
         let restore = &*self;
-        let uploads = stream::iter(contents).map(|one| async move {
-            Ok::<_, ClientError>((one.0, repeated(async || restore.upload(one).await).await?))
+        let uploads = stream::iter(contents).map(|(id, length, sha256)| async move {
+            Ok::<_, ClientError>((id, repeated(async || restore.upload(id, length, sha256).await).await?))
         });
         let results: Result<Vec<_>, ClientError> = uploads.buffer_unordered(UPLOADS_MAX).try_collect().await;
         self.unreadable.extend(results?.into_iter().filter_map(|(id, failure)| Some((id, failure?))));
@@ -381,7 +381,7 @@ impl Restore<'_> {
     }
 
     /// Returns the reason if the old folders cannot supply the contents.
-    async fn upload(&self, (id, length, sha256): (BlobId, u64, Sha256)) -> Result<Option<String>, ClientError> {
+    async fn upload(&self, id: BlobId, length: u64, sha256: Sha256) -> Result<Option<String>, ClientError> {
         let (contents, (sender, mut receiver)) = (Arc::clone(&self.contents), mpsc::channel(2));
         let reading = tokio::task::spawn_blocking(move || {
             let failure = contents.copy(id, &mut PieceWriter(&sender)).err().filter(|_| !sender.is_closed());

@@ -71,7 +71,7 @@ impl Upload {
         let parts_bytes: u64 =
             rows.filter_map(|id| state.uploads.upload(account, id)).map(PartialUpload::parts_bytes).sum();
         let replaced_bytes = parts_bytes + state.file(account, path).map_or(0, |file| file.length);
-        SizeLimit::check(partners, &state, (account, path), length, replaced_bytes)
+        SizeLimit::check(partners, &state, account, path, length, replaced_bytes)
     }
 
     /// The condition under which the log accepts the file.

@@ -9,8 +9,8 @@ fn inbox(is_append: bool) -> (Inbox, mpsc::UnboundedSender<Message>) {
     let (sender, receiver) = mpsc::unbounded_channel();
     let (answers, _) = answers();
     let extent = Extent::new(Arc::default(), is_append, false);
-    let accounts = (Arc::default(), UploadMemory::new(usize::MAX));
-    let mut inbox = Inbox::new(receiver, answers, CancellationToken::new(), accounts, extent);
+    let memory = UploadMemory::new(usize::MAX);
+    let mut inbox = Inbox::new(receiver, answers, CancellationToken::new(), Arc::default(), memory, extent);
     inbox.begin_after(0);
     (inbox, sender)
 }

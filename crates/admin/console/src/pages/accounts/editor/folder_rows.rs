@@ -41,7 +41,8 @@ fn described(
     draft: &PartnerDraft,
     id: &str,
     folder: &DeclaredFolderView,
-    (flows, deadlines): (&[Flow], &[DueFiles]),
+    flows: &[Flow],
+    deadlines: &[DueFiles],
 ) -> SetUpRow {
     let verb = match folder.direction {
         FolderDirection::Send => "sends",
@@ -96,11 +97,11 @@ fn route_inputs(draft: &PartnerDraft, row: &str) -> Vec<PartnerInput> {
     inputs
 }
 
-fn own_row(draft: &PartnerDraft, row: &str, all: (&[Flow], &[DueFiles])) -> SetUpRow {
+fn own_row(draft: &PartnerDraft, row: &str, flows: &[Flow], deadlines: &[DueFiles]) -> SetUpRow {
     let (field, path) = (|name: &str| format!("{row}.{name}"), path_of(draft, row));
     let found = folders_in(&draft.wanted.account).into_iter().find(|folder| folder.path == path);
     let mut shown = match found.filter(|_| !draft.typed.has(&field("removed"))) {
-        Some(folder) => described(draft, row, &folder, all),
+        Some(folder) => described(draft, row, &folder, flows, deadlines),
         None if path.is_empty() => SetUpRow::new(row, "New folder", ""),
         None => SetUpRow {
             lines: vec![RowLine::warning("It is no longer declared. Its files and routes stay.")],
@@ -133,7 +134,8 @@ fn own_row(draft: &PartnerDraft, row: &str, all: (&[Flow], &[DueFiles])) -> SetU
 fn other_row(
     draft: &PartnerDraft,
     folders: &[(DeclaredFolderView, Option<String>)],
-    (flows, deadlines): (&[Flow], &[DueFiles]),
+    flows: &[Flow],
+    deadlines: &[DueFiles],
 ) -> SetUpRow {
     let mut row =
         SetUpRow::new("routes", if folders.is_empty() { "All folders" } else { "Elsewhere" }, "routes and deadlines");
@@ -173,11 +175,11 @@ fn removals(draft: &PartnerDraft) -> Vec<(Flow, PartnerInput)> {
     own.chain(listed.map(|(kind, row)| Flow::shared(kind, row, Tie::Listed))).map(with_switch).collect()
 }
 
-pub(super) fn block(draft: &PartnerDraft, all: (&[Flow], &[DueFiles])) -> SetUpBlock {
+pub(super) fn block(draft: &PartnerDraft, flows: &[Flow], deadlines: &[DueFiles]) -> SetUpBlock {
     let folders = folders_in_force(draft);
     let (mut rows, mut removals) = (Vec::new(), if draft.may_route() { removals(draft) } else { Vec::new() });
     for row in draft.typed.rows(FOLDER) {
-        let (mut shown, path) = (own_row(draft, &row, all), path_of(draft, &row));
+        let (mut shown, path) = (own_row(draft, &row, flows, deadlines), path_of(draft, &row));
         let is_inbound = draft.typed.of_row(&row, "direction") != "collect";
         let own = removals.extract_if(.., |(flow, _)| !path.is_empty() && flow.works_on(path, is_inbound));
         shown.inputs.extend(own.map(|(_, switch)| switch));
@@ -185,12 +187,12 @@ pub(super) fn block(draft: &PartnerDraft, all: (&[Flow], &[DueFiles])) -> SetUpB
     }
     for (number, (folder, group)) in folders.iter().enumerate() {
         let Some(group) = group else { continue };
-        let mut row = described(draft, &format!("inherited-{number}"), folder, all);
+        let mut row = described(draft, &format!("inherited-{number}"), folder, flows, deadlines);
         row.lines.push(RowLine::muted(format!("The group {group} declares this folder.")));
         row.button = draft.may_route().then(|| (format!("own {}", folder.path), "Change it for this partner"));
         rows.push(row);
     }
-    let mut other = other_row(draft, &folders, all);
+    let mut other = other_row(draft, &folders, flows, deadlines);
     other.inputs.extend(removals.into_iter().map(|(_, switch)| switch));
     if draft.saved.is_some()
         || folders.is_empty()
@@ -201,7 +203,7 @@ pub(super) fn block(draft: &PartnerDraft, all: (&[Flow], &[DueFiles])) -> SetUpB
     }
     let widget = if may_confine(draft) && !folders.is_empty() { Widget::Switch } else { Widget::Hidden };
     let buttons = vec![("add folder", "Add a folder")];
-    let is_ready = !folders.is_empty() || draft.saved.is_some() || !all.0.is_empty();
+    let is_ready = !folders.is_empty() || draft.saved.is_some() || !flows.is_empty();
     SetUpBlock {
         id: "folders",
         title: "Folders, and what happens in them",

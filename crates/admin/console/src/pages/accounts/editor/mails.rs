@@ -120,7 +120,7 @@ fn in_words(recipients: &[&str]) -> String {
     if names.is_empty() { "nobody".to_owned() } else { names.join(", ") }
 }
 
-pub(super) fn block(draft: &PartnerDraft, (flows, deadlines): (&[Flow], &[DueFiles])) -> SetUpBlock {
+pub(super) fn block(draft: &PartnerDraft, flows: &[Flow], deadlines: &[DueFiles]) -> SetUpBlock {
     let mut row = SetUpRow::new("mails", "Mails", "");
     if draft.visitor.is_delegate() && !draft.may_edit {
         row.lines.push(RowLine::muted("An administrator sets the recipients."));

@@ -109,13 +109,12 @@ impl PartnerPage<'_> {
 
 async fn blocks_of(draft: &PartnerDraft) -> (Vec<SetUpBlock>, Vec<PreviewCard>) {
     let (flows, deadlines) = (flows::flows(draft), flows::deadlines(draft));
-    let all = (flows.as_slice(), deadlines.as_slice());
     let of_keys = keys::block(draft, &flows).await;
     let blocks = vec![
         logins::block(draft),
-        folder_rows::block(draft, all),
+        folder_rows::block(draft, &flows, &deadlines),
         of_keys,
-        mails::block(draft, all),
+        mails::block(draft, &flows, &deadlines),
         logins::hand_over(draft),
     ];
     (blocks, folder_rows::preview(draft, &deadlines))
