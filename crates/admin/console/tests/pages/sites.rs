@@ -242,3 +242,20 @@ async fn a_delivery_to_a_site_that_is_down_reads_as_waiting() {
     assert_eq!(harness.local().transfer(1).await.unwrap().destinations[0].state, "in-progress");
     harness.stop().await;
 }
+
+#[actix_web::test]
+async fn an_older_export_of_a_key_needs_a_confirmation() {
+    let harness = upgraded().await;
+    let root = Console::of(&harness, "root").await;
+    let path = "/console/new-key/import";
+    root.upload(path, &[("name", "theirs"), ("version", "0"), ("key", include_str!("key_with_subkey.asc"))]).await;
+    let version = harness.local().integration("theirs").await.unwrap().version.to_string();
+
+    let mut fields =
+        vec![("name", "theirs"), ("version", version.as_str()), ("key", include_str!("key_without_subkey.asc"))];
+    let page = root.upload(path, &fields).await.text().await.unwrap();
+    assert!(page.contains("export lacks the subkey"), "{page}");
+    fields.push(("accept_older", "on"));
+    assert_eq!(root.upload(path, &fields).await.url().path(), "/console/keys/theirs");
+    harness.stop().await;
+}

@@ -21,6 +21,16 @@ pub fn imported(field: &str, bytes: &[u8], passphrase: &str) -> Result<Integrati
     })
 }
 
+/// The parts of a stored key that the request's export of the same key lacks, in words.
+pub fn lost_by(stored: Option<&Service>, request: &IntegrationRequest) -> Vec<String> {
+    let key_of = |service: Option<&Service>| match service {
+        Some(Service::PgpKey(key)) => PublicKey::parse(key.public_key.as_bytes()).ok(),
+        _ => None,
+    };
+    let keys = key_of(stored).zip(key_of(request.service.as_ref()));
+    keys.map(|(stored, export)| stored.missing_from(&export)).unwrap_or_default()
+}
+
 /// Reads a public or a private key, armoured or binary. Unlocking a key may take seconds.
 fn read_key(bytes: &[u8], passphrase: &str) -> Result<IntegrationRequest, PgpError> {
     // PowerShell saves the output of gpg as UTF-16.

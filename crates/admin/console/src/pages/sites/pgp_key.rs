@@ -2,7 +2,7 @@
 
 use actix_web::{HttpResponse, web};
 use askama::Template;
-use flotilla_api::{IntegrationView, Service};
+use flotilla_api::{IntegrationRequest, IntegrationView, Service};
 use flotilla_model::Integration;
 use serde::Deserialize;
 use zeroize::Zeroizing;
@@ -86,11 +86,12 @@ struct ImportedKey {
     key: String,
     #[serde(default)]
     passphrase: String,
+    accept_older: Option<String>,
 }
 
 async fn import(Upload { visitor, fields, file }: Upload<ImportedKey>) -> Answer {
     visitor.administer()?;
-    let ImportedKey { name, version, key, passphrase } = fields;
+    let ImportedKey { name, version, key, passphrase, accept_older } = fields;
     let (name, key, passphrase) = (name.trim(), Zeroizing::new(key), Zeroizing::new(passphrase));
     let field = if file.is_empty() { "key" } else { "file" };
     let reading = move || match (key.trim().as_bytes(), &file[..]) {
@@ -103,8 +104,25 @@ async fn import(Upload { visitor, fields, file }: Upload<ImportedKey>) -> Answer
     checks.take(check_name(&visitor, name, version));
     let request = checks.take(read).unwrap_or_default();
     checks.end()?;
+    let request = if version == 0 || accept_older.is_some() {
+        request
+    } else {
+        let stored = find(&visitor, Integration::PGP_KEY, name).await?;
+        let checking = web::block(move || check_complete(&stored, &request).map(|()| request));
+        checking.await.map_err(|error| ApiError::internal(error.to_string()))??
+    };
     store(&visitor, name, version, request).await.map_err(|error| {
         if matches!(error.field.as_deref(), Some("password" | "public_key")) { error.at(field) } else { error }
     })?;
     Ok(see_other(&format!("/console/keys/{name}?done=pgp-key-imported")))
+}
+
+/// Refuses an export that lacks subkeys, revocations or extensions of the stored key. Blocks.
+fn check_complete(stored: &IntegrationView, request: &IntegrationRequest) -> Result<(), ApiError> {
+    let lost = pgp_keys::lost_by(stored.service.as_ref(), request);
+    if lost.is_empty() {
+        return Ok(());
+    }
+    let error = ApiError::invalid("accept_older", format!("this export lacks {}", lost.join(", ")));
+    Err(error.remedy("import the latest export, or select Accept an older export and import this one again"))
 }
