@@ -78,6 +78,11 @@ pub enum JoinError {
     Tls(#[from] rustls::Error),
     #[error(transparent)]
     Client(#[from] ClientError),
+    #[error(
+        "{cause}\nthe cluster may know this node's CA, so its key stays in clear text in {folder}: keep that folder private, \
+         and repeat the join with it"
+    )]
+    KeyKept { cause: Box<JoinError>, folder: String },
     #[error(transparent)]
     Secret(#[from] OpenError),
     #[error(transparent)]
@@ -129,11 +134,20 @@ pub async fn join(options: &JoinOptions) -> Result<JoinReport, JoinError> {
     };
     let answer = client.join(&request).await;
     // Without the cluster secret, the CA's key cannot be sealed.
-    if is_authority_new && answer.as_ref().is_err_and(has_left_no_trace) {
+    let is_unused = is_authority_new && answer.as_ref().is_err_and(has_left_no_trace);
+    if is_unused {
         store.discard_authority()?;
     }
-    let answer = answer.map_err(refusal)?;
-    let secret = open_secret(&permit, &answer.sealed_secret)?;
+    let is_key_clear = !is_unused && store.load_secrets().is_err();
+    let explained = |cause: JoinError| {
+        if is_key_clear {
+            JoinError::KeyKept { cause: Box::new(cause), folder: place.dir.display().to_string() }
+        } else {
+            cause
+        }
+    };
+    let answer = answer.map_err(|error| explained(refusal(error)))?;
+    let secret = open_secret(&permit, &answer.sealed_secret).map_err(|error| explained(error.into()))?;
     let node = answer.node;
     store_trust(&store, &secret, &authority, place, node.0, &answer.certificate_alias, &answer.authorities_pem)?;
     LocalToken::load_or_create(dir.root())?;
