@@ -10,14 +10,15 @@ use flotilla_model::{
     administrators,
 };
 
-use super::new_password::{check_hash_unused, hash_chosen, recent_hashes};
+use super::new_password::{check_hash_unused, check_keeps_makers, hash_chosen, recent_hashes};
 use super::{MakeCommand, amend, changed, done, if_version, login_state, name_in_path, page_size, settings_check};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::problems::Code;
 use crate::server::{
-    Administer, AdministerOf, Body, IfMatch, MergePatch, Patch, Precondition, ReadOf, Scope, Tagged, Versioned, now_ms,
+    Administer, AdministerOf, Body, Caller, IfMatch, MergePatch, Patch, Precondition, ReadOf, Scope, Tagged, Versioned,
+    now_ms,
 };
 
 pub(super) fn add(routes: &mut Routes) {
@@ -88,7 +89,8 @@ pub async fn change(
         let trial = command(name.clone(), change.clone(), None, change.stored_settings()?, None);
         scope.require_commands(&admin.fresh_view().await?.state, &[trial])?;
     }
-    let password_hash = hash(&admin, &name, &change, |state| state.partners.accounts().contains(&name)).await?;
+    let password_hash =
+        hash(&admin, &caller, &name, &change, |state| state.partners.accounts().contains(&name)).await?;
     let reset = password_hash.is_some().then(|| LoginName::Partner(name.clone()));
     let settings = change.stored_settings()?;
     // The local view is enough for these checks, and a lock-out must not wait for more.
@@ -118,7 +120,7 @@ async fn patch(
     scope.require(&name)?;
     let is_of_unit = require(&scope, &name, &change)?;
     let (password_hash, settings) = (
-        hash(&admin, &name, &change, |state| state.partners.accounts().contains(&name)).await?,
+        hash(&admin, &caller, &name, &change, |state| state.partners.accounts().contains(&name)).await?,
         change.stored_settings()?,
     );
     let reset = password_hash.is_some().then(|| LoginName::Partner(name.clone()));
@@ -171,6 +173,7 @@ impl Patch for AccountChange {
 /// `is_meant` tells whether the account or login that has the name is the one that the request may change.
 pub(super) async fn hash(
     admin: &Admin,
+    caller: &Caller,
     name: &AccountName,
     change: &AccountChange,
     is_meant: impl Fn(&State) -> bool,
@@ -186,6 +189,9 @@ pub(super) async fn hash(
     match (&change.password, &change.password_hash) {
         (Some(password), _) => {
             let hash = hash_chosen(admin, password, recent).await?;
+            if is_meant(&admin.view().state) {
+                check_keeps_makers(admin, caller, &LoginName::Partner(name.clone()), password).await?;
+            }
             if flotilla_credentials::weakness(password, name.as_str()).is_some() {
                 tracing::warn!(login = %name, "an administrator has chosen a password that is easy to guess");
             }

@@ -8,7 +8,7 @@ use flotilla_model::{
     SetAdministratorEnabled, State, UnlockAdministrator, VersionedRow, administrators,
 };
 
-use super::new_password::hash_chosen;
+use super::new_password::{check_keeps_makers, hash_chosen};
 use super::{MakeCommand, amend, changed, done, if_version, login_state, name_in_path};
 use crate::Admin;
 use crate::error::ApiError;
@@ -232,7 +232,9 @@ async fn hash(
     let recent = |state: &State| {
         state.administrators.get(name).map(|row| administrators::recent_administrator_passwords(state, row))
     };
-    hash_chosen(admin, password, recent).await.map(Some)
+    let hash = hash_chosen(admin, password, recent).await?;
+    check_keeps_makers(admin, caller, &LoginName::Administrator(name.clone()), password).await?;
+    Ok(Some(hash))
 }
 
 fn command(

@@ -108,7 +108,7 @@ pub async fn change(
     // The check of a new password against recent ones must not answer for another account's login.
     let is_own = |state: &State| *state.partners.account_of(&name) == account;
     let of_account = change.as_account_change();
-    let password = accounts::hash(&admin, &name, &of_account, is_own).await?.map(Password::Hash);
+    let password = accounts::hash(&admin, &caller, &name, &of_account, is_own).await?.map(Password::Hash);
     let reset = password.is_some().then(|| LoginName::Partner(name.clone()));
     let settings = of_account.stored_settings()?;
     let make = |state: &State| {

@@ -8,7 +8,7 @@ use flotilla_model::{State, administrators, grants};
 
 use crate::Admin;
 use crate::error::ApiError;
-use crate::server::Versioned;
+use crate::server::{Caller, Versioned};
 
 /// Checks a password against the password policy, and returns the hash to store. `recent` finds the hashes that it must not match.
 pub(super) async fn hash_chosen(
@@ -21,6 +21,22 @@ pub(super) async fn hash_chosen(
     admin.parts().passwords.check_not_leaked(list, password).await?;
     admin.parts().passwords.check_unused(recent_hashes(admin, recent).await?, password).await?;
     Ok(admin.parts().passwords.hash(password).await?)
+}
+
+/// Refuses a password that other staff have set, because it would no longer end with them.
+pub(super) async fn check_keeps_makers(
+    admin: &Admin,
+    caller: &Caller,
+    owner: &LoginName,
+    password: &str,
+) -> Result<(), ApiError> {
+    let credential = caller.credential.to_string();
+    let known = grants::password_known_to_others(&admin.view().state, owner, &caller.name, &credential);
+    match admin.parts().passwords.check_unused(known.into_iter().collect(), password).await {
+        Err(error @ CredentialError::UsedBefore) => Err(ApiError::from(error)
+            .remedy("another administrator knows this password: choose a new one, or omit it to keep the current one")),
+        other => Ok(other?),
+    }
 }
 
 /// Reads the latest state, because the previous password may just have been set through another node.

@@ -38,7 +38,7 @@ pub struct PasswordRecord {
     /// The administrator or delegate who has set a partner's password.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) maker: Option<Box<CredentialMaker>>,
-    /// The maker of the password with which the partner has added an SSH key, by fingerprint. It outlasts that password.
+    /// The makers of the credential with which an SSH key was added, by fingerprint. They outlast that credential.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) key_makers: BTreeMap<String, CredentialMaker>,
 }

@@ -194,7 +194,7 @@ fn approve(state: &mut State, by: Author<'_>, request: u64, now_ms: u64) -> Resu
         if checks_references && configuration::has_lost_references(state, request, row.requested_ms, &next) {
             return Err(ApprovalRefusal::Stale { request }.into());
         }
-        note_sharing(&mut next, (&row.origin, &row.credential), Some(requester), &change.command);
+        note_sharing(&mut next, (&row.origin, &credential), Some(requester), &change.command);
     }
     *state = next;
     Ok(Outcome::Done)

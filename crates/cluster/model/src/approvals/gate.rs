@@ -6,7 +6,7 @@ use super::difference::{Comparison, HeldChange, audit_held_change, compare, comp
 use super::edge_keys::{is_without_edge_keys, without_edge_keys};
 use super::file_decisions::with_files;
 use super::held_change::{guarded_target, safeguards_for};
-use super::keyholders::{Keyholders, keyholders, name_of, note_sharing};
+use super::keyholders::{Keyholders, co_makers, keyholders, name_of, note_sharing};
 use super::kinds::{ChangeKind, is_consent, kinds_of_change};
 use super::safeguards::{RequestNotes, Safeguards};
 use super::{
@@ -41,10 +41,14 @@ pub(super) fn approved_credential(credential: &str, request: u64, row: &Approval
 
 /// The time of the request that [`approved_credential`] has named.
 pub(crate) fn requested_ms_of(state: &State, credential: &str) -> Option<u64> {
+    request_in(state, credential).map(|row| row.requested_ms)
+}
+
+pub(super) fn request_in<'a>(state: &'a State, credential: &str) -> Option<&'a ApprovalRequest> {
     approvers_in(credential)?;
     let (_, rest) = credential.rsplit_once(", request ")?;
     let request: u64 = rest.split(' ').next()?.parse().ok()?;
-    state.approvals.requests.get(&request).map(|row| row.requested_ms)
+    state.approvals.requests.get(&request)
 }
 
 /// The approvers that [`approved_credential`] has added. The credential of an emergency ends with a free text, and has none.
@@ -207,7 +211,9 @@ fn hold(
     let least_ms = if safeguards.is_lock_out { ApprovalRequest::LOCK_OUT_LIFETIME_MS_MIN } else { 0 };
     let mut notes = RequestNotes::default();
     notes.safeguards.change(|stored| *stored = safeguards);
-    let outline = if legacy::has_request_outlines(state) { comparison.outline() } else { RequestOutline::default() };
+    let mut outline =
+        if legacy::has_request_outlines(state) { comparison.outline() } else { RequestOutline::default() };
+    outline.co_makers = co_makers(state, &by.0.who, by.1);
     let row = ApprovalRequest {
         origin: Origin { who: shortened(by.0.who.clone()), remote: shortened(by.0.remote.clone()) },
         credential: shortened(by.1.to_owned()),

@@ -254,9 +254,16 @@ pub(super) fn traced(state: &State, mut holders: Keyholders, owner: &str, since_
     holders
 }
 
-/// The caller, and the people who may have made the caller's credential.
-fn makers_behind(state: &State, caller: &str, credential: &str) -> BTreeSet<String> {
-    let Some(row) = administrator_named(state, caller) else { return BTreeSet::new() };
+/// The other people who may have made the caller's credential. An approved change has those of its request.
+pub(crate) fn co_makers(state: &State, caller: &str, credential: &str) -> Vec<CredentialMaker> {
+    if let Some(of_draft) = &state.configuration.drafted_co_makers {
+        return of_draft.clone();
+    }
+    if let Some(request) = super::gate::request_in(state, credential) {
+        return request.outline.co_makers.clone();
+    }
+    let row = administrator_named(state, caller).filter(|_| state.formats().has(crate::Feature::StaffPermits));
+    let Some(row) = row else { return Vec::new() };
     let makers = if let Some((creator, created_ms)) = creation_of(state, caller, credential) {
         row.makers_of(credential, creator, created_ms)
     } else {
@@ -264,7 +271,20 @@ fn makers_behind(state: &State, caller: &str, credential: &str) -> BTreeSet<Stri
         let is_earlier = |maker: &CredentialMaker| keeps_password_authors(state) && maker.has_left(state, None);
         row.password_makers().into_iter().filter(|maker| !is_earlier(maker)).collect()
     };
-    makers.into_iter().map(|maker| maker.name).chain([caller.to_owned()]).collect()
+    makers.into_iter().filter(|maker| maker.name != caller && maker.name != LOCAL_CREATOR).collect()
+}
+
+/// The hash of the last password that staff have set for `owner`, if it would lose an author when `caller` entered it again.
+pub(crate) fn password_from_others(
+    state: &State,
+    owner: &AccountName,
+    caller: &str,
+    credential: &str,
+) -> Option<String> {
+    let given = state.administrators.get(owner)?.sharing.password.as_ref().filter(|_| keeps_password_authors(state))?;
+    let authors =
+        if caller == owner.as_str() { Keyholders::named(caller) } else { keyholders_of(state, caller, credential) };
+    if given.by.names.is_subset(&authors.names) { None } else { given.password.hash().map(str::to_owned) }
 }
 
 /// Records who has seen the password, token or certificate that a command has just stored. `recorded` has the author's keyholders from
@@ -283,7 +303,7 @@ pub(super) fn note_sharing(state: &mut State, by: Author<'_>, recorded: Option<K
         }
         C::Integrations(crate::PutIntegration { .. }) | C::Configuration(crate::CommitBatch { .. }) => {
             let author = recorded.unwrap_or_else(|| keyholders(state, by));
-            return scim_holders::note_new_tokens(state, &by.0.who, &author);
+            return scim_holders::note_new_tokens(state, by, &author);
         }
         _ => return,
     };
@@ -304,7 +324,8 @@ pub(super) fn note_sharing(state: &mut State, by: Author<'_>, recorded: Option<K
             sharing.credentials.retain(|other, _| stays(other));
             sharing.makers.retain(|other, _| stays(other));
             if holders.is_shared() {
-                let makers = makers_behind(state, &by.0.who, by.1);
+                let others = co_makers(state, &by.0.who, by.1).into_iter().map(|maker| maker.name);
+                let makers: BTreeSet<String> = others.chain([by.0.who.clone()]).collect();
                 if makers != holders.names && state.formats().has(crate::Feature::StaffPermits) {
                     sharing.makers.insert(credential.clone(), makers);
                 }

@@ -33,6 +33,9 @@ pub struct RequestOutline {
     /// The file of such a decision, if there is only one.
     #[serde(skip_serializing_if = "is_default")]
     pub transfer: Option<u64>,
+    /// The people who had set the requester's credential, which may be replaced before the approval.
+    #[serde(skip_serializing_if = "is_default")]
+    pub co_makers: Vec<crate::grants::CredentialMaker>,
 }
 
 /// An empty outline adds nothing, so that earlier requests keep their digests.
@@ -43,6 +46,9 @@ impl Hash for RequestOutline {
         }
         if !self.title.is_empty() || self.transfer.is_some() {
             (&self.title, self.transfer).hash(hasher);
+        }
+        if !self.co_makers.is_empty() {
+            self.co_makers.hash(hasher);
         }
     }
 }

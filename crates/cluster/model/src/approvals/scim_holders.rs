@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::keyholders::{Keyholders, traced};
+use crate::audit::Author;
 use crate::grants::CredentialMaker;
 use crate::named::is_default;
 use crate::{Administrator, Feature, Integration, IntegrationName, ProvisionedKey, State};
@@ -26,7 +27,7 @@ impl Integration {
     /// The author of the provider's latest SCIM token, if that person is no longer an administrator.
     pub fn scim_leaver(&self, state: &State) -> Option<&str> {
         let maker = self.scim_holders.as_ref()?.maker.as_ref()?;
-        maker.has_left(state, None).then_some(maker.name.as_str())
+        maker.leavers(state, None).into_iter().next().map(|leaver| leaver.name.as_str())
     }
 }
 
@@ -59,12 +60,12 @@ impl ScimHolders {
 }
 
 /// Records the author of the tokens that a command or a batch has just set.
-pub(super) fn note_new_tokens(state: &mut State, who: &str, author: &Keyholders) {
+pub(super) fn note_new_tokens(state: &mut State, by: Author<'_>, author: &Keyholders) {
     let providers = state.integrations.of_kind(Integration::SIGN_ON);
     let recorded = providers.filter_map(|(name, row)| Some((name.clone(), row.scim_holders.clone()?)));
     for (name, holders) in recorded.filter(|(_, holders)| holders.has_new_token).collect::<Vec<_>>() {
+        let maker = CredentialMaker::of_author(state, by);
         let by = holders.by.clone().with(author.clone());
-        let maker = CredentialMaker::of(state, who);
         state
             .integrations
             .set_scim_holders(&name, ScimHolders { by, set_ms: holders.set_ms, has_new_token: false, maker });

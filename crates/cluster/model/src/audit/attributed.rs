@@ -133,10 +133,10 @@ pub(crate) fn carried_out_with(
     }
     note_lowered_limits(state, by, lowered);
     if let Command::Partners(crate::PutAccount(put)) = command {
-        partners::note_makers(state, &former, &by.0.who, &put.name);
+        partners::note_makers(state, &former, by, &put.name);
     }
     if let Command::Partners(ChangeSshAccess { account, change: SshAccessChange::PutKey(key), .. }) = command {
-        state.partners.note_key_maker(&former.partners, account, key, by.1);
+        state.partners.note_key_maker(&former, account, key, by);
     }
     partners::note_delegate_lock(state, &former, &by.0.who, command);
     let (mut values, changes) = effect_since(state, &former, command, describer);

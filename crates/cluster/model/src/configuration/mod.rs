@@ -49,6 +49,8 @@ pub struct Configuration {
     draft: Option<std::sync::Arc<draft::BatchDraft>>,
     /// `None` except in the state of a draft.
     postponed: Option<Vec<FollowUpEffect>>,
+    /// Set only in a draft's states, which lack the tokens and requests that show who is behind its author. Not stored.
+    pub(crate) drafted_co_makers: Option<Vec<crate::grants::CredentialMaker>>,
 }
 
 impl Configuration {

@@ -2,49 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
-
-use super::makers::{administers, leaver_behind_address, role_covers};
+use super::CredentialMaker;
+use super::makers::{administers, leaver_behind_address};
 use super::owned_credentials::{OwnedCredential, OwnedKind, names_in_words};
-use crate::approvals::{LOCAL_CREATOR, administrator_named};
+use crate::approvals::administrator_named;
 use crate::parameter_names::{KEEP_LEAVER_CREDENTIALS, REFUSE_LEAVER_CREDENTIALS};
 use crate::reviews::LoginName;
-use crate::{AccountName, ApiToken, Feature, Sha256, State, Step};
-
-/// The person who has set a credential.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct CredentialMaker {
-    pub(crate) name: String,
-    /// An administrator who was added after this time is a namesake.
-    known_ms: u64,
-}
-
-impl CredentialMaker {
-    pub(crate) fn at(name: &str, known_ms: u64) -> Self {
-        Self { name: name.to_owned(), known_ms }
-    }
-
-    /// The value to record for a command's author. `None` unless the author is an administrator or delegate.
-    pub(crate) fn of(state: &State, author: &str) -> Option<Self> {
-        let row = administrator_named(state, author).filter(|_| state.formats().has(Feature::StaffPermits))?;
-        Some(Self::at(author, row.created_ms))
-    }
-
-    /// Whether the maker could no longer set a credential of the account, or with `None` one of the cluster.
-    pub(crate) fn has_left(&self, state: &State, account: Option<&AccountName>) -> bool {
-        match administrator_named(state, &self.name) {
-            Some(row) => {
-                let is_staff = (row.enabled || (row.is_dormant && account.is_some())) && !row.password.is_gone();
-                let may_set = role_covers(state, row, account)
-                    || account.is_some_and(|account| state.administrators.looks_after(row, account));
-                row.created_ms > self.known_ms || !is_staff || !may_set
-            }
-            // Partners and directories have a space in their names as authors.
-            None => self.name != LOCAL_CREATOR && AccountName::parse(&self.name).is_ok(),
-        }
-    }
-}
+use crate::{AccountName, ApiToken, Sha256, State, Step};
 
 /// A credential whose maker has left.
 pub struct LeftCredential {
@@ -56,7 +20,7 @@ fn password_and_keys(state: &State, name: &AccountName) -> Vec<LeftCredential> {
     let account = state.partners.account_of(name);
     let mut found = Vec::new();
     let maker = state.partners.login_row(name).and_then(|row| row.password_record.maker.as_ref());
-    if let Some(maker) = maker.filter(|maker| maker.has_left(state, Some(account))) {
+    for maker in maker.into_iter().flat_map(|maker| maker.leavers(state, Some(account))) {
         found.push(LeftCredential {
             maker: maker.name.clone(),
             credential: OwnedCredential::new(OwnedKind::Password, ""),
@@ -64,8 +28,8 @@ fn password_and_keys(state: &State, name: &AccountName) -> Vec<LeftCredential> {
     }
     for key in state.partners.ssh_keys_of(name) {
         let maker = state.partners.key_maker(name, key);
-        if maker.has_left(state, Some(account)) {
-            found.push(LeftCredential { maker: maker.name, credential: OwnedCredential::of_key(key) });
+        for leaver in maker.leavers(state, Some(account)) {
+            found.push(LeftCredential { maker: leaver.name.clone(), credential: OwnedCredential::of_key(key) });
         }
     }
     found
@@ -82,7 +46,7 @@ fn of_login(state: &State, name: &AccountName) -> Vec<LeftCredential> {
     found
 }
 
-fn refuses_left_credentials(state: &State) -> bool {
+pub(super) fn refuses_left_credentials(state: &State) -> bool {
     state.parameters.effective(REFUSE_LEAVER_CREDENTIALS, None).is_some_and(|row| row.value == "true")
 }
 
@@ -231,11 +195,11 @@ fn link_recipients(state: &State) -> BTreeSet<String> {
 pub fn dormant_makers(state: &State) -> Vec<String> {
     let has_set_any = |name: &String| {
         state.all_logins().filter(|login| login.is_enabled()).any(|login| {
-            login.row.password_record.maker.as_ref().is_some_and(|maker| maker.name == *name)
+            login.row.password_record.maker.as_ref().is_some_and(|maker| maker.includes(name))
                 || state
                     .partners
                     .ssh_keys_of(login.name())
-                    .any(|key| state.partners.key_maker(login.name(), key).name == *name)
+                    .any(|key| state.partners.key_maker(login.name(), key).includes(name))
         })
     };
     let dormant = state.administrators.values().filter(|row| row.is_dormant);

@@ -19,7 +19,15 @@ pub(super) fn role_covers(state: &State, row: &Administrator, account: Option<&A
 }
 
 fn may_still_invite(state: &State, grant: &Grant) -> bool {
-    grant.maker == LOCAL_CREATOR || administers(state, &grant.maker, Some(&grant.account))
+    let has_right = grant.maker == LOCAL_CREATOR || administers(state, &grant.maker, Some(&grant.account));
+    has_right && !may_be_from_leaver(state, grant)
+}
+
+/// Whether the inviter has set the invited address with a credential from a leaver.
+fn may_be_from_leaver(state: &State, grant: &Grant) -> bool {
+    let row = grant.invitation().and_then(|invitation| state.partners.login_row(&invitation.login));
+    let maker = row.and_then(|row| row.contact_maker.as_ref()).filter(|maker| maker.name == grant.maker);
+    maker.is_some_and(|maker| maker.co_makers.iter().any(|person| person.has_left(state, Some(&grant.account))))
 }
 
 fn orphans_among<'a>(state: &State, grants: impl Iterator<Item = (GrantId, &'a Grant)>) -> Vec<GrantId> {
@@ -39,7 +47,10 @@ fn cancel_orphans(state: &mut State, ids: Vec<GrantId>) {
 
 /// Call this after a change of an administrator. `None` checks the invitations of all makers.
 pub(crate) fn review_invitations_by(state: &mut State, maker: Option<&AccountName>) {
-    let made = state.grants.iter().filter(|(_, grant)| maker.is_none_or(|name| grant.maker == name.as_str()));
+    let made = state
+        .grants
+        .iter()
+        .filter(|(_, grant)| maker.is_none_or(|name| grant.maker == name.as_str()) || may_be_from_leaver(state, grant));
     let orphans = orphans_among(state, made.map(|(id, grant)| (*id, grant)));
     cancel_orphans(state, orphans);
     let resets = orphaned_resets(state, state.grants.iter().map(|(id, grant)| (*id, grant)));
@@ -79,9 +90,9 @@ pub(super) fn leaver_behind_address(state: &State, name: &AccountName) -> Option
     let login = state.login(name)?;
     let address = login.mail()?;
     if let Some(maker) = &login.row.contact_maker
-        && maker.has_left(state, Some(&login.account.name))
+        && let Some(leaver) = maker.leavers(state, Some(&login.account.name)).into_iter().next()
     {
-        return Some(maker.name.clone());
+        return Some(leaver.name.clone());
     }
     let (_, grant) = state.grants.invitation_of(&login.account.name, name)?;
     let is_orphaned = grant.uses == 0 && grant.invitation().is_some_and(|invitation| invitation.is_orphaned);

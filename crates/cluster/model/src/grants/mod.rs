@@ -9,6 +9,7 @@
 //! | `lifecycle` | making, ending and forgetting grants |
 //! | `makers` | grants that end with the rights of their makers |
 //! | `left_behind` | the credentials that outlast their makers |
+//! | `credential_maker` | the people who may have set a credential |
 //! | `suspension` | links that keep their files after a recovery, until a person renews them |
 //! | `guests` | codes and sessions |
 //! | `invitations`, `credentials` | invitations and password resets; the passwords and keys that their guests give |
@@ -19,6 +20,7 @@
 
 mod command;
 mod credential_changes;
+mod credential_maker;
 mod credentials;
 mod grant;
 mod guests;
@@ -45,14 +47,15 @@ use crate::table::Table;
 pub use command::GrantCommand;
 pub(crate) use credential_changes::follow_credential_changes;
 pub use credential_changes::{CredentialNotice, administrator_address};
+pub use credential_maker::{CredentialMaker, password_known_to_others};
 pub use credentials::{GivenCredential, is_given_pgp_key};
 pub use grant::{Grant, GrantEnd, GrantId, GrantStatus};
 pub use guests::{GuestAction, guest_grant};
 pub use invitations::{Invitation, TestFile, may_reset, offers_reset};
 pub(crate) use invitations::{address_of, cancel_links_to_former, note_test_file, review_logins};
 pub use left_behind::{
-    CredentialMaker, LeftCredential, credentials_left_by, dormant_makers, is_certificate_of_leaver, is_token_of_leaver,
-    left_by, left_with, remedies_after, unmatched_kept_entries,
+    LeftCredential, credentials_left_by, dormant_makers, is_certificate_of_leaver, is_token_of_leaver, left_by,
+    left_with, remedies_after, unmatched_kept_entries,
 };
 pub(crate) use left_behind::{is_closed_after_leaver, refused_with};
 pub use lifecycle::check_available;

@@ -103,11 +103,11 @@ pub(super) fn put_account(state: &mut State, command: &PutAccount) -> Result<Out
 }
 
 /// Records the author of the login's password and mail address, if they have changed since `former`.
-pub(crate) fn note_makers(state: &mut State, former: &State, author: &str, name: &AccountName) {
+pub(crate) fn note_makers(state: &mut State, former: &State, author: crate::audit::Author<'_>, name: &AccountName) {
     note_password_maker(state, former, author, name);
     let address = |side: &State| side.login(name).and_then(|login| login.mail()).map(str::to_ascii_lowercase);
     if address(state) != address(former) {
-        note_contact_maker(state, crate::grants::CredentialMaker::of(former, author), name);
+        note_contact_maker(state, crate::grants::CredentialMaker::of_author(former, author), name);
         FollowUpEffect::ForgetOrphanedInvitation(name.clone()).request(state);
     }
 }
@@ -122,8 +122,8 @@ pub(crate) fn note_contact_maker(state: &mut State, maker: Option<crate::grants:
     table.insert(row);
 }
 
-fn note_password_maker(state: &mut State, former: &State, author: &str, name: &AccountName) {
-    let Some(maker) = crate::grants::CredentialMaker::of(former, author) else { return };
+fn note_password_maker(state: &mut State, former: &State, author: crate::audit::Author<'_>, name: &AccountName) {
+    let Some(maker) = crate::grants::CredentialMaker::of_author(former, author) else { return };
     let old = former.partners.login_row(name).map(|row| &row.password);
     let changed =
         state.partners.login_row(name).filter(|row| row.password.hash().is_some() && old != Some(&row.password));

@@ -116,7 +116,13 @@ pub(crate) fn add_imported(
         }));
     }
     accounts.iter().for_each(|account| audit_new_account(&mut imported, by, state, account));
-    accounts.iter().for_each(|account| super::note_makers(&mut imported, state, &by.0.who, &account.name));
+    for account in accounts {
+        super::note_makers(&mut imported, state, by, &account.name);
+        let keys: Vec<_> = imported.partners.ssh_keys_of(&account.name).cloned().collect();
+        for key in &keys {
+            imported.partners.note_key_maker(state, &account.name, key, by);
+        }
+    }
     audit::check_keeps_rows_since(&imported, state)?;
     *state = imported;
     accounts.iter().for_each(|account| configuration::note_manual_account(state, &account.name, &by.0.who));

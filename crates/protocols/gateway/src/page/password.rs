@@ -109,7 +109,10 @@ pub(crate) async fn hash_chosen(
     rules(context, state).check_choice(password, &names).map_err(unfit)?;
     let list = context.parameters(state).leaked_password_list();
     context.passwords.check_not_leaked(list, password).await.map_err(unfit)?;
-    let recent = administrators::recent_account_passwords(state, login.row);
+    let mut recent = administrators::recent_account_passwords(state, login.row);
+    let owner = flotilla_model::reviews::LoginName::Partner(login.name().clone());
+    let author = format!("partner {}", login.name());
+    recent.extend(flotilla_model::grants::password_known_to_others(state, &owner, &author, "password"));
     context.passwords.check_unused(recent, password).await.map_err(unfit)?;
     context.passwords.hash(password).await.map_err(unfit)
 }

@@ -13,8 +13,9 @@ use std::sync::Arc;
 
 use super::batches::{BatchContents, read_batch};
 use super::manual::settle_item;
-use crate::approvals::ComparedCommands;
+use crate::approvals::{ComparedCommands, co_makers};
 use crate::audit::{Author, DraftedRows, Origin};
+use crate::grants::CredentialMaker;
 use crate::{
     ChangeDescriber, Command, CommitBatch, ConfigurationItem, DraftBatch, EncodedCommand, Feature, FileItem,
     ImportAccounts, NewAccount, State, partners,
@@ -42,6 +43,7 @@ pub(super) struct DraftKey {
     is_import: bool,
     origin: Origin,
     credential: String,
+    co_makers: Vec<CredentialMaker>,
 }
 
 impl DraftKey {
@@ -65,6 +67,7 @@ impl DraftKey {
             is_import: commands.is_none(),
             origin: by.0.clone(),
             credential: by.1.to_owned(),
+            co_makers: co_makers(state, &by.0.who, by.1),
         })
     }
 }
@@ -125,7 +128,9 @@ impl BatchDraft {
         };
         // A new account must be younger than the removal of its namesake.
         let clock_ms = key.staged_ms.max(key.after_requests_ms).max(state.partners.after_vacancies_ms());
-        let before = Arc::new(inputs::copy_of(state, clock_ms));
+        let mut before = inputs::copy_of(state, clock_ms);
+        before.configuration.drafted_co_makers = Some(key.co_makers.clone());
+        let before = Arc::new(before);
         Some(Self {
             key,
             contents,

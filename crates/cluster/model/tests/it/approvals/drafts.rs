@@ -3,9 +3,9 @@
 use flotilla_model::*;
 use flotilla_model::{approvals, configuration};
 
-use super::{approve, guarded, held, restarted};
+use super::{approve, guarded, held, made, restarted};
 use crate::batch_drafts::{large_batch, share_of_a};
-use crate::common::{CREATED_MS, account, name, stored};
+use crate::common::{CREATED_MS, account, administrator, name, stored};
 
 fn origin(who: &str) -> Origin {
     Origin { who: who.to_owned(), remote: String::new() }
@@ -117,4 +117,28 @@ fn a_drafted_request_can_still_become_stale() {
     prepare(&mut state, request);
     state.apply(&account("p1")).unwrap();
     assert_eq!(approve(&mut state, "bob", request), Err(ApprovalRefusal::Stale { request }.into()));
+}
+
+#[test]
+fn an_approval_keeps_the_author_of_the_password_that_made_the_request() {
+    let password_of_ada = |hash: &str| {
+        let mut command = administrator("ada", AdministratorRole::Administrator);
+        if let Command::Administrators(PutAdministrator { password, .. }) = &mut command {
+            *password = Some(Password::Hash(hash.to_owned()));
+        }
+        command
+    };
+    for commands in [vec![account("p1")], large_batch()] {
+        let mut state = super::unguarded();
+        made(&mut state, "cy", &password_of_ada("given"));
+        made(&mut state, "bob", &super::policy(&[ChangeKind::Accounts], 3600));
+        let commit = stage(&mut state, &commands);
+        let request = held(&mut state, "ada", &commit);
+        state.apply(&password_of_ada("own")).unwrap();
+
+        let mut state = restarted(&state);
+        approve(&mut state, "bob", request).unwrap();
+        state.apply(&Command::from(RemoveAdministrator { name: name("cy") })).unwrap();
+        assert!(flotilla_model::grants::left_by(&state, "cy").iter().any(|left| left == "password of p1"));
+    }
 }

@@ -337,3 +337,37 @@ fn a_removal_names_the_leavers_mail_entry_and_the_recipients_of_links() {
     let left = grants::left_by(&state, "ada").concat();
     assert!(left.contains("recipient own@example.org") && !left.contains("{partner"), "{left}");
 }
+
+fn password_of_a() -> Command {
+    let password = Some(Password::Hash("given".to_owned()));
+    Command::Partners(PutAccount(PutAccount { password, ..PutAccount::new(name("a"), CREATED_MS) }))
+}
+
+#[test]
+fn only_its_authors_may_enter_a_password_again() {
+    let mut state = team(true);
+    apply(&mut state, [set_text(parameter_names::REFUSE_LEAVER_CREDENTIALS, "true")]);
+    apply(&mut state, [attributed("password", &password_of_a())]);
+    for (owner, own_name) in [
+        (flotilla_model::reviews::LoginName::Partner(name("a")), "partner a"),
+        (flotilla_model::reviews::LoginName::Administrator(name("bob")), "bob"),
+    ] {
+        let is_refused = |who| grants::password_known_to_others(&state, &owner, who, "password").is_some();
+        assert_eq!(["ada", "local", own_name].map(is_refused), [false, true, true]);
+    }
+}
+
+#[test]
+fn credentials_that_were_set_with_a_leavers_password_are_the_leavers() {
+    let mut state = team(false);
+    let key = SshKey { added_by: "bob".to_owned(), ..crate::ssh::key("one", "") };
+    for command in [password_of_a(), crate::ssh::change("a", SshAccessChange::PutKey(key))] {
+        apply(&mut state, [made_by("bob", "password", &command)]);
+    }
+    apply(&mut state, [removal("ada")]);
+    let left = grants::left_by(&state, "ada").join(", ");
+    assert!(left.ends_with("password of a, SSH key one of a"), "{left}");
+    let mut bytes = Vec::new();
+    state.encode_snapshot(&mut bytes).unwrap();
+    assert!(String::from_utf8_lossy(&bytes).contains(r#""co_makers":[{"name":"ada","known_ms":"#));
+}
