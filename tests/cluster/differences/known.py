@@ -47,12 +47,12 @@ FTP = {
         "STAT ‹full¦-l full›": "213 [a.csv:10, b.txt:10]",
         "STAT *": "213 [empty/, file:10, full/]",
     },
-    "The options `-t`, `-r` and `-F` are ignored: listings are sent as they are read, so that a folder of any size can be listed.": {
-        "LIST -‹F¦r›": "226 [empty/, file:10, full/]",
-        "NLST -‹F¦r›": "226 [empty, file, full]",
-        "MDTM 20200102030405 full/a.csv | NLST -t full": "213 | 226 [a.csv, b.txt] => …",
+    "The option `-F` is ignored, so that each listed name can be used as it is.": {
+        "LIST -F": "226 [empty/, file:10, full/]",
+        "NLST -F": "226 [empty, file, full]",
     },
     "`NLST folder` returns names without their folder. `NLST folder/*` returns paths, as `mget` needs them.": {
+        "MDTM 20200102030405 full/a.csv | NLST -t full": "213 | 226 [b.txt, a.csv] => …",
         "NLST full‹¦/›": "226 [a.csv, b.txt]",
     },
     "A pattern also matches the name that is spelled like it, so that `{a,b}.csv` can be listed.": {

@@ -1,22 +1,50 @@
 //! The argument of `LIST`, `NLST` and `STAT`: options of `ls`, and a path. Other commands have no options.
 
+use std::cmp::Reverse;
+
+use flotilla_file_space::partner::Attributes;
+
+/// The order that a client has asked for. Scripts take the first or last line for the newest file.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ListingOrder {
+    /// `-t`
+    is_by_time: bool,
+    /// `-r`
+    is_reversed: bool,
+}
+
+impl ListingOrder {
+    pub(crate) fn sort(self, entries: &mut [(String, Attributes)]) {
+        entries.sort_by(|one, other| one.0.cmp(&other.0));
+        if self.is_by_time {
+            entries.sort_by_key(|(_, attributes)| Reverse(attributes.modified_ms));
+        }
+        if self.is_reversed {
+            entries.reverse();
+        }
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ListArgument<'a> {
     /// `-l`
     pub(crate) is_long: bool,
     /// `-a`
     pub(crate) shows_all: bool,
+    pub(crate) order: ListingOrder,
     /// The path as the client wrote it; empty for the current folder.
     pub(crate) path: &'a str,
 }
 
 impl<'a> ListArgument<'a> {
     pub(crate) fn parse(argument: &'a str) -> Self {
-        let mut found = Self { is_long: false, shows_all: false, path: argument };
+        let mut found = Self { is_long: false, shows_all: false, order: ListingOrder::default(), path: argument };
         while found.path.starts_with('-') {
             let (options, rest) = found.path.split_once(' ').unwrap_or((found.path, ""));
             found.is_long |= options.contains('l');
             found.shows_all |= options.contains('a');
+            found.order.is_by_time |= options.contains('t');
+            found.order.is_reversed |= options.contains('r');
             found.path = rest;
         }
         found
@@ -55,7 +83,18 @@ mod tests {
             ("a -l", false, false, "a -l"),
             ("./-l", false, false, "./-l"),
         ] {
-            assert_eq!(ListArgument::parse(argument), ListArgument { is_long, shows_all, path });
+            let found = ListArgument::parse(argument);
+            assert_eq!((found.is_long, found.shows_all, found.path), (is_long, shows_all, path));
+        }
+    }
+
+    #[test]
+    fn options_sort_by_time_and_reverse_the_order() {
+        for (options, expected) in [("-t", "bcad"), ("-lrt", "dacb"), ("-t -r", "dacb"), ("-r", "dcba")] {
+            let times = [("d", 1), ("a", 1), ("b", 3), ("c", 2)];
+            let mut entries = times.map(|(name, time_ms)| (name.to_owned(), Attributes::file(0, time_ms)));
+            ListArgument::parse(options).order.sort(&mut entries);
+            assert_eq!(entries.map(|(name, _)| name).concat(), expected, "{options}");
         }
     }
 

@@ -7,12 +7,15 @@ use crate::command::{Command, show_time};
 use crate::control::Reply;
 use crate::data_connection::DataConnection;
 use crate::download::broken;
-use crate::list_argument::{ListArgument, prefix_of};
+use crate::list_argument::{ListArgument, ListingOrder, prefix_of};
 use crate::pattern::Pattern;
 use crate::session::Session;
 
 /// The reply to `STAT` is buffered whole.
 const STATUS_LINES_MAX: usize = 10_000;
+/// A sorted listing is buffered whole, too.
+const SORTED_ENTRIES_MAX: usize = 50_000;
+const SORTED_PAGE_ENTRIES: usize = 1000;
 
 /// The format of a listing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,7 +54,41 @@ struct Lines {
 
 enum ListingSource {
     Folder(Box<Listing>, Option<Pattern>),
+    Sorted(Box<Listing>, std::vec::IntoIter<(String, Attributes)>),
     File(Option<(String, Attributes)>),
+}
+
+impl ListingSource {
+    async fn in_order(self, order: ListingOrder) -> Result<Self, Reply> {
+        match self {
+            Self::Folder(mut listing, pattern) if order != ListingOrder::default() => {
+                let mut entries = Vec::new();
+                while let Some(page) = matching_entries(&mut listing, pattern.as_ref())? {
+                    entries.extend(page);
+                    if entries.len() > SORTED_ENTRIES_MAX {
+                        let text =
+                            format!("-t and -r sort at most {SORTED_ENTRIES_MAX} entries: omit them, or use a pattern");
+                        return Err(Reply::new(550, text));
+                    }
+                    tokio::task::yield_now().await;
+                }
+                order.sort(&mut entries);
+                Ok(Self::Sorted(listing, entries.into_iter()))
+            }
+            other => Ok(other),
+        }
+    }
+}
+
+/// The next page of a folder, or `None` at its end.
+fn matching_entries(
+    listing: &mut Listing,
+    pattern: Option<&Pattern>,
+) -> Result<Option<Vec<(String, Attributes)>>, Reply> {
+    listing.permit().check()?;
+    let is_listed = |name: &str| name != "." && name != ".." && pattern.is_none_or(|pattern| pattern.matches(name));
+    let entries = Some(listing.next_entries()).filter(|entries| !entries.is_empty());
+    Ok(entries.map(|entries| entries.into_iter().filter(|(name, _)| is_listed(name)).collect()))
 }
 
 impl Lines {
@@ -59,13 +96,11 @@ impl Lines {
     fn next_page(&mut self) -> Result<Option<Vec<String>>, Reply> {
         let entries = match &mut self.source {
             ListingSource::File(file) => file.take().map(|file| vec![file]),
-            ListingSource::Folder(listing, pattern) => {
+            ListingSource::Folder(listing, pattern) => matching_entries(listing, pattern.as_ref())?,
+            ListingSource::Sorted(listing, rest) => {
                 listing.permit().check()?;
-                let is_listed = |name: &str| {
-                    name != "." && name != ".." && pattern.as_ref().is_none_or(|pattern| pattern.matches(name))
-                };
-                let entries = Some(listing.next_entries()).filter(|entries| !entries.is_empty());
-                entries.map(|entries| entries.into_iter().filter(|(name, _)| is_listed(name)).collect())
+                let page: Vec<_> = rest.by_ref().take(SORTED_PAGE_ENTRIES).collect();
+                (!page.is_empty()).then_some(page)
             }
         };
         let (prefix, now_ms) = (if self.form == Form::Names { self.prefix.as_str() } else { "" }, now_ms());
@@ -120,7 +155,7 @@ impl Session {
         let text = std::str::from_utf8(&command.argument);
         let text = text.map_err(|_| Reply::new(553, "names must be UTF-8: set the client to UTF-8"))?;
         let argument = match command.verb.as_str() {
-            "MLSD" => ListArgument { is_long: false, shows_all: true, path: text },
+            "MLSD" => ListArgument { is_long: false, shows_all: true, order: ListingOrder::default(), path: text },
             _ => ListArgument::parse(text),
         };
         let form = match command.verb.as_str() {
@@ -145,6 +180,7 @@ impl Session {
                 (prefix_of(folder), ListingSource::File(Some((name.to_owned(), partner.stat(&path).await?.1))))
             }
         };
+        let source = source.in_order(argument.order).await?;
         Ok(Lines { form, owner: partner.account.to_string(), prefix, source })
     }
 }
