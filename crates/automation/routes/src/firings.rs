@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use flotilla_model::{
-    Account, AccountName, ChangeSharedRoutes, Command, FireSchedule, Firing, KindPattern, NodeId, Route,
+    Account, AccountName, ChangeSharedRoutes, Command, FireSchedule, Firing, KindPattern, LaneName, NodeId, Route,
     SharedRouteChange, State, Table, routes,
 };
 
@@ -142,7 +142,12 @@ impl SchedulePlanner {
             let Some((row, route)) = state.schedule(&key) else { continue };
             let Some(times) = self.times_of(route) else { continue };
             let Some(next_ms) = times.next_after(row.settled_ms) else { continue };
-            let may_fire = next_ms <= now_ms && !row.is_suspended && routes::active_run(state, &row).is_none();
+            // A firing without a lane would be rejected every second, and take the place of another schedule's.
+            let lane = route.lane.clone().unwrap_or_else(|| LaneName::of(&key.0));
+            let may_fire = next_ms <= now_ms
+                && state.queue.check_lane(&lane).is_ok()
+                && !row.is_suspended
+                && routes::active_run(state, &row).is_none();
             let turn = ((route.version + row.runs_total) as usize + commands.len()).checked_rem(nodes.len());
             if let Some(turn) = turn.filter(|_| may_fire)
                 && let Some(firing) = times.firing(row.settled_ms, now_ms)

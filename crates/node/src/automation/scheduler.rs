@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use flotilla_clock::now_ms;
 use flotilla_model::{
-    AccountDisabled, Command, FireSchedule, Firing, NoRoute, NoSuchAccount, NodeId, Outcome, Rejection, WrongEventState,
+    AccountDisabled, Command, FireSchedule, Firing, NoRoute, NoSuchAccount, NodeId, Outcome, Rejection, TooManyLanes,
+    WrongEventState,
 };
 use flotilla_routes::{ScheduleCommand, SchedulePlanner};
 use tokio::task::JoinError;
@@ -25,7 +26,7 @@ fn skip_of(command: Command, answer: &Result<Outcome, Rejection>) -> Option<Comm
     match answer.as_ref().err()? {
         // The state has changed since the firing was planned, and the next plan will reflect that.
         Rejection::ConditionFailed
-        | Rejection::Queue(WrongEventState { .. })
+        | Rejection::Queue(WrongEventState { .. } | TooManyLanes { .. })
         | Rejection::Routes(NoRoute { .. })
         | Rejection::Partners(NoSuchAccount { .. } | AccountDisabled { .. }) => None,
         // A full queue delays all schedules equally until it has room again.
@@ -111,7 +112,7 @@ impl Automation {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::{AccountName, KindPattern, QueueFull, TooManyLanes};
+    use flotilla_model::{AccountName, FlowNotMoved, KindPattern, QueueFull};
 
     use super::*;
 
@@ -132,8 +133,9 @@ mod tests {
             (due, Ok(Outcome::Done), None),
             (due, Err(Rejection::ConditionFailed), None),
             (due, Err(Rejection::Queue(QueueFull { limit: 1 })), None),
-            (due, Err(Rejection::Queue(TooManyLanes { limit: 1 })), Some(fire(skipped))),
-            (skipped, Err(Rejection::Queue(TooManyLanes { limit: 1 })), None),
+            (due, Err(Rejection::Queue(TooManyLanes { limit: 1 })), None),
+            (due, Err(FlowNotMoved { account: account.clone() }.into()), Some(fire(skipped))),
+            (skipped, Err(FlowNotMoved { account: account.clone() }.into()), None),
         ] {
             assert_eq!(skip_of(fire(firing), &answer), expected, "{answer:?}");
         }

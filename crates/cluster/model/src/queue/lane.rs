@@ -90,7 +90,7 @@ impl Queue {
     }
 
     /// Checks that the lane exists or may be created. Call this before changing anything.
-    pub(crate) fn check_lane(&self, name: &LaneName) -> Result<(), Rejection> {
+    pub fn check_lane(&self, name: &LaneName) -> Result<(), Rejection> {
         if self.lane_ids.contains(name) || self.lanes.len() < MAX_LANES {
             return Ok(());
         }
