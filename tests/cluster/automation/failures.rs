@@ -150,6 +150,11 @@ async fn each_kind_of_failure_is_reported_everywhere_until_it_is_resolved() -> R
     }
     let sent = "select string_agg(path || '>' || delivered_as, ' ' order by path) from flotilla_deliveries where fetched_by = 'bank'";
     assert_eq!(places.postgres.sql(sent).await?.trim(), "out/1>PAY-1.xml out/2>FIXED-2.xml out/3>FIXED-3.xml");
+
+    places.postgres.sql("delete from flotilla_events where type = 'org.flotilla.transfer.sent'").await?;
+    places.postgres.sql("insert into flotilla_gaps select cluster, 1, 1 from flotilla_position").await?;
+    let kind = "select distinct kind from flotilla_deliveries where path = 'out/1'";
+    assert_eq!(places.postgres.sql(kind).await?.trim(), "unknown");
     Ok(())
 }
 

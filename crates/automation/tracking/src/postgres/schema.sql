@@ -160,9 +160,18 @@ select cluster, (data->>'id')::bigint as transfer, position, at, replace(type, '
 from flotilla_events where type like 'org.flotilla.transfer.%';
 
 -- Who has downloaded a file completely, and which site was it sent to? Without either, `fetched_at` is null.
+-- The kind is then 'unknown' if the database may lack the record of a delivery.
 -- Ids of contents are unique across clusters, and a restored cluster records downloads of older files under its own id.
 create or replace view flotilla_deliveries as
-select t.cluster, t.id as transfer, t.account, t.path, t.stored_at, d.fetched_by, d.fetched_at, d.remote, d.kind, d.delivered_as
+select t.cluster, t.id as transfer, t.account, t.path, t.stored_at, d.fetched_by, d.fetched_at, d.remote,
+    coalesce(d.kind, case
+        when not exists (select from flotilla_events e
+                where e.cluster = t.cluster and e.subject = t.id::text and e.type like 'org.flotilla.transfer.%')
+            or exists (select from flotilla_steps s where s.cluster = t.cluster and s.transfer = t.id and s.kind = 'send' and s.succeeded)
+            or exists (select from flotilla_gaps g
+                where g.cluster = t.cluster and g.noticed_at >= t.stored_at)
+        then 'unknown' end) as kind,
+    d.delivered_as
 from flotilla_transfers t
 left join lateral (
     select a.account as fetched_by, a.at as fetched_at, a.remote, a.kind, a.path as delivered_as
