@@ -50,7 +50,7 @@ async fn the_command_line_waits_for_approvals_except_in_an_emergency() -> Result
     // The rotation reseals the host keys and finishes by itself.
     ends_with(4, "request 1", run(ADA, 0, &["taeh", "rotate"]));
     ends_with(0, "can now repeat", run("bob", 1, &["approvals", "approve", "1", "--yes"]));
-    ends_with(0, "", run(ADA, 2, &["taeh", "rotate"]));
+    ends_with(0, "the data keys do not change", run(ADA, 2, &["taeh", "rotate"]));
     let is_finished = |view: &SecretView| view.rotation.as_ref().is_some_and(|row| row.finished_at.is_some());
     secret_when(&scene, 0, "the rotation is finished", is_finished).await?;
 

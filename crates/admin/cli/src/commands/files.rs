@@ -14,7 +14,7 @@ use crate::cli::{ConnectionArguments, WatchArguments};
 use crate::connection::connect;
 use crate::exit::{AWAITS_APPROVAL, coded};
 use crate::list::{ListArguments, PAGE_ROWS};
-use crate::output::{Format, Table, answer, bytes, list};
+use crate::output::{Format, Table, answer, bytes, list, remark};
 use crate::standard_input::confirm;
 
 #[derive(Debug, Subcommand)]
@@ -128,6 +128,11 @@ pub(super) async fn run(command: FilesCommand, format: Format) -> Result<()> {
     match command {
         FilesCommand::List { connection, filter, list } => {
             let client = connect(&connection)?;
+            if filter.unavailable && format == Format::Text {
+                remark(
+                    "this list reads no contents, and lacks damage that is not recorded yet: a full backup reads all files",
+                );
+            }
             let fetch = async |cursor: Option<String>, size: usize| page_of(&client, &filter, cursor, size).await;
             let ask = async || list.collect(table_of, &fetch).await;
             list.show(&WatchArguments::ONCE, format, &client, ask, |page| page.text(table_of)).await

@@ -16,7 +16,7 @@ use super::call;
 use crate::cli::{ConnectionArguments, exit_codes};
 use crate::connection::connect;
 use crate::exit::{CHECK_FAILED, coded};
-use crate::output::{Format, answer, list, print};
+use crate::output::{Format, answer, list, print, remark};
 use crate::progress::Progress;
 use crate::saved_text::read_text;
 
@@ -150,6 +150,7 @@ async fn export(store: &SecretStoreArguments, out: Option<&Path>, format: Format
 
 async fn rotate(client: &Client, secret: Option<String>, no_wait: bool, format: Format) -> Result<()> {
     call(client.rotate_secret(secret).await)?;
+    remark("the data keys do not change: if the secret has leaked, see 'flotilla manual runbooks/leaked-secret'");
     if no_wait {
         return report(&call(client.secret().await)?, format);
     }
