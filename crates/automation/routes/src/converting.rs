@@ -10,6 +10,23 @@ use crate::{
 /// Refuses a `convert` that replaces files where the run has found them. If a later step failed, or none moved them, the next run would
 /// find the results under the same names and convert them again.
 pub(crate) fn check_converted_once(steps: &[Step], account: &str) -> Result<(), OrderError> {
+    check_with_example(steps, account, "x")
+}
+
+/// Whether a file would be converted twice if its name had a piece of one of the `patterns` in place of a wildcard. Such a name may never
+/// occur, so this is no reason for a refusal.
+pub(crate) fn may_convert_twice(steps: &[Step], patterns: &[String]) -> bool {
+    const PIECES_MAX: usize = 16;
+    let pieces = patterns
+        .iter()
+        .flat_map(|pattern| pattern.split(|letter: char| !letter.is_alphanumeric()))
+        .filter(|piece| !piece.is_empty());
+    !steps.iter().any(Step::is_afterwards)
+        && pieces.take(PIECES_MAX).any(|piece| check_with_example(steps, "account", piece).is_err())
+}
+
+/// The examples of names have `filler` in place of each `*`.
+fn check_with_example(steps: &[Step], account: &str, filler: &str) -> Result<(), OrderError> {
     let (mut are_found_again, mut selection) = (false, None::<SelectStep>);
     for (position, step) in steps.iter().enumerate() {
         match StepChange::of(step) {
@@ -20,7 +37,7 @@ pub(crate) fn check_converted_once(steps: &[Step], account: &str) -> Result<(), 
             }
             Some(StepChange::Convert(step))
                 if are_found_again
-                    && selection.as_ref().is_some_and(|select| selects_results(select, &step, account))
+                    && selection.as_ref().is_some_and(|select| selects_results(select, &step, account, filler))
                     && !steps[position..].iter().take_while(|later| **later != Step::OnFailure).any(takes_away) =>
             {
                 let problem = "convert would put its results where select finds them, and the next run would convert \
@@ -38,19 +55,19 @@ pub(crate) fn check_converted_once(steps: &[Step], account: &str) -> Result<(), 
     Ok(())
 }
 
-fn selects_results(select: &SelectStep, step: &ConvertStep, account: &str) -> bool {
+fn selects_results(select: &SelectStep, step: &ConvertStep, account: &str, filler: &str) -> bool {
     let folder = step.folder.as_deref().filter(|folder| !folder.is_empty());
     folder.is_none_or(|folder| crate::afterwards::searches(select, folder, account))
-        && (select.names.is_empty() || matches_a_result(&select.names, step, account))
+        && (select.names.is_empty() || matches_a_result(&select.names, step, account, filler))
 }
 
 /// Tries one name for each pattern, so `false` does not prove that the patterns tell all originals from their results.
-fn matches_a_result(names: &[String], step: &ConvertStep, account: &str) -> bool {
+fn matches_a_result(names: &[String], step: &ConvertStep, account: &str, filler: &str) -> bool {
     let values = Placeholders { account, ..Placeholders::default() };
     let patterns = values.patterns(names).unwrap_or_else(|_| names.to_vec());
     let name = step.name.as_deref().filter(|name| !name.is_empty()).unwrap_or("{name}");
     patterns.iter().any(|pattern| {
-        let original = example(&pattern.replace(['*', '?'], "x"));
+        let original = example(&pattern.replace('?', "x").replace('*', filler));
         let result = Placeholders { files: original.as_slice(), ..values }.fill(name, 0);
         result.is_ok_and(|result| matches_any(&patterns, &result))
     })

@@ -13,6 +13,7 @@
 //! | `partner` | the partner's own site, key, contact and variables |
 //! | `idle_routes`, `other_memories` | warnings: a receiver's route that does not start, and earlier files that a guard cannot see |
 //! | `receivers`, `publish_loops` | the receivers that `publish` finds, and routes that would start each other forever |
+//! | `setting_warnings` | valid settings that can lose or damage files |
 //! | `sharing` | routes that hide each other, and partners' files that replace each other |
 //! | `retention` | the files that a deleting schedule would delete |
 //! | `counters` | the values of `{counter}` after a restore |
@@ -70,6 +71,7 @@ mod rival_fetches;
 mod schedule;
 mod selection;
 mod send_order;
+mod setting_warnings;
 mod sharing;
 mod site_transfers;
 mod step_keys;
@@ -116,6 +118,7 @@ pub use rival_fetches::rival_fetch_warning;
 pub use schedule::{Times, repeats_files};
 pub use selection::{SELECTED_MAX, Selection, awaited, matches_any, selected};
 pub use send_order::{SendWait, wait_before_numbering, wait_before_send};
+pub use setting_warnings::setting_warnings;
 pub use sharing::{colliding_partners, hiding_warning, replaces_across_partners, takes_all_files_of};
 pub use site_transfers::{SendPlan, TriggerFile, is_new_generation, settings_of_site};
 pub use step_keys::{delivery_key, idempotency_key};

@@ -193,6 +193,7 @@ pub fn selected(
     let remarks = [
         selection.left_out.take(),
         (imported > 0).then(|| format!("imported files left out: {imported}; `imported=true` takes them{condition}")),
+        (selection.remaining > 0).then(|| format!("files that do not fit into this run: {}", selection.remaining)),
         (withheld > 0).then(|| format!("held, rejected or unchecked files left out: {withheld}")),
     ];
     selection.left_out = remarks.into_iter().flatten().reduce(|all, next| format!("{all}; {next}"));

@@ -218,6 +218,10 @@ async fn save(arguments: ScheduleArguments, saving: Saving, format: Format) -> R
     let Some(account) = &schedule.owned.account else {
         return shared::set(&client, &kind, partners, change, saving, format).await;
     };
+    let stored: Vec<_> = change.steps.iter().filter_map(|step| flotilla_routes::step_of(step).ok()).collect();
+    for text in flotilla_routes::setting_warnings(&stored) {
+        remark(&format!("warning: {text}"));
+    }
     let (_, deletes) = route::set(&client, account, &kind, change, saving).await?;
     shared::warn_of_hidden(&client, account, &kind, None).await;
     // The schedule is already saved, so an error here only costs the warning.

@@ -107,6 +107,6 @@ impl Declaration for AfterwardsStep {
 }
 
 /// After a larger unit, as in `1h30m`, the letter is clear.
-pub(super) fn begins_with_bare_m(time: &str) -> bool {
+pub(crate) fn begins_with_bare_m(time: &str) -> bool {
     time.split(|letter: char| !letter.is_alphabetic()).find(|unit| !unit.is_empty()) == Some("m")
 }

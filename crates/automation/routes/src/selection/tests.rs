@@ -66,7 +66,7 @@ fn the_oldest_files_of_all_folders_are_selected() {
     let all: Vec<String> = (0..SELECTED_MAX + 50).rev().map(|number| format!("{}/in/{number}", number % 7)).collect();
     let selection = select_all(&with_files(all.clone()));
     assert_eq!(paths(&selection), all[..SELECTED_MAX]);
-    assert_eq!(selection.left_out, None);
+    assert_eq!(selection.left_out.as_deref(), Some("files that do not fit into this run: 50"));
 }
 
 #[test]

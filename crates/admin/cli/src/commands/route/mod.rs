@@ -139,7 +139,13 @@ async fn save(arguments: RouteArguments, saving: Saving, format: Format) -> Resu
     {
         remark(&format!("warning: {text}"));
     }
-    for text in [flotilla_routes::receiver_warnings(&stored), flotilla_routes::condition_warnings(&stored)].concat() {
+    for text in [
+        flotilla_routes::receiver_warnings(&stored),
+        flotilla_routes::condition_warnings(&stored),
+        flotilla_routes::setting_warnings(&stored),
+    ]
+    .concat()
+    {
         remark(&format!("warning: {text}"));
     }
     answer(format, &done, |_| format!("{} is set{}", in_words(&account, &kind), deletions_line(deletes)))

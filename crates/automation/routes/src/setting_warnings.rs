@@ -1,0 +1,88 @@
+//! Warnings about valid settings that can lose or damage files without any failure.
+
+use std::path::Path;
+
+use flotilla_model::Step;
+use flotilla_timetable::Holidays;
+
+use crate::converting::may_convert_twice;
+use crate::kinds::begins_with_bare_m;
+use crate::{CommandStep, ScheduleStep, SelectStep, StepChange, Times};
+
+/// A week, less a margin for several runs on one day and for daylight saving.
+const LONG_GAP_MS: u64 = 6 * 86_400_000;
+const FIRINGS_EXAMINED: usize = 32;
+
+/// The warnings for the person who saves these steps.
+pub fn setting_warnings(steps: &[Step]) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for step in steps.iter().filter_map(StepChange::of) {
+        match step {
+            StepChange::Schedule(schedule) => warnings.extend(dropped_run(&schedule)),
+            StepChange::Select(select) => {
+                warnings.extend(ambiguous_age(&select));
+                warnings.extend(second_conversion(steps, &select));
+            }
+            StepChange::Command(command) => warnings.extend(private_folder(&command)),
+            _ => {}
+        }
+    }
+    warnings
+}
+
+fn dropped_run(step: &ScheduleStep) -> Option<String> {
+    let calendar = step.calendar.as_ref()?;
+    let times = Times::new(&ScheduleStep { paused: false, ..step.clone() }, Holidays::default()).ok()?;
+    let firings = std::iter::successors(times.next_after(0), |due_ms| times.next_after(*due_ms));
+    let firings: Vec<u64> = firings.take(FIRINGS_EXAMINED).collect();
+    firings.windows(2).any(|pair| pair[1] - pair[0] >= LONG_GAP_MS).then(|| {
+        format!(
+            "a run on a holiday of {calendar} is dropped, and the next may be a week or more later: \
+             omit the calendar, or start such runs by hand"
+        )
+    })
+}
+
+fn ambiguous_age(step: &SelectStep) -> Option<String> {
+    let mut ages = step.older_than.iter().chain(&step.fetched_before).map(ToString::to_string);
+    let age = ages.find(|age| begins_with_bare_m(age))?;
+    Some(format!("the age {age} means minutes, not months: write the unit as \"min\" or \"months\""))
+}
+
+fn second_conversion(steps: &[Step], select: &SelectStep) -> Option<String> {
+    let warning = "some results of convert can match the names of select, and would be converted again: \
+                   set another folder";
+    may_convert_twice(steps, &select.names).then(|| warning.to_owned())
+}
+
+fn private_folder(step: &CommandStep) -> Option<String> {
+    let mut words = step.arguments.iter().flat_map(|argument| argument.split('='));
+    let folder =
+        words.find_map(|word| ["/tmp", "/var/tmp"].into_iter().find(|top| Path::new(word).starts_with(top)))?;
+    Some(format!("under systemd, {folder} is private to the node and is emptied when it stops: put results elsewhere"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::afterwards::tests::steps;
+
+    #[test]
+    fn risky_settings_get_a_warning_and_ordinary_ones_none() {
+        for (lines, expected) in [
+            ("schedule cron=@monthly calendar=bank paused", Some("a holiday of bank")),
+            ("schedule cron=@monthly", None),
+            ("schedule cron=@daily calendar=bank", None),
+            ("select older_than=3m; delete", Some("3m means minutes")),
+            ("select fetched_before=6m; delete", Some("6m means minutes")),
+            ("select older_than=3min fetched_before=3mo; delete", None),
+            ("select names=*.csv,e-pay*; convert to=037 name=e-{stem}", Some("converted again")),
+            ("select names=*.csv,*.txt; convert to=037 name={stem}.e", None),
+            ("command program=a arguments=/tmp/out", Some("/tmp is private")),
+            ("command program=a arguments=/srv/tmp", None),
+        ] {
+            let found = setting_warnings(&steps(lines)).concat();
+            assert!(expected.map_or(found.is_empty(), |text| found.contains(text)), "{lines}: {found}");
+        }
+    }
+}
