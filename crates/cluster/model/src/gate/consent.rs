@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::copies::RunEnd;
-use super::coverage::coverage_in_words;
+use super::coverage::{coverage_in_words, released_recipients};
 use super::flights::FlightTerm;
 use super::lost_periods::is_unaccounted;
 use super::objection::Objection;
@@ -316,6 +316,7 @@ pub(crate) fn note_release(state: &mut State, event: &EventRecord, hold: &crate:
     unjudged.retain(|file| objections_to(state, *file, event.id).any(|one| *one == Objection::Unjudged));
     crate::guards::remember_unjudged(state, event, &unjudged);
 
+    let listed = released_recipients(state, event);
     for file in transfers_of_run(state, event) {
         if !state.gate.standings.contains(&file) {
             continue;
@@ -323,6 +324,10 @@ pub(crate) fn note_release(state: &mut State, event: &EventRecord, hold: &crate:
         let mut overruled: BTreeSet<_> = objections_to(state, file, event.id).cloned().collect();
         if held.contains(&file) && !may_hide_new_copy(state, file, event) {
             overruled.extend(repetitions_of(state, file, event.run_id()).into_iter().filter(is_meant));
+        }
+        let doubts: Vec<u64> = overruled.iter().filter_map(Objection::recovery_doubt).collect();
+        for doubt in doubts {
+            overruled.extend(listed.iter().cloned().map(|recipient| Objection::Listed { doubt, recipient }));
         }
         state.gate.change_standing(file, |row| {
             row.holds.retain(|hold| hold.event != event.id);

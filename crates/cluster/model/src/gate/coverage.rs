@@ -2,22 +2,25 @@
 
 use std::collections::BTreeSet;
 
-use super::passage::Recipient;
+use super::objection::Objection;
+use super::passage::{Passage, Recipient};
 use crate::names::AccountName;
 use crate::queue::EventRecord;
 use crate::routes::{self, Step};
 use crate::state::State;
 
-fn recipients_of(state: &State, account: &AccountName, step: &Step) -> Vec<Recipient> {
+/// `None` stands for the accounts that the step chooses for each file.
+fn recipients_of(state: &State, account: &AccountName, step: &Step) -> Vec<Option<Recipient>> {
     if let Some(recipient) = Recipient::named_by(step) {
-        return vec![recipient];
+        return vec![Some(recipient)];
     }
     let destinations = step.destinations().into_iter().map(|(one, _)| one).chain(step.receiving_account());
-    destinations.map(|one| one.for_partner(state, account).into()).collect()
+    let named: Vec<_> = destinations.map(|one| Some(Recipient::from(one.for_partner(state, account)))).collect();
+    if named.is_empty() { vec![None] } else { named }
 }
 
 /// Finished deliveries stay in the list, so that an approver reads the same line as the requester.
-pub(super) fn coverage_in_words(state: &State, event: &EventRecord) -> String {
+fn listed_recipients(state: &State, event: &EventRecord) -> BTreeSet<Option<Recipient>> {
     let run = state.queue.events().get(&event.run_id()).unwrap_or(event);
     let mut paths: BTreeSet<_> = state.runs.work_files(run).into_iter().map(|one| one.file.path).collect();
     paths.extend(state.runs.originals(run).into_iter().map(|one| one.path));
@@ -29,8 +32,34 @@ pub(super) fn coverage_in_words(state: &State, event: &EventRecord) -> String {
             recipients.extend(recipients_of(state, &run.account, step));
         }
     }
+    recipients
+}
 
-    let named: Vec<_> = recipients.iter().map(Recipient::to_string).collect();
+pub(super) fn coverage_in_words(state: &State, event: &EventRecord) -> String {
+    let in_words =
+        |one: Option<Recipient>| one.map_or_else(|| "the receiving accounts".to_owned(), |one| one.to_string());
+    let named: Vec<_> = listed_recipients(state, event).into_iter().map(in_words).collect();
     let list = if named.is_empty() { String::new() } else { format!(": {}", named.join(", ")) };
-    format!("a release counts for every destination, also in other routes that take the file, so ask each{list}")
+    format!("a release can count for every destination, also in other routes that take the file, so ask each{list}")
+}
+
+fn follows_recovery(state: &State) -> bool {
+    state.formats().has(crate::Feature::SafeRecovery) && crate::recovery::lost_period(state).is_some()
+}
+
+/// The recipients to which the release of the event's hold is limited. Empty unless the cluster has been recovered.
+pub(super) fn released_recipients(state: &State, event: &EventRecord) -> BTreeSet<Option<Recipient>> {
+    if follows_recovery(state) { listed_recipients(state, event) } else { BTreeSet::new() }
+}
+
+impl Passage<'_> {
+    /// Whether a person has overruled the objection. After a recovery, the hold must also have listed this step's recipient.
+    pub(super) fn is_overruled(&self, objection: &Objection, consents: &BTreeSet<Objection>) -> bool {
+        if !consents.contains(objection) {
+            return false;
+        }
+        let Some(doubt) = objection.recovery_doubt().filter(|_| follows_recovery(self.state)) else { return true };
+        let mut recipients = recipients_of(self.state, &self.run.account, self.step).into_iter();
+        recipients.all(|recipient| consents.contains(&Objection::Listed { doubt, recipient }))
+    }
 }

@@ -90,6 +90,12 @@ pub(super) enum Objection {
     LateTwin {
         file: TransferId,
     },
+    /// Only a consent: the hold for this [doubt](Self::recovery_doubt) has listed the recipient. `None` stands for the accounts that a
+    /// step chooses for each file.
+    Listed {
+        doubt: u64,
+        recipient: Option<Recipient>,
+    },
 }
 
 impl Objection {
@@ -114,7 +120,7 @@ impl Objection {
         )
     }
 
-    /// Whether any recipient may already have the file. One consent then counts for all of them.
+    /// Whether any recipient may already have the file. The hold then lists them.
     pub(super) fn concerns_every_recipient(&self) -> bool {
         matches!(
             self,
@@ -126,6 +132,15 @@ impl Objection {
                 | Self::LostPeriod { .. }
                 | Self::LostMemory { .. }
         )
+    }
+
+    /// The time or the transfer that identifies a doubt which a recovery can cause.
+    pub(super) fn recovery_doubt(&self) -> Option<u64> {
+        match self {
+            Self::LostPeriod { until_ms } | Self::LostMemory { until_ms, .. } => Some(*until_ms),
+            Self::UnknownCopy { file } | Self::LateTwin { file } => Some(file.0),
+            _ => None,
+        }
     }
 
     /// The other file that a person should look at, which may be the held one itself.
@@ -214,6 +229,7 @@ impl Objection {
                 "{path} has the contents of transfer {file}, which was restored from the old site: \
                  reject it if it is a repetition and that transfer was or will be delivered"
             ),
+            Self::Listed { .. } => format!("{path} was released for other destinations"),
             Self::LateQuarantine => format!("{path} comes from a file that the old site has quarantined"),
             Self::UnknownVersion => format!("{path} has waited so long that it might replace a later version"),
             Self::Refused => format!("{path} was rejected or replaced"),

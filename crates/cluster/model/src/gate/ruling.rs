@@ -71,7 +71,8 @@ impl Judge<'_> {
         if self.passage.tolerates(&objection) {
             return;
         }
-        if !self.passage.state.gate.standings.get(&file).is_some_and(|row| row.consents.contains(&objection)) {
+        let standing = self.passage.state.gate.standings.get(&file);
+        if !standing.is_some_and(|row| self.passage.is_overruled(&objection, &row.consents)) {
             self.ruling.objections.entry((objection, file)).or_insert(position);
         }
     }

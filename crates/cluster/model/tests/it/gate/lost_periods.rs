@@ -366,3 +366,18 @@ fn a_discarded_run_renews_the_doubt_about_the_guard_of_a_later_schedule() {
         assert_eq!(recovery::doubted_senders(&state), doubted);
     }
 }
+
+#[test]
+fn a_release_covers_only_the_destinations_that_its_hold_has_listed() {
+    let mut state = cluster(Vec::new());
+    apply(&mut state, [stored("a", "pay1", 1, 1), from_copies(1)]);
+    let id = batch(&mut state, send());
+    assert!(!deliver(&mut state, id));
+    assert!(release(&mut state, id, 1) && deliver(&mut state, id));
+
+    for (delivery, is_held) in [(send(), false), (crate::golden::command_step(true, false), true)] {
+        let mut state = reloaded(&state);
+        let id = batch(&mut state, delivery);
+        assert_eq!(gate::is_closed(&state, event(&state, id), 2, 0), is_held);
+    }
+}
