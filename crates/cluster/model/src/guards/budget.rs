@@ -43,6 +43,10 @@ impl Guards {
         self.usage_of_memories.iter().map(|(memory, usage)| (memory, *usage))
     }
 
+    pub(super) fn shared_memories(&self) -> impl Iterator<Item = &GuardMemory> {
+        self.usage_of_memories.range(GuardMemory::Shared(String::new())..).map(|(memory, _)| memory)
+    }
+
     /// The entries that each account has added, to its own memory and to shared ones.
     pub fn entries_of_accounts(&self) -> impl Iterator<Item = (&AccountName, u64)> {
         self.entries_of_accounts.iter().map(|(account, entries)| (account, *entries))

@@ -1,8 +1,9 @@
-//! Compares a file with the other memories that have files of its account, so that a change of `memory` forgets no duplicate.
+//! Compares a file with the other memories of its account and of its fellow senders, so that a change of `memory` forgets no duplicate.
 
 use super::decision::Judgement;
 use super::remembered::{Fingerprint, Likeness};
 use super::{GuardMemory, named_memories};
+use crate::names::AccountName;
 use crate::routes::{Step, all_routes_of};
 
 /// The `memory` of each guard among the steps. `None` is the account's own.
@@ -15,7 +16,12 @@ impl Judgement<'_> {
     pub(super) fn find_in_other_memories(&mut self, index: usize, likeness: Likeness, value: &[u8], since_ms: u64) {
         let Self { state, event, .. } = *self;
         let own = self.files[index].file.transfer;
-        for memory in state.guards.memories_with_files_of(&event.account) {
+        let with_own_files: Vec<_> = state.guards.memories_with_files_of(&event.account).collect();
+        let mut memories = with_own_files.clone();
+        if self.check.shared_memory.is_some() {
+            memories.extend(state.guards.shared_memories().filter(|memory| !with_own_files.contains(memory)));
+        }
+        for memory in memories {
             if *memory == self.memory || !state.formats().has(crate::Feature::BalancedDays) {
                 continue;
             }
@@ -23,9 +29,15 @@ impl Judgement<'_> {
             rows.retain(|row| {
                 row.transfer != own && row.judged_ms > since_ms && !state.gate.is_continued(row.transfer)
             });
+            if !with_own_files.contains(&memory) {
+                // The earlier file counts if its sender has moved from that memory to this one.
+                rows.retain(|row| {
+                    self.is_used_by(&row.account, &self.memory) && !self.is_used_by(&row.account, memory)
+                });
+            }
             let Some(first) = rows.first() else { continue };
 
-            if self.is_in_use(memory) {
+            if self.is_used_by(&event.account, memory) {
                 // Two memories may divide the files on purpose. The gate objects only if one destination would get both copies.
                 rows.retain(|row| likeness == Likeness::Contents && row.account == event.account);
             } else if first.account == event.account && !first.is_of_predecessor(state) {
@@ -41,12 +53,12 @@ impl Judgement<'_> {
         }
     }
 
-    fn is_in_use(&self, memory: &GuardMemory) -> bool {
+    fn is_used_by(&self, account: &AccountName, memory: &GuardMemory) -> bool {
         let wanted = match memory {
             GuardMemory::Account(_) => None,
             GuardMemory::Shared(name) => Some(name),
         };
-        let routes = all_routes_of(self.state, &self.event.account);
+        let routes = all_routes_of(self.state, account);
         routes.flat_map(|route| memory_names(&route.steps)).any(|name| name.as_ref() == wanted)
     }
 }

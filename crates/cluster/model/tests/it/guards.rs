@@ -473,3 +473,14 @@ fn a_duplicate_is_held_after_a_change_of_memory() {
     assert_eq!(judged(&mut state, ("a", "other", 11), with_id("M2")), "");
     assert!(judged(&mut state, ("a", "again", 12), with_id("M1")).starts_with("again repeats pay (transfer 1,"));
 }
+
+#[test]
+fn another_senders_duplicate_is_held_after_a_shared_memory_is_renamed() {
+    let shared = |memory: &str| GuardCheck { shared_memory: Some(memory.to_owned()), ..by_contents() };
+    let mut state = guarded();
+    assert_eq!(judged(&mut state, ("b", "pay", 10), shared("old")), "");
+
+    let guard = Step::Action { kind: ActionKind::Guard, settings: r#"{"type":"guard","memory":"new"}"#.to_owned() };
+    apply(&mut state, [route("b", "file.received", vec![guard, action(ActionKind::Send)])]);
+    assert!(judged(&mut state, ("a", "pay", 10), shared("new")).contains("another account's file"));
+}
