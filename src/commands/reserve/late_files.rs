@@ -68,6 +68,12 @@ async fn restore(arguments: &LateFilesArguments, format: Format) -> Result<()> {
 
 fn with_report(restored: &RestoredLateFiles) -> String {
     let mut parts = vec![restored_in_words(restored), told(&restored.recovery)];
+    if !restored.uncounted_downloads.is_empty() {
+        parts.push(format!(
+            "These downloads from the old site meet no deadline, so they may be reported as missing:\n  {}",
+            restored.uncounted_downloads.join("\n  ")
+        ));
+    }
     if restored.can_trust_guards {
         parts.push("The guards have the old site's whole memory again. Run 'flotilla guard trust'.".to_owned());
     }

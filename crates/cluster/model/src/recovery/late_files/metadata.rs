@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::change::LateEffect;
-use super::old_site::own_file;
+use super::old_site::{OldSiteState, own_file};
 use super::plan::{LateItem, Planner};
 use super::tables::{LateKey, LateRemark};
+use crate::expectations::{ExpectationKind, expectations_for};
 use crate::files::{self, FileRecord, Properties, Walk};
 use crate::ids::BlobId;
 use crate::names::{AccountName, FilePath};
@@ -82,6 +83,25 @@ fn late_properties(base: Option<&Properties>, old: &Properties, new: &Properties
 
 fn folder_properties<'a>(state: &'a State, owner: &AccountName, path: &str) -> Option<&'a Properties> {
     Some(&state.files.top(owner)?.entry(path)?.folder()?.record().properties)
+}
+
+impl OldSiteState {
+    /// The late downloads that an expectation of the new site asks for. A restore counts them for no deadline.
+    pub fn uncounted_downloads(&self, new: &State) -> Vec<&crate::Activity> {
+        let is_expected = |row: &&crate::Activity| {
+            let Ok(path) = FilePath::parse(&row.path) else { return false };
+            let length = row.downloaded_file().map_or(row.bytes, |file| file.length);
+            expectations_for(new, &row.account).any(|(_, one)| one.files.include(ExpectationKind::Fetch, &path, length))
+        };
+
+        let mut downloads = Vec::new();
+        for (account, _) in new.partners.accounts().iter() {
+            let rows = self.state.tracking.actions_of(account, u64::MAX).map(|(_, row)| row);
+            let late = rows.filter(|row| row.fetched.is_some() && row.at_ms > self.promotion.left_ms);
+            downloads.extend(late.filter(is_expected));
+        }
+        downloads
+    }
 }
 
 impl Planner<'_> {

@@ -54,3 +54,25 @@ fn downloads_times_and_properties_of_both_sites_are_merged() {
         assert!(sites.new.folder(&name("b"), "in").unwrap().record().properties.is_some());
     }
 }
+
+#[test]
+fn only_late_downloads_that_are_expected_are_named() {
+    let mut state = payments();
+    download(&mut state, "in/early", 1);
+    let mut sites = Sites::parting_at(state, &[]);
+    download(&mut sites.old, "in/late", 2);
+    assert!(sites.old_site().uncounted_downloads(&sites.new).is_empty());
+
+    let files = ExpectedFiles { kind: ExpectationKind::Fetch, folder: "in".to_owned(), count: 1, ..Default::default() };
+    let rule = DeadlineRule { by: Some("00:00".to_owned()), ..DeadlineRule::default() };
+    let expect = PutExpectation {
+        key: ExpectationKey { owner: ExpectationOwner::Account(name("b")), name: name("daily") },
+        expectation: Box::new(Expectation { files, rule, ..Expectation::default() }),
+        expected_version: None,
+        now_ms: sites.new.clock_ms(),
+    };
+    apply(&mut sites.new, [Command::Expectations(expect)]);
+    let old = sites.old_site();
+    let paths: Vec<_> = old.uncounted_downloads(&sites.new).into_iter().map(|row| row.path.as_str()).collect();
+    assert_eq!(paths, ["in/late"]);
+}

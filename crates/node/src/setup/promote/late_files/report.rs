@@ -38,6 +38,8 @@ pub struct RestoredLateFiles {
     pub assumes_no_other_restore: bool,
     /// The guards have all of the old site's memory back, and still hold files for the lack of it.
     pub can_trust_guards: bool,
+    /// The expected downloads from the old site, which meet no deadline, each as "ACCOUNT/PATH at TIME".
+    pub uncounted_downloads: Vec<String>,
     pub items: Vec<RestoredItem>,
     pub recovery: RecoveryReport,
 }

@@ -122,6 +122,7 @@ pub async fn restore_late_files(
         has_only_copies: receivers.has_only_copies,
         assumes_no_other_restore: old.is_complete,
         can_trust_guards: has_whole_memory && is_only_doubt,
+        uncounted_downloads: uncounted_downloads(&old, &new),
         items,
         recovery: report_of(&old, &new, receivers.unnoted_folders),
     };
@@ -131,6 +132,11 @@ pub async fn restore_late_files(
 async fn inspect(folders: &Arc<OldFolders>, test: fn(&[DataDir]) -> bool) -> Result<bool, PromoteError> {
     let folders = Arc::clone(folders);
     blocking(move |_| Ok(test(&folders.dirs))).await
+}
+
+fn uncounted_downloads(old: &OldSiteState, new: &State) -> Vec<String> {
+    let rows = old.uncounted_downloads(new).into_iter();
+    rows.map(|row| format!("{}/{} at {:.0}", row.account, row.path, from_ms(row.at_ms))).collect()
 }
 
 fn report_of(old: &OldSiteState, new: &State, unnoted_folders: usize) -> recovery::RecoveryReport {
