@@ -223,7 +223,7 @@ async fn a_restored_node_starts_only_after_its_original_has_stopped() -> Result<
     let config = copy.cluster.nodes[0].config_file().display().to_string();
     let refused = flotilla(&["run", "--config", &config])?;
     ensure!(
-        !refused.status.success() && String::from_utf8_lossy(&refused.stderr).contains("still works at"),
+        refused.status.code() == Some(2) && String::from_utf8_lossy(&refused.stderr).contains("still works at"),
         "{refused:?}"
     );
 

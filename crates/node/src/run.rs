@@ -15,6 +15,7 @@ use crate::assembly::{Diverged, Failed, Node, Removed};
 use crate::damage::is_damage;
 use crate::data_dir::DataDir;
 use crate::service_manager::ServiceManager;
+use crate::setup::restore::WorkingOriginal;
 use crate::signals::Signals;
 use crate::succession::Superseded;
 use crate::upgrade::{ClosedSite, OlderPeers};
@@ -31,7 +32,7 @@ pub enum RunEnd {
     Removed(String),
     /// The node's data is damaged; restarting it does not help.
     Damaged(anyhow::Error),
-    /// Running nodes use formats in which this release cannot run; restarting it does not help.
+    /// Running nodes use formats in which this release cannot run, or a restored node has met its original. An operator must act.
     Incompatible(String),
     /// The node's state differed from the cluster's and was set aside. After a restart, the node fetches the primary's state.
     Diverged(String),
@@ -97,6 +98,7 @@ async fn live_until(
                 return Ok(RunEnd::Removed(error.to_string()));
             }
             Err(error) if error.is::<OlderPeers>() || error.is::<ClosedSite>() => return Ok(RunEnd::Incompatible(error.to_string())),
+            Err(error) if error.is::<WorkingOriginal>() => return Ok(RunEnd::Incompatible(error.to_string())),
             Err(error) if error.is::<Failed>() => return Ok(RunEnd::Fatal(error.to_string())),
             Err(error) if error.is::<Diverged>() => return Ok(RunEnd::Diverged(error.to_string())),
             Err(error) if is_damage(&error) => return Ok(RunEnd::Damaged(error)),

@@ -26,6 +26,16 @@ pub(crate) struct OriginalCluster {
     members: Vec<(NodeId, String)>,
 }
 
+/// The service manager must not repeat this start, because one attempt would meet the original during an election or a restart.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the original cluster, or its promoted reserve, still works at {address}, and this restored node would deliver files twice: \
+     stop all its nodes and start this one again, or restore into an empty folder with --stopped for an isolated copy"
+)]
+pub(crate) struct WorkingOriginal {
+    address: String,
+}
+
 fn note_file(dir: &DataDir) -> PathBuf {
     dir.root().join("original.json")
 }
@@ -67,10 +77,7 @@ impl OriginalCluster {
         let Some(original) = dir.read_versioned::<Self>(&note_file(dir), FORMAT_VERSION)? else { return Ok(()) };
         let secrets = pki.load_secrets()?;
         if let Some(address) = original.working_address(dir, &secrets).await {
-            anyhow::bail!(
-                "the original cluster, or its promoted reserve, still works at {address}, and this restored node would deliver \
-                 files twice: stop all its nodes, or restore with --stopped for an isolated copy"
-            );
+            return Err(WorkingOriginal { address }.into());
         }
         Ok(dir.remove(&note_file(dir))?)
     }
