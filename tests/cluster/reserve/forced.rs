@@ -1,7 +1,7 @@
 //! A forced promotion after the main site has died, and the return of that site. The nodes have root keys.
 
 use anyhow::Result;
-use flotilla_local_cluster::{Place, Role};
+use flotilla_local_cluster::{Place, Role, wait_until};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 
@@ -9,7 +9,7 @@ use super::promotion::{
     column, contents, is_refused, run_on, start_promoted, stops_for_good, unconfirmed_are, upload_out_of_reach,
 };
 use super::{RESERVE, add_reserve, reserve_where};
-use crate::common::{Scene, flotilla};
+use crate::common::{DEADLINE, Scene, flotilla};
 use crate::receiver::{Behaviour, Receiver};
 
 fn doctor(scene: &Scene) -> Result<String> {
@@ -95,4 +95,24 @@ async fn a_new_reserve_takes_an_old_address(scene: &mut Scene) -> Result<()> {
     unconfirmed_are(scene, RESERVE, &[]).await?;
     assert_eq!(scene.cluster.nodes[1].has_ended()?, None);
     Ok(())
+}
+
+#[tokio::test]
+async fn a_copy_of_a_running_reserve_is_not_promoted() -> Result<()> {
+    let mut scene = Scene::start(2).await?;
+    add_reserve(&mut scene).await?;
+    scene.cluster.nodes[RESERVE].kill()?;
+    let place = tempfile::tempdir()?;
+    let copy = place.path().join("copy");
+    let original = &scene.cluster.nodes[RESERVE].dir;
+    assert!(std::process::Command::new("cp").arg("-a").args([original, &copy]).status()?.success());
+    scene.cluster.start_node(RESERVE)?;
+
+    // Until the reserve listens again, the primary's answer refuses the promotion.
+    let config = copy.join("flotilla.toml").display().to_string();
+    wait_until("the copy is recognised", DEADLINE, async || {
+        let output = flotilla(&["reserve", "promote", "--force", "--config", &config])?;
+        Ok(String::from_utf8_lossy(&output.stderr).contains("is a copy of the reserve").then_some(()))
+    })
+    .await
 }

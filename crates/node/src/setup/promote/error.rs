@@ -53,6 +53,11 @@ pub enum PromoteError {
     )]
     PrimaryAnswers { address: String },
     #[error(
+        "this folder is a copy of the reserve that runs at {address}, and its promotion would stop the main site: use 'flotilla reserve \
+         rehearse' for a test, or stop that reserve and promote it"
+    )]
+    CopyOfReserve { address: String },
+    #[error(
         "the node at {address} is running, but does not recognise this reserve: the old site may have changed its cluster secret, and \
          may have a primary; stop that node first"
     )]

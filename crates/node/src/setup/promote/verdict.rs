@@ -70,13 +70,14 @@ impl ReserveData {
     pub(super) async fn check_allowed(&self, is_forced: bool) -> Result<Vec<OldNodeStatus>, PromoteError> {
         let (identity, dialler) = (&self.folder.identity, addresses::dialler(&self.folder.dir));
         let proofs = Proofs::new(&self.folder.secrets, &identity.cluster_id);
-        let others: Vec<Member> =
-            self.replayed.state.members.values().filter(|one| one.id != identity.node).cloned().collect();
-        let inquiries: Vec<_> = others.iter().map(|one| (&one.mesh_address, proofs.inquiry_for(one.id))).collect();
+        // The reserve itself is asked too, because this folder may be a snapshot of it.
+        let members: Vec<Member> =
+            self.replayed.state.members.values().filter(|one| is_forced || one.id != identity.node).cloned().collect();
+        let inquiries: Vec<_> = members.iter().map(|one| (&one.mesh_address, proofs.inquiry_for(one.id))).collect();
         let asking: Vec<_> =
             inquiries.iter().map(|(address, inquiry)| ask(&dialler, address, inquiry, ANSWER_TIMEOUT)).collect();
         let mut old = Vec::new();
-        for (member, answer) in others.iter().zip(join_all(asking).await) {
+        for (member, answer) in members.iter().zip(join_all(asking).await) {
             let address = member.mesh_address.clone();
             let complete_ms =
                 if let Ok(PlainAnswer::Reserve { complete_ms }) = &answer { Some(*complete_ms) } else { None };
@@ -91,7 +92,11 @@ impl ReserveData {
                 Ok(_) => OldNodeState::Refusing,
                 Err(_) => OldNodeState::Silent,
             };
-            old.push(OldNodeStatus { node: member.id, address, state, complete_ms });
+            if member.id != identity.node {
+                old.push(OldNodeStatus { node: member.id, address, state, complete_ms });
+            } else if !matches!(state, OldNodeState::Silent | OldNodeState::Refusing) {
+                return Err(PromoteError::CopyOfReserve { address });
+            }
         }
         judge(is_forced, self.is_handed_over(), self.inventory.losses(), &old)?;
         Ok(old)
