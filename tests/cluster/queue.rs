@@ -6,7 +6,7 @@ use flotilla_local_cluster::wait_until;
 use reqwest::StatusCode;
 use serde_json::Value;
 
-use crate::common::{DEADLINE, Scene};
+use crate::common::{DEADLINE, Scene, flotilla};
 use crate::receiver::{Behaviour, Receiver};
 
 const OK: Behaviour = Behaviour::Answer("204 No Content");
@@ -146,6 +146,11 @@ async fn an_operator_resolves_steps_whose_outcome_is_unknown() -> Result<()> {
     };
     let shown: EventView = serde_json::from_value(scene.queue(0, &["show", &event_of(happened)?]).await?)?;
     assert_eq!((shown.doubtful_step, shown.runs.len(), shown.attempt), (Some(0), 1, 1));
+
+    let config = scene.cluster.nodes[0].config_file().display().to_string();
+    let retried = flotilla(&["queue", "retry", "--all", "--reason", "404", "--yes", "--config", &config])?;
+    let remarks = String::from_utf8(retried.stderr)?;
+    assert!(remarks.contains("2 events with an unknown outcome are not retried"), "{remarks}");
 
     receiver.behave(OK);
     scene.queue(0, &["resolve", &event_of(happened)?, "--happened"]).await?;

@@ -160,7 +160,7 @@ pub(super) async fn run(
     progress.finish_and_clear();
     let mut ids = found?;
     if matches!(operation, Operation::Retry { .. } | Operation::RetryWithCurrentRoute) {
-        remark_on_unknown_outcomes(client, selection).await;
+        remark_on_unknown_outcomes(client, selection).await?;
     }
     if let Operation::Release { attempts, .. } = &mut operation {
         let shown = reasons::review(client, ids, selection.filter.reason.as_deref()).await?;
@@ -179,15 +179,15 @@ pub(super) async fn run(
 }
 
 /// The outage that has failed the selected events may also have left unknown outcomes, whose reasons differ.
-async fn remark_on_unknown_outcomes(client: &Client, selection: &SelectionArguments) {
+async fn remark_on_unknown_outcomes(client: &Client, selection: &SelectionArguments) -> Result<()> {
     let mut query = select::query(&selection.filter);
     let selected = query.state.replace("outcome-unknown".to_owned());
     if selected == query.state {
-        return;
+        return Ok(());
     }
     query.reason = None;
-    let events = match select::ids(client, query, usize::MAX, |_| {}).await.unwrap_or_default().len() {
-        0 => return,
+    let events = match select::ids(client, query, usize::MAX, |_| {}).await?.len() {
+        0 => return Ok(()),
         1 => "1 event with an unknown outcome is".to_owned(),
         count => format!("{count} events with an unknown outcome are"),
     };
@@ -195,6 +195,7 @@ async fn remark_on_unknown_outcomes(client: &Client, selection: &SelectionArgume
         "{events} not retried: see 'flotilla queue list --state outcome-unknown', ask the receiver, \
          and run 'flotilla queue resolve'"
     ));
+    Ok(())
 }
 
 async fn release_one(client: &Client, id: u64, request: &DecideRequest) -> Result<EventsChanged, ClientError> {
