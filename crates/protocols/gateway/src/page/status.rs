@@ -75,10 +75,12 @@ impl Status {
         }
     }
 
-    /// The status of an upload that was not stored. The recorded reason is for operators, so only the problem's code is used.
-    fn of_refusal(language: Language, row: &Activity) -> Self {
-        let known = row.refusal_code().and_then(|code| language.optional_text(&format!("problem.{code}")));
+    /// The status of an upload without a transfer. The recorded reason is for operators, so only the problem's code is used.
+    fn of_refusal(language: Language, code: Option<&str>) -> Self {
+        let known = code.and_then(|code| language.optional_text(&format!("problem.{code}")));
         let (label, tone, advice) = match known {
+            // The file may have been stored, and a refusal would invite a second upload.
+            Some(advice) if code == Some("outcome-unknown") => (language.text("status.unknown"), "warn", advice),
             Some(advice) => (language.text("status.not-accepted"), "bad", advice),
             None => (language.text("status.not-received"), "warn", language.text("status.not-stored")),
         };
@@ -168,11 +170,30 @@ pub(super) fn sent_lines(
         // An AS2 message may be refused before its file has a name.
         let path = if row.path.is_empty() { row.protocol.name().to_uppercase() } else { row.path.clone() };
         let by = Some(row.login().unwrap_or(&row.account)).filter(|by| *by != login).map(ToString::to_string);
-        SentLine { path, by, at_ms: row.at_ms, transfer: None, status: Status::of_refusal(language, row) }
+        SentLine {
+            path,
+            by,
+            at_ms: row.at_ms,
+            transfer: None,
+            status: Status::of_refusal(language, row.refusal_code()),
+        }
     };
     let refused: Vec<_> = refused.take(SENT_MAX).map(line).collect();
     lines.extend(refused);
     lines.sort_by_key(|line| std::cmp::Reverse(line.at_ms));
     lines.truncate(SENT_MAX);
     (lines, is_incomplete)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Language, Status};
+
+    #[test]
+    fn an_upload_that_may_be_stored_is_not_called_refused() {
+        let label = |code| Status::of_refusal(Language::english(), code).label.to_string();
+        assert_eq!(label(Some("outcome-unknown")), "Not confirmed");
+        assert_eq!(label(Some("quota-exceeded")), "Not accepted");
+        assert_eq!(label(None), "Not received");
+    }
 }
