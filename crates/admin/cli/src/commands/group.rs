@@ -85,6 +85,7 @@ async fn save(arguments: GroupArguments, saving: Saving, format: Format) -> Resu
     let loss = Dropped::ask(&format!("group {name}"), parts, dropped::WHOLE_LIST)?;
     let result = client.put_group(&name, &change, saving.precondition()).await;
     let done = loss.report(saving.answer(&format!("group {name:?}"), "group set", result))?;
+    super::added::remark_on_kept(&done);
     if change.flow.is_some() {
         super::migration::warn_after_move(&client, Some(&name), None).await;
     }

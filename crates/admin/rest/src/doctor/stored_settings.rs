@@ -57,6 +57,9 @@ pub(crate) fn stored_settings(state: &State, node: NodeId) -> Vec<Finding> {
     check_routes(state, &mut findings);
     for row in state.partners.accounts().values() {
         findings.add_errors(|| format!("account {}", row.name), checker.account(&row.settings, &[]));
+        for detail in state.hidden_share_warnings(&row.name) {
+            findings.add("rights", detail, "rename the account's entry with 'flotilla file move', or rename the share");
+        }
     }
     for (name, row) in state.partners.groups().iter() {
         findings.add_errors(|| format!("group {name}"), checker.account(&row.settings, &[]));

@@ -106,6 +106,7 @@ pub async fn change(
     settings_check::check_new_accounts_in(&state, std::slice::from_ref(&command))?;
     let mut response = changed(&admin.change(&caller, command).await?);
     response.document.remedies = login_state::refusals(&admin.view().state, &name);
+    response.document.remedies.extend(admin.view().state.hidden_share_warnings(&name));
     Ok(super::new_password::with_kept(&admin, reset, response))
 }
 
@@ -138,6 +139,7 @@ async fn patch(
     };
     let mut response = changed(&amend(&admin, &caller, expected_version, make).await?);
     response.document.remedies = login_state::refusals(&admin.view().state, &name);
+    response.document.remedies.extend(admin.view().state.hidden_share_warnings(&name));
     Ok(super::new_password::with_kept(&admin, reset, response))
 }
 

@@ -66,14 +66,14 @@ pub async fn change(
     Precondition(expected_version): Precondition,
     Body(change): Body<GroupChange>,
 ) -> Result<Versioned<Done>, ApiError> {
-    let name = typed_name(&name)?;
+    let name: GroupName = typed_name(&name)?;
     let GroupChange { quota_bytes, quota_files, .. } = change;
     let mut settings = change.stored_settings()?;
     if change.shared_folders.is_some() {
         use_stored_spelling(&admin.fresh_view().await?.state, &mut settings)?;
     }
     let command = Command::Partners(PutPartnerGroup(PutPartnerGroup {
-        name,
+        name: name.clone(),
         settings,
         quota_bytes,
         quota_files,
@@ -81,7 +81,16 @@ pub async fn change(
         now_ms: now_ms(),
     }));
     settings_check::check(&admin.view().state, &command)?;
-    Ok(changed(&admin.change(&caller, command).await?))
+    let mut response = changed(&admin.change(&caller, command).await?);
+    if change.shared_folders.is_some() {
+        let state = admin.view().state;
+        for row in state.partners.accounts().values() {
+            if state.settings_of(&row.name).groups().contains(&name) {
+                response.document.remedies.extend(state.hidden_share_warnings(&row.name));
+            }
+        }
+    }
+    Ok(response)
 }
 
 pub async fn remove(

@@ -100,6 +100,20 @@ impl State {
         shared_at(self, account, path).is_some_and(|(folder, _)| folder.is_suspended(self))
     }
 
+    /// One warning for each share that an entry of the account hides.
+    pub fn hidden_share_warnings(&self, account: &AccountName) -> Vec<String> {
+        let shares = self.settings_of(account).shared_folders().filter(|share| share.owner != *account);
+        let names: BTreeSet<_> = shares.map(|share| share.name.as_str()).collect();
+        let hidden = names.into_iter().filter(|name| self.files.has_own(account, name));
+        hidden
+            .map(|name| {
+                format!(
+                    "{account} has its own /{name}, which hides the shared folder: no files are shared until one is renamed"
+                )
+            })
+            .collect()
+    }
+
     /// The owners whose shares are suspended, or will be when the upgrade is finished.
     pub fn closed_owners_of_shares(&self) -> BTreeSet<AccountName> {
         let mut owners = BTreeSet::new();

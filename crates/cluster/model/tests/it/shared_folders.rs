@@ -81,7 +81,9 @@ fn an_existing_folder_hides_a_share_with_the_same_name() {
         (vec!["prices".into()], vec!["mine".into()])
     );
     assert!(state.allows(&name("eve"), Right::Delete, "prices/mine"));
+    assert!(state.hidden_share_warnings(&name("eve")).concat().starts_with("eve has its own /prices,"));
     state.apply(&move_to("eve", "prices", "old")).unwrap();
+    assert!(state.hidden_share_warnings(&name("eve")).is_empty());
     assert_eq!(
         (names(&state, "eve", ""), names(&state, "eve", "prices")),
         (vec!["old".into(), "prices".into()], vec![])

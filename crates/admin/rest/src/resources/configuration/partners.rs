@@ -147,6 +147,7 @@ impl Planner<'_> {
         let closed = closed
             .map(|folder| format!("{}: a rule without rights closes the declared folder /{}", entry.item, folder.path));
         self.report.warnings.extend(closed);
+        self.report.warnings.extend(self.state.hidden_share_warnings(&name));
         match keys {
             Some(keys) => self.replace_keys(entry, &name, keys?),
             None if self.request.prune => self.replace_keys(entry, &name, Vec::new()),
