@@ -177,12 +177,24 @@ async fn change_existing(client: &Client, name: &str, change: &AccountChange, ke
     let change = completed.as_ref().unwrap_or(change);
     let advice = "a new list replaces the stored one: --keep-others keeps the entries that you do not name";
     let loss = Dropped::ask(&format!("account {name}"), dropped::of_account_lists(&row, change), advice)?;
+    let advice = "an account's own rules replace all rules of its groups: repeat those that must still apply";
+    let inherited = Dropped::ask(&format!("account {name}"), displaced_rules(&row, change), advice)?;
     // Without the version, a completed list could undo another administrator's change.
-    let done = loss.report(call(client.put_account(name, change, keep_others.then_some(row.version)).await))?;
+    let result = call(client.put_account(name, change, keep_others.then_some(row.version)).await);
+    let done = inherited.report(loss.report(result))?;
     if change.flow.is_some() {
         super::migration::warn_after_move(client, None, Some(name)).await;
     }
     Ok(done)
+}
+
+/// The rules of a group that end with the account's first own rule.
+fn displaced_rules(row: &AccountView, change: &AccountChange) -> Vec<String> {
+    if !row.rights.is_empty() {
+        return Vec::new();
+    }
+    let own = AccountChange { rights: change.rights.clone(), ..AccountChange::default() };
+    dropped::of_account_lists(&row.in_force, &own)
 }
 
 /// Says what the rights mean for the declared folders: after new rights, and if a rule closes a folder.
@@ -360,4 +372,23 @@ fn one(row: &AccountView) -> String {
 
 fn quota(limit: Option<impl ToString>) -> String {
     limit.map_or_else(|| "any number".to_owned(), |limit| limit.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_own_rule_names_the_rules_of_the_group_that_end() {
+        let rules = |folder: &str| -> Vec<flotilla_api::FolderRightsView> {
+            serde_json::from_value(serde_json::json!([{ "folder": folder, "rights": ["list"] }])).unwrap()
+        };
+        let change = AccountChange { rights: Some(rules("in")), ..AccountChange::default() };
+        let mut row = AccountView::default();
+        row.in_force.rights = rules("out");
+        assert_eq!(displaced_rules(&row, &change).len(), 1);
+        assert!(displaced_rules(&row, &AccountChange::default()).is_empty());
+        row.rights = rules("out");
+        assert!(displaced_rules(&row, &change).is_empty());
+    }
 }
