@@ -11,6 +11,7 @@ use serde::Serialize;
 
 const UNDONE: &str = "All changes after that time are undone, so access that was revoked since then works again.\n\
     Disable those accounts, revoke those tokens and keys, and change those passwords again.\n\
+    Open deadlines are dropped: check by hand whether their files have come.\n\
     Deleted files and erased records are back too: repeat each erasure.";
 
 #[derive(Serialize)]

@@ -14,6 +14,9 @@ pub(super) async fn status(client: &Client, format: Format) -> Result<()> {
 
 pub(super) async fn replace_key(client: &Client, is_confirmed: bool, format: Format) -> Result<()> {
     if !is_confirmed {
+        crate::output::remark(
+            "earlier receipts need the present certificate: save it first with 'flotilla receipt certificate'",
+        );
         confirm("New exports would no longer verify against the fingerprint that auditors have noted. Continue?")?;
     }
     let key = call(client.replace_audit_key().await)?;

@@ -16,6 +16,7 @@ const FORWARD: &str = "Everything that expires in between is deleted, and cannot
     Files that have arrived while the time was in doubt move forward with it.";
 const BACK: &str = "Files, transfers, retries and sessions with later dates move back with it, and schedules continue from then. \
     A schedule that has already run for a later time is suspended: see 'flotilla schedule list', and resume it. \
+    If you resume it before that time, it runs for that time again. \
     Guards hold the files whose twins they may have forgotten too early, until 'flotilla guard trust'. \
     The audit log keeps its dates, and so do events that an application has delayed.";
 

@@ -183,6 +183,7 @@ async fn remove_of_account(client: &Client, query: ArchiveRemovalQuery, yes: boo
         remark(
             "files sent to a site count only if the account exists and no other account has that site; see 'flotilla archive list --to SITE'",
         );
+        remark("this includes the received originals of those files, even if other partners got parts of them");
         "of and for"
     } else {
         remark_on_files_sent_to(client, &query.account, query.until).await;

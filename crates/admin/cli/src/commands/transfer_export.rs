@@ -12,7 +12,7 @@ use super::call;
 use crate::exit::{CHECK_FAILED, coded};
 use crate::export::{self, ExportWriter};
 use crate::list::ExportColumns;
-use crate::output::Format;
+use crate::output::{Format, remark};
 
 pub(super) const IN_LISTS: ExportColumns<TransferView> = ExportColumns {
     names: &COLUMNS,
@@ -23,6 +23,7 @@ pub(super) const IN_LISTS: ExportColumns<TransferView> = ExportColumns {
 pub(super) async fn run(client: &Client, mut query: TransferQuery, out: Option<&Path>, format: Format) -> Result<()> {
     let has_start = query.since.is_some() || query.cursor.is_some();
     let mut gaps = Vec::new();
+    let is_continued = query.cursor.is_some();
     export::write(out, async |writer: &mut ExportWriter| {
         let mut is_first = true;
         loop {
@@ -37,6 +38,9 @@ pub(super) async fn run(client: &Client, mut query: TransferQuery, out: Option<&
         }
     })
     .await?;
+    if is_continued {
+        remark("--after omits later changes of earlier transfers: export those that were unfinished again");
+    }
     export::report_gaps(&gaps, has_start)
 }
 
