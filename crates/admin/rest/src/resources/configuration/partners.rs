@@ -136,13 +136,23 @@ impl Planner<'_> {
         Some(())
     }
 
+    fn has_own_rules(&self, name: &AccountName) -> bool {
+        let row = self.state.partners.accounts().get(name);
+        row.is_some_and(|row| !flotilla_model::AccountSettings::own(&row.settings).rights().is_empty())
+    }
+
     /// `keys` is `None` if the entry lists none, and `Some(None)` if its list is faulty.
     fn put_with_keys(&mut self, entry: &Entry, put: PutAccount, keys: Option<Option<Vec<SshKey>>>) -> Option<()> {
         let name = put.name.clone();
         let had_password = self.row_of(entry, &name).is_some_and(|row| row.password.hash().is_some());
         let secrets =
             put.password.iter().filter_map(Password::hash).map(|_| new_secret("password", had_password)).collect();
+        let had_inherited_rules = !self.has_own_rules(&name) && !self.state.settings_of(&name).rights().is_empty();
         self.put_entry(entry, Command::Partners(PutAccount(put)), secrets)?;
+        if had_inherited_rules && self.has_own_rules(&name) {
+            let warning = "its own rights replace all rules of its groups: repeat those that must still apply";
+            self.report.warnings.push(format!("{}: {warning}", entry.item));
+        }
         let closed = self.state.settings_of(&name).closed_folders();
         let closed = closed
             .map(|folder| format!("{}: a rule without rights closes the declared folder /{}", entry.item, folder.path));
