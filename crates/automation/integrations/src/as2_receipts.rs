@@ -45,6 +45,9 @@ fn kept_form(document: &Document) -> Option<Vec<u8>> {
     };
     let headers: Headers = document.headers.iter().filter(|(name, _)| is_kept(name)).collect();
     let bytes = [headers.to_bytes().as_slice(), &document.body].concat();
+    if bytes.len() > KEPT_BYTES_MAX {
+        tracing::warn!(size_bytes = bytes.len(), "an AS2 receipt is too large to keep; ask the partner for a copy");
+    }
     (bytes.len() <= KEPT_BYTES_MAX).then_some(bytes)
 }
 

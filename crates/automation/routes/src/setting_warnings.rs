@@ -5,6 +5,7 @@ use std::path::Path;
 use flotilla_model::Step;
 use flotilla_timetable::Holidays;
 
+use crate::afterwards::afterwards_of;
 use crate::converting::may_convert_twice;
 use crate::kinds::begins_with_bare_m;
 use crate::{CommandStep, ScheduleStep, SelectStep, StepChange, Times};
@@ -27,7 +28,35 @@ pub fn setting_warnings(steps: &[Step]) -> Vec<String> {
             _ => {}
         }
     }
+    warnings.extend(readable_report(steps));
+    warnings.extend(readable_members(steps));
+    warnings.extend(expiring_copy(steps));
     warnings
+}
+
+fn readable_report(steps: &[Step]) -> Option<String> {
+    crate::ReconcileStep::position_for_operators(steps)?;
+    let (_, afterwards) = afterwards_of(steps)?;
+    let warning = "the report names other partners' files, and stays where this account's logins can read it: \
+                   keep it only in an internal account";
+    afterwards.keeps_results().then(|| warning.to_owned())
+}
+
+fn readable_members(steps: &[Step]) -> Option<String> {
+    let position = steps.iter().position(Step::makes_members)?;
+    let warning = "publish with as_members puts decrypted files into the sender's folders: \
+                   choose a folder that its logins cannot read";
+    steps[..position].iter().any(|step| step.kind() == "decrypt").then(|| warning.to_owned())
+}
+
+fn expiring_copy(steps: &[Step]) -> Option<String> {
+    let (position, afterwards) = afterwards_of(steps)?;
+    let has = |kind: &str| steps[..position].iter().any(|step| step.kind() == kind);
+    let is_kept = !afterwards.deletes_original() || afterwards.keeps_results();
+    let is_passed_on = has("send") || has("publish") || has("copy");
+    let warning = "only the link keeps the file, which is deleted when the link ends, even without a download: \
+                   keep the original, or archive the account's files";
+    (has("share") && !is_kept && !is_passed_on).then(|| warning.to_owned())
 }
 
 fn dropped_run(step: &ScheduleStep) -> Option<String> {
@@ -80,6 +109,12 @@ mod tests {
             ("select names=*.csv,*.txt; convert to=037 name={stem}.e", None),
             ("command program=a arguments=/tmp/out", Some("/tmp is private")),
             ("command program=a arguments=/srv/tmp", None),
+            ("reconcile audience=operators; afterwards results=keep", Some("an internal account")),
+            ("reconcile; afterwards results=keep", None),
+            ("decrypt keys=ours; decompress; publish as_members", Some("decrypted files")),
+            ("decompress; publish as_members", None),
+            ("share to=bo@example.org; afterwards original=delete", Some("only the link")),
+            ("share to=bo@example.org; afterwards original=keep", None),
         ] {
             let found = setting_warnings(&steps(lines)).concat();
             assert!(expected.map_or(found.is_empty(), |text| found.contains(text)), "{lines}: {found}");

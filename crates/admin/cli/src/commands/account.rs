@@ -199,6 +199,15 @@ fn displaced_rules(row: &AccountView, change: &AccountChange) -> Vec<String> {
 
 /// Says what the rights mean for the declared folders: after new rights, and if a rule closes a folder.
 async fn remark_on_folders(client: &Client, name: &str, change: &AccountChange) {
+    if change.folders.is_some()
+        && let Ok(row) = client.account(name).await
+        && !row.in_force.folders.is_empty()
+        && row.in_force.rights.is_empty()
+    {
+        crate::output::remark(
+            "outside its declared folders, the account has all rights: limit them with --rights /=list",
+        );
+    }
     if (change.rights.is_some() || change.folders.is_some() || change.groups.is_some())
         && let Ok(row) = client.account(name).await
         && (change.rights.is_some() && change.folders.is_none() || !row.closed_folders.is_empty())

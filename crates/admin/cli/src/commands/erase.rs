@@ -10,10 +10,12 @@ use super::call;
 use crate::cli::{ConnectionArguments, units};
 use crate::connection::connect;
 use crate::exit::{CHECK_FAILED, coded};
-use crate::output::{Format, answer, printable};
+use crate::output::{Format, answer, printable, remark};
 use crate::progress::Progress;
 
 const POLL: Duration = Duration::from_millis(250);
+const NOT_ERASED: &str = "backups, removed nodes, open links and old versions in a bucket keep their copies: \
+    see 'flotilla manual reference/erasure'";
 
 #[derive(Debug, Args)]
 pub(crate) struct EraseArguments {
@@ -51,6 +53,9 @@ pub(super) async fn run(arguments: &EraseArguments, format: Format) -> Result<()
     answer(format, &view, |view| shown(view, number))?;
     let missing = missing(&view, number);
     if missing.is_empty() {
+        if !arguments.status {
+            remark(NOT_ERASED);
+        }
         return Ok(());
     }
     let missing = missing.join("; ");

@@ -72,7 +72,8 @@ pub(super) async fn run(command: RecordCommand, format: Format) -> Result<()> {
             if !yes {
                 let period = until.map_or_else(String::new, |until| format!(" from before {until:.0}"));
                 confirm(&format!(
-                    "The records of {account}{period} would be erased for good, with their receipts. Continue?"
+                    "The records of {account}{period} would be erased for good, with their receipts. \
+                     That covers every account that has or had this name. Continue?"
                 ))?;
             }
             let begun = call(client.erase_records(&RecordErasureRequest { account, until }).await)?;

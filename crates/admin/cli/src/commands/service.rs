@@ -303,6 +303,9 @@ pub(super) async fn change(noun: IntegrationNoun, mut arguments: ChangeArguments
     let patch = IntegrationPatch { password, secrets, passphrase, ..patch };
     let loss = Dropped::ask(name, lost_by_patch(&before, &patch), dropped::WHOLE_LIST)?;
     let done = loss.report(call(client.patch_integration(name, &patch).await))?;
+    if before.kind == "scanner" {
+        remark(&format!("a scanner may pass large files unexamined: check it with 'flotilla integration test {name}'"));
+    }
     let after = read_back(&client, name).await;
     let after =
         after.map(|view| IntegrationRequest { password: patch.password, secrets: patch.secrets, ..view.into() });

@@ -23,6 +23,7 @@
 //! | `deadlines` | expected files that are missing or came late |
 //! | `defaults` | stricter values that only new clusters get by themselves |
 //! | `guards` | a memory of guards that is nearly full |
+//! | `repetitions` | Message-IDs and idempotency keys that are forgotten early |
 //! | `history` | segments that cannot be written or read, a node's index, and the space that both will need |
 //! | `invitations` | partners' OpenPGP keys that wait for a person; a mail server that does not exist |
 //! | `undelivered` | stored files that no route takes, or that wait under a temporary name |
@@ -66,6 +67,7 @@ mod peers;
 mod placement;
 mod providers;
 mod public_certificates;
+mod repetitions;
 mod reserve;
 mod root_key;
 mod schedules;
@@ -103,6 +105,7 @@ pub(crate) use peers::peer_findings;
 pub(crate) use placement::{ineffective_placement, store_fault};
 pub(crate) use providers::provider_findings;
 pub(crate) use public_certificates::public_certificates;
+pub(crate) use repetitions::forgotten_ids;
 pub(crate) use reserve::reserves;
 pub(crate) use schedules::ambiguous_schedules;
 pub(crate) use sites::{site_aliases, site_problems, unreachable_partners};

@@ -183,6 +183,11 @@ impl<Key: Copy + Default + Ord> PartnerShares<Key> {
 }
 
 impl As2 {
+    /// Whether the next message displaces a Message-ID before its time.
+    pub fn is_inbox_full(&self, parameters: &crate::parameters::Parameters) -> bool {
+        self.inbox.message_shares.records >= super::receiving::messages_max(parameters)
+    }
+
     /// The earlier message of this partner with this Message-ID, and its transfer.
     pub fn message(&self, partner: &IntegrationName, message_id: &str) -> Option<(TransferId, &As2Message)> {
         let inbox = &self.inbox;

@@ -10,6 +10,7 @@ use crate::files::{self, WayIn};
 use crate::ids::{NodeId, TransferId};
 use crate::names::{AccountName, KindPattern, LaneName};
 use crate::outcome::{Outcome, Rejection};
+use crate::parameters::Parameters;
 use crate::queue::{self, EventKind, Subject};
 use crate::recovery::LateTransfer;
 use crate::routes::{ActionKind, Route, Step};
@@ -148,6 +149,10 @@ fn announce_receipt(state: &mut State, account: &AccountName, node: NodeId, even
     queue::announce(state, account, kind, subject, queue::EventStart::immediate(node), route, &lane);
 }
 
+pub(super) fn messages_max(parameters: &Parameters) -> usize {
+    parameters.number(parameter_names::MAX_AS2_IDS, 200_000) as usize
+}
+
 /// Removes up to `most` rows from each table, if they are too old or over their limit.
 pub(crate) fn trim_inbox(state: &mut State, most: usize) {
     if state.as2.inbox.messages.is_empty() && state.as2.inbox.arrivals.is_empty() {
@@ -155,7 +160,7 @@ pub(crate) fn trim_inbox(state: &mut State, most: usize) {
     }
     let retention_ms = state.parameters.number(parameter_names::AS2_ID_RETENTION, 30 * 86_400).saturating_mul(1000);
     let oldest_ms = state.header.clock_ms.saturating_sub(retention_ms);
-    let messages_max = state.parameters.number(parameter_names::MAX_AS2_IDS, 200_000) as usize;
+    let messages_max = messages_max(&state.parameters);
     let arrivals_max = state.parameters.number(parameter_names::MAX_AS2_RECEIPTS, 50_000) as usize;
     state.as2.inbox.trim_messages(oldest_ms, messages_max, most);
     for (transfer, arrival) in state.as2.inbox.trim_arrivals(arrivals_max, most) {

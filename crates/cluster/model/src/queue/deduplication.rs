@@ -90,6 +90,11 @@ pub fn remembers_keys_for_ms(state: &State, count: usize) -> u64 {
     oldest.map_or(window_ms, |row| window_ms.min(state.clock_ms().saturating_sub(row.at_ms)))
 }
 
+/// Whether the next key displaces one that is still within the window.
+pub fn forgets_keys_early(state: &State) -> bool {
+    remembers_keys_for_ms(state, 1) < state.parameters.deduplication_window_ms()
+}
+
 /// The event that was published with this key within the window, if any.
 pub(super) fn remembered(state: &State, account: &AccountName, key: &EventKey) -> Option<EventId> {
     let row = state.queue.idempotency_keys.get(&(account.clone(), key.clone()))?;

@@ -43,7 +43,7 @@ use crate::ordered_map::OrderedMap;
 use crate::table::Table;
 
 pub use command::{EventAction, QueueCommand, ResolveAnswer};
-pub use deduplication::{RememberedKey, remembers_keys_for_ms};
+pub use deduplication::{RememberedKey, forgets_keys_early, remembers_keys_for_ms};
 pub(crate) use deduplication::{forget_keys, forget_keys_of};
 pub(crate) use ends::{bury_event, finish_event, finish_event_sparing, mark_outcome_unknown, return_leases};
 pub(crate) use event::EventRow;

@@ -97,7 +97,9 @@ fn a_busy_partner_displaces_only_its_own_rows() {
     let mut state = cluster(vec![Step::CHECKSUM]);
     apply(&mut state, [set(parameter_names::MAX_AS2_IDS, 4), set(parameter_names::MAX_AS2_RECEIPTS, 3)]);
     apply(&mut state, [message("quiet", "0", 70, None)]);
+    assert!(!state.as2.is_inbox_full(&state.parameters));
     apply(&mut state, (1..=5).map(|number: u128| message("busy", &number.to_string(), 70 + number, None)));
+    assert!(state.as2.is_inbox_full(&state.parameters));
     for (partner, message_id, is_known, has_receipt) in [
         ("quiet", "0", true, true),
         ("busy", "2", false, false),

@@ -42,6 +42,9 @@ fn key_retention_depends_on_the_event_rate() {
         passes(&mut state, 1000);
     }
     assert_eq!(reach(&state), [300_000, 2000, 0], "the oldest is forgotten for the second one more");
+    assert!(!queue::forgets_keys_early(&state));
+    first_answer(&mut state, "a", with_key("k"));
+    assert!(queue::forgets_keys_early(&state));
 }
 
 #[test]

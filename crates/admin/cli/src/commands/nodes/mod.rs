@@ -54,6 +54,7 @@ pub(super) async fn run(command: NodeCommand, format: Format) -> Result<()> {
             }
             let done = call(client.remove_server(node).await)?;
             warn(done.warning.as_deref());
+            remark("the node's disk may still hold the cluster secret and files: protect or wipe it");
             answer(format, &done, |_| format!("node {node} was removed; its process will exit by itself"))
         }
         NodeCommand::Keep { connection, node } => {
