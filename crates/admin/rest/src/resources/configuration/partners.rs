@@ -137,8 +137,7 @@ impl Planner<'_> {
     }
 
     fn has_own_rules(&self, name: &AccountName) -> bool {
-        let row = self.state.partners.accounts().get(name);
-        row.is_some_and(|row| !flotilla_model::AccountSettings::own(&row.settings).rights().is_empty())
+        !self.state.settings_of(name).without_groups().rights().is_empty()
     }
 
     /// `keys` is `None` if the entry lists none, and `Some(None)` if its list is faulty.
