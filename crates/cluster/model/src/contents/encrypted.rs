@@ -157,7 +157,7 @@ impl Contents {
         if let Some(clear) = self.rows.get(&blob).cloned() {
             let (length, sha256) = (clear.length, Sha256(clear.hash.0));
             let row = EncryptedBlob { key: ciphertext.key, length, sha256, contents: None };
-            self.insert_encrypted(blob, row, ciphertext, (clear.holders.to_vec(), clear.references));
+            self.insert_encrypted(blob, row, ciphertext, clear.holders.to_vec(), clear.references);
         }
     }
 
@@ -167,7 +167,7 @@ impl Contents {
         let contents = self.contents_of(from);
         let (Some((length, sha256)), Some(old)) = (self.clear_digest(contents), self.remove(from)) else { return };
         let row = EncryptedBlob { key: ciphertext.key, length, sha256, contents: Some(contents) };
-        self.insert_encrypted(to, row, ciphertext, (holders, old.references));
+        self.insert_encrypted(to, row, ciphertext, holders, old.references);
     }
 
     fn insert_encrypted(
@@ -175,7 +175,8 @@ impl Contents {
         blob: BlobId,
         row: EncryptedBlob,
         Ciphertext { length, hash, .. }: Ciphertext,
-        (holders, references): (Vec<NodeId>, u32),
+        holders: Vec<NodeId>,
+        references: u32,
     ) {
         self.insert(blob, BlobRecord::new(length, hash, holders, references));
         self.set_encrypted(blob, row);
