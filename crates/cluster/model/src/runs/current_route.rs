@@ -11,7 +11,7 @@ use crate::outcome::Rejection;
 use crate::queue::{self, EventKind, EventRecord};
 use crate::routes::{Route, RouteInput, Step};
 use crate::state::State;
-use crate::{NoCurrentRoute, NoSuchTransfer, WouldDeliverAgain, partners, transfers};
+use crate::{ActionKind, NoCurrentRoute, NoSuchTransfer, WouldDeliverAgain, gate, partners, transfers};
 
 /// Whether `current` can be skipped because `former` has already run.
 fn is_same_work(former: &Step, current: &Step, is_condition: bool) -> bool {
@@ -27,6 +27,13 @@ fn is_same_work(former: &Step, current: &Step, is_condition: bool) -> bool {
 /// Whether running the step again would deliver a file or make a call twice.
 fn delivers(step: &Step) -> bool {
     !step.is_idempotent() || matches!(step.kind(), "send" | "publish" | "copy" | "webhook" | "share")
+}
+
+/// A move does not need the file's former name, so a second one would give the receiver another copy.
+fn moves_to_other_account(step: &Step, own: &AccountName) -> bool {
+    let Step::Action { kind: ActionKind::Move | ActionKind::Rename, settings } = step else { return false };
+    let settings: serde_json::Value = serde_json::from_str(settings).unwrap_or_default();
+    settings["account"].as_str().is_some_and(|account| account != own.as_str())
 }
 
 /// The event continues at its failed step if the steps before it are unchanged. Otherwise it starts from the beginning.
@@ -52,7 +59,10 @@ pub(crate) fn retry_with_current_route(state: &mut State, event: &EventRecord) -
         route.has_work_area() != event.route.has_work_area() && state.runs.files.contains(&event.id);
     if are_files_elsewhere || !steps.iter().take(at).enumerate().all(is_kept) || (has_begun_to_deliver && !is_same_step)
     {
-        let has_delivered = |(index, step): (usize, &Step)| delivers(step) && !state.runs.is_excluded(event, index);
+        let has_delivered = |(index, step): (usize, &Step)| {
+            let has_moved = gate::is_active(state) && moves_to_other_account(step, &event.account);
+            (delivers(step) || has_moved) && !state.runs.is_excluded(event, index)
+        };
         if let Some(step) =
             steps.iter().enumerate().take(at + usize::from(has_begun_to_deliver)).position(has_delivered)
         {

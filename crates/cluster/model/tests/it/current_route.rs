@@ -83,6 +83,21 @@ fn a_retry_leaves_the_failure_steps_and_does_not_copy_the_upload_twice() {
 }
 
 #[test]
+fn a_run_does_not_start_again_after_a_move_to_another_account() {
+    for kind in [ActionKind::Move, ActionKind::Rename] {
+        let moved = Step::Action { kind, settings: r#"{"account":"b"}"#.to_owned() };
+        let mut state = cluster(vec![moved.clone(), action(ActionKind::Notify)]);
+        let event = arrives(&mut state, "x", 1);
+        let place = RunChange::Place { account: Some(name("b")), paths: vec![path("x")], moves: true, replaces: false };
+        change(&mut state, event, place);
+        ended(&mut state, event, failed());
+        let refused = retry(&mut state, event, "file.received", vec![Step::CHECKSUM, moved.clone()]);
+        assert_eq!(refused, Err(WouldDeliverAgain { event, number: 1 }.into()));
+        assert_eq!(retry(&mut state, event, "file.received", vec![moved, corrected(ActionKind::Notify)]), Ok((1, 0)));
+    }
+}
+
+#[test]
 fn an_application_event_gets_the_route_for_its_kind() {
     let mut state = cluster(Vec::new());
     let event = published(&mut state, "a", 1, vec![new_event("order.paid")])[0];
