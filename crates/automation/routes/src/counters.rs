@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use flotilla_model::recovery::{self, SkippedCounter, estimate_counter_gap, highest_counter};
-use flotilla_model::{AccountName, Command, NodeId, RecoveryCommand, State, routes};
+use flotilla_model::{AccountName, Command, NodeId, RecoveryCommand, State, Step, routes};
 
 use crate::Naming;
 use crate::destinations::single_steps;
@@ -59,6 +59,25 @@ pub fn known_counters(state: &State) -> BTreeMap<(AccountName, String), u64> {
     counters
 }
 
+/// A warning about the first account in which these steps begin a counter beside a used one, as after a change of the pattern.
+pub fn new_counter_warning(state: &State, steps: &[Step], accounts: &[AccountName]) -> Option<String> {
+    let counters = state.runs.counters();
+    accounts.iter().find_map(|account| {
+        let later = counters.range((account.clone(), String::new())..);
+        let mut used = later.take_while(|((owner, _), _)| owner == account).peekable();
+        used.peek()?;
+        let own = crate::steps_for_partner(state, account, steps);
+        let patterns: Vec<String> =
+            own.iter().flat_map(single_steps).filter_map(|step| Naming::of(&step, 1).counter()).collect();
+        let has_new = patterns.iter().any(|pattern| !counters.contains(&(account.clone(), pattern.clone())));
+        let (_, last) = used.find(|((_, pattern), _)| has_new && !patterns.contains(pattern))?;
+        Some(format!(
+            "this route begins a new counter for {account}, and another pattern has reached {last}: \
+             to continue its numbers, use 'flotilla route set-counter'"
+        ))
+    })
+}
+
 /// `gap_of` gets a counter's last number, its highest one and its daily use.
 fn gaps(state: &State, gap_of: impl Fn(u64, Option<u64>, u64) -> u64) -> Vec<CounterGap> {
     // In the formats of earlier releases, a counter knows only its average use.
@@ -102,6 +121,18 @@ pub fn continue_from_copies(state: &State, term: u64, node: NodeId, lineage: u12
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_changed_pattern_gets_a_warning_until_its_counter_is_set() {
+        let accounts = [AccountName::parse("a").unwrap()];
+        let steps = crate::afterwards::tests::steps("rename name=P{counter:6}");
+        let mut state = State::default();
+        assert_eq!(new_counter_warning(&state, &steps, &accounts), None);
+        state.runs.continue_counter(&accounts[0], "P{counter:4}", 17);
+        assert!(new_counter_warning(&state, &steps, &accounts).unwrap().contains("has reached 17"));
+        state.runs.continue_counter(&accounts[0], "P{counter:6}", 17);
+        assert_eq!(new_counter_warning(&state, &steps, &accounts), None);
+    }
 
     #[test]
     fn a_later_start_from_the_same_copies_skips_further() {

@@ -16,7 +16,7 @@
 //! | `setting_warnings` | valid settings that can lose or damage files |
 //! | `sharing` | routes that hide each other, and partners' files that replace each other |
 //! | `retention` | the files that a deleting schedule would delete |
-//! | `counters` | the values of `{counter}` after a restore |
+//! | `counters` | the values of `{counter}` after a restore or a changed pattern |
 //! | `step_keys` | the keys by which receivers recognise a step |
 //! | `selection` | the files of `select` and `wait-for` |
 //! | `destinations` | a `send` step with several destinations |
@@ -86,7 +86,7 @@ pub use answering::{AnswerSource, AnswerText};
 pub use check::{OrderError, check_order, check_references, check_release, is_as2_partner, references};
 pub use checker::{Checker, EXPECTATION, Syntax};
 pub use conditions::{KEPT_UNDELIVERED, Verdict, tests_values, would_lose_files};
-pub use counters::{CounterGap, continue_from_copies, counter_gaps, known_counters};
+pub use counters::{CounterGap, continue_from_copies, counter_gaps, known_counters, new_counter_warning};
 pub use cron_lines::{check_new_cron_line, cron_warning};
 pub use deadlines::{DeadlinePlanner, listed_weekdays, next_deadlines};
 pub use expectations::{

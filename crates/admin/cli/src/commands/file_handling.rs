@@ -72,6 +72,9 @@ pub(super) async fn put(client: &Client, local: &Path, name: EntryName, replace:
     call(client.check_put(&query).await)?;
     let (pieces, _) = read_in_pieces(File::open(local).with_context(unreadable)?, facts.len());
     let saved = call(client.put_file(&query, pieces).await)?;
+    if format == Format::Text {
+        crate::output::remark("this file starts only a route with 'when metadata=protocol=admin'");
+    }
     answer(format, &saved, |_| format!("{} has the file /{}", query.account, query.path.trim_start_matches('/')))
 }
 

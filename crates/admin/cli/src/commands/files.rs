@@ -132,6 +132,7 @@ pub(super) async fn run(command: FilesCommand, format: Format) -> Result<()> {
                 remark(
                     "this list reads no contents, and lacks damage that is not recorded yet: a full backup reads all files",
                 );
+                remark("a lost file may already be delivered: check 'flotilla transfer list' before it is sent again");
             }
             let fetch = async |cursor: Option<String>, size: usize| page_of(&client, &filter, cursor, size).await;
             let ask = async || list.collect(table_of, &fetch).await;

@@ -47,7 +47,9 @@ pub(super) async fn run(command: SecondFactorCommand, format: Format) -> Result<
         }
         SecondFactorCommand::Remove { connection, name } => {
             let done = call(connect(&connection)?.reset_second_factor(&name).await)?;
-            answer(format, &done, |_| format!("{name} no longer needs a code"))
+            answer(format, &done, |_| {
+                format!("the second factor of {name} was removed; anybody who knows the password can set up a new one")
+            })
         }
     }
 }

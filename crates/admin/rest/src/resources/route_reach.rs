@@ -83,6 +83,7 @@ pub(super) fn reach(
     reach.warnings.extend(flotilla_routes::rival_fetch_warning(state, steps, accounts));
     reach.warnings.extend(flotilla_routes::condition_warnings(steps));
     reach.warnings.extend(flotilla_routes::setting_warnings(steps));
+    reach.warnings.extend(flotilla_routes::new_counter_warning(state, steps, accounts));
     reach.warnings.extend(link_warning(state, steps, accounts));
     reach
 }

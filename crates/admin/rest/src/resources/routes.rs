@@ -98,7 +98,8 @@ pub async fn show(
     let warning = super::link_warning(&state, &route.steps, std::slice::from_ref(&account))
         .or_else(|| flotilla_routes::other_memory_warning(&state, &route.steps, std::slice::from_ref(&account)))
         .or_else(|| flotilla_routes::rival_fetch_warning(&state, &route.steps, std::slice::from_ref(&account)))
-        .or_else(|| flotilla_routes::idle_route_warning(&state, &route.steps).filter(|_| !scope.is_of_delegate()));
+        .or_else(|| flotilla_routes::idle_route_warning(&state, &route.steps).filter(|_| !scope.is_of_delegate()))
+        .or_else(|| flotilla_routes::new_counter_warning(&state, &route.steps, std::slice::from_ref(&account)));
     let document = scope.shown(&state, RouteView { warning, ..describe(&account, kind.as_str(), route) });
     Ok(Versioned { version: Some(document.version), document })
 }

@@ -75,6 +75,17 @@ async fn warn_of_unknown_mail_server(client: &Client, changed: &str, value: &str
     }
 }
 
+/// The rule protects an administrator only after the set-up.
+fn warn_of_open_enrolment(changed: &str, value: &str) {
+    if changed.eq_ignore_ascii_case(flotilla_model::parameter_names::REQUIRE_SECOND_FACTOR)
+        && flotilla_config::parameters::validate(changed, value).is_ok_and(|value| value.to_string() == "true")
+    {
+        crate::output::remark(
+            "until an administrator has set up a factor, anybody who knows their password can do it: see 'flotilla doctor'",
+        );
+    }
+}
+
 struct Change<'a> {
     node: Option<NodeId>,
     name: &'a str,
@@ -91,6 +102,7 @@ async fn set(client: &Client, change: Change<'_>, format: Format) -> Result<()> 
     let loss = Dropped::ask(name, parts, dropped::WHOLE_LIST)?;
     let done: Done = loss.report(call(client.set_parameter_of(node, name, value, expected_version).await))?;
     super::added::remark_on_kept(&done);
+    warn_of_open_enrolment(name, value.unwrap_or_default());
     warn_of_fewer_copies(client, name).await;
     warn_of_unknown_mail_server(client, name, value.unwrap_or_default()).await;
     answer(format, &done, |done| {

@@ -149,6 +149,9 @@ pub(super) async fn run(
     selection: &SelectionArguments,
     format: Format,
 ) -> Result<()> {
+    if matches!(operation, Operation::RetryWithCurrentRoute) && format == Format::Text {
+        remark("a run that is already sending to several destinations gets no added destination or later step");
+    }
     if !selection.all {
         return change(client, &operation, &selection.ids, format).await;
     }
