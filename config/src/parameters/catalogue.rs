@@ -735,7 +735,7 @@ pub const CATALOGUE: &[Parameter] = &[
         default: "",
         unit: Unit::None,
         scope: Scope::Cluster,
-        help: "The public keys of the CAs whose SSH certificates are accepted for partner logins.",
+        help: "The public keys of the CAs whose SSH certificates are accepted for partner logins. Each CA can certify a key for any account.",
     },
     word(
         SFTP_DISABLED_ALGORITHMS,

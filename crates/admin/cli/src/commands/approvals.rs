@@ -107,7 +107,11 @@ pub(super) async fn run(command: ApprovalsCommand, format: Format) -> Result<()>
         }
         ApprovalsCommand::Enable { connection, kinds, lifetime } => {
             let change = FourEyesChange { enabled: true, kinds, lifetime_s: lifetime };
-            answer(format, &call(connect(&connection)?.put_four_eyes(&change).await)?, policy)
+            let view = call(connect(&connection)?.put_four_eyes(&change).await)?;
+            if change.kinds.is_none() && !view.kinds.contains(&ChangeKind::Resubmissions) {
+                remark("note: one person can still send a file again; to prevent that, add resubmissions to the kinds");
+            }
+            answer(format, &view, policy)
         }
         ApprovalsCommand::Disable { connection } => {
             let change = FourEyesChange { enabled: false, kinds: None, lifetime_s: None };

@@ -12,7 +12,7 @@ use super::certificate::{PkiTarget, read_file};
 use crate::cli::{KeyStoreArguments, Lifetime};
 use crate::exit::{CHECK_FAILED, coded};
 use crate::list::ListArguments;
-use crate::output::{Format, Table, answer, or_dash, print};
+use crate::output::{Format, Table, answer, or_dash, print, remark};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AuthorityCommand {
@@ -115,6 +115,7 @@ pub(super) async fn run(command: AuthorityCommand, format: Format) -> Result<()>
             let pem = certificates.map(|certificates| certificates_to_pem(&certificates));
             let pem = pem.map_err(|error| coded(CHECK_FAILED, format!("{}: {error}", file.display())))?;
             let rows = PkiTarget::of_all(&key_store)?.import_authorities(&pem).await?;
+            remark("note: these CAs are trusted between the nodes; if one is public, run 'flotilla ca remove'");
             answer(format, &rows, |rows| format!("trusted\n{}", table_of(rows)))
         }
         C::Renew { key_store, key, lifetime } => {

@@ -13,7 +13,7 @@ use super::dropped::{self, Dropped};
 use crate::cli::{ConnectionArguments, units};
 use crate::connection::connect;
 use crate::list::ListArguments;
-use crate::output::{Format, Table, answer, or_dash};
+use crate::output::{Format, Table, answer, or_dash, remark};
 use crate::saved_text::read_text;
 
 /// Enough for a hundred RSA keys.
@@ -129,6 +129,9 @@ pub(super) async fn keys(command: AccountKeyCommand, format: Format) -> Result<(
                 networks: arguments.networks,
             };
             let rows = call(connect(&arguments.connection)?.add_ssh_keys(&arguments.name, &request).await)?;
+            if rows.iter().any(|row| row.expires_at.is_some() || !row.networks.is_empty()) {
+                remark("note: a partner who can use its page can add keys without limits, so limit the account too");
+            }
             answer(format, &rows, |rows| table_of(rows).to_string())
         }
         AccountKeyCommand::Remove { connection, name, key } => {
@@ -207,6 +210,7 @@ pub(super) async fn host_keys(command: HostKeyCommand, format: Format) -> Result
             let client = connect(&connection)?;
             let loss = ask_about_host_key(&client, &request).await?;
             let done = loss.report(call(client.import_ssh_host_key(&request).await))?;
+            remark("note: the host keys of other algorithms stay in use; after a leak, replace or remove them too");
             answer(format, &done, |_| "new connections now get this host key: see 'flotilla host-key list'".to_owned())
         }
         HostKeyCommand::Remove { connection, algorithm } => {

@@ -122,6 +122,9 @@ pub(super) async fn run(command: TransfersCommand, format: Format) -> Result<()>
     match command {
         TransfersCommand::List { connection, watch, search, list } => {
             let (client, query) = (connect(&connection)?, search.query(None));
+            if query.value.is_some() {
+                crate::output::remark("note: --value can miss files in large archives, and those from before 0.11");
+            }
             let fetch = async |cursor: Option<u64>, size: usize| {
                 call(client.transfers(&TransferQuery { cursor, limit: Some(size), ..query.clone() }).await)
             };

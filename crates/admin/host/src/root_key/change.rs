@@ -229,6 +229,11 @@ impl NodeFolder {
             steps.push(Step::WrappedKeys(both));
         }
         steps.extend(switch);
+        if current.is_none() {
+            let note = "older copies of the data folder still reveal the cluster secret: \
+                        when all nodes have a root key, change the secret and the data keys";
+            report.notes.push(note.to_owned());
+        }
         match (current, is_running) {
             (None, true) => {
                 report.notes.push(NOT_YET_WRAPPED.to_owned());

@@ -178,3 +178,12 @@ fn root_reads_no_file_on_behalf_of_a_user_who_may_not_read_it() {
     assert!(read(owner).is_ok());
     assert!(read((owner.0 + 1, owner.1)).unwrap_err().to_string().contains("the node's user may not read it"));
 }
+
+#[test]
+fn only_the_first_root_key_warns_of_older_copies() {
+    for key in [None, Some("old")] {
+        let host = Host::new(key);
+        let report = host.change(&RootKeyChange::Set(RootKeySource::File(host.path("new")))).unwrap();
+        assert_eq!(report.notes.concat().contains("older copies"), key.is_none());
+    }
+}

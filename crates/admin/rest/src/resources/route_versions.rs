@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{Page, RouteQuery, RouteSaved, RouteVersionView, RouteVersionsQuery, from_ms};
-use flotilla_model::{AccountName, KindPattern, Priority, RouteVersion, State, configuration};
+use flotilla_model::{AccountName, KindPattern, Priority, RouteVersion, State, Step, configuration};
 
 use super::shared_routes::{name_at, save};
 use super::{routes, steps};
@@ -62,8 +62,38 @@ async fn restore(
         return Err(error.remedy("if it is the same partner, set the route with these steps"));
     }
     let left_out = leave_out_removed(&state, &mut wanted);
-    let saved = save(&admin, &caller, state, account, kind, wanted, expected_version).await?;
+    let current = state.routes.route_in_use(account.as_ref(), &kind);
+    let warnings = undone_changes(&wanted, &current.unwrap_or_default());
+    let mut saved = save(&admin, &caller, state, account, kind, wanted, expected_version).await?;
+    saved.reach.warnings.extend(warnings);
     Ok(web::Json(RouteSaved { left_out, ..saved }))
+}
+
+/// The changes that a person who only wants the former steps back does not expect.
+fn undone_changes(wanted: &RouteVersion, current: &RouteVersion) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for (effect, names) in
+        [("applies again to", members_beyond(wanted, current)), ("no longer names", members_beyond(current, wanted))]
+    {
+        if !names.is_empty() {
+            warnings.push(format!("the route {effect} {}: check its groups and accounts", names.join(", ")));
+        }
+    }
+    for (position, step) in wanted.route.steps.iter().enumerate() {
+        let Step::Webhook(webhook) = step else { continue };
+        let has_its_key = |other: &Step| matches!(other, Step::Webhook(other) if other.key == webhook.key);
+        if webhook.key.is_some() && !current.route.steps.iter().any(has_its_key) {
+            let number = position + 1;
+            warnings.push(format!("step {number} signs with that version's key: replace it if it was withdrawn"));
+        }
+    }
+    warnings
+}
+
+fn members_beyond(row: &RouteVersion, other: &RouteVersion) -> Vec<String> {
+    let groups = row.groups.iter().filter(|name| !other.groups.contains(name));
+    let accounts = row.accounts.iter().filter(|name| !other.accounts.contains(name));
+    groups.map(|name| format!("group {name}")).chain(accounts.map(|name| format!("account {name}"))).collect()
 }
 
 /// Takes out the groups and accounts that have been removed since, and names them. A new account of the same name is another partner.

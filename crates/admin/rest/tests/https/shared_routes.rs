@@ -182,3 +182,25 @@ async fn restoring_an_own_route_warns_of_the_shared_route_that_it_hides() {
     assert_eq!(warnings, ["this route comes first and takes all files of the shared route all for this account"]);
     harness.stop().await;
 }
+
+#[actix_web::test]
+async fn a_restore_names_the_accounts_and_keys_that_it_changes() {
+    let harness = upgraded().await;
+    let client = harness.local();
+    for name in ["ann", "bob"] {
+        client.put_account(name, &document(json!({"password": PASSWORD})), None).await.unwrap();
+    }
+    let steps = json!([{"type": "webhook", "url": "https://127.0.0.1:1/", "key": "hush hush"}]);
+    let first = document(json!({"accounts": ["ann"], "steps": steps}));
+    let first = client.put_shared_route(KIND, &first, None).await.unwrap().version;
+    let second = document(json!({"accounts": ["bob"], "steps": [{"type": "checksum"}]}));
+    client.put_shared_route(KIND, &second, Some(first)).await.unwrap();
+    let route = RouteVersionsQuery { account: None, kind: Some(KIND.to_owned()) };
+    for is_a_change in [true, false] {
+        let warnings = client.restore_route(&route, first).await.unwrap().reach.warnings.concat();
+        for text in ["applies again to account ann", "no longer names account bob", "step 1 signs"] {
+            assert_eq!(warnings.contains(text), is_a_change, "{warnings}");
+        }
+    }
+    harness.stop().await;
+}

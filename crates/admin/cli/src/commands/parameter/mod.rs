@@ -105,6 +105,9 @@ async fn set(client: &Client, change: Change<'_>, format: Format) -> Result<()> 
     warn_of_open_enrolment(name, value.unwrap_or_default());
     warn_of_fewer_copies(client, name).await;
     warn_of_unknown_mail_server(client, name, value.unwrap_or_default()).await;
+    if name.eq_ignore_ascii_case("Sftp.certificateAuthorities") && value.is_some_and(|keys| !keys.is_empty()) {
+        crate::output::remark("note: each CA can certify a key for any account, so list no CA that a partner controls");
+    }
     answer(format, &done, |done| {
         let version = or_dash(done.version);
         match (value.map(flotilla_config::parameters::abridged), node) {

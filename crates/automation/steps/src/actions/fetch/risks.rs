@@ -11,12 +11,14 @@ const EARLY_END: &str =
 const FOLDER_LINK: &str =
     "This server may list a link as a folder, whose files then arrive under both paths: name such links in `exclude`.";
 const SECOND_COPY: &str = "Another step of this account fetches an overlapping folder, so a file that both select arrives twice: separate them with `names` or `exclude`.";
+const SAME_VERSION: &str = "A new file with the name, size and time of a fetched one is left out: if the site is a mailbox, set its `ignore_times`.";
 const OLD_SESSION: &str = "A partner who has downloaded a file at the old server but not yet deleted it gets it again: move the address at a quiet time.";
 
 /// The facts about a step's site and account that decide its risks.
 #[derive(Default)]
 pub(super) struct FetchRisks {
     pub hides_writers: bool,
+    pub relies_on_times: bool,
     pub may_end_early: bool,
     pub may_enter_links: bool,
     pub has_neighbours: bool,
@@ -31,6 +33,7 @@ impl FetchRisks {
             (self.hides_writers && step.marker.is_none(), PAUSED_WRITER),
             (self.hides_writers && removes, REPLACED_FILE),
             (removes, RIVAL_SCHEDULE),
+            (self.relies_on_times && !removes, SAME_VERSION),
             (self.may_end_early, EARLY_END),
             (self.may_enter_links, FOLDER_LINK),
             (self.passes_on, OLD_SESSION),
@@ -45,6 +48,14 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn only_a_step_that_leaves_files_can_overlook_an_equal_version() {
+        let risks = FetchRisks { relies_on_times: true, ..FetchRisks::default() };
+        for (settings, expected) in [(json!({}), SAME_VERSION), (json!({"deletes": true}), RIVAL_SCHEDULE)] {
+            assert_eq!(risks.in_words(&serde_json::from_value(settings).unwrap()).as_deref(), Some(expected));
+        }
+    }
 
     #[test]
     fn only_the_risks_of_the_chosen_settings_are_named() {

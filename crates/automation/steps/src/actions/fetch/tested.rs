@@ -39,6 +39,8 @@ impl StepRun<'_> {
         }
         let risks = FetchRisks {
             hides_writers: session.hides_writers(),
+            // The kinds of site that show no writers have no ETags either.
+            relies_on_times: session.hides_writers() && !session.settings().ignore_times,
             may_end_early: session.settings().skip_size || session.settings().ignore_times,
             may_enter_links: step.recursive && (session.is_ftp_tree() || session.hides_links()),
             has_neighbours: fetching.known.sources.neighbours.iter().any(|place| !place.is_paused),
