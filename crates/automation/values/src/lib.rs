@@ -145,7 +145,7 @@ impl Reading {
         remarks: &mut RowRemarks,
     ) -> Result<BTreeMap<String, String>, ReadError> {
         let tallies = match self.format {
-            FileFormat::Xml => xml::read(text::Text::of_xml(input, self.charset)?, &self.wanted, &self.paths)?,
+            FileFormat::Xml => xml::read(text::Text::of_xml(input, self.charset)?, &self.wanted, &self.paths, remarks)?,
             FileFormat::Csv { delimiter, has_header } => {
                 let text = text::Text::new(input, self.charset)?;
                 let mut table = csv::CsvRows::new(text, delimiter, self.has_decimal_comma)?;

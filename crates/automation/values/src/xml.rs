@@ -6,8 +6,10 @@ use quick_xml::errors::IllFormedError;
 use quick_xml::events::{BytesRef, BytesStart, Event};
 use quick_xml::{Reader, XmlVersion};
 
+use crate::payments::is_in_supplement;
+use crate::remarks::{RowRemark, RowRemarks};
 use crate::text::{Text, is_blank};
-use crate::wanted::{Tally, Wanted};
+use crate::wanted::{Function, Tally, Wanted};
 use crate::xml_path::XmlPath;
 use crate::xml_search::Search;
 use crate::{DEPTH_MAX, ReadError, ReadPosition, ReadProblem, TOKEN_BYTES_MAX};
@@ -16,9 +18,30 @@ const NAME_BYTES_MAX: usize = 1000;
 /// The part of an element's text that is kept: the longest value, and the indentation behind it.
 const KEPT_BYTES_MAX: usize = 4096;
 
+/// The currency of a sum's first amount.
+struct SumCurrency<'a> {
+    paths: &'a [XmlPath],
+    first: Option<Vec<u8>>,
+}
+
+impl SumCurrency<'_> {
+    /// Paths with a condition are ignored, because it may exclude the amount later.
+    fn differs_at(&mut self, tag: &BytesStart<'_>, open: &[String]) -> bool {
+        let is_added = self.paths.iter().any(|path| path.condition.is_none() && path.target.is_at(open));
+        if !is_added || is_in_supplement(open) {
+            return false;
+        }
+        let Ok(Some(currency)) = tag.try_get_attribute("Ccy") else { return false };
+        let code: &[u8] = &currency.value;
+        self.first.get_or_insert_with(|| code.to_vec()).as_slice() != code
+    }
+}
+
 /// The place in the document, and all searches.
 struct Document<'a> {
     searches: Vec<Search<'a>>,
+    currencies: Vec<SumCurrency<'a>>,
+    remarks: &'a mut RowRemarks,
     open: Vec<String>,
     has_root: bool,
     /// The start of the current element, if it has no child elements so far.
@@ -53,6 +76,11 @@ impl Document<'_> {
         self.text.clear();
         let open = self.open.as_slice();
         self.searches.iter_mut().try_for_each(|search| search.enter(open, position))?;
+        for currency in &mut self.currencies {
+            if currency.differs_at(tag, open) {
+                self.remarks.add(RowRemark::OtherCurrency, position);
+            }
+        }
         if !self.searches.iter().any(|search| search.wants_attributes(open)) {
             return Ok(());
         }
@@ -131,9 +159,17 @@ fn problem_of(error: &quick_xml::Error) -> ReadProblem {
     })
 }
 
-pub(crate) fn read(text: Text<'_>, wanted: &[Wanted], paths: &[Vec<XmlPath>]) -> Result<Vec<Tally>, ReadError> {
+pub(crate) fn read(
+    text: Text<'_>,
+    wanted: &[Wanted],
+    paths: &[Vec<XmlPath>],
+    remarks: &mut RowRemarks,
+) -> Result<Vec<Tally>, ReadError> {
+    let sums = wanted.iter().zip(paths).filter(|(value, _)| value.function == Function::Sum);
     let mut document = Document {
         searches: (0..wanted.len()).map(|index| Search::new(index, wanted, paths)).collect(),
+        currencies: sums.map(|(_, paths)| SumCurrency { paths, first: None }).collect(),
+        remarks,
         open: Vec::new(),
         has_root: false,
         leaf: None,

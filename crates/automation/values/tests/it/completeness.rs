@@ -207,3 +207,15 @@ fn a_plain_list_of_dates_payees_and_amounts_needs_no_declaration() {
     check(CSV, "", "a=sum(c)", "a;b;c\n4.1.;Ann;10\n5.1.;Bob;900", "910");
     check(CSV, "", "a=sum(c)", "a;b;c\n4.1.;Ann;-10\n4.1.;Bob;900", "890");
 }
+
+#[test]
+fn a_sum_across_currencies_gets_a_remark() {
+    for (values, second, has_remark) in
+        [("a=sum(Amt)", "USD", true), ("a=sum(Amt)", "EUR", false), ("a=sum(Amt[@Ccy=EUR])", "USD", false)]
+    {
+        let file = format!("<r><Amt Ccy='EUR'>1</Amt><Amt Ccy='{second}'>2</Amt></r>");
+        let mut remarks = RowRemarks::default();
+        reading(Xml, "", values).read_with_remarks(&mut file.as_bytes(), &mut remarks).unwrap();
+        assert_eq!(remarks.in_words().is_some(), has_remark, "{values} in {file}");
+    }
+}
