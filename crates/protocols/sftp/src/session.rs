@@ -261,7 +261,11 @@ impl Session {
             // The data is synced on CLOSE, which reports the result.
             b"fsync@openssh.com" => {
                 let handle = read_handle(fields)?;
-                if self.handles.contains_key(&handle) { self.answers.ok(id) } else { self.unknown_handle(id) }
+                if self.handles.contains_key(&handle) {
+                    self.answers.status(id, StatusCode::Ok, "an upload is stored only when it is closed");
+                } else {
+                    self.unknown_handle(id);
+                }
             }
             b"statvfs@openssh.com" => {
                 let path = self.partner.home.resolve(&fields.string()?).unwrap_or_default();

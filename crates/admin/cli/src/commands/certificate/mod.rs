@@ -169,5 +169,10 @@ async fn revoke(key_store: &KeyStoreArguments, mut request: RevokeCertificate, f
         };
     }
     let done = call(client.revoke_certificate(&request).await)?;
+    if request.serial.is_some() {
+        crate::output::remark(
+            "this applies to the serial number under every CA: replace other certificates that have it",
+        );
+    }
     answer(format, &done, |_| "revoked".to_owned())
 }
