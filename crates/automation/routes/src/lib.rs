@@ -14,6 +14,7 @@
 //! | `idle_routes`, `other_memories` | warnings: a receiver's route that does not start, and earlier files that a guard cannot see |
 //! | `receivers`, `publish_loops` | the receivers that `publish` finds, and routes that would start each other forever |
 //! | `setting_warnings` | valid settings that can lose or damage files |
+//! | `exposure` | reports and unconverted files that a login could download |
 //! | `sharing` | routes that hide each other, and partners' files that replace each other |
 //! | `retention` | the files that a deleting schedule would delete |
 //! | `counters` | the values of `{counter}` after a restore or a changed pattern |
@@ -49,6 +50,7 @@ mod cron_lines;
 mod deadlines;
 mod destinations;
 mod expectations;
+mod exposure;
 mod fetching;
 mod firings;
 mod guarding;
@@ -92,6 +94,7 @@ pub use deadlines::{DeadlinePlanner, listed_weekdays, next_deadlines};
 pub use expectations::{
     expectation_errors, expectation_of, expectation_problem, expectation_settings, expectation_summary,
 };
+pub use exposure::exposure_warning;
 pub use fetching::{Marker, archive_of};
 pub use firings::{ScheduleCommand, SchedulePlanner};
 pub use flotilla_model::Reference;

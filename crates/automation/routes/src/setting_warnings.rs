@@ -32,18 +32,18 @@ pub fn setting_warnings(steps: &[Step]) -> Vec<String> {
             _ => {}
         }
     }
-    warnings.extend(readable_report(steps));
+    warnings.extend(uncounted_deletions(steps));
     warnings.extend(readable_members(steps));
     warnings.extend(expiring_copy(steps));
     warnings
 }
 
-fn readable_report(steps: &[Step]) -> Option<String> {
-    crate::ReconcileStep::position_for_operators(steps)?;
-    let (_, afterwards) = afterwards_of(steps)?;
-    let warning = "the report names other partners' files, and stays where this account's logins can read it: \
-                   keep it only in an internal account";
-    afterwards.keeps_results().then(|| warning.to_owned())
+fn uncounted_deletions(steps: &[Step]) -> Option<String> {
+    let changes: Vec<_> = steps.iter().filter_map(StepChange::of).collect();
+    let deletes_at_site = changes.iter().any(|step| matches!(step, StepChange::Fetch(fetch) if fetch.deletes));
+    let warning = "the count of deleted files omits those that fetch deletes at the site: check its folder and names";
+    (deletes_at_site && crate::is_deleting_schedule(&changes) && steps.iter().any(|step| step.kind() == "select"))
+        .then(|| warning.to_owned())
 }
 
 fn readable_members(steps: &[Step]) -> Option<String> {
@@ -113,10 +113,10 @@ mod tests {
             ("select names=*.csv,*.txt; convert to=037 name={stem}.e", None),
             ("command program=a arguments=/tmp/out", Some("/tmp is private")),
             ("command program=a arguments=/srv/tmp", None),
-            ("reconcile audience=operators; afterwards results=keep", Some("an internal account")),
             ("rename account=ledger name=a", Some("use move")),
             ("rename name=a; move account=ledger", None),
-            ("reconcile; afterwards results=keep", None),
+            ("schedule cron=@daily; fetch site=a deletes; select; delete", Some("at the site")),
+            ("schedule cron=@daily; fetch site=a deletes", None),
             ("decrypt keys=ours; decompress; publish as_members", Some("decrypted files")),
             ("decompress; publish as_members", None),
             ("share to=bo@example.org; afterwards original=delete", Some("only the link")),

@@ -250,7 +250,8 @@ async fn add(connection: &ConnectionArguments, name: &str, arguments: &AccountAr
     };
     let result = client.put_account(name, &change, Saving::Add.precondition()).await;
     let result = Saving::Add.answer(&format!("account {name:?}"), "account set", result);
-    added.show_if_held("account", format, result)?;
+    let done = added.show_if_held("account", format, result)?;
+    super::added::remark_on_kept(&done);
     remark_on_folders(&client, name, &change).await;
     answer(format, &added, |added| added.text("account"))
 }

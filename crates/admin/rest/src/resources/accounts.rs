@@ -105,9 +105,28 @@ pub async fn change(
     settings_check::check(&state, &command)?;
     settings_check::check_new_accounts_in(&state, std::slice::from_ref(&command))?;
     let mut response = changed(&admin.change(&caller, command).await?);
-    response.document.remedies = login_state::refusals(&admin.view().state, &name);
-    response.document.remedies.extend(admin.view().state.hidden_share_warnings(&name));
+    response.document.remedies = remedies(&state, &admin.view().state, &name);
     Ok(super::new_password::with_kept(&admin, reset, response))
+}
+
+/// The side effects of a change to the account.
+fn remedies(before: &State, after: &State, name: &AccountName) -> Vec<String> {
+    let mut remedies = login_state::refusals(after, name);
+    remedies.extend(after.hidden_share_warnings(name));
+    remedies.extend(after.left_memory_warning(before, name));
+    if !omits_rules_of_group(before, name) && omits_rules_of_group(after, name) {
+        remedies
+            .push(format!("the rights of {name} replace all rules of its groups: repeat those that must still apply"));
+    }
+    remedies
+}
+
+/// Whether the account has its own rules, but none for a folder for which one of its groups has a rule.
+pub(super) fn omits_rules_of_group(state: &State, name: &AccountName) -> bool {
+    let own = state.settings_of(name).without_groups().rights();
+    let groups = state.settings_of(name).groups().iter().filter_map(|group| state.partners.groups().get(group));
+    let mut inherited = groups.flat_map(|group| state.settings_of_group(group).rights());
+    !own.is_empty() && inherited.any(|rule| own.iter().all(|other| other.folder != rule.folder))
 }
 
 async fn patch(
@@ -137,9 +156,9 @@ async fn patch(
         let command: MakeCommand = Box::new(move |version| command(name, change, hash, settings, Some(version)));
         Ok((version, command))
     };
+    let before = admin.view().state;
     let mut response = changed(&amend(&admin, &caller, expected_version, make).await?);
-    response.document.remedies = login_state::refusals(&admin.view().state, &name);
-    response.document.remedies.extend(admin.view().state.hidden_share_warnings(&name));
+    response.document.remedies = remedies(&before, &admin.view().state, &name);
     Ok(super::new_password::with_kept(&admin, reset, response))
 }
 

@@ -80,6 +80,7 @@ pub(super) fn reach(
     reach.warnings.extend(flotilla_routes::receiver_warnings(steps));
     reach.warnings.extend(flotilla_routes::idle_route_warning(state, steps));
     reach.warnings.extend(flotilla_routes::other_memory_warning(state, steps, accounts));
+    reach.warnings.extend(flotilla_routes::exposure_warning(state, steps, accounts));
     reach.warnings.extend(flotilla_routes::rival_fetch_warning(state, steps, accounts));
     reach.warnings.extend(flotilla_routes::condition_warnings(steps));
     reach.warnings.extend(flotilla_routes::setting_warnings(steps));

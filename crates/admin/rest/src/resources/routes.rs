@@ -97,6 +97,7 @@ pub async fn show(
     let route = find(&state, &account, &kind)?;
     let warning = super::link_warning(&state, &route.steps, std::slice::from_ref(&account))
         .or_else(|| flotilla_routes::other_memory_warning(&state, &route.steps, std::slice::from_ref(&account)))
+        .or_else(|| flotilla_routes::exposure_warning(&state, &route.steps, std::slice::from_ref(&account)))
         .or_else(|| flotilla_routes::rival_fetch_warning(&state, &route.steps, std::slice::from_ref(&account)))
         .or_else(|| flotilla_routes::idle_route_warning(&state, &route.steps).filter(|_| !scope.is_of_delegate()))
         .or_else(|| flotilla_routes::new_counter_warning(&state, &route.steps, std::slice::from_ref(&account)));
@@ -127,9 +128,12 @@ pub async fn change(
         priority,
         expected_version,
     });
+    let before = admin.view().state;
     let applied = admin.change(&caller, command).await?;
     tracing::info!(%account, %kind, steps = count, changed_by = %caller.name, log_index = applied.index, "route set");
-    Ok(changed(&applied))
+    let mut response = changed(&applied);
+    response.document.remedies.extend(admin.view().state.left_memory_warning(&before, &account));
+    Ok(response)
 }
 
 async fn patch(
@@ -163,9 +167,12 @@ async fn patch(
         });
         Ok((route.version, command))
     };
+    let before = admin.view().state;
     let applied = amend(&admin, &caller, expected_version, make).await?;
     tracing::info!(%account, %kind, changed_by = %caller.name, log_index = applied.index, "route changed");
-    Ok(changed(&applied))
+    let mut response = changed(&applied);
+    response.document.remedies.extend(admin.view().state.left_memory_warning(&before, &account));
+    Ok(response)
 }
 
 impl Patch for RoutePatch {

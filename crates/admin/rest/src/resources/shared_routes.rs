@@ -131,10 +131,19 @@ pub(super) async fn save(
     routes::check_against(&state, &wanted.route.steps, &former.route.steps)?;
     routes::check_loops(&state, (account.as_ref(), &kind), &wanted)?;
     let command = routes::put_command((account.clone(), kind.clone()), &wanted, expected_version);
+    let before = Arc::clone(&state);
+    let owner = account.clone();
+    let former_row = state.routes.shared_routes().get(&kind).filter(|_| owner.is_none()).cloned();
     // The deletions are counted first, because a schedule may run as soon as it is saved.
     let preview = web::block(move || preview(&state, account, &kind, &wanted));
-    let preview = preview.await.map_err(|error| ApiError::internal(error.to_string()))?;
+    let mut preview = preview.await.map_err(|error| ApiError::internal(error.to_string()))?;
     let web::Json(Done { version, log_index, .. }) = done(&admin.change(caller, command).await?);
+    if former.route.steps.iter().any(|step| step.kind() == "guard") {
+        let after = admin.view().state;
+        let members = former_row.iter().flat_map(|row| flotilla_model::routes::accounts_of_route(&before, row));
+        let warning = members.chain(&owner).find_map(|account| after.left_memory_warning(&before, account));
+        preview.reach.warnings.extend(warning);
+    }
     Ok(RouteSaved { version: version.unwrap_or_default(), log_index, ..preview })
 }
 

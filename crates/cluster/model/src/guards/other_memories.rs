@@ -1,8 +1,11 @@
 //! Compares a file with the other memories of its account and of its fellow senders, so that a change of `memory` forgets no duplicate.
 
+use std::collections::BTreeSet;
+
 use super::decision::Judgement;
 use super::remembered::{Fingerprint, Likeness};
 use super::{GuardMemory, named_memories};
+use crate::State;
 use crate::names::AccountName;
 use crate::routes::{Step, all_routes_of};
 
@@ -10,6 +13,25 @@ use crate::routes::{Step, all_routes_of};
 pub(super) fn memory_names(steps: &[Step]) -> impl Iterator<Item = Option<String>> {
     let guards = steps.iter().filter(|step| step.kind() == "guard");
     guards.map(|step| named_memories(std::slice::from_ref(step)).next())
+}
+
+impl State {
+    /// A warning if the account still has routes, but has left a shared memory with files since `before`.
+    pub fn left_memory_warning(&self, before: &Self, account: &AccountName) -> Option<String> {
+        self.guards.shared_memories().next()?;
+        all_routes_of(self, account).next()?;
+        let used_in = |state: &Self| -> BTreeSet<GuardMemory> {
+            let names = all_routes_of(state, account).flat_map(|route| named_memories(&route.steps));
+            names.map(GuardMemory::Shared).collect()
+        };
+        let left = &used_in(before) - &used_in(self);
+        self.guards.shared_memories().any(|memory| left.contains(memory)).then(|| {
+            format!(
+                "{account} leaves a shared guard memory, so copies of other senders' files may pass: \
+                 keep a guard with that memory for the period within"
+            )
+        })
+    }
 }
 
 impl Judgement<'_> {

@@ -484,3 +484,18 @@ fn another_senders_duplicate_is_held_after_a_shared_memory_is_renamed() {
     apply(&mut state, [route("b", "file.received", vec![guard, action(ActionKind::Send)])]);
     assert!(judged(&mut state, ("a", "pay", 10), shared("new")).contains("another account's file"));
 }
+
+#[test]
+fn an_account_without_files_is_warned_when_it_leaves_a_shared_memory() {
+    let mut before = guarded();
+    let check = GuardCheck { shared_memory: Some("all".to_owned()), ..by_contents() };
+    assert_eq!(judged(&mut before, ("b", "pay", 10), check), "");
+    let guard = Step::Action { kind: ActionKind::Guard, settings: r#"{"type":"guard","memory":"all"}"#.to_owned() };
+    apply(&mut before, [route("a", "file.received", vec![guard, action(ActionKind::Send)])]);
+
+    let mut after = before.clone();
+    assert_eq!(after.left_memory_warning(&before, &name("a")), None);
+    apply(&mut after, [route("a", "file.received", steps())]);
+    assert!(after.left_memory_warning(&before, &name("a")).is_some());
+    assert_eq!(before.left_memory_warning(&after, &name("a")), None);
+}

@@ -134,7 +134,7 @@ async fn save(arguments: RouteArguments, saving: Saving, format: Format) -> Resu
     let (done, deletes) = set(&client, &account, &kind, change, saving).await?;
     shared::warn_of_hidden(&client, &account, &kind, first.as_ref()).await;
     // The route is already saved, so an error here only costs the warning.
-    if stored.iter().any(|step| matches!(step.kind(), "share" | "publish" | "guard"))
+    if stored.iter().any(|step| matches!(step.kind(), "share" | "publish" | "guard" | "convert"))
         && let Ok(RouteView { warning: Some(text), .. }) = client.route(&account, Some(kind.as_str())).await
     {
         remark(&format!("warning: {text}"));
@@ -228,6 +228,7 @@ pub(super) async fn set(
     let loss = Dropped::ask(&in_words(account, kind), lost_parts(&former, &change), dropped::ALL_SETTINGS)?;
     let result = client.put_route(account, Some(kind), &change, saving.precondition()).await;
     let done = loss.report(saving.answer(&in_words(account, kind), set_command(kind), result))?;
+    super::added::remark_on_kept(&done);
     Ok((done, deletes))
 }
 

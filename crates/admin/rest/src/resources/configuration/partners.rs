@@ -16,6 +16,7 @@ use super::keys::{Secret, parse};
 use super::plan::{Planner, in_words, new_secret, wait};
 use super::reader::Entry;
 use crate::error::ApiError;
+use crate::resources::accounts::omits_rules_of_group;
 use crate::resources::{logins, new_password, typed_name};
 use crate::server::now_ms;
 
@@ -136,19 +137,15 @@ impl Planner<'_> {
         Some(())
     }
 
-    fn has_own_rules(&self, name: &AccountName) -> bool {
-        !self.state.settings_of(name).without_groups().rights().is_empty()
-    }
-
     /// `keys` is `None` if the entry lists none, and `Some(None)` if its list is faulty.
     fn put_with_keys(&mut self, entry: &Entry, put: PutAccount, keys: Option<Option<Vec<SshKey>>>) -> Option<()> {
         let name = put.name.clone();
         let had_password = self.row_of(entry, &name).is_some_and(|row| row.password.hash().is_some());
         let secrets =
             put.password.iter().filter_map(Password::hash).map(|_| new_secret("password", had_password)).collect();
-        let had_inherited_rules = !self.has_own_rules(&name) && !self.state.settings_of(&name).rights().is_empty();
+        let omitted_rules = omits_rules_of_group(&self.state, &name);
         self.put_entry(entry, Command::Partners(PutAccount(put)), secrets)?;
-        if had_inherited_rules && self.has_own_rules(&name) {
+        if !omitted_rules && omits_rules_of_group(&self.state, &name) {
             let warning = "its own rights replace all rules of its groups: repeat those that must still apply";
             self.report.warnings.push(format!("{}: {warning}", entry.item));
         }

@@ -106,6 +106,10 @@ impl Planner<'_> {
             };
             warnings.extend(self.route_warnings(&Item::of_route(None, kind), Some(kind), &row.route.steps, &accounts));
         }
+        let accounts = self.state.partners.accounts().values().map(|row| &row.name);
+        let accounts = accounts.filter(|name| only.is_none_or(|only| only == *name));
+        warnings
+            .extend(accounts.filter_map(|name| self.state.left_memory_warning(original, name)).take(PARTNERS_NAMED));
         self.report.changes = changes;
         self.report.warnings.extend(warnings);
     }
