@@ -35,7 +35,7 @@ const COUNTED_MAX: u64 = 100;
 pub(crate) struct PartnersArguments {
     #[command(flatten)]
     pub(crate) cluster: ClusterArguments,
-    /// Number of accounts and of expectations. The first 10,000 accounts also get a site.
+    /// Number of accounts and of expectations. The first 9,999 accounts also get a site.
     #[arg(long, default_value_t = 20_000, value_parser = clap::value_parser!(u64).range(1..=20_000))]
     accounts: u64,
     /// Number of the accounts that upload.

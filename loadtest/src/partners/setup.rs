@@ -16,7 +16,8 @@ use crate::testbed::{PASSWORD, PLAIN_ACCOUNT, Testbed};
 
 pub(super) const SHARED_ROUTE: &str = "numbered";
 pub(super) const SHARED_SCHEDULE: &str = "yearly";
-const SITES_MAX: u64 = 10_000;
+/// One below the cluster's limit, because the review of a new partner adds a site.
+const SITES_MAX: u64 = 9999;
 const PAUSED_MAX: u64 = 2000;
 /// More than one page of causes.
 const FAILING_MAX: u64 = 60;
