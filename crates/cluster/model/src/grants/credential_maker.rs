@@ -38,7 +38,7 @@ impl CredentialMaker {
         Some(Self { co_makers: co_makers(state, &by.0.who, by.1), ..maker })
     }
 
-    fn people(&self) -> impl Iterator<Item = &Self> {
+    pub(crate) fn people(&self) -> impl Iterator<Item = &Self> {
         std::iter::once(self).chain(&self.co_makers)
     }
 

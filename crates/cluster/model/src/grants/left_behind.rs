@@ -6,9 +6,10 @@ use super::CredentialMaker;
 use super::makers::{administers, leaver_behind_address};
 use super::owned_credentials::{OwnedCredential, OwnedKind, names_in_words};
 use crate::approvals::administrator_named;
+use crate::configuration::Mention;
 use crate::parameter_names::{KEEP_LEAVER_CREDENTIALS, REFUSE_LEAVER_CREDENTIALS};
 use crate::reviews::LoginName;
-use crate::{AccountName, ApiToken, Sha256, State, Step};
+use crate::{Account, AccountName, ApiToken, Integration, Sha256, State, Step};
 
 /// A credential whose maker has left.
 pub struct LeftCredential {
@@ -44,6 +45,15 @@ fn of_login(state: &State, name: &AccountName) -> Vec<LeftCredential> {
         found.push(LeftCredential { maker, credential: OwnedCredential::new(OwnedKind::ContactAddress, address) });
     }
     found
+}
+
+/// The logins in which [`of_login`] may find this maker: first accounts, then further logins, each in name order.
+fn logins_touched_by<'a>(state: &'a State, maker: &str) -> Vec<&'a Account> {
+    let mut names = BTreeSet::from_iter(state.partners.logins_with_maker(maker));
+    names.extend(state.grants.values().filter(|grant| grant.maker == maker).filter_map(|grant| grant.purpose.login()));
+    let mut rows: Vec<_> = names.into_iter().filter_map(|name| state.partners.login_row(name)).collect();
+    rows.sort_by_key(|row| row.login.is_some());
+    rows
 }
 
 pub(super) fn refuses_left_credentials(state: &State) -> bool {
@@ -150,7 +160,7 @@ pub fn left_with(state: &State, owner: &LoginName) -> Vec<LeftCredential> {
     }
 }
 
-/// Everything that one leaver has set for others and that is not refused, in words. Reads all logins.
+/// Everything that one leaver has set for others and that is not refused, in words.
 pub fn left_by(state: &State, maker: &str) -> Vec<String> {
     let mut found = credentials_left_by(state, maker);
     if !administers(state, maker, None) {
@@ -162,7 +172,8 @@ pub fn left_by(state: &State, maker: &str) -> Vec<String> {
 
 /// The part of [`left_by`] whose maker is recorded. It is empty for a person who has lost no right.
 pub fn credentials_left_by(state: &State, maker: &str) -> Vec<String> {
-    let providers = state.integrations.iter().filter(|(_, row)| row.scim_leaver(state) == Some(maker));
+    let providers =
+        state.integrations.of_kind(Integration::SIGN_ON).filter(|(_, row)| row.scim_leaver(state) == Some(maker));
     let mut found: Vec<_> =
         providers.map(|(name, _)| format!("any SCIM token of {name} (can now only withdraw access)")).collect();
     for row in state.administrators.values() {
@@ -170,7 +181,7 @@ pub fn credentials_left_by(state: &State, maker: &str) -> Vec<String> {
         let own = own.filter(|left| left.credential.kind == OwnedKind::Password || !refuses_left_credentials(state));
         found.extend(own.map(|left| format!("{} of the administrator {}", left.credential, row.name)));
     }
-    for row in state.partners.accounts().values().chain(state.partners.further_logins().values()) {
+    for row in logins_touched_by(state, maker) {
         let own = of_login(state, &row.name).into_iter().filter(|left| left.maker == maker);
         let own = own.filter(|left| !left.closes(state, &row.name));
         found.extend(own.map(|left| format!("{} of {}", left.credential, row.name)));
@@ -181,7 +192,7 @@ pub fn credentials_left_by(state: &State, maker: &str) -> Vec<String> {
 /// The addresses and placeholders to which routes mail links. Contacts are left out, because their makers are known.
 fn link_recipients(state: &State) -> BTreeSet<String> {
     let mut recipients = BTreeSet::new();
-    let steps = crate::configuration::routes_in_use(state).flat_map(|(.., route)| &route.steps);
+    let steps = state.routes.mentioning(Mention::SHARE_STEP).flat_map(|(.., route)| &route.steps);
     for step in steps.filter(|step| step.kind() == "share") {
         let Step::Action { settings, .. } = step else { continue };
         let settings: serde_json::Value = serde_json::from_str(settings).unwrap_or_default();
@@ -206,7 +217,7 @@ pub fn dormant_makers(state: &State) -> Vec<String> {
     dormant.map(|row| row.name.to_string()).filter(has_set_any).collect()
 }
 
-/// The logins that a leaver's credentials close, and the commands that replace those credentials. Reads all logins.
+/// The logins that a leaver's credentials close, and the commands that replace those credentials.
 pub fn remedies_after(state: &State, leaver: &str) -> Vec<String> {
     let has = |all: &[LeftCredential], kind: OwnedKind| {
         all.iter().any(|left| left.maker == leaver && left.credential.kind == kind)
@@ -237,7 +248,7 @@ pub fn remedies_after(state: &State, leaver: &str) -> Vec<String> {
             .push(format!("remove {leaver}={address} from Access.administratorMail, or a namesake's mail goes there"));
     }
     remedies.extend(closed_by(state, leaver));
-    let logins = state.partners.accounts().values().chain(state.partners.further_logins().values());
+    let logins = logins_touched_by(state, leaver).into_iter();
     let of_partners: Vec<_> = logins.flat_map(|row| of_login(state, &row.name)).collect();
     if has(&of_partners, OwnedKind::Password) {
         remedies.push(
@@ -260,7 +271,9 @@ pub fn remedies_after(state: &State, leaver: &str) -> Vec<String> {
 
 fn closed_by(state: &State, leaver: &str) -> Option<String> {
     let mut closing = Vec::new();
-    for login in state.all_logins().filter(|login| login.is_enabled()) {
+    let mut rows = logins_touched_by(state, leaver);
+    rows.sort_by(|left, right| left.owner().cmp(right.owner()));
+    for login in rows.into_iter().filter_map(|row| state.login(&row.name)).filter(|login| login.is_enabled()) {
         for left in password_and_keys(state, login.name()) {
             if left.maker == leaver && left.closes(state, login.name()) {
                 closing.push(format!("{} of {}", left.credential, login.name()));

@@ -3,10 +3,19 @@
 use super::{Partners, SshKey};
 use crate::State;
 use crate::audit::Author;
+use crate::configuration::Mention;
 use crate::grants::CredentialMaker;
 use crate::names::AccountName;
 
 impl Partners {
+    /// The logins whose password, key or address may come from this person. A name may be repeated, and the caller checks each one.
+    pub(crate) fn logins_with_maker(&self, maker: &str) -> Vec<&AccountName> {
+        let mention = Mention::maker(maker);
+        let rows = self.accounts.mentioning(mention).chain(self.logins.mentioning(mention));
+        let with_keys = self.ssh_keys.with(mention).map(|((login, _), _)| login);
+        rows.map(|row| &row.name).chain(with_keys).collect()
+    }
+
     pub(crate) fn key_maker(&self, login: &AccountName, key: &SshKey) -> CredentialMaker {
         let row = self.login_row(login);
         let recorded = row.and_then(|row| row.password_record.key_makers.get(&key.fingerprint));

@@ -86,7 +86,7 @@ pub struct Partners {
     logins: Accounts,
     groups: IndexedTable<GroupName, PartnerGroup>,
     sessions: PartnerSessions,
-    ssh_keys: Table<(AccountName, String), SshKey>,
+    ssh_keys: IndexedTable<(AccountName, String), SshKey>,
     second_factors: Table<AccountName, PartnerFactor>,
     directory_refusals: IndexedTable<AccountName, DirectoryRefusals>,
     /// By [`Account::receiver_hashes`].

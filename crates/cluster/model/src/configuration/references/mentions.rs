@@ -8,7 +8,7 @@ use super::{Reference, mapped_groups, of_expectation, of_settings};
 use crate::expectations::Expectation;
 use crate::indexed_table::IndexedRow;
 use crate::integrations::Integration;
-use crate::partners::{Account, AccountSettings, PartnerGroup};
+use crate::partners::{Account, AccountSettings, PartnerGroup, SshKey};
 use crate::routes::{Route, SharedRoute, Step};
 use crate::table::row_digest;
 
@@ -19,6 +19,7 @@ pub(crate) struct Mention(u64);
 impl Mention {
     /// The term of a `publish` step that has neither a fixed account nor a group.
     pub(super) const ANY_ACCOUNT: Self = Self(0);
+    pub(crate) const SHARE_STEP: Self = Self(1);
 
     /// An account, or a lane: each account has a lane of its name.
     pub(crate) fn account(name: &str) -> Self {
@@ -27,6 +28,11 @@ impl Mention {
 
     pub(crate) fn group(name: &str) -> Self {
         Self(row_digest(&"group", &name))
+    }
+
+    /// A person who has set a credential or a contact address.
+    pub(crate) fn maker(name: &str) -> Self {
+        Self(row_digest(&"maker", &name))
     }
 
     /// The name that a partner has in AS2 messages.
@@ -51,6 +57,9 @@ fn of_step(step: &Step) -> Vec<Mention> {
         all.push(Mention::group(group.as_str()));
     } else if step.kind() == "publish" && step.target_account().is_none() {
         all.push(Mention::ANY_ACCOUNT);
+    }
+    if step.kind() == "share" {
+        all.push(Mention::SHARE_STEP);
     }
     all
 }
@@ -89,6 +98,14 @@ impl IndexedRow for Expectation {
     }
 }
 
+impl IndexedRow for SshKey {
+    type Term = Mention;
+
+    fn terms(&self) -> impl Iterator<Item = Mention> {
+        std::iter::once(Mention::maker(&self.added_by))
+    }
+}
+
 /// A step can name an integration through any of a partner's values.
 fn of_values(settings: AccountSettings<'_>) -> Vec<Mention> {
     let values = settings.variables().iter().filter_map(|entry| Some(entry.split_once('=')?.1));
@@ -100,6 +117,10 @@ impl Account {
         let mut all = of_values(AccountSettings::own(&self.settings));
         all.extend(of_settings(&self.settings).into_iter().map(Mention::from));
         all.extend(self.password.directory_person().map(|person| Mention::integration(person.directory.as_str())));
+        let record = &self.password_record;
+        for maker in record.key_makers.values().chain(record.maker.as_deref()).chain(self.contact_maker.as_deref()) {
+            all.extend(maker.people().map(|person| Mention::maker(&person.name)));
+        }
         all
     }
 }
