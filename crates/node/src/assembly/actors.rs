@@ -73,8 +73,13 @@ pub(super) fn start_actors(
     let steps = Arc::new(steps(ground, core, files, watch)?);
     let runner = steps.clone();
     let pool = GmpPorts { log: log(), raft: raft(), runner, clock: clock(), cpu: Arc::new(ProcStat::default()) };
-    let store =
-        NodeCredentials { node, store: ground.pki.clone(), ports: ground.ports.clone(), mesh: core.mesh.clone() };
+    let store = NodeCredentials {
+        node,
+        store: ground.pki.clone(),
+        ports: ground.ports.clone(),
+        mesh: core.mesh.clone(),
+        checked: Arc::default(),
+    };
     let store_changed = watch::Sender::new(());
     let certificates = CertificatesPorts {
         log: log(),

@@ -48,7 +48,14 @@ impl Operations {
             return Err(NodeProblem::with_code(409, "certificate-in-use", problem)
                 .remedy("switch the alias first, or renew the certificate"));
         }
-        let is_change = !matches!(request.operation(), PkiRequest::Export { .. } | PkiRequest::Requests);
+        // Pending requests are not reported to the cluster.
+        let is_change = !matches!(
+            request.operation(),
+            PkiRequest::Export { .. }
+                | PkiRequest::Requests
+                | PkiRequest::Request(_)
+                | PkiRequest::DeleteRequest { .. }
+        );
         let answer = self.in_store(request, &state).await?;
         if is_change {
             self.keys.store_changed.send_replace(());

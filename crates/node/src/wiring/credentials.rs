@@ -1,5 +1,8 @@
 //! The node's stored and active credentials, for the certificates actor.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
 use anyhow::{Context, Result, ensure};
 use flotilla_actors::ports::{
     CredentialReport, CredentialStore, OwnAuthority, PortError, StoredCertificate, StoredCredentials, Trust,
@@ -14,10 +17,23 @@ use flotilla_pki::{
     SerialNumber, Store, StoreError, TrustStore,
 };
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
 
 use super::operations::ask_other;
 use crate::setup::CLUSTER_ALIAS;
 use crate::tls_ports::PortCredentials;
+
+/// The result of a check also depends on the time and on the cluster's secret, so it is only reused briefly.
+const CHECK_REUSED_MS: u64 = 10_000;
+
+/// The certificates that were checked recently, so that a series of changes does not verify each key and signature again.
+#[derive(Default)]
+pub(crate) struct CheckedCertificates {
+    since_ms: u64,
+    authorities: Vec<AuthorityRow>,
+    /// By alias and [`Store::local_digest`].
+    results: BTreeMap<(Alias, Vec<u8>), StoredCertificate>,
+}
 
 /// The credential store on disk, and the handles of the active credentials.
 #[derive(Clone)]
@@ -26,6 +42,7 @@ pub(crate) struct NodeCredentials {
     pub(crate) store: Store,
     pub(crate) ports: PortCredentials,
     pub(crate) mesh: Mesh,
+    pub(crate) checked: Arc<Mutex<CheckedCertificates>>,
 }
 
 /// Builds and validates credentials from a certificate and the trusted CAs.
@@ -192,7 +209,7 @@ impl NodeCredentials {
         let own = self.store.load_authority()?;
         let mut certificates = Vec::new();
         for alias in self.store.list_local()? {
-            match self.read_certificate(&alias, trust, &trusted) {
+            match self.checked_certificate(&alias, trust, &trusted) {
                 Ok(certificate) => certificates.push(certificate),
                 // Leave the certificate out, so that other nodes do not assume that this node can present it.
                 Err(error) => tracing::warn!(%alias, error = error.to_string(), "a local certificate is not usable"),
@@ -204,6 +221,25 @@ impl NodeCredentials {
         let authority =
             own.map(|own| own_authority(self.node, own.certificate(), own.certificate_pem())).transpose()?;
         Ok(StoredCredentials { certificates, authority })
+    }
+
+    fn checked_certificate(&self, alias: &Alias, trust: &Trust, trusted: &TrustStore) -> Result<StoredCertificate> {
+        let mut checked = self.checked.lock();
+        if checked.authorities != trust.authorities || machine_ms().abs_diff(checked.since_ms) > CHECK_REUSED_MS {
+            checked.since_ms = machine_ms();
+            checked.authorities.clone_from(&trust.authorities);
+            checked.results.clear();
+        }
+        let key = (alias.clone(), self.store.local_digest(alias)?);
+        if let Some(certificate) = checked.results.get(&key) {
+            return Ok(certificate.clone());
+        }
+        let certificate = self.read_certificate(alias, trust, trusted)?;
+        // The files may have been replaced in between.
+        if self.store.local_digest(alias)? == key.1 {
+            checked.results.insert(key, certificate.clone());
+        }
+        Ok(certificate)
     }
 
     fn read_certificate(&self, alias: &Alias, trust: &Trust, trusted: &TrustStore) -> Result<StoredCertificate> {

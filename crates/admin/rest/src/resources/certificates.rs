@@ -7,7 +7,7 @@ use flotilla_api::{
     RevokeCertificate, from_ms, to_ms,
 };
 use flotilla_model::approvals::EffectKind;
-use flotilla_model::{CertificateRecord, Command, Feature, NodeId, State, TrustCommand};
+use flotilla_model::{CertificateRecord, Command, Feature, Integration, NodeId, State, TrustCommand};
 use flotilla_pki::{Fingerprint, SerialNumber};
 
 use super::certificate_details::settings_of;
@@ -279,10 +279,12 @@ pub async fn revocations(admin: web::Data<Admin>, _: Read) -> web::Json<Page<Rev
 /// The AS2 certificates with this serial number, each with the name of its partner or identity.
 fn as2_holders(state: &State, serial: &str) -> Vec<(String, As2CertificateView)> {
     let mut holders = Vec::new();
-    for (name, row) in state.integrations.iter() {
+    let kinds = [Integration::AS2_PARTNER, Integration::AS2_IDENTITY];
+    for (name, row) in kinds.into_iter().flat_map(|kind| state.integrations.of_kind(kind)) {
         let found = flotilla_integrations::as2_certificates(row).into_iter().filter(|one| one.serial == serial);
         holders.extend(found.map(|one| (name.to_string(), one)));
     }
+    holders.sort_by(|left, right| left.0.cmp(&right.0));
     holders
 }
 

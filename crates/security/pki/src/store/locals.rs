@@ -40,6 +40,19 @@ impl Store {
         self.load_local(alias)?.ok_or_else(|| StoreError::UnknownAlias { alias: alias.clone() })
     }
 
+    /// A hash of the files of a local certificate and its key. It reveals a change without parsing or decrypting them.
+    pub fn local_digest(&self, alias: &Alias) -> Result<Vec<u8>, StoreError> {
+        let _turn = self.turn();
+        let mut digest = ring::digest::Context::new(&ring::digest::SHA256);
+        for ending in ["pem", "key", "key.next"] {
+            if let Some(text) = self.read_text(&format!("local/{alias}.{ending}"))? {
+                digest.update(text.as_bytes());
+            }
+            digest.update(&[0]);
+        }
+        Ok(digest.finish().as_ref().to_vec())
+    }
+
     /// Removes a certificate and its key.
     pub fn delete_local(&self, alias: &Alias) -> Result<(), StoreError> {
         if !self.list_local()?.contains(alias) {
