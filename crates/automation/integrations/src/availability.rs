@@ -1,6 +1,6 @@
 //! Whether steps may use a site or an AS2 partner: its pause, its maintenance windows, and its outage.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
 use flotilla_clock::from_ms;
@@ -132,13 +132,14 @@ impl<'a> SiteAvailability<'a> {
 
     /// The sites and AS2 partners that are paused, in maintenance or down, or that events wait for.
     pub fn all_notable(state: &'a State, now_ms: u64) -> impl Iterator<Item = Self> {
+        let awaited: BTreeSet<IntegrationName> = state.queue.awaited_sites().cloned().collect();
         // Parsing the settings of thousands of sites would slow down every status.
         let may_be_notable = move |(name, row): &(&IntegrationName, &Integration)| {
             let known = state.integrations.site_states().get(name);
             row.is_site_or_as2_partner()
                 && (known.is_some_and(|known| known.pause.is_some() || known.open_outage().is_some())
                     || row.settings.contains("\"maintenance\"")
-                    || state.queue.has_line(name))
+                    || awaited.contains(*name))
         };
         let sites = state.integrations.iter().filter(may_be_notable);
         let retried = Arc::new(OnceLock::new());

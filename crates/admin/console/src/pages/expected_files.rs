@@ -7,7 +7,6 @@ use serde::Deserialize;
 
 use crate::error::ApiError;
 use crate::form::filled;
-use crate::listing::Part;
 use crate::pagination::{ListRequest, Pager, table};
 use crate::resources::deadlines;
 use crate::{Answer, Frame, Section, Visitor, filters, page};
@@ -76,12 +75,11 @@ pub(super) struct ExpectedBlock {
 }
 
 pub(super) fn block(visitor: &Visitor) -> Result<ExpectedBlock, ApiError> {
-    let (reader, part) = (visitor.read_of()?, Part { sort: USUAL_SORT.to_owned(), ..Part::first(ROWS_SHOWN) });
-    let counts = deadlines::counts(&visitor.admin, &reader).into_iter().filter(|(_, count)| *count > 0);
-    let found = deadlines::search(&visitor.admin, &reader, (&DeadlinesQuery::default(), ""), &part)?;
-    let mut rows = with_badges(found.items);
+    let totals = deadlines::totals(&visitor.admin, &visitor.read_of()?, ROWS_SHOWN);
+    let counts = totals.counts.into_iter().filter(|(_, count)| *count > 0);
+    let mut rows = with_badges(totals.most_urgent);
     rows.retain(|(badge, _)| !badge.tone.is_empty());
-    let results = deadlines::last_results(&visitor.admin, &reader).into_iter().filter(|(_, count)| *count > 0);
+    let results = totals.last_results.into_iter().filter(|(_, count)| *count > 0);
     let last_results = results.map(|(result, count)| format!("{count} {result}")).collect::<Vec<_>>().join(", ");
     Ok(ExpectedBlock {
         state: visitor.admin.view().state,

@@ -1,5 +1,7 @@
 //! Finds stored settings that the checker would refuse today, and references to items that an earlier release has removed.
 
+use std::collections::BTreeSet;
+
 use flotilla_api::{Finding, Service};
 use flotilla_model::{NodeId, Route, State, configuration, routes};
 use flotilla_routes::{Checker, EXPECTATION, colliding_partners, expectation_problem, expectation_settings};
@@ -64,11 +66,16 @@ pub(crate) fn stored_settings(state: &State, node: NodeId) -> Vec<Finding> {
     for (name, row) in state.partners.groups().iter() {
         findings.add_errors(|| format!("group {name}"), checker.account(&row.settings, &[]));
     }
+    // Most partners have the same expectation, which needs only one check.
+    let mut correct: BTreeSet<String> = BTreeSet::new();
     for (key, row) in state.expectations.iter() {
-        findings.add_errors(
-            || format!("expectation {key}"),
-            checker.settings(EXPECTATION, &json!(expectation_settings(row)), &[]),
-        );
+        let settings = expectation_settings(row);
+        let text = serde_json::to_string(&settings).ok();
+        if text.as_ref().is_none_or(|text| !correct.contains(text)) {
+            let errors = checker.settings(EXPECTATION, &json!(settings), &[]);
+            correct.extend(text.filter(|_| errors.is_empty()));
+            findings.add_errors(|| format!("expectation {key}"), errors);
+        }
         if let Some(problem) = expectation_problem(state, row) {
             findings.add(
                 "references",

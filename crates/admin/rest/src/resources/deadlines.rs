@@ -148,19 +148,27 @@ fn count<'a>(rows: impl Iterator<Item = DeadlineRow<'a>>) -> Vec<(&'static str, 
     counts
 }
 
-/// The number of rows in each state, the most urgent first.
-pub fn counts(admin: &Admin, ReadOf(scope): &ReadOf) -> Vec<(&'static str, u64)> {
-    let state = admin.view().state;
-    count(rows(&state, |account| scope.covers(account)))
+/// The figures of all rows that a reader may see.
+pub struct DeadlineTotals {
+    /// The number of rows in each state, the most urgent first.
+    pub counts: Vec<(&'static str, u64)>,
+    /// The number of rows by the result of their latest deadline that has passed. A row's state usually describes the next deadline.
+    pub last_results: [(&'static str, usize); 3],
+    pub most_urgent: Vec<DeadlineView>,
 }
 
-/// The number of rows by the result of their latest deadline that has passed. A row's state usually describes the next deadline.
-pub fn last_results(admin: &Admin, ReadOf(scope): &ReadOf) -> [(&'static str, usize); 3] {
+/// Reads each row once, because looking the rows up is most of the cost.
+pub fn totals(admin: &Admin, ReadOf(scope): &ReadOf, urgent_max: usize) -> DeadlineTotals {
     let state = admin.view().state;
-    let active = rows(&state, |account| scope.covers(account)).filter(|row| !row.expectation.is_paused);
+    let mut all: Vec<_> = rows(&state, |account| scope.covers(account)).collect();
+    let active = all.iter().filter(|row| !row.expectation.is_paused);
     let results: Vec<_> = active.filter_map(|row| Some(row.watch?.passed.as_ref()?.state)).collect();
-    [DeadlineState::Met, DeadlineState::Late, DeadlineState::Missing]
-        .map(|wanted| (wanted.name(), results.iter().filter(|result| **result == wanted).count()))
+    let last_results = [DeadlineState::Met, DeadlineState::Late, DeadlineState::Missing]
+        .map(|wanted| (wanted.name(), results.iter().filter(|result| **result == wanted).count()));
+
+    all.sort_by_cached_key(|row| (row.urgency(), row.due_ms()));
+    let most_urgent = all.iter().take(urgent_max).map(|row| scope.shown(&state, describe(&state, row))).collect();
+    DeadlineTotals { counts: count(all.into_iter()), last_results, most_urgent }
 }
 
 /// The rows that are missing, or those that are late. Every console page calls this, so it reads no other rows.

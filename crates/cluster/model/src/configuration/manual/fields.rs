@@ -62,7 +62,9 @@ pub(super) fn key_of(field: &str) -> Option<&str> {
 }
 
 pub(super) fn short_digest(bytes: impl AsRef<[u8]>) -> String {
-    digest(&SHA256, bytes.as_ref()).as_ref().iter().take(12).map(|byte| format!("{byte:02x}")).collect()
+    let hash = digest(&SHA256, bytes.as_ref());
+    let start = hash.as_ref().iter().take(12).fold(0_u128, |number, byte| (number << 8) | u128::from(*byte));
+    format!("{start:024x}")
 }
 
 fn is_unset(value: &Value) -> bool {
