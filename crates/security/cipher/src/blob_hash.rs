@@ -11,6 +11,9 @@ use serde::{Deserialize, Serialize};
 /// The start of every BLAKE3 value. Finding bytes whose SHA-256 begins like this takes 2⁹⁶ attempts. The other 160 bits resist the
 /// substitution of a copy, which is a second preimage, beyond the 128 bits that BLAKE3 claims.
 const BLAKE3_PREFIX: [u8; 12] = [0xb3; 12];
+/// Blobs up to this size are hashed one BLAKE3 chunk at a time, which avoids the 512-bit registers. Their use slows all code that follows
+/// on a Skylake Xeon, by about 190 µs in total. Hashing this many bytes without them takes less.
+const SERIAL_BYTES_MAX: u64 = 128 << 10;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum HashAlgorithm {
@@ -79,6 +82,11 @@ impl BlobHasher {
     pub fn update(&mut self, bytes: &[u8]) {
         match &mut self.0 {
             HasherState::Sha256(context) => context.update(bytes),
+            HasherState::Blake3(hasher) if hasher.count() + bytes.len() as u64 <= SERIAL_BYTES_MAX => {
+                for chunk in bytes.chunks(blake3::CHUNK_LEN) {
+                    hasher.update(chunk);
+                }
+            }
             HasherState::Blake3(hasher) => _ = hasher.update(bytes),
         }
     }
@@ -117,7 +125,7 @@ mod tests {
 
     #[test]
     fn a_hash_does_not_depend_on_the_pieces() {
-        let bytes: Vec<u8> = (0..100_000_u32).map(|at| (at % 251) as u8).collect();
+        let bytes: Vec<u8> = (0..SERIAL_BYTES_MAX + 50_000).map(|at| (at % 251) as u8).collect();
         for algorithm in [HashAlgorithm::Sha256, HashAlgorithm::Blake3] {
             let whole = BlobHash::of(algorithm, &bytes);
             for piece_bytes in [61, 1024, 16_400] {
