@@ -78,7 +78,8 @@ impl Upload {
         let inbox = Inbox::new(receiver, answers.clone(), upload.stop(), counters, Arc::clone(&memory), extent);
         let receiving = Receiving { upload, mode, inbox };
         // The task ends on the file's CLOSE or after the connection closes. The server waits for it at shutdown.
-        let task = partner.shared.port.tasks.spawn(receiving.run());
+        // The future has 16 KB, which tokio would copy several times without the box.
+        let task = partner.shared.port.tasks.spawn(Box::pin(receiving.run()));
         let (room, is_changed, was_read) = (Arc::new(Semaphore::new(WAITING_BYTES_MAX)), false.into(), false.into());
         Self { path, messages, room, memory, live_attributes, is_readable, is_changed, was_read, task }
     }
