@@ -21,40 +21,53 @@ impl<'a, K, V> From<&'a Node<K, V>> for Part<'a, K, V> {
     }
 }
 
-/// The parts are in key order, with at most two per level of the tree.
+/// At least one of the two fields is empty.
 pub(crate) struct Iter<'a, K, V> {
+    /// The entries of a range that lies in one leaf. Most ranges do, and then need no allocation.
+    leaf: &'a [(K, V)],
+    /// The parts of any other range, in key order, with at most two per level of the tree.
     parts: VecDeque<Part<'a, K, V>>,
 }
 
 impl<'a, K, V> Iter<'a, K, V> {
     pub(super) fn all(root: &'a Node<K, V>) -> Self {
-        Self { parts: VecDeque::from([root.into()]) }
+        match root {
+            Node::Leaf(entries) => Self::of_leaf(entries),
+            Node::Branch(children) => Self { leaf: &[], parts: VecDeque::from([Part::Children(children)]) },
+        }
+    }
+
+    fn of_leaf(leaf: &'a [(K, V)]) -> Self {
+        Self { leaf, parts: VecDeque::new() }
     }
 }
 
 impl<'a, K: Ord, V> Iter<'a, K, V> {
     pub(super) fn of(root: &'a Node<K, V>, start: Bound<&K>, end: Bound<&K>) -> Self {
-        let mut parts = VecDeque::new();
         let mut node = root;
         // Descend to the node where the paths to the two ends diverge.
-        while let Node::Branch(children) = node {
-            let (from, to) = (first_child(children, start), last_child(children, end));
+        loop {
+            let children = match node {
+                Node::Branch(children) => children,
+                Node::Leaf(entries) => {
+                    let range = first_entry(entries, start)..end_of_entries(entries, end);
+                    return Self::of_leaf(entries.get(range).unwrap_or_default());
+                }
+            };
+            let from = first_child(children, start);
+            let to = last_child(children, end);
             if from < to {
+                let mut parts = VecDeque::new();
                 parts.push_back(Part::Children(&children[from + 1..to]));
                 begin_in(&children[from].1, start, &mut parts);
                 end_in(&children[to].1, end, &mut parts);
-                return Self { parts };
+                return Self { leaf: &[], parts };
             }
             if from > to {
-                return Self { parts };
+                return Self::of_leaf(&[]);
             }
             node = &children[from].1;
         }
-        if let Node::Leaf(entries) = node {
-            let (from, to) = (first_entry(entries, start), end_of_entries(entries, end));
-            parts.push_back(Part::Entries(entries.get(from..to).unwrap_or_default()));
-        }
-        Self { parts }
     }
 }
 
@@ -120,6 +133,9 @@ impl<'a, K, V> Iterator for Iter<'a, K, V> {
     type Item = (&'a K, &'a V);
 
     fn next(&mut self) -> Option<Self::Item> {
+        if let Some((key, value)) = self.leaf.split_off_first() {
+            return Some((key, value));
+        }
         loop {
             let inner = match self.parts.front_mut()? {
                 Part::Entries(entries) => {
@@ -144,6 +160,9 @@ impl<'a, K, V> Iterator for Iter<'a, K, V> {
 
 impl<K, V> DoubleEndedIterator for Iter<'_, K, V> {
     fn next_back(&mut self) -> Option<Self::Item> {
+        if let Some((key, value)) = self.leaf.split_off_last() {
+            return Some((key, value));
+        }
         loop {
             let inner = match self.parts.back_mut()? {
                 Part::Entries(entries) => {
